@@ -1,17 +1,18 @@
 /**
- * The client side of a session, over any wire. Calls made in one turn of the event loop go out in one batch. While the wire is
- * full, they collect into larger batches. The first batch in each direction is a hello. No request is sent before the server's
- * hello has arrived, so if the connection fails earlier, we know that nothing was sent.
+ * The client side of a session, over any wire. It matches answers with calls, and connects again when the connection is lost.
+ * No request is sent before a connection is open. So if it fails earlier, we know that nothing was sent.
+ *
+ *     new ──► connecting ◄──► open
+ *                ▲ │           │          Every phase can go to `closed`, which is final.
+ *                │ ▼           │
+ *               pausing ◄──────┘
  */
 import { backoffMs } from "../base/backoff.ts";
 import { QdfsError } from "../base/errors.ts";
-import { type NodeNumber, nodeName, parseNodeName } from "../base/ids.ts";
+import type { NodeNumber } from "../base/ids.ts";
 import { formatDuration } from "../base/units.ts";
 import {
   BATCH_BYTES_MAX,
-  CONNECT_MS,
-  HINT_DELAY_MS,
-  HINTS_MAX,
   MESSAGE_BYTES_MAX,
   RECONNECT_BASE_MS,
   RECONNECT_MAX_MS,
@@ -20,26 +21,25 @@ import {
   SILENT_MS,
   UNUSED_DIALS_MAX,
 } from "../limits.ts";
-import type { Cancel, DiskWitness, LamportCounter, Runtime, Session, SessionState } from "../ports.ts";
-import { batchCodec } from "../wire/codec.ts";
+import type { Cancel, Session, SessionState } from "../ports.ts";
 import { errorOf } from "../wire/failure.ts";
-import type { Answer, AnswerBody, Batch, Chosen, Hello, Request, RequestBody } from "../wire/messages.ts";
+import type { Answer, AnswerBody, Chosen, Request, RequestBody } from "../wire/messages.ts";
 import { requestSizeBytes } from "./batch-size.ts";
 import { type PendingCall, PendingCalls } from "./pending-calls.ts";
+import { SessionConnection, type SessionOptions } from "./session-connection.ts";
+import { SessionOutbox } from "./session-outbox.ts";
 import { SessionWatch } from "./session-watch.ts";
-import type { Wire, WireDialer } from "./wire.ts";
 
 /** The weight of the latest answer in the smoothed latency. */
 const LATENCY_WEIGHT = 1 / 8;
 
-export interface SessionOptions {
-  readonly runtime: Runtime;
-  readonly counter: LamportCounter;
-  readonly hello: () => Hello;
-  readonly dial: WireDialer;
-  /** Only DataNodes have one. */
-  readonly disks?: DiskWitness | undefined;
-}
+/** In a phase with a `failure`, calls fail with it at once. After a pause, `connecting` still has that of the last attempt. */
+type Phase =
+  | { readonly name: "new"; readonly failure?: undefined }
+  | { readonly name: "connecting"; readonly failure: QdfsError | undefined; readonly connection: SessionConnection }
+  | { readonly name: "open"; readonly failure?: undefined; readonly connection: SessionConnection; readonly sinceMs: number }
+  | { readonly name: "pausing"; readonly failure: QdfsError; readonly cancel: Cancel }
+  | { readonly name: "closed"; readonly failure: QdfsError };
 
 export class BatchedSession implements Session {
   readonly address: string;
@@ -50,26 +50,12 @@ export class BatchedSession implements Session {
   readonly #options: SessionOptions;
   readonly #onClose: () => void;
   readonly #pending = new PendingCalls();
+  readonly #outbox: SessionOutbox;
   readonly #watch: SessionWatch;
-  /** The hello of the server. */
-  #peer: Hello | undefined;
-  #wire: Wire | undefined;
-  #open = false;
-  #openedAtMs = 0;
-  #closed = false;
-  /** Why the last attempt failed. Undefined if none has failed since the last success. */
-  #failure: QdfsError | undefined;
-  #failures = 0;
+  #phase: Phase = { name: "new" };
+  /** Pauses since a connection last worked for a while. Each is longer than the one before. */
+  #pauses = 0;
   #unusedDials = 0;
-  #cancelTimer: Cancel = () => {};
-  #outbox: PendingCall[] = [];
-  #outboxBytes = 0;
-  #hints: Chosen[] = [];
-  #hintsTimed = false;
-  /** The last signed commit count that was sent on this connection. */
-  #signedCommits: string | undefined;
-  #flushing = false;
-  #full = false;
 
   /** `node` is the node that must answer at this address. Undefined means that any may. */
   constructor(address: string, node: NodeNumber | undefined, options: SessionOptions, onClose: () => void) {
@@ -77,17 +63,17 @@ export class BatchedSession implements Session {
     this.#node = node;
     this.#options = options;
     this.#onClose = onClose;
+    this.#outbox = new SessionOutbox(options.runtime.timers);
     this.#watch = new SessionWatch(options.runtime, this.#pending, {
       timedOut: (call) => this.#timedOut(call),
-      ping: () => this.#ping(),
+      ping: () => this.#outbox.ping(),
       stalled: () => this.#stalled(),
     });
   }
 
   get state(): SessionState {
-    if (this.#failure !== undefined || this.#closed) return "unreachable";
-    if (!this.#open) return "connecting";
-    return this.#watch.waitsLonger(SILENT_MS) ? "silent" : "ready";
+    if (this.#phase.name === "open") return this.#watch.waitsLonger(SILENT_MS) ? "silent" : "ready";
+    return this.#phase.failure === undefined ? "connecting" : "unreachable";
   }
 
   get inFlight(): number {
@@ -96,148 +82,55 @@ export class BatchedSession implements Session {
 
   call(configuration: number, body: RequestBody, timeoutMs: number): Promise<AnswerBody> {
     const sizeBytes = requestSizeBytes(body);
-    const refusal = this.#refusal(sizeBytes);
+    const refusal = this.#phase.failure ?? this.#exceededLimit(sizeBytes);
     if (refusal !== undefined) return Promise.reject(refusal);
-    if (this.#wire === undefined) this.#dial();
+    if (this.#phase.name === "new") this.#connect();
     const request: Request = { ...body, configuration, id: this.#pending.nextId() };
-    const calledAtMs = this.#options.runtime.clock.monotonicMs();
+    const calledAtMs = this.#nowMs();
     return new Promise((resolve, reject) => {
       const deadlineMs = calledAtMs + timeoutMs;
       const patienceMs = body.changes?.waitMs ?? 0;
       const call = { request, sizeBytes, calledAtMs, deadlineMs, patienceMs, resolve, reject, sent: false, done: false };
       this.#pending.add(call);
-      this.#outbox.push(call);
-      this.#outboxBytes += sizeBytes;
       this.#watch.expect(deadlineMs);
-      this.#flushSoon();
+      this.#outbox.add(call);
     });
   }
 
   hint(chosen: Chosen): void {
-    if (!this.#open || this.#hints.length >= HINTS_MAX) return;
-    this.#hints.push(chosen);
-    if (this.#hintsTimed) return;
-    this.#hintsTimed = true;
-    this.#options.runtime.timers.after(HINT_DELAY_MS, () => {
-      this.#hintsTimed = false;
-      if (this.#hints.length > 0) this.#flush();
-    });
+    this.#outbox.hint(chosen);
   }
 
   close(): void {
-    if (this.#closed) return;
-    this.#closed = true;
-    this.#disconnect();
-    this.#pending.rejectAll(this.#error("NODE_SILENT", "the session was closed"), "sent");
-    this.#pending.rejectAll(this.#error("NODE_UNREACHABLE", "the session was closed"), "all");
+    if (this.#phase.name === "closed") return;
+    const closed = this.#error("NODE_UNREACHABLE", "the session was closed");
+    this.#disconnect(closed.message);
+    this.#rejectUnsent(closed);
+    this.#phase = { name: "closed", failure: this.#phase.failure ?? closed };
     this.#onClose();
   }
 
-  #error(code: "NODE_SILENT" | "NODE_UNREACHABLE" | "OVERLOADED" | "BAD_REQUEST", message: string): QdfsError {
-    return new QdfsError(code, message, { address: this.address });
-  }
-
-  /** Why a call of this size cannot be queued. Undefined if it can. */
-  #refusal(sizeBytes: number): QdfsError | undefined {
-    if (this.#failure !== undefined) return this.#failure;
-    if (this.#closed) return this.#error("NODE_UNREACHABLE", "the session was closed");
+  #exceededLimit(sizeBytes: number): QdfsError | undefined {
     if (this.#pending.size >= SESSION_IN_FLIGHT_MAX) return this.#error("OVERLOADED", "too many requests in flight");
     if (sizeBytes > MESSAGE_BYTES_MAX - BATCH_BYTES_MAX)
       return this.#error("BAD_REQUEST", `the request is too large: ${sizeBytes} bytes`);
-    if (this.#outboxBytes + sizeBytes <= SESSION_BUFFER_BYTES_MAX) return undefined;
+    if (this.#outbox.sizeBytes + sizeBytes <= SESSION_BUFFER_BYTES_MAX) return undefined;
     return this.#error("OVERLOADED", "too many bytes are waiting to be sent");
   }
 
-  // --------------------------------------------------------------------------------------------- out
-
-  #flushSoon(): void {
-    if (this.#flushing || !this.#open || this.#full) return;
-    this.#flushing = true;
-    this.#options.runtime.timers.soon(() => {
-      this.#flushing = false;
-      this.#flush();
-    });
-  }
-
-  #flush(): void {
-    if (!this.#open) return;
-    let next = 0;
-    while (!this.#full && (next < this.#outbox.length || this.#hints.length > 0)) {
-      const requests: Request[] = [];
-      let bytes = 0;
-      for (; next < this.#outbox.length && bytes < BATCH_BYTES_MAX; next += 1) {
-        const call = this.#outbox[next];
-        if (call === undefined) break;
-        this.#outboxBytes -= call.sizeBytes;
-        if (call.done) continue;
-        call.sent = true;
-        bytes += call.sizeBytes;
-        requests.push(call.request);
-      }
-      const chosen = this.#hints;
-      if (chosen.length > 0) this.#hints = [];
-      if (requests.length > 0 || chosen.length > 0) this.#write({ requests, chosen }, bytes);
-    }
-    this.#outbox = next === this.#outbox.length ? [] : this.#outbox.slice(next);
-  }
-
-  #write(content: Omit<Batch, "counter" | "commits">, sizeBytes?: number): void {
-    const { counter, disks } = this.#options;
-    const signed = disks?.signedCommits();
-    const signedCommits = signed === this.#signedCommits ? undefined : signed;
-    this.#signedCommits = signed;
-    const batch = { ...content, counter: counter.current(), commits: disks?.commits(), signedCommits };
-    if (this.#wire?.write(batchCodec.encode(batch, sizeBytes)) === false) this.#full = true;
-  }
-
-  #ping(): void {
-    if (this.#open && !this.#full) this.#write({});
-  }
-
-  // ---------------------------------------------------------------------------------------------- in
-
-  #received(bytes: Buffer): void {
-    const batch = batchCodec.decode(bytes);
-    this.#options.counter.observe(batch.counter);
+  #received(answers: readonly Answer[]): void {
     const nowMs = this.#watch.heard();
-    if (!this.#open) {
-      this.#checkPeer(batch.hello?.node);
-      const refusal = batch.hello ? this.#options.disks?.met(batch.hello) : undefined;
-      if (refusal !== undefined) {
-        const { message, details } = refusal;
-        this.#write({ refusal: message, refusalProof: String(details.proof ?? "") }); // it may have no other way to learn of it
-        throw this.#error("NODE_UNREACHABLE", message);
-      }
-      this.#peer = batch.hello ?? undefined;
-      this.#opened(nowMs);
+    for (const answer of answers) {
+      const call = this.#pending.take(answer.id);
+      if (call === undefined) continue;
+      if (call.patienceMs === 0) this.#measured(nowMs - call.calledAtMs);
+      if (answer.failure) call.reject(errorOf(answer.failure));
+      else call.resolve(answer);
     }
-    if (batch.commits && this.#peer) this.#options.disks?.heard(this.#peer, batch.commits, batch.signedCommits);
-    for (const answer of batch.answers ?? []) this.#answered(answer, nowMs);
   }
 
-  /**
-   * An answer of one node must never count as that of another. Two such answers would look like a quorum, but come from a single
-   * copy. In a secure cluster, the server must also have proved that it is this node.
-   * @throws QdfsError NODE_UNREACHABLE
-   */
-  #checkPeer(found: NodeNumber | undefined): void {
-    const verified = this.#wire?.server;
-    if (verified !== undefined && (found === undefined || verified !== nodeName(found)))
-      throw this.#error("NODE_UNREACHABLE", `${verified} answers at this address, and claims to be another server`);
-    if (this.#node === undefined || found === this.#node) return;
-    const who = found === undefined ? "another server" : nodeName(found);
-    throw this.#error("NODE_UNREACHABLE", `${who} answers at this address, not ${nodeName(this.#node)}`);
-  }
-
-  #answered(answer: Answer, nowMs: number): void {
-    const call = this.#pending.take(answer.id);
-    if (call === undefined) return;
-    if (call.patienceMs === 0) {
-      const latencyMs = nowMs - call.calledAtMs;
-      this.latencyMs = this.latencyMs === 0 ? latencyMs : this.latencyMs + (latencyMs - this.latencyMs) * LATENCY_WEIGHT;
-    }
-    if (answer.failure) call.reject(errorOf(answer.failure));
-    else call.resolve(answer);
+  #measured(latencyMs: number): void {
+    this.latencyMs = this.latencyMs === 0 ? latencyMs : this.latencyMs + (latencyMs - this.latencyMs) * LATENCY_WEIGHT;
   }
 
   #timedOut(call: PendingCall): QdfsError {
@@ -246,100 +139,78 @@ export class BatchedSession implements Session {
     return this.#error("NODE_UNREACHABLE", `not connected after ${waited}`);
   }
 
-  // -------------------------------------------------------------------------------------- connection
-
-  #dial(): void {
-    const { runtime, hello, dial } = this.#options;
-    this.#full = false;
-    this.#signedCommits = undefined;
-    const wire: Wire = dial(this.address, {
-      received: (bytes) => {
-        if (this.#wire !== wire) return;
-        try {
-          this.#received(bytes);
-        } catch (error) {
-          // The server does not speak our protocol. Any error other than QdfsError is a bug and stops the process.
-          if (!(error instanceof QdfsError)) throw error;
-          this.#ended(error);
-        }
+  #connect(): void {
+    const connection: SessionConnection = new SessionConnection(this.address, this.#node, this.#options, {
+      opened: () => {
+        this.#phase = { name: "open", connection, sinceMs: this.#nowMs() };
+        this.#outbox.attach(connection);
       },
-      drained: () => {
-        if (this.#wire !== wire) return;
-        this.#full = false;
-        this.#flush();
-      },
-      ended: (cause) => {
-        if (this.#wire === wire) this.#ended(cause);
-      },
+      received: (answers) => this.#received(answers),
+      drained: () => this.#outbox.flush(),
+      ended: (cause) => this.#ended(cause, connection.server),
     });
-    this.#wire = wire;
-    this.#write({ hello: hello() });
-    this.#cancelTimer = runtime.timers.after(CONNECT_MS, () =>
-      this.#ended(this.#error("NODE_UNREACHABLE", `no connection within ${CONNECT_MS} ms`)),
-    );
+    this.#phase = { name: "connecting", connection, failure: this.#phase.failure };
   }
 
-  #opened(nowMs: number): void {
-    this.#cancelTimer();
-    this.#open = true;
-    this.#openedAtMs = nowMs;
-    this.#failure = undefined;
-    this.#flushSoon();
-  }
-
-  #disconnect(): void {
-    this.#cancelTimer();
-    this.#open = false;
-    this.#wire?.close();
-    this.#wire = undefined;
-    this.#hints = [];
+  /** The connection was lost. If it had worked for a while, we reconnect at once, otherwise after a pause. */
+  #ended(cause: QdfsError, server: NodeNumber): void {
+    const hasWorked = this.#phase.name === "open" && this.#nowMs() - this.#phase.sinceMs > RECONNECT_MAX_MS;
+    this.#disconnect(cause.message);
+    if (hasWorked) {
+      this.#pauses = 0;
+      this.#connect();
+      return;
+    }
+    const isRefusal = cause.code === "WRONG_CLUSTER" || cause.code === "ACCESS_DENIED";
+    this.#pause(isRefusal ? cause : this.#error("NODE_UNREACHABLE", cause.message));
+    if (cause.code === "DISK_REFUSED") this.#options.disks?.refused(server, cause, this.address); // this may close the session
   }
 
   /** The peer hangs or is cut off. We keep trying to reconnect, but no call should wait for it. */
   #stalled(): void {
-    this.#disconnect();
-    this.#pending.rejectAll(this.#error("NODE_SILENT", "stopped answering"), "sent");
-    this.#redialLater(this.#error("NODE_UNREACHABLE", "stopped answering"));
+    if (this.#phase.name === "closed") return;
+    this.#disconnect("stopped answering");
+    this.#pause(this.#error("NODE_UNREACHABLE", "stopped answering"));
   }
 
-  /** The connection was lost. If it had worked for a while, we reconnect at once, otherwise after a pause. */
-  #ended(cause: QdfsError): void {
-    const nowMs = this.#options.runtime.clock.monotonicMs();
-    const wasOpen = this.#open;
-    const server = parseNodeName(this.#wire?.server ?? "") ?? this.#node ?? 0;
-    const served = wasOpen && nowMs - this.#openedAtMs > RECONNECT_MAX_MS;
-    this.#disconnect();
-    if (wasOpen) this.#pending.rejectAll(this.#error("NODE_SILENT", cause.message), "sent");
-    if (served) {
-      this.#redialNow();
-      return;
-    }
-    if (cause.code === "DISK_REFUSED") this.#options.disks?.refused(server, cause, this.address);
-    this.#redialLater(cause);
+  #pause(failure: QdfsError): void {
+    const { random, timers } = this.#options.runtime;
+    this.#rejectUnsent(failure);
+    const delayMs = backoffMs(random, RECONNECT_BASE_MS, this.#pauses, RECONNECT_MAX_MS);
+    this.#pauses += 1;
+    this.#phase = { name: "pausing", failure, cancel: timers.after(delayMs, () => this.#connectIfUsed(failure)) };
   }
 
-  #redialNow(): void {
-    this.#failures = 0;
-    this.#dial();
-  }
-
-  #redialLater(cause: QdfsError): void {
-    const isRefusal = cause.code === "WRONG_CLUSTER" || cause.code === "ACCESS_DENIED";
-    this.#failure = isRefusal ? cause : this.#error("NODE_UNREACHABLE", cause.message);
-    this.#pending.rejectAll(this.#failure, "all");
-    this.#outbox = [];
-    this.#outboxBytes = 0;
-    const delayMs = backoffMs(this.#options.runtime.random, RECONNECT_BASE_MS, this.#failures, RECONNECT_MAX_MS);
-    this.#failures += 1;
-    this.#cancelTimer = this.#options.runtime.timers.after(delayMs, () => this.#redialIfWanted());
-  }
-
-  #redialIfWanted(): void {
+  #connectIfUsed(failure: QdfsError): void {
     this.#unusedDials = this.used ? 0 : this.#unusedDials + 1;
     this.used = false;
-    // Each refusal is a line in the audit log of the server, which should show strangers, not somebody whose token was revoked.
-    const dialsMax = this.#failure?.code === "ACCESS_DENIED" ? 1 : UNUSED_DIALS_MAX;
-    if (this.#unusedDials < dialsMax) this.#dial();
+    // The server logs each refusal. A client whose token was revoked should not fill that log.
+    const dialsMax = failure.code === "ACCESS_DENIED" ? 1 : UNUSED_DIALS_MAX;
+    if (this.#unusedDials < dialsMax) this.#connect();
     else this.close();
+  }
+
+  /** Ends the current phase; the caller begins the next one. Calls that were sent fail, but they may have had an effect. */
+  #disconnect(why: string): void {
+    const phase = this.#phase;
+    if (phase.name === "pausing") phase.cancel();
+    if (phase.name === "connecting" || phase.name === "open") phase.connection.close();
+    if (phase.name !== "open") return;
+    this.#outbox.detach();
+    this.#pending.rejectAll(this.#error("NODE_SILENT", why), "sent");
+  }
+
+  /** After `#disconnect`, only calls that were never sent are left. */
+  #rejectUnsent(failure: QdfsError): void {
+    this.#pending.rejectAll(failure, "all");
+    this.#outbox.clear();
+  }
+
+  #nowMs(): number {
+    return this.#options.runtime.clock.monotonicMs();
+  }
+
+  #error(code: "NODE_SILENT" | "NODE_UNREACHABLE" | "OVERLOADED" | "BAD_REQUEST", message: string): QdfsError {
+    return new QdfsError(code, message, { address: this.address });
   }
 }

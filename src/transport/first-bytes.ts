@@ -1,7 +1,7 @@
 /** A port that takes several protocols, and tells them apart by the first bytes of each connection. */
 import { createServer, type Server, type Socket } from "node:net";
 import { CONNECT_MS } from "../limits.ts";
-import { Places } from "./places.ts";
+import { Slots } from "./slots.ts";
 
 /** The first byte of each TLS connection: a handshake follows (RFC 8446 section 5.1). */
 export const TLS = 0x16;
@@ -11,15 +11,15 @@ const CONNECTIONS_MAX = 8_192;
 
 /** `begin` takes each connection over, with what was already read from it. It must end the time limit of the socket. */
 export function peekingServer(begin: (socket: Socket, first: Buffer) => void): Server {
-  const places = new Places("connections", CONNECTIONS_MAX);
+  const slots = new Slots("connections", CONNECTIONS_MAX);
   return createServer({ noDelay: true }, (socket) => {
     socket.on("error", () => {});
     const { remoteAddress: from = "" } = socket;
-    if (places.enter(from) !== undefined) {
+    if (slots.enter(from) !== undefined) {
       socket.destroy();
       return;
     }
-    socket.once("close", () => places.leave(from));
+    socket.once("close", () => slots.leave(from));
     socket.setTimeout(CONNECT_MS, () => socket.destroy());
     socket.once("data", (first: Buffer) => begin(socket, first));
   });

@@ -6,18 +6,18 @@ import { ServerInterceptingCall, type ServerInterceptingCallInterface, type Serv
 import type { Runtime } from "../ports.ts";
 import { addressOf } from "./grpc-callers.ts";
 import { statusOf } from "./grpc-status.ts";
-import { Places } from "./places.ts";
+import { Slots } from "./slots.ts";
 
-/** A request that arrives within this time needs no place. Nearly all do, because they are small. */
+/** A request that arrives within this time needs no slot. Nearly all do, because they are small. */
 const ARRIVAL_MS = 250;
 /** Together these take up to 128 MiB. */
 export const SLOW_REQUESTS_MAX = 32;
 
 export function limitSlowRequests(runtime: Runtime): ServerInterceptor {
-  const places = new Places("requests on their way", SLOW_REQUESTS_MAX);
+  const slots = new Slots("requests on their way", SLOW_REQUESTS_MAX);
   return ({ requestStream }, call) => {
     if (requestStream) return new ServerInterceptingCall(call);
-    const over = watch(call, runtime, places);
+    const over = watch(call, runtime, slots);
     return new ServerInterceptingCall(call, {
       start: (next) =>
         next({
@@ -31,14 +31,14 @@ export function limitSlowRequests(runtime: Runtime): ServerInterceptor {
   };
 }
 
-/** Refuses the request if it is slow and there is no place for it. Returns what must be called when it has arrived or ended. */
-function watch(call: ServerInterceptingCallInterface, { timers }: Runtime, places: Places): () => void {
+/** Refuses the request if it is slow and there is no slot for it. Returns what must be called when it has arrived or ended. */
+function watch(call: ServerInterceptingCallInterface, { timers }: Runtime, slots: Slots): () => void {
   const address = addressOf(call);
   let isOver = false;
   const enter = (): void => {
     if (isOver) return;
-    const refusal = places.enter(address);
-    if (refusal === undefined) leave = () => places.leave(address);
+    const refusal = slots.enter(address);
+    if (refusal === undefined) leave = () => slots.leave(address);
     else call.sendStatus(statusOf(refusal));
   };
   // If this process was busy, the request may be here already, and only has to be read.

@@ -2,13 +2,13 @@
 import { codeOf, messageOf, QdfsError } from "../base/errors.ts";
 import { BODIES_WHOLE_BYTES_MAX } from "../limits.ts";
 import type { Caller } from "../ports.ts";
-import { Places } from "./places.ts";
+import { Slots } from "./slots.ts";
 
 /** Large bodies that are received at a time. Each takes up to 2 MiB before it is complete. */
 export const LARGE_BODIES_MAX = 512;
 /** Smaller ones are always received. So nobody can keep heartbeats out by sending slowly. */
 export const LARGE_BYTES_MIN = 64 * 2 ** 10;
-const places = new Places("large requests on their way", LARGE_BODIES_MAX);
+const slots = new Slots("large requests on their way", LARGE_BODIES_MAX);
 
 /** Total size of the bodies that are currently being read in one piece, without those of control calls. */
 let takenWholeBytes = 0;
@@ -21,7 +21,7 @@ let takenWholeBytes = 0;
 export async function* receivedPieces(request: Request, { address }: Caller): AsyncGenerator<Uint8Array> {
   if (request.body === null) return;
   const sizeBytes = Number(request.headers.get("content-length") ?? Number.POSITIVE_INFINITY);
-  const leave = placeFor(sizeBytes, address);
+  const leave = slotFor(sizeBytes, address);
   const whole = takenWholeBytes + sizeBytes <= BODIES_WHOLE_BYTES_MAX;
   if (whole) takenWholeBytes += sizeBytes;
   try {
@@ -40,7 +40,7 @@ export async function receivedBytes(request: Request, { address }: Caller, sizeB
   if (request.headers.has("transfer-encoding")) throw new QdfsError("BAD_REQUEST", "the request has no Content-Length");
   const sizeBytes = Number(request.headers.get("content-length"));
   if (sizeBytes > sizeBytesMax) throw new QdfsError("BAD_REQUEST", "the request is too large");
-  const leave = placeFor(sizeBytes, address);
+  const leave = slotFor(sizeBytes, address);
   try {
     return await request.bytes();
   } catch (error) {
@@ -50,12 +50,12 @@ export async function receivedBytes(request: Request, { address }: Caller, sizeB
   }
 }
 
-/** Takes a place if the body is large. Returns what gives it back. @throws QdfsError OVERLOADED */
-function placeFor(sizeBytes: number, address: string): () => void {
+/** Takes a slot if the body is large. Returns what gives it back. @throws QdfsError OVERLOADED */
+function slotFor(sizeBytes: number, address: string): () => void {
   if (sizeBytes < LARGE_BYTES_MIN) return () => {};
-  const refusal = places.enter(address);
+  const refusal = slots.enter(address);
   if (refusal !== undefined) throw refusal;
-  return () => places.leave(address);
+  return () => slots.leave(address);
 }
 
 /** This is an operating failure, not a bug. */

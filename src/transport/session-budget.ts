@@ -1,5 +1,5 @@
 /**
- * What all sessions of a server may use together, on both of its ports: memory, and places.
+ * What all sessions of a server may use together, on both of its ports: memory, and slots.
  *
  * While there is enough memory, each session may use up to its own limit. Beyond that, only sessions with less than their share
  * go on. So whoever uses most waits first, and small sessions do not notice how many greedy ones there are.
@@ -8,7 +8,7 @@
  * answer a client (prepare, accept) waits only for a disk. So it ends, and frees its memory.
  */
 import { SESSION_BUFFER_BYTES_MAX } from "../limits.ts";
-import { Places } from "./places.ts";
+import { Slots } from "./slots.ts";
 
 /** Requests in progress and their answers, of all sessions together. */
 export const BUDGET_BYTES = 32 * 2 ** 20;
@@ -18,7 +18,7 @@ export const SHARE_BYTES = 768 * 2 ** 10;
 export const SESSIONS_MAX = 8_192;
 
 export class SessionBudget {
-  readonly places = new Places("sessions", SESSIONS_MAX);
+  readonly slots = new Slots("sessions", SESSIONS_MAX);
   #usedBytes = 0;
   /** Sessions that use any memory. */
   #users = 0;

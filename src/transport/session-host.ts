@@ -21,7 +21,7 @@ export class SessionHost {
     const session = new ServedSession(this.#runtime, wire, this.#service);
     const refusal = this.#draining
       ? new QdfsError("SHUTTING_DOWN", "the server is stopping")
-      : this.#service.budget.places.enter(wire.caller.address);
+      : this.#service.budget.slots.enter(wire.caller.address);
     if (refusal !== undefined) {
       session.end(refusal);
       return session;
@@ -35,7 +35,7 @@ export class SessionHost {
   gone(session: ServedSession): void {
     session.gone();
     const wire = this.#sessions.get(session);
-    if (wire !== undefined) this.#service.budget.places.leave(wire.caller.address);
+    if (wire !== undefined) this.#service.budget.slots.leave(wire.caller.address);
     this.#sessions.delete(session);
   }
 

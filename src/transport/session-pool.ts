@@ -1,6 +1,7 @@
 import type { NodeNumber } from "../base/ids.ts";
 import type { Session, SessionDialer } from "../ports.ts";
-import { BatchedSession, type SessionOptions } from "./batched-session.ts";
+import { BatchedSession } from "./batched-session.ts";
+import type { SessionOptions } from "./session-connection.ts";
 
 /** Keeps one session per address and expected node. It is created on first use. */
 export class SessionPool implements SessionDialer {

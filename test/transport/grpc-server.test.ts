@@ -125,7 +125,7 @@ describe("a standard client", () => {
   }, 600_000);
 });
 
-test("requests that never end take a limited number of places, and others are answered", async () => {
+test("requests that never end take a limited number of slots, and others are answered", async () => {
   const { address } = await start();
   const attacker = connectHttp2(`http://${address}`);
   closing.push(() => attacker.destroy());

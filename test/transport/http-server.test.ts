@@ -131,7 +131,7 @@ test("a client that leaves in the middle of a control request, or does not say h
   expect(asked).toBe(1);
 });
 
-test("large requests that arrive slowly leave places for other addresses, and small requests need none", async () => {
+test("large requests that arrive slowly leave slots for other addresses, and small requests need none", async () => {
   const getMap = () => Promise.reject(new QdfsError("CLUSTER_WAITING", "asked"));
   const { address } = start({ control: { getMap } });
   const { host, port } = parseAddress(address);

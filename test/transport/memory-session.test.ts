@@ -1,4 +1,4 @@
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { codeOf, QdfsError } from "../../src/base/errors.ts";
 import { SESSION_STALL_MS, SILENT_MS } from "../../src/limits.ts";
 import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
@@ -130,4 +130,17 @@ test("an address without a server is dialled while there are requests for it, th
   expect(dialsWithin(600_000, () => undefined)).toBe(0);
   void pool.session("gone", 7).call(1, readOf("/a"), 1000).catch(codeOf);
   expect(dialsWithin(10_000, () => undefined)).toBeGreaterThan(5);
+});
+
+test("a session that is closed just before it would give up a silent peer does not connect again", async () => {
+  const { runtime, network, session } = disturbed();
+  await runtime.until(session.call(1, readOf("/a"), 1000));
+  network.link("server", "client").cut = true;
+  const outcome = session.call(1, readOf("/a"), 60_000).catch(codeOf);
+  runtime.advance(SESSION_STALL_MS - 1);
+  session.close();
+  const dials = spyOn(network, "listener");
+  runtime.advance(10_000);
+  expect([await outcome, session.state]).toEqual(["NODE_SILENT", "unreachable"]);
+  expect(dials).not.toHaveBeenCalled();
 });

@@ -20,7 +20,7 @@ import { HttpBulkClient } from "../../src/transport/http-bulk-client.ts";
 import { HttpControlDialer } from "../../src/transport/http-control.ts";
 import { portOf, startHttpServer } from "../../src/transport/http-server.ts";
 import { askCertificate, askIntroduction } from "../../src/transport/introduction.ts";
-import { Places } from "../../src/transport/places.ts";
+import { Slots } from "../../src/transport/slots.ts";
 import { WebSocketSessionDialer } from "../../src/transport/web-socket-session.ts";
 import { SecurityMode } from "../../src/wire/access-messages.ts";
 import { testMap } from "../client/fakes.ts";
@@ -391,7 +391,7 @@ describe("while the cluster becomes secure", () => {
 
   test("a server forgets each connection when it has ended, whoever ended it", async () => {
     const { http } = await serve(await mixed());
-    const left = spyOn(Places.prototype, "leave");
+    const left = spyOn(Slots.prototype, "leave");
     closing.push(() => left.mockRestore());
     const to = { host: HOST, port: parseAddress(http.address).port };
     const ask = async (isSecure: boolean, isPatient: boolean): Promise<void> => {

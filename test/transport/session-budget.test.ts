@@ -117,7 +117,7 @@ describe("the memory of sessions", () => {
   });
 });
 
-describe("the places of sessions", () => {
+describe("the slots of sessions", () => {
   const runtime = new FakeRuntime();
   const host = new SessionHost(runtime, serviceOf({}));
   const begin = (from: string) => {

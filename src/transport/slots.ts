@@ -1,9 +1,9 @@
-/** Limits how many things of one kind clients have open at once. No address gets more than a quarter of the places. */
+/** Limits how many things of one kind clients have open at once. No address gets more than a quarter of the slots. */
 import { QdfsError } from "../base/errors.ts";
 
 const SHARE_MAX = 1 / 4;
 
-export class Places {
+export class Slots {
   readonly #what: string;
   readonly #max: number;
   #taken = 0;
@@ -15,7 +15,7 @@ export class Places {
     this.#max = max;
   }
 
-  /** Takes a place until `leave`. Returns why there is none; undefined: it is taken. */
+  /** Takes a slot until `leave`. Returns why there is none; undefined: it is taken. */
   enter(address: string): QdfsError | undefined {
     const taken = this.#byAddress.get(address) ?? 0;
     const isShareTaken = taken >= this.#max * SHARE_MAX;
