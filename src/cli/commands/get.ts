@@ -13,7 +13,7 @@ import { inTurn } from "../output/batch-report.ts";
 import type { Output } from "../output/output.ts";
 import { expanded, typedItems } from "../places/patterns.ts";
 import { ClusterSide, type ClusterSideOptions } from "../tree/cluster-side.ts";
-import { TreeCopy } from "../tree/copy-tree.ts";
+import { copyTree } from "../tree/copy-tree.ts";
 import { LocalSide } from "../tree/local-side.ts";
 import { SingleFiles } from "../tree/single-files.ts";
 
@@ -99,8 +99,8 @@ export class GetCommand extends ClientCommand {
   ): Promise<void> {
     const target = keepsName && directory !== ROOT ? placeBelow(this.local, baseName(directory)) : this.local;
     const source = new ClusterSide(client, directory, options);
-    const copy = new TreeCopy(source, new LocalSide(target), output, { renames: this.collisions === "rename" });
-    await copy.run();
-    copy.finish();
+    const renames = this.collisions === "rename";
+    const report = await copyTree({ source, target: new LocalSide(target) }, output, { renames });
+    report.finish();
   }
 }

@@ -18,7 +18,7 @@ import { startProgress } from "../output/progress.ts";
 import { refuseCollision } from "../places/collisions.ts";
 import { parseTarget, resolveDirectory, resolveTarget, type Target } from "../places/targets.ts";
 import { ClusterSide } from "../tree/cluster-side.ts";
-import { TreeCopy } from "../tree/copy-tree.ts";
+import { copyTree } from "../tree/copy-tree.ts";
 import { LocalSide } from "../tree/local-side.ts";
 
 export class PutCommand extends ClientCommand {
@@ -139,9 +139,8 @@ export class PutCommand extends ClientCommand {
     const source = new LocalSide(only, { follow, named: keepsNames ? { places, recursive } : undefined });
     const side = new ClusterSide(client, target.path, { put, refusesCollisions: !this.force });
     const always = this.contentType !== undefined || this.meta !== undefined;
-    const copy = new TreeCopy(source, side, output, { always });
-    await copy.run();
-    return copy.finish();
+    const report = await copyTree({ source, target: side }, output, { always });
+    return report.finish();
   }
 
   #print(output: Output, result: PutResult): void {

@@ -10,7 +10,7 @@ import type { Output } from "../output/output.ts";
 import { NAMED, type Place, parsePlace } from "../places/clusters.ts";
 import { nameBelow } from "../places/targets.ts";
 import { ClusterSide, type ClusterSideOptions } from "../tree/cluster-side.ts";
-import { TreeCopy } from "../tree/copy-tree.ts";
+import { copyTree } from "../tree/copy-tree.ts";
 import { type Ignored, ignoredBy } from "../tree/ignored.ts";
 import { LocalSide } from "../tree/local-side.ts";
 import type { TreeSide } from "../tree/side.ts";
@@ -73,15 +73,14 @@ export class SyncCommand extends ClientCommand {
         refuseOverlap(parseDirectoryPath(source.path), parseDirectoryPath(target.path), this.deletes, ignored);
       // With --delete, what has the same name inside TARGET is deleted in the end.
       const refusesCollisions = !this.force && (this.deletes ? "top" : true);
-      const copy = new TreeCopy(from, sideOf(other, this.target, target, { ignored, refusesCollisions }), output, {
+      const to = sideOf(other, this.target, target, { ignored, refusesCollisions });
+      const report = await copyTree({ source: from, target: to }, output, {
         same: this.byChecksum ? "content and mode" : "time",
         delete: this.deletes,
         dryRun: this.dryRun,
       });
-      await copy.run();
-      const { counts, failed, elapsedMs } = copy;
-      if (output.options.json) output.row({ event: "done", ...counts, failed, elapsedMs });
-      return copy.finish();
+      if (output.options.json) output.row({ event: "done", ...report.totals });
+      return report.finish();
     });
   }
 }

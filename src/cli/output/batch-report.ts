@@ -90,13 +90,14 @@ export class BatchReport {
    * @throws QdfsError STORAGE_FULL, LOCAL_FILE
    */
   async attempt(name: string, work: () => Promise<void>): Promise<void> {
-    await this.#try(name, async () => {
+    await this.guard(name, async () => {
       await work();
       this.#done += 1;
     });
   }
 
-  async #try(name: string, work: () => Promise<void>): Promise<void> {
+  /** As `attempt`, but only a failure is counted. */
+  async guard(name: string, work: () => Promise<void>): Promise<void> {
     try {
       await work();
     } catch (error) {
@@ -109,7 +110,7 @@ export class BatchReport {
 
   /** As `attempt`, for a directory, which is not counted as a file. `work` returns false if there was none. */
   async attemptDirectory(name: string, work: () => Promise<boolean>): Promise<void> {
-    await this.#try(name, async () => {
+    await this.guard(name, async () => {
       if (await work()) this.#directories += 1;
     });
   }

@@ -4,7 +4,7 @@ import { type ErrorCode, QdfsError } from "../../base/errors.ts";
 import { compareUtf8 } from "../../base/utf8-order.ts";
 import type { Content } from "../../client/types.ts";
 import { SET_ID_BITS } from "../local/local-source.ts";
-import { keyOf, type OnFailure, type TreeItem, type TreeSide } from "./side.ts";
+import { keyOf, type OnFailure, type Sides, type TreeItem, type TreeSide } from "./side.ts";
 
 export async function checksumOfContent(content: Content): Promise<string> {
   if (content instanceof Uint8Array) return checksumOf(content);
@@ -14,13 +14,13 @@ export async function checksumOfContent(content: Content): Promise<string> {
 }
 
 /** Whether two files have the same bytes. Only those of the same size are read. */
-export async function isSameContent(side: TreeSide, item: TreeItem, other: TreeSide, otherItem: TreeItem): Promise<boolean> {
+async function isSameContent(side: TreeSide, item: TreeItem, other: TreeSide, otherItem: TreeItem): Promise<boolean> {
   if (item.sizeBytes !== otherItem.sizeBytes) return false;
   return (await checksum(side, item)) === (await checksum(other, otherItem));
 }
 
 /** Whether two files have the same permission bits, as far as they are known. */
-export async function isSameMode(side: TreeSide, item: TreeItem, other: TreeSide, otherItem: TreeItem): Promise<boolean> {
+async function isSameMode(side: TreeSide, item: TreeItem, other: TreeSide, otherItem: TreeItem): Promise<boolean> {
   if (item.kind !== "file") return true;
   const [mode, otherMode] = await Promise.all([modeOf(side, item), modeOf(other, otherItem)]);
   return ((mode ^ otherMode) & ~SET_ID_BITS) === 0 || mode === 0 || otherMode === 0;
@@ -33,6 +33,26 @@ async function modeOf(side: TreeSide, item: TreeItem): Promise<number> {
 /** A cluster knows the checksum, except after a multipart upload. */
 async function checksum(side: TreeSide, item: TreeItem): Promise<string> {
   return item.checksum || (await side.read(item, ({ content }) => checksumOfContent(content)));
+}
+
+/** What two files of the same size must have in common to count as the same. */
+export type Sameness = "time" | "content" | "content and mode";
+
+/** What makes `existing` the same as `item`. `touch`: the content is the same, and only the time or the mode is to be set. */
+export async function actionFor(
+  { source, target }: Sides,
+  item: TreeItem,
+  existing: TreeItem,
+  same: Sameness,
+): Promise<"skip" | "touch" | "copy"> {
+  const isSameTime = item.modifiedAtMs === existing.modifiedAtMs;
+  if (same === "time" && isSameTime && item.sizeBytes === existing.sizeBytes) return "skip";
+  if (!(await isSameContent(source, item, target, existing))) return "copy";
+  // Setting the time of a local file is cheap. In a cluster, it is only worth a write if the next run compares by time.
+  const needsTime = !isSameTime && (target.isLocal || same === "time");
+  const needsTouch = needsTime || (same === "content and mode" && !(await isSameMode(source, item, target, existing)));
+  if (!needsTouch) return "skip";
+  return item.kind === "link" ? "copy" : "touch";
 }
 
 const REFUSALS: readonly ErrorCode[] = ["BAD_PATH", "ALREADY_EXISTS", "LOCAL_FILE"];

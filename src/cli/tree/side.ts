@@ -64,6 +64,11 @@ export interface TreeSide {
   finish(failed: OnFailure): Promise<void>;
 }
 
+export interface Sides {
+  readonly source: TreeSide;
+  readonly target: TreeSide;
+}
+
 /** Trees are compared in the byte order of these keys. A directory comes right before what is in it. */
 export function keyOf({ name, kind }: Pick<TreeItem, "name" | "kind">): string {
   return kind === "directory" ? markerOf(name) : name;

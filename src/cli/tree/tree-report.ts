@@ -1,0 +1,81 @@
+/** Counts what a copy between trees does, and tells the user. */
+import type { Exit } from "../../base/errors.ts";
+import { typedName } from "../../base/path.ts";
+import { formatCount, formatDuration, formatFiles, formatSize } from "../../base/units.ts";
+import { oneLine } from "../../base/words.ts";
+import { BatchReport } from "../output/batch-report.ts";
+import { type Output, roundedMs } from "../output/output.ts";
+import type { OnFailure, Sides, TreeItem } from "./side.ts";
+
+type Action = "put" | "get" | "delete" | "skip" | "touch";
+
+export class TreeReport {
+  /** Runs the work for each item, and collects the failures. */
+  readonly batch: BatchReport;
+  readonly onFailure: OnFailure = (place, failure) => this.batch.fail(place, failure);
+  readonly #sides: Sides;
+  readonly #output: Output;
+  readonly #isDryRun: boolean;
+  /** Directories are not counted. */
+  readonly #counts = { files: 0, bytes: 0, skipped: 0, deleted: 0 };
+  readonly #beganMs = performance.now();
+
+  constructor(sides: Sides, output: Output, isDryRun: boolean) {
+    this.batch = new BatchReport(output);
+    this.#sides = sides;
+    this.#output = output;
+    this.#isDryRun = isDryRun;
+  }
+
+  /** `row`: what the cluster said. */
+  copied({ name, place, sizeBytes }: TreeItem, row: object, elapsedMs: number): void {
+    const { target } = this.#sides;
+    this.#counts.files += 1;
+    this.#counts.bytes += sizeBytes;
+    const facts = { sizeBytes, ...row, elapsedMs: roundedMs(elapsedMs) };
+    if (target.isLocal) this.#say("get", place, facts);
+    else this.#say("put", target.placeOf(name), facts);
+  }
+
+  /** For a file whose content was there already. */
+  kept(action: "skip" | "touch", item: TreeItem, existing: TreeItem): void {
+    this.#counts.skipped += 1;
+    const { place, version, checksum } = this.#sides.target.isLocal ? item : existing;
+    this.#say(action, place, { sizeBytes: item.sizeBytes, version, checksum });
+  }
+
+  deleted({ kind, place, sizeBytes }: TreeItem): void {
+    if (kind === "directory") return;
+    this.#counts.deleted += 1;
+    this.#say("delete", place, { sizeBytes });
+  }
+
+  /** For --json. */
+  get totals(): Readonly<Record<string, number>> {
+    return { ...this.#counts, failed: this.batch.failed, elapsedMs: roundedMs(performance.now() - this.#beganMs) };
+  }
+
+  /** Says how much was done, and ends the command. @throws QdfsError the worst failure */
+  finish(): Exit {
+    const { files, bytes, skipped, deleted } = this.#counts;
+    const { irregular } = this.#sides.source;
+    const parts = [formatFiles(files), formatSize(bytes)];
+    if (skipped > 0) parts.push(`${formatCount(skipped)} unchanged`);
+    if (deleted > 0) parts.push(`${formatCount(deleted)} deleted`);
+    parts.push(formatDuration(performance.now() - this.#beganMs));
+    this.#output.notice(`${this.#isDryRun ? "would be copied: " : ""}${parts.join(", ")}${irregular && `; ${irregular}`}`);
+    return this.batch.finish();
+  }
+
+  #say(action: Action, path: string, facts: { readonly sizeBytes: number } & Record<string, unknown>): void {
+    const { json, verbose } = this.#output.options;
+    // Words are made only if they are shown: most files of a sync are unchanged.
+    const words = (): string => {
+      const shown = action === "delete" && this.#sides.target.isLocal ? oneLine(path) : typedName(path);
+      return `${action.padEnd(6)}  ${shown}  ${formatSize(facts.sizeBytes)}`;
+    };
+    if (json) this.#output.row({ path, action, ...facts });
+    else if (this.#isDryRun && action !== "skip") this.#output.row({}, words());
+    if (verbose && !this.#isDryRun) this.#output.explain(words());
+  }
+}
