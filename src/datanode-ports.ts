@@ -101,11 +101,12 @@ export interface NodeWrites {
   /** Inline bytes that replace damaged or missing ones, for files with an accepted value. */
   readonly contents?: readonly ContentWrite[];
   readonly trims: readonly Trim[];
-  readonly chunks: readonly ChunkRow[];
-  readonly droppedChunks: readonly OwnedChunk[];
-  /** Rows to mark for deletion (P22), and rows that lose the mark. Dropping a row removes its mark, too. */
-  readonly doomed?: readonly OwnedChunk[];
+  /** Rows that lose their mark for deletion, and rows that get one (P22). */
   readonly spared?: readonly OwnedChunk[];
+  readonly doomed?: readonly OwnedChunk[];
+  readonly chunks: readonly ChunkRow[];
+  /** Dropping a row removes its mark, too. */
+  readonly droppedChunks: readonly OwnedChunk[];
   readonly ceiling?: number;
   readonly map?: ClusterMap;
   readonly followed?: Followed;
@@ -152,17 +153,23 @@ export interface StoredRow {
 /** Less than the sequence of any row. */
 export const BEFORE_ALL_ROWS = Number.MIN_SAFE_INTEGER;
 
-/** The runs of a disk, and what it has heard of other disks (P33, P34). */
-export interface DiskLineage {
-  /** Oldest first. */
+/** What a disk says about itself and its cluster. */
+export interface DiskFacts {
+  readonly ceiling: number;
+  readonly map: ClusterMap | undefined;
+  /** Undefined: no SuperNode has asked to be followed. */
+  readonly followed: Followed | undefined;
+  readonly scrub: string | undefined;
+  /** The runs of this disk, oldest first (P33). */
   readonly runs: readonly Run[];
+  /** What it has heard of other disks (P34). */
   readonly heard: readonly HeardDisk[];
+  /** The part of the commit count that does not come from the change log (P34). */
+  readonly unloggedCommits: number;
   /** Why no DataNode may use this disk any more; undefined: it may be used. */
   readonly refused: string | undefined;
   /** When the disk was last written to, accurate to about a second, Unix epoch; 0: never. */
   readonly writtenAtMs: number;
-  /** Durably adds a run. A DataNode does this before it sends anything. `from`: the current commit count. */
-  begin(run: string, from: number): void;
 }
 
 export interface NodeStore {
@@ -173,7 +180,8 @@ export interface NodeStore {
   /** Committed inline bytes of the version that this operation created. */
   content(path: Path, random: string): Uint8Array | undefined;
   /**
-   * Makes all writes durable (fsync) before it resolves.
+   * Makes all writes durable (fsync) before it resolves. Only one commit at a time.
+   * @throws QdfsError STORAGE_FULL (nothing was written), DATA_DIR_UNUSABLE (the disk fails, and the process must end)
    */
   commit(writes: NodeWrites): Promise<void>;
   /**
@@ -200,17 +208,16 @@ export interface NodeStore {
   held(path: Path): HeldFile | undefined;
   /** Like `pathsAfter`, for the rows of the chunk index, in the order of their names (wire/owned-chunk.ts). */
   chunksAfter(after: string, limit: number): readonly ChunkRow[];
-  ceiling(): number;
-  readonly lineage: DiskLineage;
+  /** As of the last commit. The object does not change, so ask again after a commit. */
+  readonly facts: DiskFacts;
+  /** Durably adds a run. A DataNode does this before it sends anything. `from`: the current commit count. */
+  addRun(run: string, from: number): void;
   /** The commit count (P34). Like `sequence`, it covers only committed writes. */
   readonly commits: number;
   /** What was erased, by partition. */
   erasures(): ReadonlyMap<number, Erasure>;
   /** Rows marked for deletion. */
   doomed(): readonly OwnedChunk[];
-  map(): ClusterMap | undefined;
-  /** Undefined: no SuperNode has asked to be followed. */
-  followed(): Followed | undefined;
   cursor(diskId: string): number;
   /** The rows of a chunk, one for each owner. None: the chunk is not here. */
   rowsOfChunk(chunk: ChunkId): readonly ChunkRow[];
@@ -218,8 +225,6 @@ export interface NodeStore {
   rowsAfter(after: number, through: number, limit: number): readonly StoredRow[];
   /** All rows of a file, read from disk, in any order. Call it only while no accept of the file is being committed. */
   rowsOf(path: Path): readonly StoredRow[];
-  /** The latest committed `scrub`. */
-  scrub(): string | undefined;
   /** How long flushes of commits took, in ms. A store in memory has none. */
   readonly flushTimes: Histogram;
   /** Number and size of the files (heads) on this disk, for people. */
@@ -234,7 +239,8 @@ export interface ChunkFiles {
   /**
    * Stores the stream under the chunk's name, and resolves with its size when it is durable (file and directory). If it rejects,
    * an earlier file of this name is unchanged. Only one write per chunk at a time. `indexed`: the chunk is in the index.
-   * bytesMax), DATA_DIR_UNUSABLE (the disk fails, and the process must end)
+   * @throws QdfsError CORRUPT (the checksum differs), STORAGE_FULL, BAD_REQUEST (more than
+   * `bytesMax`), DATA_DIR_UNUSABLE (the disk fails, and the process must end)
    */
   write(chunk: ChunkId, body: AsyncIterable<Uint8Array>, checksum: string, bytesMax: number, indexed: boolean): Promise<number>;
   /** The whole file; undefined: there is none. */

@@ -79,14 +79,14 @@ export type Assembled = ReturnType<typeof assemble>;
 
 export function assemble(parts: DataNodeParts) {
   const { runtime, store, self, diskId, supernodes, joined, version, files, audit, onFatal } = parts;
-  const { writtenAtMs } = store.lineage;
+  const { writtenAtMs } = store.facts;
   const awayMs = writtenAtMs === 0 ? 0 : Math.max(0, runtime.clock.wallMs() - writtenAtMs);
-  const counter = new BallotCounter(store.ceiling(), new LeapBudget(runtime.clock, awayMs));
+  const counter = new BallotCounter(store.facts.ceiling, new LeapBudget(runtime.clock, awayMs));
   const end = (error: unknown): void => entering.end(error);
 
   const mapDisk: MapDisk = {
     diskId,
-    runs: store.lineage.runs,
+    runs: store.facts.runs,
     checkMap: parts.checkMap,
     adopt: (map, ...how) => {
       if ((map.restored ?? 0) > (maps.map.restored ?? 0)) witness.forget(); // this becomes durable with the map
@@ -95,7 +95,7 @@ export function assemble(parts: DataNodeParts) {
     follow: (claim) => replica.write({ followed: claim }),
   };
   // The map on disk is in force. The one from the admission is adopted like any other (P5).
-  const maps = new AdoptedMap(self, store.map() ?? parts.map, mapDisk, store.followed());
+  const maps = new AdoptedMap(self, store.facts.map ?? parts.map, mapDisk, store.facts.followed);
   const witness = new Witness(runtime, store, self, { map: () => maps.map, key: parts.countKey, onRefused: end });
   const replica = new Replica(runtime, store, counter, onFatal, maps);
   replica.alongside = () => witness.toKeep();
@@ -109,7 +109,7 @@ export function assemble(parts: DataNodeParts) {
     end,
   );
   const greeting = (): Hello => {
-    return { clusterId: maps.map.clusterId, node: self, version, runs: store.lineage.runs, diskId };
+    return { clusterId: maps.map.clusterId, node: self, version, runs: store.facts.runs, diskId };
   };
   const dialer = parts.sessions(counter, greeting, witness);
   const ownReplica: OwnReplica = {

@@ -44,7 +44,7 @@ export class DataNode implements SessionHandler, DataNodeApi {
 
   /** Stores the first ceiling (P3) and the map. After that, requests may come. */
   async open(): Promise<void> {
-    const map = this.#given.store.map() === undefined ? { map: this.#given.map } : {};
+    const map = this.#given.store.facts.map === undefined ? { map: this.#given.map } : {};
     await this.#parts.replica.write({ ceiling: this.counter.ceilingFor(this.counter.ceiling), ...map });
     assert(this.counter.ceiling >= CEILING_STEP, "a node that serves has a durable ceiling (P3)");
   }

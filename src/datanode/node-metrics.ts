@@ -109,7 +109,7 @@ export class NodeMetrics {
       audit: this.#parts.audit?.sealed,
       callers: this.#parts.callers?.report(wasHeard) ?? [],
       strangers: this.#parts.strangers?.() ?? [],
-      run: this.#parts.store.lineage.runs.at(-1)?.id ?? "",
+      run: this.#parts.store.facts.runs.at(-1)?.id ?? "",
       commits: this.#parts.store.commits,
     };
   }

@@ -108,7 +108,7 @@ export async function serveDataNode(options: DataNodeOptions): Promise<ServedDat
 
     const token = tokenIn(options.supernodes);
     const given = token?.addresses ?? options.supernodes;
-    const stored = store.map();
+    const stored = store.facts.map;
     // When a secure cluster is made open, its DataNodes keep their keys until they get a token again.
     const isOpenNow = token === undefined && stored !== undefined && isOpen(stored);
     const keys = isOpenNow ? undefined : await keysOf(runtime, token, dataDir);
@@ -163,8 +163,8 @@ export async function serveDataNode(options: DataNodeOptions): Promise<ServedDat
     const { zone, weight, capacityBytes, hostId = ownHostId() } = options;
     const addresses = { grpc: options.advertise ?? grpcAddress, http: options.advertiseHttp ?? http.address };
     if (stored !== undefined && !isGenuine) await requireOlder(stored, runtime, supernodes, dataDir.path);
-    const mapGeneration = generationOf(store.map(), store.followed());
-    const life = lifeOf(store.map(), store.followed());
+    const mapGeneration = generationOf(store.facts.map, store.facts.followed);
+    const life = lifeOf(store.facts.map, store.facts.followed);
     const joined = {
       clusterId,
       number,
@@ -177,7 +177,7 @@ export async function serveDataNode(options: DataNodeOptions): Promise<ServedDat
       version: VERSION,
       format: FORMAT_LEVEL,
       mapGeneration,
-      mapVersion: store.map()?.version ?? 0,
+      mapVersion: store.facts.map?.version ?? 0,
       get logEnd() {
         return store.sequence; // read again for every request to join
       },

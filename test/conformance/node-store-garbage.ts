@@ -76,6 +76,14 @@ export function nodeStoreGarbageConformance(name: string, open: () => OpenNodeSt
         expect(again.doomed()).toEqual([first]);
         expect(["a-0", "a-2"].map((chunk) => again.rowsOfChunk(chunk).length)).toEqual([1, 0]);
       }));
+
+    test("a row that is marked and dropped in one commit leaves no mark", () =>
+      using(async ({ store }) => {
+        const row = { chunk: "a-0", owner: "/a" };
+        await store.commit(writes({ chunks: [{ ...row, sizeBytes: 1, checksum: "" }] }));
+        await store.commit(writes({ doomed: [row], droppedChunks: [row] }));
+        expect(store.doomed()).toEqual([]);
+      }));
   });
 }
 

@@ -15,9 +15,9 @@ export function nodeStoreConformance(name: string, open: () => OpenNodeStore): v
         expect(store.register("/a")).toBeUndefined();
         expect(store.current("/a")).toBeUndefined();
         expect(store.content("/a", "op-1")).toBeUndefined();
-        expect([store.sequence, store.ceiling(), store.cursor("d")]).toEqual([0, 0, 0]);
-        expect(store.map()).toBeUndefined();
-        expect(store.followed()).toBeUndefined();
+        expect([store.sequence, store.facts.ceiling, store.cursor("d")]).toEqual([0, 0, 0]);
+        expect(store.facts.map).toBeUndefined();
+        expect(store.facts.followed).toBeUndefined();
         expect(store.changesAfter(0, 10)).toEqual([]);
       }));
 
@@ -49,19 +49,19 @@ export function nodeStoreConformance(name: string, open: () => OpenNodeStore): v
 
     test("a disk keeps its runs, which of them has moved, and what it has heard of others (P33 to P35)", () =>
       using(async ({ store, reopen }) => {
-        store.lineage.begin("first", 0);
-        store.lineage.begin("second", 5);
+        store.addRun("first", 0);
+        store.addRun("second", 5);
         const heard = [
           { node: 2, diskId: "d2", run: "other", commits: 7, signed: "other 7  c2ln" },
           { node: 3, diskId: "", run: "older", commits: 8, signed: undefined },
         ];
         await store.commit(writes({ moved: true, heard }));
-        const check = ({ lineage }: NodeStore): void => {
-          expect(lineage.runs).toEqual([
+        const check = ({ facts }: NodeStore): void => {
+          expect(facts.runs).toEqual([
             { id: "first", from: 0 },
             { id: "second", from: 5, moved: true },
           ]);
-          expect(lineage.heard).toEqual(heard);
+          expect(facts.heard).toEqual(heard);
         };
         check(store);
         if (reopen !== undefined) check(await reopen());
@@ -156,12 +156,12 @@ export function nodeStoreConformance(name: string, open: () => OpenNodeStore): v
     test("chunks are read in the order of their ids, and the scrub's position is stored", () =>
       using(async ({ store, reopen }) => {
         const chunk = (id: string) => ({ chunk: id, owner: "/a", sizeBytes: 1, checksum: "xxh3:0" });
-        expect(store.scrub()).toBeUndefined();
+        expect(store.facts.scrub).toBeUndefined();
         await store.commit(writes({ chunks: [chunk("b-0"), chunk("a-1"), chunk("a-0")], scrub: "here" }));
         const again = reopen?.() ?? store;
         expect(again.chunksAfter("", 2).map((row) => row.chunk)).toEqual(["a-0", "a-1"]);
         expect(again.chunksAfter("a-1", 9)).toEqual([chunk("b-0")]);
-        expect(again.scrub()).toBe("here");
+        expect(again.facts.scrub).toBe("here");
       }));
 
     test("empty content is stored, missing content is not", () =>
@@ -250,16 +250,16 @@ export function nodeStoreConformance(name: string, open: () => OpenNodeStore): v
         const followed = { generation: 3, life: "two", supernode: "[::1]:7000" };
         await store.commit(writes({ followed }));
         await store.commit(writes({ ceiling: 5 }));
-        expect(store.followed()).toEqual(followed);
-        if (reopen !== undefined) expect(reopen().followed()).toEqual(followed);
+        expect(store.facts.followed).toEqual(followed);
+        if (reopen !== undefined) expect(reopen().facts.followed).toEqual(followed);
       }));
 
     test("ceiling, map, cursors and chunks are stored", () =>
       using(async ({ store }) => {
         const chunk = { chunk: "0123456789abcdef-0", owner: "/a", sizeBytes: 4096, checksum: "xxh3:0000000000000000" };
         await store.commit(writes({ ceiling: 2 ** 45, map: NODE_MAP, cursors: [{ diskId: "d", sequence: 9 }], chunks: [chunk] }));
-        expect([store.ceiling(), store.cursor("d"), store.cursor("e")]).toEqual([2 ** 45, 9, 0]);
-        expect(store.map()).toEqual(NODE_MAP);
+        expect([store.facts.ceiling, store.cursor("d"), store.cursor("e")]).toEqual([2 ** 45, 9, 0]);
+        expect(store.facts.map).toEqual(NODE_MAP);
         expect(store.rowsOfChunk(chunk.chunk)).toEqual([chunk]);
         expect(store.rowsOfChunk("0123456789abcdef-1")).toEqual([]);
         expect(store.usage().bytes).toBeGreaterThanOrEqual(4096);

@@ -29,7 +29,7 @@ describe("a replica that lost", () => {
     cluster.runtime.advance(FOLLOWED_MS);
     const { store } = cluster.disk(2);
     const before = store.register("/a");
-    await afterLoss(cluster, 2, () => store.loseAccepted("/a"));
+    await afterLoss(cluster, 2, () => store.rows.loseAccepted("/a"));
     expect(store.register("/a")?.ballot).toEqual(before?.ballot);
     expect(store.register("/a")?.head).toEqual(before?.head);
     const { findings } = cluster.member(2).node.repairs.antiEntropy;
@@ -49,9 +49,9 @@ describe("a replica that lost", () => {
     cluster.runtime.advance(FOLLOWED_MS);
     const { store } = cluster.disk(2);
     const before = store.register("/a");
-    await afterLoss(cluster, 2, () => store.loseAccepted("/a"));
+    await afterLoss(cluster, 2, () => store.rows.loseAccepted("/a"));
     expect(store.register("/a")?.head).toEqual(before?.head);
-    expect(store.contents("/a")).toHaveLength(3);
+    expect(store.rows.contents("/a")).toHaveLength(3);
   });
 
   test("everything about a deleted file gets the tombstone again, and nothing older", async () => {
@@ -62,7 +62,7 @@ describe("a replica that lost", () => {
     cluster.runtime.advance(FOLLOWED_MS);
     const { store } = cluster.disk(3);
     const before = store.register("/a");
-    await afterLoss(cluster, 3, () => store.loseAccepted("/a"));
+    await afterLoss(cluster, 3, () => store.rows.loseAccepted("/a"));
     expect(store.register("/a")?.ballot).toEqual(before?.ballot);
     expect(store.register("/a")?.head).toEqual(before?.head);
   });
@@ -72,11 +72,11 @@ describe("a replica that lost", () => {
     const client = await cluster.client();
     await cluster.until(client.put("/a", bytes("first")));
     const { store } = cluster.disk(2);
-    const [random = ""] = store.contents("/a");
+    const [random = ""] = store.rows.contents("/a");
     await cluster.until(client.put("/a", bytes("second")));
     cluster.runtime.advance(1_000);
-    expect(store.contents("/a")).toHaveLength(2);
-    await afterLoss(cluster, 2, () => store.loseContent("/a", random));
+    expect(store.rows.contents("/a")).toHaveLength(2);
+    await afterLoss(cluster, 2, () => store.rows.loseContent("/a", random));
     expect(store.content("/a", random)).toEqual(bytes("first"));
     const { findings } = cluster.member(2).node.repairs.antiEntropy;
     expect([findings.lost, findings.late]).toEqual([0, 1]);
@@ -110,7 +110,7 @@ test("two heads at one ballot are an alarm on both sides, and neither side copie
   if (held === undefined) throw new Error("the file was not stored");
   cluster.crash(2);
   const head = held.head.map((byte, at) => (at === held.head.length - 1 ? byte ^ 1 : byte));
-  const [random = ""] = store.contents("/a");
+  const [random = ""] = store.rows.contents("/a");
   const accept = { path: "/a", ballot: held.ballot, head, random, content: bytes("first"), chosen: true };
   await cluster.until(store.commit({ accepts: [accept], trims: [], chunks: [], droppedChunks: [] }));
   cluster.restart(2);

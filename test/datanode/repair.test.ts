@@ -30,7 +30,7 @@ async function made(repairedBy?: "scrub"): Promise<{ cluster: MemoryCluster; cli
   return { cluster, client };
 }
 
-const randomsOf = ({ store }: Member): readonly string[] => store.contents(PATH);
+const randomsOf = ({ store }: Member): readonly string[] => store.rows.contents(PATH);
 const contentsOf = (member: Member) =>
   randomsOf(member)
     .map((random) => Buffer.from(member.store.content(PATH, random) ?? []).toString())
@@ -55,7 +55,7 @@ describe("inline bytes", () => {
   test("that are damaged are found by the scrub and restored, in the current and in kept versions", async () => {
     const { cluster } = await made();
     for (const member of cluster.members) {
-      for (const random of randomsOf(member)) expect(member.store.flipBit(PATH, random, 1)).toBe(true);
+      for (const random of randomsOf(member)) expect(member.store.rows.flipBit(PATH, random, 1)).toBe(true);
       expect(contentsOf(member)).not.toEqual(THREE);
       cluster.runtime.advance(2 * SCRUB_PERIOD_MS);
       expect(contentsOf(member)).toEqual(THREE);
@@ -85,7 +85,7 @@ describe("inline bytes", () => {
   test("that a reader finds damaged are repaired at once, without a scrub", async () => {
     const { cluster, client } = await made();
     for (const member of cluster.members.slice(0, 1))
-      for (const random of randomsOf(member)) member.store.flipBit(PATH, random, 0);
+      for (const random of randomsOf(member)) member.store.rows.flipBit(PATH, random, 0);
     for (let times = 0; times < 12; times++) {
       const { bytes } = await cluster.until(client.read(PATH));
       expect(new TextDecoder().decode(bytes)).toBe("three");
@@ -118,7 +118,7 @@ describe("inline bytes", () => {
     const { cluster, client } = await made();
     const [random = ""] = randomsOf(cluster.member(1));
     for (const number of [2, 3]) cluster.crash(number);
-    cluster.member(1).store.flipBit(PATH, random, 0);
+    cluster.member(1).store.rows.flipBit(PATH, random, 0);
     cluster.runtime.advance(2 * SCRUB_PERIOD_MS);
     expect((await alarms(cluster, client)).join()).toContain("content of /x");
     expect(contentsOf(cluster.member(1))).not.toEqual(THREE);
@@ -132,7 +132,7 @@ describe("inline bytes", () => {
     const { cluster, client } = await made();
     const { store } = cluster.member(1);
     store.bytesMax = 1;
-    store.flipBit(PATH, randomsOf(cluster.member(1))[0] ?? "", 0);
+    store.rows.flipBit(PATH, randomsOf(cluster.member(1))[0] ?? "", 0);
     cluster.runtime.advance(2 * SCRUB_PERIOD_MS);
     expect((await alarms(cluster, client)).join()).toContain("content of /x");
     store.bytesMax = Number.POSITIVE_INFINITY;
@@ -150,7 +150,7 @@ test("status reports what a node found damaged and repaired, but not what had ne
     return nodes.map(({ badCopiesFound, badCopiesRepaired }) => [badCopiesFound, badCopiesRepaired]);
   };
   const [random = ""] = randomsOf(cluster.member(2));
-  cluster.member(2).store.flipBit(PATH, random, 0);
+  cluster.member(2).store.rows.flipBit(PATH, random, 0);
   cluster.runtime.advance(2 * SCRUB_PERIOD_MS);
   expect(await counts()).toEqual([
     [0, 0],
@@ -398,7 +398,7 @@ test("a repair finds and repairs every kind of damage to one file, reports it, a
   await cluster.until(client.put("/big", big(3)));
   cluster.runtime.advance(2_000);
   const [random = ""] = randomsOf(cluster.member(1));
-  cluster.member(1).store.flipBit(PATH, random, 0);
+  cluster.member(1).store.rows.flipBit(PATH, random, 0);
   const [chunk = ""] = cluster.member(3).files.names();
   cluster.member(3).files.flipBit(chunk, 0);
   const summary = async (path: string) =>

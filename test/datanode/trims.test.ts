@@ -91,10 +91,10 @@ describe("a replica", () => {
     const bench = new Bench();
     for (const [index, head] of [ONE, TWO, THREE].entries()) bench.accept("/a", 2 + index, head);
     bench.accept("/b", 5, ONE);
-    expect(bench.store.contents("/a")).toEqual([id("1"), id("2"), id("3")]);
+    expect(bench.store.rows.contents("/a")).toEqual([id("1"), id("2"), id("3")]);
     bench.chosen("/a", 4);
     bench.accept("/c", 6, ONE);
-    expect(bench.store.contents("/a")).toEqual([id("2"), id("3")]);
+    expect(bench.store.rows.contents("/a")).toEqual([id("2"), id("3")]);
   });
 
   test("drops the bytes of a version that was never chosen when a longer history replaces it", () => {
@@ -106,7 +106,7 @@ describe("a replica", () => {
     bench.accept("/a", 5, put(put(first, id("3"), 10), id("4"), 10));
     bench.chosen("/a", 5);
     bench.accept("/b", 6, ONE);
-    expect(bench.store.contents("/a")).toEqual([id("1"), id("4")]);
+    expect(bench.store.rows.contents("/a")).toEqual([id("1"), id("4")]);
   });
 
   test("drops what a crash has left behind when the scrub finds it", () => {
@@ -115,11 +115,11 @@ describe("a replica", () => {
     before.chosen("/a", 4);
     before.store.maintain();
     const after = new Bench(before.store);
-    const held = after.store.contents("/a");
+    const held = after.store.rows.contents("/a");
     expect(held).toEqual([id("1"), id("2"), id("3")]);
     after.replica.found("/a", headCodec.encode(THREE), held);
     after.accept("/b", 5, ONE);
-    expect(after.store.contents("/a")).toEqual([id("2"), id("3")]);
+    expect(after.store.rows.contents("/a")).toEqual([id("2"), id("3")]);
   });
 
   test("drops them on a full disk, even if the accept that came with them does not fit", () => {
@@ -129,7 +129,7 @@ describe("a replica", () => {
     bench.chosen("/a", 4);
     bench.accept("/b", 6, ONE);
     expect(bench.store.register("/b")).toBeUndefined();
-    expect(bench.store.contents("/a")).toEqual([id("2"), id("3")]);
+    expect(bench.store.rows.contents("/a")).toEqual([id("2"), id("3")]);
   });
 
   test("drops them even if a hint for the previous value arrives late", () => {
@@ -143,6 +143,6 @@ describe("a replica", () => {
     bench.accept("/b", 5, ONE);
     bench.chosen("/a", 4);
     bench.accept("/c", 6, ONE);
-    expect(bench.store.contents("/a")).toEqual([id("2"), id("3")]);
+    expect(bench.store.rows.contents("/a")).toEqual([id("2"), id("3")]);
   });
 });

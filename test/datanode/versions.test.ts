@@ -328,7 +328,7 @@ test("a coordinator that does not know yet that buckets can have versioning drop
     cluster.restart(upgraded);
     cluster.runtime.advance(3_000);
   }
-  expect([1, 2].map((number) => cluster.member(number).store.map()?.format)).toEqual([1, FORMAT_LEVEL]);
+  expect([1, 2].map((number) => cluster.member(number).store.facts.map?.format)).toEqual([1, FORMAT_LEVEL]);
   const client = await cluster.client();
   await until(client.put(bucketName("/b"), settings({ fromMs: 0 })));
   for (const other of [2, 3]) cluster.network.setCut("client", `dn-${other}:1`, true); // so that dn-1 is the coordinator

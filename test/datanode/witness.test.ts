@@ -82,8 +82,8 @@ test("a disk is not taken for a copy of another one that a lost SuperNode had gi
 function refusedDisk(...runs: readonly Run[]) {
   const key = countKeyOf(pemOf(newMemberKey()));
   const [original, other] = [new MemoryNodeStore(), new MemoryNodeStore()];
-  original.lineage.begin(ORIGINAL.id, ORIGINAL.from);
-  for (const { id, from } of runs) other.lineage.begin(id, from);
+  original.addRun(ORIGINAL.id, ORIGINAL.from);
+  for (const { id, from } of runs) other.addRun(id, from);
   const serving = witnessOf(2, expect.unreachable, { key, store: original });
   serving.serve();
   const signed = serving.signedCommits();

@@ -53,7 +53,7 @@ export async function admit(runtime: Runtime, supernodes: SuperNodes, admission:
 
 async function enter(runtime: Runtime, supernodes: SuperNodes, admission: Admission): Promise<ClusterMap> {
   const { request, store } = admission;
-  const known = store.map();
+  const known = store.facts.map;
   if (known === undefined) {
     const reply = await join(runtime, supernodes, request);
     admission.admitted(reply);

@@ -95,7 +95,7 @@ export class SuperNodes {
 
 /** The SuperNode addresses stored on this disk. Empty if there are none. */
 export function knownSuperNodes(store: NodeStore): readonly string[] {
-  const [map, followed] = [store.map(), store.followed()];
+  const [map, followed] = [store.facts.map, store.facts.followed];
   if (followed !== undefined && isAhead(followed, map)) return [followed.supernode];
   return map?.supernodes ?? [];
 }

@@ -76,7 +76,7 @@ export class Scrub {
   constructor(parts: ScrubParts) {
     this.#parts = parts;
     this.#pauses = new Pauses(parts.runtime.timers);
-    this.#state = parseScrubState(parts.store.scrub());
+    this.#state = parseScrubState(parts.store.facts.scrub);
   }
 
   /** Undefined if no pass was ever begun. */

@@ -23,10 +23,10 @@ const KEEP_EVERY_MS = 1_000;
  * Begins a run of the disk (P33). The run is durable before any other process hears of it.
  * @throws QdfsError DISK_REFUSED if the disk was refused in an earlier run
  */
-export function beginRun({ lineage, commits }: NodeStore, id: string): readonly Run[] {
-  if (lineage.refused !== undefined) throw new QdfsError("DISK_REFUSED", lineage.refused);
-  lineage.begin(id, commits);
-  return lineage.runs;
+export function beginRun(store: NodeStore, id: string): readonly Run[] {
+  if (store.facts.refused !== undefined) throw new QdfsError("DISK_REFUSED", store.facts.refused);
+  store.addRun(id, store.commits);
+  return store.facts.runs;
 }
 
 export interface WitnessOptions {
@@ -57,7 +57,7 @@ export class Witness implements DiskWitness {
     this.#store = store;
     this.#self = self;
     this.#options = options;
-    for (const heard of store.lineage.heard) this.#heard.set(heard.node, { ...heard });
+    for (const heard of store.facts.heard) this.#heard.set(heard.node, { ...heard });
   }
 
   /** From now on, the others record this run (P33). */
@@ -77,9 +77,9 @@ export class Witness implements DiskWitness {
   signedCommits(): string | undefined {
     const { key, map } = this.#options;
     if (key === undefined || !this.#isServing) return undefined;
-    const { commits, lineage } = this.#store;
+    const { commits, facts } = this.#store;
     const nowMs = this.#runtime.clock.monotonicMs();
-    const run = lineage.runs.at(-1)?.id;
+    const run = facts.runs.at(-1)?.id;
     if (run === undefined || commits <= this.#signedCommits || nowMs - this.#signedMs < key.everyMs) return this.#signed;
     this.#signed = signedCount({ run, commits, restoredBy: map().restoredBy ?? "" }, key);
     this.#signedCommits = commits;
@@ -136,7 +136,7 @@ export class Witness implements DiskWitness {
     const proof = countIn(error.details.proof, key.isSigned);
     // After a snapshot was restored, all disks lack what they have signed since it was taken.
     const isCurrent = proof !== undefined && proof.restoredBy === (map().restoredBy ?? "");
-    const flaw = isCurrent ? flawOf(proof, this.#store.lineage.runs) : undefined;
+    const flaw = isCurrent ? flawOf(proof, this.#store.facts.runs) : undefined;
     if (flaw !== undefined) {
       onRefused(new QdfsError("DISK_REFUSED", flawWords(nodeOf(map(), this.#self), flaw)));
       return;

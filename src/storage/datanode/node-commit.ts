@@ -3,10 +3,10 @@
  * over once the commit is durable, so that no read shows it earlier.
  */
 import type { Path } from "../../base/ids.ts";
-import type { AcceptWrite, ContentWrite, NodeWrites, Trim, VersionBytes } from "../../datanode-ports.ts";
-import { sameBallot } from "../../register/ballot.ts";
+import type { NodeWrites, VersionBytes } from "../../datanode-ports.ts";
 import type { Ballot } from "../../wire/messages.ts";
 import { rowName } from "../../wire/owned-chunk.ts";
+import { type NewRow, type RowTransaction, type VersionRow, writeRows } from "../commit-rules.ts";
 import type { ChunkIndex } from "./chunk-index.ts";
 import type { GarbageTables } from "./garbage-tables.ts";
 import type { NodeFacts } from "./node-facts.ts";
@@ -31,7 +31,7 @@ export interface Totals {
   readonly chunkBytes: number;
 }
 
-export class NodeCommit {
+export class NodeCommit implements RowTransaction<VersionRow> {
   /** The committed values of the files that it changes. Undefined means absent. */
   readonly before = new Map<Path, CachedRegister | undefined>();
   /** The names of the rows that it adds to the chunk index. */
@@ -73,72 +73,67 @@ export class NodeCommit {
   write(): void {
     const { chunks, facts, garbage, index } = this.#tables;
     const writes = this.#writes;
-    for (const path of writes.dropped ?? []) this.#drop(path);
-    for (const { path, ballot } of writes.erased ?? []) this.#erase(path, ballot);
-    garbage.write(writes);
-    for (const accept of writes.accepts) this.#accept(accept);
-    for (const content of writes.contents ?? []) this.#putContent(content);
-    for (const trim of writes.trims) this.#trim(trim);
+    writeRows(this, writes);
     index.deleteOldest();
+    garbage.write(writes);
     for (const chunk of writes.chunks) this.#chunkBytes += chunks.put(chunk);
     for (const chunk of writes.droppedChunks) this.#chunkBytes -= chunks.drop(chunk);
     facts.write(writes);
   }
 
-  #accept({ path, ballot, random, head, content: given, chosen: isChosen, earlier = [] }: AcceptWrite): void {
-    const before = this.#valueBefore(path);
-    for (const row of earlier) this.#addRow(path, ballot, row, before !== undefined);
-    const chosen = isChosen || (before?.chosen === true && sameBallot(before.ballot, ballot));
-    // A settle without bytes must keep the bytes that are already here.
-    const content = given ?? (before === undefined ? null : contentIn(this.#tables, path, random));
-    const sequence = this.#addRow(path, ballot, { random, head, content }, before !== undefined);
+  touch(path: Path): CachedRegister | undefined {
+    const known = this.registers.get(path);
+    if (known !== undefined) return known ?? undefined;
+    if (!this.before.has(path)) this.before.set(path, this.#newest(path));
+    return this.before.get(path);
+  }
+
+  of(path: Path): readonly VersionRow[] {
+    return this.#tables.index.rows(path);
+  }
+
+  find(path: Path, random: string): VersionRow | undefined {
+    return this.#tables.index.rowOf(path, random);
+  }
+
+  contentOf({ sequence }: VersionRow): Uint8Array | null {
+    return this.#tables.sql.content.row(sequence)?.[0] ?? null;
+  }
+
+  isBelow({ sequence }: VersionRow, { configuration, counter, node }: Ballot): boolean {
+    return this.#tables.sql.isBelow.row(configuration, counter, node, sequence)?.[0] === 1;
+  }
+
+  append({ path, ballot, random, head, content, chosen }: NewRow, replaced: VersionRow | undefined): void {
+    const { index, sql } = this.#tables;
+    const before = this.touch(path);
+    if (replaced !== undefined) index.remove(path, replaced);
+    const sequence = ++this.#sequence;
+    sql.insert.run(sequence, path, ballot.configuration, ballot.counter, ballot.node, random, head, content);
+    index.add(path, { sequence, random });
     if (before === undefined) this.#files += 1;
+    this.logged.push(path);
     this.accepted.push({ sequence, chosen, before: before?.sequence });
     this.registers.set(path, { sequence, ballot, head, chosen, random, content: undefined });
   }
 
-  /** Adds a row to the log, in place of the one of the same version. Returns its sequence. */
-  #addRow(
-    path: Path,
-    { configuration, counter, node }: Ballot,
-    { random, head, content }: Omit<VersionBytes, "content"> & { readonly content: Uint8Array | null },
-    exists: boolean,
-  ): number {
-    const { index, sql } = this.#tables;
-    const same = exists ? index.rowOf(path, random) : undefined;
-    if (same !== undefined) index.remove(path, same);
-    const sequence = ++this.#sequence;
-    sql.insert.run(sequence, path, configuration, counter, node, random, head, content);
-    index.add(path, { sequence, random });
-    this.logged.push(path);
-    return sequence;
+  prepend(path: Path, { random, head, content }: VersionBytes): void {
+    const sequence = --this.#oldest;
+    this.#tables.sql.insert.run(sequence, path, 0, 0, 0, random, head, content);
+    this.#tables.index.add(path, { sequence, random });
   }
 
-  /** The accepted value before this write. Reads need it until the commit is durable. */
-  #valueBefore(path: Path): CachedRegister | undefined {
-    const known = this.registers.get(path);
-    if (known !== undefined) return known ?? undefined;
-    const before = this.#newest(path);
-    this.before.set(path, before);
-    return before;
+  rewrite({ sequence }: VersionRow, { random, head, content }: VersionBytes): void {
+    this.#tables.sql.rewrite.run(random, head, content, sequence);
   }
 
-  /** Keeps the head of the accepted value, because it is the register. */
-  #putContent({ path, random, head, content }: ContentWrite): void {
-    const { index, sql } = this.#tables;
-    if (this.#valueBefore(path) === undefined) return; // dropped meanwhile
-    const row = index.rowOf(path, random);
-    if (row === undefined) {
-      this.#oldest -= 1;
-      sql.insert.run(this.#oldest, path, 0, 0, 0, random, head, content);
-      index.addOld(path, { sequence: this.#oldest, random });
-    } else if (row.sequence === index.newest(path)) sql.putContent.run(content, row.sequence);
-    else sql.putOldRow.run(random, head, content, row.sequence);
+  trim(path: Path, row: VersionRow): void {
+    this.#tables.index.trim(path, row);
   }
 
-  #drop(path: Path): void {
+  drop(path: Path): void {
     const { index, sql } = this.#tables;
-    const before = this.#valueBefore(path);
+    const before = this.touch(path);
     if (before === undefined) return;
     index.deleteTrimmed(); // after a crash, a trimmed row would be the accepted value
     for (const row of index.rows(path)) index.remove(path, row);
@@ -148,27 +143,9 @@ export class NodeCommit {
     this.registers.set(path, null);
   }
 
-  #erase(path: Path, ballot: Ballot): void {
-    this.#drop(path);
+  logErasure(path: Path, ballot: Ballot): void {
     this.#tables.garbage.erase(++this.#sequence, path, ballot);
     this.logged.push(path);
     this.#tables.sql.putMeta.run("last", this.#sequence);
   }
-
-  #trim({ path, ballot, keep }: Trim): void {
-    const { index, sql } = this.#tables;
-    const rows = index.rows(path);
-    const newest = rows.reduce((highest, { sequence }) => Math.max(highest, sequence), 0);
-    for (const row of rows) {
-      if (row.sequence === newest || keep.includes(row.random)) continue;
-      const isBelow = sql.isBelow.row(ballot.configuration, ballot.counter, ballot.node, row.sequence)?.[0] === 1;
-      if (isBelow) index.trim(path, row);
-    }
-  }
-}
-
-/** The inline bytes of a version of the file. Null if there are none. */
-export function contentIn({ index, sql }: Pick<NodeTables, "index" | "sql">, path: Path, random: string): Uint8Array | null {
-  const row = index.rowOf(path, random);
-  return row === undefined ? null : (sql.content.row(row.sequence)?.[0] ?? null);
 }

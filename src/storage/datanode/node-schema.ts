@@ -107,8 +107,7 @@ export function nodeStatements(database: Database) {
       "SELECT sequence, path, random, head, content FROM accepted WHERE sequence > ? AND sequence <= ? ORDER BY sequence LIMIT ?",
     ),
     row: database.prepare<[string, Buffer, Buffer | null]>("SELECT random, head, content FROM accepted WHERE sequence = ?"),
-    putContent: database.prepare<[]>("UPDATE accepted SET content = ? WHERE sequence = ?"),
-    putOldRow: database.prepare<[]>("UPDATE accepted SET random = ?, head = ?, content = ? WHERE sequence = ?"),
+    rewrite: database.prepare<[]>("UPDATE accepted SET random = ?, head = ?, content = ? WHERE sequence = ?"),
     firstSequence: database.prepare<[number | null]>("SELECT min(sequence) FROM accepted"),
     lastSequence: database.prepare<[number | null]>("SELECT max(sequence) FROM accepted"),
     chunksAfter: database.prepare<[string, string, number, string]>(

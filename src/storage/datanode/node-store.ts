@@ -4,9 +4,8 @@ import type { Histogram } from "../../base/histogram.ts";
 import type { Path } from "../../base/ids.ts";
 import type {
   ChunkRow,
-  DiskLineage,
+  DiskFacts,
   Erasure,
-  Followed,
   HeldFile,
   NodeStore,
   NodeWrites,
@@ -18,7 +17,7 @@ import type {
 import { NODE_CHECKPOINT_BYTES, YOUNG_ROWS_MAX } from "../../limits.ts";
 import type { ChunkId } from "../../ports.ts";
 import { sameBallot } from "../../register/ballot.ts";
-import type { Ballot, ClusterMap } from "../../wire/messages.ts";
+import type { Ballot } from "../../wire/messages.ts";
 import { rowName } from "../../wire/owned-chunk.ts";
 import type { SealingKey } from "../files/sealing-key.ts";
 import { logBytesOf } from "../sqlite/commit-size.ts";
@@ -28,7 +27,7 @@ import { ChosenMarks } from "./chosen-marks.ts";
 import { ChunkIndex } from "./chunk-index.ts";
 import { GarbageTables } from "./garbage-tables.ts";
 import { LoggedChanges } from "./logged-changes.ts";
-import { contentIn, NodeCommit, type NodeTables, type Totals } from "./node-commit.ts";
+import { NodeCommit, type NodeTables, type Totals } from "./node-commit.ts";
 import { NodeFacts } from "./node-facts.ts";
 import { NODE_MIGRATIONS, type NodeStatements, nodeStatements, type RegisterRow } from "./node-schema.ts";
 import { PathIndex } from "./path-index.ts";
@@ -139,7 +138,10 @@ export class SqliteNodeStore implements NodeStore {
   content(path: Path, random: string): Uint8Array | undefined {
     const known = this.#cache.get(path);
     if (known && known.random === random && known.content !== undefined) return known.content ?? undefined;
-    return this.#database.reading(() => contentIn(this.#tables, path, random) ?? undefined);
+    return this.#database.reading(() => {
+      const row = this.#index.rowOf(path, random);
+      return row && (this.#sql.content.row(row.sequence)?.[0] ?? undefined);
+    });
   }
 
   /**
@@ -160,7 +162,7 @@ export class SqliteNodeStore implements NodeStore {
     if (this.#checkpointing !== undefined) await this.#checkpointing;
     const saving = this.#marks.worthSaving;
     try {
-      this.#database.transaction(
+      this.#index.transaction(
         () => {
           if (saving) this.#sql.putMeta.run("chosen", this.#marks.text());
           commit.write();
@@ -168,11 +170,9 @@ export class SqliteNodeStore implements NodeStore {
         logBytesOf(writes, this.#database.pageBytes),
       );
     } catch (error) {
-      this.#index.rollback();
       if (codeOf(error) === "STORAGE_FULL") this.#deleteTrimmed();
       throw error;
     }
-    this.#index.keep();
     if (saving) this.#marks.saved();
     if (writes.accepts.length <= FLUSH_HERE_ACCEPTS && writes.chunks.length === 0) this.#database.syncNow();
     else await this.#database.sync();
@@ -221,10 +221,8 @@ export class SqliteNodeStore implements NodeStore {
   #deleteTrimmed(): void {
     if (!this.#index.hasTrimmed) return;
     try {
-      this.#database.transaction(() => this.#index.deleteTrimmed(), NODE_CHECKPOINT_BYTES);
-      this.#index.keep();
+      this.#index.transaction(() => this.#index.deleteTrimmed(), NODE_CHECKPOINT_BYTES);
     } catch (error) {
-      this.#index.rollback();
       if (codeOf(error) !== "STORAGE_FULL") throw error;
     }
   }
@@ -276,16 +274,16 @@ export class SqliteNodeStore implements NodeStore {
     return this.#database.reading(() => this.#chunks.after(after, limit));
   }
 
-  ceiling(): number {
-    return this.#facts.ceiling;
+  get facts(): DiskFacts {
+    return this.#facts.committed;
   }
 
-  get lineage(): DiskLineage {
-    return this.#facts;
+  addRun(run: string, from: number): void {
+    this.#facts.addRun(run, from);
   }
 
   get commits(): number {
-    return this.#totals.sequence + this.#facts.commits;
+    return this.#totals.sequence + this.facts.unloggedCommits;
   }
 
   erasures(): ReadonlyMap<number, Erasure> {
@@ -294,14 +292,6 @@ export class SqliteNodeStore implements NodeStore {
 
   doomed(): readonly OwnedChunk[] {
     return this.#database.reading(() => this.#garbage.doomed());
-  }
-
-  map(): ClusterMap | undefined {
-    return this.#facts.map;
-  }
-
-  followed(): Followed | undefined {
-    return this.#facts.followed;
   }
 
   cursor(diskId: string): number {
@@ -338,10 +328,6 @@ export class SqliteNodeStore implements NodeStore {
         return [{ sequence, path, random: row[0], head: row[1], content: row[2], held: sequence === newest ? held : undefined }];
       });
     });
-  }
-
-  scrub(): string | undefined {
-    return this.#facts.scrub();
   }
 
   usage(): { readonly files: number; readonly bytes: number } {

@@ -13,15 +13,11 @@
 import { assert } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
 import { compareUtf8 } from "../../base/utf8-order.ts";
+import { highestSequence, type VersionRow } from "../commit-rules.ts";
+import { JournaledMap } from "../journaled-map.ts";
 import type { Database } from "../sqlite/sqlite.ts";
 import { storedCount } from "../stored-values.ts";
 import { PathFilter } from "./path-filter.ts";
-
-export interface PathRow {
-  readonly sequence: number;
-  /** The operation that created the version whose bytes the row holds. */
-  readonly random: string;
-}
 
 /** The name in `meta`. Rows up to this sequence are in the table. */
 const INDEXED = "indexed";
@@ -54,18 +50,17 @@ export class PathIndex {
   readonly #database: Database;
   readonly #sql: ReturnType<typeof statements>;
   readonly #youngMax: number;
-  readonly #young = new Map<Path, PathRow[]>();
+  /** The rows above `#through`, by file. */
+  #young = new JournaledMap<Path, readonly VersionRow[]>();
+  #youngRows = 0;
   /** Holds every file of the table, and some that have left it. */
   readonly #inTable = new PathFilter();
   /** Number of files when the index was opened. */
   readonly filesAtFirst: number;
-  #youngRows = 0;
   /** The files of rows that were trimmed but are still on disk, by sequence. */
-  readonly #trimmed = new Map<number, Path>();
+  readonly #trimmed = new JournaledMap<number, Path>();
   /** Rows up to this sequence are in the table, unless they are no longer needed. */
   #through: number;
-  /** Steps that undo what the current transaction changed in memory. They run in reverse order. */
-  #undo: (() => void)[] = [];
 
   /**
    * Reads the whole table. `last` is the highest sequence in use, `youngMax` the number of rows to keep in memory.
@@ -76,8 +71,10 @@ export class PathIndex {
     this.#youngMax = youngMax;
     this.#sql = statements(database);
     this.#through = Math.min(last, storedCount(this.#sql.indexed.row(INDEXED)?.[0] ?? 0, "indexed sequence", database.path));
-    for (const [sequence, path, random] of this.#sql.acceptedAfter.rows(this.#through)) this.#push(path, { sequence, random });
-    this.filesAtFirst = this.#readTable() + [...this.#young.keys()].filter((path) => this.#tableRows(path).length === 0).length;
+    for (const [path, rows] of Map.groupBy(this.#sql.acceptedAfter.rows(this.#through), ([, file]) => file))
+      this.#changeYoung(path, () => rows.map(([sequence, , random]) => ({ sequence, random })));
+    this.filesAtFirst =
+      this.#readTable() + [...this.#young.now.keys()].filter((path) => this.#tableRows(path).length === 0).length;
   }
 
   /** Returns the number of files in the table. */
@@ -95,25 +92,25 @@ export class PathIndex {
   }
 
   /** All rows of a file, in no particular order. There is one per kept version. */
-  rows(path: Path): readonly PathRow[] {
+  rows(path: Path): readonly VersionRow[] {
     const old = this.#tableRows(path);
-    const young = this.#young.get(path);
+    const young = this.#young.now.get(path);
     return young === undefined ? old : [...old, ...young];
   }
 
   /** The row with the bytes of the version that an operation created. */
-  rowOf(path: Path, random: string): PathRow | undefined {
-    const young = this.#young.get(path)?.find((row) => row.random === random);
+  rowOf(path: Path, random: string): VersionRow | undefined {
+    const young = this.#young.now.get(path)?.find((row) => row.random === random);
     if (young !== undefined || !this.#inTable.mayHold(path)) return young;
-    const old = this.#sql.rowsOf.rows(path, random).find(([sequence]) => !this.#trimmed.has(sequence));
+    const old = this.#sql.rowsOf.rows(path, random).find(([sequence]) => !this.#trimmed.now.has(sequence));
     return old && { sequence: old[0], random };
   }
 
   /** The sequence of a file's accepted value. */
   newest(path: Path): number | undefined {
-    const young = this.#young.get(path);
-    if (young !== undefined) return highest(young);
-    return highest(this.#tableRows(path));
+    const young = this.#young.now.get(path);
+    if (young !== undefined) return highestSequence(young);
+    return highestSequence(this.#tableRows(path));
   }
 
   /** The next `limit` files after `after`, ordered by their UTF-8 bytes. */
@@ -122,7 +119,7 @@ export class PathIndex {
     const to = old.length < limit ? undefined : old.at(-1);
     const young: Path[] = [];
     const shared = to === undefined ? "" : sharedPrefix(after, to); // what lies between has it, too, and this is quick to check
-    for (const path of this.#young.keys()) {
+    for (const path of this.#young.now.keys()) {
       if (!path.startsWith(shared)) continue;
       if (compareUtf8(path, after) > 0 && (to === undefined || compareUtf8(path, to) < 0)) young.push(path);
     }
@@ -130,74 +127,60 @@ export class PathIndex {
     return [...new Set([...old, ...young])].sort(compareUtf8).slice(0, limit);
   }
 
-  /** Called within a transaction on `accepted`. If that is rolled back, call `rollback` here, too. */
-  add(path: Path, row: PathRow): void {
-    this.#push(path, row);
-    this.#undo.push(() => this.#drop(path, row.sequence));
-  }
-
-  /** Like `add`, for a row that is not in the log (a sequence below 0). */
-  addOld(path: Path, { sequence, random }: PathRow): void {
-    this.#inTable.add(path);
-    this.#sql.insert.run(path, sequence, random);
-  }
-
-  /** Deletes the row from `accepted`, and forgets it. Like `add`. */
-  remove(path: Path, row: PathRow): void {
-    this.#delete(path, row.sequence);
-    this.#forget(path, row);
-  }
-
-  /** Forgets a row that is not the accepted value, and deletes it later. Like `add`. */
-  trim(path: Path, row: PathRow): void {
-    this.#forget(path, row);
-    this.#trimmed.set(row.sequence, path);
-    this.#undo.push(() => this.#trimmed.delete(row.sequence));
-  }
-
-  isTrimmed(sequence: number): boolean {
-    return this.#trimmed.has(sequence);
-  }
-
-  get hasTrimmed(): boolean {
-    return this.#trimmed.size > 0;
-  }
-
-  /** Deletes the oldest trimmed rows if there are too many. Like `add`. */
-  deleteOldest(): void {
-    if (this.#trimmed.size > TRIMMED_FACTOR * this.#youngMax) this.deleteTrimmed(Math.ceil(this.#youngMax / TRIMMED_PORTIONS));
-  }
-
-  /** Deletes trimmed rows, the oldest first. Like `add`. */
-  deleteTrimmed(most = this.#trimmed.size): void {
-    for (const sequence of Float64Array.from(this.#trimmed.keys()).sort().subarray(0, most)) {
-      const path = this.#trimmed.get(sequence);
-      assert(path !== undefined, "the sequences are those of the trimmed rows");
-      this.#delete(path, sequence);
-      this.#trimmed.delete(sequence);
-      this.#undo.push(() => this.#trimmed.set(sequence, path));
+  /**
+   * Like Database.transaction, but a failure rolls this index back, too. Rows are added, removed and trimmed only within `work`.
+   */
+  transaction(work: () => void, logBytes: number): void {
+    const youngRows = this.#youngRows;
+    this.#young.begin();
+    this.#trimmed.begin();
+    try {
+      this.#database.transaction(work, logBytes);
+      this.#young.commit();
+      this.#trimmed.commit();
+    } catch (error) {
+      this.#young.rollback();
+      this.#trimmed.rollback();
+      this.#youngRows = youngRows;
+      throw error;
     }
   }
 
-  #delete(path: Path, sequence: number): void {
-    this.#sql.drop.run(sequence);
-    if (sequence <= this.#through) this.#sql.remove.run(path, sequence);
+  /** Adds a row that was inserted into `accepted`. One that is outside the change log goes to the table at once. */
+  add(path: Path, row: VersionRow): void {
+    if (row.sequence <= this.#through) this.#insert(path, row);
+    else this.#changeYoung(path, (rows) => [...rows, row]);
   }
 
-  #forget(path: Path, row: PathRow): void {
-    if (row.sequence <= this.#through) return;
-    this.#drop(path, row.sequence);
-    this.#undo.push(() => this.#push(path, row));
+  /** Deletes the row from `accepted`, and forgets it. */
+  remove(path: Path, { sequence }: VersionRow): void {
+    this.#delete(path, sequence);
+    this.#forgetYoung(path, sequence);
   }
 
-  /** Called when the transaction is committed. */
-  keep(): void {
-    this.#undo = [];
+  /** Forgets a row that is not the accepted value, and deletes it later. */
+  trim(path: Path, { sequence }: VersionRow): void {
+    this.#forgetYoung(path, sequence);
+    this.#trimmed.set(sequence, path);
   }
 
-  rollback(): void {
-    for (const step of this.#undo.reverse()) step();
-    this.#undo = [];
+  isTrimmed(sequence: number): boolean {
+    return this.#trimmed.now.has(sequence);
+  }
+
+  get hasTrimmed(): boolean {
+    return this.#trimmed.now.size > 0;
+  }
+
+  /** Deletes the oldest trimmed rows if there are too many. */
+  deleteOldest(): void {
+    if (this.#trimmed.now.size > TRIMMED_FACTOR * this.#youngMax)
+      this.deleteTrimmed(Math.ceil(this.#youngMax / TRIMMED_PORTIONS));
+  }
+
+  /** Deletes trimmed rows, the oldest first. */
+  deleteTrimmed(most = this.#trimmed.now.size): void {
+    for (const sequence of Float64Array.from(this.#trimmed.now.keys()).sort().subarray(0, most)) this.#deleteTrimmedRow(sequence);
   }
 
   /** True if it is time to `fold`. When the store is idle, fewer rows are enough. */
@@ -210,43 +193,54 @@ export class PathIndex {
    * @throws QdfsError STORAGE_FULL; then nothing has changed
    */
   fold(last: number): void {
-    const trimmed = [...this.#trimmed.keys()].filter((sequence) => sequence > this.#through);
-    this.#database.transaction(
+    const trimmed = [...this.#trimmed.now.keys()].filter((sequence) => sequence > this.#through);
+    this.transaction(
       () => {
-        for (const sequence of trimmed) this.#sql.drop.run(sequence);
-        for (const path of [...this.#young.keys()].sort()) {
-          this.#inTable.add(path);
-          for (const { sequence, random } of this.#young.get(path) ?? []) this.#sql.insert.run(path, sequence, random);
+        for (const sequence of trimmed) this.#deleteTrimmedRow(sequence);
+        for (const path of [...this.#young.now.keys()].sort()) {
+          for (const row of this.#young.now.get(path) ?? []) this.#insert(path, row);
         }
         this.#sql.putIndexed.run(INDEXED, last);
       },
       this.#youngRows * ROW_BYTES + this.#database.pageBytes,
     );
-    for (const sequence of trimmed) this.#trimmed.delete(sequence);
-    this.#young.clear();
+    this.#young = new JournaledMap();
     this.#youngRows = 0;
     this.#through = last;
   }
 
-  #tableRows(path: Path): PathRow[] {
+  #tableRows(path: Path): VersionRow[] {
     if (!this.#inTable.mayHold(path)) return [];
     const rows = this.#sql.rows.rows(path).map(([sequence, random]) => ({ sequence, random }));
-    return this.#trimmed.size === 0 ? rows : rows.filter(({ sequence }) => !this.#trimmed.has(sequence));
+    return this.#trimmed.now.size === 0 ? rows : rows.filter(({ sequence }) => !this.#trimmed.now.has(sequence));
   }
 
-  #push(path: Path, row: PathRow): void {
-    const rows = this.#young.get(path);
-    if (rows === undefined) this.#young.set(path, [row]);
-    else rows.push(row);
-    this.#youngRows += 1;
+  #insert(path: Path, { sequence, random }: VersionRow): void {
+    this.#inTable.add(path);
+    this.#sql.insert.run(path, sequence, random);
   }
 
-  #drop(path: Path, sequence: number): void {
-    const rows = this.#young.get(path) ?? [];
-    const left = rows.filter((row) => row.sequence !== sequence);
-    this.#youngRows -= rows.length - left.length;
-    if (left.length === 0) this.#young.delete(path);
-    else this.#young.set(path, left);
+  #delete(path: Path, sequence: number): void {
+    this.#sql.drop.run(sequence);
+    if (sequence <= this.#through) this.#sql.remove.run(path, sequence);
+  }
+
+  #deleteTrimmedRow(sequence: number): void {
+    const path = this.#trimmed.now.get(sequence);
+    assert(path !== undefined, "the sequences are those of the trimmed rows");
+    this.#delete(path, sequence);
+    this.#trimmed.set(sequence, undefined);
+  }
+
+  #forgetYoung(path: Path, sequence: number): void {
+    if (sequence > this.#through) this.#changeYoung(path, (rows) => rows.filter((row) => row.sequence !== sequence));
+  }
+
+  #changeYoung(path: Path, change: (rows: readonly VersionRow[]) => readonly VersionRow[]): void {
+    const before = this.#young.now.get(path) ?? [];
+    const after = change(before);
+    this.#young.set(path, after.length > 0 ? after : undefined);
+    this.#youngRows += after.length - before.length;
   }
 }
 
@@ -254,10 +248,4 @@ function sharedPrefix(a: string, b: string): string {
   let length = 0;
   while (length < a.length && a[length] === b[length]) length += 1;
   return a.slice(0, length);
-}
-
-function highest(rows: readonly PathRow[]): number | undefined {
-  let newest: number | undefined;
-  for (const { sequence } of rows) if (newest === undefined || sequence > newest) newest = sequence;
-  return newest;
 }

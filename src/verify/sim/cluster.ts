@@ -151,7 +151,7 @@ export class SimCluster {
    */
   get map(): ClusterMap {
     const stored = this.superHosts.flatMap(({ maps, isCopy }) => (isCopy ? [] : (maps.map ?? [])));
-    const adopted = this.dataHosts.flatMap(({ disk }) => disk.store.map() ?? []);
+    const adopted = this.dataHosts.flatMap(({ disk }) => disk.store.facts.map ?? []);
     return [...stored, ...adopted].reduce((newest, map) => (isNewerMap(map, newest) ? map : newest), this.firstMap);
   }
 

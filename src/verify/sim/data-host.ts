@@ -40,7 +40,7 @@ export async function dataNodeOn(boot: DataNodeBoot): Promise<DataNode> {
   const { place } = life;
   const store = storeOf(disk, life);
   const runs = beginRun(store, place);
-  const given = boot.supernode(store.map() !== undefined);
+  const given = boot.supernode(store.facts.map !== undefined);
   const supernodes = new SuperNodes(new MemoryControlDialer(network, place, life), [given], knownSuperNodes(store));
   const joined = {
     clusterId: disk.number === 0 ? "" : boot.clusterId,
@@ -53,12 +53,12 @@ export async function dataNodeOn(boot: DataNodeBoot): Promise<DataNode> {
     capacityBytes: CAPACITY_BYTES,
     version,
     format: boot.format,
-    mapGeneration: generationOf(store.map(), store.followed()),
-    mapVersion: store.map()?.version ?? 0,
+    mapGeneration: generationOf(store.facts.map, store.facts.followed),
+    mapVersion: store.facts.map?.version ?? 0,
     get logEnd() {
       return store.sequence; // read again for every request to join
     },
-    life: lifeOf(store.map(), store.followed()),
+    life: lifeOf(store.facts.map, store.facts.followed),
     runs,
     alone: false,
   };

@@ -128,7 +128,7 @@ export class Departures {
 
   /** The node reports that it stops. If the message arrives, the node counts as down at once. */
   #stops({ disk: { number, store } }: DataHost): void {
-    const { lineage, commits } = store;
+    const { facts, commits } = store;
     const { superHost, map } = this.#cluster;
     const load = { number, opsPerSec: 0, inFlight: 0 };
     const sizes = { usedBytes: 0, capacityBytes: 0, freeBytes: 1e9, catchingUp: 0, reads: 0, writes: 0 };
@@ -144,7 +144,7 @@ export class Departures {
       format: FORMAT_LEVEL,
       peers: [],
       leaving: true,
-      run: lineage.runs.at(-1)?.id ?? "",
+      run: facts.runs.at(-1)?.id ?? "",
       commits,
       ...sizes,
     };

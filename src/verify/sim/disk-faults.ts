@@ -91,9 +91,9 @@ export class DiskFaults {
     const chunks = disk.files
       .names()
       .filter((chunk) => others(chunkPartitionOf(map, chunk)).some(({ files }) => files.names().includes(chunk)));
-    const inline = disk.store
+    const inline = disk.store.rows
       .paths()
-      .flatMap((path) => disk.store.contents(path).map((random) => ({ path, random })))
+      .flatMap((path) => disk.store.rows.contents(path).map((random) => ({ path, random })))
       .filter(({ path, random }) =>
         others(partitionOf(map, path)).some(({ store }) => store.content(path, random) !== undefined),
       );
@@ -104,7 +104,7 @@ export class DiskFaults {
     if (chunk !== undefined) disk.files.flipBit(chunk, Math.floor(where * 64));
     else {
       const copy = pick(inline, which);
-      disk.store.flipBit(copy.path, copy.random, Math.floor(where * 16));
+      disk.store.rows.flipBit(copy.path, copy.random, Math.floor(where * 16));
     }
     return undefined;
   }

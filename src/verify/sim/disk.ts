@@ -86,8 +86,9 @@ export function storeOf({ store }: Disk, life: Life): NodeStore {
     get sequence() {
       return store.sequence;
     },
-    get lineage() {
-      return store.lineage;
+    addRun: (run, from) => store.addRun(run, from),
+    get facts() {
+      return store.facts;
     },
     get commits() {
       return store.commits;
@@ -95,17 +96,13 @@ export function storeOf({ store }: Disk, life: Life): NodeStore {
     changesAfter: (sequence, limit) => store.changesAfter(sequence, limit),
     pathsAfter: (after, limit) => store.pathsAfter(after, limit),
     held: (path) => store.held(path),
-    ceiling: () => store.ceiling(),
     erasures: () => store.erasures(),
     doomed: () => store.doomed(),
-    map: () => store.map(),
-    followed: () => store.followed(),
     cursor: (diskId) => store.cursor(diskId),
     rowsOfChunk: (chunk) => store.rowsOfChunk(chunk),
     rowsAfter: (after, through, limit) => store.rowsAfter(after, through, limit),
     rowsOf: (path) => store.rowsOf(path),
     chunksAfter: (after, limit) => store.chunksAfter(after, limit),
-    scrub: () => store.scrub(),
     flushTimes: store.flushTimes,
     usage: () => store.usage(),
     maintain: () => {

@@ -103,7 +103,7 @@ export class Faults {
     this.superNode.completeRecoveries();
     for (const host of dataHosts) {
       // It waits for a SuperNode that no longer exists, and knows no other. Whether it was admitted or not, it has no map.
-      if (host.node === undefined && host.disk.store.map() === undefined && superHosts.length > 1)
+      if (host.node === undefined && host.disk.store.facts.map === undefined && superHosts.length > 1)
         this.#cluster.kill(host, "kill");
       this.#processes.restart(host);
     }

@@ -29,7 +29,7 @@ interface Loss {
 /** All rows that a disk may lose while its process is dead. */
 export function possibleLosses(disk: Disk, view: DiskView): readonly Loss[] {
   const { store } = disk;
-  const files = store.paths().flatMap((path) => lossesOf(path, disk, othersOf(partitionOf(view.map, path), disk, view)));
+  const files = store.rows.paths().flatMap((path) => lossesOf(path, disk, othersOf(partitionOf(view.map, path), disk, view)));
   const chunks = store.chunksAfter("", Number.MAX_SAFE_INTEGER).flatMap(({ chunk }): Loss[] => {
     const others = othersOf(chunkPartitionOf(view.map, chunk), disk, view);
     const owners = store.rowsOfChunk(chunk).map(({ owner }) => owner);
@@ -59,20 +59,20 @@ function lossesOf(path: Path, { store }: Disk, others: readonly Disk[] | undefin
     );
   });
   return [
-    { what: `all of ${path}`, of: path, lose: () => store.loseFile(path) },
+    { what: `all of ${path}`, of: path, lose: () => store.rows.loseFile(path) },
     { what: `the accepted value of ${path}`, of: path, lose: () => loseAccepted(store, path) },
     ...contents.map(({ version, operation }) => ({
       what: `the content of ${path}@${version}`,
       of: path,
-      lose: () => store.loseContent(path, operation.random),
+      lose: () => store.rows.loseContent(path, operation.random),
     })),
   ];
 }
 
 /** The row below may only hold bytes of an earlier version. It has no head then, and must not count as accepted. */
 function loseAccepted(store: Disk["store"], path: Path): void {
-  store.loseAccepted(path);
-  if (store.register(path)?.head.length === 0) store.loseFile(path);
+  store.rows.loseAccepted(path);
+  if (store.register(path)?.head.length === 0) store.rows.loseFile(path);
 }
 
 /** The disks of a partition's other replicas. Undefined if this disk must not lose its data of the partition. */

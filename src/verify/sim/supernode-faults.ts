@@ -94,7 +94,7 @@ export class SuperNodeFaults {
     if (this.#cluster.superHosts.every(({ life }) => life === undefined)) this.#cluster.replaceSuperNode(this.#addresses());
     // New DataNodes may still wait for the SuperNode that ended. The operator gives them the address of the present one.
     for (const host of this.#cluster.dataHosts) {
-      if (host.life === undefined || host.disk.store.map() !== undefined) continue;
+      if (host.life === undefined || host.disk.store.facts.map !== undefined) continue;
       this.#cluster.kill(host, "kill");
       this.#cluster.startDataNode(host);
     }
@@ -126,7 +126,7 @@ export class SuperNodeFaults {
     if (superHosts.some(({ life, superNode }) => life !== undefined && superNode === undefined)) return;
     const { generation = 0, lives = [] } = superHost.maps.map ?? {};
     const isElsewhere = ({ disk }: DataHost): boolean => {
-      const followed = disk.store.followed();
+      const followed = disk.store.facts.followed;
       if (followed === undefined || followed.generation < generation) return false;
       return followed.generation > generation || !lives.some(({ id }) => id === followed.life);
     };

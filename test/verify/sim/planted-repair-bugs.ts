@@ -8,7 +8,7 @@ export const REPAIR_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "src/datanode/assemble.ts",
-        find: "mapDisk, store.followed());",
+        find: "mapDisk, store.facts.followed);",
         replace: "mapDisk);",
       },
     ],

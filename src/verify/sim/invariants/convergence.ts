@@ -42,7 +42,7 @@ export function disagreement(view: DiskView, paths: readonly Path[]): string | u
 export function unfinished(view: DiskView): string | undefined {
   const { map } = view;
   for (const { number } of map.nodes) {
-    const adopted = view.diskOfNode(number)?.store.map()?.partitions;
+    const adopted = view.diskOfNode(number)?.store.facts.map?.partitions;
     if (adopted !== undefined && !map.partitions.every((configuration, at) => configuration.number === adopted[at]?.number))
       return `${nodeName(number)} has not adopted the newest configurations`;
   }

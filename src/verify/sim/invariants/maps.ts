@@ -55,7 +55,7 @@ export class MapInvariants {
 
   /** Called when a DataNode begins to serve. */
   serves({ number, diskId, store }: Disk): void {
-    const map = store.map();
+    const map = store.facts.map;
     if (map !== undefined && hasShare(map, diskId)) this.#member(map.generation, number, diskId);
   }
 
