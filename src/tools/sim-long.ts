@@ -1,5 +1,5 @@
 /**
- * `npm run sim:long [SEEDS] [FIRST]`: simulates 100,000 clusters on all processors, in pieces of a few hundred seeds. Each
+ * `npm run sim:long [SEEDS] [FIRST]`: simulates 100,000 clusters on all processors, in pieces of a few minutes. Each
  * finished piece is a line of JSON in build/sim-long.jsonl, so an interrupted run continues when it is started again. Pieces
  * count as long as the simulated code is the same.
  *
@@ -12,7 +12,9 @@ import { sha256 } from "../base/checksum.ts";
 import { Exit } from "../base/errors.ts";
 import { ROOT } from "./repository.ts";
 
-const PIECE = 500;
+const PIECE = 2_000;
+/** The last compiler tier, which long-lived.ts turns off, pays here. Collector threads do not: no processor is free. */
+const ENGINE = { BUN_JSC_useFTLJIT: "1", BUN_JSC_useConcurrentGC: "0", BUN_JSC_numberOfGCMarkers: "1" };
 const BINARY = join(ROOT, "dist/qdfs");
 const RECIPE = "all";
 const FILE = join(ROOT, "build", "sim-long.jsonl");
@@ -45,7 +47,7 @@ function doneBefore(code: string): Piece[] {
 /** Runs one piece in a separate process. */
 async function run(first: number, code: string): Promise<Piece> {
   const command = [BINARY, "sim", "--seed", `${first}`, "--seeds", `${PIECE}`];
-  const env = { ...process.env, BUN_JSC_useFTLJIT: "1" }; // long-lived.ts turns it off, but here it pays: a fifth less time
+  const env = { ...process.env, ...ENGINE };
   const options = { cwd: ROOT, env, stdout: "pipe", stderr: "inherit" } as const;
   const child = Bun.spawn([...command, "--recipe", RECIPE, "--json", "-q"], options);
   const lines = (await new Response(child.stdout).text()).trim().split("\n");
