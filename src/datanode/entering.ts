@@ -53,6 +53,7 @@ export class Entering {
     const { maps, replica, self, witness } = this.#parts;
     if (nodeOf(maps.map, self).entering) await replica.write({ moved: true });
     await this.#greetOthers();
+    await this.#announceRun();
     await this.#fetchLacking();
     witness.serve();
     await this.#greetOthers();
@@ -81,6 +82,18 @@ export class Entering {
     const { maps, peers, self } = this.#parts;
     const others = maps.map.nodes.filter(({ number }) => number !== self);
     await Promise.all(others.map(({ number }) => peers.probe(number, PROBE_MS)));
+  }
+
+  /**
+   * Completes a tentative join (P33), so that the SuperNode chooses between two copies before the others record one. It may wait
+   * for a probe of its own. If it takes much longer, this node starts without it.
+   */
+  async #announceRun(): Promise<void> {
+    const { heartbeats, joined, maps, runtime, self } = this.#parts;
+    const { run } = nodeOf(maps.map, self);
+    if (this.#refusal !== undefined || !run || run.id === joined.runs.at(-1)?.id) return;
+    const announced = heartbeats.announceRun().catch((error) => this.end(error));
+    await Promise.race([announced, sleep(runtime.timers, 2 * PROBE_MS)]);
   }
 
   /** @throws QdfsError DISK_REFUSED */

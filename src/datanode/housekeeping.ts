@@ -39,10 +39,11 @@ export class Housekeeping {
   #cancel: Cancel = () => undefined;
   #lastMs = 0;
   #lastCatchUpMs = 0;
-  #freeBytes = 0;
+  #freeBytes: number;
 
   constructor(parts: HousekeepingParts) {
     this.#parts = parts;
+    this.#freeBytes = parts.files.freeBytes();
   }
 
   /** Of the disk. */

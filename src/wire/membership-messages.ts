@@ -47,6 +47,8 @@ export interface JoinRequest {
   readonly alone: boolean;
   /** `entering` from the map, once it has fetched what the others hold (P35). */
   readonly entered?: number;
+  /** It joins again after greeting the other DataNodes, if the map lacks its run (P33). */
+  readonly tentative?: boolean;
   /** When the newest file on its disk was written, Unix epoch; 0: it has none. */
   readonly writtenAtMs?: number;
   /** See Node. The same goes for `format`. */

@@ -66,6 +66,44 @@ describe("admission", () => {
     expect(await claims(2, { number: 0 })).toBe("undefined: undefined"); // no error
   });
 
+  describe("of a member that joins tentatively while another does not answer (P33)", () => {
+    async function restarted() {
+      const cluster = await ScriptedCluster.of(3);
+      const known = { ...joinRequest(cluster.node(2)), clusterId: cluster.superNode.map.clusterId, tentative: true };
+      const runAfterJoin = async (ids: string[], changes: Partial<JoinRequest> = {}) => {
+        const runs = ids.map((id) => ({ id, from: 0 }));
+        return (await cluster.until(cluster.superNode.join({ ...known, runs, ...changes }))).map.nodes[1]?.run?.id;
+      };
+      await runAfterJoin(["a"]);
+      cluster.node(3).reach = "unreachable";
+      return { cluster, runAfterJoin };
+    }
+
+    test("ends when it has greeted the others, or when all answer", async () => {
+      const { cluster, runAfterJoin } = await restarted();
+      expect(await runAfterJoin(["a", "b"])).toBe("a");
+      expect(await runAfterJoin(["a", "b"], { tentative: false })).toBe("b");
+      cluster.node(3).reach = cluster.node(1).reach;
+      expect(await runAfterJoin(["a", "b", "c"])).toBe("c");
+    });
+
+    test("leaves the place to the newest disk if the others refuse this one, and says why", async () => {
+      const { cluster, runAfterJoin } = await restarted();
+      await runAfterJoin(["a", "older"]);
+      const alarms = [{ kind: "refused", count: 1, words: ["it is an older copy"] }];
+      await refusal(cluster.superNode.heartbeat(heartbeat(2, { run: "older", leaving: true, alarms })));
+      const { events } = await cluster.superNode.events({ after: 0, sinceMs: 0, limit: 1 });
+      expect(events[0]).toMatchObject({ kind: "alarm-raised", node: 2 });
+      expect(await runAfterJoin(["a", "newest"], { tentative: false })).toBe("newest");
+    });
+
+    test("still needs the fence at another address (P35)", async () => {
+      const { cluster, runAfterJoin } = await restarted();
+      cluster.node(2).reach = "unreachable";
+      expect(await refusal(runAfterJoin(["a", "b"], { grpc: "elsewhere:1" }))).toMatch(/^CLUSTER_WAITING/);
+    });
+  });
+
   describe("of a member that returns at another address", () => {
     const run = (id: string, from: number) => ({ id, from });
 

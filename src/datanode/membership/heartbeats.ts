@@ -86,7 +86,7 @@ export class Heartbeats {
     } catch (error) {
       if (!(error instanceof QdfsError)) throw error;
       if (isExpelled(error)) this.#onRefused(error);
-      if (error.code === "NOT_ALLOWED" && !leaving) void this.#joinUnknown();
+      if (error.code === "NOT_ALLOWED" && !leaving) void this.announceRun();
       if (this.#lost && !leaving) void this.#askPeer();
       if (!this.#lost) this.#runtime.log.warn("the heartbeat to the SuperNode failed", { why: messageOf(error) });
       this.#lost = true;
@@ -103,9 +103,10 @@ export class Heartbeats {
   }
 
   /**
-   * The SuperNode does not know this run. Either it has not heard of the start yet, or another run has taken this node's place.
+   * Joins, because the map does not name this run. If another run has taken this node's place, the disk is refused. After any
+   * other failure, the next heartbeat tries again.
    */
-  async #joinUnknown(): Promise<void> {
+  async announceRun(): Promise<void> {
     try {
       await this.#joinAgain();
     } catch (error) {

@@ -1,7 +1,7 @@
 /** How a DataNode is admitted to its cluster. */
-import { codeOf, messageOf } from "../../base/errors.ts";
+import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import type { NodeStore } from "../../datanode-ports.ts";
-import type { Runtime } from "../../ports.ts";
+import type { Runtime, SuperNodeApi } from "../../ports.ts";
 import type { JoinReply, JoinRequest } from "../../wire/membership-messages.ts";
 import type { ClusterMap } from "../../wire/messages.ts";
 import { isAway, patiently, type SuperNodes } from "./supernodes.ts";
@@ -62,13 +62,15 @@ async function enter(runtime: Runtime, supernodes: SuperNodes, admission: Admiss
   const place = known.nodes.find(({ number }) => number === request.number);
   const hasMoved = place !== undefined && place.grpc !== request.grpc && !request.alone;
   if (hasMoved || place?.entering) return (await join(runtime, supernodes, request, known)).map;
+  const joinTentatively = (supernode: SuperNodeApi) => supernode.join({ ...request, tentative: true });
   try {
-    const reply = await supernodes.call((supernode) => supernode.join(request));
-    return reply.map;
+    return (await supernodes.call(joinTentatively)).map;
   } catch (error) {
     if (!isAway(error)) throw error;
+    // A start at another address may have changed the map, and ended before it could store it.
+    if (error instanceof QdfsError && error.details.moved) return (await join(runtime, supernodes, request, known)).map;
     runtime.log.warn("no SuperNode answers; serving with the stored cluster map");
-    void join(runtime, supernodes, request).catch(admission.onFatal);
+    void patiently(runtime, supernodes, joinTentatively).catch(admission.onFatal);
     return known;
   }
 }

@@ -13,7 +13,7 @@ import { type NodeNumber, nodeName } from "../../base/ids.ts";
 import { isAddress, isZone } from "../../base/units.ts";
 import { accountsIn, isOpen } from "../../cluster/accounts.ts";
 import { levelOf, tooOldWords } from "../../cluster/format-level.ts";
-import { areRuns, type Flaw, flawOf, flawWords, heardOf, isId } from "../../cluster/lineage.ts";
+import { areRuns, flawOf, flawWords, heardOf, isId } from "../../cluster/lineage.ts";
 import { isReplica, NO_ADDRESS } from "../../cluster/map.ts";
 import { isUntouched } from "../../cluster/snapshot.ts";
 import { standingOf } from "../../cluster/standing.ts";
@@ -74,7 +74,11 @@ export class Admission {
     const { map } = this.#maps;
     const { member, number } = this.#identify(map, request, enrolled);
     if (member !== undefined && member.grpc !== request.grpc) await this.#refuseTwin(member, request);
-    if (member !== undefined && !isUntouched(map, member)) await this.#refuseKnownFlaw(map, member, request);
+    if (member !== undefined && !isUntouched(map, member)) {
+      const haveAllAnswered = await this.#askWitnesses(map, member, request);
+      const newest = this.#maps.map;
+      if (!haveAllAnswered && mayPutOff(newest, member.number, request)) return { number: member.number, map: newest };
+    }
     const place = map.nodes.find((node) => node.grpc === request.grpc && node.number !== number);
     if (place !== undefined) await this.#refuseNeighbour(place);
     if (member !== undefined) await this.#maps.change((newest) => ({ map: this.#displaced(newest, request, enrolled) }));
@@ -114,17 +118,19 @@ export class Admission {
   /**
    * This SuperNode may have forgotten what it knew of the disk, or may never have known. So before the map names a new run, it
    * asks the other DataNodes. Otherwise an older copy would take the place of the disk, and then both would be refused.
+   * Returns false if an answer is missing.
    * @throws QdfsError DISK_REFUSED
    */
-  async #refuseKnownFlaw(map: ClusterMap, member: Node, { runs }: JoinRequest): Promise<void> {
-    if (runs.length === 0 || runs.at(-1)?.id === member.run?.id) return;
-    const others = map.nodes.filter(({ number, state }) => number !== member.number && state !== NodeState.DOWN);
-    const flawKnownTo = async (other: Node): Promise<Flaw | undefined> => {
-      const { heard } = (await this.#ask(other.grpc, member.number)) ?? {};
-      return heard?.diskId === member.diskId ? flawOf(believed(map, heard), runs) : undefined;
-    };
-    const flaw = (await Promise.all(others.map(flawKnownTo))).find((one) => one !== undefined);
-    if (flaw !== undefined) throw new QdfsError("DISK_REFUSED", flawWords(member, flaw));
+  async #askWitnesses(map: ClusterMap, member: Node, { runs }: JoinRequest): Promise<boolean> {
+    if (runs.length === 0 || runs.at(-1)?.id === member.run?.id) return true;
+    const others = map.nodes.filter(({ number }) => number !== member.number);
+    const ask = async ({ grpc, state }: Node) => (state === NodeState.DOWN ? undefined : await this.#ask(grpc, member.number));
+    const answers = await Promise.all(others.map(ask));
+    for (const answer of answers) {
+      const flaw = answer?.heard?.diskId === member.diskId ? flawOf(believed(map, answer.heard), runs) : undefined;
+      if (flaw !== undefined) throw new QdfsError("DISK_REFUSED", flawWords(member, flaw));
+    }
+    return !answers.includes(undefined);
   }
 
   /**
@@ -197,6 +203,17 @@ export class Admission {
       return undefined;
     }
   }
+}
+
+/**
+ * Whether the map can do without the new run until the DataNode has greeted the others itself (P33). At its old address, it may
+ * even start without a SuperNode. One that has moved needs its fence first (P35). An older program must keep the format level
+ * from rising.
+ */
+function mayPutOff({ nodes }: ClusterMap, number: NodeNumber, request: JoinRequest): boolean {
+  const member = nodes.find((node) => node.number === number);
+  if (!request.tentative || !member?.run) return false;
+  return member.grpc === request.grpc && !member.entering && levelOf(request) >= levelOf(member);
 }
 
 /** In a secure cluster, only what the disk's own DataNode has signed, because another one may have been broken into. */

@@ -42,7 +42,8 @@ export function fenceOf(map: ClusterMap, node: NodeNumber, adopted: ReadonlySet<
 
 /** @throws QdfsError CLUSTER_WAITING: the fence is not complete. The message says what an operator can do. */
 export function requireFence(node: Node, fence: Fence): void {
-  if (!fence.isPossible || fence.waitsFor.length > 0) throw new QdfsError("CLUSTER_WAITING", waitingWords(node, fence));
+  if (!fence.isPossible || fence.waitsFor.length > 0)
+    throw new QdfsError("CLUSTER_WAITING", waitingWords(node, fence), { moved: true });
 }
 
 function waitingWords({ number, grpc }: Node, { waitsFor, isPossible }: Fence): string {

@@ -79,16 +79,15 @@ export class Membership {
     return this.#seen(node);
   }
 
-  /** The disk of a member was refused when it wanted to join. */
-  refused({ number }: Node, why: string): void {
+  /** The disk of a member was refused when it wanted to join. Everybody sees `event`, so it has no text from a DataNode. */
+  refused({ number }: Node, why: string, event = why): void {
     this.#refusals.set(number, why);
-    this.#events.record("alarm-raised", number, why);
+    this.#events.record("alarm-raised", number, event);
   }
 
   /** Why the disk of this node was refused, here or by another DataNode; empty: it was not. */
   refusalWords(number: NodeNumber): string {
-    const { alarms = [] } = this.#watches.get(number)?.heartbeat ?? {};
-    return this.#refusals.get(number) ?? alarms.find(({ kind }) => kind === "refused")?.words.join("; ") ?? "";
+    return this.#refusals.get(number) ?? refusalIn(this.#watches.get(number)?.heartbeat) ?? "";
   }
 
   /**
@@ -155,9 +154,15 @@ export class Membership {
     if (node === undefined && map.gone?.some((gone) => gone.number === number)) throw removedForGood(number);
     if (node === undefined) throw new QdfsError("NOT_ALLOWED", `${nodeName(number)} is not a member of cluster ${map.clusterId}`);
     if (standingOf(node) === Standing.DEAD) throw declaredDead(number);
-    if (request.run !== "" && node.run && request.run !== node.run.id)
+    if (request.run !== "" && node.run && request.run !== node.run.id) {
+      const why = refusalIn(request);
+      if (why !== undefined && !this.#refusals.has(number))
+        this.refused(node, why, `a copy of the data directory of ${nodeName(number)} is refused`);
       throw new QdfsError("NOT_ALLOWED", `${nodeName(number)} was started again since it joined`);
-    this.#waiting.delete(number); // the old process is alive
+    }
+    // The member itself is alive. So the process that waits or was refused is a copy.
+    this.#waiting.delete(number);
+    this.#refusals.delete(number);
     this.#watch(node).heard(this.#runtime.clock.monotonicMs(), request);
     await this.#look([node]);
     const held = { ...map, generation: request.mapGeneration, version: request.mapVersion };
@@ -287,6 +292,11 @@ export class Membership {
 function standingOfReturned(node: Node): Standing {
   const standing = standingOf(node);
   return standing === Standing.REPLACED ? Standing.MEMBER : standing;
+}
+
+/** Why another DataNode has refused the disk of the sender. */
+function refusalIn(heartbeat: HeartbeatRequest | undefined): string | undefined {
+  return heartbeat?.alarms.find(({ kind }) => kind === "refused")?.words.join("; ");
 }
 
 function isHeld({ held }: Node): boolean {

@@ -12,8 +12,8 @@ export interface DetectionObserver {
   mapped(map: ClusterMap): void;
   /** This run of a DataNode was admitted, or has joined again. `atMs`: when it asked. */
   joined(node: NodeNumber, run: string, atMs: number): void;
-  /** The DataNode has said that it stops. */
-  left(node: NodeNumber): void;
+  /** This run of a DataNode has said that it stops. */
+  left(node: NodeNumber, run: string): void;
   /** A heartbeat was answered. `atMs`: when it arrived. The answer may have waited for a map to be stored. */
   heard(node: NodeNumber, atMs: number): void;
 }
@@ -29,13 +29,15 @@ export function watchedSuperNode(
     join: async (request, caller?: Caller) => {
       const atMs = clock.monotonicMs();
       const reply = await superNode.join(request, caller);
-      const isEntering = reply.map.nodes.find(({ number }) => number === reply.number)?.entering;
-      if (counts() && !isEntering) observer.joined(reply.number, request.runs.at(-1)?.id ?? "", atMs);
+      const member = reply.map.nodes.find(({ number }) => number === reply.number);
+      const run = request.runs.at(-1)?.id ?? "";
+      const isAdmitted = !member?.entering && (member?.run?.id ?? "") === run;
+      if (counts() && isAdmitted) observer.joined(reply.number, run, atMs);
       return reply;
     },
     heartbeat: async (request, caller?: Caller) => {
       const atMs = clock.monotonicMs();
-      if (request.leaving && counts()) observer.left(request.load.number);
+      if (request.leaving && counts()) observer.left(request.load.number, request.run);
       const reply = await superNode.heartbeat(request, caller);
       if (!request.leaving && counts()) observer.heard(request.load.number, atMs);
       return reply;

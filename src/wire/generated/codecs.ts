@@ -2054,7 +2054,7 @@ function writeFollowReply(w: DirectWriter, m: Message): void {
   if (m.diskId != null) w.uint32(26).string(m.diskId);
 }
 function readJoinRequest(r: StrictReader, outer: number): Message {
-  const m: Message = { clusterId: "", number: 0, diskId: "", grpc: "", http: "", zone: "", weight: 0, capacityBytes: 0, version: "", mapGeneration: 0, mapVersion: 0, logEnd: 0, runs: [], alone: false, writtenAtMs: 0, life: "", entered: 0, hostId: "", format: 0 };
+  const m: Message = { clusterId: "", number: 0, diskId: "", grpc: "", http: "", zone: "", weight: 0, capacityBytes: 0, version: "", mapGeneration: 0, mapVersion: 0, logEnd: 0, runs: [], alone: false, writtenAtMs: 0, life: "", entered: 0, hostId: "", format: 0, tentative: false };
   while (r.pos < r.len) {
     const tag = r.uint32();
     switch (tag) {
@@ -2077,6 +2077,7 @@ function readJoinRequest(r: StrictReader, outer: number): Message {
       case 112: m.entered = r.uint64(); break;
       case 98: m.hostId = r.string(); break;
       case 152: m.format = r.uint32(); break;
+      case 160: m.tentative = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -2103,6 +2104,7 @@ function writeJoinRequest(w: DirectWriter, m: Message): void {
   if (m.mapVersion != null) w.uint32(136).uint64(m.mapVersion);
   if (m.logEnd != null) w.uint32(144).uint64(m.logEnd);
   if (m.format != null) w.uint32(152).uint32(m.format);
+  if (m.tentative != null) w.uint32(160).bool(m.tentative);
 }
 function readJoinReply(r: StrictReader, outer: number): Message {
   const m: Message = { number: 0, map: null };

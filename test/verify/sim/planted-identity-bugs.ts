@@ -52,12 +52,19 @@ export const IDENTITY_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "src/supernode/membership/admission.ts",
-        find: "if (member !== undefined && !isUntouched(map, member)) await",
-        replace: "if (member === undefined) await",
+        find: "if (member !== undefined && !isUntouched(map, member)) {",
+        replace: "if (false) {",
       },
     ],
     recipe: "copies",
     seed: 50_001,
+  },
+  {
+    name: "run-named-too-soon",
+    wrong: "the map names the run of an older copy although those who know better have not answered (P33)",
+    edits: [{ file: "src/datanode/membership/joining.ts", find: "tentative: true", replace: "tentative: false" }],
+    recipe: "copies",
+    seed: 1_068_494,
   },
   {
     name: "two-lives",

@@ -14,7 +14,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
       { file: "src/register/counter.ts", find: "Math.max(counter, this.#current) + CEILING_STEP", replace: "CEILING_STEP * 4" },
     ],
     recipe: "crashes",
-    seed: 50_109,
+    seed: 50_139,
   },
   {
     name: "eviction-without-floor",

@@ -338,4 +338,9 @@ export const FAILED_SEEDS: readonly FailedSeed[] = [
     recipe: "garbage",
     why: "a get of a large file that was overwritten again and again said that there is no such file",
   },
+  {
+    seed: 1_068_494,
+    recipe: "copies",
+    why: "the SuperNode was cut off from those that knew a disk, admitted an older copy, and then refused the newest",
+  },
 ];

@@ -75,8 +75,10 @@ export class DetectionInvariants implements DetectionObserver {
     this.#present(node, seen, atMs);
   }
 
-  left(node: NodeNumber): void {
-    this.#of(node).away = true;
+  /** The SuperNode does not listen to a run that its map does not name. */
+  left(node: NodeNumber, run: string): void {
+    const named = this.#map?.nodes.find(({ number }) => number === node)?.run;
+    if (!named || named.id === run) this.#of(node).away = true;
   }
 
   heard(node: NodeNumber, atMs: number): void {
