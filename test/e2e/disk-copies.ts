@@ -14,7 +14,7 @@ import { RegisterLoad } from "./register-load.ts";
 
 const WHOLE_MS = 300_000;
 /** What every refusal ends with. */
-const ADVICE = /DISK_REFUSED.*with an empty data directory/;
+const ADVICE = /DISK_REFUSED.*with an empty (data )?directory: it then joins/;
 
 interface Common {
   /** Index of the DataNode whose directory it is. */
@@ -133,7 +133,8 @@ class Stage {
     const dir = this.#dirOf(loser);
     const { stderr } = await fails(this.#cluster, Exit.DENIED, ["datanode", "--port", "0", "--http-port", "0", "--data", dir]);
     if (!ADVICE.test(stderr)) throw new Error(`the message does not say what to do: ${stderr}`);
-    if (variant.kind === "put back" && variant.isSuperNodeUp)
+    // A SuperNode keeps its alarms in memory.
+    if (variant.kind === "put back" && variant.isSuperNodeUp && variant.dies !== "the SuperNode")
       await this.#cluster.waitFor(({ alarms }) => alarms.some((alarm) => alarm.includes("is refused")));
     rmSync(dir, { recursive: true });
     const hasPresent = variant.kind === "put back" && variant.hasPresent;
