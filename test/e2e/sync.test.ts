@@ -144,10 +144,11 @@ test("a sync deletes nothing if the source is missing, empty or no directory, or
   expect(readFileSync(join(local, "a"), "utf8")).toBe("a");
 
   const unmounted = join(files.path, "unmounted");
-  mkdirSync(unmounted);
+  mkdirSync(join(unmounted, "lost+found"), { recursive: true });
   const emptied = await cluster.run(["sync", "--delete", unmounted, "qdfs:/t"]);
   expect([emptied.exit, emptied.stderr.includes("nothing was deleted")]).toEqual([7, true]);
   await cluster.ok(["sync", "--delete", unmounted, "qdfs:/empty"]);
+  await cluster.ok(["rm", "-r", "/t/lost+found"]);
 
   await cluster.ok(["sync", local, "qdfs:/t/more"]);
   rmSync(join(local, "a"));
@@ -179,4 +180,47 @@ test("a sync refuses a target that is a file, and one that overlaps with the sou
     "/t/a",
     "/t/d/a",
   ]);
+});
+
+test("a file replaces a link whose target is the same text, and is not deleted with it", async () => {
+  using files = scratch();
+  const name = join(files.path, "a");
+  symlinkSync("text", name);
+  await cluster.ok(["sync", files.path, "qdfs:/t"]);
+  rmSync(name);
+  writeFileSync(name, "text");
+  for (const flags of [["--dry-run"], []]) {
+    const rows = await cluster.rows<Row>(["sync", "--delete", ...flags, files.path, "qdfs:/t"]);
+    expect(rows.flatMap(({ action }) => action ?? [])).toEqual(["put"]);
+  }
+  await cluster.ok(["diff", files.path, "qdfs:/t"]);
+});
+
+test("what is behind a link to a directory is neither changed nor taken for a part of the tree", async () => {
+  using files = scratch();
+  const [local, outside] = [join(files.path, "local"), join(files.path, "outside")];
+  for (const directory of [join(local, "d"), outside]) {
+    mkdirSync(directory, { recursive: true });
+    writeFileSync(join(directory, "x"), "the same");
+  }
+  utimesSync(join(outside, "x"), 1, 1);
+  await cluster.ok(["sync", local, "qdfs:/t"]);
+  rmSync(join(local, "d"), { recursive: true });
+  symlinkSync(outside, join(local, "d"));
+  expect((await cluster.run(["sync", "qdfs:/t", local])).exit).toBe(7);
+  expect(statSync(join(outside, "x")).mtimeMs).toBe(1_000);
+  await cluster.ok(["sync", "--delete", local, "qdfs:/t"]);
+  await cluster.ok(["diff", local, "qdfs:/t"]);
+});
+
+test("patterns tell upper from lower case, and --checksum notices the mode of a directory", async () => {
+  using files = scratch();
+  const [local, back] = [join(files.path, "local"), join(files.path, "back")];
+  mkdirSync(join(local, "d"), { recursive: true, mode: 0o755 });
+  for (const name of ["a.TMP", "b.tmp"]) writeFileSync(join(local, "d", name), name);
+  await cluster.ok(["sync", "--exclude", "*.tmp", local, "qdfs:/t"]);
+  chmodSync(join(local, "d"), 0o700);
+  await cluster.ok(["sync", "--checksum", "--exclude", "*.tmp", local, "qdfs:/t"]);
+  await cluster.ok(["sync", "qdfs:/t", back]);
+  expect([readdirSync(join(back, "d")), statSync(join(back, "d")).mode & 0o777]).toEqual([["a.TMP"], 0o700]);
 });

@@ -28,7 +28,7 @@ export class SyncCommand extends ClientCommand {
 
       Each file is replaced at once; all of them together are not. If it is interrupted, run the same command again to continue.
 
-      --delete deletes nothing if a file could not be copied, or if there is nothing in SOURCE: perhaps a disk is not mounted.
+      --delete deletes nothing if a file could not be copied, or if there is no file in SOURCE: perhaps a disk is not mounted.
 
       Patterns are those of .gitignore. What they leave out is neither copied nor deleted. With --include alone, only files that
       match take part.

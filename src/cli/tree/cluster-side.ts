@@ -4,7 +4,7 @@ import { joinPath, ROOT } from "../../base/path.ts";
 import { markerOf, unmarked } from "../../base/register-name.ts";
 import type { Client } from "../../client/connect.ts";
 import type { GetOptions, PutOptions } from "../../client/types.ts";
-import type { ListEntry } from "../../wire/messages.ts";
+import { Kind, type ListEntry } from "../../wire/messages.ts";
 import { author } from "../base-command.ts";
 import { type FileFacts, uploadOptions } from "../local/local-source.ts";
 import { getRow, putRow } from "../output/file-rows.ts";
@@ -111,7 +111,7 @@ export class ClusterSide implements TreeSide {
       }
     }
     const version = await this.#current(kind === "directory" ? markerOf(path) : path);
-    return version && { ...version, name, kind, place: path };
+    return version && { ...version, name, kind: kindOf(kind === "directory", version.kind === Kind.LINK), place: path };
   }
 
   /** The marker of the directory itself, which no listing of it has. */
@@ -123,7 +123,7 @@ export class ClusterSide implements TreeSide {
   }
 
   #itemOf({ path, directory, link, sizeBytes, modifiedAtMs, version, checksum }: ListEntry): TreeItem {
-    const kind = directory ? "directory" : link ? "link" : "file";
+    const kind = kindOf(directory, link);
     const place = unmarked(path);
     const name = nameBelow(this.#root, place);
     return { name, kind, place, sizeBytes, modifiedAtMs, version, checksum };
@@ -165,4 +165,8 @@ export class ClusterSide implements TreeSide {
   }
 
   async finish(): Promise<void> {}
+}
+
+function kindOf(isDirectory: boolean, isLink: boolean): TreeItem["kind"] {
+  return isDirectory ? "directory" : isLink ? "link" : "file";
 }

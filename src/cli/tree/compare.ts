@@ -19,9 +19,9 @@ async function isSameContent(side: TreeSide, item: TreeItem, other: TreeSide, ot
   return (await checksum(side, item)) === (await checksum(other, otherItem));
 }
 
-/** Whether two files have the same permission bits, as far as they are known. */
-async function isSameMode(side: TreeSide, item: TreeItem, other: TreeSide, otherItem: TreeItem): Promise<boolean> {
-  if (item.kind !== "file") return true;
+/** Whether two items have the same permission bits, as far as they are known. */
+export async function isSameMode(side: TreeSide, item: TreeItem, other: TreeSide, otherItem: TreeItem): Promise<boolean> {
+  if (item.kind === "link") return true;
   const [mode, otherMode] = await Promise.all([modeOf(side, item), modeOf(other, otherItem)]);
   return ((mode ^ otherMode) & ~SET_ID_BITS) === 0 || mode === 0 || otherMode === 0;
 }
@@ -45,6 +45,7 @@ export async function actionFor(
   existing: TreeItem,
   same: Sameness,
 ): Promise<"skip" | "touch" | "copy"> {
+  if (item.kind !== existing.kind) return "copy";
   const isSameTime = item.modifiedAtMs === existing.modifiedAtMs;
   if (same === "time" && isSameTime && item.sizeBytes === existing.sizeBytes) return "skip";
   if (!(await isSameContent(source, item, target, existing))) return "copy";

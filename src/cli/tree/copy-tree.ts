@@ -10,7 +10,7 @@ import { CHUNK_BYTES_DEFAULT, FILES_IN_FLIGHT } from "../../limits.ts";
 import { adviseIfInterrupted, RUN_AGAIN } from "../entry/signals.ts";
 import { type Output, sayIncomplete } from "../output/output.ts";
 import { type Progress, startProgress } from "../output/progress.ts";
-import { actionFor, type Pair, pairs, type Sameness } from "./compare.ts";
+import { actionFor, isSameMode, type Pair, pairs, type Sameness } from "./compare.ts";
 import { extras } from "./extras.ts";
 import { withLocalNames } from "./local-names.ts";
 import type { Sides, TreeItem } from "./side.ts";
@@ -81,8 +81,10 @@ async function copy(job: Job, items: AsyncIterable<TreeItem>): Promise<void> {
 }
 
 /** A local directory is always written, because copying into it changes its time. */
-async function copyDirectory({ target, writer }: Job, { item, existing }: Pair): Promise<void> {
-  if (target.isLocal || item.modifiedAtMs !== existing?.modifiedAtMs) await writer.copyDirectory(item);
+async function copyDirectory({ source, target, options, writer }: Job, { item, existing }: Pair): Promise<void> {
+  const isUnchanged = !target.isLocal && item.modifiedAtMs === existing?.modifiedAtMs;
+  if (isUnchanged && (options.same !== "content and mode" || (await isSameMode(source, item, target, existing)))) return;
+  await writer.copyDirectory(item);
 }
 
 async function copyFile(job: Job, { item, existing }: Pair): Promise<void> {
@@ -108,7 +110,7 @@ async function mirror(job: Job): Promise<void> {
   let isSourceEmpty = true;
   async function* unobstructed(): AsyncIterable<TreeItem> {
     for await (const item of sourceItems(job)) {
-      if (item.name !== "") isSourceEmpty = false;
+      if (item.kind !== "directory") isSourceEmpty = false; // even a new disk has lost+found
       const obstacle = writer.obstacle(item);
       if (obstacle === undefined) yield item;
       else obstacles.add(obstacle);

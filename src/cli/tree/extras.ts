@@ -4,7 +4,7 @@ import type { OnFailure, Sides, TreeItem, TreeSide } from "./side.ts";
 
 /**
  * Asks the source again about each item, because it may have come since the copy.
- * @throws QdfsError at the first extra item, if the source was empty or its listing is incomplete
+ * @throws QdfsError at the first extra item, if the source had no file or its listing is incomplete
  */
 export async function* extras(sides: Sides, wasSourceEmpty: boolean, failed: OnFailure): AsyncIterable<TreeItem> {
   const { source, target } = sides;
@@ -31,5 +31,5 @@ async function lacks(source: TreeSide, item: TreeItem, failed: OnFailure): Promi
 function emptySource({ source, target }: Sides): QdfsError {
   const code = source.isLocal ? "LOCAL_FILE" : "NOT_FOUND";
   const hint = `if that is right, delete what is in ${target.placeOf("")} yourself`;
-  return new QdfsError(code, `nothing was deleted, because nothing was found in ${source.placeOf("")}`, { hint });
+  return new QdfsError(code, `nothing was deleted, because no file was found in ${source.placeOf("")}`, { hint });
 }

@@ -10,7 +10,7 @@ export type Ignored = (item: Pick<TreeItem, "name" | "kind">) => boolean;
  */
 export function ignoredBy(excluded: readonly string[], included: readonly string[]): Ignored {
   if (excluded.length + included.length === 0) return () => false;
-  const rules = ignore({ allowRelativePaths: true }); // in a cluster, names may begin with "../"
+  const rules = ignore({ ignorecase: false, allowRelativePaths: true }); // in a cluster, names may begin with "../"
   if (excluded.length === 0) {
     rules.add(included);
     return (item) => item.kind !== "directory" && !rules.ignores(keyOf(item));

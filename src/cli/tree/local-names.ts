@@ -35,7 +35,7 @@ export async function* withLocalNames(
         if (item.name.startsWith(file.name)) still.push(file);
         else yield file;
       } else if (renamed === undefined) {
-        leaveOut(file, "a directory has the same name; get it with --collisions rename");
+        leaveOut(file, "a directory has the same name; `qdfs get -r --collisions rename` gets both");
       } else {
         const name = freeName(file.name + RENAMED);
         renamed(file, name);

@@ -8,7 +8,7 @@ import { restoreFacts, writeLink, writeLocalFile, writeSmallFile } from "../loca
 import { LocalTree, placeBelow } from "../local/local-tree.ts";
 import type { Ignored } from "./ignored.ts";
 import { Irregular } from "./irregular.ts";
-import type { OnFailure, Read, TreeItem, TreeSide } from "./side.ts";
+import { keyOf, type OnFailure, type Read, type TreeItem, type TreeSide } from "./side.ts";
 import { itemAt, type Named, walk, walkNamed } from "./walk.ts";
 
 export interface LocalSideOptions {
@@ -27,7 +27,7 @@ export class LocalSide implements TreeSide {
   readonly #options: LocalSideOptions;
   readonly #tree: LocalTree;
   readonly #irregular = new Irregular();
-  /** The last directory for which `obstacle` has found nothing. */
+  /** The last directory for which `#obstacleAbove` has found nothing. */
   #unobstructed = "";
   /** The directory that `items` has listed. */
   #listed: string | undefined;
@@ -58,29 +58,39 @@ export class LocalSide implements TreeSide {
     return walk(this.#root, options);
   }
 
-  async find({ name, kind }: TreeItem): Promise<TreeItem | undefined> {
+  async find(item: TreeItem): Promise<TreeItem | undefined> {
+    const found = this.#itemNamed(item.name);
+    if (found !== undefined && keyOf(found) === keyOf(item)) return found;
+    // If the whole directory has gone, all files are missing. That must not delete anything elsewhere.
+    if (this.#listed !== undefined && identityOf(this.#root) !== this.#listed)
+      throw localFailure(this.#root, "it was moved, replaced or unmounted meanwhile");
+    return undefined;
+  }
+
+  #itemNamed(name: string): TreeItem | undefined {
+    const { follow = false } = this.#options;
     const file = this.placeOf(name);
+    if (!follow && this.#obstacleAbove(name) !== undefined) return undefined; // what is behind a link is not in this tree
     try {
-      const found = itemAt(file, name, name === "" || (this.#options.follow ?? false));
-      return found.kind === kind ? found : undefined;
+      return itemAt(file, name, name === "" || follow);
     } catch (error) {
-      if (!isMissing(error)) throw asLocalFailure(error, file);
-      // If the whole directory has gone, all files are missing. That must not delete anything elsewhere.
-      if (this.#listed !== undefined && identityOf(this.#root) !== this.#listed)
-        throw localFailure(this.#root, "it was moved, replaced or unmounted meanwhile");
-      return undefined;
+      if (isMissing(error)) return undefined;
+      throw asLocalFailure(error, file);
     }
   }
 
   obstacle({ name, kind }: TreeItem): string | undefined {
+    return this.#obstacleAbove(name) ?? (name !== "" && this.#isOther(name, kind) ? name : undefined);
+  }
+
+  /** The file or link that is in the place of a directory above this name. */
+  #obstacleAbove(name: string): string | undefined {
     const above = directoriesAbove(name);
     const parent = above.at(-1) ?? "";
-    if (parent !== this.#unobstructed) {
-      const file = above.find((directory) => this.#isOther(directory, "directory"));
-      if (file !== undefined) return file;
-      this.#unobstructed = parent;
-    }
-    return name !== "" && this.#isOther(name, kind) ? name : undefined;
+    if (parent === this.#unobstructed) return undefined;
+    const obstacle = above.find((directory) => this.#isOther(directory, "directory"));
+    if (obstacle === undefined) this.#unobstructed = parent;
+    return obstacle;
   }
 
   /** Whether there is a directory instead of a file, or the other way round. If nobody can tell, `find` says why. */

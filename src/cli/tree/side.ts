@@ -46,7 +46,10 @@ export interface TreeSide {
   readonly irregular: string;
   /** The top and everything below it, in byte order of `keyOf`. What cannot be read is reported, and the rest follows. */
   items(failed: OnFailure): AsyncIterable<TreeItem>;
-  /** The item of the same name and kind. Calls come one after the other, in the order of `items`. */
+  /**
+   * The item with the same key (`keyOf`), so a link may be found for a file. Calls come one after the other, in the order of
+   * `items`.
+   */
   find(item: TreeItem): Promise<TreeItem | undefined>;
   /**
    * The name of what must be deleted before the item can be written: a file in place of a directory, or the other way round. A
