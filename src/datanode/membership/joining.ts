@@ -43,7 +43,7 @@ export interface Admission {
  */
 export async function admit(runtime: Runtime, supernodes: SuperNodes, admission: Admission): Promise<ClusterMap> {
   try {
-    return await enter(runtime, supernodes, admission);
+    return await firstMap(runtime, supernodes, admission);
   } catch (error) {
     if (codeOf(error) === "DISK_REFUSED")
       await admission.store.commit({ accepts: [], trims: [], chunks: [], droppedChunks: [], refused: messageOf(error) });
@@ -51,7 +51,7 @@ export async function admit(runtime: Runtime, supernodes: SuperNodes, admission:
   }
 }
 
-async function enter(runtime: Runtime, supernodes: SuperNodes, admission: Admission): Promise<ClusterMap> {
+async function firstMap(runtime: Runtime, supernodes: SuperNodes, admission: Admission): Promise<ClusterMap> {
   const { request, store } = admission;
   const known = store.facts.map;
   if (known === undefined) {
@@ -60,8 +60,10 @@ async function enter(runtime: Runtime, supernodes: SuperNodes, admission: Admiss
     return reply.map;
   }
   const place = known.nodes.find(({ number }) => number === request.number);
+  // A new address needs no fence if the old process has certainly ended (`alone`). `entering`: a move is not complete yet.
   const hasMoved = place !== undefined && place.grpc !== request.grpc && !request.alone;
   if (hasMoved || place?.entering) return (await join(runtime, supernodes, request, known)).map;
+  // The SuperNode may leave this run out of the map until the other DataNodes have seen its disk (P33).
   const joinTentatively = (supernode: SuperNodeApi) => supernode.join({ ...request, tentative: true });
   try {
     return (await supernodes.call(joinTentatively)).map;

@@ -2,6 +2,8 @@
  * Catching up: a replica that was away asks each peer what has changed since it last asked, and fetches what it missed. A
  * value that the peer knows to be chosen is learned as it is. Any other value is settled, which also writes it here. This runs at
  * the start, when a peer comes back, after this process was suspended, and occasionally when there is little load.
+ *
+ * A DataNode that has moved catches up in the same way before its first vote (`enter`, P35).
  */
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName, type Path } from "../../base/ids.ts";
@@ -38,8 +40,8 @@ export class CatchUp {
   readonly #replica: Replica;
   readonly #reconciler: Reconciler;
   readonly #freshness: Freshness;
-  /** Called for each file whose current value was fetched. Earlier versions of it may be missing here. */
-  readonly #taken: (path: Path) => Promise<void>;
+  /** Called for each file whose current value was fetched. Its earlier versions are left to file-repair.ts. */
+  readonly #onFetched: (path: Path) => Promise<void>;
   readonly #running = new Map<NodeNumber, Promise<boolean>>();
   readonly #behind = new Map<NodeNumber, number>();
   /** Peers whose last run failed. */
@@ -58,7 +60,7 @@ export class CatchUp {
     replica: Replica;
     reconciler: Reconciler;
     freshness: Freshness;
-    taken: (path: Path) => Promise<void>;
+    onFetched: (path: Path) => Promise<void>;
   }) {
     this.#runtime = parts.runtime;
     this.#store = parts.store;
@@ -67,7 +69,7 @@ export class CatchUp {
     this.#replica = parts.replica;
     this.#reconciler = parts.reconciler;
     this.#freshness = parts.freshness;
-    this.#taken = parts.taken;
+    this.#onFetched = parts.onFetched;
   }
 
   /** Known changes at the peers that are still to be checked; 0 when no run is under way. */
@@ -96,7 +98,7 @@ export class CatchUp {
    * Catches up with every peer. Resolves when each log was read to the end that it had at the start, or the peer did not answer.
    */
   async all(): Promise<void> {
-    for (const path of this.#takenEntering.splice(0)) await this.#taken(path);
+    for (const path of this.#takenEntering.splice(0)) await this.#onFetched(path);
     const others = this.#maps.map.nodes.filter(({ number }) => number !== this.#maps.self);
     await Promise.all(others.map(({ number }) => this.with(number)));
   }
@@ -271,7 +273,7 @@ export class CatchUp {
 
   async #take(peer: NodeNumber, path: Path): Promise<void> {
     await this.#reconciler.takeFrom(peer, path, this.#isEntering ? peer : this.#maps.self);
-    if (!this.#isEntering) await this.#taken(path);
+    if (!this.#isEntering) await this.#onFetched(path);
     else if (this.#takenEntering.length < SUSPECTED_FILES_MAX) this.#takenEntering.push(path);
   }
 }

@@ -202,41 +202,54 @@ export class FileRepair {
 
   // ------------------------------------------------------------------------------------------------------ register
 
-  /** Brings the register up to date with the other replicas, and repairs its head. */
+  /** Brings the register up to date with the other replicas, and repairs its head. Returns what is left. */
   async #register(path: Path, configuration: Configuration, deep: boolean): Promise<Found[]> {
-    const { copyFaults, maps, peers, reconciler, replica, runtime } = this.#parts;
-    const damaged = await this.#headDamage(path);
-    const compares = deep || this.#openOf(path).some(({ what }) => what === "head"); // else nothing shows whether it is repaired
-    const want = compares || damaged !== undefined ? Want.HEAD : Want.BALLOT;
-    const others = await otherCopies(peers, path, configuration, want);
-    const own = replica.accepted(path).ballot;
+    const damage = await this.#headDamage(path);
+    const openHeads = () => this.#openOf(path).filter(({ what }) => what === "head");
+    const compares = deep || openHeads().length > 0; // only a comparison shows that a head is right again
+    const want = compares || damage !== undefined ? Want.HEAD : Want.BALLOT;
+    const others = await otherCopies(this.#parts.peers, path, configuration, want);
     const [best] = others;
-    if (best === undefined) {
-      if (damaged !== undefined) return [this.#note(path, { what: "head", name: "", why: damaged })];
-      // Nobody can say now whether the value here is outdated or differs. If it did before, it still does.
-      const isAlone = replicasOf(configuration).length === 1;
-      return this.#openOf(path).filter(({ what }) => !isAlone && what !== "content");
-    }
-    if (compareBallots(best.ballot, own) > 0) {
-      if (roleIn(configuration, maps.self) === "joining") return [];
-      if ((await absenceHere(this.#parts, { path, peer: best.node, ballot: best.ballot })) === "erased") return [];
-      await sleep(runtime.timers, CATCH_UP_GRACE_MS); // a write under way arrives by itself
-      if (compareBallots(best.ballot, replica.accepted(path).ballot) <= 0) return [];
-      const behind = this.#note(path, { what: "version", name: "", why: "another replica holds a newer value" });
-      await reconciler.takeFrom(best.node, path);
-      const took = compareBallots(best.ballot, replica.accepted(path).ballot) <= 0;
-      if (!took) return [behind];
-      copyFaults.repaired({ path, ...behind });
-      return [];
-    }
-    const wrong = damaged ?? (compares ? this.#differs(path, others) : undefined);
+    if (best === undefined) return this.#withoutOthers(path, configuration, damage);
+    if (this.#isBehind(path, best)) return await this.#takeNewer(path, configuration, best);
+    const why = damage ?? (compares ? this.#differs(path, others) : undefined);
+    if (why !== undefined) return await this.#replaceHead(path, configuration, others, why);
     // Too few may have answered to outvote a head that is known to be wrong. It is right if another replica has the same.
-    if (wrong === undefined) return this.#agrees(path, others) ? [] : this.#openOf(path).filter(({ what }) => what === "head");
-    const found = this.#note(path, { what: "head", name: "", why: wrong });
-    if (!(await reconciler.replaceHead(path, configuration, own, others)) || (await this.#headDamage(path)) !== undefined)
-      return [found];
-    copyFaults.repaired({ path, ...found });
-    return [];
+    return this.#agrees(path, others) ? [] : openHeads();
+  }
+
+  /** Nobody can say now whether the value here is outdated or differs. If it did before, it still does. */
+  #withoutOthers(path: Path, configuration: Configuration, damage: string | undefined): Found[] {
+    if (damage !== undefined) return [this.#note(path, { what: "head", name: "", why: damage })];
+    return replicasOf(configuration).length === 1 ? [] : this.#openOf(path).filter(({ what }) => what !== "content");
+  }
+
+  #isBehind(path: Path, { ballot }: OtherCopy): boolean {
+    return compareBallots(ballot, this.#parts.replica.accepted(path).ballot) > 0;
+  }
+
+  /** To lack a value is no fault if a migration brings it, if it was erased here, or if its write is still under way. */
+  async #takeNewer(path: Path, configuration: Configuration, newer: OtherCopy): Promise<Found[]> {
+    if (roleIn(configuration, this.#self) === "joining") return [];
+    if ((await absenceHere(this.#parts, { path, peer: newer.node, ballot: newer.ballot })) === "erased") return [];
+    await sleep(this.#parts.runtime.timers, CATCH_UP_GRACE_MS);
+    if (!this.#isBehind(path, newer)) return [];
+    const found = this.#note(path, { what: "version", name: "", why: "another replica holds a newer value" });
+    await this.#parts.reconciler.takeFrom(newer.node, path);
+    return this.#leftOf(path, found, !this.#isBehind(path, newer));
+  }
+
+  async #replaceHead(path: Path, configuration: Configuration, others: readonly OtherCopy[], why: string): Promise<Found[]> {
+    const { reconciler, replica } = this.#parts;
+    const found = this.#note(path, { what: "head", name: "", why });
+    const isReplaced = await reconciler.replaceHead(path, configuration, replica.accepted(path).ballot, others);
+    return this.#leftOf(path, found, isReplaced && (await this.#headDamage(path)) === undefined);
+  }
+
+  /** Ends the alarm of a repaired finding at once, because the rest of the check may fail. */
+  #leftOf(path: Path, found: Found, isRepaired: boolean): Found[] {
+    if (isRepaired) this.#parts.copyFaults.repaired({ path, ...found });
+    return isRepaired ? [] : [found];
   }
 
   /** What is wrong with the stored head, without comparing it. Undefined if nothing is. */

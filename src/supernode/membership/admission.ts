@@ -99,7 +99,7 @@ export class Admission {
     refuseOld(map, request);
     refuseGone(map, request);
     const member = enrolled === 0 ? memberOf(map, request) : enrolledMember(map, request, enrolled);
-    if (member === undefined) return { number: numberOfLostLife(map, request) };
+    if (member === undefined) return { number: forgottenNumber(map, request) };
     if (standingOf(member) === Standing.DEAD) throw declaredDead(member.number);
     this.#refuseFlawed(map, member, request);
     return { member, number: member.number };
@@ -269,7 +269,7 @@ function enrolledMember({ nodes }: ClusterMap, { diskId }: JoinRequest, enrolled
  * assigned the number, a SuperNode that lost its disk may have done so before anyone else heard of it (P17). Then the
  * DataNode keeps the number.
  */
-function numberOfLostLife({ clusterId, generation, nextNode }: ClusterMap, { number }: JoinRequest): NodeNumber | undefined {
+function forgottenNumber({ clusterId, generation, nextNode }: ClusterMap, { number }: JoinRequest): NodeNumber | undefined {
   if (number === 0) return undefined;
   if (generation > 1 && number >= nextNode && number < nextNode + NODE_NUMBERS_LOST_MAX) return number;
   throw new QdfsError("NOT_ALLOWED", `${nodeName(number)} is not a member of cluster ${clusterId}`);
