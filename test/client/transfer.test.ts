@@ -264,6 +264,16 @@ test("a chunk that has moved to other nodes is read from them, even if the clien
   expect(Buffer.compare((await c.run(client.read("/big"))).bytes, bytes)).toBe(0);
 });
 
+test("a file is not called corrupt while no server says whether its chunks have moved", async () => {
+  const c = testCluster();
+  remembering(c);
+  const client = await c.client();
+  await c.run(client.put("/big", someBytes(5000)));
+  for (const http of HTTP) c.bulk.faults.set(http, "missing");
+  c.control.maps.clear();
+  expect((await c.failure(client.read("/big"))).code).toBe("QUORUM_UNAVAILABLE");
+});
+
 test("a file is not called corrupt while a copy may just be unreachable", async () => {
   const c = testCluster();
   remembering(c);

@@ -56,7 +56,7 @@ export interface DownloadOptions {
 /**
  * The verified content, or a range of it. Only the chunks in the range are fetched. The checksum of the whole file is not
  * computed again: the head has a checksum for every chunk, and the writer computed both from the same bytes.
- * @throws QdfsError CORRUPT: no replica has a valid copy; QUORUM_UNAVAILABLE: no replica could be reached
+ * @throws QdfsError CORRUPT: no replica has a valid copy; QUORUM_UNAVAILABLE: a replica or the newest map is out of reach
  */
 export async function* download(
   ports: DownloadPorts,
@@ -130,11 +130,12 @@ async function getChunk(
     if (bytes !== undefined) return bytes;
     if (getting.hopeless && !signal.aborted) {
       // The chunk may have moved since our map was issued. Chunk requests carry no configuration number, so no store reports it.
-      await holder.refresh();
+      const isMapCurrent = await holder.refreshAnew();
       if ((await holder.configurationOfChunk(wanted.chunk)).number !== configuration.number) continue;
+      if (isMapCurrent) throw getting.failure("CORRUPT");
     }
     const late = runtime.clock.monotonicMs() - startedMs >= UNAVAILABLE_PATIENCE_MS;
-    if (late || signal.aborted || getting.hopeless) throw getting.failure();
+    if (late || signal.aborted) throw getting.failure("QUORUM_UNAVAILABLE");
     await sleep(runtime.timers, backoffMs(runtime.random, RETRY_BASE_MS, tries, RETRY_MAX_MS));
     await holder.refresh();
   }
@@ -190,12 +191,11 @@ class ChunkGet {
     return this.#causes.size === this.#order.length && [...this.#causes.values()].every(saysItHasNone);
   }
 
-  failure(): QdfsError {
+  failure(code: "CORRUPT" | "QUORUM_UNAVAILABLE"): QdfsError {
     const causes = this.#order.map((node) => {
       const cause = this.#causes.get(node);
       return `${nodeName(node)}: ${cause === undefined ? "no answer yet" : messageOf(cause)}`;
     });
-    const code = this.hopeless ? "CORRUPT" : "QUORUM_UNAVAILABLE";
     const message = `no replica has sent a valid copy of ${this.#wanted.what} (${causes.join("; ")})`;
     return new QdfsError(code, message, { chunk: this.#wanted.chunk, causes });
   }

@@ -42,7 +42,7 @@ export class MapHolder {
   /** What we may do. Undefined: everything, because the cluster is open. */
   #grant: Grant | undefined;
   #fetchedAtMs = 0;
-  #refreshing: Promise<void> | undefined;
+  #refreshing: Promise<boolean> | undefined;
   #keeping: Promise<void> = Promise.resolve();
 
   /** `timeoutMs`: the caller's own time limit, if any. */
@@ -99,12 +99,20 @@ export class MapHolder {
     );
   }
 
-  /** Fetches the map again, from `suspect` (a server that called ours stale) and all other known servers. Never throws. */
-  refresh(suspect?: string): Promise<void> {
+  /**
+   * Fetches the map again, from `suspect` (a server that called ours stale) and all other known servers. Resolves with false if
+   * none has answered. Never throws.
+   */
+  refresh(suspect?: string): Promise<boolean> {
     this.#refreshing ??= this.#fetchNewer(suspect).finally(() => {
       this.#refreshing = undefined;
     });
     return this.#refreshing;
+  }
+
+  /** Like `refresh`, but one that is under way does not count: its answers may be older than what the caller has seen. */
+  refreshAnew(): Promise<boolean> {
+    return this.#refreshing?.then(() => this.refresh()) ?? this.refresh();
   }
 
   /**
@@ -187,7 +195,7 @@ export class MapHolder {
     await this.#keeping;
   }
 
-  async #fetchNewer(suspect: string | undefined): Promise<void> {
+  async #fetchNewer(suspect: string | undefined): Promise<boolean> {
     const first = new Set([...(suspect === undefined ? [] : [suspect]), ...this.superNodeAddresses()]);
     const nodes = this.#map?.nodes.map((node) => node.grpc).filter((address) => !first.has(address)) ?? [];
     this.#denied = undefined;
@@ -195,6 +203,7 @@ export class MapHolder {
     this.#shutOut = isAnswered ? undefined : this.#denied;
     // Set even if no server answered. Otherwise every use of the map would start another refresh.
     this.#fetchedAtMs = this.#runtime.clock.monotonicMs();
+    return isAnswered;
   }
 
   /** The servers in the cached map that are not among the given addresses. */

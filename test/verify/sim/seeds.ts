@@ -343,4 +343,9 @@ export const FAILED_SEEDS: readonly FailedSeed[] = [
     recipe: "copies",
     why: "the SuperNode was cut off from those that knew a disk, admitted an older copy, and then refused the newest",
   },
+  {
+    seed: 1_016_175,
+    recipe: "members",
+    why: "a client could not refresh its map, and called a file corrupt whose chunk was at a new DataNode",
+  },
 ];
