@@ -14,7 +14,7 @@ export const GARBAGE_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "garbage",
-    seed: 50_098,
+    seed: 50_011,
   },
   {
     name: "erased-without-a-floor",
@@ -41,7 +41,7 @@ export const GARBAGE_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "garbage",
-    seed: 50_065,
+    seed: 50_122,
   },
   {
     name: "chunks-deleted-without-a-settle",
@@ -67,7 +67,7 @@ export const GARBAGE_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "garbage",
-    seed: 50_132,
+    seed: 50_353,
   },
   {
     name: "kept-versions-collected",

@@ -44,7 +44,7 @@ export const IDENTITY_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "copies",
-    seed: 51_361,
+    seed: 50_274,
   },
   {
     name: "newest-disk-refused",

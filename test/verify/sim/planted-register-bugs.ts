@@ -188,7 +188,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
       { file: "src/datanode/repair/reconciler.ts", find: "if (!held.chosen || !intact) await", replace: "if (!intact) await" },
     ],
     recipe: "swarm",
-    seed: 61_066,
+    seed: 50_152,
   },
   {
     name: "settle-kept-for-ever",
@@ -201,7 +201,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "duels",
-    seed: 27,
+    seed: 50_009,
   },
   {
     name: "listing-without-wait",
@@ -292,7 +292,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "hot",
-    seed: 50_029,
+    seed: 50_024,
   },
   {
     name: "forgets-quietly",
@@ -320,7 +320,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "hot",
-    seed: 50_057,
+    seed: 50_011,
   },
   {
     name: "settled-without-its-bytes",

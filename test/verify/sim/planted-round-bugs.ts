@@ -29,7 +29,7 @@ export const ROUND_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "duels",
-    seed: 9,
+    seed: 50_022,
   },
   {
     name: "folded-on-unchosen",
@@ -42,7 +42,7 @@ export const ROUND_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "duels",
-    seed: 50_080,
+    seed: 50_016,
   },
   {
     name: "next-not-promised",
@@ -83,7 +83,7 @@ export const ROUND_BUGS: readonly PlantedBug[] = [
     wrong: "phase 1 is folded although R is greater than two (P24)",
     edits: [{ file: "src/register/folded.ts", find: "set.r === 2", replace: "set.r >= 2" }],
     recipe: "duels",
-    seed: 50_083,
+    seed: 50_056,
   },
   {
     name: "combined-before-chosen",
@@ -96,6 +96,6 @@ export const ROUND_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "hot",
-    seed: 8,
+    seed: 50_057,
   },
 ];
