@@ -89,7 +89,8 @@ export class Entering {
    * for a probe of its own. If it takes much longer, this node starts without it.
    */
   async #announceRun(): Promise<void> {
-    const { heartbeats, joined, maps, runtime, self } = this.#parts;
+    const { heartbeats, joined, maps, runtime, self, supernodes } = this.#parts;
+    if (!supernodes.hasAnswered) return; // this start has waited for one already, so leave it to the heartbeats
     const { run } = nodeOf(maps.map, self);
     if (this.#refusal !== undefined || !run || run.id === joined.runs.at(-1)?.id) return;
     const announced = heartbeats.announceRun().catch((error) => this.end(error));

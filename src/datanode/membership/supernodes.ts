@@ -18,6 +18,7 @@ export class SuperNodes {
   #connection: ControlConnection | undefined;
   #next: number;
   #peersAsked = 0;
+  #hasAnswered = false;
 
   /**
    * The first call goes to the address given by the operator. So a disk of another cluster is refused there (WRONG_CLUSTER), and
@@ -28,6 +29,11 @@ export class SuperNodes {
     this.#given = given;
     this.#known = known;
     this.#next = Math.max(0, this.#addresses().indexOf(given[0] ?? ""));
+  }
+
+  /** Whether any call has succeeded yet. */
+  get hasAnswered(): boolean {
+    return this.#hasAnswered;
   }
 
   /** Updates the known addresses. A rebuilt SuperNode may have another address than the operator once gave. */
@@ -49,7 +55,9 @@ export class SuperNodes {
     const connection = this.#connection ?? this.#dialer.connect(address);
     this.#connection = connection;
     try {
-      return await run(connection);
+      const answer = await run(connection);
+      this.#hasAnswered = true;
+      return answer;
     } catch (error) {
       // Another server now uses our SuperNode's address. If the operator gave this address, the error is returned as it is.
       const moved = isStranger(error) && !this.#given.includes(address);

@@ -348,4 +348,9 @@ export const FAILED_SEEDS: readonly FailedSeed[] = [
     recipe: "members",
     why: "a client could not refresh its map, and called a file corrupt whose chunk was at a new DataNode",
   },
+  {
+    seed: 1_048_390,
+    recipe: "recovery",
+    why: "at each start, a DataNode waited twice for a SuperNode that was lost, which held up the recovery",
+  },
 ];
