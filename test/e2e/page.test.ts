@@ -149,7 +149,7 @@ describe.if(BROWSER !== undefined)("the page", () => {
 
     await page.getByRole("link", { name: "é.txt" }).click();
     await Bun.write(small, "second");
-    await page.getByLabel("Replace").last().setInputFiles(small);
+    await page.getByRole("complementary", { name: "é.txt" }).getByLabel("Replace").last().setInputFiles(small);
     await page.getByText("2 versions").waitFor();
     expect(String(await downloaded(page))).toBe("second");
     await page.getByRole("button", { name: "Restore version 1" }).click();
