@@ -19,6 +19,7 @@ import type { ChunkId } from "../../ports.ts";
 import { sameBallot } from "../../register/ballot.ts";
 import type { Ballot } from "../../wire/messages.ts";
 import { rowName } from "../../wire/owned-chunk.ts";
+import { highestSequence } from "../commit-rules.ts";
 import type { SealingKey } from "../files/sealing-key.ts";
 import { logBytesOf } from "../sqlite/commit-size.ts";
 import { Database, damaged, LARGE_PAGE_BYTES } from "../sqlite/sqlite.ts";
@@ -260,8 +261,8 @@ export class SqliteNodeStore implements NodeStore {
     assert(this.#committing === undefined, "files are only scanned between commits");
     return this.#database.reading(() => {
       const rows = this.#index.rows(path);
-      const newest = rows.reduce((highest, { sequence }) => Math.max(highest, sequence), 0);
-      const row = newest === 0 ? undefined : this.#sql.register.row(newest);
+      const newest = highestSequence(rows) ?? 0;
+      const row = newest <= 0 ? undefined : this.#sql.register.row(newest);
       if (row === undefined) return undefined;
       const { sequence, ballot, head, chosen } = this.#decoded(row);
       const here = rows.filter((each) => typeof this.#sql.contentBytes.row(each.sequence)?.[0] === "number");
