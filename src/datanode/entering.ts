@@ -86,11 +86,11 @@ export class Entering {
 
   /**
    * Completes a tentative join (P33), so that the SuperNode chooses between two copies before the others record one. It may wait
-   * for a probe of its own. If it takes much longer, this node starts without it.
+   * for a probe of its own. If it takes much longer, this node starts anyway.
    */
   async #announceRun(): Promise<void> {
     const { heartbeats, joined, maps, runtime, self, supernodes } = this.#parts;
-    if (!supernodes.hasAnswered) return; // this start has waited for one already, so leave it to the heartbeats
+    if (!supernodes.hasAnswered) return; // we have already waited for a SuperNode, so the heartbeats join later
     const { run } = nodeOf(maps.map, self);
     if (this.#refusal !== undefined || !run || run.id === joined.runs.at(-1)?.id) return;
     const announced = heartbeats.announceRun().catch((error) => this.end(error));

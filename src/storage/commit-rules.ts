@@ -68,7 +68,7 @@ function repair<Row extends VersionRow>(table: RowTransaction<Row>, { path, ...v
   else table.rewrite(row, row.sequence === accepted.sequence ? { ...version, head: accepted.head } : version);
 }
 
-/** P23 */
+/** Removes the rows of versions that a chosen head has dropped (P23). */
 function trim<Row extends VersionRow>(table: RowTransaction<Row>, { path, ballot, keep }: Trim): void {
   const rows = table.of(path);
   const accepted = highestSequence(rows);

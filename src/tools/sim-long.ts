@@ -13,7 +13,7 @@ import { Exit } from "../base/errors.ts";
 import { ROOT } from "./repository.ts";
 
 const PIECE = 2_000;
-/** The last compiler tier, which long-lived.ts turns off, pays here. Collector threads do not: no processor is free. */
+/** Long runs are faster with the last compiler tier. Garbage collection gets no threads, because no processor is free. */
 const ENGINE = { BUN_JSC_useFTLJIT: "1", BUN_JSC_useConcurrentGC: "0", BUN_JSC_numberOfGCMarkers: "1" };
 const BINARY = join(ROOT, "dist/qdfs");
 const RECIPE = "all";

@@ -33,7 +33,7 @@ import { SessionWatch } from "./session-watch.ts";
 /** The weight of the latest answer in the smoothed latency. */
 const LATENCY_WEIGHT = 1 / 8;
 
-/** In a phase with a `failure`, calls fail with it at once. After a pause, `connecting` still has that of the last attempt. */
+/** If a phase has a `failure`, calls fail with it at once. After a pause, `connecting` keeps the last failure. */
 type Phase =
   | { readonly name: "new"; readonly failure?: undefined }
   | { readonly name: "connecting"; readonly failure: QdfsError | undefined; readonly connection: SessionConnection }

@@ -1,6 +1,6 @@
 /**
  * What a session has yet to send. Calls made in one turn of the event loop go out in one batch. While the connection is
- * congested, they collect into larger batches. Hints wait a moment for a call to go with.
+ * congested, they collect into larger batches. Hints wait a moment, so that they can share a batch with a call.
  */
 import { BATCH_BYTES_MAX, HINT_DELAY_MS, HINTS_MAX } from "../limits.ts";
 import type { Timers } from "../ports.ts";

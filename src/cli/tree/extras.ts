@@ -3,7 +3,7 @@ import { QdfsError } from "../../base/errors.ts";
 import type { OnFailure, Sides, TreeItem, TreeSide } from "./side.ts";
 
 /**
- * Asks the source again about each item, because it may have come since the copy.
+ * Asks the source again about each item, because it may have appeared since the copy.
  * @throws QdfsError at the first extra item, if the source had no file or its listing is incomplete
  */
 export async function* extras(sides: Sides, wasSourceEmpty: boolean, failed: OnFailure): AsyncIterable<TreeItem> {
@@ -16,7 +16,7 @@ export async function* extras(sides: Sides, wasSourceEmpty: boolean, failed: OnF
   }
 }
 
-/** An item whose name the source cannot have did not come from there, so it stays. */
+/** If the source cannot hold this name, the item did not come from there, so it stays. */
 async function lacks(source: TreeSide, item: TreeItem, failed: OnFailure): Promise<boolean> {
   try {
     return (await source.find(item)) === undefined;

@@ -69,7 +69,7 @@ export class TreeReport {
 
   #say(action: Action, path: string, facts: { readonly sizeBytes: number } & Record<string, unknown>): void {
     const { json, verbose } = this.#output.options;
-    // Words are made only if they are shown: most files of a sync are unchanged.
+    // The line is built only if it is shown: most files of a sync are unchanged.
     const words = (): string => {
       const shown = action === "delete" && this.#sides.target.isLocal ? oneLine(path) : typedName(path);
       return `${action.padEnd(6)}  ${shown}  ${formatSize(facts.sizeBytes)}`;

@@ -1,4 +1,4 @@
-/** Everything that a copy between trees changes goes through a writer. That of a dry run does nothing. */
+/** A copy between trees makes all its changes through a writer. In a dry run, the writer does nothing. */
 import type { Progress } from "../output/progress.ts";
 import { ifFound } from "../places/existence.ts";
 import { withProgress } from "./large-file.ts";

@@ -228,7 +228,7 @@ export class FileRepair {
     return compareBallots(ballot, this.#parts.replica.accepted(path).ballot) > 0;
   }
 
-  /** To lack a value is no fault if a migration brings it, if it was erased here, or if its write is still under way. */
+  /** A missing value is not a fault if a migration brings it, if it was erased here, or if its write is still under way. */
   async #takeNewer(path: Path, configuration: Configuration, newer: OtherCopy): Promise<Found[]> {
     if (roleIn(configuration, this.#self) === "joining") return [];
     if ((await absenceHere(this.#parts, { path, peer: newer.node, ballot: newer.ballot })) === "erased") return [];

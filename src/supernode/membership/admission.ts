@@ -206,9 +206,9 @@ export class Admission {
 }
 
 /**
- * Whether the map can do without the new run until the DataNode has greeted the others itself (P33). At its old address, it may
- * even start without a SuperNode. One that has moved needs its fence first (P35). An older program must keep the format level
- * from rising.
+ * Whether the map can do without the new run until the DataNode has greeted the others itself (P33). That is safe at its old
+ * address, where it may even start without a SuperNode. A DataNode that has moved needs its fence first (P35). An older program
+ * must be in the map at once, or the format level could rise.
  */
 function mayPutOff({ nodes }: ClusterMap, number: NodeNumber, request: JoinRequest): boolean {
   const member = nodes.find((node) => node.number === number);
