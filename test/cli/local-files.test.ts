@@ -434,6 +434,19 @@ describe("a tree", () => {
     expect([failed, statSync(join(root, "b")).mtimeMs]).toEqual([[`LOCAL_FILE ${join(root, "a")}`], 1_000]);
   });
 
+  test("makes read-only directories writable for a while, but none behind a link", async () => {
+    const [root, outside] = [temporaryDir(), temporaryDir()];
+    const directories = [join(root, "a"), join(outside, "b")];
+    for (const directory of directories) mkdirSync(directory, { mode: 0o555 });
+    symlinkSync(outside, join(root, "link"));
+    const modes = () => directories.map((directory) => statSync(directory).mode & 0o777);
+    const tree = new LocalTree(root);
+    for (const name of ["a/file", "link/b/file", "new/file"]) tree.unlockAbove(name);
+    expect(modes()).toEqual([0o755, 0o555]);
+    await tree.finish(() => expect.unreachable());
+    expect(modes()).toEqual([0o555, 0o555]);
+  });
+
   test("creates its directories, including its own, and reports which of them are new", async () => {
     const root = join(temporaryDir(), "new/root");
     const tree = new LocalTree(root);

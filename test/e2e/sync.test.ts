@@ -129,6 +129,40 @@ test("a sync with --delete replaces files by directories and directories by file
   expect(Bun.spawnSync(["diff", "-r", local, back]).exitCode).toBe(0);
 });
 
+test("a sync with --delete gives a file and a directory one name only with --force, also if a pattern keeps one", async () => {
+  using files = scratch();
+  mkdirSync(join(files.path, "a"));
+  for (const name of ["a/kept", "z"]) writeFileSync(join(files.path, name), name);
+  await cluster.ok(["sync", files.path, "qdfs:/t"]);
+  rmSync(join(files.path, "a"), { recursive: true });
+  writeFileSync(join(files.path, "a"), "a file now");
+  const sync = ["sync", "--delete", "--exclude", "kept", files.path, "qdfs:/t"];
+  const stored = async () => (await cluster.rows<Row>(["find", "/t", "--type", "file"])).map(({ path }) => path);
+  const { exit, stderr } = await cluster.run(sync);
+  expect([exit, stderr]).toEqual([4, expect.stringContaining("/t/a is a directory: use --force")]);
+  expect(await stored()).toEqual(["/t/a/kept", "/t/z"]);
+  await cluster.ok([...sync, "--force"]);
+  expect(await stored()).toEqual(["/t/a", "/t/a/kept", "/t/z"]);
+});
+
+test("a dry run shows directories, and fails where the real run would", async () => {
+  using files = scratch();
+  const [local, back] = [join(files.path, "local"), join(files.path, "back")];
+  for (const directory of [join(local, "d"), join(back, "old")]) mkdirSync(directory, { recursive: true });
+  for (const file of [join(local, "d/x"), join(back, "d")]) writeFileSync(file, "x");
+  await cluster.ok(["sync", local, "qdfs:/t"]);
+  const refused = await cluster.run(["sync", "--dry-run", "qdfs:/t", back]);
+  expect([refused.exit, refused.stderr]).toEqual([7, expect.stringContaining("`qdfs sync --delete` replaces it")]);
+  const { stdout } = await cluster.ok(["sync", "--dry-run", "--delete", "qdfs:/t", back]);
+  const shown = [`delete  ${back}/d  1 B`, "get     /t/d/x  1 B", `mkdir   ${back}/d`, `rmdir   ${back}/old`];
+  expect(`${stdout}`.trim().split("\n").sort()).toEqual(shown);
+  expect(readdirSync(back).sort()).toEqual(["d", "old"]);
+  for (const flags of [["--dry-run"], []]) {
+    const { exit, stderr } = await cluster.run(["sync", ...flags, "qdfs:/t", join(back, "d")]);
+    expect([exit, stderr.trim()]).toEqual([7, expect.stringMatching(/^[^\n]*it exists and is not a directory$/)]);
+  }
+});
+
 test("a sync deletes nothing if the source is missing, empty or no directory, or a file could not be copied", async () => {
   using files = scratch();
   const local = join(files.path, "local");

@@ -71,9 +71,7 @@ export class SyncCommand extends ClientCommand {
       const from = sideOf(client, this.source, source, { ignored, refusesFile: true });
       if (source !== undefined && target !== undefined && client.map.clusterId === other.map.clusterId)
         refuseOverlap(parseDirectoryPath(source.path), parseDirectoryPath(target.path), this.deletes, ignored);
-      // With --delete, what has the same name inside TARGET is deleted in the end.
-      const refusesCollisions = !this.force && (this.deletes ? "top" : true);
-      const to = sideOf(other, this.target, target, { ignored, refusesCollisions });
+      const to = sideOf(other, this.target, target, { ignored, refusesCollisions: !this.force });
       const report = await copyTree({ source: from, target: to }, output, {
         same: this.byChecksum ? "content and mode" : "time",
         delete: this.deletes,

@@ -5,6 +5,7 @@ const REASONS: Readonly<Record<string, string>> = {
   ENOENT: "no such file or directory",
   EACCES: "permission denied",
   EPERM: "not permitted",
+  EEXIST: "something else has this name",
   EISDIR: "it is a directory",
   ENOTDIR: "part of the path is not a directory",
   ENOSPC: "no space left on this disk",
@@ -28,6 +29,16 @@ export function localFailure(file: string, why: string, hint?: string): QdfsErro
   return new QdfsError("LOCAL_FILE", `${file}: ${why}`, hint === undefined ? { file } : { file, hint });
 }
 
+/** A tree has a file at this place. */
+export function directoryInTheWay(place: string): QdfsError {
+  return localFailure(place, "it is a directory", SYNC_REPLACES);
+}
+
+/** A tree has a directory at this place. */
+export function fileInTheWay(place: string): QdfsError {
+  return localFailure(place, "it exists and is not a directory (symbolic links are not followed)", SYNC_REPLACES);
+}
+
 /** Turns an error of node:fs into LOCAL_FILE. A QdfsError stays as it is. */
 export function asLocalFailure(error: unknown, file: string): QdfsError {
   if (error instanceof QdfsError) return error;
@@ -44,4 +55,9 @@ export function concernsAllFiles({ code, details }: QdfsError): boolean {
 /** The code of a system error, such as `ENOENT`; undefined for other errors. */
 export function systemCodeOf(error: unknown): string | undefined {
   return error instanceof Error && "code" in error && typeof error.code === "string" ? error.code : undefined;
+}
+
+/** Whether a system error says that nothing is at a place. */
+export function isMissing(error: unknown): boolean {
+  return ["ENOENT", "ENOTDIR"].includes(systemCodeOf(error) ?? "");
 }

@@ -16,7 +16,7 @@ import { chmod, type FileHandle, lstat, lutimes, open, realpath, stat, symlink, 
 import { type StreamingChecksum, streamingChecksum } from "../../base/checksum.ts";
 import { NO_PERMISSIONS } from "../../client/check-options.ts";
 import { DATE_MS_MAX } from "../../limits.ts";
-import { asLocalFailure, localFailure, SYNC_REPLACES, systemCodeOf } from "./local-failure.ts";
+import { asLocalFailure, directoryInTheWay, localFailure, systemCodeOf } from "./local-failure.ts";
 import { type LocalFacts, PERMISSION_BITS, SET_ID_BITS } from "./local-source.ts";
 import { keptBeside, orphansOf, replaceFile, replaceFileNow } from "./replace-file.ts";
 
@@ -133,7 +133,7 @@ const UMASK = process.umask();
 
 /** For files inside a tree. A symbolic link is replaced, not followed. */
 function checkReplaceable(file: string, kind: Stats | undefined): void {
-  if (kind?.isDirectory()) throw localFailure(file, "it is a directory", SYNC_REPLACES);
+  if (kind?.isDirectory()) throw directoryInTheWay(file);
   if (kind !== undefined && !kind.isFile() && !kind.isSymbolicLink())
     throw localFailure(file, "it exists and is not a regular file");
 }

@@ -1,11 +1,14 @@
 /** Creates the directories of a local tree. No name or symbolic link can make it write outside the tree. */
-import { lstatSync } from "node:fs";
+import { chmodSync, lstatSync, statSync } from "node:fs";
 import { chmod, mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { QdfsError } from "../../base/errors.ts";
-import { asLocalFailure, localFailure, SYNC_REPLACES, systemCodeOf } from "./local-failure.ts";
+import { directoriesAbove } from "../../base/register-name.ts";
+import { asLocalFailure, fileInTheWay, isMissing, systemCodeOf } from "./local-failure.ts";
 import type { LocalFacts } from "./local-source.ts";
 import { restoreFacts, type TreePlace } from "./local-target.ts";
+
+const OWNER_WRITES = 0o200;
 
 /** Whether a file can have this name without leading out of its tree, as `../a` would. Empty: the tree's own directory. */
 export function isLocalName(name: string): boolean {
@@ -25,6 +28,10 @@ export class LocalTree {
   /** By directory: whether it is new. */
   readonly #made = new Map<string, Promise<boolean>>();
   readonly #facts = new Map<string, LocalFacts>();
+  /** The names of the directories that `unlockAbove` has seen. */
+  readonly #seen = new Set<string>();
+  /** The directories that it has made writable, and their modes from before. */
+  readonly #unlocked = new Map<string, number>();
 
   constructor(root: string) {
     this.#root = root;
@@ -57,8 +64,34 @@ export class LocalTree {
     this.#facts.set(file, facts);
   }
 
+  /** Makes read-only directories above this name writable until `finish`. An earlier copy may have brought such modes. */
+  unlockAbove(name: string): void {
+    for (const above of name === "" ? [] : ["", ...directoriesAbove(name)]) {
+      if (this.#seen.has(above)) continue;
+      const directory = placeBelow(this.#root, above);
+      try {
+        const found = above === "" ? statSync(directory) : lstatSync(directory);
+        if (!found.isDirectory()) return;
+        this.#seen.add(above);
+        if ((found.mode & OWNER_WRITES) !== 0) continue;
+        chmodSync(directory, found.mode | OWNER_WRITES);
+        this.#unlocked.set(directory, found.mode);
+      } catch (error) {
+        // It is missing, or belongs to somebody else. If that matters, the write says so.
+        if (systemCodeOf(error) === undefined) throw error;
+      }
+    }
+  }
+
   /** Restores the modes and times of the directories, those below first. If one belongs to somebody else, the others go on. */
   async finish(failed: (directory: string, failure: QdfsError) => void): Promise<void> {
+    for (const [directory, mode] of this.#unlocked) {
+      try {
+        if (directory === placeBelow(this.#root, "") || lstatSync(directory).isDirectory()) chmodSync(directory, mode);
+      } catch (error) {
+        if (!isMissing(error)) failed(directory, asLocalFailure(error, directory));
+      }
+    }
     for (const [directory, facts] of [...this.#facts].sort(([a], [b]) => b.length - a.length)) {
       try {
         await restoreFacts(directory, facts, true);
@@ -80,8 +113,7 @@ export class LocalTree {
         return true;
       } catch (error) {
         if (systemCodeOf(error) !== "EEXIST") throw error;
-        if (!lstatSync(directory).isDirectory())
-          throw localFailure(directory, "it exists and is not a directory (symbolic links are not followed)", SYNC_REPLACES);
+        if (!lstatSync(directory).isDirectory()) throw fileInTheWay(directory);
         return false;
       }
     });

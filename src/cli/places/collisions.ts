@@ -14,11 +14,16 @@ export function collision(path: Path, what: "a file" | "a directory", hint?: str
   return new QdfsError("ALREADY_EXISTS", `${path} is ${what}: ${why}`, { path, hint });
 }
 
-/** @throws QdfsError ALREADY_EXISTS if `path` would be below a file */
-export async function refuseBelowFile(client: Client, path: Path): Promise<void> {
+/** The topmost file that has the name of a directory above `path`. */
+export async function fileAbove(client: Client, path: Path): Promise<Path | undefined> {
   const above = directoriesAbove(path).filter((directory) => !isMarker(directory)); // no file's name ends with "/"
   const files = await Promise.all(above.map((directory) => looksLikeFile(client, directory)));
-  const file = above[files.indexOf(true)];
+  return above[files.indexOf(true)];
+}
+
+/** @throws QdfsError ALREADY_EXISTS if `path` would be below a file */
+export async function refuseBelowFile(client: Client, path: Path): Promise<void> {
+  const file = await fileAbove(client, path);
   if (file !== undefined) throw collision(file, "a file");
 }
 

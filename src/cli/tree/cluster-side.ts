@@ -6,15 +6,16 @@ import type { Client } from "../../client/connect.ts";
 import type { GetOptions, PutOptions } from "../../client/types.ts";
 import { Kind, type ListEntry } from "../../wire/messages.ts";
 import { author } from "../base-command.ts";
+import { SYNC_REPLACES } from "../local/local-failure.ts";
 import { type FileFacts, uploadOptions } from "../local/local-source.ts";
 import { getRow, putRow } from "../output/file-rows.ts";
-import { refuseBelowFile } from "../places/collisions.ts";
+import { collision, refuseBelowFile } from "../places/collisions.ts";
 import { ifFound, isDirectory } from "../places/existence.ts";
 import { nameBelow } from "../places/targets.ts";
 import type { Ignored } from "./ignored.ts";
 import { largeFile } from "./large-file.ts";
 import { OrderedLookups } from "./ordered-lookups.ts";
-import type { OnFailure, Read, TreeItem, TreeSide } from "./side.ts";
+import type { Obstacle, OnFailure, Read, TreeItem, TreeSide } from "./side.ts";
 
 export interface ClusterSideOptions {
   /** By default, nothing. */
@@ -23,8 +24,8 @@ export interface ClusterSideOptions {
   readonly put?: PutOptions;
   /** Read everything as it was at this time. */
   readonly atMs?: number;
-  /** Refuses to give a file and a directory the same name (collisions.ts). "top": checks this only for the top of the tree. */
-  readonly refusesCollisions?: boolean | "top";
+  /** Refuses to give a file and a directory the same name (collisions.ts). */
+  readonly refusesCollisions?: boolean;
   /** The top must not be a file. */
   readonly refusesFile?: boolean;
 }
@@ -94,23 +95,27 @@ export class ClusterSide implements TreeSide {
     this.#incomplete ||= listing.incomplete;
   }
 
-  obstacle(): undefined {}
+  obstacle({ name }: TreeItem): Obstacle | undefined {
+    const found = name === "" || this.#isUnlisted ? undefined : this.#lookups.collision();
+    return found && { name: nameBelow(this.#root, found.path), failure: collision(found.path, found.what, SYNC_REPLACES) };
+  }
 
-  /** @throws QdfsError ALREADY_EXISTS, as OrderedLookups */
+  /** @throws QdfsError ALREADY_EXISTS for the top, if it is a file or below one */
   async find({ name, kind }: TreeItem): Promise<TreeItem | undefined> {
     const path = this.placeOf(name);
     if (path === ROOT) return undefined;
     if (name === "") return await this.#top();
+    const register = kind === "directory" ? markerOf(path) : path;
     if (!this.#isUnlisted) {
       try {
-        const entry = await this.#lookups.find(path, kind === "directory");
+        const entry = await this.#lookups.find(register);
         return entry && this.#itemOf(entry);
       } catch (error) {
         if (codeOf(error) !== "CLUSTER_UNREACHABLE") throw error;
         this.#isUnlisted = true;
       }
     }
-    const version = await this.#current(kind === "directory" ? markerOf(path) : path);
+    const version = await this.#current(register);
     return version && { ...version, name, kind: kindOf(kind === "directory", version.kind === Kind.LINK), place: path };
   }
 

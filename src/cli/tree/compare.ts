@@ -4,7 +4,7 @@ import { type ErrorCode, QdfsError } from "../../base/errors.ts";
 import { compareUtf8 } from "../../base/utf8-order.ts";
 import type { Content } from "../../client/types.ts";
 import { SET_ID_BITS } from "../local/local-source.ts";
-import { keyOf, type OnFailure, type Sides, type TreeItem, type TreeSide } from "./side.ts";
+import { keyOf, type Obstacle, type OnFailure, type Sides, type TreeItem, type TreeSide } from "./side.ts";
 
 export async function checksumOfContent(content: Content): Promise<string> {
   if (content instanceof Uint8Array) return checksumOf(content);
@@ -64,11 +64,22 @@ export interface Pair {
   readonly existing: TreeItem | undefined;
 }
 
-/** Each item, with the one of the same name in `target`. What `target` cannot take is passed to `refused`. */
-export async function* pairs(items: AsyncIterable<TreeItem>, target: TreeSide, refused: OnFailure): AsyncIterable<Pair> {
+/**
+ * Each item, with the one of the same name in `target`. What `target` cannot take is passed to `refused`.
+ * @param obstructed gets the items that have an obstacle. By default, they are refused.
+ */
+export async function* pairs(
+  items: AsyncIterable<TreeItem>,
+  target: TreeSide,
+  refused: OnFailure,
+  obstructed = ({ place }: TreeItem, { failure }: Obstacle): void => refused(place, failure),
+): AsyncIterable<Pair> {
   for await (const item of items) {
     try {
-      yield { item, existing: await target.find(item) };
+      const existing = await target.find(item);
+      const obstacle = target.obstacle(item);
+      if (obstacle === undefined) yield { item, existing };
+      else obstructed(item, obstacle);
     } catch (error) {
       // BAD_PATH: a local name that no file of a cluster can have. LOCAL_FILE: a local directory that may not be read, or a name
       // that is too long. If the top is refused, so is everything else.

@@ -52,7 +52,7 @@ export async function copyTree(sides: Sides, output: Output, options: CopyTreeOp
   const job = { ...sides, options, writer, output, progress, report };
   adviseIfInterrupted(RUN_AGAIN);
   try {
-    await (options.delete ? mirror(job) : copy(job, sourceItems(job)));
+    await (options.delete ? mirror(job) : copy(job, pairs(sourceItems(job), job.target, report.onFailure)));
     sayIncomplete(output, sides.source);
     await writer.finish(report.onFailure);
     return report;
@@ -71,20 +71,21 @@ function sourceItems({ source, target, options, output, progress, report }: Job)
   return withLocalNames(items, report.onFailure, options.renames ? renamed : undefined);
 }
 
-async function copy(job: Job, items: AsyncIterable<TreeItem>): Promise<void> {
-  const { batch, onFailure } = job.report;
+async function copy(job: Job, found: AsyncIterable<Pair>): Promise<void> {
+  const { batch } = job.report;
   const weigh = ({ item }: Pair) => Math.min(item.sizeBytes, WEIGHT_MAX);
-  await inParallel(pairs(items, job.target, onFailure), BOUNDS, weigh, async (pair) => {
+  await inParallel(found, BOUNDS, weigh, async (pair) => {
     if (pair.item.kind === "directory") await batch.guard(pair.item.place, () => copyDirectory(job, pair));
     else await batch.attempt(pair.item.place, () => copyFile(job, pair));
   });
 }
 
 /** A local directory is always written, because copying into it changes its time. */
-async function copyDirectory({ source, target, options, writer }: Job, { item, existing }: Pair): Promise<void> {
+async function copyDirectory({ source, target, options, writer, report }: Job, { item, existing }: Pair): Promise<void> {
   const isUnchanged = !target.isLocal && item.modifiedAtMs === existing?.modifiedAtMs;
   if (isUnchanged && (options.same !== "content and mode" || (await isSameMode(source, item, target, existing)))) return;
   await writer.copyDirectory(item);
+  if (existing === undefined && item.name !== "") report.made(item);
 }
 
 async function copyFile(job: Job, { item, existing }: Pair): Promise<void> {
@@ -105,21 +106,24 @@ async function copyFile(job: Job, { item, existing }: Pair): Promise<void> {
 
 /** Copies, then deletes. A file that replaces a directory, or the other way round, can only be copied after that. */
 async function mirror(job: Job): Promise<void> {
-  const { source, writer, output, report } = job;
+  const { source, target, options, output, report } = job;
   const obstacles = new Set<string>();
   let isSourceEmpty = true;
-  async function* unobstructed(): AsyncIterable<TreeItem> {
+  async function* items(): AsyncIterable<TreeItem> {
     for await (const item of sourceItems(job)) {
       if (item.kind !== "directory") isSourceEmpty = false; // even a new disk has lost+found
-      const obstacle = writer.obstacle(item);
-      if (obstacle === undefined) yield item;
-      else obstacles.add(obstacle);
+      yield item;
     }
   }
-  await copy(job, unobstructed());
-  if (report.batch.failed === 0 && source.incomplete === "") await deleteExtras(job, isSourceEmpty);
+  const unobstructed = pairs(items(), target, report.onFailure, (_, { name }) => obstacles.add(name));
+  await copy(job, unobstructed);
+  const deletes = report.batch.failed === 0 && source.incomplete === "";
+  if (deletes) await deleteExtras(job, isSourceEmpty);
   else output.notice("nothing was deleted, because not everything could be copied");
-  if (obstacles.size > 0) await copy(job, obstructed(source.items(report.onFailure), obstacles));
+  if (obstacles.size === 0) return;
+  const rest = obstructed(source.items(report.onFailure), obstacles);
+  // After a dry run, the obstacles are still there.
+  await copy(job, options.dryRun && deletes ? asNew(rest) : pairs(rest, target, report.onFailure));
 }
 
 /** Directories go last, when they are empty. */
@@ -143,4 +147,8 @@ async function deleteExtras(job: Job, wasSourceEmpty: boolean): Promise<void> {
 /** The items that have one of these names, or are below it. */
 async function* obstructed(items: AsyncIterable<TreeItem>, obstacles: ReadonlySet<string>): AsyncIterable<TreeItem> {
   for await (const item of items) if ([...directoriesAbove(item.name), item.name].some((name) => obstacles.has(name))) yield item;
+}
+
+async function* asNew(items: AsyncIterable<TreeItem>): AsyncIterable<Pair> {
+  for await (const item of items) yield { item, existing: undefined };
 }

@@ -2,13 +2,20 @@ import { lstatSync, statSync } from "node:fs";
 import { readlink, rm, rmdir } from "node:fs/promises";
 import { directoriesAbove } from "../../base/register-name.ts";
 import { INLINE_BYTES_MAX } from "../../limits.ts";
-import { asLocalFailure, localFailure, systemCodeOf } from "../local/local-failure.ts";
+import {
+  asLocalFailure,
+  directoryInTheWay,
+  fileInTheWay,
+  isMissing,
+  localFailure,
+  systemCodeOf,
+} from "../local/local-failure.ts";
 import { type FileFacts, factsAt, joined, withLocalFile } from "../local/local-source.ts";
 import { restoreFacts, writeLink, writeLocalFile, writeSmallFile } from "../local/local-target.ts";
 import { LocalTree, placeBelow } from "../local/local-tree.ts";
 import type { Ignored } from "./ignored.ts";
 import { Irregular } from "./irregular.ts";
-import { keyOf, type OnFailure, type Read, type TreeItem, type TreeSide } from "./side.ts";
+import { keyOf, type Obstacle, type OnFailure, type Read, type TreeItem, type TreeSide } from "./side.ts";
 import { itemAt, type Named, walk, walkNamed } from "./walk.ts";
 
 export interface LocalSideOptions {
@@ -60,6 +67,7 @@ export class LocalSide implements TreeSide {
 
   async find(item: TreeItem): Promise<TreeItem | undefined> {
     const found = this.#itemNamed(item.name);
+    if (item.name === "" && found?.kind === "file") throw localFailure(this.#root, "it exists and is not a directory");
     if (found !== undefined && keyOf(found) === keyOf(item)) return found;
     // If the whole directory has gone, all files are missing. That must not delete anything elsewhere.
     if (this.#listed !== undefined && identityOf(this.#root) !== this.#listed)
@@ -79,8 +87,11 @@ export class LocalSide implements TreeSide {
     }
   }
 
-  obstacle({ name, kind }: TreeItem): string | undefined {
-    return this.#obstacleAbove(name) ?? (name !== "" && this.#isOther(name, kind) ? name : undefined);
+  obstacle({ name, kind }: TreeItem): Obstacle | undefined {
+    const found = this.#obstacleAbove(name) ?? (name !== "" && this.#isOther(name, kind) ? name : undefined);
+    if (found === undefined) return undefined;
+    const failure = found === name && kind !== "directory" ? directoryInTheWay : fileInTheWay;
+    return { name: found, failure: failure(this.placeOf(found)) };
   }
 
   /** The file or link that is in the place of a directory above this name. */
@@ -96,7 +107,8 @@ export class LocalSide implements TreeSide {
   /** Whether there is a directory instead of a file, or the other way round. If nobody can tell, `find` says why. */
   #isOther(name: string, kind: TreeItem["kind"]): boolean {
     try {
-      return lstatSync(this.placeOf(name)).isDirectory() !== (kind === "directory");
+      const found = lstatSync(this.placeOf(name), { throwIfNoEntry: false });
+      return found !== undefined && found.isDirectory() !== (kind === "directory");
     } catch (error) {
       if (systemCodeOf(error) === undefined) throw error;
       return false;
@@ -110,6 +122,7 @@ export class LocalSide implements TreeSide {
   }
 
   async write({ name, kind }: TreeItem, { facts, content, large }: Read): Promise<undefined> {
+    this.#tree.unlockAbove(name);
     if (kind === "directory") {
       if (facts !== undefined) await this.#tree.addDirectory(name, facts);
       return;
@@ -128,7 +141,8 @@ export class LocalSide implements TreeSide {
     });
   }
 
-  async remove({ place, kind }: TreeItem): Promise<void> {
+  async remove({ name, place, kind }: TreeItem): Promise<void> {
+    this.#tree.unlockAbove(name);
     try {
       await (kind === "directory" ? rmdir(place) : rm(place));
     } catch (error) {
@@ -157,8 +171,4 @@ function identityOf(directory: string): string | undefined {
     if (systemCodeOf(error) === undefined) throw error;
     return undefined;
   }
-}
-
-function isMissing(error: unknown): boolean {
-  return ["ENOENT", "ENOTDIR"].includes(systemCodeOf(error) ?? "");
 }

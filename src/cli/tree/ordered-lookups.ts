@@ -3,49 +3,42 @@
  * time than a request for each name.
  */
 import type { Path } from "../../base/ids.ts";
-import { markerOf, unmarked } from "../../base/register-name.ts";
+import { isMarker, markerOf, unmarked } from "../../base/register-name.ts";
 import { compareUtf8 } from "../../base/utf8-order.ts";
 import type { Client } from "../../client/connect.ts";
 import { LIST_PAGE_MAX } from "../../limits.ts";
 import type { ListEntry } from "../../wire/messages.ts";
-import { SYNC_REPLACES } from "../local/local-failure.ts";
-import { collision, refuseBelowFile } from "../places/collisions.ts";
+import { fileAbove } from "../places/collisions.ts";
 
 export class OrderedLookups {
   /** What the listing may have missed so far; empty: nothing. */
   incomplete = "";
   readonly #client: Client;
   readonly #root: Path;
-  readonly #refusesCollisions: boolean;
-  /** The part of the listing in which the last name was. */
+  readonly #findsCollisions: boolean;
+  /** The name that was last asked for. */
+  #asked = "";
+  /** The part of the listing in which that name was. */
   #page: readonly ListEntry[] = [];
   #at = 0;
   #isLast = false;
   /** Files that were passed, and of which a directory of the same name may still come. */
   #passed: readonly Path[] = [];
 
-  /** @param refusesCollisions see `find` */
-  constructor(client: Client, root: Path, refusesCollisions: boolean) {
+  /** @param findsCollisions whether `collision` is used, which costs some requests */
+  constructor(client: Client, root: Path, findsCollisions: boolean) {
     this.#client = client;
     this.#root = root;
-    this.#refusesCollisions = refusesCollisions;
+    this.#findsCollisions = findsCollisions;
   }
 
   /**
-   * Finds a file, or the marker of a directory.
-   * @throws QdfsError CLUSTER_UNREACHABLE: no SuperNode lists the directory. ALREADY_EXISTS: a file and a directory would have
-   * the same name, as far as the listing shows so far
+   * Finds a file, or the marker of a directory. If the name does not come after the last one, a new listing begins.
+   * @throws QdfsError CLUSTER_UNREACHABLE: no SuperNode lists the directory
    */
-  async find(path: Path, isDirectory: boolean): Promise<ListEntry | undefined> {
-    const found = await this.#find(isDirectory ? markerOf(path) : path);
-    if (!this.#refusesCollisions) return found;
-    const file = this.#passed.find((passed) => markerOf(path).startsWith(markerOf(passed)));
-    if (file !== undefined) throw collision(file, "a file", SYNC_REPLACES);
-    if (!isDirectory && this.#isDirectoryAhead(path)) throw collision(path, "a directory", SYNC_REPLACES);
-    return found;
-  }
-
-  async #find(name: Path): Promise<ListEntry | undefined> {
+  async find(name: Path): Promise<ListEntry | undefined> {
+    if (compareUtf8(name, this.#asked) <= 0) [this.#page, this.#isLast, this.#passed] = [[], false, []];
+    this.#asked = name;
     for (;;) {
       for (; this.#at < this.#page.length; this.#at += 1) {
         const entry = this.#page[this.#at];
@@ -57,6 +50,15 @@ export class OrderedLookups {
       if (this.#isLast) return undefined;
       await this.#nextPage(unmarked(name));
     }
+  }
+
+  /** What would be both a file and a directory if the name last asked for were written, as far as the listing shows so far. */
+  collision(): { readonly path: Path; readonly what: "a file" | "a directory" } | undefined {
+    if (!this.#findsCollisions) return undefined;
+    const name = this.#asked;
+    const file = this.#passed.find((passed) => name.startsWith(markerOf(passed)));
+    if (file !== undefined) return { path: file, what: "a file" };
+    return !isMarker(name) && this.#isDirectoryAhead(name) ? { path: name, what: "a directory" } : undefined;
   }
 
   #pass({ path, directory }: ListEntry): void {
@@ -75,7 +77,8 @@ export class OrderedLookups {
     const last = this.#page.at(-1)?.path ?? "";
     const near = path.slice(0, -1);
     const isAhead = compareUtf8(last, near) < 0;
-    if (isAhead && this.#refusesCollisions) await refuseBelowFile(this.#client, path);
+    const skipped = isAhead && this.#findsCollisions ? await fileAbove(this.#client, path) : undefined;
+    if (skipped !== undefined) this.#passed = [...this.#passed, skipped];
     const listing = this.#client.list(this.#root, { recursive: true, after: isAhead ? near : last, limit: LIST_PAGE_MAX });
     this.#page = await Array.fromAsync(listing);
     this.incomplete ||= listing.incomplete;

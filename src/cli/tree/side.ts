@@ -33,6 +33,13 @@ export interface Read {
   readonly row?: object;
 }
 
+/** A file in the place of a directory, or the other way round. */
+export interface Obstacle {
+  readonly name: string;
+  /** What to report if it stays. */
+  readonly failure: QdfsError;
+}
+
 export type OnFailure = (place: string, failure: QdfsError) => void;
 
 export interface TreeSide {
@@ -47,15 +54,12 @@ export interface TreeSide {
   /** The top and everything below it, in byte order of `keyOf`. What cannot be read is reported, and the rest follows. */
   items(failed: OnFailure): AsyncIterable<TreeItem>;
   /**
-   * The item with the same key (`keyOf`), so a link may be found for a file. Calls come one after the other, in the order of
-   * `items`.
+   * The item with the same key (`keyOf`), so a link may be found for a file. Calls come one after the other, and are
+   * quickest in the order of `items`.
    */
   find(item: TreeItem): Promise<TreeItem | undefined>;
-  /**
-   * The name of what must be deleted before the item can be written: a file in place of a directory, or the other way round. A
-   * cluster can have both.
-   */
-  obstacle(item: TreeItem): string | undefined;
+  /** What must be deleted before the item can be written. Call it right after `find` for the same item. */
+  obstacle(item: TreeItem): Obstacle | undefined;
   read<Result>(item: TreeItem, work: (read: Read) => Promise<Result>): Promise<Result>;
   /** Creates or replaces the item of this name. Nobody ever sees a part of it. Resolves with what the cluster said. */
   write(item: TreeItem, read: Read): Promise<object | undefined>;

@@ -44,10 +44,17 @@ export class TreeReport {
     this.#say(action, place, { sizeBytes: item.sizeBytes, version, checksum });
   }
 
+  /** For a directory that was not there. */
+  made({ name }: TreeItem): void {
+    this.#sayDirectory("mkdir", this.#sides.target.placeOf(name));
+  }
+
   deleted({ kind, place, sizeBytes }: TreeItem): void {
-    if (kind === "directory") return;
-    this.#counts.deleted += 1;
-    this.#say("delete", place, { sizeBytes });
+    if (kind === "directory") this.#sayDirectory("rmdir", place);
+    else {
+      this.#counts.deleted += 1;
+      this.#say("delete", place, { sizeBytes });
+    }
   }
 
   /** For --json. */
@@ -65,6 +72,14 @@ export class TreeReport {
     parts.push(formatDuration(performance.now() - this.#beganMs));
     this.#output.notice(`${this.#isDryRun ? "would be copied: " : ""}${parts.join(", ")}${irregular && `; ${irregular}`}`);
     return this.batch.finish();
+  }
+
+  /** With --json, there are only rows of files. */
+  #sayDirectory(action: "mkdir" | "rmdir", place: string): void {
+    const { json, verbose } = this.#output.options;
+    const words = `${action.padEnd(6)}  ${this.#sides.target.isLocal ? oneLine(place) : typedName(place)}`;
+    if (this.#isDryRun && !json) this.#output.row({}, words);
+    else if (verbose) this.#output.explain(words);
   }
 
   #say(action: Action, path: string, facts: { readonly sizeBytes: number } & Record<string, unknown>): void {

@@ -4,7 +4,7 @@ import { ifFound } from "../places/existence.ts";
 import { withProgress } from "./large-file.ts";
 import type { Sides, TreeItem, TreeSide } from "./side.ts";
 
-export interface TreeWriter extends Pick<TreeSide, "obstacle" | "remove" | "finish"> {
+export interface TreeWriter extends Pick<TreeSide, "remove" | "finish"> {
   copyDirectory(item: TreeItem): Promise<unknown>;
   /** Resolves with what the cluster said; undefined if the source no longer has the file. */
   copyFile(item: TreeItem): Promise<object | undefined>;
@@ -23,7 +23,6 @@ export function writerOf({ source, target }: Sides, progress: Progress): TreeWri
         }),
       ),
     touch: (item, existing) => ifFound(source.read(item, async ({ facts }) => facts && (await target.touch(existing, facts)))),
-    obstacle: (item) => target.obstacle(item),
     remove: (item) => target.remove(item),
     finish: (failed) => target.finish(failed),
   };
@@ -33,7 +32,6 @@ export const DRY_RUN: TreeWriter = {
   copyDirectory: async () => {},
   copyFile: async () => ({}),
   touch: async () => {},
-  obstacle: () => undefined,
   remove: async () => {},
   finish: async () => {},
 };
