@@ -23,10 +23,12 @@ export interface Finding extends CopyFault {
   repaired: boolean;
 }
 
+type FaultId = Omit<CopyFault, "why">;
+
 export class CopyFaults {
   readonly #alarms: Alarms;
-  /** Findings that are not repaired yet. */
-  readonly #open = new Map<string, Finding>();
+  /** Findings that are not repaired yet, by `subjectOf`. */
+  readonly #open = new Map<string, readonly Finding[]>();
   #findings: Finding[] = [];
   /** Findings since the process started. */
   foundCount = 0;
@@ -40,35 +42,47 @@ export class CopyFaults {
 
   /** Records a finding, unless it is open already. */
   damaged(fault: CopyFault): void {
-    const key = keyOf(fault);
-    if (this.#open.has(key)) return;
+    const open = this.#open.get(subjectOf(fault)) ?? [];
+    if (open.some((other) => isSame(other, fault))) return;
     const finding = { ...fault, serial: this.foundCount, repaired: false };
     this.foundCount += 1;
     if (fault.what === "version") this.olderCount += 1;
-    this.#open.set(key, finding);
+    this.#open.set(subjectOf(fault), [...open, finding]);
     this.#findings.push(finding);
     if (this.#findings.length > 2 * FINDINGS_MAX) this.#findings = this.#findings.slice(-FINDINGS_MAX);
-    this.#alarms.raise(kindOf(fault), key, `${wordsOf(fault)} is not repaired yet: ${fault.why}`);
+    this.#alarms.raise(kindOf(fault), keyOf(fault), `${wordsOf(fault)} is not repaired yet: ${fault.why}`);
   }
 
   /** The copy is repaired, or not needed any more. */
-  repaired(fault: Pick<CopyFault, "what" | "path" | "name">): void {
-    const key = keyOf(fault);
-    const finding = this.#open.get(key);
+  repaired(fault: FaultId): void {
+    const subject = subjectOf(fault);
+    const open = this.#open.get(subject) ?? [];
+    const finding = open.find((other) => isSame(other, fault));
     if (finding === undefined) return;
-    this.#open.delete(key);
+    if (open.length === 1) this.#open.delete(subject);
+    else this.#open.set(subject, open.toSpliced(open.indexOf(finding), 1));
     finding.repaired = true;
     this.repairedCount += 1;
-    this.#alarms.clear(kindOf(fault), key);
+    this.#alarms.clear(kindOf(fault), keyOf(fault));
+  }
+
+  /** A check of the file has ended, and only these faults are left. This says nothing about its chunks. */
+  checked(path: Path, left: readonly CopyFault[]): void {
+    for (const finding of this.ofRegister(path)) if (!left.some((fault) => isSame(fault, finding))) this.repaired(finding);
   }
 
   get openCount(): number {
-    return this.#open.size;
+    return this.foundCount - this.repairedCount;
   }
 
-  /** Open findings of these files. */
+  /** Open findings of a file's value, head and inline bytes. */
+  ofRegister(path: Path): readonly Finding[] {
+    return this.#open.get(`register ${path}`) ?? [];
+  }
+
+  /** Open findings of these files, with those of their chunks. */
   openOf(paths: ReadonlySet<Path>): readonly Finding[] {
-    return [...this.#open.values()].filter(({ path }) => paths.has(path));
+    return [...this.#open.values()].flat().filter(({ path }) => paths.has(path));
   }
 
   /** The findings from that serial on, oldest first: at most the last FINDINGS_MAX. */
@@ -82,8 +96,17 @@ function kindOf({ what }: Pick<CopyFault, "what">): AlarmKind {
   return what === "version" ? "divergent" : "corrupt";
 }
 
-function keyOf({ what, path, name }: Pick<CopyFault, "what" | "path" | "name">): string {
+/** Files can share a chunk, so its fault does not depend on the file. */
+function subjectOf({ what, path, name }: FaultId): string {
+  return what === "chunk" ? `chunk ${name}` : `register ${path}`;
+}
+
+function keyOf({ what, path, name }: FaultId): string {
   return what === "chunk" ? `chunk ${name}` : `${what} ${name} ${path}`;
+}
+
+function isSame(a: FaultId, b: FaultId): boolean {
+  return keyOf(a) === keyOf(b);
 }
 
 function wordsOf({ what, path, name }: CopyFault): string {

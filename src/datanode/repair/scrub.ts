@@ -40,7 +40,8 @@ import type { CopyFaults } from "../health/copy-faults.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
 import type { Replica } from "../replica/replica.ts";
-import { contentFlaw, type FileRepair, headFlaw } from "./file-repair.ts";
+import type { FileRepair } from "./file-repair.ts";
+import { contentFlaw, headFlaw } from "./register-repair.ts";
 import { formatScrubState, newPass, parseScrubState, type ScrubState } from "./scrub-state.ts";
 
 export interface ScrubParts {

@@ -1,0 +1,204 @@
+/**
+ * One check of one file's register on this node. It finds three kinds of faults, and has the reconciler repair them:
+ * * The value is outdated: another replica has a higher ballot.
+ * * The head is damaged: it does not decode, or is not the head of its row's version. A head that decodes to something else is
+ *   noticed only if other replicas agree on different bytes at the same ballot (one ballot, one value: I3).
+ * * Inline bytes are missing, or do not match their checksum in the head.
+ *
+ * Every request and write names the configuration that was in force when the check began. If the replicas change meanwhile, they
+ * refuse (P5, P15), and the file is checked again. Only chosen values and verified bytes are written (reconciler.ts). So every
+ * count of a joint configuration (P10) is based on an accept or a verified copy.
+ *
+ * A replica that *joins* lacks what the migration has not copied yet. That is no fault: before the replica counts alone, the
+ * migration brings everything, verified (P16). Only damaged data that it already holds is repaired.
+ */
+import { checksumOf } from "../../base/checksum.ts";
+import { QdfsError } from "../../base/errors.ts";
+import type { Path } from "../../base/ids.ts";
+import { sleep } from "../../base/sleep.ts";
+import { replicasOf } from "../../cluster/map.ts";
+import type { NodeStore, StoredRow } from "../../datanode-ports.ts";
+import { CATCH_UP_GRACE_MS } from "../../limits.ts";
+import type { Runtime } from "../../ports.ts";
+import { compareBallots, sameBallot } from "../../register/ballot.ts";
+import { roleIn } from "../../register/holdings.ts";
+import { readableHead } from "../../wire/codec.ts";
+import { type Configuration, type Version, Want } from "../../wire/messages.ts";
+import type { Coordinator } from "../coordinator/coordinator.ts";
+import type { CopyFault, CopyFaults } from "../health/copy-faults.ts";
+import type { AdoptedMap } from "../membership/adopted-map.ts";
+import type { Peers } from "../membership/peers.ts";
+import type { Replica } from "../replica/replica.ts";
+import { absenceHere } from "./erased-here.ts";
+import { type OtherCopy, otherCopies, usualHead } from "./other-copies.ts";
+import type { Reconciler } from "./reconciler.ts";
+
+export interface RegisterRepairParts {
+  readonly runtime: Runtime;
+  readonly store: NodeStore;
+  readonly maps: AdoptedMap;
+  readonly peers: Peers;
+  readonly replica: Replica;
+  readonly coordinator: Coordinator;
+  readonly reconciler: Reconciler;
+  readonly copyFaults: CopyFaults;
+}
+
+/** The faults that a step could not repair. */
+type Left = readonly CopyFault[];
+
+const MISSING_BYTES = "the bytes are missing";
+const BAD_BYTES = "the bytes do not match their checksum";
+
+/** A file that is being written is checked later. This is how often and how long to wait for that. */
+const WRITING_LOOKS = 20;
+const WRITING_LOOK_MS = 25;
+
+export class RegisterRepair {
+  readonly #parts: RegisterRepairParts;
+  readonly #path: Path;
+  readonly #configuration: Configuration;
+
+  constructor(parts: RegisterRepairParts, path: Path, configuration: Configuration) {
+    this.#parts = parts;
+    this.#path = path;
+    this.#configuration = configuration;
+  }
+
+  /** `deep`: compares the head with those of the other replicas, even if it looks right. */
+  async run(deep: boolean): Promise<Left> {
+    return [...(await this.#value(deep)), ...(await this.#contents())];
+  }
+
+  // --------------------------------------------------------------------------------------------------------- value
+
+  async #value(deep: boolean): Promise<Left> {
+    const damage = await this.#headDamage();
+    const compares = deep || this.#open("head").length > 0; // only a comparison shows that a head is right again
+    const want = compares || damage !== undefined ? Want.HEAD : Want.BALLOT;
+    const others = await otherCopies(this.#parts.peers, this.#path, this.#configuration, want);
+    const [newest] = others;
+    if (newest === undefined) return this.#withoutOthers(damage);
+    if (this.#isBehind(newest)) return await this.#takeNewer(newest);
+    const why = damage ?? (compares ? this.#outvoted(others) : undefined);
+    if (why !== undefined) return await this.#replaceHead(others, why);
+    // Too few may have answered to outvote a head that is known to be wrong. It is right if another replica has the same.
+    return this.#agreeing(others) > 0 ? [] : this.#open("head");
+  }
+
+  /** Nobody can say now whether the value here is outdated or differs. If it did before, it still does. */
+  #withoutOthers(damage: string | undefined): Left {
+    if (damage !== undefined) return [this.#raise("head", damage)];
+    return replicasOf(this.#configuration).length === 1 ? [] : this.#open("head", "version");
+  }
+
+  /** A missing value is not a fault if a migration brings it, if it was erased here, or if its write is still under way. */
+  async #takeNewer(newer: OtherCopy): Promise<Left> {
+    if (this.#isJoining) return [];
+    if ((await absenceHere(this.#parts, { path: this.#path, peer: newer.node, ballot: newer.ballot })) === "erased") return [];
+    await sleep(this.#parts.runtime.timers, CATCH_UP_GRACE_MS);
+    if (!this.#isBehind(newer)) return [];
+    const fault = this.#raise("version", "another replica holds a newer value");
+    await this.#parts.reconciler.takeFrom(newer.node, this.#path);
+    return this.#leftOf(fault, !this.#isBehind(newer));
+  }
+
+  async #replaceHead(others: readonly OtherCopy[], why: string): Promise<Left> {
+    const fault = this.#raise("head", why);
+    const isReplaced = await this.#parts.reconciler.replaceHead(this.#path, this.#configuration, this.#accepted.ballot, others);
+    return this.#leftOf(fault, isReplaced && (await this.#headDamage()) === undefined);
+  }
+
+  #isBehind({ ballot }: OtherCopy): boolean {
+    return compareBallots(ballot, this.#accepted.ballot) > 0;
+  }
+
+  /** How many of the others hold the same value with the same bytes. */
+  #agreeing(others: readonly OtherCopy[]): number {
+    const { ballot, head } = this.#accepted;
+    return others.filter((other) => sameBallot(other.ballot, ballot) && Buffer.compare(other.head, head) === 0).length;
+  }
+
+  /** Says so if more replicas agree on another head than on this one, which has our own vote, too. */
+  #outvoted(others: readonly OtherCopy[]): string | undefined {
+    const most = usualHead(others, this.#accepted.ballot)?.count ?? 0;
+    return most > this.#agreeing(others) + 1 ? `${most} replicas hold another head at the same ballot` : undefined;
+  }
+
+  /**
+   * What is wrong with the stored head, without comparing it. It is read when no write of the file is under way.
+   * @throws QdfsError OVERLOADED if the writes do not pause
+   */
+  async #headDamage(): Promise<string | undefined> {
+    const { replica, runtime, store } = this.#parts;
+    for (let looks = 0; replica.isWriting(this.#path); looks += 1) {
+      if (looks === WRITING_LOOKS) throw new QdfsError("OVERLOADED", `${this.#path} is being written without a pause`);
+      await sleep(runtime.timers, WRITING_LOOK_MS);
+    }
+    const row = store.rowsOf(this.#path).find(({ held }) => held !== undefined);
+    return row && headFlaw(row);
+  }
+
+  // ------------------------------------------------------------------------------------------------------ contents
+
+  /**
+   * The bytes of the current version arrive with the head, so if they are missing, they were lost. Those of an earlier version
+   * may never have arrived, because a write needs only W replicas. That is a fault only if they cannot be fetched.
+   */
+  async #contents(): Promise<Left> {
+    const current = readableHead(this.#accepted.head)?.current.operation.random;
+    if (current === undefined) return [];
+    const restored = this.#parts.reconciler.contents(this.#path, this.#configuration, this.#isJoining ? "damaged" : "all");
+    const left: CopyFault[] = [];
+    for await (const { version, wasMissing, failure } of restored) {
+      if (wasMissing && version.sizeBytes === 0) continue;
+      const name = `@${version.version}`;
+      if (failure !== undefined) left.push(this.#raise("content", failure.message, name));
+      else {
+        if (!wasMissing || version.operation.random === current)
+          this.#raise("content", wasMissing ? MISSING_BYTES : BAD_BYTES, name);
+        this.#parts.copyFaults.repaired({ what: "content", path: this.#path, name });
+      }
+    }
+    return left;
+  }
+
+  // -------------------------------------------------------------------------------------------------------- alarms
+
+  #raise(what: CopyFault["what"], why: string, name = ""): CopyFault {
+    const fault = { what, path: this.#path, name, why };
+    this.#parts.copyFaults.damaged(fault);
+    return fault;
+  }
+
+  /** Ends the alarm of a repaired fault at once, because the rest of the check may fail. */
+  #leftOf(fault: CopyFault, isRepaired: boolean): Left {
+    if (isRepaired) this.#parts.copyFaults.repaired(fault);
+    return isRepaired ? [] : [fault];
+  }
+
+  #open(...kinds: CopyFault["what"][]): Left {
+    return this.#parts.copyFaults.ofRegister(this.#path).filter(({ what }) => kinds.includes(what));
+  }
+
+  get #accepted() {
+    return this.#parts.replica.accepted(this.#path);
+  }
+
+  get #isJoining(): boolean {
+    return roleIn(this.#configuration, this.#parts.maps.self) === "joining";
+  }
+}
+
+/** What is wrong with the inline bytes. Undefined if nothing is. */
+export function contentFlaw(content: Uint8Array | null | undefined, version: Version): string | undefined {
+  if (content === null || content === undefined) return version.sizeBytes === 0 ? undefined : MISSING_BYTES;
+  return checksumOf(content) === version.checksum ? undefined : BAD_BYTES;
+}
+
+/** What is wrong with a row's head, without comparing it. Undefined if nothing is. */
+export function headFlaw({ head, random }: Pick<StoredRow, "head" | "random">): string | undefined {
+  const found = readableHead(head);
+  if (found === undefined) return "it cannot be decoded";
+  return found.current.operation.random === random ? undefined : "it is the head of another version";
+}
