@@ -24,6 +24,9 @@ interface Measured {
   lagsUntilMs: number;
 }
 
+/** What the stores hold under the name of a chunk. `missing` also if none of them answers. */
+export type Comparison = "same" | "other" | "missing";
+
 export class ChunkStores {
   readonly #bulk: BulkClient;
   readonly #peers: Peers;
@@ -100,12 +103,7 @@ export class ChunkStores {
   }
 
   /** Whether a stored chunk has exactly these bytes, by the SHA-256 of the first store that has it. */
-  async compare(
-    order: readonly NodeNumber[],
-    chunk: ChunkId,
-    bytes: Uint8Array,
-    signal: AbortSignal,
-  ): Promise<"same" | "other" | "missing"> {
+  async compare(order: readonly NodeNumber[], chunk: ChunkId, bytes: Uint8Array, signal: AbortSignal): Promise<Comparison> {
     for (const node of order) {
       try {
         const digest = await this.#bulk.chunkDigest(this.#peers.http(node), chunk, signal);

@@ -8,22 +8,16 @@ import { checksumOf, streamingChecksum } from "../../base/checksum.ts";
 import { assert, QdfsError } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
 import { replicasOf } from "../../cluster/map.ts";
-import {
-  CHUNK_BYTES_MAX,
-  CHUNK_STRAGGLE_MS,
-  CHUNKS_IN_FLIGHT,
-  CHUNKS_MAX,
-  EXTENTS_MAX,
-  TRANSFER_BUFFER_BYTES_MAX,
-} from "../../limits.ts";
-import type { Runtime } from "../../ports.ts";
-import { chunkId, chunksOf, extentsOf, type NamedChunk } from "../../wire/extents.ts";
+import { CHUNK_BYTES_MAX, CHUNK_STRAGGLE_MS, CHUNKS_IN_FLIGHT, CHUNKS_MAX, TRANSFER_BUFFER_BYTES_MAX } from "../../limits.ts";
+import type { ChunkId, Runtime } from "../../ports.ts";
+import { extentsOf, type NamedChunk } from "../../wire/extents.ts";
 import type { Extent, Version } from "../../wire/messages.ts";
 import { EventQueue } from "../cluster/event-queue.ts";
 import type { MapHolder } from "../cluster/map-holder.ts";
 import type { Content } from "../types.ts";
+import { ChunkChooser } from "./chunk-chooser.ts";
 import { abandonStragglers, ChunkPut } from "./chunk-put.ts";
-import type { ChunkStores } from "./chunk-stores.ts";
+import type { ChunkStores, Comparison } from "./chunk-stores.ts";
 import { ContentReader } from "./content-reader.ts";
 
 export interface UploadPorts {
@@ -110,11 +104,9 @@ class Uploading {
   readonly #ports: UploadPorts;
   readonly #request: UploadRequest;
   readonly #chunkSizeBytes: number;
-  #upload: string;
+  readonly #chooser: ChunkChooser;
   /** The register that owns the new chunks. */
   readonly #owner: Path;
-  /** Whether the next chunk may be there from an interrupted upload. */
-  #mayResume: boolean;
   readonly #events: EventQueue<Event>;
   /** Chunks that are still being copied, oldest first. */
   readonly #puts = new Set<ChunkPut>();
@@ -123,11 +115,6 @@ class Uploading {
   readonly #durable: Promise<void>[] = [];
   /** The chunks of the new version, in order. */
   readonly #chunks: NamedChunk[] = [];
-  /** The chunks of the current version, by where they begin. */
-  readonly #before = new Map<number, NamedChunk>();
-  /** How often the new version may still change from new chunks to existing ones, and back. */
-  #turnsLeft = EXTENTS_MAX - 1;
-  #isReusing = false;
   readonly #abort = new AbortController();
   #buffers: number;
   #durableBytes = 0;
@@ -140,20 +127,15 @@ class Uploading {
     this.#ports = ports;
     this.#request = request;
     this.#chunkSizeBytes = chunkSizeBytes;
-    this.#upload = unfinished?.upload ?? ports.runtime.random.hex(16);
+    const compare = (chunk: ChunkId, bytes: Uint8Array) => this.#compare(chunk, bytes);
+    this.#chooser = new ChunkChooser({ random: ports.runtime.random, chunkSizeBytes, current, unfinished, compare });
     this.#owner = unfinished?.register ?? request.path;
-    this.#mayResume = unfinished?.isOld ?? false;
     this.#events = new EventQueue(ports.runtime.timers);
     this.#buffers = Math.max(2, Math.min(CHUNKS_IN_FLIGHT + 1, Math.floor(TRANSFER_BUFFER_BYTES_MAX / chunkSizeBytes)));
     this.#failed = new Promise((_, reject) => {
       this.#rejectFailed = reject;
     });
     this.#failed.catch(() => {});
-    let startByte = 0;
-    for (const chunk of current === undefined ? [] : chunksOf(current)) {
-      this.#before.set(startByte, chunk);
-      startByte += chunk.sizeBytes;
-    }
   }
 
   async run(beginning: Uint8Array, reader: ContentReader): Promise<Uploaded> {
@@ -192,54 +174,25 @@ class Uploading {
       const bytes = buffer.subarray(0, filled);
       whole.update(bytes);
       sizeBytes += filled;
-      await this.#store(index, bytes, buffer);
+      this.#note(this.#store(index, bytes, buffer), filled);
       if (filled < buffer.length) break;
     }
     return { sizeBytes, checksum: whole.digest() };
   }
 
-  /** Stores a chunk, or finds that it is stored already: by the current version, or by the upload that was interrupted. */
+  /** Stores a chunk, unless it is stored already. */
   async #store(index: number, bytes: Uint8Array, buffer: Uint8Array): Promise<void> {
-    const chunk = { chunk: chunkId(this.#upload, index), sizeBytes: bytes.length, checksum: checksumOf(bytes) };
-    const existing = this.#candidate(index, chunk) ?? (this.#mayResume ? chunk : undefined);
+    const { chunk, isStored } = await this.#chooser.choose(index, bytes);
     this.#chunks[index] = chunk;
-    if (existing === undefined) this.#note((await this.#send(index, chunk, bytes, buffer)).durable, bytes.length);
-    else this.#note(this.#reuse(index, existing, chunk, bytes, buffer), bytes.length);
+    if (!isStored) return await this.#send(index, chunk, bytes, buffer);
+    this.#give(buffer, true);
+    this.#events.push({ kind: "ended" });
   }
 
-  /** The chunk of the current version that may have these bytes. The number of extents is limited. */
-  #candidate(index: number, { sizeBytes, checksum }: NamedChunk): NamedChunk | undefined {
-    const before = this.#turnsLeft > 0 ? this.#before.get(index * this.#chunkSizeBytes) : undefined;
-    const existing = before?.checksum === checksum && before.sizeBytes === sizeBytes ? before : undefined;
-    if ((existing !== undefined) !== this.#isReusing) this.#turnsLeft -= 1;
-    this.#isReusing = existing !== undefined;
-    return existing;
-  }
-
-  async #reuse(index: number, existing: NamedChunk, chunk: NamedChunk, bytes: Uint8Array, buffer: Uint8Array): Promise<void> {
+  async #compare(chunk: ChunkId, bytes: Uint8Array): Promise<Comparison> {
     const { stores, holder, runtime } = this.#ports;
-    const configuration = await holder.configurationOfChunk(existing.chunk);
-    const order = stores.readOrder(replicasOf(configuration), runtime.random);
-    const found = await stores.compare(order, existing.chunk, bytes, this.#abort.signal);
-    if (found === "same") {
-      this.#chunks[index] = existing;
-      this.#give(buffer, true);
-      this.#events.push({ kind: "ended" });
-      return;
-    }
-    // From here on, everything is sent. If each chunk were tried, every other one might become an extent of its own.
-    this.#before.clear();
-    this.#mayResume = false;
-    const sent = found === "other" && existing === chunk ? this.#renamed(index, chunk) : chunk;
-    await (await this.#send(index, sent, bytes, buffer)).durable;
-  }
-
-  /** The content has changed since the upload was interrupted. A chunk never changes, so the new one needs another name. */
-  #renamed(index: number, chunk: NamedChunk): NamedChunk {
-    if (chunk.chunk.startsWith(this.#upload)) this.#upload = this.#ports.runtime.random.hex(16);
-    const renamed = { ...chunk, chunk: chunkId(this.#upload, index) };
-    this.#chunks[index] = renamed;
-    return renamed;
+    const order = stores.readOrder(replicasOf(await holder.configurationOfChunk(chunk)), runtime.random);
+    return await stores.compare(order, chunk, bytes, this.#abort.signal);
   }
 
   #note(durable: Promise<void>, sizeBytes: number): void {
@@ -251,8 +204,8 @@ class Uploading {
     this.#durable.push(noted);
   }
 
-  /** Sends a chunk to its stores. The returned promise resolves when it is durable. */
-  async #send(index: number, chunk: NamedChunk, bytes: Uint8Array, buffer: Uint8Array): Promise<{ durable: Promise<void> }> {
+  /** Sends a chunk to its stores. Resolves when it is durable. */
+  async #send(index: number, chunk: NamedChunk, bytes: Uint8Array, buffer: Uint8Array): Promise<void> {
     const { stores, holder, runtime } = this.#ports;
     const { path } = this.#request;
     const configuration = await holder.configurationOfChunk(chunk.chunk);
@@ -270,7 +223,7 @@ class Uploading {
       this.#give(buffer, clean); // an aborted transfer may still read it
       this.#events.push({ kind: "ended" });
     });
-    return put;
+    await put.durable;
   }
 
   /** Waits until this upload may take another buffer. If that takes long, late copies of durable chunks are aborted. */

@@ -1,0 +1,84 @@
+/**
+ * Names the chunks of a new version, and finds those that are stored already. There are two kinds:
+ * * The current version has a chunk with the same bytes at the same place. The new version *shares* it.
+ * * An interrupted upload has stored the chunk. This upload *resumes* it, under the same names.
+ *
+ * Only SHA-256 decides that bytes are the same. The checksum in the head only says which chunk is worth a question.
+ */
+import { checksumOf } from "../../base/checksum.ts";
+import { CHUNKS_IN_FLIGHT, EXTENTS_MAX } from "../../limits.ts";
+import type { ChunkId, Random } from "../../ports.ts";
+import { chunkId, chunksOf, type NamedChunk, partsOfId } from "../../wire/extents.ts";
+import type { Version } from "../../wire/messages.ts";
+import type { Comparison } from "./chunk-stores.ts";
+
+export interface ChunkChooserParts {
+  readonly random: Random;
+  readonly chunkSizeBytes: number;
+  readonly current?: Version | undefined;
+  /** The id of the upload, if it has one already. `isOld`: some of its chunks may be stored. */
+  readonly unfinished?: { readonly upload: string; readonly isOld: boolean } | undefined;
+  /** Asks the stores of a chunk whether it has these bytes. */
+  readonly compare: (chunk: ChunkId, bytes: Uint8Array) => Promise<Comparison>;
+}
+
+export interface Choice {
+  readonly chunk: NamedChunk;
+  readonly isStored: boolean;
+}
+
+/** Sharing ends at this many extents. Each chunk in flight can still add two, if it is not what it seemed to be. */
+const SHARED_EXTENTS_MAX = EXTENTS_MAX - 4 * (CHUNKS_IN_FLIGHT + 2);
+
+export class ChunkChooser {
+  readonly #parts: ChunkChooserParts;
+  #upload: string;
+  #isResuming: boolean;
+  /** The chunks of the current version, by their first byte. Empty once sharing has ended. */
+  readonly #shareable = new Map<number, NamedChunk>();
+  /** The number of extents so far, and the chunk that would continue the last one. */
+  #extents = 0;
+  #next: ChunkId = "";
+
+  constructor(parts: ChunkChooserParts) {
+    this.#parts = parts;
+    this.#upload = parts.unfinished?.upload ?? parts.random.hex(16);
+    this.#isResuming = parts.unfinished?.isOld ?? false;
+    let startByte = 0;
+    for (const chunk of parts.current === undefined ? [] : chunksOf(parts.current)) {
+      this.#shareable.set(startByte, chunk);
+      startByte += chunk.sizeBytes;
+    }
+  }
+
+  /** Call it for one index after the other. Several answers may be outstanding. */
+  async choose(index: number, bytes: Uint8Array): Promise<Choice> {
+    const own = { chunk: chunkId(this.#upload, index), sizeBytes: bytes.length, checksum: checksumOf(bytes) };
+    const before = this.#shareable.get(index * this.#parts.chunkSizeBytes);
+    const similar = before?.checksum === own.checksum && before.sizeBytes === own.sizeBytes ? before : undefined;
+    const mayBeStored = this.#isResuming;
+    this.#countExtent((similar ?? own).chunk);
+    if (similar !== undefined) {
+      if ((await this.#parts.compare(similar.chunk, bytes)) === "same") return { chunk: similar, isStored: true };
+      this.#shareable.clear(); // its stores may be away, and each further question would wait for them
+    }
+    return mayBeStored ? await this.#resumed(index, own, bytes) : { chunk: own, isStored: false };
+  }
+
+  async #resumed(index: number, own: NamedChunk, bytes: Uint8Array): Promise<Choice> {
+    const found = await this.#parts.compare(own.chunk, bytes);
+    if (found === "same") return { chunk: own, isStored: true };
+    this.#isResuming = false;
+    if (found === "missing") return { chunk: own, isStored: false };
+    // The content has changed since the interruption. A chunk never changes, so this one and the rest need other names.
+    if (own.chunk.startsWith(this.#upload)) this.#upload = this.#parts.random.hex(16);
+    return { chunk: { ...own, chunk: chunkId(this.#upload, index) }, isStored: false };
+  }
+
+  #countExtent(chunk: ChunkId): void {
+    if (chunk !== this.#next) this.#extents += 1;
+    const { upload, index } = partsOfId(chunk);
+    this.#next = chunkId(upload, index + 1);
+    if (this.#extents >= SHARED_EXTENTS_MAX) this.#shareable.clear();
+  }
+}
