@@ -44,6 +44,9 @@ export interface Garbage {
   readonly erasedTombstones: number;
   /** What delays erasing, as text. */
   readonly waitsFor: string;
+  /** Chunks that unfinished uploads own. */
+  readonly uploadChunks: number;
+  readonly uploadBytes: number;
 }
 
 /** Bytes of all copies that are only kept for a while, or are about to be freed. */

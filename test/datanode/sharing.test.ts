@@ -3,6 +3,7 @@ import { expect, test } from "bun:test";
 import { checksumOf, warmUpChecksums } from "../../src/base/checksum.ts";
 import type { Client } from "../../src/client/client.ts";
 import { configurationOf, partitionOf } from "../../src/cluster/map.ts";
+import { GARBAGE_LOOK_MS_MAX } from "../../src/limits.ts";
 import type { ChunkId } from "../../src/ports.ts";
 import { extentsOf } from "../../src/wire/extents.ts";
 import type { AnswerBody, Version } from "../../src/wire/messages.ts";
@@ -130,6 +131,23 @@ test("an interrupted upload goes on where it was, and leaves nothing behind", as
   expect(listed).toEqual(["/a"]);
 });
 
+test("an interrupted upload of a changed file still shares what has not changed", async () => {
+  const { cluster, client } = await made();
+  const rest = Array.from({ length: 40 }, (_, index) => 100 + index);
+  await cluster.until(client.put("/a", content(1, 2, 3, 4, ...rest)));
+  const bytes = content(5, 6, 7, 8, ...rest);
+  async function* broken(): AsyncGenerator<Uint8Array> {
+    yield bytes.subarray(0, 2 * CHUNK_BYTES);
+    throw new Error("pulled the plug");
+  }
+  const options = { resumeKey: "the new one", sizeHintBytes: bytes.length };
+  expect(cluster.until(client.put("/a", broken(), options))).rejects.toThrow("pulled the plug");
+  cluster.runtime.advance(1_000);
+  await cluster.until(client.put("/a", bytes, options));
+  expect(chunksIn(cluster)).toHaveLength(44 + 4);
+  expect((await bytesAt(cluster, client, "/a")).equals(bytes)).toBe(true);
+});
+
 test("an interrupted upload with which nobody goes on is removed after a week", async () => {
   const { cluster, client } = await made();
   async function* broken(): AsyncGenerator<Uint8Array> {
@@ -138,14 +156,21 @@ test("an interrupted upload with which nobody goes on is removed after a week", 
   }
   const options = { resumeKey: "never again", sizeHintBytes: 8 * CHUNK_BYTES };
   expect(cluster.until(client.put("/a", broken(), options))).rejects.toThrow("pulled the plug");
-  cluster.runtime.advance(60_000);
-  expect(chunksIn(cluster)).not.toEqual([]);
+  cluster.runtime.advance(GARBAGE_LOOK_MS_MAX + 1_000);
+  const { length } = chunksIn(cluster);
+  expect(length).toBeGreaterThan(0);
+  const reported = async () => {
+    const { reclaimable } = await cluster.until(client.usage("/", { reclaimable: true }));
+    return reclaimable?.find(({ why }) => why === "unfinished-uploads");
+  };
+  expect(await reported()).toMatchObject({ count: 3 * length, sizeBytes: 3 * length * CHUNK_BYTES });
   // Within these days, the upload is deleted, and a week later what is left of it.
   for (const days of [8, 16]) {
     for (const node of [1, 2, 3]) cluster.skewClock(node, days * 24 * 3_600_000);
     cluster.runtime.advance(60 * 60_000);
   }
   expect(chunksIn(cluster)).toEqual([]);
+  expect(await reported()).toMatchObject({ count: 0 });
 });
 
 test("if the content has changed since the interruption, the new one is stored", async () => {

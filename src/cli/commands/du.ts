@@ -19,9 +19,9 @@ export class DuCommand extends ClientCommand {
       Counts the files under each DIR (default: /) and their bytes: once as users see them, and once as stored, with every
       copy.
 
-      --reclaimable also shows what will be deleted, and when: old versions, the trash and, for the whole cluster, chunks
-      that belong to no version. Such chunks come from deleted versions and from unfinished uploads. An unfinished upload
-      keeps its chunks for 7 days, so that the same put can go on with it. Files can
+      --reclaimable also shows what will be deleted, and when: old versions and the trash. For /, it adds the chunks of
+      unfinished uploads, and chunks that belong to no version. DataNodes count those two in the background, so the figures can
+      be some minutes old. An unfinished upload keeps its chunks for 7 days, so that the same put can go on with it. Files can
       share chunks, so less space may be freed than the sizes say.
     `,
     examples: [

@@ -31,6 +31,7 @@
  */
 import { codeOf, messageOf } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
+import { isUpload } from "../../base/register-name.ts";
 import { chunkPartitionOf } from "../../cluster/map.ts";
 import { orphanAgeMs } from "../../cluster/retention.ts";
 import type { ChunkRow, NodeStore, OwnedChunk } from "../../datanode-ports.ts";
@@ -81,6 +82,9 @@ export class ChunkCollector {
   readonly #orphans = new Map<string, Orphan>();
   /** The keys of the orphans that were seen in the current round. */
   readonly #met = new Set<string>();
+  /** What unfinished uploads own: as found in the last round, and so far in the current one. */
+  unfinished = { chunks: 0, sizeBytes: 0 };
+  #unfinishedSoFar = { chunks: 0, sizeBytes: 0 };
   collectedCount = 0;
   collectedBytes = 0;
 
@@ -109,6 +113,7 @@ export class ChunkCollector {
   async #round(): Promise<void> {
     const { store, replica } = this.#parts;
     this.#met.clear();
+    this.#unfinishedSoFar = { chunks: 0, sizeBytes: 0 };
     const groups = new Map<string, Group>();
     let [upload, size] = ["", 0];
     for (let after: string | undefined = ""; after !== undefined && !this.rounds.isStopped; ) {
@@ -130,6 +135,7 @@ export class ChunkCollector {
     }
     await this.#lookAll(groups);
     if (this.rounds.isStopped) return;
+    this.unfinished = this.#unfinishedSoFar;
     for (const key of this.#orphans.keys()) if (!this.#met.has(key)) this.#orphans.delete(key);
   }
 
@@ -151,7 +157,12 @@ export class ChunkCollector {
       }
       const isOwned = ownedIn(owner, head);
       const orphans = rows.filter(({ chunk }) => !isOwned(chunk));
-      await chunks.spare(rows.filter(({ chunk }) => isOwned(chunk)));
+      const owned = rows.filter(({ chunk }) => isOwned(chunk));
+      if (isUpload(owner)) {
+        this.#unfinishedSoFar.chunks += owned.length;
+        this.#unfinishedSoFar.sizeBytes += bytesIn(owned);
+      }
+      await chunks.spare(owned);
       if (orphans.length === 0) this.#orphans.delete(key);
       else if (this.#isDue(key, orphans)) await this.#collect({ key, owner, rows: orphans });
     } catch (error) {
@@ -165,8 +176,7 @@ export class ChunkCollector {
     const nowMs = runtime.clock.monotonicMs();
     const sinceMs = this.#orphans.get(key)?.sinceMs ?? nowMs;
     if (!this.#orphans.has(key) && this.#orphans.size >= ORPHANS_WATCHED_MAX) return false;
-    const sizeBytes = rows.reduce((sum, row) => sum + row.sizeBytes, 0);
-    this.#orphans.set(key, { sinceMs, chunks: rows.length, sizeBytes });
+    this.#orphans.set(key, { sinceMs, chunks: rows.length, sizeBytes: bytesIn(rows) });
     this.#met.add(key);
     // Rows that were doomed before a restart have waited long enough.
     return nowMs - sinceMs >= orphanAgeMs(maps.map.policy) || rows.every((row) => chunks.isDoomed(row));
@@ -187,6 +197,10 @@ export class ChunkCollector {
 
 /** Rows of one upload that are looked at together. A chunk can have many owners. */
 const GROUPED_ROWS_MAX = 100_000;
+
+function bytesIn(rows: readonly ChunkRow[]): number {
+  return rows.reduce((sum, row) => sum + row.sizeBytes, 0);
+}
 
 function uploadOf({ chunk }: OwnedChunk): string {
   return partsOfId(chunk).upload;

@@ -39,7 +39,7 @@ export class GarbageCollector {
   }
 
   report(): Garbage {
-    const { orphans, collectedCount, collectedBytes } = this.#orphans;
+    const { orphans, unfinished, collectedCount, collectedBytes } = this.#orphans;
     const { doomed } = this.#chunks;
     return {
       orphanChunks: orphans.chunks,
@@ -51,6 +51,8 @@ export class GarbageCollector {
       collectedBytes,
       erasedTombstones: this.#tombstones.erasedCount,
       waitsFor: this.#tombstones.waitsFor,
+      uploadChunks: unfinished.chunks,
+      uploadBytes: unfinished.sizeBytes,
     };
   }
 

@@ -21,7 +21,7 @@
  */
 import { codeOf, messageOf } from "../../base/errors.ts";
 import { type NodeNumber, nodeName, type Path } from "../../base/ids.ts";
-import { isUpload } from "../../base/register-name.ts";
+import { fileOf, isUpload } from "../../base/register-name.ts";
 import { levelOf, VERSIONS_LEVEL } from "../../cluster/format-level.ts";
 import { replicasOf } from "../../cluster/map.ts";
 import { tombstoneGraceMs } from "../../cluster/retention.ts";
@@ -111,7 +111,7 @@ export class TombstoneCollector {
         waitsFor = (await this.#erase(path, watched)) ?? waitsFor;
       } catch (error) {
         if (codeOf(error) === undefined) throw error;
-        waitsFor = `${path}: ${messageOf(error)}`;
+        waitsFor = `${fileOf(path)}: ${messageOf(error)}`;
       }
     }
     this.waitsFor = waitsFor;
@@ -248,5 +248,5 @@ export class TombstoneCollector {
 }
 
 function words(path: Path, late: readonly { readonly node: NodeNumber; readonly cause: string }[]): string {
-  return `${path}: ${late.map(({ node, cause }) => `${nodeName(node)}: ${cause}`).join("; ")}`;
+  return `${fileOf(path)}: ${late.map(({ node, cause }) => `${nodeName(node)}: ${cause}`).join("; ")}`;
 }

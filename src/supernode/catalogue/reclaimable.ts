@@ -1,6 +1,7 @@
 /** `qdfs du --reclaimable`: bytes of all copies that are only kept for a while or are about to be freed, and why. Pure. */
 import { formatDuration } from "../../base/units.ts";
 import { orphanAgeMs, tombstoneGraceMs } from "../../cluster/retention.ts";
+import { UPLOAD_KEPT_MS } from "../../limits.ts";
 import type { CatalogueTotals, CatalogueUsage } from "../../supernode-ports.ts";
 import type { Garbage, Reclaimable } from "../../wire/garbage-messages.ts";
 import type { Policy } from "../../wire/messages.ts";
@@ -40,6 +41,12 @@ export function reclaimable({ policy, live, trash, garbage }: ReclaimableFacts):
   const doomed = sum(({ doomedBytes }) => doomedBytes);
   rows.push(
     {
+      why: "unfinished-uploads",
+      count: sum(({ uploadChunks }) => uploadChunks),
+      sizeBytes: sum(({ uploadBytes }) => uploadBytes),
+      when: `${formatDuration(UPLOAD_KEPT_MS)} after they began, unless they are finished by then`,
+    },
+    {
       why: "orphan-chunks",
       count: sum(({ orphanChunks }) => orphanChunks),
       sizeBytes: orphans,
@@ -65,6 +72,8 @@ export function sumOfGarbage(all: readonly Garbage[]): Garbage | null {
       collectedBytes: sum.collectedBytes + one.collectedBytes,
       erasedTombstones: sum.erasedTombstones + one.erasedTombstones,
       waitsFor: sum.waitsFor || one.waitsFor,
+      uploadChunks: sum.uploadChunks + one.uploadChunks,
+      uploadBytes: sum.uploadBytes + one.uploadBytes,
     }),
     first,
   );

@@ -2244,7 +2244,7 @@ function writeAuditPage(w: DirectWriter, m: Message): void {
   if (m.written != null) { w.uint32(26).fork(); writeSeal(w, m.written); w.ldelim(); }
 }
 function readGarbage(r: StrictReader, outer: number): Message {
-  const m: Message = { orphanChunks: 0, orphanBytes: 0, doomedChunks: 0, doomedBytes: 0, tombstones: 0, collectedChunks: 0, collectedBytes: 0, erasedTombstones: 0, waitsFor: "" };
+  const m: Message = { orphanChunks: 0, orphanBytes: 0, doomedChunks: 0, doomedBytes: 0, tombstones: 0, collectedChunks: 0, collectedBytes: 0, erasedTombstones: 0, waitsFor: "", uploadChunks: 0, uploadBytes: 0 };
   while (r.pos < r.len) {
     const tag = r.uint32();
     switch (tag) {
@@ -2257,6 +2257,8 @@ function readGarbage(r: StrictReader, outer: number): Message {
       case 56: m.collectedBytes = r.uint64(); break;
       case 64: m.erasedTombstones = r.uint64(); break;
       case 74: m.waitsFor = r.string(); break;
+      case 80: m.uploadChunks = r.uint64(); break;
+      case 88: m.uploadBytes = r.uint64(); break;
       default: r.skip(tag);
     }
   }
@@ -2273,6 +2275,8 @@ function writeGarbage(w: DirectWriter, m: Message): void {
   if (m.collectedBytes != null) w.uint32(56).uint64(m.collectedBytes);
   if (m.erasedTombstones != null) w.uint32(64).uint64(m.erasedTombstones);
   if (m.waitsFor != null) w.uint32(74).string(m.waitsFor);
+  if (m.uploadChunks != null) w.uint32(80).uint64(m.uploadChunks);
+  if (m.uploadBytes != null) w.uint32(88).uint64(m.uploadBytes);
 }
 function readAlarm(r: StrictReader, outer: number): Message {
   const m: Message = { kind: "", count: 0, words: [] };
