@@ -2,7 +2,7 @@
 import { Option } from "clipanion";
 import { codeOf, type Exit, QdfsError } from "../base/errors.ts";
 import type { Path } from "../base/ids.ts";
-import { baseName, parseDirectoryPath, parseFilePath, ROOT, typedName } from "../base/path.ts";
+import { baseName, parseDirectoryPath, parseFilePath, parseVersionedPath, ROOT, typedName } from "../base/path.ts";
 import { isMarker, markerOf, unmarked } from "../base/register-name.ts";
 import { formatFiles } from "../base/units.ts";
 import type { Client } from "../client/connect.ts";
@@ -14,6 +14,7 @@ import { looksLikeFile, refuseCollision } from "./places/collisions.ts";
 import { ifFound, isDirectory } from "./places/existence.ts";
 import { expanded, typedItems } from "./places/patterns.ts";
 import { parseTarget, resolveDirectory, resolveTarget } from "./places/targets.ts";
+import { onVersion, type TypedFile } from "./places/typed-files.ts";
 import { ClusterSide } from "./tree/cluster-side.ts";
 import { type Pair, pairs } from "./tree/compare.ts";
 import type { OnFailure, TreeSide } from "./tree/side.ts";
@@ -33,37 +34,49 @@ export abstract class TwoPathsCommand extends ClientCommand {
   /** Why a directory cannot be the source. Undefined if it can. */
   protected abstract get refusesDirectory(): string | undefined;
 
+  /** Whether A may name a version, as in `/a@3`. */
+  protected get takesVersions(): boolean {
+    return false;
+  }
+
   /** Copies or moves one file, or the marker of a directory. Resolves with the new version of B. */
-  protected abstract carry(client: Client, from: Path, to: Path, by: string): Promise<{ path: string; version: number }>;
+  protected abstract carry(client: Client, from: TypedFile, to: Path, by: string): Promise<{ path: string; version: number }>;
 
   override async run(output: Output): Promise<Exit> {
-    const named = typedItems(this.from, (text) => ({ path: unmarked(parseFilePath(text)) }));
+    const named = typedItems(this.from, (text) => {
+      const { path, version } = this.takesVersions ? parseVersionedPath(text) : { path: parseFilePath(text), version: 0 };
+      return { path: unmarked(path), version };
+    });
     const typed = parseTarget(this.to);
     return await this.withClient(async (client) => {
       const sources = await expanded(client, named);
       const areSeveral = sources.length > 1;
       if (areSeveral && this.asNamed) throw new QdfsError("BAD_USAGE", "-T takes one source");
       const target = areSeveral ? await resolveDirectory(client, output, typed) : typed;
-      return await inTurn(output, sources, async ({ path }) => {
-        const to = this.asNamed ? parseDirectoryPath(this.to) : await resolveTarget(client, output, target, baseName(path));
-        await this.#carryAny(client, output, path, to, !this.asNamed && to === target.path);
+      return await inTurn(output, sources, async (source) => {
+        const from = await meant(client, source);
+        const to = this.asNamed ? parseDirectoryPath(this.to) : await resolveTarget(client, output, target, baseName(from.path));
+        await this.#carryAny(client, output, from, to, !this.asNamed && to === target.path);
       });
     });
   }
 
   /** `isNoDirectory`: B is known to be none. */
-  async #carryAny(client: Client, output: Output, from: Path, to: Path, isNoDirectory: boolean): Promise<void> {
-    if (!isMarker(from) && (await this.#carryFile(client, output, from, to, isNoDirectory))) return;
+  async #carryAny(client: Client, output: Output, file: TypedFile, to: Path, isNoDirectory: boolean): Promise<void> {
+    const { path: from } = file;
+    if (!isMarker(from) && (await this.#carryFile(client, output, file, to, isNoDirectory))) return;
     if (this.refusesDirectory !== undefined)
       throw new QdfsError("BAD_USAGE", `${from} is a directory: ${this.refusesDirectory}`, { path: from });
     await this.#carryTree(client, output, from, to);
   }
 
   /** Resolves with false if there is only a directory of this name. */
-  async #carryFile(client: Client, output: Output, from: Path, to: Path, isNoDirectory: boolean): Promise<boolean> {
-    if (!this.force && (await looksLikeFile(client, from))) await refuseCollision(client, output, to, isNoDirectory);
+  async #carryFile(client: Client, output: Output, file: TypedFile, to: Path, isNoDirectory: boolean): Promise<boolean> {
+    const { path: from } = file;
+    if (!this.force && (file.version > 0 || (await looksLikeFile(client, from))))
+      await refuseCollision(client, output, to, isNoDirectory);
     try {
-      const { path, version } = await this.carry(client, from, to, author());
+      const { path, version } = await this.carry(client, file, to, author());
       output.row({ path, version, from }, `${typedName(from)} → ${typedName(path)}@${version}`);
       return true;
     } catch (error) {
@@ -72,7 +85,7 @@ export abstract class TwoPathsCommand extends ClientCommand {
     }
   }
 
-  /** Each file is carried at once. All of them together are not: others see some here and some there meanwhile. */
+  /** This is not atomic as a whole: meanwhile, others see some files under A and some under B. */
   async #carryTree(client: Client, output: Output, from: Path, to: Path): Promise<void> {
     if (markerOf(to).startsWith(markerOf(from)))
       throw new QdfsError("BAD_USAGE", `${from} cannot go into itself (${to})`, { from, to });
@@ -89,7 +102,7 @@ export abstract class TwoPathsCommand extends ClientCommand {
       await manyAtOnce(output, to, found, async ({ path, target }) => {
         if (isMarker(path)) return await report.attemptDirectory(path, () => this.#carryMarker(client, path, target, by));
         await report.attempt(path, async () => {
-          const made = await this.carry(client, path, target, by);
+          const made = await this.carry(client, { path, version: 0 }, target, by);
           output.row({ path: made.path, version: made.version, from: path });
         });
       });
@@ -104,7 +117,7 @@ export abstract class TwoPathsCommand extends ClientCommand {
 
   /** Resolves with false if there is none: the directory only exists because something is in it. */
   async #carryMarker(client: Client, from: Path, to: Path, by: string): Promise<boolean> {
-    return (await ifFound(this.carry(client, from, to, by))) !== undefined;
+    return (await ifFound(this.carry(client, { path: from, version: 0 }, to, by))) !== undefined;
   }
 }
 
@@ -116,4 +129,10 @@ async function* named(found: AsyncIterable<Pair>, target: TreeSide): AsyncIterab
     if (kind !== "directory") yield { path: place, target: there };
     else if (there !== ROOT) yield { path: markerOf(place), target: markerOf(there) };
   }
+}
+
+/** `/a@3` can also be the name of a file. */
+async function meant(client: Client, typed: TypedFile): Promise<TypedFile> {
+  if (typed.version === 0) return typed;
+  return await onVersion(client, typed, (file) => client.get(file.path, { version: file.version }).then(() => file));
 }

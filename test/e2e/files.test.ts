@@ -175,6 +175,14 @@ test("several files go into a directory, and only into one", async () => {
   await fails(cluster, Exit.NOT_FOUND, ["ls", "/several"]);
 });
 
+test("cp copies an earlier version, or the file that has such a name", async () => {
+  for (const text of ["one", "two"]) await putText(cluster, "/drafts/a", text);
+  await putText(cluster, "/drafts/a@7", "named");
+  await cluster.ok(["cp", "/drafts/a@1", "/drafts/a@7", "/drafted/"]);
+  expect([await textOf(cluster, "/drafted/a"), await textOf(cluster, "/drafted/a@7")]).toEqual(["one", "named"]);
+  await fails(cluster, Exit.NOT_FOUND, ["cp", "/drafts/a@3", "/drafted/"]);
+});
+
 test("a file and a directory get the same name only by force, and get -r says which file it leaves out", async () => {
   using dir = scratch();
   const [file, tree, back] = ["x", "tree", "back"].map((name) => join(dir.path, name)) as [string, string, string];

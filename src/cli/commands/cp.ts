@@ -3,20 +3,22 @@ import type { Path } from "../../base/ids.ts";
 import type { Client } from "../../client/connect.ts";
 import { habitualFlag } from "../flags/options.ts";
 import { followed } from "../places/links.ts";
-import { onFile } from "../places/typed-files.ts";
+import { onFile, type TypedFile } from "../places/typed-files.ts";
 import { TwoPathsCommand } from "../two-paths-command.ts";
 
 export class CpCommand extends TwoPathsCommand {
   static override paths = [["cp"]];
   static override usage = Command.Usage({
     details: `
-      Copies the current version of A to B, as a new version of B. The copy of a large file shares its chunks,
-      so it takes little time and space. If B ends with / or is a directory, the copy goes into it under the name of A. With -r,
-      symbolic links are copied as links. Without it, the files that they lead to are copied.
+      Copies A to B, as a new version of B. The copy of a large file shares its chunks, so it takes little time and space. If B
+      ends with / or is a directory, the copy goes into it under the name of A.
+
+      With -r, symbolic links are copied as links. Without it, the files that they lead to are copied, and A@3 means version 3.
     `,
     examples: [
       ["To another name", "$0 cp /report.pdf /report-2024.pdf"],
       ["To another directory", "$0 cp /report.pdf /archive/"],
+      ["An earlier version", "$0 cp /report.pdf@3 /report-draft.pdf"],
       ["A whole directory", "$0 cp -r /photos /photos-2024"],
     ],
   });
@@ -30,9 +32,14 @@ export class CpCommand extends TwoPathsCommand {
     return this.recursive ? undefined : "use -r to copy it with everything below";
   }
 
-  protected override async carry(client: Client, from: Path, to: Path, by: string) {
+  protected override get takesVersions() {
+    return !this.recursive;
+  }
+
+  protected override async carry(client: Client, { path: from, version }: TypedFile, to: Path, by: string) {
     if (this.recursive) return await client.copy(from, to, { by });
-    const source = await followed(await client.get(from), (path) => onFile(client, path, () => client.get(path)));
-    return await client.copy(source.path, to, { by });
+    const named = await client.get(from, { version });
+    const source = await followed(named, (path) => onFile(client, path, () => client.get(path)));
+    return await client.copy(source.path, to, { by, version: source === named ? version : 0 });
   }
 }

@@ -2,6 +2,7 @@ import { Command } from "clipanion";
 import type { Path } from "../../base/ids.ts";
 import type { Client } from "../../client/connect.ts";
 import { habitualFlag } from "../flags/options.ts";
+import type { TypedFile } from "../places/typed-files.ts";
 import { TwoPathsCommand } from "../two-paths-command.ts";
 
 export class MvCommand extends TwoPathsCommand {
@@ -26,7 +27,7 @@ export class MvCommand extends TwoPathsCommand {
 
   protected override readonly refusesDirectory = undefined;
 
-  protected override async carry(client: Client, from: Path, to: Path, by: string) {
+  protected override async carry(client: Client, { path: from }: TypedFile, to: Path, by: string) {
     return await client.move(from, to, { by });
   }
 }
