@@ -210,6 +210,24 @@ describe("imports", () => {
   });
 });
 
+describe("the parts of a server", () => {
+  // A closure can reach a part that is built later. No import shows such a cycle, so each one is named here.
+  test.each([
+    [
+      "src/datanode/assemble.ts",
+      ["maps", "witness", "replica", "unownedData", "dispatcher", "housekeeping", "metrics", "entering"],
+    ],
+    ["src/supernode/assemble.ts", []],
+  ])("use only earlier parts in %s, with these exceptions: %j", (file, exceptions) => {
+    const code = sources.find((source) => source.file === file)?.code ?? "";
+    const body = code.slice(code.indexOf("export function assemble"));
+    const parts = [...body.matchAll(/^ {2}const (\w+) = new /gm)];
+    expect(parts.length).toBeGreaterThan(10);
+    const usedEarly = parts.filter(({ 1: name, index }) => new RegExp(`(?<![.\\w])${name}\\.`).test(body.slice(0, index)));
+    expect(usedEarly.map(([, name]) => name)).toEqual<unknown>(exceptions);
+  });
+});
+
 describe("clocks and the console", () => {
   test("are used through ports, and so are timers and randomness", () => {
     const forbidden =

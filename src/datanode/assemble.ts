@@ -1,6 +1,7 @@
 /**
- * Builds the parts of a DataNode, each from those before it. Four connections go in the other direction:
- * * The replica writes the map, and asks the map for its configurations.
+ * Builds the parts of a DataNode, each from those before it. Four connections go in the other direction, and
+ * test/layering.test.ts allows no others:
+ * * The map is written through the replica and the sweep, while the replica asks the map for its configurations.
  * * Requests of this node to its own replica go through the dispatcher.
  * * Heartbeats report the metrics.
  * * If others refuse this disk, `entering` ends the process.

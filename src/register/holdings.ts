@@ -30,7 +30,7 @@ export interface Holdings {
 }
 
 export function holdingsOf(map: Partitioned, node: NodeNumber, path: Path, head: Head): Holdings {
-  const register = roleIn(map.partitions[partitionOf(map, path)], node);
+  const register = roleForRegister(map, node, path);
   const versions = versionsOf(head);
   return {
     register,
@@ -41,8 +41,7 @@ export function holdingsOf(map: Partitioned, node: NodeNumber, path: Path, head:
 
 function* chunksFor(map: Partitioned, node: NodeNumber, versions: readonly Version[]): Generator<ChunkHolding> {
   for (const version of versions) {
-    for (const named of chunksOf(version))
-      yield { ...named, role: roleIn(map.partitions[chunkPartitionOf(map, named.chunk)], node) };
+    for (const named of chunksOf(version)) yield { ...named, role: roleForChunk(map, node, named.chunk) };
   }
 }
 
@@ -51,6 +50,14 @@ export function holdersOf(map: ClusterMap, path: Path, head: Head): ReadonlySet<
   const partitions = new Set([partitionOf(map, path)]);
   for (const version of versionsOf(head)) for (const { chunk } of chunksOf(version)) partitions.add(chunkPartitionOf(map, chunk));
   return new Set([...partitions].flatMap((partition) => replicasOf(configurationOf(map, partition))));
+}
+
+export function roleForRegister(map: Partitioned, node: NodeNumber, path: Path): Role {
+  return roleIn(map.partitions[partitionOf(map, path)], node);
+}
+
+export function roleForChunk(map: Partitioned, node: NodeNumber, chunk: ChunkId): Role {
+  return roleIn(map.partitions[chunkPartitionOf(map, chunk)], node);
 }
 
 export function roleIn(configuration: Configuration | undefined, node: NodeNumber): Role {

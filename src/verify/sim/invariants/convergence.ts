@@ -4,12 +4,12 @@
  */
 import { checksumOf } from "../../../base/checksum.ts";
 import { nodeName, type Path } from "../../../base/ids.ts";
-import { configurationOf, isReplica, partitionOf, replicasOf } from "../../../cluster/map.ts";
+import { configurationOf, partitionOf, replicasOf } from "../../../cluster/map.ts";
 import { joiningIn, movesOf, redirectsOf } from "../../../cluster/moves.ts";
 import { deadOf } from "../../../cluster/standing.ts";
 import { formatBallot, sameBallot } from "../../../register/ballot.ts";
 import { isLive } from "../../../register/head.ts";
-import { holdingsOf, roleIn } from "../../../register/holdings.ts";
+import { holdingsOf, roleForRegister, roleIn } from "../../../register/holdings.ts";
 import { headCodec } from "../../../wire/codec.ts";
 import type { Head, ListEntry } from "../../../wire/messages.ts";
 import type { DiskView } from "./registers.ts";
@@ -67,10 +67,9 @@ export function unfinished(view: DiskView): string | undefined {
 export function leftovers(view: DiskView, paths: readonly Path[]): string | undefined {
   const { map } = view;
   for (const path of paths) {
-    const configuration = configurationOf(map, partitionOf(map, path));
     for (const { number } of map.nodes) {
       const held = view.diskOfNode(number)?.store.register(path);
-      if (held !== undefined && !isReplica(configuration, number)) return `${nodeName(number)} still holds ${path}`;
+      if (held !== undefined && roleForRegister(map, number, path) === "none") return `${nodeName(number)} still holds ${path}`;
     }
   }
   return undefined;

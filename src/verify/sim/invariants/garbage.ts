@@ -1,10 +1,10 @@
 import { nodeName, type Path } from "../../../base/ids.ts";
-import { chunkPartitionOf, configurationOf, isReplica, partitionOf, replicasOf } from "../../../cluster/map.ts";
+import { chunkPartitionOf, configurationOf, partitionOf, replicasOf } from "../../../cluster/map.ts";
 import { joiningIn } from "../../../cluster/moves.ts";
 import type { AcceptWrite, NodeWrites, OwnedChunk } from "../../../datanode-ports.ts";
 import { compareBallots, formatBallot, highestBallot } from "../../../register/ballot.ts";
 import { absentHead } from "../../../register/head.ts";
-import { namedIn } from "../../../register/holdings.ts";
+import { namedIn, roleForChunk } from "../../../register/holdings.ts";
 import type { Ballot, ClusterMap, Head, OperationId } from "../../../wire/messages.ts";
 import { rowName } from "../../../wire/owned-chunk.ts";
 import type { Disk } from "../disk.ts";
@@ -72,7 +72,7 @@ export class GarbageInvariants {
     heldByOthers: (row: OwnedChunk) => boolean,
   ): void {
     if (droppedChunks.length === 0 || adopts !== undefined) return;
-    const here = droppedChunks.filter(({ chunk }) => isReplica(configurationOf(map, chunkPartitionOf(map, chunk)), number));
+    const here = droppedChunks.filter(({ chunk }) => roleForChunk(map, number, chunk) !== "none");
     if (here.length === 0) return;
     for (const row of here) this.#deleted.add(rowName(row));
     for (const [path, head] of newest) {
@@ -112,8 +112,8 @@ export function uncollected(view: DiskView, paths: readonly Path[]): string | un
     const store = view.diskOfNode(number)?.store;
     if (store?.isFlushing) return `${nodeName(number)} is writing`;
     for (const { chunk, owner } of store?.chunksAfter("", Number.MAX_SAFE_INTEGER) ?? []) {
+      if (roleForChunk(map, number, chunk) === "none") continue; // it has left the partition and will drop the chunk soon
       const stores = configurationOf(map, chunkPartitionOf(map, chunk));
-      if (!isReplica(stores, number)) continue; // it has left the partition and will drop the chunk soon
       const holdUp = [...replicasOf(configurationOf(map, partitionOf(map, owner))), ...joiningIn(stores)];
       const gone = holdUp.some((node) => view.diskOfNode(node) === undefined);
       if (!gone && named.get(owner)?.(chunk) === undefined) return `${nodeName(number)} still holds ${chunk} of ${owner}`;
