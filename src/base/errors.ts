@@ -75,12 +75,7 @@ export const ERRORS = {
     "never",
     "the data directory is refused: it is a copy, an older state, or that of a removed DataNode",
   ),
-  WRONG_KEY: row(
-    Exit.DENIED,
-    7,
-    "never",
-    "the data directory or backup is encrypted, and its key file is missing or another one",
-  ),
+  WRONG_KEY: row(Exit.DENIED, 7, "never", "the data directory or backup is encrypted, and its key file is missing or wrong"),
   CLIENT_TOO_OLD: row(Exit.DENIED, 9, "never", "this version of qdfs does not know the formats that the cluster uses"),
   NOT_ALLOWED: row(Exit.DENIED, 7, "never", "this server or this file does not allow the request"),
   ACCESS_DENIED: row(Exit.DENIED, 16, "never", "the cluster is secure, and your token is missing or does not allow this"),

@@ -214,7 +214,7 @@ export function giveUpHints({ map, status }: Facts, away: readonly NodeNumber[])
   if (lost.length === 0) return [];
   const others = placeable(map).filter(({ number, state }) => state !== NodeState.DOWN && !lost.includes(number));
   return [
-    ...(others.length < map.policy.n ? [addition(map, "before a removal")] : []),
+    ...(others.length < map.policy.n ? [addition(map, "do this before you remove one")] : []),
     ...lost.map((number) => `qdfs remove --dead ${nodeName(number)}   # only if it never comes back`),
   ];
 }

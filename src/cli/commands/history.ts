@@ -12,7 +12,7 @@ export class HistoryCommand extends ClientCommand {
   static override paths = [["history"]];
   static override usage = Command.Usage({
     details: `
-      Shows how much the cluster had to do, and how long it took. \`p50\` and \`p99\`: half of the reads or changes, and 99 % of
+      Shows the load and the latencies of the past. \`p50\` and \`p99\`: half of the reads or changes, and 99 % of
       them, took at most this long at their DataNode. The network time to the client is not included, and neither are the chunks
       of large files.
 

@@ -36,8 +36,12 @@ export class PutCommand extends ClientCommand {
       Owners are not stored: a file belongs to the user who gets it. So \`get\` and \`sync\` never restore the setuid and setgid
       bits, because such a program would run with the rights of that user. To store a whole system, make an archive, as below.
 
-      With -r, or if there are several files, those whose content is there already are skipped. \`qdfs sync\` also brings their
-      new times and permission bits.
+      With -r, or if there are several files, those whose content is there already are skipped. To update their times and
+      permission bits, too, use \`qdfs sync\`.
+
+      Of a large file, only chunks that differ from those at the same place in the current version are sent. So appending is
+      cheap, but an insertion sends everything behind it. If the put of a file of 64 MiB or more is interrupted, the same command
+      goes on where it stopped.
     `,
     examples: [
       ["A file, under its own name", "$0 put report.pdf /docs/"],

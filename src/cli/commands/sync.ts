@@ -20,13 +20,14 @@ export class SyncCommand extends ClientCommand {
   static override usage = Command.Usage({
     details: `
       Makes the directory TARGET like SOURCE, and copies only what has changed. A place in the cluster is written as qdfs:/PATH,
-      or as NAME:/PATH for a cluster with a name (\`qdfs help cluster\`).
+      or as NAME:/PATH for a cluster with a name (\`qdfs help cluster\`). Within one cluster, \`qdfs cp -r\` needs less time and
+      space, because its copies share chunks.
 
       A file has changed if its size or its modification time differs. If its content is still the same, only its time and its
       permission bits are copied, and the cluster keeps no new version. If permission bits alone have changed, that is noticed
       only with --checksum, which compares them and the content instead of times.
 
-      Each file is replaced at once; all of them together are not. If it is interrupted, run the same command again to continue.
+      Each file is replaced atomically, but the directory as a whole is not. After an interruption, run the same command again.
 
       --delete deletes nothing if a file could not be copied, or if there is no file in SOURCE: perhaps a disk is not mounted.
 

@@ -94,7 +94,7 @@ export const VERBS: readonly Verb[] = [
   {
     name: "sync",
     category: "Files",
-    summary: "make a directory like another, here or there",
+    summary: "make one directory like another, local or in a cluster",
     load: async () => (await import("../commands/sync.ts")).SyncCommand,
   },
   {
@@ -161,7 +161,7 @@ export const VERBS: readonly Verb[] = [
   {
     name: "history",
     category: "Cluster",
-    summary: "show how much the cluster had to do, and how long it took",
+    summary: "show the load and the latencies of the past",
     load: async () => (await import("../commands/history.ts")).HistoryCommand,
   },
   {

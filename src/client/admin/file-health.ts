@@ -30,15 +30,17 @@ export async function fileHealth(
   const sameNames: Path[] = [];
   /** Files of which a directory may still come: names like `a-b` are between `a` and `a/b`. */
   let open: readonly Path[] = [];
-  let checked = 0;
+  /** Markers of directories are looked at, too, but they are no files. */
+  let [names, checked] = [0, 0];
   let isAll = true;
   const running = new Set<Promise<void>>();
   for await (const { path } of listing) {
-    if (checked === filesMax) {
+    if (names === filesMax) {
       isAll = false;
       break;
     }
-    checked += 1;
+    names += 1;
+    if (!isMarker(path)) checked += 1;
     sameNames.push(...open.filter((file) => path.startsWith(markerOf(file))));
     open = open.filter((file) => path.startsWith(file) && !path.startsWith(markerOf(file)));
     if (!isMarker(path)) open = [...open, path];
@@ -112,13 +114,17 @@ async function lookAtChunks(
   lacking: Map<NodeNumber, string>,
 ): Promise<void> {
   const asked = confirmsOf(map, path, version).filter(({ node }) => live.has(node));
+  /** A node gets one request for each upload that the version has chunks of. */
+  const counts = new Map<NodeNumber, { missing: number; all: number }>();
   await Promise.all(
     asked.map(async ({ node, confirm }) => {
       const answer = await operating(peers.session(node).call(0, { confirm }, QUORUM_PATIENCE_MS));
-      const missing = answer?.confirmed?.missing.length ?? 0;
-      if (missing > 0 && !lacking.has(node)) lacking.set(node, `${missing} of its ${confirm.indexes.length} chunks`);
+      const { missing, all } = counts.get(node) ?? { missing: 0, all: 0 };
+      counts.set(node, { missing: missing + (answer?.confirmed?.missing.length ?? 0), all: all + confirm.indexes.length });
     }),
   );
+  for (const [node, { missing, all }] of counts)
+    if (missing > 0 && !lacking.has(node)) lacking.set(node, `${missing} of its ${all} chunks`);
 }
 
 /** How many copies of its content a version has now: those of the chunk with the fewest. Undefined: it has no chunks. */

@@ -158,7 +158,7 @@ export class FileRepair {
   }
 
   /**
-   * The file's head from this node, or else from the replicas that answer. Undefined if the file is absent or its head is damaged.
+   * The file's head from this node, or else from the replicas that answer. Undefined if there is none that can be read.
    * @throws QdfsError QUORUM_UNAVAILABLE if no replica answers
    */
   async #headOf(path: Path): Promise<Head | undefined> {
