@@ -1,7 +1,9 @@
 /** The interfaces between a SuperNode and the outside world, besides those that every process has (ports.ts). */
+
 import type { Path } from "./base/ids.ts";
 import type { LastSeen } from "./wire/access-messages.ts";
 import type { ClusterEvent, EventsRequest } from "./wire/history-messages.ts";
+import type { Heard } from "./wire/lineage-messages.ts";
 import type { Ballot, ClusterMap, Kind, ListEntry, ListKind } from "./wire/messages.ts";
 import type { NamePage, NamesRequest } from "./wire/name-messages.ts";
 
@@ -129,6 +131,8 @@ export interface CatalogueWrites {
   readonly erased?: readonly ErasedFile[];
   /** How far each disk's change log is included. Never ahead of the listed files. */
   readonly cursors?: readonly { readonly diskId: string; readonly sequence: number }[];
+  /** By disk: what it has last said of itself in its change log (P34). */
+  readonly heard?: ReadonlyMap<string, Heard>;
 }
 
 export interface CatalogueQuery {
@@ -205,7 +209,8 @@ export interface CatalogueStore {
   changes(after: number, base: number, limit: number): readonly ListedChange[];
   /** The last sequence number of that disk's change log that is included; 0: none. */
   cursor(diskId: string): number;
-  /** Removes everything, including the cursors, so that a rebuild can begin. */
+  heard(diskId: string): Heard | undefined;
+  /** Removes everything except `heard`, so that a rebuild can begin. */
   clear(): void;
   /** Work for idle moments, such as a checkpoint of a long log. */
   maintain(): void;

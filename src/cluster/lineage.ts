@@ -9,7 +9,7 @@
  */
 import { nodeName } from "../base/ids.ts";
 import type { NodeWrites } from "../datanode-ports.ts";
-import type { HeardDisk, Run } from "../wire/lineage-messages.ts";
+import type { Heard, Run } from "../wire/lineage-messages.ts";
 import type { ClusterMap, Node } from "../wire/messages.ts";
 import { NO_ADDRESS } from "./map.ts";
 
@@ -36,7 +36,6 @@ export function areRuns(runs: readonly Run[]): boolean {
 }
 
 export type Flaw = "copied" | "older";
-type Heard = Pick<HeardDisk, "run" | "commits">;
 
 /** What a run in the map says about its disk: the disk has reported at least the count at which the run began. */
 export function heardOf(run: Run | null | undefined): Heard | undefined {
@@ -79,7 +78,7 @@ export function withRun(runs: readonly Run[], id: string, from: number): readonl
 
 /** The message for the operator of the refused process. `node`: the member as the map has it. */
 export function flawWords(node: Pick<Node, "number" | "grpc">, flaw: Flaw): string {
-  const anew = "with an empty data directory: it then joins as a new DataNode and gets its files from the others";
+  const anew = `with an empty data directory: it then joins as a new DataNode. After \`qdfs remove --dead ${nodeName(node.number)}\` it gets its files from the others`;
   const snapshot =
     "If all disks of the cluster came from a snapshot, put them back once more and start the SuperNode first, with --restored";
   return `${reason(node, flaw, anew)}. ${snapshot}`;
@@ -89,6 +88,6 @@ function reason({ number, grpc }: Pick<Node, "number" | "grpc">, flaw: Flaw, ane
   const name = nodeName(number);
   const at = grpc === NO_ADDRESS ? "" : `, last at ${grpc}`;
   return flaw === "copied"
-    ? `${name} is refused: this data directory is a copy or an old backup, and another process has served as ${name} since${at}. If that one still runs, keep it. If it is lost, start this one ${anew}`
+    ? `${name} is refused: this data directory is a copy or an old backup, and another process has been started as ${name} since${at}. If that one still runs, keep it. If it is lost, start this one ${anew}`
     : `${name} is refused: this data directory was put back to an older copy. It lacks changes that ${name} has already confirmed. Put the newest directory back, or start this one ${anew}`;
 }

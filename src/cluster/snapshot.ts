@@ -6,7 +6,11 @@
  * * Every partition gets a joint configuration from its old set, with R = N, to the same set. So each file is read from
  *   all replicas and settled, and from then on all clients get the same answer.
  */
-import type { ClusterMap, Configuration, Node } from "../wire/messages.ts";
+import { QdfsError } from "../base/errors.ts";
+import { nodeName } from "../base/ids.ts";
+import { formatMany } from "../base/units.ts";
+import type { JoinRequest } from "../wire/membership-messages.ts";
+import type { ClusterMap, Configuration, Node, ReplicaSet } from "../wire/messages.ts";
 import { NodeState } from "../wire/messages.ts";
 import { openGeneration } from "./generation.ts";
 
@@ -30,6 +34,36 @@ export function areOfTwoRestores(a: ClusterMap, b: ClusterMap): boolean {
 /** True if the cluster was restored and no DataNode has served with this disk since. */
 export function isUntouched({ restored, generation }: ClusterMap, { run }: Node): boolean {
   return restored === generation && !run;
+}
+
+/** What a DataNode tells about its map when it joins. */
+export function firstSets(map: ClusterMap | undefined): readonly ReplicaSet[] {
+  return map?.partitions.flatMap(({ sets }) => sets.slice(0, 1)) ?? [];
+}
+
+/**
+ * The snapshot of a DataNode may be later than that of the SuperNode, and partitions may have moved in between. Then their files
+ * may be only on DataNodes that the restored map does not ask. That is excluded if every write quorum of the later set meets the
+ * restored one.
+ * @throws QdfsError NOT_ALLOWED
+ */
+export function refuseLaterSnapshot(
+  map: ClusterMap,
+  request: Pick<JoinRequest, "number" | "mapGeneration" | "mapVersion" | "replicas">,
+): void {
+  const { number, mapGeneration, mapVersion = 0, replicas = [] } = request;
+  const snapshotVersion = map.lives?.[0]?.from ?? 0;
+  if (mapGeneration >= map.generation || mapVersion <= snapshotVersion) return;
+  const moved = map.partitions.filter(({ sets }, partition) => {
+    const later = replicas[partition];
+    if (later === undefined || !sets[0]?.nodes.includes(number)) return false;
+    return sets.every(({ nodes }) => later.nodes.filter((node) => !nodes.includes(node)).length >= later.w);
+  });
+  if (moved.length === 0) return;
+  throw new QdfsError(
+    "NOT_ALLOWED",
+    `the directory of the SuperNode is too old for the disk of ${nodeName(number)}: ${formatMany(moved.length, "partition")} moved to other DataNodes after it was saved, so files would be lost. Put back a later one. Or, if the disks of the DataNodes are current, stop the SuperNode, start the DataNodes, and start a SuperNode with an empty directory and --recover-from`,
+  );
 }
 
 function readFromAll(configuration: Configuration): Configuration {

@@ -15,6 +15,7 @@ import { isOpen } from "../cluster/accounts.ts";
 import { FORMAT_LEVEL } from "../cluster/format-level.ts";
 import { flawOf } from "../cluster/lineage.ts";
 import { isNewerMap } from "../cluster/map.ts";
+import { firstSets } from "../cluster/snapshot.ts";
 import type { NodeStore } from "../datanode-ports.ts";
 import { DRAIN_MS } from "../limits.ts";
 import type { BulkHandler, Credentials, DiskWitness, LamportCounter, Runtime, SessionHandler } from "../ports.ts";
@@ -178,9 +179,7 @@ export async function serveDataNode(options: DataNodeOptions): Promise<ServedDat
       format: FORMAT_LEVEL,
       mapGeneration,
       mapVersion: store.facts.map?.version ?? 0,
-      get logEnd() {
-        return store.sequence; // read again for every request to join
-      },
+      replicas: firstSets(store.facts.map),
       life,
       runs,
       alone: dataDir.isAlone,

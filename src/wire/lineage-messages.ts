@@ -21,3 +21,6 @@ export interface HeardDisk {
   /** The latest count that it has signed (access/signed-count.ts). */
   readonly signed?: string | undefined;
 }
+
+/** How far a disk is known to have come. */
+export type Heard = Pick<HeardDisk, "run" | "commits">;

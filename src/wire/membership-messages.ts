@@ -3,7 +3,7 @@ import type { NodeNumber } from "../base/ids.ts";
 import type { Seal } from "./audit-messages.ts";
 import type { Garbage } from "./garbage-messages.ts";
 import type { Run } from "./lineage-messages.ts";
-import type { ClusterMap, NodeLoad } from "./messages.ts";
+import type { ClusterMap, NodeLoad, ReplicaSet } from "./messages.ts";
 
 export interface FollowRequest {
   readonly clusterId: string;
@@ -37,8 +37,8 @@ export interface JoinRequest {
   readonly mapGeneration: number;
   /** The version of its map. */
   readonly mapVersion?: number;
-  /** The last sequence number of its change log. */
-  readonly logEnd?: number;
+  /** The first set of each partition in its map (P39). */
+  readonly replicas?: readonly ReplicaSet[];
   /** The life of the SuperNode that it follows (P36). None: it has not heard of one yet. */
   readonly life?: string;
   /** The runs of its disk, oldest first. The last one is the sender (P33). */

@@ -252,6 +252,9 @@ export interface ChangeBatch {
   readonly generation: number;
   /** The life of the SuperNode that the node follows (P36). */
   readonly life?: string;
+  /** The run of the node, and the commit count of its disk (P34). */
+  readonly run?: string;
+  readonly commits?: number;
 }
 export interface SequenceAt {
   readonly diskId: string;

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { areOfTwoRestores, isUntouched, openSnapshot } from "../../src/cluster/snapshot.ts";
+import { areOfTwoRestores, isUntouched, openSnapshot, refuseLaterSnapshot } from "../../src/cluster/snapshot.ts";
 import { decisiveNeed, reaches, readNeed } from "../../src/register/quorum.ts";
 import { testMap } from "../client/fakes.ts";
 
@@ -22,6 +22,16 @@ test("after a restore, every file is read from all replicas until it is settled 
 test("after a restore, nothing is known of any disk", () => {
   expect(restored.nodes.map((node) => isUntouched(restored, node))).toEqual([true, true, true]);
   expect(stored.nodes.some((node) => isUntouched(stored, node))).toBe(false);
+});
+
+test("a later disk is refused only if a write may have missed all replicas of the restored map", () => {
+  const join = (nodes: number[], mapVersion = 41) => {
+    const replicas = restored.partitions.map(() => ({ nodes, w: 2, r: 2 }));
+    return () => refuseLaterSnapshot(restored, { number: 1, mapGeneration: 2, mapVersion, replicas });
+  };
+  expect(join([1, 2, 4])).not.toThrow();
+  expect(join([1, 4, 5])).toThrow("the directory of the SuperNode is too old for the disk of dn-1");
+  expect(join([1, 4, 5], 39)).not.toThrow(); // it was down while the others were replaced
 });
 
 test("maps from two restores of one snapshot are not compared", () => {

@@ -284,7 +284,14 @@ export function catalogueStoreConformance(name: string, open: () => Opened<Catal
         expect(shown(store, { kind: ListKind.TRASH })).toEqual([]);
       }));
 
-    test("clearing forgets everything", () =>
+    test("clearing keeps what was heard of disks", () =>
+      using(open, ({ store }) => {
+        for (const commits of [5, 9]) store.apply({ files: [], heard: new Map([["d", { run: "a", commits }]]) });
+        store.clear();
+        expect([store.heard("d"), store.heard("e")]).toEqual([{ run: "a", commits: 9 }, undefined]);
+      }));
+
+    test("clearing forgets everything else", () =>
       using(open, ({ store }) => {
         store.apply({ files: [fileOf("/d/a", 1)], cursors: [{ diskId: "d", sequence: 5 }] });
         store.clear();

@@ -182,15 +182,16 @@ describe("admission", () => {
       expect(await refusal(cluster.superNode.heartbeat(heartbeat(2, { run: "a", commits: 99 })))).toMatch(/^NOT_ALLOWED/);
     });
 
-    test("is refused if its change log ends before the entry that the SuperNode had read before a restart (P34)", async () => {
+    test("is refused after a restart of the SuperNode if it lacks commits that came with its change log (P34)", async () => {
       const cluster = await ScriptedCluster.of(3);
-      cluster.catalogue.apply({ files: [], cursors: [{ diskId: cluster.node(2).diskId, sequence: 50 }] });
-      cluster.restart();
       const { clusterId, generation: mapGeneration } = cluster.superNode.map;
-      const known = { ...joinRequest(cluster.node(2)), clusterId, mapGeneration, runs: [run("a", 0)] };
-      const join = (logEnd: number) => cluster.until(cluster.superNode.join({ ...known, logEnd }));
-      expect(await refusal(join(49))).toMatch(/^DISK_REFUSED: dn-2 .* older copy/);
-      expect((await join(50)).number).toBe(2);
+      const known = { ...joinRequest(cluster.node(2)), clusterId, mapGeneration };
+      const join = (...runs: Run[]) => cluster.until(cluster.superNode.join({ ...known, runs }));
+      await join(run("a", 0));
+      cluster.catalogue.apply({ files: [], heard: new Map([[known.diskId, { run: "a", commits: 50 }]]) });
+      cluster.restart();
+      expect(await refusal(join(run("a", 0), run("b", 49), run("c", 90)))).toMatch(/^DISK_REFUSED: dn-2 .* older copy/);
+      expect((await join(run("a", 0), run("d", 50))).number).toBe(2);
     });
 
     test("no longer needs an operator when the old process is heard again", async () => {

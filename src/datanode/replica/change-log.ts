@@ -77,9 +77,10 @@ export class ChangeLog {
     const reachedEnd = changes.length === rows.length && rows.length < most;
     const last = changes.at(-1)?.sequence ?? after;
     const through = reachedEnd ? Math.max(current, last) : last;
-    return {
-      changes: { changes, diskId: this.#diskId, current, through, generation: this.#maps.generation, life: this.#maps.life },
-    };
+    const { generation, life } = this.#maps;
+    const { commits, facts } = this.#store;
+    const run = facts.runs.at(-1)?.id ?? "";
+    return { changes: { changes, diskId: this.#diskId, current, through, generation, life, run, commits } };
   }
 
   #changeOf({ sequence, path, ballot, head, erased }: StoredChange, heads: boolean): Change {

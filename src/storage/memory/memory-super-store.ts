@@ -20,6 +20,7 @@ import type {
   NamesQuery,
 } from "../../supernode-ports.ts";
 import type { ClusterEvent, EventsRequest } from "../../wire/history-messages.ts";
+import type { Heard } from "../../wire/lineage-messages.ts";
 import { type ClusterMap, Kind, type ListEntry, ListKind } from "../../wire/messages.ts";
 import type { NameEntry } from "../../wire/name-messages.ts";
 import { firstAfter, type Logged, noteErased, noteListed, type Steps, sequenceOf } from "../catalogue-log.ts";
@@ -61,9 +62,10 @@ export class MemoryCatalogueStore implements CatalogueStore {
   readonly #files = new Map<Path, CatalogueFile>();
   readonly #steps = new Map<Path, Steps>();
   readonly #cursors = new Map<string, number>();
+  readonly #heard = new Map<string, Heard>();
   #log = { id: "0", sequence: 1, erased: 0 };
 
-  apply({ files, erased, cursors }: CatalogueWrites): void {
+  apply({ files, erased, cursors, heard }: CatalogueWrites): void {
     for (const listed of files) {
       const { last: _last, kept: _kept, ...file } = listed;
       const before = this.#logged(file.path);
@@ -80,6 +82,7 @@ export class MemoryCatalogueStore implements CatalogueStore {
       this.#steps.delete(gone.path);
     }
     for (const { diskId, sequence } of cursors ?? []) this.#cursors.set(diskId, sequence);
+    for (const [diskId, said] of heard ?? []) this.#heard.set(diskId, said);
   }
 
   #logged(path: Path): Logged | undefined {
@@ -134,6 +137,10 @@ export class MemoryCatalogueStore implements CatalogueStore {
     for (const file of this.#live().filter(({ path }) => !isOwn(path)))
       partitions.set(file.partition, [...(partitions.get(file.partition) ?? []), file]);
     return new Map([...partitions].map(([partition, files]) => [partition, sum(files)]));
+  }
+
+  heard(diskId: string): Heard | undefined {
+    return this.#heard.get(diskId);
   }
 
   cursor(diskId: string): number {

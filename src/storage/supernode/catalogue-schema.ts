@@ -1,5 +1,5 @@
 /**
- * The format of a SuperNode's catalogue.db (`PRAGMA user_version` 5). The catalogue can be rebuilt from the DataNodes' change
+ * The format of a SuperNode's catalogue.db (`PRAGMA user_version` 6). The catalogue can be rebuilt from the DataNodes' change
  * logs, so it may be deleted while the SuperNode is down.
  *
  *   files             one row per file and directory marker (base/register-name.ts), in byte order of path; deleted ones
@@ -22,6 +22,7 @@
  *   directories_listed, directories_trashed    (parent, path) of the directories with that flag
  *   totals            partition INTEGER PRIMARY KEY, files, size, stored
  *   cursors           disk TEXT PRIMARY KEY, sequence INTEGER
+ *   heard             disk TEXT PRIMARY KEY, run TEXT, commits INTEGER: what the disk has last said of itself (P34)
  *   log               one row: id TEXT, sequence, erased, as CatalogueLog in supernode-ports.ts
  *
  * The counters of directories and partitions change in the same transaction as the files. So `du` and `status` are look-ups, and
@@ -90,6 +91,7 @@ export const CATALOGUE_MIGRATIONS = [
   CREATE INDEX files_by_sequence ON files (sequence);
   CREATE TABLE log (id TEXT PRIMARY KEY, sequence INTEGER NOT NULL, erased INTEGER NOT NULL) STRICT, WITHOUT ROWID;
   `,
+  "CREATE TABLE heard (disk TEXT PRIMARY KEY, run TEXT NOT NULL, commits INTEGER NOT NULL) STRICT, WITHOUT ROWID;",
 ];
 
 /** A row of `files` with all columns. */
@@ -227,6 +229,8 @@ export function catalogueStatements(database: Database) {
     putTotals: database.prepare<[]>("INSERT OR REPLACE INTO totals VALUES (?, ?, ?, ?)"),
     cursors: database.prepare<[string, number]>("SELECT disk, sequence FROM cursors"),
     putCursor: database.prepare<[]>("INSERT OR REPLACE INTO cursors VALUES (?, ?)"),
+    heard: database.prepare<[run: string, commits: number]>("SELECT run, commits FROM heard WHERE disk = ?"),
+    putHeard: database.prepare<[]>("INSERT OR REPLACE INTO heard VALUES (?, ?, ?)"),
     log: database.prepare<[id: string, sequence: number, erased: number]>("SELECT * FROM log"),
     putLog: database.prepare<[]>("INSERT OR REPLACE INTO log VALUES (?, ?, ?)"),
     clear: ["files", "directories", "totals", "cursors", "log"].map((table) => database.prepare<[]>(`DELETE FROM ${table}`)),

@@ -21,6 +21,7 @@ import type {
   ListedFile,
   NamesQuery,
 } from "../../supernode-ports.ts";
+import type { Heard } from "../../wire/lineage-messages.ts";
 import { Kind } from "../../wire/messages.ts";
 import type { NameEntry } from "../../wire/name-messages.ts";
 import {
@@ -106,6 +107,7 @@ export class SqliteCatalogueStore implements CatalogueStore {
         if (log.sequence > this.#log.sequence || log.erased > this.#log.erased)
           this.#sql.putLog.run(log.id, log.sequence, log.erased);
         for (const { diskId, sequence } of writes.cursors ?? []) this.#sql.putCursor.run(diskId, sequence);
+        for (const [diskId, { run, commits }] of writes.heard ?? []) this.#sql.putHeard.run(diskId, run, commits);
       }, logBytes);
     } catch (error) {
       // After the rollback, ids from this transaction do not exist.
@@ -182,6 +184,11 @@ export class SqliteCatalogueStore implements CatalogueStore {
 
   totals(): ReadonlyMap<number, CatalogueTotals> {
     return this.#totals;
+  }
+
+  heard(diskId: string): Heard | undefined {
+    const [row] = this.#database.reading(() => this.#sql.heard.rows(diskId));
+    return row && { run: row[0], commits: storedCount(row[1], "commit count", this.#database.path) };
   }
 
   cursor(diskId: string): number {

@@ -17,6 +17,7 @@ import type { Runtime } from "../../ports.ts";
 import { compareBallots, formatBallot, isAbsent } from "../../register/ballot.ts";
 import type { CatalogueStore, CatalogueWrites, ListedFile } from "../../supernode-ports.ts";
 import { type HeadSummary, summarizeHead } from "../../wire/head-summary.ts";
+import type { Heard } from "../../wire/lineage-messages.ts";
 import type { Ballot, ChangeBatch, ClusterMap } from "../../wire/messages.ts";
 import { FollowedLog } from "./followed-log.ts";
 import { PendingFile } from "./pending-file.ts";
@@ -37,6 +38,8 @@ export class Catalogue {
   readonly #recent = new RecentBallots(RECENT_LISTED_MAX);
   /** Logs whose `resolved` is ahead of the stored cursor. */
   readonly #moved = new Set<FollowedLog>();
+  /** What disks have said of themselves since the last transaction. */
+  readonly #heard = new Map<string, Heard>();
   readonly #watchers = new Set<() => void>();
   #committedMs: number;
 
@@ -66,6 +69,7 @@ export class Catalogue {
   take(node: NodeNumber, batch: ChangeBatch): void {
     const log = this.log(batch.diskId);
     const before = log.through;
+    this.#hear(batch);
     for (const change of batch.changes) {
       if (change.sequence <= before) continue; // already read
       if (isOwn(change.path) && !isMultipart(change.path)) continue;
@@ -83,6 +87,15 @@ export class Catalogue {
     }
     const complete = batch.changes.length < CHANGES_MAX;
     log.readThrough(batch.through, batch.current, complete, this.#runtime.clock.monotonicMs());
+  }
+
+  /**
+   * The commit count is stored with the first entries that are listed from this batch. So no listing has shown a write that the
+   * disk could forget unnoticed (P34). A run that the map does not name may be that of a copy, so it is not believed.
+   */
+  #hear({ diskId, run = "", commits = 0, changes }: ChangeBatch): void {
+    if (changes.length > 0 && this.#map().nodes.some((node) => node.diskId === diskId && node.run?.id === run))
+      this.#heard.set(diskId, { run, commits });
   }
 
   /** Adds the result of a head read, or, if `node` is undefined, of a settle. @throws QdfsError like `commit` */
@@ -160,7 +173,8 @@ export class Catalogue {
 
   #apply(writes: CatalogueWrites): void {
     const cursors = [...this.#moved].map((log) => ({ diskId: log.diskId, sequence: log.resolved }));
-    this.#store.apply({ ...writes, cursors });
+    this.#store.apply({ ...writes, cursors, heard: this.#heard });
+    this.#heard.clear();
     this.#moved.clear();
   }
 

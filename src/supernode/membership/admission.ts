@@ -15,12 +15,12 @@ import { accountsIn, isOpen } from "../../cluster/accounts.ts";
 import { levelOf, tooOldWords } from "../../cluster/format-level.ts";
 import { areRuns, flawOf, flawWords, heardOf, isId } from "../../cluster/lineage.ts";
 import { isReplica, NO_ADDRESS } from "../../cluster/map.ts";
-import { isUntouched } from "../../cluster/snapshot.ts";
+import { isUntouched, refuseLaterSnapshot } from "../../cluster/snapshot.ts";
 import { standingOf } from "../../cluster/standing.ts";
 import { NODE_NUMBERS_LOST_MAX, NODE_WEIGHT_MAX, PROBE_MS, ZONE_CHARS_MAX } from "../../limits.ts";
 import type { SessionDialer } from "../../ports.ts";
 import type { CatalogueStore } from "../../supernode-ports.ts";
-import type { HeardDisk } from "../../wire/lineage-messages.ts";
+import type { Heard, HeardDisk } from "../../wire/lineage-messages.ts";
 import type { JoinReply, JoinRequest } from "../../wire/membership-messages.ts";
 import { type ClusterMap, type Node, NodeState, type SequenceAt, Standing } from "../../wire/messages.ts";
 import { renumberedFor } from "./entering.ts";
@@ -39,18 +39,14 @@ export class Admission {
   readonly #maps: MapInForce;
   readonly #membership: Membership;
   readonly #dialer: SessionDialer;
-  /**
-   * How far the change log of each disk had been read before this SuperNode started. A disk whose log ends earlier was
-   * put back to an older state (P34). The entry is removed when the disk joins.
-   */
-  readonly #logsRead: Map<string, number>;
+  readonly #catalogue: CatalogueStore;
   #last: Promise<unknown> = Promise.resolve();
 
   constructor(maps: MapInForce, membership: Membership, dialer: SessionDialer, catalogue: CatalogueStore) {
     this.#maps = maps;
     this.#membership = membership;
     this.#dialer = dialer;
-    this.#logsRead = new Map(maps.map.nodes.map(({ diskId }) => [diskId, catalogue.cursor(diskId)]));
+    this.#catalogue = catalogue;
   }
 
   /**
@@ -101,18 +97,25 @@ export class Admission {
     const member = enrolled === 0 ? memberOf(map, request) : enrolledMember(map, request, enrolled);
     if (member === undefined) return { number: forgottenNumber(map, request) };
     if (standingOf(member) === Standing.DEAD) throw declaredDead(member.number);
-    this.#refuseFlawed(map, member, request);
+    this.#refuseFlawed(member, request);
+    if (isUntouched(map, member)) refuseLaterSnapshot(map, request);
     return { member, number: member.number };
   }
 
   /** @throws QdfsError DISK_REFUSED: the directory is a copy, or was put back to an older state (P33, P34) */
-  #refuseFlawed(map: ClusterMap, member: Node, { runs, mapGeneration, logEnd = 0 }: JoinRequest): void {
+  #refuseFlawed(member: Node, { runs }: JoinRequest): void {
     if (runs.length === 0) return; // a program version that does not report runs
-    const { number, run, diskId } = member;
-    const isShort = mapGeneration === map.generation && logEnd < (this.#logsRead.get(diskId) ?? 0);
-    const told = flawOf(this.#membership.liveness(number)?.heartbeat, runs) ?? flawOf(heardOf(run), runs);
-    const flaw = told ?? (isShort ? "older" : undefined);
-    if (flaw !== undefined) throw new QdfsError("DISK_REFUSED", flawWords(member, flaw));
+    for (const heard of this.#heardOf(member)) {
+      const flaw = flawOf(heard, runs);
+      if (flaw !== undefined) throw new QdfsError("DISK_REFUSED", flawWords(member, flaw));
+    }
+  }
+
+  /** What the disk has told this SuperNode: in its last heartbeat, when it joined, and with its change log. */
+  #heardOf({ number, run, diskId }: Node): readonly (Heard | undefined)[] {
+    const logged = this.#catalogue.heard(diskId);
+    // The map may have gone on to a later run, or have forgotten all runs (P39).
+    return [this.#membership.liveness(number)?.heartbeat, heardOf(run), logged?.run === run?.id ? logged : undefined];
   }
 
   /**
@@ -165,7 +168,6 @@ export class Admission {
     }
     const described = { ...describe(request), number, state: NodeState.UP, standing: member?.standing ?? Standing.MEMBER };
     const node = this.#membership.joined(described, member);
-    this.#logsRead.delete(node.diskId);
     return { map: { ...map, nodes: withNode(map, node), nextNode: Math.max(map.nextNode, number + 1) }, number };
   }
 
@@ -217,7 +219,7 @@ function mayPutOff({ nodes }: ClusterMap, number: NodeNumber, request: JoinReque
 }
 
 /** In a secure cluster, only what the disk's own DataNode has signed, because another one may have been broken into. */
-function believed(map: ClusterMap, heard: HeardDisk): Pick<HeardDisk, "run" | "commits"> | undefined {
+function believed(map: ClusterMap, heard: HeardDisk): Heard | undefined {
   if (isOpen(map)) return heard;
   const key = accountsIn(map).find(({ name }) => name === nodeName(heard.node))?.key;
   const count = key && countIn(heard.signed, (text, signature) => isSigned(text, signature, key));
@@ -272,7 +274,10 @@ function enrolledMember({ nodes }: ClusterMap, { diskId }: JoinRequest, enrolled
 function forgottenNumber({ clusterId, generation, nextNode }: ClusterMap, { number }: JoinRequest): NodeNumber | undefined {
   if (number === 0) return undefined;
   if (generation > 1 && number >= nextNode && number < nextNode + NODE_NUMBERS_LOST_MAX) return number;
-  throw new QdfsError("NOT_ALLOWED", `${nodeName(number)} is not a member of cluster ${clusterId}`);
+  throw new QdfsError(
+    "NOT_ALLOWED",
+    `${nodeName(number)} is not a member of cluster ${clusterId}. Start it with an empty data directory: it then joins as a new DataNode`,
+  );
 }
 
 /** The members with this one, which is new or has changed. If it is at the address of another one, that one has none now. */

@@ -55,9 +55,6 @@ export async function dataNodeOn(boot: DataNodeBoot): Promise<DataNode> {
     format: boot.format,
     mapGeneration: generationOf(store.facts.map, store.facts.followed),
     mapVersion: store.facts.map?.version ?? 0,
-    get logEnd() {
-      return store.sequence; // read again for every request to join
-    },
     life: lifeOf(store.facts.map, store.facts.followed),
     runs,
     alone: false,

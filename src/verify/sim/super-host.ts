@@ -128,6 +128,7 @@ function catalogueOf(store: CatalogueStore, life: Life): CatalogueStore {
     },
     changes: (after, base, limit) => store.changes(after, base, limit),
     cursor: (diskId) => store.cursor(diskId),
+    heard: (diskId) => store.heard(diskId),
     clear: () => store.clear(),
     maintain: () => {},
     close: () => {},

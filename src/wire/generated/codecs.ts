@@ -1156,7 +1156,7 @@ function writeChange(w: DirectWriter, m: Message): void {
   if (m.erased != null) w.uint32(48).bool(m.erased);
 }
 function readChangeBatch(r: StrictReader, outer: number): Message {
-  const m: Message = { changes: [], diskId: "", current: 0, through: 0, generation: 0, life: "" };
+  const m: Message = { changes: [], diskId: "", current: 0, through: 0, generation: 0, life: "", run: "", commits: 0 };
   while (r.pos < r.len) {
     const tag = r.uint32();
     switch (tag) {
@@ -1166,6 +1166,8 @@ function readChangeBatch(r: StrictReader, outer: number): Message {
       case 32: m.through = r.uint64(); break;
       case 40: m.generation = r.uint32(); break;
       case 50: m.life = r.string(); break;
+      case 58: m.run = r.string(); break;
+      case 64: m.commits = r.uint64(); break;
       default: r.skip(tag);
     }
   }
@@ -1179,6 +1181,8 @@ function writeChangeBatch(w: DirectWriter, m: Message): void {
   if (m.through != null) w.uint32(32).uint64(m.through);
   if (m.generation != null) w.uint32(40).uint32(m.generation);
   if (m.life != null) w.uint32(50).string(m.life);
+  if (m.run != null) w.uint32(58).string(m.run);
+  if (m.commits != null) w.uint32(64).uint64(m.commits);
 }
 function readNoted(r: StrictReader, outer: number): Message {
   const m: Message = {  };
@@ -2054,7 +2058,7 @@ function writeFollowReply(w: DirectWriter, m: Message): void {
   if (m.diskId != null) w.uint32(26).string(m.diskId);
 }
 function readJoinRequest(r: StrictReader, outer: number): Message {
-  const m: Message = { clusterId: "", number: 0, diskId: "", grpc: "", http: "", zone: "", weight: 0, capacityBytes: 0, version: "", mapGeneration: 0, mapVersion: 0, logEnd: 0, runs: [], alone: false, writtenAtMs: 0, life: "", entered: 0, hostId: "", format: 0, tentative: false };
+  const m: Message = { clusterId: "", number: 0, diskId: "", grpc: "", http: "", zone: "", weight: 0, capacityBytes: 0, version: "", mapGeneration: 0, mapVersion: 0, replicas: [], runs: [], alone: false, writtenAtMs: 0, life: "", entered: 0, hostId: "", format: 0, tentative: false };
   while (r.pos < r.len) {
     const tag = r.uint32();
     switch (tag) {
@@ -2069,7 +2073,7 @@ function readJoinRequest(r: StrictReader, outer: number): Message {
       case 74: m.version = r.string(); break;
       case 80: m.mapGeneration = r.uint32(); break;
       case 136: m.mapVersion = r.uint64(); break;
-      case 144: m.logEnd = r.uint64(); break;
+      case 170: m.replicas.push(readReplicaSet(r, r.enter())); break;
       case 90: m.runs.push(readRun(r, r.enter())); break;
       case 104: m.alone = r.bool(); break;
       case 128: m.writtenAtMs = r.int64(); break;
@@ -2102,9 +2106,9 @@ function writeJoinRequest(w: DirectWriter, m: Message): void {
   if (m.life != null) w.uint32(122).string(m.life);
   if (m.writtenAtMs != null) w.uint32(128).int64(m.writtenAtMs);
   if (m.mapVersion != null) w.uint32(136).uint64(m.mapVersion);
-  if (m.logEnd != null) w.uint32(144).uint64(m.logEnd);
   if (m.format != null) w.uint32(152).uint32(m.format);
   if (m.tentative != null) w.uint32(160).bool(m.tentative);
+  if (m.replicas != null) for (const value of m.replicas) { w.uint32(170).fork(); writeReplicaSet(w, value); w.ldelim(); }
 }
 function readJoinReply(r: StrictReader, outer: number): Message {
   const m: Message = { number: 0, map: null };

@@ -37,11 +37,6 @@ export const IDENTITY_BUGS: readonly PlantedBug[] = [
         find: 'return lacks(runs[at + 1], heard.commits) ? "older" : undefined;',
         replace: "return undefined;",
       },
-      {
-        file: "src/supernode/membership/admission.ts",
-        find: 'const flaw = told ?? (isShort ? "older" : undefined);',
-        replace: "const flaw = told;",
-      },
     ],
     recipe: "copies",
     seed: 50_274,

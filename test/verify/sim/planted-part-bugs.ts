@@ -301,6 +301,12 @@ export const PART_BUGS: readonly PartBug[] = [
     test: "test/cluster/snapshot.test.ts",
   },
   {
+    name: "later-snapshot-admitted",
+    wrong: "a DataNode is admitted although its partitions have moved since the snapshot of the SuperNode (P39)",
+    edits: [{ file: "src/cluster/snapshot.ts", find: "if (moved.length === 0) return;", replace: "if (moved) return;" }],
+    test: "test/cluster/snapshot.test.ts",
+  },
+  {
     name: "joint-taken-for-done",
     wrong: "a rebuilt SuperNode ends a joint configuration in its new set, without knowing how much was copied (P17)",
     edits: [
