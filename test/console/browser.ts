@@ -20,7 +20,9 @@ function findBrowser(): string | undefined {
     return undefined;
   }
   const install = "apt-get update && apt-get install -y --no-install-recommends chromium";
-  const { stderr } = Bun.spawnSync(["sh", "-c", install], { env: { ...process.env, DEBIAN_FRONTEND: "noninteractive" } });
+  const env = { ...process.env, DEBIAN_FRONTEND: "noninteractive" };
+  // Other tests may be installing something, and apt fails rather than waits.
+  const { stderr } = Bun.spawnSync(["flock", "/var/lib/apt", "sh", "-c", install], { env });
   const installed = find();
   if (installed === undefined) throw new Error(`Chromium could not be installed: ${stderr.toString().slice(-1_000)}`);
   return installed;

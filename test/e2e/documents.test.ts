@@ -192,7 +192,7 @@ test.if(LONG)("docs/moving.md brings the objects of another service", async () =
   await using guide = await TypedDocument.open("docs/moving.md");
   await guide.serve("qdfs up --temp --no-s3 --secure");
   await guide.run("qdfs login TOKEN");
-  const own = { KEY: "minioadmin", SECRET: "minioadmin", "--port 9000": "--port 0" };
+  const own = { "-key KEY": "-key minioadmin", "=SECRET": "=minioadmin", "--port 9000": "--port 0" };
   expect(await guide.type("gateway", own)).toContain("AWS_ACCESS_KEY_ID=minioadmin");
   const there = { "=KEY": "=minioadmin", "=SECRET": "=minioadmin", "http://10.0.0.7:9000": service.ready.endpoint };
   await guide.type("import", there);

@@ -5,7 +5,7 @@ import { join } from "node:path";
 
 const DIRECTORY = join(process.env.XDG_CACHE_HOME || join(homedir(), ".cache"), "qdfs-promtool");
 const UNPACK = `
-  apt-get download prometheus || { apt-get update && apt-get download prometheus; }
+  apt-get download prometheus || { flock /var/lib/apt apt-get update && apt-get download prometheus; }
   dpkg-deb -x prometheus_*.deb . && rm prometheus_*.deb`;
 
 /** Runs a program, and rejects with all that it said if it fails. */

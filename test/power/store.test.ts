@@ -22,8 +22,9 @@ import { canLosePower, PowerDisks } from "./power-disks.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
-const SEEDS = LONG ? [1, 2, 3] : [1];
-const COMMITS = LONG ? 400 : 40;
+const SEEDS = LONG ? [1, 2, 3, 4] : [1];
+/** Every moment keeps and reads all that is stored. So time and memory grow with the square of this number. */
+const COMMITS = LONG ? 150 : 40;
 const MOMENTS_MIN = 15;
 const FILES = 100;
 /** A large file now and then fills the log. It is then copied into the database while commits go on. */

@@ -9,7 +9,8 @@ for tool in age rclone restic; do command -v "$tool" || missing+=("$tool"); done
 command -v fusermount3 || missing+=(fuse3)
 python3 -c "import ensurepip, venv" || missing+=(python3-venv)
 if [ ${#missing[@]} -gt 0 ]; then
-  apt-get update && apt-get install -y --no-install-recommends "${missing[@]}"
+  # Other tests may be installing something, and apt fails rather than waits.
+  flock /var/lib/apt sh -c "apt-get update && apt-get install -y --no-install-recommends ${missing[*]}"
 fi
 
 # uv installs Python's packages, also those that a script names in its first lines.
