@@ -39,7 +39,7 @@ export const IDENTITY_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "copies",
-    seed: 50_274,
+    seed: 50_598,
   },
   {
     name: "newest-disk-refused",
@@ -53,13 +53,6 @@ export const IDENTITY_BUGS: readonly PlantedBug[] = [
     ],
     recipe: "copies",
     seed: 50_001,
-  },
-  {
-    name: "run-named-too-soon",
-    wrong: "the map names the run of an older copy although those who know better have not answered (P33)",
-    edits: [{ file: "src/datanode/membership/joining.ts", find: "tentative: true", replace: "tentative: false" }],
-    recipe: "copies",
-    seed: 1_068_494,
   },
   {
     name: "two-lives",

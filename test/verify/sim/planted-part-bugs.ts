@@ -307,6 +307,13 @@ export const PART_BUGS: readonly PartBug[] = [
     test: "test/cluster/snapshot.test.ts",
   },
   {
+    // The simulator needs thousands of seeds: the SuperNode must be cut off, and must not know better itself.
+    name: "run-named-too-soon",
+    wrong: "the map names the run of an older copy although those who know better have not answered (P33)",
+    edits: [{ file: "src/supernode/membership/admission.ts", find: "if (!haveAllAnswered &&", replace: "if (false &&" }],
+    test: "test/supernode/membership.test.ts",
+  },
+  {
     name: "joint-taken-for-done",
     wrong: "a rebuilt SuperNode ends a joint configuration in its new set, without knowing how much was copied (P17)",
     edits: [

@@ -102,7 +102,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "duels",
-    seed: 1,
+    seed: 50_003,
   },
   {
     name: "answer-before-fsync",
