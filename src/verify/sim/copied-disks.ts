@@ -23,6 +23,8 @@ export class CopiedDisks {
   readonly #replaced = new Map<Disk, Disk>();
   /** Those that were put back just now. */
   readonly #newest = new Set<Disk>();
+  /** Older copies that began to serve without the SuperNode's word, because they knew only one that has been replaced since. */
+  readonly #unchecked = new WeakSet<Disk>();
 
   constructor(cluster: SimCluster, trace: Trace, violations: Violations) {
     this.#cluster = cluster;
@@ -64,6 +66,12 @@ export class CopiedDisks {
     });
   }
 
+  /** Called when a DataNode begins to serve. */
+  serves(disk: Disk): void {
+    const known = disk.store.facts.map?.supernodes ?? [];
+    if (this.#replaced.has(disk) && !known.includes(`${this.#cluster.superHost.name}:1`)) this.#unchecked.add(disk);
+  }
+
   /** Called when a process ended because its disk was refused. */
   refused(host: DataHost): void {
     const newest = this.#replaced.get(host.disk);
@@ -78,8 +86,9 @@ export class CopiedDisks {
       if (newest === undefined) this.#cluster.wipe(host);
       else {
         this.#trace.event(`${host.name} gets its newest disk back`);
+        // If the copy has served because nobody who knew better was asked, the newest disk is refused, too (P33).
+        if (!this.#unchecked.has(host.disk)) this.#newest.add(newest);
         host.disk = newest;
-        this.#newest.add(newest);
         this.#cluster.runtime.timers.after(STARTS_MS, () => this.#newest.delete(newest));
       }
       this.#cluster.startDataNode(host);

@@ -113,7 +113,10 @@ class Run {
         if (keepTrace) this.#say(host.name, answerWords(request, answer));
         this.#registers.served(host.disk, request, answer);
       },
-      serves: (disk) => this.#maps.serves(disk),
+      serves: (disk) => {
+        this.#maps.serves(disk);
+        this.#faults.copied.serves(disk);
+      },
       joined: (host) => this.#faults.network.joined(host),
       superNodeEnded: () => this.#faults.superNode.ended(),
       refused: (host) => this.#faults.copied.refused(host),

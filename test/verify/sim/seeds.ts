@@ -353,4 +353,9 @@ export const FAILED_SEEDS: readonly FailedSeed[] = [
     recipe: "recovery",
     why: "at each start, a DataNode waited twice for a SuperNode that was lost, which held up the recovery",
   },
+  {
+    seed: 1_070_532,
+    recipe: "copies",
+    why: "an older copy knew only a replaced SuperNode and served, so the newest disk was refused: a limit of P33 (bug in the check)",
+  },
 ];
