@@ -36,14 +36,14 @@ export function isUntouched({ restored, generation }: ClusterMap, { run }: Node)
   return restored === generation && !run;
 }
 
-/** What a DataNode tells about its map when it joins. */
+/** The replica sets that a DataNode reports when it joins. */
 export function firstSets(map: ClusterMap | undefined): readonly ReplicaSet[] {
   return map?.partitions.flatMap(({ sets }) => sets.slice(0, 1)) ?? [];
 }
 
 /**
  * The snapshot of a DataNode may be later than that of the SuperNode, and partitions may have moved in between. Then their files
- * may be only on DataNodes that the restored map does not ask. That is excluded if every write quorum of the later set meets the
+ * may be only on DataNodes that the restored map does not ask. This cannot happen if every write quorum of the later set meets the
  * restored one.
  * @throws QdfsError NOT_ALLOWED
  */

@@ -22,5 +22,5 @@ export interface HeardDisk {
   readonly signed?: string | undefined;
 }
 
-/** How far a disk is known to have come. */
+/** A run of a disk, and the highest commit count that it has reported. */
 export type Heard = Pick<HeardDisk, "run" | "commits">;

@@ -12,7 +12,7 @@ export class HistoryCommand extends ClientCommand {
   static override paths = [["history"]];
   static override usage = Command.Usage({
     details: `
-      Shows the load and the latencies of the past. \`p50\` and \`p99\`: half of the reads or changes, and 99 % of
+      Shows past load and latencies. \`p50\` and \`p99\`: half of the reads or changes, and 99 % of
       them, took at most this long at their DataNode. The network time to the client is not included, and neither are the chunks
       of large files.
 

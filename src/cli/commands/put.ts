@@ -39,8 +39,8 @@ export class PutCommand extends ClientCommand {
       With -r, or if there are several files, those whose content is there already are skipped. To update their times and
       permission bits, too, use \`qdfs sync\`.
 
-      Of a large file, only chunks that differ from those at the same place in the current version are sent. So appending is
-      cheap, but an insertion sends everything behind it. If the put of a file of 64 MiB or more is interrupted, the same command
+      A large file sends only the chunks that differ from those at the same place in the current version. So appending is
+      cheap, but an insertion sends everything after it. If the put of a file of 64 MiB or more is interrupted, the same command
       goes on where it stopped.
     `,
     examples: [

@@ -161,7 +161,7 @@ export const VERBS: readonly Verb[] = [
   {
     name: "history",
     category: "Cluster",
-    summary: "show the load and the latencies of the past",
+    summary: "show past load and latencies",
     load: async () => (await import("../commands/history.ts")).HistoryCommand,
   },
   {

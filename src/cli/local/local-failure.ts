@@ -29,12 +29,12 @@ export function localFailure(file: string, why: string, hint?: string): QdfsErro
   return new QdfsError("LOCAL_FILE", `${file}: ${why}`, hint === undefined ? { file } : { file, hint });
 }
 
-/** A tree has a file at this place. */
+/** The error if a file is to be written where a directory is. */
 export function directoryInTheWay(place: string): QdfsError {
   return localFailure(place, "it is a directory", SYNC_REPLACES);
 }
 
-/** A tree has a directory at this place. */
+/** The error if a directory is needed where something else is. */
 export function fileInTheWay(place: string): QdfsError {
   return localFailure(place, "it exists and is not a directory (symbolic links are not followed)", SYNC_REPLACES);
 }

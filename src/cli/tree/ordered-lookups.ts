@@ -52,7 +52,7 @@ export class OrderedLookups {
     }
   }
 
-  /** What would be both a file and a directory if the name last asked for were written, as far as the listing shows so far. */
+  /** The file or directory that collides with the last name. Only the part of the listing read so far counts. */
   collision(): { readonly path: Path; readonly what: "a file" | "a directory" } | undefined {
     if (!this.#findsCollisions) return undefined;
     const name = this.#asked;

@@ -30,7 +30,7 @@ export async function fileHealth(
   const sameNames: Path[] = [];
   /** Files of which a directory may still come: names like `a-b` are between `a` and `a/b`. */
   let open: readonly Path[] = [];
-  /** Markers of directories are looked at, too, but they are no files. */
+  /** Markers of directories are checked, too, but do not count as files. */
   let [names, checked] = [0, 0];
   let isAll = true;
   const running = new Set<Promise<void>>();

@@ -3,7 +3,7 @@
  * * The current version has a chunk with the same bytes at the same place. The new version *shares* it.
  * * An interrupted upload has stored the chunk. This upload *resumes* it, under the same names.
  *
- * Only SHA-256 decides that bytes are the same. The checksum in the head only says which chunk is worth a question.
+ * Only SHA-256 decides that bytes are the same. The checksum in the head only says which chunks are worth comparing.
  */
 import { checksumOf } from "../../base/checksum.ts";
 import { CHUNKS_IN_FLIGHT, EXTENTS_MAX } from "../../limits.ts";
@@ -27,7 +27,7 @@ export interface Choice {
   readonly isStored: boolean;
 }
 
-/** Sharing ends at this many extents. Each chunk in flight can still add two, if it is not what it seemed to be. */
+/** Sharing ends at this many extents. Each chunk in flight can still add two, if its comparison fails. */
 const SHARED_EXTENTS_MAX = EXTENTS_MAX - 4 * (CHUNKS_IN_FLIGHT + 2);
 
 export class ChunkChooser {
@@ -60,7 +60,7 @@ export class ChunkChooser {
     this.#countExtent((similar ?? own).chunk);
     if (similar !== undefined) {
       if ((await this.#parts.compare(similar.chunk, bytes)) === "same") return { chunk: similar, isStored: true };
-      this.#shareable.clear(); // its stores may be away, and each further question would wait for them
+      this.#shareable.clear(); // its stores may be away, and each further comparison would wait for them
     }
     return mayBeStored ? await this.#resumed(index, own, bytes) : { chunk: own, isStored: false };
   }

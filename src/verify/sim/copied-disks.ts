@@ -23,7 +23,7 @@ export class CopiedDisks {
   readonly #replaced = new Map<Disk, Disk>();
   /** Those that were put back just now. */
   readonly #newest = new Set<Disk>();
-  /** Older copies that began to serve without the SuperNode's word, because they knew only one that has been replaced since. */
+  /** Older copies that began to serve without asking the current SuperNode. They knew only an earlier one. */
   readonly #unchecked = new WeakSet<Disk>();
 
   constructor(cluster: SimCluster, trace: Trace, violations: Violations) {

@@ -30,7 +30,7 @@ These mistakes are detected, on DataNodes and on the SuperNode:
 A refused server says what to do and ends with exit code 7 or 8.
 
 These cannot be detected, or not in time, and acknowledged writes may be lost:
-  * A disk went back to an older state, and starts while it reaches no server that knows better.
+  * An older copy of a disk starts, and reaches no server that knows of the lost writes.
   * A copy answers at the address of a server that still runs (through a proxy or a DNS name).
   * A copy of all directories of a cluster runs where no server of the original reaches it.
   * Two copies of a SuperNode's directory start at the same moment and reach different DataNodes.
