@@ -77,7 +77,7 @@ export class TreeReport {
   /** With --json, there are only rows of files. */
   #sayDirectory(action: "mkdir" | "rmdir", place: string): void {
     const { json, verbose } = this.#output.options;
-    const words = `${action.padEnd(6)}  ${this.#sides.target.isLocal ? oneLine(place) : typedName(place)}`;
+    const words = lineOf(action, place, this.#sides.target.isLocal);
     if (this.#isDryRun && !json) this.#output.row({}, words);
     else if (verbose) this.#output.explain(words);
   }
@@ -85,12 +85,14 @@ export class TreeReport {
   #say(action: Action, path: string, facts: { readonly sizeBytes: number } & Record<string, unknown>): void {
     const { json, verbose } = this.#output.options;
     // The line is built only if it is shown: most files of a sync are unchanged.
-    const words = (): string => {
-      const shown = action === "delete" && this.#sides.target.isLocal ? oneLine(path) : typedName(path);
-      return `${action.padEnd(6)}  ${shown}  ${formatSize(facts.sizeBytes)}`;
-    };
+    const words = () =>
+      `${lineOf(action, path, action === "delete" && this.#sides.target.isLocal)}  ${formatSize(facts.sizeBytes)}`;
     if (json) this.#output.row({ path, action, ...facts });
     else if (this.#isDryRun && action !== "skip") this.#output.row({}, words());
     if (verbose && !this.#isDryRun) this.#output.explain(words());
   }
+}
+
+function lineOf(action: string, place: string, isLocal: boolean): string {
+  return `${action.padEnd(6)}  ${isLocal ? oneLine(place) : typedName(place)}`;
 }
