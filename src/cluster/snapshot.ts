@@ -43,8 +43,8 @@ export function firstSets(map: ClusterMap | undefined): readonly ReplicaSet[] {
 
 /**
  * The snapshot of a DataNode may be later than that of the SuperNode, and partitions may have moved in between. Then their files
- * may be only on DataNodes that the restored map does not ask. This cannot happen if every write quorum of the later set meets the
- * restored one.
+ * may be only on DataNodes that the restored map does not ask. This cannot happen if every write quorum of the later set meets
+ * the restored one.
  * @throws QdfsError NOT_ALLOWED
  */
 export function refuseLaterSnapshot(
