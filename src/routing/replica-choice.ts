@@ -7,6 +7,9 @@
  * answer sooner: its peak EWMA latency (peak-ewma.ts) times its waiting requests. These are either ours or those that it
  * reported to the SuperNode, whichever are more, because its report includes ours.
  *
+ * A DataNode works on many requests at once, so waiting requests delay an answer less than this product says. Therefore they
+ * never send a request to a replica whose last answer took far longer than the peak of the other one.
+ *
  * **Hedging.** A request that takes longer than nearly all others (HEDGE_QUANTILE of the recent ones) is repeated at the
  * next replica, within a budget (hedge-budget.ts). Beyond the budget, only a replica that gives no sign of life is
  * replaced, because a busy one must not get even more load.
@@ -31,6 +34,8 @@ import { PeakEwma } from "./peak-ewma.ts";
 
 /** Shorter than any real answer. It keeps the score above 0, so that waiting requests always count. */
 const LATENCY_MS_MIN = 0.01;
+/** "Far longer" in the choice: this many times as long. */
+const FAR_SLOWER = 3;
 /** Number of observations between two updates of the hedge delay. */
 const REVIEW_EVERY = 64;
 
@@ -42,8 +47,24 @@ export interface Candidate {
   readonly waiting: number;
 }
 
+interface Scored {
+  readonly node: NodeNumber;
+  readonly rank: number;
+  /** The latency that is expected without waiting requests. */
+  readonly expectedMs: number;
+  /** 0: it has not answered yet. */
+  readonly lastMs: number;
+  readonly score: number;
+}
+
+function isBetter(a: Scored, b: Scored): boolean {
+  if (b.lastMs > FAR_SLOWER * a.expectedMs) return true;
+  return a.score < b.score && a.lastMs <= FAR_SLOWER * b.expectedMs;
+}
+
 interface Measured {
   readonly latency: PeakEwma;
+  lastMs: number;
   /** When it was last measured, or a measurement was requested, and the number of reads that had begun by then. */
   askedAtMs: number;
   askedAtRead: number;
@@ -78,9 +99,9 @@ export class ReplicaChoice {
       lastRank = rank;
     }
     const unmeasuredMs = Number.isFinite(bestMs) ? bestMs / 2 : LATENCY_MS_MIN;
-    const left = candidates.map(({ node, rank, waiting }) => {
+    const left = candidates.map(({ node, rank, waiting }): Scored => {
       const expectedMs = Math.max(LATENCY_MS_MIN, this.latencyMs(node) ?? unmeasuredMs);
-      return { node, rank, score: expectedMs * (1 + waiting) };
+      return { node, rank, expectedMs, lastMs: this.#measured.get(node)?.lastMs ?? 0, score: expectedMs * (1 + waiting) };
     });
     if (!inOrder) left.sort((a, b) => a.rank - b.rank);
     const ordered: NodeNumber[] = [];
@@ -96,13 +117,13 @@ export class ReplicaChoice {
   }
 
   /** The better of two random ones among the first `count`. */
-  #draw(scored: readonly { readonly score: number }[], count: number): number {
+  #draw(scored: readonly Scored[], count: number): number {
     if (count < 2) return 0;
     const pair = count === 2 ? 0 : Math.floor(this.#random.unit() * count * (count - 1));
     const a = Math.floor(pair / (count - 1));
     const drawn = pair % (count - 1);
     const b = drawn < a ? drawn : drawn + 1;
-    return (scored[b]?.score ?? 0) < (scored[a]?.score ?? 0) ? b : a;
+    return isBetter(scored[b] as Scored, scored[a] as Scored) ? b : a;
   }
 
   /** The recent peak latency of a node, ms; undefined: it was not asked yet. */
@@ -133,6 +154,7 @@ export class ReplicaChoice {
     const nowMs = this.#clock.monotonicMs();
     const measured = this.#of(node, nowMs);
     measured.latency.observe(tookMs, nowMs);
+    measured.lastMs = tookMs;
     measured.askedAtMs = nowMs;
     measured.askedAtRead = this.#reads;
   }
@@ -160,7 +182,7 @@ export class ReplicaChoice {
   #of(node: NodeNumber, nowMs: number): Measured {
     let measured = this.#measured.get(node);
     if (measured === undefined) {
-      measured = { latency: new PeakEwma(), askedAtMs: nowMs, askedAtRead: this.#reads };
+      measured = { latency: new PeakEwma(), lastMs: 0, askedAtMs: nowMs, askedAtRead: this.#reads };
       this.#measured.set(node, measured);
     }
     return measured;

@@ -64,6 +64,17 @@ describe("the choice of replicas", () => {
     ).toEqual([2, 1]);
   });
 
+  test("waiting requests send nobody to a node that is far slower, until it gives one quick answer", () => {
+    const { choice: of } = choice();
+    const busy = { node: 1, rank: 0, waiting: 15 };
+    const idle = { node: 2, rank: 0, waiting: 0 };
+    of.measured(1, 1);
+    of.measured(2, 10);
+    expect([of.order([busy, idle]), of.order([idle, busy])].map(([first]) => first)).toEqual([1, 1]);
+    of.measured(2, 1); // so it was only a pause
+    expect([of.order([busy, idle]), of.order([idle, busy])].map(([first]) => first)).toEqual([2, 2]);
+  });
+
   test("a higher rank comes after all lower ones, however fast the node was", () => {
     const { choice: of } = choice();
     for (const [node, tookMs] of [[1, 0.1] as const, [2, 5] as const, [3, 9] as const]) of.measured(node, tookMs);
