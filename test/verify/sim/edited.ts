@@ -1,21 +1,35 @@
-import { readFileSync } from "node:fs";
+/** Applies the edits of a planted bug. They still fit after code was formatted, commented, or moved to another file. */
+import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Mistake } from "./planted-bug.ts";
 
 const ROOT = join(import.meta.dir, "..", "..", "..");
 
-/** Matches the text whatever its line breaks and indentation. */
-const asText = (find: string): RegExp => new RegExp(find.trim().split(/\s+/).map(RegExp.escape).join("\\s+"));
+/** What may stand between two tokens: space and comments. A comma before a closing bracket comes and goes with line breaks. */
+const GAP = String.raw`(?:\s|//.*\n|/\*[^*]*\*/|,(?=\s*[)\]}]))*`;
 
-/** The changed texts of the sources, by path. @throws Error if an edit does not fit its source */
+function patternOf(find: string): RegExp {
+  const tokens = find.replace(/,(?=\s*[)\]}])/g, "").match(/\w+|\S/g) ?? [];
+  return new RegExp(tokens.map(RegExp.escape).join(GAP));
+}
+
+/** The file that the edit names, or else the sources to which the code has moved. */
+function pathsWith(pattern: RegExp, file: string, textOf: (path: string) => string): readonly string[] {
+  const named = join(ROOT, file);
+  if (existsSync(named) && pattern.test(textOf(named))) return [named];
+  return [...new Bun.Glob("src/**/*.ts").scanSync({ cwd: ROOT, absolute: true })].filter((path) => pattern.test(textOf(path)));
+}
+
+/** The changed texts of the sources, by path. @throws Error if an edit does not fit exactly one place */
 export function edited({ name, edits }: Mistake): ReadonlyMap<string, string> {
   const files = new Map<string, string>();
+  const textOf = (path: string): string => files.get(path) ?? readFileSync(path, "utf8");
   for (const { file, find, replace } of edits) {
-    const path = join(ROOT, file);
-    const text = files.get(path) ?? readFileSync(path, "utf8");
-    const pieces = text.split(asText(find));
-    if (pieces.length !== 2)
-      throw new Error(`${name}: ${file} contains this ${pieces.length - 1} times instead of once: ${find}`);
+    const pattern = patternOf(find);
+    const [path, ...more] = pathsWith(pattern, file, textOf);
+    const pieces = path === undefined ? [] : textOf(path).split(pattern);
+    if (path === undefined || more.length > 0 || pieces.length !== 2)
+      throw new Error(`${name}: ${path === undefined ? "no source" : "more than one place"} has this code of ${file}: ${find}`);
     files.set(path, pieces.join(replace));
   }
   return files;

@@ -108,3 +108,10 @@ test("every edit fits its source, so no planted bug is lost unnoticed", () => {
   const find = "no source has this";
   expect(() => edited({ name: "x", wrong: "", edits: [{ file: "src/limits.ts", find, replace: "" }] })).toThrow(find);
 });
+
+test("an edit still fits after its code was moved or formatted", () => {
+  const find = "function  lacks(\n  run: Run|undefined,\n  commits: number,\n)";
+  const files = edited({ name: "x", wrong: "", edits: [{ file: "src/gone.ts", find, replace: "planted" }] });
+  expect([...files.keys()]).toEqual([join(ROOT, "src/cluster/lineage.ts")]);
+  expect([...files.values()][0]).toContain("planted: boolean {");
+});
