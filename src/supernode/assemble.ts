@@ -23,6 +23,7 @@ import { Admission } from "./membership/admission.ts";
 import { MapInForce, type MapInForceParts } from "./membership/map-in-force.ts";
 import { Membership } from "./membership/membership.ts";
 import { DialedNodes } from "./membership/nodes.ts";
+import { Testimony } from "./membership/testimony.ts";
 import { EventLog } from "./monitoring/event-log.ts";
 import { Monitoring } from "./monitoring/monitoring.ts";
 import { ChangeAges } from "./rebalancing/change-ages.ts";
@@ -92,7 +93,7 @@ export function assemble(parts: SuperNodeParts) {
   const isHeard = (node: NodeNumber): boolean => heartbeat(node) !== undefined;
   const hasLeft = (node: NodeNumber): boolean => heartbeat(node)?.leaving === true;
   const monitoring = new Monitoring(runtime, parts.events, events, parts.map, hasLeft);
-  const admission = new Admission(maps, membership, dialer, store);
+  const admission = new Admission(maps, membership, new Testimony(membership, dialer, store));
   const accounts = new Accounts(maps, runtime.clock, parts.clusterKey, () => nodes.tell([...upIn(maps.map)]));
 
   const catalogue = new Catalogue(runtime, store, map);

@@ -1,0 +1,101 @@
+/**
+ * Who asks to join, according to the map. Pure. A number belongs to one disk for ever, and a wiped disk joins as a new node. A
+ * node that has a member's number but another disk, or that belongs to another cluster, is refused (I2).
+ */
+import { QdfsError } from "../../base/errors.ts";
+import { type NodeNumber, nodeName } from "../../base/ids.ts";
+import { isAddress, isZone } from "../../base/units.ts";
+import { levelOf, tooOldWords } from "../../cluster/format-level.ts";
+import { areRuns, isId } from "../../cluster/lineage.ts";
+import { isUntouched, refuseLaterSnapshot } from "../../cluster/snapshot.ts";
+import { standingOf } from "../../cluster/standing.ts";
+import { NODE_NUMBERS_LOST_MAX, ZONE_CHARS_MAX } from "../../limits.ts";
+import type { JoinRequest } from "../../wire/membership-messages.ts";
+import { type ClusterMap, type Node, Standing } from "../../wire/messages.ts";
+import { declaredDead, removedForGood, requireCluster } from "./membership.ts";
+
+export interface Applicant {
+  readonly request: JoinRequest;
+  /** The number that it has, or will get. */
+  readonly number: NodeNumber;
+  /** How the map knows it. Undefined: it is new. */
+  readonly member: Node | undefined;
+}
+
+/**
+ * `enrolled`: the number that a DataNode of a secure cluster got before it joins (accounts.ts); 0: none.
+ * @throws QdfsError BAD_REQUEST, WRONG_CLUSTER, DISK_REFUSED, NOT_ALLOWED
+ */
+export function applicantIn(map: ClusterMap, request: JoinRequest, enrolled: NodeNumber): Applicant {
+  checkJoin(request);
+  requireCluster(map, request.clusterId);
+  refuseOld(map, request);
+  refuseGone(map, request);
+  const member = enrolled === 0 ? memberOf(map, request) : enrolledMember(map, request, enrolled);
+  if (member === undefined) return { request, member, number: forgottenNumber(map, request) ?? (enrolled || map.nextNode) };
+  if (standingOf(member) === Standing.DEAD) throw declaredDead(member.number);
+  if (isUntouched(map, member)) refuseLaterSnapshot(map, request);
+  return { request, member, number: member.number };
+}
+
+/** Everything in the map is shown in terminals, and addresses are parts of commands. @throws QdfsError BAD_REQUEST */
+function checkJoin({ diskId, grpc, http, zone, hostId = "", runs }: JoinRequest): void {
+  const isComplete = diskId !== "" && isId(diskId) && areRuns(runs) && isAddress(grpc) && isAddress(http);
+  if (!isComplete) throw new QdfsError("BAD_REQUEST", "a Join names the disk and the gRPC and HTTP addresses of its DataNode");
+  if (!isZone(zone) || !isZone(hostId))
+    throw new QdfsError("BAD_REQUEST", `a zone or host id has at most ${ZONE_CHARS_MAX} characters, and no control characters`);
+}
+
+/** The code is one that old programs know, too. @throws QdfsError NOT_ALLOWED: it cannot write the formats in force */
+function refuseOld(map: ClusterMap, request: JoinRequest): void {
+  const known = levelOf(request);
+  if (known < levelOf(map)) throw new QdfsError("NOT_ALLOWED", tooOldWords(map, request.version, known));
+}
+
+/**
+ * Refuses a removed DataNode for ever, by its number and its disk, which may hold files that were deleted since. A new disk may
+ * serve at its address, as a new node. Clients that still look for the old node there notice that the number differs (I2).
+ */
+function refuseGone(map: ClusterMap, { number, diskId }: JoinRequest): void {
+  const gone = map.gone?.find((one) => one.number === number || one.diskId === diskId);
+  if (gone !== undefined) throw removedForGood(gone.number);
+}
+
+/** The member that the request belongs to; undefined: none. */
+function memberOf({ nodes }: ClusterMap, { number, diskId }: JoinRequest): Node | undefined {
+  // Without a number, it may be a member that never got the answer to its first Join.
+  if (number === 0) return nodes.find((node) => node.diskId === diskId);
+  const member = nodes.find((node) => node.number === number);
+  if (member === undefined || member.diskId === diskId) return member;
+  throw new QdfsError(
+    "DISK_REFUSED",
+    `${nodeName(number)} has another disk in this cluster (${member.diskId}, not ${diskId}). Start this one with an empty data directory: it then joins as a new DataNode`,
+  );
+}
+
+/**
+ * As memberOf, in a secure cluster. There a DataNode has proved its number, which belongs to one disk (I2). So its keys are
+ * refused with another disk, and so are the keys of another DataNode with its disk.
+ */
+function enrolledMember({ nodes }: ClusterMap, { diskId }: JoinRequest, enrolled: NodeNumber): Node | undefined {
+  const member = nodes.find((node) => node.number === enrolled || node.diskId === diskId);
+  if (member === undefined || (member.number === enrolled && member.diskId === diskId)) return member;
+  throw new QdfsError(
+    "DISK_REFUSED",
+    `this data directory has the keys of ${nodeName(enrolled)}, but not its disk. Start with an empty directory: it then joins as a new DataNode`,
+  );
+}
+
+/**
+ * The number of a DataNode that has one but is not a member; undefined: it has none. If this SuperNode has never
+ * assigned the number, a SuperNode that lost its disk may have done so before anyone else heard of it (P17). Then the
+ * DataNode keeps the number.
+ */
+function forgottenNumber({ clusterId, generation, nextNode }: ClusterMap, { number }: JoinRequest): NodeNumber | undefined {
+  if (number === 0) return undefined;
+  if (generation > 1 && number >= nextNode && number < nextNode + NODE_NUMBERS_LOST_MAX) return number;
+  throw new QdfsError(
+    "NOT_ALLOWED",
+    `${nodeName(number)} is not a member of cluster ${clusterId}. Start it with an empty data directory: it then joins as a new DataNode`,
+  );
+}

@@ -1,0 +1,90 @@
+/**
+ * What speaks against a DataNode that wants to join. Its directory may be a copy, or an older state of the disk (P33, P34), and
+ * its address may be another one's. The SuperNode remembers some of this, and asks the DataNodes for the rest.
+ */
+import { isSigned } from "../../access/keys.ts";
+import { countIn } from "../../access/signed-count.ts";
+import { codeOf, QdfsError } from "../../base/errors.ts";
+import { type NodeNumber, nodeName } from "../../base/ids.ts";
+import { accountsIn, isOpen } from "../../cluster/accounts.ts";
+import { flawOf, flawWords, heardOf } from "../../cluster/lineage.ts";
+import { PROBE_MS } from "../../limits.ts";
+import type { SessionDialer } from "../../ports.ts";
+import type { CatalogueStore } from "../../supernode-ports.ts";
+import type { Heard, HeardDisk, Run } from "../../wire/lineage-messages.ts";
+import { type ClusterMap, type Node, NodeState, type SequenceAt } from "../../wire/messages.ts";
+import type { Membership } from "./membership.ts";
+
+export class Testimony {
+  readonly #membership: Membership;
+  readonly #dialer: SessionDialer;
+  readonly #catalogue: CatalogueStore;
+
+  constructor(membership: Membership, dialer: SessionDialer, catalogue: CatalogueStore) {
+    this.#membership = membership;
+    this.#dialer = dialer;
+    this.#catalogue = catalogue;
+  }
+
+  /**
+   * Compares the runs with what the disk has told this SuperNode: in its last heartbeat, when it joined, and with its change log.
+   * @throws QdfsError DISK_REFUSED
+   */
+  recall(member: Node, runs: readonly Run[]): void {
+    const logged = this.#catalogue.heard(member.diskId);
+    // The map may have gone on to a later run, or have forgotten all runs (P39).
+    const loggedByRun = logged?.run === member.run?.id ? logged : undefined;
+    refuseFlawed(member, runs, [this.#membership.liveness(member.number)?.heartbeat, heardOf(member.run), loggedByRun]);
+  }
+
+  /**
+   * Compares a new run with what the disk has told the other DataNodes. This SuperNode may have forgotten that, or may never have
+   * known. An older copy would then take the place of the disk, and both would be refused. False if an answer is missing.
+   * @throws QdfsError DISK_REFUSED
+   */
+  async askWitnesses(map: ClusterMap, member: Node, runs: readonly Run[]): Promise<boolean> {
+    if (runs.length === 0 || runs.at(-1)?.id === member.run?.id) return true;
+    const others = map.nodes.filter(({ number }) => number !== member.number);
+    const ask = async ({ grpc, state }: Node) => (state === NodeState.DOWN ? undefined : await this.#ask(grpc, member.number));
+    const answers = await Promise.all(others.map(ask));
+    const told = answers.map((answer) => (answer?.heard?.diskId === member.diskId ? believed(map, answer.heard) : undefined));
+    refuseFlawed(member, runs, told);
+    return !answers.includes(undefined);
+  }
+
+  /** Whether the member answers at its address. */
+  async isRunning({ grpc, diskId }: Node): Promise<boolean> {
+    return (await this.#ask(grpc))?.diskId === diskId;
+  }
+
+  /** `about`: the DataNode of whose disk we want to know more. */
+  async #ask(address: string, about?: NodeNumber): Promise<SequenceAt | undefined> {
+    try {
+      // A session that has failed to connect pauses before it tries again. But this DataNode may have started meanwhile.
+      const last = this.#dialer.session(address);
+      if (last.state === "unreachable") last.close();
+      const { sequence } = await this.#dialer.session(address).call(0, { sequence: { about } }, PROBE_MS);
+      return sequence ?? undefined;
+    } catch (error) {
+      if (codeOf(error) === undefined) throw error;
+      return undefined;
+    }
+  }
+}
+
+/** @throws QdfsError DISK_REFUSED if the runs contradict anything that was heard of the disk */
+function refuseFlawed(member: Node, runs: readonly Run[], allHeard: readonly (Heard | undefined)[]): void {
+  if (runs.length === 0) return; // a program version that does not report runs
+  for (const heard of allHeard) {
+    const flaw = flawOf(heard, runs);
+    if (flaw !== undefined) throw new QdfsError("DISK_REFUSED", flawWords(member, flaw));
+  }
+}
+
+/** In a secure cluster, only what the disk's own DataNode has signed, because another one may have been broken into. */
+function believed(map: ClusterMap, heard: HeardDisk): Heard | undefined {
+  if (isOpen(map)) return heard;
+  const key = accountsIn(map).find(({ name }) => name === nodeName(heard.node))?.key;
+  const count = key && countIn(heard.signed, (text, signature) => isSigned(text, signature, key));
+  return count?.restoredBy === (map.restoredBy ?? "") ? count : undefined;
+}
