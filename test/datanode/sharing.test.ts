@@ -131,6 +131,23 @@ test("an interrupted upload goes on where it was, and leaves nothing behind", as
   expect(listed).toEqual(["/a"]);
 });
 
+test("the chunks of a finished upload do not count as garbage, and those of a deleted copy count once", async () => {
+  const { cluster, client } = await made();
+  const orphans = async () => {
+    cluster.runtime.advance(2 * GARBAGE_LOOK_MS_MAX + 2_000);
+    const { garbage } = await cluster.until(client.status());
+    return [garbage?.orphanChunks, garbage?.orphanBytes];
+  };
+  await cluster.until(client.put("/a", content(1, 2, 3), { resumeKey: "a", sizeHintBytes: 3 * CHUNK_BYTES }));
+  await cluster.until(client.copy("/a", "/b"));
+  expect(cluster.member(1).store.rowsOfChunk(chunksIn(cluster)[0] ?? "")).toHaveLength(3);
+  expect(await orphans()).toEqual([0, 0]);
+  for (const path of ["/a", "/b"]) {
+    for (let version = 0; version < 5; version += 1) await cluster.until(client.put(path, Buffer.from("small")));
+  }
+  expect(await orphans()).toEqual([3 * 3, 3 * 3 * CHUNK_BYTES]);
+});
+
 test("an interrupted upload of a changed file still shares what has not changed", async () => {
   const { cluster, client } = await made();
   const rest = Array.from({ length: 40 }, (_, index) => 100 + index);

@@ -70,8 +70,9 @@ interface Group {
 interface Orphan {
   /** Monotonic. */
   readonly sinceMs: number;
-  readonly chunks: number;
-  readonly sizeBytes: number;
+  /** What the disk gets back when the rows are deleted. */
+  chunks: number;
+  sizeBytes: number;
 }
 
 export class ChunkCollector {
@@ -99,7 +100,7 @@ export class ChunkCollector {
     parts.chunks.onArrival((row) => this.#orphans.delete(keyOf(row))); // its upload is alive
   }
 
-  /** Rows whose chunk their owner did not name when they were last checked. */
+  /** Chunks that none of their owners named when they were last checked. */
   get orphans(): { readonly chunks: number; readonly sizeBytes: number } {
     let [chunks, sizeBytes] = [0, 0];
     for (const orphan of this.#orphans.values()) {
@@ -140,11 +141,23 @@ export class ChunkCollector {
   }
 
   async #lookAll(groups: Map<string, Group>): Promise<void> {
-    for (const group of groups.values()) await this.#look(group);
+    const unowned = new Set<ChunkRow>();
+    for (const group of groups.values()) await this.#look(group, unowned);
+    // A chunk's bytes go with its last row. So it counts once, and only if no owner needs it.
+    const all = [...groups.values()].flatMap(({ rows }) => rows);
+    const passed = new Set(all.filter((row) => !unowned.has(row)).map(({ chunk }) => chunk));
+    for (const { key, rows } of groups.values()) {
+      const orphan = this.#orphans.get(key);
+      if (orphan === undefined || !rows.some((row) => unowned.has(row))) continue;
+      const freed = rows.filter(({ chunk }) => !passed.has(chunk));
+      for (const { chunk } of freed) passed.add(chunk);
+      [orphan.chunks, orphan.sizeBytes] = [freed.length, bytesIn(freed)];
+    }
     groups.clear();
   }
 
-  async #look({ key, owner, rows: all }: Group): Promise<void> {
+  /** Adds the rows whose chunk the owner does not name to `unowned`, and collects them when it is time. */
+  async #look({ key, owner, rows: all }: Group, unowned: Set<ChunkRow>): Promise<void> {
     const { maps, chunks, runtime } = this.#parts;
     const rows = all.filter(({ chunk }) => maps.numberOfPartition(chunkPartitionOf(maps.map, chunk)) !== undefined);
     if (this.rounds.isStopped || rows.length === 0) return; // data of other nodes is dropped elsewhere (unowned-data-sweep.ts)
@@ -158,6 +171,7 @@ export class ChunkCollector {
       const isOwned = ownedIn(owner, head);
       const orphans = rows.filter(({ chunk }) => !isOwned(chunk));
       const owned = rows.filter(({ chunk }) => isOwned(chunk));
+      for (const row of orphans) unowned.add(row);
       if (isUpload(owner)) {
         this.#unfinishedSoFar.chunks += owned.length;
         this.#unfinishedSoFar.sizeBytes += bytesIn(owned);
@@ -174,12 +188,12 @@ export class ChunkCollector {
   #isDue(key: string, rows: readonly ChunkRow[]): boolean {
     const { runtime, maps, chunks } = this.#parts;
     const nowMs = runtime.clock.monotonicMs();
-    const sinceMs = this.#orphans.get(key)?.sinceMs ?? nowMs;
+    const orphan = this.#orphans.get(key) ?? { sinceMs: nowMs, chunks: 0, sizeBytes: 0 };
     if (!this.#orphans.has(key) && this.#orphans.size >= ORPHANS_WATCHED_MAX) return false;
-    this.#orphans.set(key, { sinceMs, chunks: rows.length, sizeBytes: bytesIn(rows) });
+    this.#orphans.set(key, orphan);
     this.#met.add(key);
     // Rows that were doomed before a restart have waited long enough.
-    return nowMs - sinceMs >= orphanAgeMs(maps.map.policy) || rows.every((row) => chunks.isDoomed(row));
+    return nowMs - orphan.sinceMs >= orphanAgeMs(maps.map.policy) || rows.every((row) => chunks.isDoomed(row));
   }
 
   async #collect({ key, owner, rows }: Group): Promise<void> {
@@ -187,7 +201,8 @@ export class ChunkCollector {
     await chunks.doom(rows);
     const isOwned = ownedIn(owner, await settledHead(this.#parts, owner, "settleAnew"));
     await chunks.spare(rows.filter(({ chunk }) => isOwned(chunk)));
-    for (const { sizeBytes } of await chunks.dropDoomed(rows.filter(({ chunk }) => !isOwned(chunk)))) {
+    for (const { chunk, sizeBytes } of await chunks.dropDoomed(rows.filter((row) => !isOwned(row.chunk)))) {
+      if (chunks.held(chunk).length > 0) continue; // another owner keeps its bytes
       this.collectedCount += 1;
       this.collectedBytes += sizeBytes;
     }
