@@ -211,20 +211,25 @@ describe("imports", () => {
 });
 
 describe("the parts of a server", () => {
-  // A closure can reach a part that is built later. No import shows such a cycle, so each one is named here.
-  test.each([
-    [
-      "src/datanode/assemble.ts",
-      ["maps", "witness", "replica", "unownedData", "dispatcher", "housekeeping", "metrics", "entering"],
-    ],
-    ["src/supernode/assemble.ts", []],
-  ])("use only earlier parts in %s, with these exceptions: %j", (file, exceptions) => {
+  // A closure can reach a part that is built later, and no import shows such a cycle. A DataNode declares its own in `Upward`.
+  test.each(["src/datanode/assemble.ts", "src/supernode/assemble.ts"])("use only earlier parts in %s", (file) => {
     const code = sources.find((source) => source.file === file)?.code ?? "";
     const body = code.slice(code.indexOf("export function assemble"));
     const parts = [...body.matchAll(/^ {2}const (\w+) = new /gm)];
     expect(parts.length).toBeGreaterThan(10);
     const usedEarly = parts.filter(({ 1: name, index }) => new RegExp(`(?<![.\\w])${name}\\.`).test(body.slice(0, index)));
-    expect(usedEarly.map(([, name]) => name)).toEqual<unknown>(exceptions);
+    expect(usedEarly.map(([, name]) => name)).toEqual([]);
+  });
+});
+
+describe("what a DataNode should hold", () => {
+  test("is fetched and written by the reconciler alone, so repair and migration only name it", () => {
+    const fetches = /\b(replica\.(learn|fill)|bulk\.getChunk|chunks\.shareOne)\(/;
+    const files = sources.filter(({ file, code }) => file.startsWith("src/datanode/") && fetches.test(code));
+    expect(files.map(({ file }) => file).sort()).toEqual([
+      "src/datanode/reconciler/chunk-repair.ts",
+      "src/datanode/reconciler/reconciler.ts",
+    ]);
   });
 });
 

@@ -1,10 +1,6 @@
 /**
- * Builds the parts of a DataNode, each from those before it. Four connections go in the other direction, and
- * test/layering.test.ts allows no others:
- * * The map is written through the replica and the sweep, while the replica asks the map for its configurations.
- * * Requests of this node to its own replica go through the dispatcher.
- * * Heartbeats report the metrics.
- * * If others refuse this disk, `entering` ends the process.
+ * Builds a DataNode in three layers. Each part is built from the parts before it, and takes those that it names. The few calls
+ * in the other direction are in `Upward`.
  */
 import type { AuditLog } from "../access/audit-log.ts";
 import type { RecentCallers } from "../access/last-seen.ts";
@@ -76,99 +72,96 @@ export interface DataNodeParts {
   readonly onMap?: (map: ClusterMap) => void;
 }
 
-export type Assembled = ReturnType<typeof assemble>;
+/** What parts need of parts that are built after them. No constructor may call these. */
+interface Upward {
+  /** Stores a map, and drops what this node must not keep under it (P15). */
+  readonly adopt: MapDisk["adopt"];
+  readonly follow: MapDisk["follow"];
+  /** This node's requests to its own replica take the same way as those of others. */
+  readonly submit: OwnReplica["submit"];
+  /** What a heartbeat says. */
+  readonly report: (wasHeard: boolean) => ReturnType<NodeMetrics["report"]>;
+  /** Ends the process, for example because others refuse this disk. */
+  readonly end: (error: unknown) => void;
+}
 
-export function assemble(parts: DataNodeParts) {
-  const { runtime, store, self, diskId, supernodes, joined, version, files, audit, onFatal } = parts;
-  const { writtenAtMs } = store.facts;
-  const awayMs = writtenAtMs === 0 ? 0 : Math.max(0, runtime.clock.wallMs() - writtenAtMs);
-  const counter = new BallotCounter(store.facts.ceiling, new LeapBudget(runtime.clock, awayMs));
-  const end = (error: unknown): void => entering.end(error);
+export type Assembled = ReturnType<typeof withServices>;
 
-  const mapDisk: MapDisk = {
-    diskId,
-    runs: store.facts.runs,
-    checkMap: parts.checkMap,
+export function assemble(given: DataNodeParts): Assembled {
+  const upward: Upward = {
     adopt: (map, ...how) => {
-      if ((map.restored ?? 0) > (maps.map.restored ?? 0)) witness.forget(); // this becomes durable with the map
-      return unownedData.adopt(map, ...how);
+      if ((map.restored ?? 0) > (node.maps.map.restored ?? 0)) node.witness.forget(); // this becomes durable with the map
+      return node.unownedData.adopt(map, ...how);
     },
-    follow: (claim) => replica.write({ followed: claim }),
+    follow: (claim) => node.replica.write({ followed: claim }),
+    submit: (body, reply) => node.dispatcher.own(body, reply),
+    report: (wasHeard) => node.metrics.report(node.housekeeping.freeBytes, wasHeard),
+    end: (error) => node.entering.end(error),
   };
+  const node: Assembled = withServices(withUpkeep(withRegisters(given, upward)));
+  node.maps.onBehind(() => node.mapRefresh.seek());
+  node.maps.onDisplaced(upward.end);
+  node.maps.onForged((from) => {
+    const name = nodeName(from);
+    node.alarms.raise("forged", name, `${name} has sent a forged cluster map. Somebody has probably broken into it`);
+  });
+  return node;
+}
+
+/** The register protocol: the map, the replica, the other DataNodes and the coordinator. */
+function withRegisters(given: DataNodeParts, { adopt, follow, submit, report, end }: Upward) {
+  const { runtime, store, self, diskId, supernodes, joined, version, checkMap, onFatal } = given;
+  const { writtenAtMs, ceiling, runs } = store.facts;
+  const awayMs = writtenAtMs === 0 ? 0 : Math.max(0, runtime.clock.wallMs() - writtenAtMs);
+  const counter = new BallotCounter(ceiling, new LeapBudget(runtime.clock, awayMs));
+  const mapDisk: MapDisk = { diskId, runs, checkMap, adopt, follow };
   // The map on disk is in force. The one from the admission is adopted like any other (P5).
-  const maps = new AdoptedMap(self, store.facts.map ?? parts.map, mapDisk, store.facts.followed);
-  const witness = new Witness(runtime, store, self, { map: () => maps.map, key: parts.countKey, onRefused: end });
+  const maps = new AdoptedMap(self, store.facts.map ?? given.map, mapDisk, store.facts.followed);
+  const witness = new Witness(runtime, store, self, { map: () => maps.map, key: given.countKey, onRefused: end });
   const replica = new Replica(runtime, store, counter, onFatal, maps);
   replica.alongside = () => witness.toKeep();
 
-  const heartbeats = new Heartbeats(
-    runtime,
-    supernodes,
-    maps,
-    joined,
-    (wasHeard) => metrics.report(housekeeping.freeBytes, wasHeard),
-    end,
-  );
-  const greeting = (): Hello => {
-    return { clusterId: maps.map.clusterId, node: self, version, runs: store.facts.runs, diskId };
-  };
-  const dialer = parts.sessions(counter, greeting, witness);
-  const ownReplica: OwnReplica = {
-    submit: (body, reply) => dispatcher.own(body, reply),
-    chosen: (hint) => replica.chosen(hint),
-  };
-  const peers = new Peers(maps, ownReplica, dialer, runtime, heartbeats);
+  const heartbeats = new Heartbeats(runtime, supernodes, maps, joined, report, end);
+  const greeting = (): Hello => ({ clusterId: maps.map.clusterId, node: self, version, runs: store.facts.runs, diskId });
+  const dialer = given.sessions(counter, greeting, witness);
+  const peers = new Peers(maps, { submit, chosen: (hint) => replica.chosen(hint) }, dialer, runtime, heartbeats);
   const mapRefresh = new MapRefresh(runtime, maps, peers, () => heartbeats.send(false));
   const coordinator = new Coordinator(runtime, maps, counter, replica, peers);
+  return { ...given, counter, maps, witness, replica, heartbeats, greeting, dialer, peers, mapRefresh, coordinator };
+}
 
-  const alarms = new Alarms(runtime.log);
-  const copyFaults = new CopyFaults(alarms);
-  const load = new LoadMeter(runtime.clock);
-  const common = { runtime, store, replica, maps, peers, coordinator, alarms, copyFaults, onFatal };
-  const chunks = new ChunkStore({ ...common, files, diskId });
-  const isBusy = (): boolean => load.perSec() > QUIET_OPERATIONS_PER_SEC;
-  const withChunks = { ...common, chunks };
-  const repairs = new Repairs({ ...withChunks, bulk: parts.bulk, periodMs: parts.scrubPeriodMs, isBusy });
-  const withRepairs = { ...withChunks, repairs };
-  const garbage = new GarbageCollector(withChunks);
-  const unownedData = new UnownedDataSweep(withChunks);
-  const migration = new PartitionMigration(withChunks);
-  const maintenance = new Maintenance(withRepairs);
+/** Chunks, and all that keeps the disk as it should be: repair, garbage and migration. */
+function withUpkeep(below: ReturnType<typeof withRegisters>) {
+  const alarms = new Alarms(below.runtime.log);
+  const health = { alarms, copyFaults: new CopyFaults(alarms), load: new LoadMeter(below.runtime.clock) };
+  const node = { ...below, ...health, chunks: new ChunkStore({ ...below, ...health }) };
+  const isBusy = (): boolean => node.load.perSec() > QUIET_OPERATIONS_PER_SEC;
+  return {
+    ...node,
+    repairs: new Repairs({ ...node, periodMs: node.scrubPeriodMs, isBusy }),
+    garbage: new GarbageCollector(node),
+    unownedData: new UnownedDataSweep(node),
+    migration: new PartitionMigration(node),
+  };
+}
 
+/** What answers requests, runs periodic work, and begins and ends the node. */
+function withServices(node: ReturnType<typeof withUpkeep>) {
+  const { runtime, store, replica, diskId, maps, witness, repairs, onFatal } = node;
+  const maintenance = new Maintenance(node);
   const dispatcher = new Dispatcher({
-    ...withRepairs,
-    counter,
+    ...node,
     changes: new ChangeLog(runtime, store, replica, diskId, maps),
-    heardOf: (node) => witness.about(node),
-    backfill: new Backfill({ ...withChunks, reconciler: repairs.reconciler, chunkRepair: repairs.chunks }),
+    heardOf: (other) => witness.about(other),
+    backfill: new Backfill({ ...node, reconciler: repairs.reconciler, chunkRepair: repairs.chunks }),
     inventory: new InventoryService(store, maps, replica, onFatal),
-    migration,
-    mapRefresh,
-    load,
-  });
-  const housekeeping = new Housekeeping({ ...withRepairs, files, load, audit });
-  const metrics = new NodeMetrics({
-    ...withRepairs,
-    self,
-    capacityBytes: parts.capacityBytes,
-    version,
-    garbage,
-    load,
-    dispatcher,
-    audit,
-    callers: parts.callers,
-    strangers: parts.strangers,
-  });
-  const entering = new Entering({ ...common, heartbeats, supernodes, joined, self, witness, catchUp: repairs.catchUp });
-
-  maps.onBehind(() => mapRefresh.seek());
-  maps.onDisplaced(end);
-  maps.onForged((from) => {
-    const name = nodeName(from);
-    alarms.raise("forged", name, `${name} has sent a forged cluster map. Somebody has probably broken into it`);
   });
   return {
-    ...{ counter, maps, witness, replica, heartbeats, greeting, dialer, coordinator, chunks, repairs, garbage, unownedData },
-    ...{ migration, maintenance, dispatcher, housekeeping, metrics, entering },
+    ...node,
+    maintenance,
+    dispatcher,
+    housekeeping: new Housekeeping(node),
+    metrics: new NodeMetrics({ ...node, dispatcher }),
+    entering: new Entering({ ...node, catchUp: repairs.catchUp }),
   };
 }

@@ -29,7 +29,7 @@ export interface HousekeepingParts {
   readonly repairs: Repairs;
   readonly alarms: Alarms;
   readonly load: LoadMeter;
-  readonly audit: AuditLog | undefined;
+  readonly audit?: AuditLog | undefined;
   readonly onFatal: (error: unknown) => void;
 }
 

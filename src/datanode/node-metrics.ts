@@ -29,9 +29,9 @@ export interface NodeMetricsParts {
   readonly peers: Peers;
   readonly dispatcher: Dispatcher;
   readonly garbage: GarbageCollector;
-  readonly audit: AuditLog | undefined;
-  readonly callers: RecentCallers | undefined;
-  readonly strangers: (() => readonly string[]) | undefined;
+  readonly audit?: AuditLog | undefined;
+  readonly callers?: RecentCallers | undefined;
+  readonly strangers?: (() => readonly string[]) | undefined;
 }
 
 export class NodeMetrics {

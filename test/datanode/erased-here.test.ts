@@ -1,7 +1,7 @@
 /** A peer holds a file that this replica does not. Was it erased here, or has it never been here? */
 import { expect, test } from "bun:test";
 import { QdfsError } from "../../src/base/errors.ts";
-import { type Absence, absenceHere } from "../../src/datanode/repair/erased-here.ts";
+import { type Absence, absenceHere } from "../../src/datanode/reconciler/erased-here.ts";
 import { ABSENT } from "../../src/register/ballot.ts";
 import { absentHead } from "../../src/register/head.ts";
 import { headCodec } from "../../src/wire/codec.ts";

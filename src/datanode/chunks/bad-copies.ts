@@ -1,6 +1,6 @@
 /**
  * The chunks whose copy on this node is known to be damaged or missing. Such a copy is never served (I10), and does not count
- * until it is replaced (repair/chunk-repair.ts).
+ * until it is replaced (reconciler/chunk-repair.ts).
  *
  * Each bad copy has the rows of the owners that lack it. They may not be in the index, because a chunk that never arrived has no
  * rows there. The new copy is stored for all of them.

@@ -8,8 +8,8 @@ import type { Runtime } from "../../ports.ts";
 import type { Complete, Completed, Take, Taken } from "../../wire/change-messages.ts";
 import type { Remember } from "../../wire/garbage-messages.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
-import type { ChunkRepair } from "../repair/chunk-repair.ts";
-import type { Reconciler } from "../repair/reconciler.ts";
+import type { ChunkRepair } from "../reconciler/chunk-repair.ts";
+import type { Reconciler } from "../reconciler/reconciler.ts";
 import type { Replica } from "../replica/replica.ts";
 
 export interface BackfillParts {

@@ -2,7 +2,7 @@
 import { type NodeNumber, nodeName } from "../../base/ids.ts";
 import type { Log } from "../../ports.ts";
 import type { Alarms } from "../health/alarms.ts";
-import type { Repaired } from "./anti-entropy-repair.ts";
+import type { Repaired } from "../reconciler/anti-entropy-repair.ts";
 
 export class Findings {
   readonly #log: Log;

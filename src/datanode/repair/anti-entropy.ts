@@ -46,8 +46,8 @@ import type { Alarms } from "../health/alarms.ts";
 import { Pace } from "../health/pace.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
+import type { AntiEntropyRepair, Repaired } from "../reconciler/anti-entropy-repair.ts";
 import { Findings } from "./anti-entropy-findings.ts";
-import type { AntiEntropyRepair, Repaired } from "./anti-entropy-repair.ts";
 import type { Range, RangeDigests } from "./range-digests.ts";
 
 export interface AntiEntropyParts {

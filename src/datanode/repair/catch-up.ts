@@ -28,9 +28,9 @@ import { mapCodec } from "../../wire/codec.ts";
 import type { Change, ReplicaSet } from "../../wire/messages.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
+import type { Reconciler } from "../reconciler/reconciler.ts";
 import type { Replica } from "../replica/replica.ts";
 import type { Freshness } from "./freshness.ts";
-import type { Reconciler } from "./reconciler.ts";
 
 export class CatchUp {
   readonly #runtime: Runtime;

@@ -1,13 +1,13 @@
 /** Builds and connects the parts that keep this node's copies whole and up to date. docs/repair.md explains them. */
 import { ContentSource } from "../coordinator/content-source.ts";
+import { AntiEntropyRepair } from "../reconciler/anti-entropy-repair.ts";
+import { ChunkRepair, type ChunkRepairParts } from "../reconciler/chunk-repair.ts";
+import { FileRepair, type FileRepairParts } from "../reconciler/file-repair.ts";
+import { Reconciler } from "../reconciler/reconciler.ts";
 import { AntiEntropy } from "./anti-entropy.ts";
-import { AntiEntropyRepair } from "./anti-entropy-repair.ts";
 import { CatchUp } from "./catch-up.ts";
-import { ChunkRepair, type ChunkRepairParts } from "./chunk-repair.ts";
-import { FileRepair, type FileRepairParts } from "./file-repair.ts";
 import { Freshness } from "./freshness.ts";
 import { RangeDigests } from "./range-digests.ts";
-import { Reconciler } from "./reconciler.ts";
 import { Scrub, type ScrubParts } from "./scrub.ts";
 
 export type RepairsParts = Omit<ChunkRepairParts & FileRepairParts & ScrubParts, "chunkRepair" | "reconciler" | "fileRepair">;

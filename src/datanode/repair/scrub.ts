@@ -39,9 +39,9 @@ import type { Alarms } from "../health/alarms.ts";
 import type { CopyFaults } from "../health/copy-faults.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
+import type { FileRepair } from "../reconciler/file-repair.ts";
+import { contentFlaw, headFlaw } from "../reconciler/register-repair.ts";
 import type { Replica } from "../replica/replica.ts";
-import type { FileRepair } from "./file-repair.ts";
-import { contentFlaw, headFlaw } from "./register-repair.ts";
 import { formatScrubState, newPass, parseScrubState, type ScrubState } from "./scrub-state.ts";
 
 export interface ScrubParts {

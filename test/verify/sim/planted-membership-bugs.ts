@@ -57,7 +57,7 @@ export const MEMBERSHIP_BUGS: readonly PlantedBug[] = [
     wrong: "a migration copies the bytes of a file's current version only (P16)",
     edits: [
       {
-        file: "src/datanode/repair/reconciler.ts",
+        file: "src/datanode/reconciler/reconciler.ts",
         find: "for (const version of contents) {",
         replace: "for (const version of contents.slice(0, 1)) {",
       },

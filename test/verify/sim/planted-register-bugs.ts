@@ -185,7 +185,11 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
     name: "unchosen-value-learned",
     wrong: "catching up learns a value as chosen although only one peer may hold it (P6)",
     edits: [
-      { file: "src/datanode/repair/reconciler.ts", find: "if (!held.chosen || !intact) await", replace: "if (!intact) await" },
+      {
+        file: "src/datanode/reconciler/reconciler.ts",
+        find: "if (!held.chosen || !intact) await",
+        replace: "if (!intact) await",
+      },
     ],
     recipe: "swarm",
     seed: 50_152,

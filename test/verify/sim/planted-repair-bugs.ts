@@ -57,7 +57,7 @@ export const REPAIR_BUGS: readonly PlantedBug[] = [
     wrong: "damaged inline bytes on the node's own disk count as good",
     edits: [
       {
-        file: "src/datanode/repair/reconciler.ts",
+        file: "src/datanode/reconciler/reconciler.ts",
         find: "if (isHeld ? checksumOf(fetched.content) === version.checksum : ",
         replace: "if (isHeld ? true : ",
       },
@@ -83,12 +83,12 @@ export const REPAIR_BUGS: readonly PlantedBug[] = [
     wrong: "a repair only covers what the current version names",
     edits: [
       {
-        file: "src/datanode/repair/file-repair.ts",
+        file: "src/datanode/reconciler/file-repair.ts",
         find: "contents, chunks } = holdingsOf(maps.map, maps.self, path, head)",
         replace: "contents, chunks } = holdingsOf(maps.map, maps.self, path, { ...head, history: [] })",
       },
       {
-        file: "src/datanode/repair/file-repair.ts",
+        file: "src/datanode/reconciler/file-repair.ts",
         find: "const { chunks } = holdingsOf(maps.map, maps.self, path, head)",
         replace: "const { chunks } = holdingsOf(maps.map, maps.self, path, { ...head, history: [] })",
       },
@@ -157,7 +157,7 @@ export const REPAIR_BUGS: readonly PlantedBug[] = [
     wrong: "a value that is merely late counts as lost, so the alarm means nothing",
     edits: [
       {
-        file: "src/datanode/repair/anti-entropy-repair.ts",
+        file: "src/datanode/reconciler/anti-entropy-repair.ts",
         find: 'first.operation.random === current.operation.random ? "lost" : "late"',
         replace: '"lost"',
       },
