@@ -24,6 +24,7 @@ export function copyFindings(facts: Facts): readonly Finding[] {
   return [
     ...unavailable(facts, live, away),
     ...awayCopies(facts, live, away),
+    ...lostFiles(facts),
     ...thinFiles(facts),
     ...sameNames(facts),
     ...exposed(facts, live, away),
@@ -105,16 +106,35 @@ function thinWords({ path, copies, n, lacking }: ThinFile): string {
   return `${typedName(path)}: ${copies} of ${n} copies; ${lacking.map(({ node, what }) => `${nodeName(node)} lacks ${what}`).join(", ")}`;
 }
 
+/** No repair helps. Disks were lost, or restored from snapshots that were taken while the file was written (P39). */
+function lostFiles({ files }: Facts): readonly Finding[] {
+  const lost = files?.thin.filter(({ lostVersion }) => lostVersion !== undefined) ?? [];
+  const [first] = lost;
+  if (first === undefined) return [];
+  const name = typedName(first.path);
+  return [
+    finding("lost-chunks", "critical", `${formatFiles(lost.length)} cannot be read: no DataNode has some of the chunks`, {
+      count: lost.length,
+      examples: lost.map(({ path, lostVersion }) => `${typedName(path)}@${lostVersion}`),
+      fix: [
+        `qdfs versions ${quoted(name)}   # is there an earlier version? If not, put the file again`,
+        `qdfs restore ${quoted(`${name}@VERSION`)}`,
+      ],
+    }),
+  ];
+}
+
 function thinFiles({ files }: Facts): readonly Finding[] {
-  if (files === undefined || files.thin.length === 0) return [];
+  const thin = files?.thin.filter(({ lostVersion }) => lostVersion === undefined) ?? [];
+  if (files === undefined || thin.length === 0) return [];
   const of = files.isAll ? `all ${formatCount(files.checked)} files` : `${formatCount(files.checked)} files`;
-  const what = `copies of ${formatFiles(files.thin.length)} are missing or out of date, although their DataNodes answer (${of} checked)`;
-  const [first] = files.thin;
+  const what = `copies of ${formatFiles(thin.length)} are missing or out of date, although their DataNodes answer (${of} checked)`;
+  const [first] = thin;
   const fix =
-    files.thin.length <= 3
-      ? files.thin.map(({ path }) => `qdfs repair ${quoted(typedName(path))}`)
+    thin.length <= 3
+      ? thin.map(({ path }) => `qdfs repair ${quoted(typedName(path))}`)
       : [`qdfs repair ${quoted(typedName(first?.path ?? ""))}`, "qdfs repair"];
-  return [finding("thin-files", "warning", what, { count: files.thin.length, examples: files.thin.map(thinWords), fix })];
+  return [finding("thin-files", "warning", what, { count: thin.length, examples: thin.map(thinWords), fix })];
 }
 
 /** S3 allows that, but no local disk can hold both. */

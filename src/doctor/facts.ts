@@ -30,9 +30,11 @@ export interface ServerFacts {
 /** A file whose current version, or chunks of it, are missing on a replica that answers. */
 export interface ThinFile {
   readonly path: Path;
-  /** How many of the `n` replicas hold all of it. */
+  /** The copies of its head, or of the chunk with the fewest. There should be `n`. */
   readonly copies: number;
   readonly n: number;
+  /** The current version, if all stores of one of its chunks say that they lack it. */
+  readonly lostVersion?: number;
   /** Replicas that lack something, and what they lack: `version 3 (it holds 2)`, `2 chunks`. */
   readonly lacking: readonly { readonly node: NodeNumber; readonly what: string }[];
 }

@@ -266,6 +266,14 @@ describe("the diagnosis", () => {
     expect(fix[0]).toBe("qdfs repair /f0");
   });
 
+  test("a file with a chunk that nobody has is critical, and no repair is offered for it", () => {
+    const thin = [{ path: "/big", copies: 0, n: 3, lostVersion: 7, lacking: [] }];
+    const world = { files: { checked: 1, isAll: true, thin, sameNames: [] } };
+    expect(found(world, "lost-chunks")).toMatchObject({ severity: "critical", examples: ["/big@7"] });
+    expect(found(world, "lost-chunks").fix[0]).toStartWith("qdfs versions /big ");
+    expect(kinds(world)).not.toContain("thin-files");
+  });
+
   test("names in commands are quoted, because anybody may have chosen them", () => {
     const thin = [{ path: "/it's; reboot", copies: 2, n: 3, lacking: [] }];
     const world = { files: { checked: 1, isAll: true, thin, sameNames: ["/my photos"] } };

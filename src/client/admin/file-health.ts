@@ -89,10 +89,17 @@ async function look(ports: ReadPorts, path: Path, live: ReadonlySet<NodeNumber>)
     if (has?.operation.random === current.operation.random && has.version === current.version) continue;
     lacking.set(node, `version ${current.version} (it holds ${has?.version ?? "none"})`);
   }
-  await lookAtChunks(ports, path, current, live, lacking);
+  // Chunks are in other partitions than the head, so they have their own copies.
+  const chunks = await storesOf(ports, path, current, live);
+  const copies = Math.min(held.size - lacking.size, fewestCopies(chunks));
+  for (const node of new Set(chunks.flatMap((stores) => stores.lacking))) {
+    const count = (answer: keyof Stores): number => chunks.filter((stores) => stores[answer].includes(node)).length;
+    if (!lacking.has(node)) lacking.set(node, `${count("lacking")} of its ${count("lacking") + count("holding")} chunks`);
+  }
   if (lacking.size === 0) return undefined;
-  const copies = [...held.keys()].filter((node) => !lacking.has(node)).length;
-  return { path, copies, n: replicas.length, lacking: [...lacking].map(([node, what]) => ({ node, what })) };
+  const thin = { path, copies, n: replicas.length, lacking: [...lacking].map(([node, what]) => ({ node, what })) };
+  const isLost = chunks.some(({ holding, silent }) => holding.length + silent.length === 0);
+  return isLost ? { ...thin, lostVersion: current.version } : thin;
 }
 
 /** Undefined if the replica holds nothing, or nothing readable: either way it has no copy. */
@@ -106,45 +113,46 @@ function currentOf({ ballot, head }: Held): Version | undefined {
   }
 }
 
-async function lookAtChunks(
-  { holder: { map }, peers }: ReadPorts,
-  path: Path,
-  version: Version,
-  live: ReadonlySet<NodeNumber>,
-  lacking: Map<NodeNumber, string>,
-): Promise<void> {
-  const asked = confirmsOf(map, path, version).filter(({ node }) => live.has(node));
-  /** A node gets one request for each upload that the version has chunks of. */
-  const counts = new Map<NodeNumber, { missing: number; all: number }>();
-  await Promise.all(
-    asked.map(async ({ node, confirm }) => {
-      const answer = await operating(peers.session(node).call(0, { confirm }, QUORUM_PATIENCE_MS));
-      const { missing, all } = counts.get(node) ?? { missing: 0, all: 0 };
-      counts.set(node, { missing: missing + (answer?.confirmed?.missing.length ?? 0), all: all + confirm.indexes.length });
-    }),
-  );
-  for (const [node, { missing, all }] of counts)
-    if (missing > 0 && !lacking.has(node)) lacking.set(node, `${missing} of its ${all} chunks`);
+/** What the stores of a chunk say about it. */
+interface Stores {
+  readonly holding: NodeNumber[];
+  readonly lacking: NodeNumber[];
+  readonly silent: NodeNumber[];
 }
 
-/** How many copies of its content a version has now: those of the chunk with the fewest. Undefined: it has no chunks. */
-export async function chunkCopies(
+/** Asks the stores of a version's chunks. Those that are not in `live` count as silent. */
+async function storesOf(
   { holder: { map }, peers }: ReadPorts,
   path: Path,
   version: Version,
-): Promise<number | undefined> {
-  const copies = new Map<string, number>();
+  live?: ReadonlySet<NodeNumber>,
+): Promise<readonly Stores[]> {
+  const chunks = new Map<string, Stores>();
   await Promise.all(
     confirmsOf(map, path, version).map(async ({ node, confirm }) => {
-      const answer = await operating(peers.session(node).call(0, { confirm }, QUORUM_PATIENCE_MS));
+      const isAsked = live?.has(node) ?? true;
+      const answer = isAsked ? await operating(peers.session(node).call(0, { confirm }, QUORUM_PATIENCE_MS)) : undefined;
       const missing = answer?.confirmed ? new Set(answer.confirmed.missing) : undefined;
       for (const index of confirm.indexes) {
         const chunk = chunkId(confirm.upload, index);
-        copies.set(chunk, (copies.get(chunk) ?? 0) + (missing === undefined || missing.has(index) ? 0 : 1));
+        const stores = chunks.get(chunk) ?? { holding: [], lacking: [], silent: [] };
+        chunks.set(chunk, stores);
+        stores[missing === undefined ? "silent" : missing.has(index) ? "lacking" : "holding"].push(node);
       }
     }),
   );
-  return copies.size === 0 ? undefined : Math.min(...copies.values());
+  return [...chunks.values()];
+}
+
+/** Infinity if there are no chunks. */
+function fewestCopies(chunks: readonly Stores[]): number {
+  return chunks.reduce((fewest, { holding }) => Math.min(fewest, holding.length), Number.POSITIVE_INFINITY);
+}
+
+/** How many copies of its content a version has now: those of the chunk with the fewest. Undefined: it has no chunks. */
+export async function chunkCopies(ports: ReadPorts, path: Path, version: Version): Promise<number | undefined> {
+  const chunks = await storesOf(ports, path, version);
+  return chunks.length === 0 ? undefined : fewestCopies(chunks);
 }
 
 /** A node that does not answer, or uses another map, says nothing about the file. */
