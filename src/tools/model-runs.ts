@@ -30,6 +30,7 @@ const NEXT: Witness = {
 };
 const MOVED: Witness = { what: "written in the new configuration", holds: "s.final.keys().exists(b => configurationOf(b) == 3)" };
 const ENTERED: Witness = { what: "the new run votes", holds: "s.votes.keys().exists(b => s.votes.get(b).by.contains(NEW_RUN))" };
+const PUT_BACK: Witness = { what: "a saved disk let in", holds: "s.putBack > 0" };
 const RAISED: Witness = {
   what: "raised",
   holds: "s.replicas.keys().exists(r => s.replicas.get(r).everErased > s.replicas.get(r).everPromised)",
@@ -61,6 +62,9 @@ export const SOUND_RUNS: readonly SoundRun[] = [
   sound("a replica that died for good is replaced, with P24 and P7", "initDeadFolded", 100, MOVED, FOLDED),
   sound("a DataNode comes back, and its old run lives on (P35)", "initEntering", 100, ENTERED),
   sound("a DataNode comes back, and its old run lives on, with P24 and P7", "initEnteringFolded", 100, ENTERED, FOLDED),
+  sound("saved disks are put back (P34)", "initBackups", 80, PUT_BACK),
+  sound("saved disks are put back, with erasing, P24 and P7", "initBackupsErasing", 100, PUT_BACK, ERASED, FOLDED),
+  sound("saved disks are put back while the configuration changes", "initBackupsMoving", 120, PUT_BACK, MOVED),
   sound("erasing where one is absent, and is raised (P14)", "initErasingAbsent", 100, ERASED, RAISED),
   sound("erasing where one is absent, while the configuration changes", "initErasingAbsentMoving", 150, ERASED, RAISED_JOINT),
   sound("erasing while a replica that died for good is replaced", "initErasingDead", 150, ERASED, MOVED),
@@ -104,6 +108,9 @@ export const WEAK_RUNS: readonly WeakRun[] = [
   weak("ack-before-fsync", LOSES),
   weak("evict-without-floor", ["I2"]),
   weak("wiped-keeps-identity", ["I2", ...LOSES]),
+  weak("accepts-uncounted", LOSES),
+  weak("ceiling-uncounted", ["I2", ...LOSES]),
+  weak("map-uncounted", ["I8", ...LOSES], MOVING),
   // Quorums, reads and settling
   weak("quorums-apart", LOSES),
   weak("read-without-settle", LOSES),

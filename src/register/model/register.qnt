@@ -7,6 +7,7 @@ module register {
   import reader.* from "./reader"
   import configurations.* from "./configurations"
   import entering.* from "./entering"
+  import lineage.* from "./lineage"
   import erasing.* from "./erasing"
 
   var s: State
@@ -91,6 +92,18 @@ module register {
     nondet keepsMark = Set(false, true).oneOf()
     s' = withCoordinator(
       { ...withReplica(s, n, restarted(s, n, keepsMark)), crashes: s.crashes + 1 }, n, FREE)
+  }
+
+  action saveDisk = {
+    nondet n = s.replicas.keys().oneOf()
+    s' = { ...s, saved: s.saved.put(n, s.replicas.get(n)) }
+  }
+
+  action putDiskBack = {
+    nondet n = s.saved.keys().filter(m =>
+      s.saved.get(m) != s.replicas.get(m) and hasSameCount(s.saved.get(m), s.replicas.get(m), s.rules.planted)).oneOf()
+    val started = fromSaved(s.saved.get(n), s.replicas.get(n), s.rules.planted)
+    s' = withCoordinator({ ...withReplica(s, n, started), putBack: s.putBack + 1 }, n, FREE)
   }
 
   action evictPromise = {
@@ -231,7 +244,8 @@ module register {
   action step = any {
     write, write, write, write, disturb, read, askToSettle,
     all { s.rules.configurations.keys().size() > 1, change },
-    all { s.rules.erase, erase }
+    all { s.rules.erase, erase },
+    all { s.rules.backups, any { saveDisk, putDiskBack } }
   }
 
   /// For runs with only writes and erasing.

@@ -23,7 +23,7 @@ module scenarios {
       reading: { active: false, configuration: 1, mustSee: 0, answers: Map() },
       move: { issued: 1, scanned: Set(), present: false, done: false, memory: NO_HEAD, told: Set() },
       erasing: NOT_ERASING,
-      crashes: 0,
+      crashes: 0, saved: Map(), putBack: 0,
       votes: Map(), final: Map(), told: [], acknowledged: [], broken: Set()
     }
   }
@@ -69,7 +69,7 @@ module scenarios {
 
   pure val SOUND: Rules = {
     configurations: one(3, 2, 2), erase: false, window: 2, attemptsMax: 2, countersMax: 40, crashesMax: 2,
-    fold: false, ahead: false, carry: false, dead: Set(), planted: ""
+    fold: false, ahead: false, carry: false, dead: Set(), backups: false, planted: ""
   }
   pure val FOLDED: Rules = { ...SOUND, fold: true }
   pure val CARRIED: Rules = { ...SOUND, carry: true }
@@ -157,6 +157,9 @@ module scenarios {
     nondet c = RETURNS.oneOf()
     s' = begin({ ...FOLDED, ahead: true, carry: true, configurations: c }, MIXED)
   }
+  action initBackups = { nondet c = ANY_R.oneOf() s' = begin({ ...SOUND, backups: true, configurations: c }, MIXED) }
+  action initBackupsErasing = beginErasing({ ...FOLDED, ahead: true, carry: true, erase: true, backups: true })
+  action initBackupsMoving = { nondet c = MOVES.oneOf() s' = begin({ ...SOUND, backups: true, configurations: c }, MIXED) }
   action initErasingDead = {
     nondet c = REPLACEMENTS.oneOf()
     beginErasing({ ...SOUND, erase: true, dead: Set(3), configurations: c })
@@ -195,6 +198,12 @@ module scenarios {
   action initAckBeforeFsync = s' = begin(weak("ack-before-fsync", SOUND), MIXED)
   action initEvictWithoutFloor = s' = begin(weak("evict-without-floor", SOUND), MIXED)
   action initWipedKeepsIdentity = s' = begin(weak("wiped-keeps-identity", SOUND), MIXED)
+  action initAcceptsUncounted = s' = begin(weak("accepts-uncounted", { ...SOUND, backups: true }), MIXED)
+  action initCeilingUncounted = s' = begin(weak("ceiling-uncounted", { ...SOUND, backups: true }), MIXED)
+  action initMapUncounted = {
+    nondet c = MOVES.oneOf()
+    s' = begin(weak("map-uncounted", { ...SOUND, backups: true, configurations: c }), MIXED)
+  }
   action initReadWithoutSettle = s' = begin(weak("read-without-settle", SOUND), MIXED)
   action initSupersedesUnsettled = s' = begin(weak("supersedes-unsettled", SOUND), MIXED)
   action initChosenBeforeW = s' = begin(weak("chosen-before-w", SOUND), MIXED)

@@ -86,6 +86,8 @@ module words {
     fold: bool, ahead: bool, carry: bool,
     // P18: replicas of the old set that die for good. The change begins when they are declared dead.
     dead: Set[Node],
+    // P34: operators save disks, and put them back later.
+    backups: bool,
     // The name of a weakened rule, or "".
     planted: str
   }
@@ -102,6 +104,8 @@ module words {
     move: Move,
     erasing: Erasing,
     crashes: int,
+    // P34: what a disk held when it was last saved, and how often a saved disk was let in again.
+    saved: Node -> Replica, putBack: int,
     // Ghosts. `votes`: every replica that ever accepted a ballot, and its value. `final`: ballots that are chosen, or that an
     // answer was based on. `told`: the longest log that a client was told of. `acknowledged`: the longest that was acknowledged.
     // `broken`: the rules that were seen broken.
