@@ -27,6 +27,8 @@ export interface SuperDisk {
   recoverFrom: readonly string[];
   /** True for a copy of another machine's disk, whose process may still be running. */
   isCopy: boolean;
+  /** The operator says at the next start that all disks came from a snapshot (P39). */
+  isRestored: boolean;
 }
 
 export interface SuperNodeBoot {
@@ -59,6 +61,7 @@ export async function recoveredSuperNode(boot: SuperNodeBoot): Promise<SuperNode
     control: new MemoryControlDialer(network, life.place, life),
     maps,
     recoverFrom: maps.load() === undefined ? disk.recoverFrom : undefined, // as its operator would do
+    restored: disk.isRestored,
     diskId: disk.diskId,
     life: life.place,
     alone: !disk.isCopy,
@@ -66,6 +69,7 @@ export async function recoveredSuperNode(boot: SuperNodeBoot): Promise<SuperNode
     address,
     patienceMs: PATIENCE_MS,
   });
+  disk.isRestored = false;
   if (!life.over) boot.onIssued(map);
   return superNodeOn(boot);
 }
@@ -142,5 +146,6 @@ export function emptySuperDisk(host: string, recoverFrom: readonly string[]): Su
     diskId: `${host}-disk`,
     recoverFrom,
     isCopy: false,
+    isRestored: false,
   };
 }

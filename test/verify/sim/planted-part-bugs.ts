@@ -202,12 +202,12 @@ export const PART_BUGS: readonly PartBug[] = [
     wrong: "an empty disk at a member's address is taken for that member, whose promises it does not know (P2)",
     edits: [
       {
-        file: "src/supernode/membership/admission.ts",
+        file: "src/supernode/membership/applicant.ts",
         find: "{ number, diskId }: JoinRequest): Node",
         replace: "{ number, diskId, grpc }: JoinRequest): Node",
       },
       {
-        file: "src/supernode/membership/admission.ts",
+        file: "src/supernode/membership/applicant.ts",
         find: "if (number === 0) return nodes.find((node) => node.diskId === diskId);",
         replace: "if (number === 0) return nodes.find((node) => node.diskId === diskId || node.grpc === grpc);",
       },
@@ -298,7 +298,21 @@ export const PART_BUGS: readonly PartBug[] = [
     name: "restored-read-by-a-majority",
     wrong: "after all disks were restored from a snapshot, R replicas decide what a file holds (P39)",
     edits: [{ file: "src/cluster/snapshot.ts", find: "{ ...from, w: 1, r: from.nodes.length }", replace: "from" }],
-    test: "test/cluster/snapshot.test.ts",
+    test: "test/verify/sim/snapshot.test.ts",
+  },
+  {
+    name: "restored-disks-remember",
+    wrong: "after a restore, what a DataNode has heard of another disk still counts against it (P39)",
+    edits: [{ file: "src/datanode/assemble.ts", find: "node.witness.forget();", replace: ";" }],
+    test: "test/verify/sim/snapshot.test.ts",
+  },
+  {
+    name: "logged-count-forgotten",
+    wrong: "after its restart, the SuperNode admits a disk that lacks commits which the catalogue has listed (P34)",
+    edits: [
+      { file: "src/supernode/membership/testimony.ts", find: "this.#catalogue.heard(member.diskId)", replace: "undefined" },
+    ],
+    test: "test/supernode/membership.test.ts",
   },
   {
     name: "later-snapshot-admitted",

@@ -19,9 +19,11 @@ from their change logs. No file is lost.
 * After \`qdfs restore-backup\`, the first start does the same, without --recover-from.
 
 All disks were restored from a snapshot, those of the SuperNode and of all DataNodes: start the SuperNode first, once with
---restored, then the DataNodes. It compares all copies of every file, and reports how old the data is. Without the flag, servers
-may refuse a disk that lacks what others remember, and you have to restore it again. The flag is refused while DataNodes are
-running. When you take a snapshot, wait until no partition moves, and save the SuperNode first.
+--restored. When it is ready, start the DataNodes. It compares all copies of every file, and reports how old the data is.
+Without the flag, servers may refuse a disk that lacks what others remember, and you have to restore it again. The flag is
+refused while DataNodes are running. When you take a snapshot, wait until no partition moves, and save the SuperNode first.
+A large file that was written while the disks were saved may lack chunks. \`qdfs doctor\` names it, and \`qdfs restore\` brings
+back an earlier version.
 
 Somebody else may have a copy of the directory of a secure cluster's SuperNode: replace its keys.
 * Stop the SuperNode, rename keys.json in its directory to old-keys.json, and start it once with --new-keys. It prints new

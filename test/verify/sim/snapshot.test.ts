@@ -1,0 +1,189 @@
+/**
+ * All disks of a simulated cluster are saved under load, each at another moment, and put back later (P39). The recipes cannot
+ * have this fault: it takes back acknowledged writes, so the history as a whole is not linearizable.
+ */
+import { beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { warmUpChecksums } from "../../../src/base/checksum.ts";
+import { codeOf, messageOf } from "../../../src/base/errors.ts";
+import { sleep } from "../../../src/base/sleep.ts";
+import type { Client } from "../../../src/client/client.ts";
+import { FakeRuntime } from "../../../src/runtime/fake-runtime.ts";
+import { anyQuorum } from "../../../src/verify/sim/any-quorum.ts";
+import { type DataHost, SimCluster } from "../../../src/verify/sim/cluster.ts";
+import { contentOf, writerOf } from "../../../src/verify/sim/contents.ts";
+import type { Disk } from "../../../src/verify/sim/disk.ts";
+import { Trace } from "../../../src/verify/sim/trace.ts";
+import { readableHead } from "../../../src/wire/codec.ts";
+import { LONG } from "../../long.ts";
+
+setDefaultTimeout(600_000);
+beforeAll(async () => warmUpChecksums(64));
+
+const SEEDS = Array.from({ length: LONG ? 200 : 4 }, (_, i) => i + 1);
+const INLINE = ["/d/a", "/d/b", "/d/c"];
+const CHUNKED = "/d/chunked";
+const PATHS = [...INLINE, CHUNKED];
+
+class RestoredCluster {
+  readonly runtime: FakeRuntime;
+  readonly cluster: SimCluster;
+  /** Processes that ended by themselves. */
+  readonly ended: string[] = [];
+  /** The last acknowledged version of each file. */
+  readonly acknowledged = new Map<string, number>();
+  /** The disks are saved within this time. It is either a few writes long, or long enough that disks record each other (P34). */
+  readonly #savingMs: number;
+  #isWriting = true;
+  #clients = 0;
+
+  constructor(seed: number) {
+    this.runtime = new FakeRuntime(seed);
+    this.#savingMs = seed % 2 === 0 ? 30 : 3_000;
+    const unit = () => this.runtime.random.unit();
+    const quorum = anyQuorum([unit(), unit(), unit(), unit()], 3, 4);
+    const sizes = { partitions: 8, inlineLimitBytes: 1024, chunkSizeBytes: 4096, keepVersions: 100, changingMax: 8 };
+    const shape = { ...quorum, ...sizes, nodes: quorum.n + Math.floor(3 * unit()), repairedBy: "both" } as const;
+    this.cluster = new SimCluster(this.runtime, shape, seed, new Trace(false, this.runtime.clock.monotonicMs), {
+      durable: () => {},
+      served: () => {},
+      serves: () => {},
+      joined: () => {},
+      superNodeEnded: () => void this.ended.push("the SuperNode"),
+      refused: ({ name }) => void this.ended.push(`${name} is refused`),
+      fatal: (name, error) => void this.ended.push(`${name}: ${messageOf(error)}`),
+    });
+    this.cluster.startAll();
+  }
+
+  pause(msMax: number): Promise<void> {
+    return sleep(this.runtime.timers, msMax * this.runtime.random.unit());
+  }
+
+  client(): Promise<Client> {
+    this.#clients += 1;
+    return new Promise((resolve, reject) => {
+      this.cluster.startClient(`client-${this.#clients}`, (client) =>
+        client ? resolve(client) : reject(new Error("no cluster")),
+      );
+    });
+  }
+
+  /** Saves the SuperNode first, as P39 asks. Returns the versions that were acknowledged before any disk was saved. */
+  async saveAndPutBack(): Promise<ReadonlyMap<string, number>> {
+    const { cluster } = this;
+    const client = await this.client();
+    for (const path of PATHS) await this.#put(client, path);
+    const writers = PATHS.map(async (path) => {
+      while (this.#isWriting) await Promise.all([this.#put(client, path), this.pause(this.#savingMs / 10)]);
+    });
+    await this.pause(20);
+    const [safe, map] = [new Map(this.acknowledged), cluster.superHost.maps.map];
+    const saved = await Promise.all(cluster.dataHosts.map((host) => this.#save(host)));
+    await this.pause(30);
+    this.#isWriting = false;
+    await Promise.all(writers);
+    for (const host of [cluster.superHost, ...cluster.dataHosts, ...cluster.clientHosts]) cluster.kill(host, "kill");
+    for (const [host, disk] of saved) host.disk = disk;
+    cluster.superHost.maps.map = map;
+    cluster.superHost.catalogue.clear();
+    return safe;
+  }
+
+  /** The newest version that any disk has. */
+  newestOf(path: string): number {
+    const rows = this.cluster.dataHosts.flatMap(({ disk }) => disk.store.rowsOf(path));
+    return Math.max(...rows.map(({ head }) => readableHead(head)?.current.version ?? 0));
+  }
+
+  async #put(client: Client, path: string): Promise<void> {
+    const next = (this.acknowledged.get(path) ?? 0) + 1;
+    const { version } = await client.put(path, contentOf(next, path === CHUNKED ? 9_000 : 100));
+    this.acknowledged.set(path, version);
+  }
+
+  async #save(host: DataHost): Promise<[DataHost, Disk]> {
+    await this.pause(this.#savingMs);
+    while (host.disk.store.isFlushing) await this.pause(0.1);
+    return [host, host.disk.copy()];
+  }
+
+  /** Resolves when it is ready. DataNodes that start earlier use their stored maps, and may refuse each other. */
+  async startSuperNode(): Promise<void> {
+    this.cluster.superHost.isRestored = true;
+    this.cluster.startSuperNode();
+    while ((await this.client().catch(() => undefined)) === undefined) await this.pause(100);
+  }
+
+  /** They come back in any order. Each is killed once more, while the files may still be settled. */
+  async startDataNodes(): Promise<void> {
+    const { cluster } = this;
+    const comeBack = async (host: DataHost): Promise<void> => {
+      await this.pause(2_000);
+      cluster.startDataNode(host);
+      await this.pause(3_000);
+      cluster.kill(host, "kill");
+      await this.pause(500);
+      cluster.startDataNode(host);
+    };
+    await Promise.all(cluster.dataHosts.map(comeBack));
+  }
+
+  /** The versions that strong reads of a file return until `until` has resolved. Version n holds the n-th content. */
+  async readAll(path: string, until: Promise<unknown>): Promise<ReadonlySet<number>> {
+    const versions = new Set<number>();
+    let isOver = false;
+    void until.then(() => (isOver = true));
+    const client = await this.client();
+    while (!isOver) {
+      await this.pause(300);
+      try {
+        const { version, bytes } = await client.read(path, { timeoutMs: 500 });
+        expect(writerOf(bytes)).toBe(version.version);
+        versions.add(version.version);
+      } catch (error) {
+        if (codeOf(error) === undefined || codeOf(error) === "NOT_FOUND") throw error;
+      }
+    }
+    return versions;
+  }
+}
+
+/** A head may be on a late disk, and its chunks on none. Then the doctor names the file, and an earlier version is left. */
+async function expectWholeOrReported(client: Client, safe: number): Promise<void> {
+  const { version } = (await client.stat(CHUNKED)).version;
+  expect(version).toBeGreaterThanOrEqual(safe);
+  try {
+    expect(writerOf((await client.read(CHUNKED)).bytes)).toBe(version);
+  } catch (error) {
+    if (codeOf(error) !== "CORRUPT") throw error;
+    expect(version).toBeGreaterThan(safe);
+    const { files } = await client.examine(PATHS.length);
+    expect(files?.thin.find(({ path }) => path === CHUNKED)).toMatchObject({ copies: 0, lostVersion: version });
+    await client.restore(CHUNKED, safe);
+    expect(writerOf((await client.read(CHUNKED)).bytes)).toBe(safe);
+  }
+}
+
+test.each(SEEDS)("after a restore, all reads return the newest version that any disk has (seed %d)", async (seed) => {
+  const restored = new RestoredCluster(seed);
+  const run = async (): Promise<void> => {
+    const safe = await restored.saveAndPutBack();
+    const newest = INLINE.map((path) => restored.newestOf(path));
+    await restored.startSuperNode();
+    const calm = restored.startDataNodes().then(() => sleep(restored.runtime.timers, 10_000));
+    const seen = await Promise.all(INLINE.map((path) => restored.readAll(path, calm)));
+    const client = await restored.client();
+    const listed = new Map((await Array.fromAsync(client.list("/d"))).map(({ path, version }) => [path, version]));
+    for (const [at, path] of INLINE.entries()) {
+      const { version } = (await client.read(path)).version;
+      expect({ path, seen: [...(seen[at] ?? [])], listed: listed.get(path) }).toEqual({ path, seen: [version], listed: version });
+      expect(version).toBe(newest[at] ?? Number.NaN);
+      expect(version).toBeGreaterThanOrEqual(safe.get(path) ?? Number.NaN);
+      expect((await client.put(path, contentOf(0, 100))).version).toBe(version + 1);
+    }
+    await expectWholeOrReported(client, safe.get(CHUNKED) ?? Number.NaN);
+    expect(restored.cluster.map.partitions.filter(({ sets }) => sets.length > 1)).toEqual([]);
+  };
+  await restored.runtime.until(run(), 300_000);
+  expect(restored.ended).toEqual([]);
+});
