@@ -149,6 +149,9 @@ function readHead(reader: StrictReader): HeadSummary {
     }
   }
   const archive = readArchive(reader);
+  // The catalogue would store these numbers, and then take its own row for damaged.
+  const sums = [oldVersions + archive.count, storedBytes + archive.storedBytes];
+  if (archive.count < 0 || !sums.every(Number.isSafeInteger)) throw new RangeError("its versions cannot be counted");
   return {
     current: current ?? emptyVersion(),
     previous,

@@ -81,6 +81,12 @@ describe("the summary of a head", () => {
     );
   });
 
+  test("a head whose archive cannot be counted is refused, so it never gets into the catalogue", () => {
+    const head = { current: fc.sample(version, 1)[0], history: [], window: [], forgotten: 1 };
+    const bytes = headCodec.encode({ ...head, older: { last: 9, archived: [9, 2], storedBytes: 0 } } as never);
+    expect(() => summarizeHead(bytes)).toThrow("its versions cannot be counted");
+  });
+
   test("bytes that are not a head are refused", () => {
     const bytes = headCodec.encode({ current: fc.sample(version, 1)[0], history: [], window: [], forgotten: 1 } as never);
     expect(() => summarizeHead(bytes.subarray(0, 5))).toThrow();
