@@ -118,8 +118,7 @@ function withRegisters(given: DataNodeParts, { adopt, follow, submit, report, en
   // The map on disk is in force. The one from the admission is adopted like any other (P5).
   const maps = new AdoptedMap(self, store.facts.map ?? given.map, mapDisk, store.facts.followed);
   const witness = new Witness(runtime, store, self, { map: () => maps.map, key: given.countKey, onRefused: end });
-  const replica = new Replica(runtime, store, counter, onFatal, maps);
-  replica.alongside = () => witness.toKeep();
+  const replica = new Replica({ runtime, store, counter, maps, onFatal, alongside: () => witness.toKeep() });
 
   const heartbeats = new Heartbeats(runtime, supernodes, maps, joined, report, end);
   const greeting = (): Hello => ({ clusterId: maps.map.clusterId, node: self, version, runs: store.facts.runs, diskId });

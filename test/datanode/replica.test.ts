@@ -35,15 +35,15 @@ class Bench {
         ...options,
       });
     this.counter = new BallotCounter(this.store.facts.ceiling, new LeapBudget(this.runtime.clock));
-    this.replica = new Replica(
-      this.runtime,
-      this.store,
-      this.counter,
-      (error) => {
+    this.replica = new Replica({
+      runtime: this.runtime,
+      store: this.store,
+      counter: this.counter,
+      onFatal: (error) => {
         throw error;
       },
-      { numberOf: () => this.configuration, numberOfPartition: () => this.configuration, partitionOf: () => 0 },
-    );
+      maps: { numberOf: () => this.configuration, numberOfPartition: () => this.configuration, partitionOf: () => 0 },
+    });
     void this.replica.write({ ceiling: this.counter.ceilingFor(this.counter.ceiling) });
     this.runtime.runUntilIdle();
     this.commits = 0;

@@ -35,15 +35,15 @@ class Bench {
     this.store = new MemoryNodeStore({ timers: this.runtime.timers, commitMs: () => 5, bytesMax: ROOM_BYTES });
     if (disk !== undefined) this.store.copyFrom(disk);
     const counter = new BallotCounter(0, new LeapBudget(this.runtime.clock));
-    this.replica = new Replica(
-      this.runtime,
-      this.store,
+    this.replica = new Replica({
+      runtime: this.runtime,
+      store: this.store,
       counter,
-      (error) => {
+      onFatal: (error) => {
         throw error;
       },
-      { numberOf: () => 1, numberOfPartition: () => 1, partitionOf: () => 0 },
-    );
+      maps: { numberOf: () => 1, numberOfPartition: () => 1, partitionOf: () => 0 },
+    });
     void this.replica.write({ ceiling: counter.ceilingFor(0) });
     this.runtime.runUntilIdle();
   }

@@ -1,35 +1,21 @@
 /**
  * The replica writes requests that arrived together in one commit (group commit, P1). Requests that write wait in a queue. A
- * batch takes them in order. The acceptor decides each accept against the committed data plus the writes that this batch has
- * staged. Then the staged writes are committed with one fsync, and only after that the answers that depend on them are sent. The
- * next batch collects during the commit.
+ * batch takes them in order, and each stages its writes (executor.ts). These are committed with one fsync, and only after that
+ * the answers that depend on them are sent. The next batch collects during the commit.
  *
  * A prepare, read or fetch is answered at once from memory or the store, unless an accept of the same file is waiting or being
  * committed. Then it waits behind it. A prepare also waits if it needs a higher ceiling on disk (P3). So uncommitted data is
  * never shown, the promise check and the write are one step, and no request waits for the fsync of another file.
  */
-import { NO_BYTES } from "../../base/bytes.ts";
-import { assert, codeOf, messageOf, QdfsError } from "../../base/errors.ts";
+import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import { Histogram } from "../../base/histogram.ts";
 import type { Path } from "../../base/ids.ts";
-import type { AcceptWrite, Erasure, NodeStore, NodeWrites } from "../../datanode-ports.ts";
+import type { Erasure, NodeStore, NodeWrites } from "../../datanode-ports.ts";
 import { COMMIT_REQUESTS_MAX } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
-import { Acceptor } from "../../register/acceptor.ts";
-import { compareBallots, isAbsent, sameBallot } from "../../register/ballot.ts";
 import type { BallotCounter } from "../../register/counter.ts";
-import { Erasures } from "../../register/erased.ts";
 import { errorOf, failureAnswer } from "../../wire/failure.ts";
-import {
-  type Accept,
-  type AnswerBody,
-  type Chosen,
-  type Fetch,
-  type Prepare,
-  type Read,
-  type RequestBody,
-  Want,
-} from "../../wire/messages.ts";
+import type { Chosen, RequestBody } from "../../wire/messages.ts";
 import {
   type Accepted,
   CommitBatch,
@@ -38,14 +24,13 @@ import {
   entryOf,
   type Filling,
   type Learned,
-  NOTHING,
   type Remembering,
   type Reply,
 } from "./commit-batch.ts";
 import { CommitQueue } from "./commit-queue.ts";
 import { commitSpans, endAll } from "./commit-spans.ts";
-import { EraseExecutor, type ReplicaMaps } from "./erase-executor.ts";
-import { combinedBytes, inlineBytes } from "./inline-bytes.ts";
+import type { ReplicaMaps } from "./erase-executor.ts";
+import { Executor } from "./executor.ts";
 import { VersionTrimmer } from "./version-trimmer.ts";
 
 /** The batch of requests that only read. Nothing is ever staged in it. */
@@ -54,11 +39,21 @@ const LOOK = new CommitBatch();
 /** Commits that take longer are logged, with the operations that had to wait. */
 const SLOW_COMMIT_MS = 1_000;
 
+export interface ReplicaParts {
+  readonly runtime: Runtime;
+  readonly store: NodeStore;
+  readonly counter: BallotCounter;
+  readonly maps: ReplicaMaps;
+  readonly onFatal: (error: unknown) => void;
+  /** Returns what any next commit should also write. */
+  readonly alongside?: () => Partial<NodeWrites> | undefined;
+}
+
 export class Replica {
   readonly #runtime: Runtime;
   readonly #store: NodeStore;
   readonly #counter: BallotCounter;
-  readonly #acceptor: Acceptor;
+  readonly #executor: Executor;
   readonly #queue = new CommitQueue();
   /** The batch that is being committed. */
   #committing: CommitBatch | undefined;
@@ -70,27 +65,21 @@ export class Replica {
   #scheduled = false;
   #running: Promise<void> = Promise.resolve();
   readonly #onFatal: (error: unknown) => void;
-  readonly #maps: ReplicaMaps;
-  readonly #erasures: Erasures;
-  readonly #erasing: EraseExecutor;
+  readonly #alongside: ReplicaParts["alongside"];
   /** Whether the last commit failed because the disk was full. */
   full = false;
   /** How long commits take, with their flush, and how many requests waited for each. */
   readonly commitTimes = new Histogram();
   readonly commitSizes = new Histogram();
-  /** Returns what any next commit should also write. */
-  alongside: () => Partial<NodeWrites> | undefined = () => undefined;
 
-  constructor(runtime: Runtime, store: NodeStore, counter: BallotCounter, onFatal: (error: unknown) => void, maps: ReplicaMaps) {
+  constructor({ runtime, store, counter, maps, onFatal, alongside }: ReplicaParts) {
     this.#runtime = runtime;
     this.#store = store;
     this.#counter = counter;
-    this.#maps = maps;
-    this.#erasures = new Erasures(store.erasures());
-    this.#erasing = new EraseExecutor(this.#erasures, maps);
-    this.#acceptor = new Acceptor(counter, undefined, (path) => this.#erasures.of(maps.partitionOf(path)));
+    this.#alongside = alongside;
     this.#onFatal = onFatal;
     this.#trimmer = new VersionTrimmer(store, runtime.log);
+    this.#executor = new Executor({ store, counter, maps, trimmer: this.#trimmer, postpone: (entry) => this.#queue.push(entry) });
   }
 
   /** Executes a prepare, accept, read or fetch, and replies once the answer is durable (I1). False for any other request. */
@@ -121,7 +110,7 @@ export class Replica {
 
   /** What this replica has erased in a partition (P14). */
   erasureOf(partition: number): Erasure {
-    return this.#erasures.of(partition);
+    return this.#executor.erasures.of(partition);
   }
 
   /** Stores what the old replicas of a partition have forgotten of absent files (P16). */
@@ -165,7 +154,7 @@ export class Replica {
 
   /** The committed accepted value, and whether it is known to be chosen. */
   accepted(path: Path): Accepted {
-    return this.#store.register(path) ?? NOTHING;
+    return this.#executor.accepted(path);
   }
 
   content(path: Path, random: string): Uint8Array | undefined {
@@ -230,7 +219,7 @@ export class Replica {
 
   #enqueue(entry: Entry): void {
     if (this.#onlyLooks(entry)) {
-      this.#executeOrFail(entry, LOOK);
+      this.#executor.execute(entry, LOOK);
       return;
     }
     if (this.#queue.isFull) {
@@ -271,7 +260,7 @@ export class Replica {
 
   async #executeBatch(entries: readonly Entry[]): Promise<void> {
     const batch = new CommitBatch();
-    for (const entry of entries) this.#executeOrFail(entry, batch);
+    for (const entry of entries) this.#executor.execute(entry, batch);
     const writes = this.#writes(batch);
     if (writes === undefined) {
       for (const { entry, answer } of batch.waiting) entry.reply(answer);
@@ -306,10 +295,7 @@ export class Replica {
 
   #committed(batch: CommitBatch, writes: NodeWrites): void {
     if (writes.ceiling !== undefined && writes.ceiling > this.#counter.ceiling) this.#counter.raise(writes.ceiling);
-    for (const [path, accepted] of batch.staged) {
-      this.#acceptor.accepted(path, accepted.ballot);
-      if (accepted.chosen) this.#trimmer.chosen(path);
-    }
+    this.#executor.committed(batch);
     for (const { entry } of batch.waiting) if (entry.kind === "write") entry.committed?.();
     const early = this.#early;
     this.#early = [];
@@ -327,7 +313,7 @@ export class Replica {
     this.#runtime.log.warn("commit refused", { reason: messageOf(error), operations: batch.operations });
     for (const { entry, answer } of batch.waiting) {
       if (entry.kind === "prepare" && entry.request.ballot.counter < this.#counter.ceiling) {
-        entry.reply(answer.promised ? this.#promised(entry.request.path, this.accepted(entry.request.path)) : answer);
+        entry.reply(answer.promised ? this.#executor.promised(entry.request.path, this.accepted(entry.request.path)) : answer);
       } else if (entry.kind === "read") this.#queue.push(entry);
       else entry.reply(failureAnswer(new QdfsError("STORAGE_FULL", `no room on this DataNode: ${messageOf(error)}`)));
     }
@@ -344,185 +330,9 @@ export class Replica {
 
   #writes(batch: CommitBatch): NodeWrites | undefined {
     if (batch.isEmpty) return undefined;
-    const more = this.alongside();
+    const more = this.#alongside?.();
     if (more !== undefined) batch.extra.push(more);
     if (batch.ceiling === undefined && this.#counter.wantsRoom) batch.ceiling = this.#counter.ceilingFor(this.#counter.ceiling);
     return batch.writes(this.#trimmer.takeTrims(), this.#counter.ceiling);
-  }
-
-  /** The accepted value, including what this batch has staged. */
-  #view(path: Path, batch: CommitBatch): Accepted {
-    return batch.staged.get(path) ?? this.accepted(path);
-  }
-
-  /** Answers now, or after the commit if the answer depends on a staged write. */
-  #answer(entry: Entry, path: Path, batch: CommitBatch, answer: AnswerBody): void {
-    if (batch.staged.has(path)) batch.waiting.push({ entry, answer });
-    else entry.reply(answer);
-  }
-
-  /** If an entry fails, for example because a stored head does not decode, the others are not affected. */
-  #executeOrFail(entry: Entry, batch: CommitBatch): void {
-    try {
-      this.#execute(entry, batch);
-    } catch (error) {
-      if (!(error instanceof QdfsError)) throw error;
-      entry.reply(failureAnswer(error));
-    }
-  }
-
-  #execute(entry: Entry, batch: CommitBatch): void {
-    switch (entry.kind) {
-      case "accept":
-        this.#accept(entry, entry.request, batch);
-        break;
-      case "prepare":
-        this.#prepare(entry, entry.request, batch);
-        break;
-      case "read":
-        this.#read(entry, entry.request, batch);
-        break;
-      case "fetch":
-        this.#fetch(entry, entry.request, batch);
-        break;
-      case "erase":
-        this.#erase(entry, entry.request, batch);
-        break;
-      case "remember":
-        this.#erasing.remember(entry, entry.request, batch);
-        break;
-      case "learn":
-        this.#learn(entry, entry.request, batch);
-        break;
-      case "fill":
-        this.#fill(entry, entry.request, batch);
-        break;
-      case "write":
-        batch.extra.push(entry.writes());
-        batch.waiting.push({ entry, answer: {} });
-        break;
-      default:
-        entry satisfies never;
-    }
-  }
-
-  /**
-   * P5: checks the configuration again, because a newer map may have been adopted while the request waited. An accept of the old
-   * configuration after that would be missed by the barrier and the scan of P16.
-   */
-  #checkForce(path: Path, configuration: number): void {
-    if (this.#maps.numberOf(path) === configuration) return;
-    throw new QdfsError(
-      "CONFIGURATION_STALE",
-      `the configuration of ${path} has changed since the request was sent; it was ${configuration}`,
-    );
-  }
-
-  #prepare(entry: Entry, { path, ballot }: Prepare, batch: CommitBatch): void {
-    this.#checkForce(path, ballot.configuration);
-    const accepted = this.#view(path, batch);
-    const verdict = this.#acceptor.prepare(path, ballot, accepted);
-    if (verdict.kind === "refused") {
-      this.#answer(entry, path, batch, { refused: { floor: verdict.floor } });
-      return;
-    }
-    const answer = this.#promised(path, accepted);
-    if (ballot.counter >= this.#counter.ceiling) {
-      batch.raiseAbove(this.#counter, ballot.counter);
-      batch.waiting.push({ entry, answer });
-    } else this.#answer(entry, path, batch, answer);
-  }
-
-  #accept(entry: Entry, accept: Accept, batch: CommitBatch): void {
-    const { path, ballot } = accept;
-    this.#checkForce(path, ballot.configuration);
-    const accepted = this.#view(path, batch);
-    const verdict = accept.base
-      ? this.#acceptor.acceptFolded(path, ballot, accept.base, accepted, accept.forgotten, accept.next)
-      : this.#acceptor.accept(path, ballot, accepted, accept.next);
-    if (verdict.kind === "refused") {
-      this.#answer(entry, path, batch, { refused: { floor: verdict.floor } });
-      return;
-    }
-    if (accept.next) batch.raiseAbove(this.#counter, accept.next);
-    const content = accept.inline ? accept.content : null;
-    const write = { path, ballot, head: accept.head, random: accept.random, content, chosen: false };
-    this.#stage({ ...write, earlier: combinedBytes(accept) }, accepted, batch);
-    batch.waiting.push({ entry, answer: { accepted: {} } });
-  }
-
-  #learn(entry: Entry, { configuration, ...learned }: Learned, batch: CommitBatch): void {
-    this.#checkForce(learned.path, configuration);
-    const accepted = this.#view(learned.path, batch);
-    const repairs = learned.repairs === true && sameBallot(learned.ballot, accepted.ballot);
-    if (repairs || this.#acceptor.learns(learned.path, learned.ballot, accepted))
-      this.#stage({ ...learned, chosen: true }, accepted, batch);
-    batch.waiting.push({ entry, answer: {} });
-  }
-
-  #fill(entry: Entry, { configuration, ...content }: Filling, batch: CommitBatch): void {
-    const { path, random } = content;
-    this.#checkForce(path, configuration);
-    const accepted = this.#view(path, batch);
-    // Bytes of a version that the head has dropped by now would never be deleted.
-    if (!isAbsent(accepted.ballot) && this.#trimmer.names(path, accepted.head, random)) {
-      batch.contents.push(content);
-      batch.staged.set(path, accepted); // marks the file as being written
-    }
-    batch.waiting.push({ entry, answer: {} });
-  }
-
-  #stage(write: AcceptWrite, before: Accepted, batch: CommitBatch): void {
-    assert(compareBallots(write.ballot, before.ballot) >= 0, "what is accepted only rises (P2)");
-    batch.accepts.push(write);
-    const { path, ballot, head, chosen } = write;
-    batch.staged.set(path, { ballot, head, chosen });
-    if (!isAbsent(before.ballot)) this.#trimmer.replaced(path, before.head, head);
-  }
-
-  /**
-   * For an absent file, `forgotten` comes from the erased tombstones of its partition (P14). Any other file has it in its head.
-   */
-  #promised(path: Path, { ballot, head, chosen }: Accepted): AnswerBody {
-    const { forgotten } = this.#erasures.of(this.#maps.partitionOf(path));
-    return { promised: { ballot, head, chosen, forgotten } };
-  }
-
-  #erase(entry: Entry, erasing: Erasing, batch: CommitBatch): void {
-    if (batch.staged.has(erasing.path)) {
-      this.#queue.push(entry); // decide this after the staged write is committed
-      return;
-    }
-    this.#checkForce(erasing.path, erasing.configuration);
-    this.#erasing.erase(entry, erasing, this.accepted(erasing.path), batch);
-  }
-
-  #read(entry: Entry, { path, want, version }: Read, batch: CommitBatch): void {
-    const accepted = this.#view(path, batch);
-    const { ballot, chosen } = accepted;
-    const forgotten = isAbsent(ballot) ? this.#erasures.of(this.#maps.partitionOf(path)).forgotten : undefined;
-    if (want === Want.BALLOT) {
-      const held = { ballot, head: NO_BYTES, chosen, content: NO_BYTES, contentHeld: false, forgotten };
-      this.#answer(entry, path, batch, { held });
-      return;
-    }
-    if (want === Want.CONTENT && batch.staged.has(path)) {
-      this.#queue.push(entry); // its bytes are not on disk yet; read them after this commit
-      return;
-    }
-    const content = want === Want.CONTENT ? inlineBytes(this.#store, path, accepted, version) : undefined;
-    const contentHeld = content !== undefined;
-    this.#answer(entry, path, batch, {
-      held: { ballot, head: accepted.head, chosen, content: content ?? NO_BYTES, contentHeld, forgotten },
-    });
-  }
-
-  #fetch(entry: Entry, { path, random }: Fetch, batch: CommitBatch): void {
-    if (batch.staged.has(path)) {
-      this.#queue.push(entry);
-      return;
-    }
-    const content = this.#store.content(path, random);
-    entry.reply({ fetched: { content: content ?? NO_BYTES, held: content !== undefined } });
   }
 }

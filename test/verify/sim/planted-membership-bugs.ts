@@ -31,7 +31,7 @@ export const MEMBERSHIP_BUGS: readonly PlantedBug[] = [
     wrong: "an accept that waited is carried out although a newer configuration has been adopted meanwhile (P5)",
     edits: [
       {
-        file: "src/datanode/replica/replica.ts",
+        file: "src/datanode/replica/executor.ts",
         find: "if (this.#maps.numberOf(path) === configuration) return;",
         replace: "if (this.#maps.numberOf(path) !== -1) return;",
       },

@@ -12,7 +12,7 @@ export const PART_BUGS: readonly PartBug[] = [
         replace: "return true;",
       },
       {
-        file: "src/datanode/replica/replica.ts",
+        file: "src/datanode/replica/executor.ts",
         find: "if (ballot.counter >= this.#counter.ceiling) {",
         replace: "if (ballot.counter < 0) {",
       },
@@ -66,7 +66,7 @@ export const PART_BUGS: readonly PartBug[] = [
     wrong: "a replica drops a version's bytes for a head that may not be chosen (P23); in runs, others still hold them",
     edits: [
       {
-        file: "src/datanode/replica/replica.ts",
+        file: "src/datanode/replica/executor.ts",
         find: "if (accepted.chosen) this.#trimmer.chosen(path);",
         replace: "this.#trimmer.chosen(path);",
       },
@@ -344,7 +344,7 @@ export const PART_BUGS: readonly PartBug[] = [
     wrong: "a replica without the file does not include the partition's `forgotten` in its promise (P14)",
     edits: [
       {
-        file: "src/datanode/replica/replica.ts",
+        file: "src/datanode/replica/executor.ts",
         find: "return { promised: { ballot, head, chosen, forgotten } };",
         replace: "return { promised: { ballot, head, chosen, forgotten: Math.min(0, forgotten) } };",
       },

@@ -109,7 +109,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
     wrong: "an accept is answered before it is on disk (P1)",
     edits: [
       {
-        file: "src/datanode/replica/replica.ts",
+        file: "src/datanode/replica/executor.ts",
         find: "batch.waiting.push({ entry, answer: { accepted: {} } });",
         replace: "entry.reply({ accepted: {} });",
       },

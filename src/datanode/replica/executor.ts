@@ -1,0 +1,250 @@
+/**
+ * Executes one request at the replica. The acceptor decides it against the committed data plus the writes that its batch has
+ * staged. What it writes is staged, too, and an answer that depends on a staged write waits for the commit (replica.ts).
+ */
+import { NO_BYTES } from "../../base/bytes.ts";
+import { assert, QdfsError } from "../../base/errors.ts";
+import type { Path } from "../../base/ids.ts";
+import type { AcceptWrite, Erasure, NodeStore } from "../../datanode-ports.ts";
+import { Acceptor } from "../../register/acceptor.ts";
+import { compareBallots, isAbsent, sameBallot } from "../../register/ballot.ts";
+import type { BallotCounter } from "../../register/counter.ts";
+import { Erasures } from "../../register/erased.ts";
+import { failureAnswer } from "../../wire/failure.ts";
+import { type Accept, type AnswerBody, type Fetch, type Prepare, type Read, Want } from "../../wire/messages.ts";
+import {
+  type Accepted,
+  type CommitBatch,
+  type Entry,
+  type Erasing,
+  type Filling,
+  type Learned,
+  NOTHING,
+} from "./commit-batch.ts";
+import { EraseExecutor, type ReplicaMaps } from "./erase-executor.ts";
+import { combinedBytes, inlineBytes } from "./inline-bytes.ts";
+import type { VersionTrimmer } from "./version-trimmer.ts";
+
+export interface ExecutorParts {
+  readonly store: NodeStore;
+  readonly counter: BallotCounter;
+  readonly maps: ReplicaMaps;
+  readonly trimmer: VersionTrimmer;
+  /** Has a request executed again, after the commit of its batch. */
+  readonly postpone: (entry: Entry) => void;
+}
+
+export class Executor {
+  readonly #store: NodeStore;
+  readonly #counter: BallotCounter;
+  readonly #maps: ReplicaMaps;
+  readonly #trimmer: VersionTrimmer;
+  readonly #postpone: (entry: Entry) => void;
+  readonly #acceptor: Acceptor;
+  readonly #erasing: EraseExecutor;
+  readonly erasures: Erasures;
+
+  constructor({ store, counter, maps, trimmer, postpone }: ExecutorParts) {
+    this.#store = store;
+    this.#counter = counter;
+    this.#maps = maps;
+    this.#trimmer = trimmer;
+    this.#postpone = postpone;
+    this.erasures = new Erasures(store.erasures());
+    this.#erasing = new EraseExecutor(this.erasures, maps);
+    this.#acceptor = new Acceptor(counter, undefined, (path) => this.#erasureAt(path));
+  }
+
+  /** The committed accepted value, and whether it is known to be chosen. */
+  accepted(path: Path): Accepted {
+    return this.#store.register(path) ?? NOTHING;
+  }
+
+  /** Call this when the writes of a batch are durable, before its answers are sent. */
+  committed(batch: CommitBatch): void {
+    for (const [path, accepted] of batch.staged) {
+      this.#acceptor.accepted(path, accepted.ballot);
+      if (accepted.chosen) this.#trimmer.chosen(path);
+    }
+  }
+
+  /** If an entry fails, for example because a stored head does not decode, the others are not affected. */
+  execute(entry: Entry, batch: CommitBatch): void {
+    try {
+      this.#dispatch(entry, batch);
+    } catch (error) {
+      if (!(error instanceof QdfsError)) throw error;
+      entry.reply(failureAnswer(error));
+    }
+  }
+
+  #dispatch(entry: Entry, batch: CommitBatch): void {
+    switch (entry.kind) {
+      case "accept":
+        this.#accept(entry, entry.request, batch);
+        break;
+      case "prepare":
+        this.#prepare(entry, entry.request, batch);
+        break;
+      case "read":
+        this.#read(entry, entry.request, batch);
+        break;
+      case "fetch":
+        this.#fetch(entry, entry.request, batch);
+        break;
+      case "erase":
+        this.#erase(entry, entry.request, batch);
+        break;
+      case "remember":
+        this.#erasing.remember(entry, entry.request, batch);
+        break;
+      case "learn":
+        this.#learn(entry, entry.request, batch);
+        break;
+      case "fill":
+        this.#fill(entry, entry.request, batch);
+        break;
+      case "write":
+        batch.extra.push(entry.writes());
+        batch.waiting.push({ entry, answer: {} });
+        break;
+      default:
+        entry satisfies never;
+    }
+  }
+
+  /** The accepted value, including what this batch has staged. */
+  #view(path: Path, batch: CommitBatch): Accepted {
+    return batch.staged.get(path) ?? this.accepted(path);
+  }
+
+  /** Answers now, or after the commit if the answer depends on a staged write. */
+  #answer(entry: Entry, path: Path, batch: CommitBatch, answer: AnswerBody): void {
+    if (batch.staged.has(path)) batch.waiting.push({ entry, answer });
+    else entry.reply(answer);
+  }
+
+  /**
+   * P5: checks the configuration again, because a newer map may have been adopted while the request waited. An accept of the old
+   * configuration after that would be missed by the barrier and the scan of P16.
+   */
+  #checkForce(path: Path, configuration: number): void {
+    if (this.#maps.numberOf(path) === configuration) return;
+    throw new QdfsError(
+      "CONFIGURATION_STALE",
+      `the configuration of ${path} has changed since the request was sent; it was ${configuration}`,
+    );
+  }
+
+  #prepare(entry: Entry, { path, ballot }: Prepare, batch: CommitBatch): void {
+    this.#checkForce(path, ballot.configuration);
+    const accepted = this.#view(path, batch);
+    const verdict = this.#acceptor.prepare(path, ballot, accepted);
+    if (verdict.kind === "refused") {
+      this.#answer(entry, path, batch, { refused: { floor: verdict.floor } });
+      return;
+    }
+    const answer = this.promised(path, accepted);
+    if (ballot.counter >= this.#counter.ceiling) {
+      batch.raiseAbove(this.#counter, ballot.counter);
+      batch.waiting.push({ entry, answer });
+    } else this.#answer(entry, path, batch, answer);
+  }
+
+  #accept(entry: Entry, accept: Accept, batch: CommitBatch): void {
+    const { path, ballot } = accept;
+    this.#checkForce(path, ballot.configuration);
+    const accepted = this.#view(path, batch);
+    const verdict = accept.base
+      ? this.#acceptor.acceptFolded(path, ballot, accept.base, accepted, accept.forgotten, accept.next)
+      : this.#acceptor.accept(path, ballot, accepted, accept.next);
+    if (verdict.kind === "refused") {
+      this.#answer(entry, path, batch, { refused: { floor: verdict.floor } });
+      return;
+    }
+    if (accept.next) batch.raiseAbove(this.#counter, accept.next);
+    const content = accept.inline ? accept.content : null;
+    const write = { path, ballot, head: accept.head, random: accept.random, content, chosen: false };
+    this.#stage({ ...write, earlier: combinedBytes(accept) }, accepted, batch);
+    batch.waiting.push({ entry, answer: { accepted: {} } });
+  }
+
+  #learn(entry: Entry, { configuration, ...learned }: Learned, batch: CommitBatch): void {
+    this.#checkForce(learned.path, configuration);
+    const accepted = this.#view(learned.path, batch);
+    const repairs = learned.repairs === true && sameBallot(learned.ballot, accepted.ballot);
+    if (repairs || this.#acceptor.learns(learned.path, learned.ballot, accepted))
+      this.#stage({ ...learned, chosen: true }, accepted, batch);
+    batch.waiting.push({ entry, answer: {} });
+  }
+
+  #fill(entry: Entry, { configuration, ...content }: Filling, batch: CommitBatch): void {
+    const { path, random } = content;
+    this.#checkForce(path, configuration);
+    const accepted = this.#view(path, batch);
+    // Bytes of a version that the head has dropped by now would never be deleted.
+    if (!isAbsent(accepted.ballot) && this.#trimmer.names(path, accepted.head, random)) {
+      batch.contents.push(content);
+      batch.staged.set(path, accepted); // marks the file as being written
+    }
+    batch.waiting.push({ entry, answer: {} });
+  }
+
+  #stage(write: AcceptWrite, before: Accepted, batch: CommitBatch): void {
+    assert(compareBallots(write.ballot, before.ballot) >= 0, "what is accepted only rises (P2)");
+    batch.accepts.push(write);
+    const { path, ballot, head, chosen } = write;
+    batch.staged.set(path, { ballot, head, chosen });
+    if (!isAbsent(before.ballot)) this.#trimmer.replaced(path, before.head, head);
+  }
+
+  /**
+   * For an absent file, `forgotten` comes from the erased tombstones of its partition (P14). Any other file has it in its head.
+   */
+  promised(path: Path, { ballot, head, chosen }: Accepted): AnswerBody {
+    const { forgotten } = this.#erasureAt(path);
+    return { promised: { ballot, head, chosen, forgotten } };
+  }
+
+  #erase(entry: Entry, erasing: Erasing, batch: CommitBatch): void {
+    if (batch.staged.has(erasing.path)) {
+      this.#postpone(entry); // decide this after the staged write is committed
+      return;
+    }
+    this.#checkForce(erasing.path, erasing.configuration);
+    this.#erasing.erase(entry, erasing, this.accepted(erasing.path), batch);
+  }
+
+  #read(entry: Entry, { path, want, version }: Read, batch: CommitBatch): void {
+    const accepted = this.#view(path, batch);
+    const { ballot, chosen } = accepted;
+    const forgotten = isAbsent(ballot) ? this.#erasureAt(path).forgotten : undefined;
+    if (want === Want.BALLOT) {
+      const held = { ballot, head: NO_BYTES, chosen, content: NO_BYTES, contentHeld: false, forgotten };
+      this.#answer(entry, path, batch, { held });
+      return;
+    }
+    if (want === Want.CONTENT && batch.staged.has(path)) {
+      this.#postpone(entry); // its bytes are not on disk yet; read them after this commit
+      return;
+    }
+    const content = want === Want.CONTENT ? inlineBytes(this.#store, path, accepted, version) : undefined;
+    const contentHeld = content !== undefined;
+    this.#answer(entry, path, batch, {
+      held: { ballot, head: accepted.head, chosen, content: content ?? NO_BYTES, contentHeld, forgotten },
+    });
+  }
+
+  #fetch(entry: Entry, { path, random }: Fetch, batch: CommitBatch): void {
+    if (batch.staged.has(path)) {
+      this.#postpone(entry);
+      return;
+    }
+    const content = this.#store.content(path, random);
+    entry.reply({ fetched: { content: content ?? NO_BYTES, held: content !== undefined } });
+  }
+
+  #erasureAt(path: Path): Erasure {
+    return this.erasures.of(this.#maps.partitionOf(path));
+  }
+}
