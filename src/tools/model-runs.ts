@@ -110,7 +110,7 @@ export const WEAK_RUNS: readonly WeakRun[] = [
   weak("wiped-keeps-identity", ["I2", ...LOSES]),
   weak("accepts-uncounted", LOSES),
   weak("ceiling-uncounted", ["I2", ...LOSES]),
-  weak("map-uncounted", ["I8", ...LOSES], MOVING),
+  weak("map-uncounted", ["I8", ...LOSES], { step: "stepMovingSaved" }),
   // Quorums, reads and settling
   weak("quorums-apart", LOSES),
   weak("read-without-settle", LOSES),

@@ -257,6 +257,9 @@ module register {
   /// For runs about what a change of configuration carries over. The change comes first.
   action stepMoving = any { change, all { s.move.issued == 3, write } }
 
+  /// For runs about disks that are put back after a change of configuration.
+  action stepMovingSaved = any { change, all { s.move.issued == 3, any { write, write, putDiskBack } } }
+
   /// I5: every acknowledged put is in the history at W replicas. Once the new set stands alone, its W count, even if replicas of
   /// the old set are dead.
   pure def acknowledgedIsKept(st: State): bool = {

@@ -202,7 +202,8 @@ module scenarios {
   action initCeilingUncounted = s' = begin(weak("ceiling-uncounted", { ...SOUND, backups: true }), MIXED)
   action initMapUncounted = {
     nondet c = MOVES.oneOf()
-    s' = begin(weak("map-uncounted", { ...SOUND, backups: true, configurations: c }), MIXED)
+    val t = begin(weak("map-uncounted", { ...SOUND, backups: true, configurations: c }), MIXED)
+    s' = { ...t, saved: t.replicas }
   }
   action initReadWithoutSettle = s' = begin(weak("read-without-settle", SOUND), MIXED)
   action initSupersedesUnsettled = s' = begin(weak("supersedes-unsettled", SOUND), MIXED)
