@@ -103,7 +103,8 @@ function awayCopies(facts: Facts, live: ReadonlySet<NodeNumber>, away: readonly 
 }
 
 function thinWords({ path, copies, n, lacking }: ThinFile): string {
-  return `${typedName(path)}: ${copies} of ${n} copies; ${lacking.map(({ node, what }) => `${nodeName(node)} lacks ${what}`).join(", ")}`;
+  const left = copies === 0 ? "cannot be read until all its DataNodes answer" : `${copies} of ${n} copies`;
+  return `${typedName(path)}: ${left}; ${lacking.map(({ node, what }) => `${nodeName(node)} lacks ${what}`).join(", ")}`;
 }
 
 /** No repair helps. Disks were lost, or restored from snapshots that were taken while the file was written (P39). */
@@ -111,14 +112,14 @@ function lostFiles({ files }: Facts): readonly Finding[] {
   const lost = files?.thin.filter(({ lostVersion }) => lostVersion !== undefined) ?? [];
   const [first] = lost;
   if (first === undefined) return [];
-  const name = typedName(first.path);
+  const name = quoted(typedName(first.path));
   return [
     finding("lost-chunks", "critical", `${formatFiles(lost.length)} cannot be read: no DataNode has some of the chunks`, {
       count: lost.length,
       examples: lost.map(({ path, lostVersion }) => `${typedName(path)}@${lostVersion}`),
       fix: [
-        `qdfs versions ${quoted(name)}   # is there an earlier version? If not, put the file again`,
-        `qdfs restore ${quoted(`${name}@VERSION`)}`,
+        `qdfs rm --discard ${first.lostVersion} ${name}   # for each file: the version before becomes current, if there is one`,
+        "qdfs repair   # ends the alarms",
       ],
     }),
   ];
@@ -134,7 +135,8 @@ function thinFiles({ files }: Facts): readonly Finding[] {
     thin.length <= 3
       ? thin.map(({ path }) => `qdfs repair ${quoted(typedName(path))}`)
       : [`qdfs repair ${quoted(typedName(first?.path ?? ""))}`, "qdfs repair"];
-  return [finding("thin-files", "warning", what, { count: thin.length, examples: thin.map(thinWords), fix })];
+  const severity = thin.some(({ copies }) => copies === 0) ? "critical" : "warning";
+  return [finding("thin-files", severity, what, { count: thin.length, examples: thin.map(thinWords), fix })];
 }
 
 /** S3 allows that, but no local disk can hold both. */
@@ -173,6 +175,10 @@ function exposed(facts: Facts, live: ReadonlySet<NodeNumber>, away: readonly Nod
   const full = fullOf(facts, live);
   if (away.length === 0 && full.length === 0) {
     const { n, w, r } = facts.map.policy;
+    if (w < n && r < n && facts.map.partitions.some(({ sets }) => sets.length > 1)) {
+      const what = "until they have changed, some partitions do not tolerate the loss of a DataNode";
+      return [finding("exposed", "note", what, { examples, fix: ["qdfs status   # shows how far they are"] })];
+    }
     const what = `this quorum (n=${n}, w=${w}, r=${r}) does not tolerate the loss of a DataNode, even when all of them are up`;
     return [finding("exposed", "note", what, { examples, fix: [`qdfs quorum set majority,n=${Math.max(3, n)}`] })];
   }

@@ -5,6 +5,7 @@ import { deadOf } from "../cluster/standing.ts";
 import type { ClusterMap } from "../wire/messages.ts";
 import type { StatusReply } from "../wire/status-messages.ts";
 import { awayIn, outcomeOf } from "./exposure.ts";
+import type { FileFacts } from "./facts.ts";
 import { nodeList, type Severity } from "./finding.ts";
 
 export interface Headline {
@@ -14,8 +15,13 @@ export interface Headline {
   readonly sentence: string;
 }
 
-/** `live`: the DataNodes that answer. `status`: undefined if no SuperNode answers. */
-export function headline(map: ClusterMap, live: ReadonlySet<NodeNumber>, status: StatusReply | undefined): Headline {
+/** `live`: the DataNodes that answer. `status`: undefined if no SuperNode answers. `files`: if they were compared. */
+export function headline(
+  map: ClusterMap,
+  live: ReadonlySet<NodeNumber>,
+  status: StatusReply | undefined,
+  files?: FileFacts,
+): Headline {
   if (map.partitions.length === 0) {
     const sentence = `This cluster is ${map.waitingFor || "starting"}.`; // as in "waiting for 2 more DataNodes"
     return { severity: "warning", short: "Not ready", sentence };
@@ -38,6 +44,18 @@ export function headline(map: ClusterMap, live: ReadonlySet<NodeNumber>, status:
       short: "Part stopped",
       sentence: `${shareOf(map, unwritable, status)} cannot be ${cannot}: ${[...causes, ...unreplaced].join(", and ")}.`,
     };
+  }
+  const broken = files?.thin.filter(({ copies }) => copies === 0).length ?? 0;
+  if (broken > 0)
+    return {
+      severity: "critical",
+      short: "Chunks missing",
+      sentence: `${formatFiles(broken)} cannot be read: chunks are missing.`,
+    };
+  // Without comparing all files, nobody knows whether a good copy is left.
+  if (!files?.isAll && status?.raised.some(({ alarm }) => alarm.kind === "corrupt")) {
+    const sentence = `Some copies are damaged or missing, and not repaired yet${why === "" ? "" : `, and ${why}`}.`;
+    return { severity: "warning", short: "Copies damaged", sentence };
   }
   const well = "All files can be read and written";
   if (away.length > 0)

@@ -6,6 +6,7 @@ import { warmUpChecksums } from "../../src/base/checksum.ts";
 import type { Client } from "../../src/client/client.ts";
 import { diagnose, isHealthy } from "../../src/doctor/diagnose.ts";
 import { answering } from "../../src/doctor/facts.ts";
+import { DOCTOR_LOOK_AGAIN_MS } from "../../src/tool-limits.ts";
 import { MemoryCluster } from "../datanode/memory-cluster.ts";
 import { someBytes } from "./fakes.ts";
 
@@ -68,6 +69,20 @@ describe("facts", () => {
     expect((await cluster.until(client.examine(FILES_MAX))).files?.thin).toEqual([
       { path: "/chunked", copies: 2, n: 3, lacking: [{ node: 3, what: "1 of its 3 chunks" }] },
     ]);
+  });
+
+  test("a file is not overlooked because its partition changes during the check", async () => {
+    const { cluster, client } = await began(0);
+    await cluster.until(client.put("/chunked", someBytes(CHUNKED_BYTES, 97)));
+    cluster.runtime.advance(3_000);
+    for (const { store } of cluster.members) {
+      await cluster.until(store.commit({ accepts: [], trims: [], chunks: [], droppedChunks: store.chunksAfter("", 10) }));
+    }
+    const other = await cluster.client("other");
+    const examined = client.examine(FILES_MAX);
+    cluster.runtime.advance(DOCTOR_LOOK_AGAIN_MS / 10); // it waits for its second look
+    await cluster.until(other.setQuorum({ n: 3, w: 3, r: 1, name: "", dryRun: false }));
+    expect((await cluster.until(examined)).files?.thin).toMatchObject([{ path: "/chunked", copies: 0, lostVersion: 1 }]);
   });
 
   test("files that have the name of a directory are found", async () => {

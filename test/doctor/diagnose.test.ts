@@ -270,8 +270,14 @@ describe("the diagnosis", () => {
     const thin = [{ path: "/big", copies: 0, n: 3, lostVersion: 7, lacking: [] }];
     const world = { files: { checked: 1, isAll: true, thin, sameNames: [] } };
     expect(found(world, "lost-chunks")).toMatchObject({ severity: "critical", examples: ["/big@7"] });
-    expect(found(world, "lost-chunks").fix[0]).toStartWith("qdfs versions /big ");
+    expect(found(world, "lost-chunks").fix[0]).toStartWith("qdfs rm --discard 7 /big ");
     expect(kinds(world)).not.toContain("thin-files");
+  });
+
+  test("a file whose last copy may be on a silent DataNode is critical, but not given up", () => {
+    const world = { files: { checked: 1, isAll: true, thin: [{ path: "/big", copies: 0, n: 3, lacking: [] }], sameNames: [] } };
+    expect(found(world, "thin-files").severity).toBe("critical");
+    expect(kinds(world)).not.toContain("lost-chunks");
   });
 
   test("names in commands are quoted, because anybody may have chosen them", () => {

@@ -9,7 +9,7 @@ import { factsOf, type World } from "./fakes.ts";
 
 function said(world: World): readonly [string, string] {
   const facts = factsOf(world);
-  const { severity, sentence } = headline(facts.map, answering(facts), facts.status);
+  const { severity, sentence } = headline(facts.map, answering(facts), facts.status, facts.files);
   return [severity, sentence];
 }
 
@@ -22,6 +22,16 @@ describe("the sentence about a cluster", () => {
       "warning",
       "All files can be read and written, but not listed: no SuperNode answers.",
     ]);
+  });
+
+  test("does not say that all files can be read if one has no copy, or may have none", () => {
+    const files = { checked: 1, isAll: true, thin: [{ path: "/big", copies: 0, n: 3, lacking: [] }], sameNames: [] };
+    expect(said({ files })).toEqual(["critical", "1 file cannot be read: chunks are missing."]);
+    const facts = factsOf({});
+    const status = facts.status && { ...facts.status, raised: [{ node: 1, alarm: { kind: "corrupt", count: 1, words: [] } }] };
+    expect(headline(facts.map, answering(facts), status).sentence).toBe(
+      "Some copies are damaged or missing, and not repaired yet.",
+    );
   });
 
   test("counts the files that cannot be used", () => {

@@ -77,7 +77,7 @@ function words(
   const verdict = wrong === 0 ? "healthy" : formatMany(wrong, "problem");
   const looked = files === undefined ? "no files were compared" : `the replicas of ${formatFiles(files.checked)} were compared`;
   return [
-    headline(map, answering(facts), status).sentence,
+    headline(map, answering(facts), status, files).sentence,
     `cluster ${map.clusterId}: ${verdict}; ${looked}`,
     ...findings.flatMap((finding) => ["", ...findingLines(finding)]),
     "",

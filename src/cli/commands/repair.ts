@@ -85,7 +85,7 @@ export class RepairCommand extends ClientCommand {
       } finally {
         progress.stop();
       }
-      const words = `${node}: ${formatFiles(totals.files)} compared; ${formatCount(totals.found)} bad, old or missing copies, ${formatCount(totals.repaired)} repaired`;
+      const words = `${node}: ${formatFiles(totals.files)} compared; ${formatCount(totals.found)} bad, old or missing ${totals.found === 1 ? "copy" : "copies"}, ${formatCount(totals.repaired)} repaired`;
       output.row({ node, ...totals }, words);
     }
     return worst;

@@ -7,7 +7,7 @@ import { codeOf } from "../../base/errors.ts";
 import type { NodeNumber, Path } from "../../base/ids.ts";
 import { isMarker, markerOf } from "../../base/register-name.ts";
 import { sleep } from "../../base/sleep.ts";
-import { configurationOf, partitionOf, replicasOf } from "../../cluster/map.ts";
+import { replicasOf } from "../../cluster/map.ts";
 import type { FileFacts, ThinFile } from "../../doctor/facts.ts";
 import { QUORUM_PATIENCE_MS } from "../../limits.ts";
 import { compareBallots, isAbsent, sameBallot } from "../../register/ballot.ts";
@@ -16,8 +16,12 @@ import { decodeHeld } from "../../register/reader.ts";
 import { DOCTOR_FILES_IN_FLIGHT, DOCTOR_LOOK_AGAIN_MS } from "../../tool-limits.ts";
 import { chunkId } from "../../wire/extents.ts";
 import { type Held, type Version, Want } from "../../wire/messages.ts";
+import { beforeAskingAgain } from "../cluster/fresh-map.ts";
 import type { Listing } from "../files/listing.ts";
 import type { ReadPorts } from "../files/read.ts";
+
+/** A replica that does not get the new map in this many rounds counts as silent. */
+const STALE_TRIES_MAX = 3;
 
 /** Only the nodes in `live` are asked. @throws QdfsError CLUSTER_UNREACHABLE: no SuperNode lists the files */
 export async function fileHealth(
@@ -64,19 +68,7 @@ export async function fileHealth(
 
 /** Undefined if every replica that answers holds all of the file's current version. */
 async function look(ports: ReadPorts, path: Path, live: ReadonlySet<NodeNumber>): Promise<ThinFile | undefined> {
-  const { map } = ports.holder;
-  const configuration = configurationOf(map, partitionOf(map, path));
-  const replicas = replicasOf(configuration);
-  const asked = replicas.filter((node) => live.has(node));
-  const held = new Map<NodeNumber, Held>();
-  await Promise.all(
-    asked.map(async (node) => {
-      const answer = await operating(
-        ports.peers.call(node, configuration, { read: { path, want: Want.HEAD, version: 0 } }, QUORUM_PATIENCE_MS),
-      );
-      if (answer?.held) held.set(node, answer.held);
-    }),
-  );
+  const { held, n } = await headsOf(ports, path, live);
   const readable = [...held.values()].filter((one) => currentOf(one) !== undefined);
   const [highest] = readable.toSorted((a, b) => compareBallots(b.ballot, a.ballot));
   const current = highest === undefined ? undefined : currentOf(highest);
@@ -94,12 +86,41 @@ async function look(ports: ReadPorts, path: Path, live: ReadonlySet<NodeNumber>)
   const copies = Math.min(held.size - lacking.size, fewestCopies(chunks));
   for (const node of new Set(chunks.flatMap((stores) => stores.lacking))) {
     const count = (answer: keyof Stores): number => chunks.filter((stores) => stores[answer].includes(node)).length;
-    if (!lacking.has(node)) lacking.set(node, `${count("lacking")} of its ${count("lacking") + count("holding")} chunks`);
+    const all = count("lacking") + count("holding");
+    if (!lacking.has(node)) lacking.set(node, all === 1 ? "its chunk" : `${count("lacking")} of its ${all} chunks`);
   }
   if (lacking.size === 0) return undefined;
-  const thin = { path, copies, n: replicas.length, lacking: [...lacking].map(([node, what]) => ({ node, what })) };
+  const thin = { path, copies, n, lacking: [...lacking].map(([node, what]) => ({ node, what })) };
   const isLost = chunks.some(({ holding, silent }) => holding.length + silent.length === 0);
   return isLost ? { ...thin, lostVersion: current.version } : thin;
+}
+
+/** What the replicas that answer hold. If the partition has changed, they are asked again, so that no file is overlooked. */
+async function headsOf(ports: ReadPorts, path: Path, live: ReadonlySet<NodeNumber>) {
+  for (let tries = 0; ; tries += 1) {
+    const configuration = await ports.holder.configurationOf(path);
+    const replicas = replicasOf(configuration);
+    const held = new Map<NodeNumber, Held>();
+    let isStale = false;
+    const ask = async (node: NodeNumber): Promise<void> => {
+      try {
+        const answer = await ports.peers.call(
+          node,
+          configuration,
+          { read: { path, want: Want.HEAD, version: 0 } },
+          QUORUM_PATIENCE_MS,
+        );
+        if (answer.held) held.set(node, answer.held);
+      } catch (error) {
+        if (codeOf(error) === undefined) throw error;
+        isStale ||= codeOf(error) === "CONFIGURATION_STALE";
+      }
+    };
+    await Promise.all(replicas.filter((node) => live.has(node)).map(ask));
+    if (!isStale || tries === STALE_TRIES_MAX) return { held, n: replicas.length };
+    await ports.holder.refresh();
+    await beforeAskingAgain(ports, path, configuration, tries);
+  }
 }
 
 /** Undefined if the replica holds nothing, or nothing readable: either way it has no copy. */

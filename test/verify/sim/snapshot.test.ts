@@ -7,6 +7,7 @@ import { warmUpChecksums } from "../../../src/base/checksum.ts";
 import { codeOf, messageOf } from "../../../src/base/errors.ts";
 import { sleep } from "../../../src/base/sleep.ts";
 import type { Client } from "../../../src/client/client.ts";
+import { diagnose } from "../../../src/doctor/diagnose.ts";
 import { FakeRuntime } from "../../../src/runtime/fake-runtime.ts";
 import { anyQuorum } from "../../../src/verify/sim/any-quorum.ts";
 import { type DataHost, SimCluster } from "../../../src/verify/sim/cluster.ts";
@@ -15,6 +16,7 @@ import type { Disk } from "../../../src/verify/sim/disk.ts";
 import { Trace } from "../../../src/verify/sim/trace.ts";
 import { readableHead } from "../../../src/wire/codec.ts";
 import { LONG } from "../../long.ts";
+import { codeFrom } from "../../refusal.ts";
 
 setDefaultTimeout(600_000);
 beforeAll(async () => warmUpChecksums(64));
@@ -148,19 +150,16 @@ class RestoredCluster {
   }
 }
 
-/** A head may be on a late disk, and its chunks on none. Then the doctor names the file, and an earlier version is left. */
+/** A head may be on a late disk, and its chunks on none. Then the doctor names the version, and its advice helps. */
 async function expectWholeOrReported(client: Client, safe: number): Promise<void> {
-  const { version } = (await client.stat(CHUNKED)).version;
-  expect(version).toBeGreaterThanOrEqual(safe);
-  try {
-    expect(writerOf((await client.read(CHUNKED)).bytes)).toBe(version);
-  } catch (error) {
-    if (codeOf(error) !== "CORRUPT") throw error;
-    expect(version).toBeGreaterThan(safe);
-    const { files } = await client.examine(PATHS.length);
-    expect(files?.thin.find(({ path }) => path === CHUNKED)).toMatchObject({ copies: 0, lostVersion: version });
-    await client.restore(CHUNKED, safe);
-    expect(writerOf((await client.read(CHUNKED)).bytes)).toBe(safe);
+  for (;;) {
+    const { version, operation } = (await client.stat(CHUNKED)).version;
+    expect(version).toBeGreaterThanOrEqual(safe);
+    const lost = diagnose(await client.examine(PATHS.length)).find(({ kind }) => kind === "lost-chunks");
+    if (lost === undefined) return expect(writerOf((await client.read(CHUNKED)).bytes)).toBe(version);
+    expect(await codeFrom(client.read(CHUNKED))).toBe("CORRUPT");
+    expect(lost.fix[0]).toStartWith(`qdfs rm --discard ${version} ${CHUNKED} `);
+    await client.removeVersion(CHUNKED, { version, random: operation.random });
   }
 }
 

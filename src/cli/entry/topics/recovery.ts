@@ -22,8 +22,8 @@ All disks were restored from a snapshot, those of the SuperNode and of all DataN
 --restored. When it is ready, start the DataNodes. It compares all copies of every file, and reports how old the data is.
 Without the flag, servers may refuse a disk that lacks what others remember, and you have to restore it again. The flag is
 refused while DataNodes are running. When you take a snapshot, wait until no partition moves, and save the SuperNode first.
-A large file that was written while the disks were saved may lack chunks. \`qdfs doctor\` names it, and \`qdfs restore\` brings
-back an earlier version.
+A large file that was written while the disks were saved may lack chunks. \`qdfs doctor\` names it, if --limit covers all
+files. \`qdfs rm --discard\` makes the version before current.
 
 Somebody else may have a copy of the directory of a secure cluster's SuperNode: replace its keys.
 * Stop the SuperNode, rename keys.json in its directory to old-keys.json, and start it once with --new-keys. It prints new
