@@ -149,17 +149,19 @@ function readHead(reader: StrictReader): HeadSummary {
     }
   }
   const archive = readArchive(reader);
-  // The catalogue would store these numbers, and then take its own row for damaged.
-  const sums = [oldVersions + archive.count, storedBytes + archive.storedBytes];
-  if (archive.count < 0 || !sums.every(Number.isSafeInteger)) throw new RangeError("its versions cannot be counted");
   return {
     current: current ?? emptyVersion(),
     previous,
-    storedBytes: storedBytes + archive.storedBytes,
-    oldVersions: oldVersions + archive.count,
+    storedBytes: asCount(storedBytes + archive.storedBytes),
+    oldVersions: asCount(oldVersions + archive.count),
     last: Math.max(current?.version ?? 0, archive.last),
     kept,
   };
+}
+
+/** A damaged head can say anything. The catalogue stores these sums, and takes a row with an impossible one for damaged. */
+function asCount(sum: number): number {
+  return Math.min(Math.max(0, sum), Number.MAX_SAFE_INTEGER);
 }
 
 /** What the rest of a head says of archived versions. */

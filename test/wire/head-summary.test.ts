@@ -81,10 +81,13 @@ describe("the summary of a head", () => {
     );
   });
 
-  test("a head whose archive cannot be counted is refused, so it never gets into the catalogue", () => {
+  test("a damaged archive gives counts that the catalogue can store", () => {
     const head = { current: fc.sample(version, 1)[0], history: [], window: [], forgotten: 1 };
-    const bytes = headCodec.encode({ ...head, older: { last: 9, archived: [9, 2], storedBytes: 0 } } as never);
-    expect(() => summarizeHead(bytes)).toThrow("its versions cannot be counted");
+    const bytes = headCodec.encode({
+      ...head,
+      older: { last: 9, archived: [9, 2], storedBytes: Number.MAX_SAFE_INTEGER },
+    } as never);
+    expect(summarizeHead(bytes)).toMatchObject({ oldVersions: 0, storedBytes: Number.MAX_SAFE_INTEGER });
   });
 
   test("bytes that are not a head are refused", () => {
