@@ -1,6 +1,6 @@
 /**
- * Builds a DataNode in three layers. Each part is built from the parts before it, and takes those that it names. The few calls
- * in the other direction are in `Upward`.
+ * Builds a DataNode in three layers. A part uses only earlier parts, and its `…Parts` type says which. `Upward` lists the few
+ * calls in the other direction.
  */
 import type { AuditLog } from "../access/audit-log.ts";
 import type { RecentCallers } from "../access/last-seen.ts";
@@ -72,12 +72,12 @@ export interface DataNodeParts {
   readonly onMap?: (map: ClusterMap) => void;
 }
 
-/** What parts need of parts that are built after them. No constructor may call these. */
+/** Calls from earlier parts to later ones. No constructor may call these. */
 interface Upward {
   /** Stores a map, and drops what this node must not keep under it (P15). */
   readonly adopt: MapDisk["adopt"];
   readonly follow: MapDisk["follow"];
-  /** This node's requests to its own replica take the same way as those of others. */
+  /** This node's requests to its own replica go through the dispatcher, like all others. */
   readonly submit: OwnReplica["submit"];
   /** What a heartbeat says. */
   readonly report: (wasHeard: boolean) => ReturnType<NodeMetrics["report"]>;
@@ -129,7 +129,7 @@ function withRegisters(given: DataNodeParts, { adopt, follow, submit, report, en
   return { ...given, counter, maps, witness, replica, heartbeats, greeting, dialer, peers, mapRefresh, coordinator };
 }
 
-/** Chunks, and all that keeps the disk as it should be: repair, garbage and migration. */
+/** Chunks, repair, garbage collection and migration. */
 function withUpkeep(below: ReturnType<typeof withRegisters>) {
   const alarms = new Alarms(below.runtime.log);
   const health = { alarms, copyFaults: new CopyFaults(alarms), load: new LoadMeter(below.runtime.clock) };
@@ -144,7 +144,7 @@ function withUpkeep(below: ReturnType<typeof withRegisters>) {
   };
 }
 
-/** What answers requests, runs periodic work, and begins and ends the node. */
+/** The parts that answer requests, run periodic work, and start and end the node. */
 function withServices(node: ReturnType<typeof withUpkeep>) {
   const { runtime, store, replica, diskId, maps, witness, repairs, onFatal } = node;
   const maintenance = new Maintenance(node);

@@ -103,22 +103,22 @@ function awayCopies(facts: Facts, live: ReadonlySet<NodeNumber>, away: readonly 
 }
 
 function thinWords({ path, copies, n, lacking }: ThinFile): string {
-  const left = copies === 0 ? "cannot be read until all its DataNodes answer" : `${copies} of ${n} copies`;
+  const left = copies === 0 ? "no DataNode that answers has a complete copy" : `${copies} of ${n} copies`;
   return `${typedName(path)}: ${left}; ${lacking.map(({ node, what }) => `${nodeName(node)} lacks ${what}`).join(", ")}`;
 }
 
-/** No repair helps. Disks were lost, or restored from snapshots that were taken while the file was written (P39). */
+/** Repair cannot help here. Disks were lost, or restored from snapshots that were taken while the file was written (P39). */
 function lostFiles({ files }: Facts): readonly Finding[] {
   const lost = files?.thin.filter(({ lostVersion }) => lostVersion !== undefined) ?? [];
   const [first] = lost;
   if (first === undefined) return [];
   const name = quoted(typedName(first.path));
   return [
-    finding("lost-chunks", "critical", `${formatFiles(lost.length)} cannot be read: no DataNode has some of the chunks`, {
+    finding("lost-chunks", "critical", `${formatFiles(lost.length)} cannot be read: some chunks are lost on all DataNodes`, {
       count: lost.length,
       examples: lost.map(({ path, lostVersion }) => `${typedName(path)}@${lostVersion}`),
       fix: [
-        `qdfs rm --discard ${first.lostVersion} ${name}   # for each file: the version before becomes current, if there is one`,
+        `qdfs rm --discard ${first.lostVersion} ${name}   # only if a get fails, too. It deletes this version for good`,
         "qdfs repair   # ends the alarms",
       ],
     }),
@@ -176,8 +176,8 @@ function exposed(facts: Facts, live: ReadonlySet<NodeNumber>, away: readonly Nod
   if (away.length === 0 && full.length === 0) {
     const { n, w, r } = facts.map.policy;
     if (w < n && r < n && facts.map.partitions.some(({ sets }) => sets.length > 1)) {
-      const what = "until they have changed, some partitions do not tolerate the loss of a DataNode";
-      return [finding("exposed", "note", what, { examples, fix: ["qdfs status   # shows how far they are"] })];
+      const what = "some partitions are changing, and do not tolerate the loss of a DataNode meanwhile";
+      return [finding("exposed", "note", what, { examples, fix: ["qdfs status   # shows their progress"] })];
     }
     const what = `this quorum (n=${n}, w=${w}, r=${r}) does not tolerate the loss of a DataNode, even when all of them are up`;
     return [finding("exposed", "note", what, { examples, fix: [`qdfs quorum set majority,n=${Math.max(3, n)}`] })];

@@ -54,7 +54,7 @@ export function headline(
     };
   // Without comparing all files, nobody knows whether a good copy is left.
   if (!files?.isAll && status?.raised.some(({ alarm }) => alarm.kind === "corrupt")) {
-    const sentence = `Some copies are damaged or missing, and not repaired yet${why === "" ? "" : `, and ${why}`}.`;
+    const sentence = `Some copies are damaged or missing, and not repaired yet${why === "" ? "" : `; ${why}`}.`;
     return { severity: "warning", short: "Copies damaged", sentence };
   }
   const well = "All files can be read and written";

@@ -7,8 +7,8 @@
  * answer sooner: its peak EWMA latency (peak-ewma.ts) times its waiting requests. These are either ours or those that it
  * reported to the SuperNode, whichever are more, because its report includes ours.
  *
- * A DataNode works on many requests at once, so waiting requests delay an answer less than this product says. Therefore they
- * never send a request to a replica whose last answer took far longer than the peak of the other one.
+ * This score overrates waiting requests, because a DataNode works on many at once. So a replica loses in any case if its last
+ * answer took far longer than the peak latency of the other one.
  *
  * **Hedging.** A request that takes longer than nearly all others (HEDGE_QUANTILE of the recent ones) is repeated at the
  * next replica, within a budget (hedge-budget.ts). Beyond the budget, only a replica that gives no sign of life is

@@ -32,7 +32,7 @@ export class SnapshotAge {
     }
     this.#isTold = true;
     const [[node, atMs] = [number, 0]] = [...this.#newestAtMs].sort(([, a], [, b]) => a - b);
-    const age = `The data is as of ${timeWords(atMs)}, when the newest file of ${nodeName(node)} was written. Later writes may be lost, also in part: \`qdfs doctor\` names such files`;
+    const age = `The data is as of ${timeWords(atMs)}, when the newest file of ${nodeName(node)} was written. Later writes may be lost. Run \`qdfs doctor\` to find files that are incomplete`;
     this.#log.warn(`all disks are back. ${atMs > 0 ? age : "They have no files"}`);
   }
 }

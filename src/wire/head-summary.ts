@@ -159,7 +159,7 @@ function readHead(reader: StrictReader): HeadSummary {
   };
 }
 
-/** A damaged head can say anything. The catalogue stores these sums, and takes a row with an impossible one for damaged. */
+/** A damaged head can say anything. If the catalogue stored an impossible sum, it would report its database as damaged. */
 function asCount(sum: number): number {
   return Math.min(Math.max(0, sum), Number.MAX_SAFE_INTEGER);
 }

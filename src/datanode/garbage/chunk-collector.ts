@@ -70,7 +70,7 @@ interface Group {
 interface Orphan {
   /** Monotonic. */
   readonly sinceMs: number;
-  /** What the disk gets back when the rows are deleted. */
+  /** The space that deleting the rows would free. */
   chunks: number;
   sizeBytes: number;
 }

@@ -30,7 +30,7 @@ export interface ExecutorParts {
   readonly counter: BallotCounter;
   readonly maps: ReplicaMaps;
   readonly trimmer: VersionTrimmer;
-  /** Has a request executed again, after the commit of its batch. */
+  /** Queues a request again, so that it runs after the commit of its batch. */
   readonly postpone: (entry: Entry) => void;
 }
 

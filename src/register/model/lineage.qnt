@@ -1,6 +1,6 @@
 /// A disk is saved, and put back later (P34; src/cluster/lineage.ts). It is let in only if its commit count has not fallen. The
 /// count never goes down while a disk runs, so this means that no commit has raised it since the disk was saved. The model checks
-/// that the commits which raise the count are all that a replica must not forget. It assumes that others have heard of each.
+/// that a replica may forget everything else. It assumes that others have heard of every commit.
 module lineage {
   import words.* from "./words"
   import acceptor.* from "./acceptor"

@@ -1,9 +1,9 @@
 /**
  * Lets DataNodes join, one at a time. A join has four steps:
  * 1. The map says who asks (applicant.ts).
- * 2. Nothing may speak against its disk or its address (testimony.ts). A process that still answers keeps its place.
+ * 2. Its disk and its address are checked (testimony.ts). A process that still answers keeps its place.
  * 3. If it has moved, a map fences its old process (entering.ts).
- * 4. A map names it as it is now.
+ * 4. A map records its address and its run.
  */
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName } from "../../base/ids.ts";

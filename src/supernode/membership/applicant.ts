@@ -18,7 +18,7 @@ export interface Applicant {
   readonly request: JoinRequest;
   /** The number that it has, or will get. */
   readonly number: NodeNumber;
-  /** How the map knows it. Undefined: it is new. */
+  /** Its entry in the map. Undefined: it is new. */
   readonly member: Node | undefined;
 }
 

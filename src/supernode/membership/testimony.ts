@@ -1,6 +1,6 @@
 /**
- * What speaks against a DataNode that wants to join. Its directory may be a copy, or an older state of the disk (P33, P34), and
- * its address may be another one's. The SuperNode remembers some of this, and asks the DataNodes for the rest.
+ * Finds reasons to refuse a DataNode that wants to join. Its directory may be a copy, or an old backup (P33, P34).
+ * Another DataNode may have its address. The SuperNode remembers some of this, and asks the DataNodes for the rest.
  */
 import { isSigned } from "../../access/keys.ts";
 import { countIn } from "../../access/signed-count.ts";

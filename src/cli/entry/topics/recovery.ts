@@ -23,7 +23,7 @@ All disks were restored from a snapshot, those of the SuperNode and of all DataN
 Without the flag, servers may refuse a disk that lacks what others remember, and you have to restore it again. The flag is
 refused while DataNodes are running. When you take a snapshot, wait until no partition moves, and save the SuperNode first.
 A large file that was written while the disks were saved may lack chunks. \`qdfs doctor\` names it, if --limit covers all
-files. \`qdfs rm --discard\` makes the version before current.
+files. \`qdfs rm --discard\` deletes the broken version, and the previous one is current again.
 
 Somebody else may have a copy of the directory of a secure cluster's SuperNode: replace its keys.
 * Stop the SuperNode, rename keys.json in its directory to old-keys.json, and start it once with --new-keys. It prints new
