@@ -159,7 +159,7 @@ function expectManners({ argv }: Pick<CommandLine, "argv">, { exit, stdout, stde
     const code: string = JSON.parse(last.at(-1) ?? "").error.code;
     expect(isErrorCode(code) && ERRORS[code].exit === exit).toBe(true);
   } else {
-    const code = /^qdfs: ([A-Z_]+): ./m.exec(stderr)?.[1] ?? "";
+    const code = /^qdfs: ([A-Z_]+): [^\n]/m.exec(stderr)?.[1] ?? "";
     expect(isErrorCode(code) && ERRORS[code].exit === exit).toBe(true);
   }
 }
@@ -202,8 +202,10 @@ describe("a command line", () => {
       const end = arranged.indexOf("--");
       const positionals = end === -1 ? [] : arranged.slice(end + 1);
       for (const positional of positionals) expect(words).toContain(positional);
+      // A flag with a digit in its name is passed on as two words.
+      const halves = words.flatMap((word) => /^(--[^=]*\d[^=]*)=(.*)$/s.exec(word)?.slice(1) ?? []);
       for (const flag of end === -1 ? arranged : arranged.slice(0, end))
-        expect(words.includes(flag) || words.includes(flag.split("=")[0] ?? "")).toBe(true);
+        expect(words.includes(flag) || words.includes(flag.split("=")[0] ?? "") || halves.includes(flag)).toBe(true);
     },
   );
 });
