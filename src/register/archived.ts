@@ -32,10 +32,8 @@ export function archivedCount({ older }: Head): number {
 
 /** The archived versions below a number, newest first. */
 export function* archivedBelow({ older }: Head, below: number): Generator<number, undefined> {
-  const ranges = older?.archived ?? [];
-  for (let at = ranges.length - 2; at >= 0; at -= 2) {
-    const first = ranges[at] ?? 0;
-    for (let version = Math.min(ranges[at + 1] ?? 0, below - 1); version >= first; version -= 1) yield version;
+  for (const [first, last] of pairs(older?.archived ?? []).toReversed()) {
+    for (let version = Math.min(last, below - 1); version >= first; version -= 1) yield version;
   }
 }
 

@@ -1,6 +1,13 @@
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
-import { archivedBelow, archivedUpTo, isArchived, withArchived, withoutArchived } from "../../src/register/archived.ts";
+import {
+  archivedBelow,
+  archivedCount,
+  archivedUpTo,
+  isArchived,
+  withArchived,
+  withoutArchived,
+} from "../../src/register/archived.ts";
 import { absentHead } from "../../src/register/head.ts";
 
 const numbers = fc.uniqueArray(fc.integer({ min: 1, max: 30 }), { maxLength: 20 });
@@ -26,4 +33,9 @@ describe("the numbers of archived versions", () => {
     expect(rangesOf([3, 1, 2, 7, 9, 8, 5, 4, 6])).toEqual([1, 9]);
     expect(rangesOf(Array.from({ length: 10_000 }, (_, index) => index + 1))).toEqual([1, 10_000]);
   });
+});
+
+test("a damaged list of ranges gives no more versions than it counts", () => {
+  const head = headWith([800, 5, 600]);
+  expect([...archivedBelow(head, Number.POSITIVE_INFINITY)]).toHaveLength(archivedCount(head));
 });
