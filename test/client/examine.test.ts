@@ -85,6 +85,16 @@ describe("facts", () => {
     expect((await cluster.until(examined)).files?.thin).toMatchObject([{ path: "/chunked", copies: 0, lostVersion: 1 }]);
   });
 
+  test("the copies of chunks are counted with the newest map", async () => {
+    const { cluster, client } = await began(0);
+    await cluster.until(client.put("/chunked", someBytes(CHUNKED_BYTES, 97)));
+    const stat = await cluster.until(client.stat("/chunked"));
+    const other = await cluster.client("other");
+    await cluster.until(other.setQuorum({ n: 3, w: 3, r: 1, name: "", dryRun: false }));
+    cluster.runtime.advance(3_000);
+    expect(await cluster.until(client.chunkCopies(stat))).toBe(3);
+  });
+
   test("files that have the name of a directory are found", async () => {
     const { cluster, client } = await began(0);
     for (const path of ["/a", "/a-b", "/a/b", "/c", "/c/", "/d/e", "/d/e/f/g"]) {

@@ -3,20 +3,20 @@
  * chunks included. A file that looks bad is checked again a moment later, because a replica may just not have heard of the latest
  * write. Writes nothing.
  */
+import { backoffMs } from "../../base/backoff.ts";
 import { codeOf } from "../../base/errors.ts";
 import type { NodeNumber, Path } from "../../base/ids.ts";
 import { isMarker, markerOf } from "../../base/register-name.ts";
 import { sleep } from "../../base/sleep.ts";
 import { replicasOf } from "../../cluster/map.ts";
 import type { FileFacts, ThinFile } from "../../doctor/facts.ts";
-import { QUORUM_PATIENCE_MS } from "../../limits.ts";
+import { QUORUM_PATIENCE_MS, RETRY_BASE_MS, RETRY_MAX_MS } from "../../limits.ts";
 import { compareBallots, isAbsent, sameBallot } from "../../register/ballot.ts";
 import { confirmsOf } from "../../register/holdings.ts";
 import { decodeHeld } from "../../register/reader.ts";
 import { DOCTOR_FILES_IN_FLIGHT, DOCTOR_LOOK_AGAIN_MS } from "../../tool-limits.ts";
 import { chunkId } from "../../wire/extents.ts";
 import { type Held, type Version, Want } from "../../wire/messages.ts";
-import { beforeAskingAgain } from "../cluster/fresh-map.ts";
 import type { Listing } from "../files/listing.ts";
 import type { ReadPorts } from "../files/read.ts";
 
@@ -95,32 +95,20 @@ async function look(ports: ReadPorts, path: Path, live: ReadonlySet<NodeNumber>)
   return isLost ? { ...thin, lostVersion: current.version } : thin;
 }
 
-/** What the replicas that answer hold. If the partition has changed, they are asked again, so that no file is overlooked. */
+/** What the replicas that answer hold. */
 async function headsOf(ports: ReadPorts, path: Path, live: ReadonlySet<NodeNumber>) {
-  for (let tries = 0; ; tries += 1) {
+  return await withNewestMap(ports, async (answerOf) => {
     const configuration = await ports.holder.configurationOf(path);
     const replicas = replicasOf(configuration);
+    const request = { read: { path, want: Want.HEAD, version: 0 } };
     const held = new Map<NodeNumber, Held>();
-    let isStale = false;
     const ask = async (node: NodeNumber): Promise<void> => {
-      try {
-        const answer = await ports.peers.call(
-          node,
-          configuration,
-          { read: { path, want: Want.HEAD, version: 0 } },
-          QUORUM_PATIENCE_MS,
-        );
-        if (answer.held) held.set(node, answer.held);
-      } catch (error) {
-        if (codeOf(error) === undefined) throw error;
-        isStale ||= codeOf(error) === "CONFIGURATION_STALE";
-      }
+      const answer = await answerOf(ports.peers.call(node, configuration, request, QUORUM_PATIENCE_MS));
+      if (answer?.held) held.set(node, answer.held);
     };
     await Promise.all(replicas.filter((node) => live.has(node)).map(ask));
-    if (!isStale || tries === STALE_TRIES_MAX) return { held, n: replicas.length };
-    await ports.holder.refresh();
-    await beforeAskingAgain(ports, path, configuration, tries);
-  }
+    return { held, n: replicas.length };
+  });
 }
 
 /** Undefined if the replica holds nothing, or nothing readable: either way it has no copy. */
@@ -142,27 +130,24 @@ interface Stores {
 }
 
 /** Asks the stores of a version's chunks. Those that are not in `live` count as silent. */
-async function storesOf(
-  { holder: { map }, peers }: ReadPorts,
-  path: Path,
-  version: Version,
-  live?: ReadonlySet<NodeNumber>,
-): Promise<readonly Stores[]> {
-  const chunks = new Map<string, Stores>();
-  await Promise.all(
-    confirmsOf(map, path, version).map(async ({ node, confirm }) => {
-      const isAsked = live?.has(node) ?? true;
-      const answer = isAsked ? await operating(peers.session(node).call(0, { confirm }, QUORUM_PATIENCE_MS)) : undefined;
-      const missing = answer?.confirmed ? new Set(answer.confirmed.missing) : undefined;
-      for (const index of confirm.indexes) {
-        const chunk = chunkId(confirm.upload, index);
-        const stores = chunks.get(chunk) ?? { holding: [], lacking: [], silent: [] };
-        chunks.set(chunk, stores);
-        stores[missing === undefined ? "silent" : missing.has(index) ? "lacking" : "holding"].push(node);
-      }
-    }),
-  );
-  return [...chunks.values()];
+async function storesOf(ports: ReadPorts, path: Path, version: Version, live?: ReadonlySet<NodeNumber>): Promise<Stores[]> {
+  return await withNewestMap(ports, async (answerOf) => {
+    const chunks = new Map<string, Stores>();
+    await Promise.all(
+      confirmsOf(ports.holder.map, path, version).map(async ({ node, confirm }) => {
+        const isAsked = live?.has(node) ?? true;
+        const answer = isAsked ? await answerOf(ports.peers.session(node).call(0, { confirm }, QUORUM_PATIENCE_MS)) : undefined;
+        const missing = answer?.confirmed ? new Set(answer.confirmed.missing) : undefined;
+        for (const index of confirm.indexes) {
+          const chunk = chunkId(confirm.upload, index);
+          const stores = chunks.get(chunk) ?? { holding: [], lacking: [], silent: [] };
+          chunks.set(chunk, stores);
+          stores[missing === undefined ? "silent" : missing.has(index) ? "lacking" : "holding"].push(node);
+        }
+      }),
+    );
+    return [...chunks.values()];
+  });
 }
 
 /** Infinity if there are no chunks. */
@@ -176,12 +161,22 @@ export async function chunkCopies(ports: ReadPorts, path: Path, version: Version
   return chunks.length === 0 ? undefined : fewestCopies(chunks);
 }
 
-/** A node that does not answer, or uses another map, says nothing about the file. */
-async function operating<T>(called: Promise<T>): Promise<T | undefined> {
-  try {
-    return await called;
-  } catch (error) {
-    if (codeOf(error) === undefined) throw error;
-    return undefined;
+/** The answer to a call. Undefined if the node is silent or refuses. */
+type AnswerOf = <T>(called: Promise<T>) => Promise<T | undefined>;
+
+/** Runs a round of questions. If a node uses another map, the round is repeated, so that a rebalance hides no file. */
+async function withNewestMap<T>({ holder, runtime }: ReadPorts, round: (answerOf: AnswerOf) => Promise<T>): Promise<T> {
+  for (let tries = 0; ; tries += 1) {
+    let isStale = false;
+    const found = await round((called) =>
+      called.catch((error) => {
+        if (codeOf(error) === undefined) throw error;
+        isStale ||= codeOf(error) === "CONFIGURATION_STALE";
+        return undefined;
+      }),
+    );
+    if (!isStale || tries === STALE_TRIES_MAX) return found;
+    await sleep(runtime.timers, backoffMs(runtime.random, RETRY_BASE_MS, tries, RETRY_MAX_MS));
+    await holder.refresh();
   }
 }
