@@ -37,6 +37,16 @@ export function* archivedBelow({ older }: Head, below: number): Generator<number
   }
 }
 
+/** The number of the archived version at this place, the newest first. Undefined if there are not so many. */
+export function archivedAt({ older }: Head, index: number): number | undefined {
+  let left = index;
+  for (const [first, last] of pairs(older?.archived ?? []).toReversed()) {
+    if (last - left >= first) return last - left;
+    left -= Math.max(0, last - first + 1);
+  }
+  return undefined;
+}
+
 /** What a head says of versions that it does not hold. Undefined if there is nothing to say. */
 export function olderWith(current: number, last: number, archived: readonly number[], storedBytes: number): Older | undefined {
   if (archived.length > 0) return { last, archived, storedBytes: Math.max(0, storedBytes) };

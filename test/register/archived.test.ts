@@ -1,6 +1,7 @@
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import {
+  archivedAt,
   archivedBelow,
   archivedCount,
   archivedUpTo,
@@ -22,6 +23,7 @@ describe("the numbers of archived versions", () => {
         const left = added.filter((number) => !removed.includes(number)).sort((a, b) => b - a);
         const head = headWith(ranges);
         expect([...archivedBelow(head, below)]).toEqual(left.filter((number) => number < below));
+        for (let index = 0; index <= left.length; index += 1) expect(archivedAt(head, index)).toBe(left[index]);
         for (let number = 0; number <= 31; number += 1) expect(isArchived(head, number)).toBe(left.includes(number));
         expect([...archivedBelow(headWith(archivedUpTo(ranges, below)), 99)]).toEqual(left.filter((number) => number <= below));
       }),

@@ -12,7 +12,7 @@ import { isLocked } from "../../cluster/locks.ts";
 import type { NodeStore } from "../../datanode-ports.ts";
 import { GARBAGE_OWNERS_PER_SEC, OPERATION_BUDGET_MS, SCAN_PAGE_MAX } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
-import { archivedBelow, newestArchived } from "../../register/archived.ts";
+import { archivedAt, archivedCount, newestArchived } from "../../register/archived.ts";
 import { readableHead } from "../../wire/codec.ts";
 import type { Head, Version } from "../../wire/messages.ts";
 import { bucketOf } from "../coordinator/bucket-settings.ts";
@@ -119,13 +119,12 @@ export class LifecycleCollector {
     const { coordinator, runtime } = this.#parts;
     if (rule.discardAfterMs === undefined) return;
     const nowMs = runtime.clock.wallMs();
-    const archived = [...archivedBelow(head, Number.POSITIVE_INFINITY)];
-    const count = head.history.length + archived.length;
+    const count = head.history.length + archivedCount(head);
     /** The old version at this place, the newest first. */
     const at = async (index: number): Promise<Version | undefined> =>
       index < 0
         ? head.current
-        : (head.history[index] ?? (await coordinator.archive.factsOf(path, archived[index - head.history.length] ?? 0)));
+        : (head.history[index] ?? (await coordinator.archive.factsOf(path, archivedAt(head, index - head.history.length) ?? 0)));
     const mayGo = (old: Version) => concerns(rule, key, old) && !isLocked(old.headers, nowMs, false);
     let version = await at(count - 1);
     for (let index = count - 1; index >= Math.max(0, count - DISCARDED_MAX) && !this.rounds.isStopped; index -= 1) {
