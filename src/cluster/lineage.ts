@@ -77,17 +77,12 @@ export function withRun(runs: readonly Run[], id: string, from: number): readonl
 }
 
 /** The message for the operator of the refused process. `node`: the member as the map has it. */
-export function flawWords(node: Pick<Node, "number" | "grpc">, flaw: Flaw): string {
-  const anew = `with an empty data directory: it then joins as a new DataNode. After \`qdfs remove --dead ${nodeName(node.number)}\` it gets its files from the others`;
-  const snapshot =
-    "If all disks of the cluster came from a snapshot, put them back once more and start the SuperNode first, with --restored";
-  return `${reason(node, flaw, anew)}. ${snapshot}`;
-}
-
-function reason({ number, grpc }: Pick<Node, "number" | "grpc">, flaw: Flaw, anew: string): string {
+export function flawWords({ number, grpc }: Pick<Node, "number" | "grpc">, flaw: Flaw): string {
   const name = nodeName(number);
   const at = grpc === NO_ADDRESS ? "" : `, last at ${grpc}`;
-  return flaw === "copied"
-    ? `${name} is refused: this data directory is a copy or an old backup, and another process has been started as ${name} since${at}. If that one still runs, keep it. If it is lost, start this one ${anew}`
-    : `${name} is refused: this data directory was put back to an older copy. It lacks changes that ${name} has already confirmed. Put the newest directory back, or start this one ${anew}`;
+  const why =
+    flaw === "copied"
+      ? `is a copy or an old backup. Another process has been started as ${name} since${at}. Keep that one`
+      : `was put back to an older copy. It lacks changes that ${name} has confirmed. Put the newest directory back`;
+  return `${name} is refused: this data directory ${why}, or start with an empty data directory. See \`qdfs help recovery\``;
 }

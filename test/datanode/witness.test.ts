@@ -47,7 +47,7 @@ test("the commit count of an old process that wakes up does not affect the run t
   disks.heard(hello(ORIGINAL, COPY), 11);
   disks.heard(hello(ORIGINAL), 20); // from a session that began earlier
   expect(disks.met(hello(ORIGINAL, COPY, RESTARTED))).toBeUndefined();
-  expect(disks.met(hello(ORIGINAL))?.message).toContain("another process has been started as dn-2 since");
+  expect(disks.met(hello(ORIGINAL))?.message).toContain("Another process has been started as dn-2 since");
 });
 
 test("a DataNode that has moved may lack the last commits of its old process", () => {

@@ -28,7 +28,7 @@ export const TOPICS: readonly Topic[] = [
   },
   {
     name: "recovery",
-    summary: "what to do if the SuperNode's directory is lost, stolen or restored",
+    summary: "what to do if a data directory is lost, stolen, copied or restored",
     load: async () => (await import("./topics/recovery.ts")).recovery(),
   },
 ];

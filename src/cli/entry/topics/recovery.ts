@@ -1,4 +1,4 @@
-/** `qdfs help recovery`: for the operator of a SuperNode whose directory is lost, stolen or restored. */
+/** `qdfs help recovery`: for the operator of a server whose directory is lost, stolen or restored. */
 import { paragraphs } from "../help.ts";
 
 export function recovery(): string {
@@ -17,6 +17,10 @@ from their change logs. No file is lost.
 * Once started, a recovery must be finished, here or elsewhere. DataNodes that follow the new SuperNode ignore the old one,
   which raises an alarm about this.
 * After \`qdfs restore-backup\`, the first start does the same, without --recover-from.
+
+A DataNode is refused, because its directory is a copy or was put back to an older state: use the newest directory of that
+DataNode, if it still exists. Otherwise start it with an empty directory. It then joins as a new DataNode. Run
+\`qdfs remove --dead\` for the old one, and the new one gets its files from the others.
 
 All disks were restored from a snapshot, those of the SuperNode and of all DataNodes: start the SuperNode first, once with
 --restored. When it is ready, start the DataNodes. It compares all copies of every file, and reports how old the data is.
