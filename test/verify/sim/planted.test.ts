@@ -115,3 +115,9 @@ test("an edit still fits after its code was moved or formatted", () => {
   expect([...files.keys()]).toEqual([join(ROOT, "src/cluster/lineage.ts")]);
   expect([...files.values()][0]).toContain("planted: boolean {");
 });
+
+test("an edit still fits after names in its code were changed, and plants the new names", () => {
+  const find = "return earlier !== undefined && earlier.from < oldCount - (earlier.moved";
+  const edits = [{ file: "src/cluster/lineage.ts", find, replace: "return earlier.from > oldCount - (earlier.moved" }];
+  expect([...edited({ name: "x", wrong: "", edits }).values()][0]).toContain("return run.from > commits - (run.moved ?");
+});
