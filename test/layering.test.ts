@@ -99,6 +99,8 @@ const ASSEMBLIES = [
   "supernode/serve",
   "supernode/secure-start",
   "datanode/serve",
+  "datanode/secure-start",
+  "datanode/late-node",
 ].map((file) => `src/${file}.ts`);
 /** Parts that may use the real clock, timers and randomness. ASSEMBLIES may, too. */
 const WORLDLY = ["runtime", "transport", "storage", "console/page", "cli", "main.ts", "tools"];
@@ -217,7 +219,9 @@ describe("the parts of a server", () => {
     const body = code.slice(code.indexOf("export function assemble"));
     const parts = [...body.matchAll(/^ {2}const (\w+) = new /gm)];
     expect(parts.length).toBeGreaterThan(10);
-    const usedEarly = parts.filter(({ 1: name, index }) => new RegExp(`(?<![.\\w])${name}\\.`).test(body.slice(0, index)));
+    // Any mention counts, except as the name of a property or in a string.
+    const mention = (name = "") => new RegExp(`(?<![\\w"]|[^.]\\.)${name}(?![\\w:"])`);
+    const usedEarly = parts.filter(({ 1: name, index }) => mention(name).test(body.slice(0, index)));
     expect(usedEarly.map(([, name]) => name)).toEqual([]);
   });
 });
@@ -230,6 +234,9 @@ describe("what a DataNode should hold", () => {
       "src/datanode/reconciler/chunk-repair.ts",
       "src/datanode/reconciler/reconciler.ts",
     ]);
+    const stores = /\.putChunk\(|\.write\([^;]*\b(chunks|accepts)\s*[:,}]/;
+    const namers = sources.filter(({ file }) => /^src\/datanode\/(repair|migration|garbage)\//.test(file));
+    expect(namers.filter(({ code }) => stores.test(code)).map(({ file }) => file)).toEqual([]);
   });
 });
 

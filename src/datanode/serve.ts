@@ -1,24 +1,15 @@
 /** Runs a DataNode with real sockets and a real disk. */
 import { statfsSync } from "node:fs";
-import { type AuditOptions, pageOf } from "../access/audit-log.ts";
-import { credentialsOf, serverCredentials } from "../access/credentials.ts";
-import { noting } from "../access/deeds.ts";
-import { Gatekeeper } from "../access/gatekeeper.ts";
-import { keyFromSeed, keyIdOf, publicPartOf, type ServerKeys } from "../access/keys.ts";
+import type { AuditOptions } from "../access/audit-log.ts";
 import { countKeyOf } from "../access/signed-count.ts";
-import { type Token, tokenIn } from "../access/token.ts";
-import { codeOf, messageOf, QdfsError } from "../base/errors.ts";
-import { HeapCollector } from "../base/heap-collector.ts";
+import { tokenIn } from "../access/token.ts";
 import { nodeName } from "../base/ids.ts";
 import { VERSION } from "../base/version.ts";
-import { isOpen } from "../cluster/accounts.ts";
 import { FORMAT_LEVEL } from "../cluster/format-level.ts";
-import { flawOf } from "../cluster/lineage.ts";
-import { isNewerMap } from "../cluster/map.ts";
 import { firstSets } from "../cluster/snapshot.ts";
 import type { NodeStore } from "../datanode-ports.ts";
 import { DRAIN_MS } from "../limits.ts";
-import type { BulkHandler, Credentials, DiskWitness, LamportCounter, Runtime, SessionHandler } from "../ports.ts";
+import type { Runtime } from "../ports.ts";
 import { ownHostId } from "../runtime/host-id.ts";
 import { endProcess } from "../runtime/runtime.ts";
 import { type DataDir, openDataDir, requireIdentity } from "../storage/data-dir.ts";
@@ -26,22 +17,21 @@ import { DiskChunkFiles } from "../storage/datanode/chunk-files.ts";
 import { SqliteNodeStore } from "../storage/datanode/node-store.ts";
 import { openAuditLog } from "../storage/files/audit-files.ts";
 import type { KeyFiles } from "../storage/files/key-file.ts";
-import { readServerKeys, writeServerKeys } from "../storage/files/server-keys.ts";
 import { GrpcServer } from "../transport/grpc-server.ts";
 import { HttpBulkClient } from "../transport/http-bulk-client.ts";
 import { HttpControlDialer } from "../transport/http-control.ts";
-import { type HttpServerOptions, type PageHandler, portOf, startHttpServer } from "../transport/http-server.ts";
-import { askCertificate } from "../transport/introduction.ts";
-import { SessionBudget } from "../transport/session-budget.ts";
+import { type PageHandler, portOf, startHttpServer } from "../transport/http-server.ts";
 import { WebSocketSessionDialer } from "../transport/web-socket-session.ts";
 import { headCodec } from "../wire/codec.ts";
-import type { ClusterMap } from "../wire/messages.ts";
+import type { JoinRequest } from "../wire/membership-messages.ts";
 import { DataNode } from "./datanode.ts";
+import { LateNode } from "./late-node.ts";
 import { generationOf, lifeOf } from "./membership/adopted-map.ts";
-import { advised, enroll } from "./membership/enrollment.ts";
+import { advised } from "./membership/enrollment.ts";
 import { admit } from "./membership/joining.ts";
-import { knownSuperNodes, patiently, SuperNodes } from "./membership/supernodes.ts";
+import { knownSuperNodes, SuperNodes } from "./membership/supernodes.ts";
 import { beginRun } from "./replica/witness.ts";
+import { keysOf, requireOlder, Trust } from "./secure-start.ts";
 
 const NEWEST_AMONG = 100;
 
@@ -50,7 +40,7 @@ const RUN_DIGITS = 16;
 
 export interface DataNodeOptions {
   readonly host: string;
-  /** 0 chooses a free port, also below. */
+  /** For both ports, 0 picks a free one. */
   readonly port: number;
   readonly httpPort: number;
   /** HOST:PORT at which other nodes reach this one. Undefined: the address on which it listens. */
@@ -81,7 +71,7 @@ export interface DataNodeOptions {
 
 export interface ServedDataNode {
   readonly id: string;
-  /** The address on which it listens, also below. */
+  /** The two addresses on which it listens. */
   readonly grpc: string;
   readonly http: string;
   readonly dataDir: string;
@@ -108,44 +98,15 @@ export async function serveDataNode(options: DataNodeOptions): Promise<ServedDat
     const files = DiskChunkFiles.open(dataDir.path, key);
 
     const token = tokenIn(options.supernodes);
-    const given = token?.addresses ?? options.supernodes;
-    const stored = store.facts.map;
-    // When a secure cluster is made open, its DataNodes keep their keys until they get a token again.
-    const isOpenNow = token === undefined && stored !== undefined && isOpen(stored);
-    const keys = isOpenNow ? undefined : await keysOf(runtime, token, dataDir);
+    const keys = await keysOf(runtime, token, dataDir, store.facts.map);
     const audit = openAuditLog(runtime, dataDir, keys?.server, options.audit);
     undo.push(() => audit?.close());
-    const gate = keys && new Gatekeeper(keys, runtime.clock, audit);
-    const credentials = keys && serverCredentials(keys, () => gate?.isMixed ?? false);
-    const know = (map: ClusterMap): void => {
-      gate?.know(map);
-      credentials?.know(map);
-    };
-    // Somebody with the former key of the cluster may have forged the map before this DataNode got new ones.
-    const isGenuine = stored !== undefined && isAccepted(stored, credentials);
-    if (stored !== undefined && isGenuine) know(stored);
+    const trust = new Trust(runtime, keys, audit);
+    const { gate, credentials } = trust;
+    const doubted = store.facts.map && !trust.knowIfSigned(store.facts.map) ? store.facts.map : undefined;
 
-    const collector = new HeapCollector(runtime.clock, () => Bun.gc(true));
-    const late = new LateNode(collector);
-    const services: Required<Pick<HttpServerOptions, "sessions" | "control">> = {
-      sessions: {
-        handler: late,
-        hello: () => late.served().greeting(),
-        counter: late,
-        disks: late,
-        budget: new SessionBudget((sizeBytes) => collector.moved(sizeBytes)),
-      },
-      control: {
-        getMap: async () => await late.served().getMap(),
-        follow: async (request) => await late.served().follow(request),
-        // Both are also asked for their progress, again and again.
-        scrub: (request, caller) =>
-          noting(caller, request.start ? { what: "scrub" } : undefined, async () => await late.served().scrub(request)),
-        repair: (request, caller) =>
-          noting(caller, request.since === 0 ? { what: "repair" } : undefined, async () => await late.served().repair(request)),
-        audit: (request, caller) => pageOf(audit, request, caller),
-      },
-    };
+    const late = new LateNode(runtime);
+    const services = late.services(audit);
     const { host, httpPort, page } = options;
     const metrics = () => late.served().metrics();
     const ownCluster = () => dataDir.identity.clusterId;
@@ -158,33 +119,11 @@ export async function serveDataNode(options: DataNodeOptions): Promise<ServedDat
     undo.push(() => grpc.stop());
 
     const known = knownSuperNodes(store);
-    const asked = options.isGuess && known.length > 0 ? [] : given;
+    const asked = options.isGuess && known.length > 0 ? [] : (token?.addresses ?? options.supernodes);
     const supernodes = new SuperNodes(new HttpControlDialer(runtime, credentials), asked, known);
-    const { clusterId, node: number, diskId } = dataDir.identity;
-    const { zone, weight, capacityBytes, hostId = ownHostId() } = options;
+    if (doubted !== undefined) await requireOlder(doubted, runtime, supernodes, dataDir.path);
     const addresses = { grpc: options.advertise ?? grpcAddress, http: options.advertiseHttp ?? http.address };
-    if (stored !== undefined && !isGenuine) await requireOlder(stored, runtime, supernodes, dataDir.path);
-    const mapGeneration = generationOf(store.facts.map, store.facts.followed);
-    const life = lifeOf(store.facts.map, store.facts.followed);
-    const joined = {
-      clusterId,
-      number,
-      diskId,
-      ...addresses,
-      zone,
-      hostId,
-      weight,
-      capacityBytes,
-      version: VERSION,
-      format: FORMAT_LEVEL,
-      mapGeneration,
-      mapVersion: store.facts.map?.version ?? 0,
-      replicas: firstSets(store.facts.map),
-      life,
-      runs,
-      alone: dataDir.isAlone,
-      writtenAtMs: newestFileMs(store),
-    };
+    const joined = { ...joinRequestOf(options, dataDir, store), ...addresses, runs };
     const admission = await admit(runtime, supernodes, {
       request: joined,
       store,
@@ -212,12 +151,12 @@ export async function serveDataNode(options: DataNodeOptions): Promise<ServedDat
       strangers: () => gate?.strangers ?? [],
       onFatal: (error) => endProcess(advised(error)),
       onMap: (map) => {
-        know(map);
+        trust.know(map);
         http.recheck();
         grpc.recheck();
       },
     });
-    if (isAccepted(admission, credentials)) know(admission);
+    trust.knowIfSigned(admission);
     await node.open();
     await node.adopt(admission);
     await node.enter();
@@ -244,68 +183,32 @@ export async function serveDataNode(options: DataNodeOptions): Promise<ServedDat
   }
 }
 
-/**
- * The keys of this DataNode; undefined: the cluster is open. With a token that it has not used yet, it asks for new ones. It gets
- * them if it has none, or if its old ones were revoked, or if the whole cluster has new ones.
- */
-async function keysOf(runtime: Runtime, token: Token | undefined, dataDir: DataDir): Promise<ServerKeys | undefined> {
-  const known = readServerKeys(dataDir);
-  if (token === undefined || known?.tokens?.includes(idOf(token))) return known;
-  try {
-    return await newKeys(runtime, token, dataDir, known);
-  } catch (error) {
-    if (codeOf(error) === "WRONG_CLUSTER")
-      throw new QdfsError("ACCESS_DENIED", `the token is for another cluster than the data in ${dataDir.path}`);
-    if (known === undefined || codeOf(error) === undefined) throw error;
-    runtime.log.info("this DataNode keeps its keys", { why: messageOf(error) });
-    return known;
-  }
-}
-
-/** Enrolls a DataNode of a secure cluster, and stores its keys. One that has keys does not wait for a SuperNode. */
-async function newKeys(runtime: Runtime, token: Token, dataDir: DataDir, known: ServerKeys | undefined): Promise<ServerKeys> {
-  const ca = await askCertificate(runtime, token);
-  const control = new HttpControlDialer(runtime, credentialsOf(ca, keyFromSeed(token.seed)));
-  const supernodes = new SuperNodes(control, token.addresses, []);
-  try {
-    const enrolled = await enroll(runtime, supernodes, dataDir.identity, known === undefined);
-    const keys = { ...enrolled, ca, tokens: [...(known?.tokens ?? []), idOf(token)] };
-    writeServerKeys(dataDir, keys);
-    return keys;
-  } finally {
-    supernodes.close();
-  }
-}
-
-/** Whether the SuperNode has signed this map, if the cluster is secure. */
-function isAccepted(map: ClusterMap, credentials: Credentials | undefined): boolean {
-  try {
-    credentials?.checkMap(map);
-    return true;
-  } catch (error) {
-    if (codeOf(error) !== "BAD_REQUEST") throw error;
-    return false;
-  }
-}
-
-/**
- * Somebody with old keys of the cluster may have forged the stored map, before this DataNode got new ones. Then it would ignore
- * all genuine maps.
- * @throws QdfsError DISK_REFUSED
- */
-async function requireOlder(stored: ClusterMap, runtime: Runtime, supernodes: SuperNodes, path: string): Promise<void> {
-  const { map } = await patiently(runtime, supernodes, (supernode) => supernode.getMap());
-  const end = { run: lifeOf(stored, undefined), commits: stored.version };
-  const isOlder = isNewerMap(map, stored) && (map.generation > stored.generation || flawOf(end, map.lives ?? []) === undefined);
-  if (isOlder) return;
-  throw new QdfsError(
-    "DISK_REFUSED",
-    `somebody who had old keys of this cluster has forged the cluster map in ${path}. Start with an empty directory, as a new DataNode`,
-  );
-}
-
-function idOf({ seed }: Token): string {
-  return keyIdOf(publicPartOf(keyFromSeed(seed)));
+/** What the options and the disk say about this DataNode. */
+function joinRequestOf(
+  options: DataNodeOptions,
+  dataDir: DataDir,
+  store: NodeStore,
+): Omit<JoinRequest, "grpc" | "http" | "runs"> {
+  const { clusterId, node: number, diskId } = dataDir.identity;
+  const { zone, weight, capacityBytes, hostId = ownHostId() } = options;
+  const { map, followed } = store.facts;
+  return {
+    clusterId,
+    number,
+    diskId,
+    zone,
+    hostId,
+    weight,
+    capacityBytes,
+    version: VERSION,
+    format: FORMAT_LEVEL,
+    mapGeneration: generationOf(map, followed),
+    mapVersion: map?.version ?? 0,
+    replicas: firstSets(map),
+    life: lifeOf(map, followed),
+    alone: dataDir.isAlone,
+    writtenAtMs: newestFileMs(store),
+  };
 }
 
 /** When the newest file was written. Repairs also log older ones, so this looks at the last NEWEST_AMONG changes. */
@@ -317,90 +220,4 @@ function newestFileMs(store: NodeStore): number {
 function diskSize(path: string): number {
   const { blocks, bsize } = statfsSync(path);
   return blocks * bsize;
-}
-
-/**
- * Stands in for the node until it exists. The servers must listen first, because their addresses are part of the request to join.
- * Until then, calls are refused.
- */
-class LateNode implements SessionHandler, LamportCounter, DiskWitness {
-  #node: DataNode | undefined;
-  readonly #collector: HeapCollector;
-
-  constructor(collector: HeapCollector) {
-    this.#collector = collector;
-  }
-
-  serve(node: DataNode): void {
-    this.#node = node;
-  }
-
-  served(): DataNode {
-    if (this.#node === undefined)
-      throw new QdfsError("CLUSTER_WAITING", "this DataNode is waiting to be admitted to its cluster");
-    return this.#node;
-  }
-
-  current(): number {
-    return this.#node?.counter.current() ?? 0;
-  }
-
-  observe(counter: number): void {
-    this.#node?.counter.observe(counter);
-  }
-
-  hello(...[hello]: Parameters<SessionHandler["hello"]>): void {
-    this.served().hello(hello);
-  }
-
-  end(error: unknown): void {
-    if (this.#node === undefined) endProcess(error);
-    else this.#node.end(error);
-  }
-
-  commits(): number {
-    return this.#node?.disks.commits() ?? 0;
-  }
-
-  signedCommits(): string | undefined {
-    return this.#node?.disks.signedCommits();
-  }
-
-  met(...[hello]: Parameters<DiskWitness["met"]>): QdfsError | undefined {
-    return this.served().disks.met(hello);
-  }
-
-  heard(...heard: Parameters<DiskWitness["heard"]>): void {
-    this.served().disks.heard(...heard);
-  }
-
-  refused(...refused: Parameters<DiskWitness["refused"]>): void {
-    this.served().disks.refused(...refused);
-  }
-
-  request(...asked: Parameters<SessionHandler["request"]>): void {
-    this.served().request(...asked);
-  }
-
-  chosen(...[hint]: Parameters<SessionHandler["chosen"]>): void {
-    this.served().chosen(hint);
-  }
-
-  async *#counted(body: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-    for await (const piece of body) {
-      yield piece;
-      this.#collector.moved(piece.length);
-    }
-  }
-
-  readonly bulk: BulkHandler = {
-    putChunk: async (chunk, owner, body, checksum) =>
-      await this.served().chunks.putChunk(chunk, owner, this.#counted(body), checksum),
-    openChunk: async (chunk) => {
-      const opened = await this.served().chunks.openChunk(chunk);
-      if (opened && !(opened.blob instanceof Blob)) this.#collector.moved(opened.sizeBytes); // it will be decrypted in memory
-      return opened;
-    },
-    reportChunk: async (chunk) => await this.served().chunks.reportChunk(chunk),
-  };
 }

@@ -1,0 +1,118 @@
+/**
+ * Stands in for the node until it exists. The servers must listen first, because their addresses are part of the request to join.
+ * Until then, calls are refused.
+ */
+import { type AuditLog, pageOf } from "../access/audit-log.ts";
+import { noting } from "../access/deeds.ts";
+import { QdfsError } from "../base/errors.ts";
+import { HeapCollector } from "../base/heap-collector.ts";
+import type { BulkHandler, DiskWitness, LamportCounter, Runtime, SessionHandler } from "../ports.ts";
+import { endProcess } from "../runtime/runtime.ts";
+import type { HttpServerOptions } from "../transport/http-server.ts";
+import { SessionBudget } from "../transport/session-budget.ts";
+import type { DataNode } from "./datanode.ts";
+
+export class LateNode implements SessionHandler, LamportCounter, DiskWitness {
+  #node: DataNode | undefined;
+  readonly #collector: HeapCollector;
+
+  constructor({ clock }: Runtime) {
+    this.#collector = new HeapCollector(clock, () => Bun.gc(true));
+  }
+
+  /** What both servers of a DataNode offer. */
+  services(audit: AuditLog | undefined): Required<Pick<HttpServerOptions, "sessions" | "control">> {
+    return {
+      sessions: {
+        handler: this,
+        hello: () => this.served().greeting(),
+        counter: this,
+        disks: this,
+        budget: new SessionBudget((sizeBytes) => this.#collector.moved(sizeBytes)),
+      },
+      control: {
+        getMap: async () => await this.served().getMap(),
+        follow: async (request) => await this.served().follow(request),
+        // Both are also asked for their progress, again and again.
+        scrub: (request, caller) =>
+          noting(caller, request.start ? { what: "scrub" } : undefined, async () => await this.served().scrub(request)),
+        repair: (request, caller) =>
+          noting(caller, request.since === 0 ? { what: "repair" } : undefined, async () => await this.served().repair(request)),
+        audit: (request, caller) => pageOf(audit, request, caller),
+      },
+    };
+  }
+
+  serve(node: DataNode): void {
+    this.#node = node;
+  }
+
+  served(): DataNode {
+    if (this.#node === undefined)
+      throw new QdfsError("CLUSTER_WAITING", "this DataNode is waiting to be admitted to its cluster");
+    return this.#node;
+  }
+
+  current(): number {
+    return this.#node?.counter.current() ?? 0;
+  }
+
+  observe(counter: number): void {
+    this.#node?.counter.observe(counter);
+  }
+
+  hello(...[hello]: Parameters<SessionHandler["hello"]>): void {
+    this.served().hello(hello);
+  }
+
+  end(error: unknown): void {
+    if (this.#node === undefined) endProcess(error);
+    else this.#node.end(error);
+  }
+
+  commits(): number {
+    return this.#node?.disks.commits() ?? 0;
+  }
+
+  signedCommits(): string | undefined {
+    return this.#node?.disks.signedCommits();
+  }
+
+  met(...[hello]: Parameters<DiskWitness["met"]>): QdfsError | undefined {
+    return this.served().disks.met(hello);
+  }
+
+  heard(...heard: Parameters<DiskWitness["heard"]>): void {
+    this.served().disks.heard(...heard);
+  }
+
+  refused(...refused: Parameters<DiskWitness["refused"]>): void {
+    this.served().disks.refused(...refused);
+  }
+
+  request(...asked: Parameters<SessionHandler["request"]>): void {
+    this.served().request(...asked);
+  }
+
+  chosen(...[hint]: Parameters<SessionHandler["chosen"]>): void {
+    this.served().chosen(hint);
+  }
+
+  async *#counted(body: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+    for await (const piece of body) {
+      yield piece;
+      this.#collector.moved(piece.length);
+    }
+  }
+
+  readonly bulk: BulkHandler = {
+    putChunk: async (chunk, owner, body, checksum) =>
+      await this.served().chunks.putChunk(chunk, owner, this.#counted(body), checksum),
+    openChunk: async (chunk) => {
+      const opened = await this.served().chunks.openChunk(chunk);
+      if (opened && !(opened.blob instanceof Blob)) this.#collector.moved(opened.sizeBytes); // it will be decrypted in memory
+      return opened;
+    },
+    reportChunk: async (chunk) => await this.served().chunks.reportChunk(chunk),
+  };
+}

@@ -1,0 +1,107 @@
+/** What a DataNode of a secure cluster needs before it listens: its keys, and a stored map that nobody has forged. */
+import type { AuditLog } from "../access/audit-log.ts";
+import { credentialsOf, serverCredentials } from "../access/credentials.ts";
+import { Gatekeeper } from "../access/gatekeeper.ts";
+import { keyFromSeed, keyIdOf, publicPartOf, type ServerKeys } from "../access/keys.ts";
+import type { Token } from "../access/token.ts";
+import { codeOf, messageOf, QdfsError } from "../base/errors.ts";
+import { isOpen } from "../cluster/accounts.ts";
+import { flawOf } from "../cluster/lineage.ts";
+import { isNewerMap } from "../cluster/map.ts";
+import type { Runtime } from "../ports.ts";
+import type { DataDir } from "../storage/data-dir.ts";
+import { readServerKeys, writeServerKeys } from "../storage/files/server-keys.ts";
+import { HttpControlDialer } from "../transport/http-control.ts";
+import { askCertificate } from "../transport/introduction.ts";
+import type { ClusterMap } from "../wire/messages.ts";
+import { lifeOf } from "./membership/adopted-map.ts";
+import { enroll } from "./membership/enrollment.ts";
+import { patiently, SuperNodes } from "./membership/supernodes.ts";
+
+/**
+ * The keys of this DataNode; undefined: the cluster is open. With a token that it has not used yet, it asks for new ones. It gets
+ * them if it has none, or if its old ones were revoked, or if the whole cluster has new ones.
+ */
+export async function keysOf(
+  runtime: Runtime,
+  token: Token | undefined,
+  dataDir: DataDir,
+  stored: ClusterMap | undefined,
+): Promise<ServerKeys | undefined> {
+  // When a secure cluster is made open, its DataNodes keep their keys until they get a token again.
+  if (token === undefined && stored !== undefined && isOpen(stored)) return undefined;
+  const known = readServerKeys(dataDir);
+  if (token === undefined || known?.tokens?.includes(idOf(token))) return known;
+  try {
+    return await newKeys(runtime, token, dataDir, known);
+  } catch (error) {
+    if (codeOf(error) === "WRONG_CLUSTER")
+      throw new QdfsError("ACCESS_DENIED", `the token is for another cluster than the data in ${dataDir.path}`);
+    if (known === undefined || codeOf(error) === undefined) throw error;
+    runtime.log.info("this DataNode keeps its keys", { why: messageOf(error) });
+    return known;
+  }
+}
+
+/** Enrolls a DataNode of a secure cluster, and stores its keys. One that has keys does not wait for a SuperNode. */
+async function newKeys(runtime: Runtime, token: Token, dataDir: DataDir, known: ServerKeys | undefined): Promise<ServerKeys> {
+  const ca = await askCertificate(runtime, token);
+  const control = new HttpControlDialer(runtime, credentialsOf(ca, keyFromSeed(token.seed)));
+  const supernodes = new SuperNodes(control, token.addresses, []);
+  try {
+    const enrolled = await enroll(runtime, supernodes, dataDir.identity, known === undefined);
+    const keys = { ...enrolled, ca, tokens: [...(known?.tokens ?? []), idOf(token)] };
+    writeServerKeys(dataDir, keys);
+    return keys;
+  } finally {
+    supernodes.close();
+  }
+}
+
+/** Whom this DataNode lets in, and how it proves itself to others. Both depend on the map. An open cluster has neither. */
+export class Trust {
+  readonly gate: Gatekeeper | undefined;
+  readonly credentials: ReturnType<typeof serverCredentials> | undefined;
+
+  constructor(runtime: Runtime, keys: ServerKeys | undefined, audit: AuditLog | undefined) {
+    this.gate = keys && new Gatekeeper(keys, runtime.clock, audit);
+    this.credentials = keys && serverCredentials(keys, () => this.gate?.isMixed ?? false);
+  }
+
+  know(map: ClusterMap): void {
+    this.gate?.know(map);
+    this.credentials?.know(map);
+  }
+
+  /** False if the cluster is secure and its SuperNode has not signed this map. */
+  knowIfSigned(map: ClusterMap): boolean {
+    try {
+      this.credentials?.checkMap(map);
+    } catch (error) {
+      if (codeOf(error) !== "BAD_REQUEST") throw error;
+      return false;
+    }
+    this.know(map);
+    return true;
+  }
+}
+
+/**
+ * Somebody with old keys of the cluster may have forged the stored map, before this DataNode got new ones. Then it would ignore
+ * all genuine maps.
+ * @throws QdfsError DISK_REFUSED
+ */
+export async function requireOlder(stored: ClusterMap, runtime: Runtime, supernodes: SuperNodes, path: string): Promise<void> {
+  const { map } = await patiently(runtime, supernodes, (supernode) => supernode.getMap());
+  const end = { run: lifeOf(stored, undefined), commits: stored.version };
+  const isOlder = isNewerMap(map, stored) && (map.generation > stored.generation || flawOf(end, map.lives ?? []) === undefined);
+  if (isOlder) return;
+  throw new QdfsError(
+    "DISK_REFUSED",
+    `somebody who had old keys of this cluster has forged the cluster map in ${path}. Start with an empty directory, as a new DataNode`,
+  );
+}
+
+function idOf({ seed }: Token): string {
+  return keyIdOf(publicPartOf(keyFromSeed(seed)));
+}
