@@ -244,7 +244,7 @@ export const CLOSE_PATIENCE_MS = 1_000;
 export const REACH_CLUSTER_MS = 4_500;
 /** How long a client that has the map looks for a SuperNode. A live one answers a listing within LISTING_WAIT_MS. */
 export const REACH_SUPERNODE_MS = 4_300;
-/** Of gRPC connections: time between pings, and how long to wait for the answer before the connection is closed. */
+/** The time between pings on a gRPC connection, and how long to wait for the answer before it is closed. */
 export const KEEPALIVE_MS = 10_000;
 export const KEEPALIVE_TIMEOUT_MS = 5_000;
 /** Control calls in progress on one gRPC connection. Further ones wait. */

@@ -348,7 +348,7 @@ export interface SuperNodeApi extends ClusterApi {
   /** Adds or replaces the account of a person or a service. */
   addAccount(request: AddAccountRequest): Promise<AccountReply>;
   removeAccount(request: RemoveAccountRequest): Promise<AccountReply>;
-  /** With what an S3 gateway checks signatures. */
+  /** The secrets that an S3 gateway needs to verify signatures. */
   signingKeys(request: SigningKeysRequest): Promise<SigningKeysReply>;
   /** Decides whether callers must prove who they are. */
   setSecurity(request: SetSecurityRequest): Promise<Record<string, never>>;

@@ -48,7 +48,7 @@ export interface EventStore {
    * @throws QdfsError STORAGE_FULL …
    */
   add(event: Omit<ClusterEvent, "serial">): Promise<void>;
-  /** Of the newest EVENTS_KEPT_MAX, those that are asked for; the oldest first. */
+  /** The matching events among the newest EVENTS_KEPT_MAX, the oldest first. */
   find(request: EventsRequest): readonly ClusterEvent[];
   close(): void;
 }

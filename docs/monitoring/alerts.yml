@@ -43,7 +43,7 @@ groups:
         expr: qdfs_alarms{kind="forged"} > 0
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} was given a forged cluster map: somebody has probably broken into a DataNode"
+          summary: "{{ $labels.instance }} was given a forged cluster map: a DataNode is probably compromised"
           description: "Run: qdfs doctor"
       - alert: QdfsFailedOperations
         # Clients try again for some seconds, so they have not seen all of these errors.

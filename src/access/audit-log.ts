@@ -99,7 +99,7 @@ export class AuditLog {
 
   /** Notes how far the log of another server has come. From then on, nobody can rewrite it unseen. */
   anchor(server: string, seal: Seal): void {
-    if (!HASH.test(seal.hash)) return; // with a long one, a DataNode that was broken into could drive out older lines
+    if (!HASH.test(seal.hash)) return; // with a long one, a compromised DataNode could drive out older lines
     const nowMs = this.#parts.runtime.clock.monotonicMs();
     const last = this.#anchored.get(server);
     if (seal.batch === (last?.batch ?? 0) || nowMs - (last?.atMs ?? Number.NEGATIVE_INFINITY) < ANCHOR_MS) return;

@@ -16,7 +16,7 @@ const FILES_OF_LINE = 100;
 
 /** Somebody who does one thing from one address. */
 interface Reader {
-  /** Of the first read. */
+  /** The time of the first read. */
   readonly time: string;
   readonly fields: { readonly who: string; readonly from: string; readonly what: string };
   readonly times: Map<Path | undefined, { count: number }>;

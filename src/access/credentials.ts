@@ -28,7 +28,7 @@ interface Former {
   readonly keyIds: ReadonlySet<string>;
 }
 
-/** Of a client, or of a newcomer. `ca`: the certificate of the cluster, in PEM. */
+/** The credentials of a client, or of a newcomer. `ca`: the certificate of the cluster, in PEM. */
 export function credentialsOf(
   ca: string,
   key: KeyObject,

@@ -67,7 +67,7 @@ export function pemOf(key: KeyObject): string {
   return key.export({ type: "pkcs8", format: "pem" }).toString();
 }
 
-/** Of a private key, or the key in a certificate (PEM). */
+/** The public part of a private key, or of the key in a certificate (PEM). */
 export function publicPartOf(key: KeyObject | string): Buffer {
   return createPublicKey(key).export({ format: "der", type: "spki" });
 }

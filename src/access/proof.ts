@@ -1,6 +1,6 @@
 /**
  * The header with which a caller proves who it is: `authorization: qdfs KEY.SIGNATURE`. The signature covers the name of the
- * server that TLS has verified. So a server that was broken into can use what it receives only against itself. The header is the
+ * server that TLS has verified. So a compromised server can use what it receives only against itself. The header is the
  * same for every request to a server, and needs no clock. A server verifies it once and then remembers it.
  */
 import type { KeyObject } from "node:crypto";

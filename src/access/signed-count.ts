@@ -1,7 +1,7 @@
 /**
  * Proves that a disk was copied or put back to an older state (P33, P34). Each DataNode of a secure cluster signs its commit
  * count now and then, and the others keep the latest one. If they refuse its disk later, they show it. So the refused DataNode
- * sees by its own signature that they are right, and nobody who was broken into can end another DataNode.
+ * sees by its own signature that they are right, and a compromised DataNode cannot end another one.
  */
 import { createPrivateKey } from "node:crypto";
 import type { HeardDisk } from "../wire/lineage-messages.ts";

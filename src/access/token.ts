@@ -17,7 +17,7 @@ export interface Token {
   readonly addresses: readonly string[];
 }
 
-/** Of the cluster key. `ca`: the cluster's certificate in PEM. */
+/** The fingerprint of the cluster key. `ca`: the cluster's certificate in PEM. */
 export function fingerprintOf(ca: string): Buffer {
   return createHash("sha256").update(publicPartOf(ca)).digest().subarray(0, FINGERPRINT_BYTES);
 }

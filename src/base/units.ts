@@ -67,7 +67,7 @@ export function parseCount(text: string, flag: string, min: number, max: number 
   throw new QdfsError("BAD_USAGE", `${flag} takes a whole number ${bounds}, not ${JSON.stringify(text)}`, { flag, value: text });
 }
 
-/** Of a name in the DNS. */
+/** The longest name that the DNS allows. */
 const HOST_CHARS_MAX = 253;
 
 export interface HostPort {

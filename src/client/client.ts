@@ -287,7 +287,7 @@ export class Client implements FileClient {
     return (await this.#ports.superNodes.call((server) => server.addAccount({ account, secretKey }))).account;
   }
 
-  /** With what an S3 gateway checks signatures. Only for gateways. @throws QdfsError CLUSTER_UNREACHABLE, ACCESS_DENIED */
+  /** The secrets for verifying S3 signatures. Only gateways get them. @throws QdfsError CLUSTER_UNREACHABLE, ACCESS_DENIED */
   async signingKeys(timeoutMs?: number): Promise<readonly SigningKey[]> {
     return (await this.#ports.superNodes.call((server) => server.signingKeys({}), timeoutMs)).entries;
   }

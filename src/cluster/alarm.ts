@@ -15,7 +15,7 @@ export const ALARM_KINDS = {
   "scrub-late": "data was not verified within the scrub period",
   audit: "the audit log cannot be written",
   refused: "its disk is refused, because it is a copy or lacks changes",
-  forged: "another DataNode invents cluster maps, so somebody has probably broken into it",
+  forged: "another DataNode invents cluster maps, so it is probably compromised",
   /** Raised by the SuperNode about a DataNode. */
   suspect: "heartbeats are late",
   down: "no heartbeats arrive",

@@ -28,7 +28,7 @@ export interface LifecycleRule {
   readonly expireMarkers?: boolean;
   /** Discard old versions this long after they were replaced. */
   readonly discardAfterMs?: number;
-  /** But always keep so many of them. */
+  /** But always keep this many of them. */
   readonly keepOld?: number;
   /** Abort multipart uploads this long after they began. */
   readonly abortAfterMs?: number;

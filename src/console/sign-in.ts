@@ -15,7 +15,7 @@ export class SignIn {
   readonly key: string;
   readonly #session: string;
   readonly #clock: Clock;
-  /** Of the session; undefined: the link was not used yet. */
+  /** When the session ends; undefined: the link was not used yet. */
   #untilMs: number | undefined;
 
   constructor(random: Random, clock: Clock) {

@@ -16,7 +16,6 @@ import type { ClusterMap, Hello } from "../wire/messages.ts";
 import { ChunkStore } from "./chunks/chunk-store.ts";
 import { Coordinator } from "./coordinator/coordinator.ts";
 import { Dispatcher } from "./dispatcher.ts";
-import { Entering } from "./entering.ts";
 import { GarbageCollector } from "./garbage/garbage-collector.ts";
 import { Alarms } from "./health/alarms.ts";
 import { CopyFaults } from "./health/copy-faults.ts";
@@ -37,6 +36,7 @@ import { Repairs } from "./repair/repairs.ts";
 import { ChangeLog } from "./replica/change-log.ts";
 import { Replica } from "./replica/replica.ts";
 import { Witness } from "./replica/witness.ts";
+import { Startup } from "./startup.ts";
 
 export interface DataNodeParts {
   readonly runtime: Runtime;
@@ -96,14 +96,14 @@ export function assemble(given: DataNodeParts): Assembled {
     follow: (claim) => node.replica.write({ followed: claim }),
     submit: (body, reply) => node.dispatcher.own(body, reply),
     report: (wasHeard) => node.metrics.report(node.housekeeping.freeBytes, wasHeard),
-    end: (error) => node.entering.end(error),
+    end: (error) => node.startup.end(error),
   };
   const node: Assembled = withServices(withUpkeep(withRegisters(given, upward)));
   node.maps.onBehind(() => node.mapRefresh.seek());
   node.maps.onDisplaced(upward.end);
   node.maps.onForged((from) => {
     const name = nodeName(from);
-    node.alarms.raise("forged", name, `${name} has sent a forged cluster map. Somebody has probably broken into it`);
+    node.alarms.raise("forged", name, `${name} has sent a forged cluster map. It is probably compromised`);
   });
   return node;
 }
@@ -161,6 +161,6 @@ function withServices(node: ReturnType<typeof withUpkeep>) {
     dispatcher,
     housekeeping: new Housekeeping(node),
     metrics: new NodeMetrics({ ...node, dispatcher }),
-    entering: new Entering({ ...node, catchUp: repairs.catchUp }),
+    startup: new Startup({ ...node, catchUp: repairs.catchUp }),
   };
 }

@@ -36,7 +36,7 @@ export function ballotFlaw({ prepare, accept }: Request, { address, node }: Call
 }
 
 /**
- * A DataNode of a secure cluster changes only partitions of which it is a replica. So one that was broken into cannot change the
+ * A DataNode of a secure cluster changes only partitions of which it is a replica. So a compromised one cannot change the
  * others. Undefined: the caller does not.
  */
 export function outsiderFlaw(request: Request, { node, grant }: Caller, map: ClusterMap): QdfsError | undefined {

@@ -51,7 +51,7 @@ export class DataNode implements SessionHandler, DataNodeApi {
 
   /** Call this before requests are accepted. @throws QdfsError DISK_REFUSED */
   enter(): Promise<void> {
-    return this.#parts.entering.enter();
+    return this.#parts.startup.enter();
   }
 
   /** Starts heartbeats, housekeeping and catching up. */
@@ -72,7 +72,7 @@ export class DataNode implements SessionHandler, DataNodeApi {
 
   /** Ends the process, because its disk is refused or something is broken. */
   end(error: unknown): void {
-    this.#parts.entering.end(error);
+    this.#parts.startup.end(error);
   }
 
   /** Adopts a newer map from any source. */

@@ -46,7 +46,7 @@ export class Housekeeping {
     this.#freeBytes = parts.files.freeBytes();
   }
 
-  /** Of the disk. */
+  /** The free space of the disk. */
   get freeBytes(): number {
     return this.#freeBytes;
   }

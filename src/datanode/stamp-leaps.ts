@@ -4,7 +4,7 @@
  *
  * A stamp is a counter that the client has heard from another DataNode. That one can be further ahead, because its counter rises
  * by CEILING_STEP with each restart. Then the client tries again with the counter of this DataNode. It also does so if it has
- * heard a wrong counter from somebody who was broken into.
+ * heard a wrong counter from a compromised node.
  */
 import { QdfsError } from "../base/errors.ts";
 import { CEILING_STEP } from "../limits.ts";

@@ -206,7 +206,7 @@ function replacement(map: ClusterMap, name: string): string {
   return addition(map, `with an empty directory, in place of ${name}: it gets its files from the others`);
 }
 
-/** Commands that give up these DataNodes for good. This needs a SuperNode, and is refused while fewer than n others are up. */
+/** Commands that give up these DataNodes for good. This needs a SuperNode, and is refused while fewer than N others are up. */
 export function giveUpHints({ map, status }: Facts, away: readonly NodeNumber[]): readonly string[] {
   if (status === undefined) return [];
   const dead = deadOf(map);
@@ -214,7 +214,7 @@ export function giveUpHints({ map, status }: Facts, away: readonly NodeNumber[])
   if (lost.length === 0) return [];
   const others = placeable(map).filter(({ number, state }) => state !== NodeState.DOWN && !lost.includes(number));
   return [
-    ...(others.length < map.policy.n ? [addition(map, "do this before you remove one")] : []),
+    ...(others.length < map.policy.n ? [addition(map, "first add a DataNode, or the removal is refused")] : []),
     ...lost.map((number) => `qdfs remove --dead ${nodeName(number)}   # only if it never comes back`),
   ];
 }

@@ -1,4 +1,4 @@
-/** What a node should hold of a file. Repair, migration, `qdfs repair` and the simulator all ask here. Pure. */
+/** What a node should hold of a file. The reconciler, `doctor`, `qdfs repair` and the simulator all ask here. Pure. */
 import { CHECKSUM_BYTES } from "../base/checksum.ts";
 import type { NodeNumber, Path } from "../base/ids.ts";
 import { isUpload } from "../base/register-name.ts";

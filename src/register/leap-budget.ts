@@ -1,6 +1,6 @@
 /**
- * Limits how far others may raise the counter of this DataNode (P4). Counters are bounded. Without a limit, a DataNode that was
- * broken into could use them up within a second, and then nothing could be written any more. With it, that takes a century.
+ * Limits how far others may raise the counter of this DataNode (P4). Counters are bounded. Without a limit, a compromised
+ * DataNode could use them up within a second, and then nothing could be written any more. With it, that takes a century.
  *
  * Honest counters rise by one with each ballot and by CEILING_STEP with each restart, which is far less.
  */

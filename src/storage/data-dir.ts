@@ -33,7 +33,7 @@ export interface DataDir {
   readonly identity: Identity;
   /** True if the last server on this directory has certainly ended (place.ts). */
   readonly isAlone: boolean;
-  /** Of an encrypted directory. */
+  /** Undefined: the directory is not encrypted. */
   readonly key: SealingKey | undefined;
   /** Records that this server uses the directory from now on (place.ts). */
   keepPlace(): void;

@@ -113,7 +113,7 @@ async function newKeys(
 
 /**
  * The sealed cluster key (access/recovery-key.ts) as the backup or each DataNode has it. Those of DataNodes may differ, because
- * one may have been broken into. The cluster may have become secure after the backup. None: it is open.
+ * one may be compromised. The cluster may have become secure after the backup. None: it is open.
  */
 async function sealedKeysOf(
   runtime: Runtime,

@@ -66,7 +66,7 @@ export class LocalCluster {
   binary: string;
   /** Contains data, logs and the user's home. Removed with the cluster. */
   readonly dir: string;
-  /** Of servers and commands. In a secure cluster, commands have the token of its administrator. */
+  /** The environment of servers and commands. In a secure cluster, commands have the token of its administrator. */
   env: Readonly<Record<string, string>>;
   readonly supernode: ServerProcess;
   readonly nodes: ServerProcess[] = [];

@@ -108,7 +108,7 @@ class Connection {
   }
 }
 
-/** Otherwise a DataNode that was broken into could pose as the SuperNode. @throws QdfsError NOT_ALLOWED */
+/** Otherwise a compromised DataNode could pose as the SuperNode. @throws QdfsError NOT_ALLOWED */
 function checkRole({ server }: Link, path: string, address: string): void {
   if (server === undefined || isSuperNode(server) || !path.startsWith(SUPERNODE_PREFIX)) return;
   throw new QdfsError("NOT_ALLOWED", `the server at ${address} is ${server}, not a SuperNode`, { address });

@@ -73,7 +73,7 @@ export interface Asked {
   readonly signal: AbortSignal;
 }
 
-/** Of fetch, of WebSocket and of sockets. */
+/** The TLS options that fetch, WebSocket and sockets have in common. */
 export interface TlsOptions {
   readonly ca?: string;
   /** The name to verify. */

@@ -58,7 +58,7 @@ export interface HttpServer {
   stop(): void;
 }
 
-/** Of TLS, only version 1.3 is spoken. */
+/** Only TLS 1.3 is accepted. */
 const TLS_1_3 = constants.SSL_OP_NO_TLSv1 | constants.SSL_OP_NO_TLSv1_1 | constants.SSL_OP_NO_TLSv1_2;
 
 /** The port in an address as `:PORT`. */

@@ -15,7 +15,7 @@ import type { NodeStatus } from "../wire/status-messages.ts";
 /** Recent means in ms. Null: nothing was measured. */
 export interface ResponseTimes {
   readonly node: string;
-  /** Of requests that need no disk. */
+  /** The response time of requests that need no disk. */
   readonly lookUpMs: number | null;
   /** Until a change is on the disk. */
   readonly storeMs: number | null;

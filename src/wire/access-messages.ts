@@ -47,7 +47,7 @@ export interface MapSignature {
 }
 
 export interface Account {
-  /** Of a DataNode, as in "dn-3", a person or a service. */
+  /** The name of a DataNode, as in "dn-3", a person or a service. */
   readonly name: string;
   /** The public key in SPKI, DER. The same goes for the keys below. With `s3`, it is the access key. */
   readonly key: Uint8Array;
@@ -69,7 +69,7 @@ export interface S3Key {
 
 export interface AddAccountRequest {
   readonly account: Account;
-  /** Of a new S3 key, whose `secret` is still empty. */
+  /** The secret key of a new S3 key, whose `secret` is still empty. */
   readonly secretKey?: string | undefined;
 }
 
@@ -96,7 +96,7 @@ export interface AccountReply {
 
 /** A newcomer asks to be a DataNode. */
 export interface EnrollRequest {
-  /** Of its account. */
+  /** The key of its account. */
   readonly key: Uint8Array;
   /** For its certificate. */
   readonly tlsKey: Uint8Array;
@@ -120,7 +120,7 @@ export interface SigningKeysRequest {
   readonly known?: string;
 }
 
-/** With what an S3 gateway checks signatures. */
+/** The secrets that an S3 gateway needs to verify signatures. */
 export interface SigningKeysReply {
   readonly entries: readonly SigningKey[];
   /** As in ListReply. */

@@ -35,7 +35,7 @@ export interface EventsRequest {
   readonly after: number;
   /** Only events since then, Unix epoch. */
   readonly sinceMs: number;
-  /** Of these, only the newest; 0: all that are kept. */
+  /** Return only this many of the newest; 0: all that are kept. */
   readonly limit: number;
 }
 

@@ -79,7 +79,7 @@ export interface Head {
   readonly forgotten: number;
   /** Absent: the current version is the newest ever, and the archive is empty. */
   readonly older?: Older | null;
-  /** So many of the newest earlier versions were proposed together with the current one (P38). */
+  /** This many of the newest earlier versions were proposed together with the current one (P38). */
   readonly combined?: number;
 }
 

@@ -10,7 +10,7 @@ import type { MemoryNetwork } from "../../src/transport/memory-network.ts";
 import { type DataHost, SimCluster } from "../../src/verify/sim/cluster.ts";
 import type { Disk } from "../../src/verify/sim/disk.ts";
 import type { ClusterShape } from "../../src/verify/sim/first-map.ts";
-import type { Life } from "../../src/verify/sim/life.ts";
+import type { SimProcess } from "../../src/verify/sim/process.ts";
 import { Trace } from "../../src/verify/sim/trace.ts";
 import type { Accept, ClusterMap } from "../../src/wire/messages.ts";
 
@@ -19,7 +19,7 @@ export interface Member {
   readonly store: MemoryNodeStore;
   readonly files: MemoryChunkFiles;
   readonly node: DataNode;
-  readonly life: Life;
+  readonly proc: SimProcess;
 }
 
 export class MemoryCluster {
@@ -84,9 +84,9 @@ export class MemoryCluster {
   }
 
   member(number: number): Member {
-    const { disk, node, life } = this.#host(number);
-    if (node === undefined || life === undefined) throw new Error(`dn-${number} is not running`);
-    return { number, store: disk.store, files: disk.files, node, life };
+    const { disk, node, proc } = this.#host(number);
+    if (node === undefined || proc === undefined) throw new Error(`dn-${number} is not running`);
+    return { number, store: disk.store, files: disk.files, node, proc };
   }
 
   /** Breaks the node's connections. The seed decides which uncommitted data is lost. */

@@ -31,9 +31,9 @@ function ask(cluster: MemoryCluster, node: number, body: RequestBody, configurat
 const READ: RequestBody = { read: { path: PATH, want: Want.HEAD, version: 0 } };
 
 function cutOff(cluster: MemoryCluster, node: number): void {
-  const { life } = cluster.member(node);
-  for (const place of ["super", ...cluster.members.map((member) => member.life.place)])
-    if (place !== life.place) cluster.network.setCut(life.place, place, true);
+  const { proc } = cluster.member(node);
+  for (const place of ["super", ...cluster.members.map((member) => member.proc.place)])
+    if (place !== proc.place) cluster.network.setCut(proc.place, place, true);
 }
 
 describe("a request with a newer map", () => {

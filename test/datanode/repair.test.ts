@@ -340,7 +340,7 @@ describe("when the replicas change", () => {
     const { ballot } = one?.store.register(PATH) ?? {};
     if (one === undefined || ballot === undefined) throw new Error("the file is missing");
     for (const random of randomsOf(one)) await forget(cluster, one, random);
-    for (const { life } of others) cluster.network.setCut(one.life.place, life.place, true);
+    for (const { proc } of others) cluster.network.setCut(one.proc.place, proc.place, true);
     const { clock } = cluster.runtime;
     const beganMs = clock.monotonicMs();
     const now = configurationOf(cluster.map, partitionOf(cluster.map, PATH));
@@ -358,7 +358,7 @@ describe("when the replicas change", () => {
     const { ballot, head = new Uint8Array(0) } = one?.store.register(PATH) ?? {};
     if (one === undefined || ballot === undefined) throw new Error("the file is missing");
     await forget(cluster, one, decodeHeld(head).history[0]?.operation.random ?? "");
-    for (const { life } of others) cluster.network.setCut(one.life.place, life.place, true);
+    for (const { proc } of others) cluster.network.setCut(one.proc.place, proc.place, true);
     const now = configurationOf(cluster.map, partitionOf(cluster.map, PATH));
     const completed = await cluster.until(one.node.repairs.reconciler.complete({ path: PATH, ballot }, now));
     expect(completed).toEqual({ sizeBytes: 0, lost: 0 });

@@ -323,7 +323,7 @@ test("a coordinator that does not know yet that buckets can have versioning drop
   const cluster = new MemoryCluster({ n: 3, w: 2, r: 2, upgrades: true });
   const until: MemoryCluster["until"] = (promise) => cluster.until(promise);
   for (const upgraded of [1, 3, 2]) {
-    if (upgraded === 2) cluster.network.setCut("super:1", cluster.member(1).life.place, true);
+    if (upgraded === 2) cluster.network.setCut("super:1", cluster.member(1).proc.place, true);
     cluster.crash(upgraded);
     cluster.restart(upgraded);
     cluster.runtime.advance(3_000);

@@ -1,4 +1,4 @@
-/** `qdfs diff`: what differs between files, versions and directories, here and there. */
+/** `qdfs diff`: what differs between files, versions and directories, local or in a cluster. */
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

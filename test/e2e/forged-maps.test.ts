@@ -1,4 +1,4 @@
-/** What a DataNode achieves that was broken into, and invents a cluster map. All servers run in this process. */
+/** What a compromised DataNode achieves by inventing a cluster map. All servers run in this process. */
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { join } from "node:path";
 import { newMemberKey, publicPartOf } from "../../src/access/keys.ts";

@@ -1,4 +1,4 @@
-/** A DataNode that was broken into. It has its keys and its place, and answers everybody with a map of its own making. */
+/** A compromised DataNode. It has its keys and its place, and answers everybody with a map of its own making. */
 import { Gatekeeper } from "../../src/access/gatekeeper.ts";
 import { QdfsError } from "../../src/base/errors.ts";
 import { parseAddress } from "../../src/base/units.ts";

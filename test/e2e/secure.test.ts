@@ -163,7 +163,7 @@ test("a token that expires is refused on open connections, too", async () => {
   await client.close();
 });
 
-test("a DataNode that somebody has broken into is shut out at once", async () => {
+test("a compromised DataNode is shut out at once", async () => {
   await using small = await startCluster({ superFlags: ["--secure"] });
   await putText(small, "/a", "kept");
   await small.ok(["token", "revoke", "dn-3"]);

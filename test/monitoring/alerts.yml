@@ -65,7 +65,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, instance: b, kind: forged }
             exp_annotations:
-              summary: "b was given a forged cluster map: somebody has probably broken into a DataNode"
+              summary: "b was given a forged cluster map: a DataNode is probably compromised"
               description: "Run: qdfs doctor"
       - alertname: QdfsNoDataNode
         eval_time: 60m

@@ -48,10 +48,9 @@ describe("a request", () => {
 
   test("has lists of names that are read at once, even if they are full of spaces", () => {
     expect(namesIn("A, b ,C")).toEqual(["a", "b", "c"]);
-    const longest = `x${" ".repeat(16_000)}x`;
-    const startMs = performance.now();
-    for (let times = 0; times < 100; times += 1) namesIn(longest);
-    expect(performance.now() - startMs).toBeLessThan(5_000); // it took four times as long, on a fast machine
+    // In quadratic time this takes hours, on any machine.
+    const huge = `x${" ".repeat(4_000_000)}x`;
+    expect(namesIn(huge).map(({ length }) => length)).toEqual([huge.length]);
   });
 
   test("cannot take an object for a bucket", () => {

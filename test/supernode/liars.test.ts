@@ -1,4 +1,4 @@
-/** A DataNode that was broken into wants to keep the cluster without a SuperNode. Nobody could remove it then. */
+/** A compromised DataNode wants to keep the cluster without a SuperNode. Nobody could remove it then. */
 
 import { describe, expect, test } from "bun:test";
 import { QdfsError } from "../../src/base/errors.ts";

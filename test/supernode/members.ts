@@ -16,7 +16,7 @@ export class Members implements ControlDialer {
   readonly runtime = new FakeRuntime();
   readonly adopted = new Map<string, { readonly maps: AdoptedMap; readonly diskId: string }>();
   readonly away = new Set<string>();
-  /** What the DataNode at an address does instead, because it was broken into. Its other answers are honest. */
+  /** What the DataNode at an address does instead, because it is compromised. Its other answers are honest. */
   readonly lies = new Map<string, Partial<ControlConnection>>();
   /** Whether they prove who they are. */
   isSecure = false;

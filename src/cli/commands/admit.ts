@@ -20,7 +20,7 @@ export class AdmitCommand extends ClientCommand {
 
       Usually the cluster does this by itself within seconds. It first makes sure that the old process can do no harm: that
       process may only be paused or cut off, and two copies of one disk could lose acknowledged writes. This needs the other
-      replicas. If too many of them are down, or if r is 1 or n, the cluster waits for you. Make sure that the old process has
+      replicas. If too many of them are down, or if R is 1 or N, the cluster waits for you. Make sure that the old process has
       ended, then run this command.`,
     examples: [["The old machine is switched off", "$0 admit dn-1"]],
   });

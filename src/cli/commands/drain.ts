@@ -12,7 +12,7 @@ export class DrainCommand extends ClientCommand {
   static override usage = Command.Usage({
     details: `
       Moves all data off a DataNode and waits until it holds nothing. Then you can remove it. Meanwhile the DataNode keeps
-      serving, and files stay readable and writable and keep their n copies. A drain that would leave fewer than n DataNodes
+      serving, and files stay readable and writable and keep their N copies. A drain that would leave fewer than N DataNodes
       is refused.
 
       The cluster does the work. It continues if this command is interrupted or servers restart; run the same command again

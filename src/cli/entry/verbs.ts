@@ -100,7 +100,7 @@ export const VERBS: readonly Verb[] = [
   {
     name: "diff",
     category: "Files",
-    summary: "compare files or directories, here and there",
+    summary: "compare files or directories, local or in a cluster",
     load: async () => (await import("../commands/diff.ts")).DiffCommand,
   },
   {

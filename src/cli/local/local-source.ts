@@ -27,7 +27,7 @@ export interface LocalFacts {
 
 export interface FileFacts extends LocalFacts {
   readonly sizeBytes: number;
-  /** Of the whole content, if a cluster knows it. */
+  /** The checksum of the whole content, if a cluster knows it. */
   readonly checksum?: string;
 }
 

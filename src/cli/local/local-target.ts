@@ -29,7 +29,7 @@ export interface TreePlace {
 
 /** A file whose transfer can continue after an interruption. */
 export interface LargeFile {
-  /** Of the whole content. */
+  /** The checksum of the whole content. */
   readonly checksum: string;
   readonly sizeBytes: number;
   /** The content from this byte on. */

@@ -42,7 +42,7 @@ export interface UpClusterOptions {
   readonly port: number;
   readonly dataDir: string;
   readonly temporary: boolean;
-  /** Of all data directories, if they are encrypted. */
+  /** The keys of all data directories, if they are encrypted. */
   readonly keyFiles: KeyFiles | undefined;
   readonly restart: boolean;
   /** All disks were restored from a snapshot. */

@@ -18,7 +18,7 @@ export interface TreeItem {
   /** In a cluster: the version that was found. */
   readonly version?: number;
   readonly checksum?: string;
-  /** Of a local file that has several names (hard links). */
+  /** Only set for a local file that has several names (hard links). */
   readonly inode?: string;
 }
 

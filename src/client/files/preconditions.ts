@@ -21,7 +21,8 @@ export function alreadyExists(path: Path, version: number): QdfsError {
 }
 
 export function versionDiffers(path: Path, version: number, expected: number | undefined): QdfsError {
-  const message = `${path} has version ${version}, not the expected ${expected}`;
+  const found = version === 0 ? "does not exist" : `has version ${version}`;
+  const message = `${path} ${found}, but version ${expected} was expected`;
   return new QdfsError("VERSION_DIFFERS", message, { path, version, expected });
 }
 

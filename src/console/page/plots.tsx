@@ -10,7 +10,7 @@ import { timeOfDay } from "./words.ts";
 const SPAN_MS = 15 * 60_000;
 /** The SuperNode has a new value every five seconds. */
 const AGAIN_MS = 5_000;
-/** Of each plot. Its width depends on the window. */
+/** The frame of each plot. Its width depends on the window. */
 const FRAME = { height: 110, left: 44, right: 18, top: 6, bottom: 22, rows: 3 } as const;
 /** Pixels that a time needs below a plot. */
 const TIME_WIDTH = 76;
@@ -39,7 +39,7 @@ const QUANTITIES: readonly Quantity[] = [
   },
 ];
 
-/** Of the whole cluster, or of one DataNode, as in `dn-3`. */
+/** The plots of the whole cluster, or of one DataNode, as in `dn-3`. */
 export function Plots({ node = "" }: { readonly node?: string }) {
   const query: Query = { spanMs: SPAN_MS, ...(node === "" ? {} : { nodes: "yes" }) };
   const look = () => Promise.all([ask<HistoryReply>("history", query), ask<readonly ClusterEvent[]>("events")]);
@@ -71,7 +71,7 @@ export function Plots({ node = "" }: { readonly node?: string }) {
 const MARKED = ["node-down", "files-unavailable", "quorum-changing"];
 
 interface PlotProps extends Omit<Quantity, "valueIn"> {
-  /** Of the values, in seconds before `endMs`, as negative numbers. */
+  /** The times of the values, in seconds before `endMs`, as negative numbers. */
   readonly ages: readonly number[];
   readonly values: readonly (number | null)[];
   readonly endMs: number;

@@ -51,14 +51,14 @@ export class BadCopies {
   }
 
   /**
-   * The copy here does not count until it is replaced. Then all owners that lacked it get their rows. `expected`: another node
+   * The copy here does not count until it is replaced. Then all owners that lacked it get their rows. `isExpected`: another node
    * may bring it, so it is not reported yet.
    */
-  add(row: ChunkRow, why: string, expected = false): void {
+  add(row: ChunkRow, why: string, { isExpected = false } = {}): void {
     const others = this.#rowsLacking(row.chunk).filter(({ owner }) => owner !== row.owner);
     this.#lacking.set(row.chunk, [row, ...others]);
     if (this.neededRow(row.chunk) === undefined) return;
-    if (!expected) this.#parts.copyFaults.damaged({ ...faultOf(row), why });
+    if (!isExpected) this.#parts.copyFaults.damaged({ ...faultOf(row), why });
     this.#onNeeded(row.chunk);
   }
 

@@ -167,13 +167,13 @@ export class Coordinator {
     });
   }
 
-  /** Deletes a register on this node's own account. `expected`: only if this is its current version. @throws as mutate */
+  /** Deletes a register without a client's request. `expected`: only if this is its current version. @throws as mutate */
   async remove(path: Path, budgetMs: number, expected?: Version): Promise<void> {
     const remove = { writtenAtMs: this.#parts.runtime.clock.wallMs(), by: "" };
     await this.mutate({ ...this.#ownOperation(path, budgetMs), remove, precondition: expected && isCurrent(expected) });
   }
 
-  /** Deletes a version for good, on this node's own account, if `expected` is the current one. @throws as mutate */
+  /** Deletes a version for good, without a client's request, if `expected` is the current one. @throws as mutate */
   async discard(path: Path, { version, operation }: Version, budgetMs: number, expected: Version): Promise<void> {
     const discard = { version, random: operation.random };
     await this.mutate({ ...this.#ownOperation(path, budgetMs), discard, precondition: isCurrent(expected) });

@@ -33,7 +33,7 @@ export interface LifecycleCollectorParts {
 
 /** Old versions of one file that are discarded in one round. */
 const DISCARDED_MAX = 1_000;
-/** The character after "/". All names in a directory are before the directory's own name and this. */
+/** The character after "/". Every name under DIR sorts before DIR plus this character. */
 const AFTER_SLASH = "0";
 
 export class LifecycleCollector {

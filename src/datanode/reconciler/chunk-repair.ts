@@ -1,7 +1,10 @@
 /**
  * Gives this node the chunks that it should hold: fetches a verified copy from another replica of the chunk's partition, and adds
  * the row of the file that owns it. The change log, anti-entropy, the scrub, readers' reports and migrations only name the
- * chunks.
+ * chunks. How they ask depends on what they can do if the chunk cannot be fetched now:
+ * * `take`: the caller is told, and asks again. Migrations and anti-entropy do this.
+ * * `want`: the chunk is queued. This is for the chunks of a head that is about to be learned.
+ * * `check`: the copy here is examined first, and queued if it is bad. `replaceNow` waits for its turn in that queue.
  */
 import { checksumOf } from "../../base/checksum.ts";
 import { codeOf, messageOf } from "../../base/errors.ts";
@@ -9,7 +12,7 @@ import { chunkPartitionOf, configurationOf, nodeOf, replicasOf } from "../../clu
 import type { ChunkRow, NodeStore } from "../../datanode-ports.ts";
 import { CHUNK_REPAIRS_IN_FLIGHT } from "../../limits.ts";
 import type { BulkClient, ChunkId, Runtime } from "../../ports.ts";
-import { ownedIn, roleIn } from "../../register/holdings.ts";
+import { ownedIn, roleForChunk } from "../../register/holdings.ts";
 import type { ChunkAt } from "../../wire/change-messages.ts";
 import { faultOf } from "../chunks/bad-copies.ts";
 import type { ChunkStore } from "../chunks/chunk-store.ts";
@@ -201,7 +204,8 @@ export class ChunkRepair {
     const { chunk } = wanted;
     if (!this.#isOurs(chunk) || chunks.isArriving(chunk) || chunks.isDoomed(wanted)) return;
     if (chunks.bad.has(chunk)) {
-      chunks.bad.add(wanted, "it is damaged or missing", this.#queue.has(chunk)); // the repair brings it for this owner, too
+      // The repair brings it for this owner, too.
+      chunks.bad.add(wanted, "it is damaged or missing", { isExpected: this.#queue.has(chunk) });
       return;
     }
     const row = chunks.rowOf(wanted);
@@ -217,8 +221,8 @@ export class ChunkRepair {
    */
   #lackIfNotJoining(wanted: ChunkRow): void {
     const { map, self } = this.#parts.maps;
-    if (roleIn(map.partitions[chunkPartitionOf(map, wanted.chunk)], self) !== "joining")
-      this.#parts.chunks.bad.add(wanted, "it is missing", true);
+    if (roleForChunk(map, self, wanted.chunk) !== "joining")
+      this.#parts.chunks.bad.add(wanted, "it is missing", { isExpected: true });
   }
 
   /** The index and the head differ. The bytes show which of them is damaged. */

@@ -185,7 +185,7 @@ function readable<T>(read: () => T): T | undefined {
   }
 }
 
-/** So many names are read for each that is expected, because others between them may not be shared with the peer. */
+/** This many names are read for each that is expected, because others between them may not be shared with the peer. */
 const NAMES_PER_SHARED = 8;
 /** An upper bound for the size of an encoded range without its names. */
 const RANGE_OVERHEAD_BYTES = 128;

@@ -3,7 +3,7 @@
  * the runs of both disks, and every batch carries the sender's commit count. So a DataNode that knew a disk before refuses a copy
  * or an older state of it.
  *
- * A refused disk never serves again. In a secure cluster, one DataNode that was broken into could end all others like this. So
+ * A refused disk never serves again. In a secure cluster, one compromised DataNode could end all others like this. So
  * there a refusal needs a proof, which the refused DataNode itself has signed before (access/signed-count.ts).
  */
 import { type CountKey, countIn, isSignedCount, signedCount } from "../../access/signed-count.ts";

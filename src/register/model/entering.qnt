@@ -1,4 +1,4 @@
-/// A DataNode comes back with a copy of its disk while its old run lives on (P35; src/supernode/membership/entering.ts,
+/// A DataNode comes back with a copy of its disk while its old run lives on (P35; src/supernode/membership/fencing.ts,
 /// CatchUp.enter). Here the new run is a node of its own. Configuration 3 is configuration 1 with the new run in place of the old
 /// one.
 module entering {

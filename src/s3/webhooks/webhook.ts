@@ -15,7 +15,7 @@ export interface WebhookOptions {
 const ANSWER_MS = 15_000;
 /** Notifications that are sent at a time. */
 const IN_FLIGHT_MAX = 16;
-/** Of an answer, no more than this is read. Nothing in it matters, but then the connection can be used again. */
+/** At most this much of an answer is read. Nothing in it matters, but then the connection can be used again. */
 const ANSWER_BYTES_MAX = 64 * 1024;
 
 export class Webhook {

@@ -37,7 +37,7 @@ import { type CachedRegister, RegisterCache } from "./register-cache.ts";
 export interface NodeStoreOptions {
   /** Passed to the path index. */
   readonly youngMax?: number | undefined;
-  /** Of an encrypted directory. */
+  /** Undefined: the directory is not encrypted. */
   readonly key?: SealingKey | undefined;
 }
 

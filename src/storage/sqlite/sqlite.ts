@@ -41,7 +41,7 @@ export interface DatabaseOptions {
   readonly pageBytes: number;
   /** Entry i brings a database from format i to i + 1. There is no way back. Never change an entry that was released. */
   readonly migrations: readonly string[];
-  /** Of an encrypted database. */
+  /** Undefined: the database is not encrypted. */
   readonly key?: SealingKey | undefined;
 }
 

@@ -118,7 +118,7 @@ export class Accounts {
     return account;
   }
 
-  /** With what a gateway checks the signatures of all S3 keys. @throws QdfsError WRONG_STATE: the cluster is open */
+  /** The secrets that a gateway needs to verify S3 signatures. @throws QdfsError WRONG_STATE: the cluster is open */
   signingKeys(caller?: Caller): readonly SigningKey[] {
     if (this.#holder === undefined) throw openCluster();
     return this.#holder.s3.signingKeys(accountsIn(secure(this.#maps.map, caller)), this.#clock.wallMs());

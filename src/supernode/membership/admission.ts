@@ -2,7 +2,7 @@
  * Lets DataNodes join, one at a time. A join has four steps:
  * 1. The map says who asks (applicant.ts).
  * 2. Its disk and its address are checked (testimony.ts). A process that still answers keeps its place.
- * 3. If it has moved, a map fences its old process (entering.ts).
+ * 3. If it has moved, a map fences its old process (fencing.ts).
  * 4. A map records its address and its run.
  */
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
@@ -15,7 +15,7 @@ import { NODE_WEIGHT_MAX } from "../../limits.ts";
 import type { JoinReply, JoinRequest } from "../../wire/membership-messages.ts";
 import { type ClusterMap, type Node, NodeState, Standing } from "../../wire/messages.ts";
 import { type Applicant, applicantIn } from "./applicant.ts";
-import { renumberedFor } from "./entering.ts";
+import { renumberedFor } from "./fencing.ts";
 import type { MapInForce } from "./map-in-force.ts";
 import type { Membership } from "./membership.ts";
 import type { Testimony } from "./testimony.ts";

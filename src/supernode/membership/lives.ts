@@ -14,7 +14,7 @@
  * a recovery needs (P17), but no longer than CLAIM_PATIENCE_MS. It has to start even if DataNodes are dead, in order to replace
  * them.
  *
- * In a secure cluster, one DataNode that was broken into must not end every SuperNode. So a refusal counts at once only if a
+ * In a secure cluster, one compromised DataNode must not end every SuperNode. So a refusal counts at once only if a
  * signed map proves it. Otherwise this SuperNode goes on if as many DataNodes follow it as a recovery needs, and ends if they do
  * not.
  */
@@ -139,7 +139,7 @@ export async function requireEnded(map: ClusterMap, address: string, runtime: Ru
 }
 
 /**
- * Ends all other lives. So many DataNodes follow this one that no value can be chosen without one of them
+ * Ends all other lives. Enough DataNodes follow this one that no value can be chosen without one of them
  * (generation.ts). So maps that another life has issued meanwhile had no effect, and a DataNode that knows one of them
  * may take this map next.
  */

@@ -19,7 +19,7 @@ import type { Cancel, Runtime } from "../../ports.ts";
 import type { HeartbeatReply, HeartbeatRequest } from "../../wire/membership-messages.ts";
 import { type ClusterMap, type Node, type NodeLoad, NodeState, Standing } from "../../wire/messages.ts";
 import type { EventLog } from "../monitoring/event-log.ts";
-import { fenceOf, requireFence } from "./entering.ts";
+import { fenceOf, requireFence } from "./fencing.ts";
 import { type MapInForce, storedOrLogged } from "./map-in-force.ts";
 import { LivenessWatch, type NodeLiveness } from "./node-liveness.ts";
 
@@ -91,7 +91,7 @@ export class Membership {
   }
 
   /**
-   * A node that has moved may get its new address only if enough others are up to fence its old process (entering.ts).
+   * A node that has moved may get its new address only if enough others are up to fence its old process (fencing.ts).
    * Otherwise the old process keeps its place, because it may return sooner, and `qdfs status` says that the node waits.
    * @throws QdfsError CLUSTER_WAITING
    */

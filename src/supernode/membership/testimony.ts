@@ -81,7 +81,7 @@ function refuseFlawed(member: Node, runs: readonly Run[], allHeard: readonly (He
   }
 }
 
-/** In a secure cluster, only what the disk's own DataNode has signed, because another one may have been broken into. */
+/** In a secure cluster, only what the disk's own DataNode has signed, because another one may be compromised. */
 function believed(map: ClusterMap, heard: HeardDisk): Heard | undefined {
   if (isOpen(map)) return heard;
   const key = accountsIn(map).find(({ name }) => name === nodeName(heard.node))?.key;

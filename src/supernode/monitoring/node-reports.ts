@@ -7,7 +7,7 @@ import type { Clock } from "../../ports.ts";
 import type { HeartbeatRequest } from "../../wire/membership-messages.ts";
 import type { EventLog } from "./event-log.ts";
 
-/** Copies are often repaired one by one. One event tells of all in this time. */
+/** Copies are often repaired one by one. One event covers all repairs in this period. */
 const REPAIRS_TOGETHER_MS = 60_000;
 
 interface Known {

@@ -260,7 +260,7 @@ function sumOf(counts: readonly number[]): number {
   return counts.reduce((sum, count) => sum + count, 0);
 }
 
-/** The busiest DataNode counts like the second. One that was broken into must not decide about the quorum. */
+/** The busiest DataNode counts like the second. A compromised one must not decide about the quorum. */
 function sumWithoutLies(counts: readonly number[]): number {
   const [, second = 0] = counts.toSorted((a, b) => b - a);
   return sumOf(counts.map((count) => Math.min(count, second)));

@@ -10,7 +10,7 @@
  *
  * One report is enough if it names one of our own lives, and a map version that this life never reached according to our
  * directory. Only a DataNode that was given such a map can say that. It may have joined after the copy was made, so our map
- * need not list it. In a secure cluster, one report is not enough, because a DataNode that was broken into could end every
+ * need not list it. In a secure cluster, one report is not enough, because a compromised DataNode could end every
  * SuperNode. There, the signed maps of the members decide.
  */
 import { codeOf, QdfsError } from "../../base/errors.ts";

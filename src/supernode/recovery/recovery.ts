@@ -157,7 +157,7 @@ class Recovery {
 
   /**
    * Whether to ask all again because a DataNode refuses. An honest one follows another SuperNode, and could never follow our
-   * generation. But one that was broken into could refuse for ever. So if enough others follow, refusals are believed only a few
+   * generation. But a compromised one could refuse for ever. So if enough others follow, refusals are believed only a few
    * times.
    */
   #believes(newest: ClusterMap): boolean {

@@ -13,7 +13,7 @@ export interface Flags {
   readonly only: readonly string[];
   /** Rounds that count. */
   readonly rounds: number;
-  /** Of each object. */
+  /** The size of each object. */
   readonly sizeBytes: number;
   /** How long each load of a round takes. */
   readonly durationMs: number;

@@ -1,7 +1,7 @@
 /** The load generator, the same for all systems. */
 import { randomBytes } from "node:crypto";
 
-/** Of every object. It is random, because some systems compress. */
+/** The content of every object. It is random, because some systems compress. */
 export function contentOf(sizeBytes: number): Uint8Array {
   return new Uint8Array(randomBytes(sizeBytes));
 }

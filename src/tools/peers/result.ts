@@ -44,7 +44,7 @@ export interface Result {
   readonly commit: string;
   readonly machine: string;
   readonly rounds: number;
-  /** Of each object. */
+  /** The size of each object. */
   readonly sizeBytes: number;
   readonly durationMs: number;
   readonly awayMs: number;

@@ -26,7 +26,7 @@ import { Cuts } from "./cuts.ts";
 import { dataNodeOn } from "./data-host.ts";
 import { Disk } from "./disk.ts";
 import { type ClusterShape, firstDiskId, firstMap } from "./first-map.ts";
-import { Life, type WallClock } from "./life.ts";
+import { SimProcess, type WallClock } from "./process.ts";
 import { checkMap } from "./signed-maps.ts";
 import { emptySuperDisk, recoveredSuperNode, type SuperDisk, type SuperNodeBoot, superNodeOn } from "./super-host.ts";
 import type { Trace } from "./trace.ts";
@@ -62,7 +62,7 @@ export interface Host {
   readonly name: string;
   readonly wall: WallClock;
   /** Undefined if no process is running. */
-  life: Life | undefined;
+  proc: SimProcess | undefined;
   listeners: MemoryListener[];
 }
 
@@ -110,7 +110,7 @@ export class SimCluster {
   readonly #seed: number;
   /** Every configuration that any map had, by partition and number. */
   readonly #configurations: Map<number, Configuration>[];
-  #lives = 0;
+  #starts = 0;
   #served = 0;
   #disks = 0;
 
@@ -210,28 +210,28 @@ export class SimCluster {
 
   startDataNode(host: DataHost): void {
     if (!this.dataHosts.includes(host)) return; // buried
-    const { life, disk } = { life: this.#begin(host), disk: host.disk };
-    life.onDeath(() => {
+    const { proc, disk } = { proc: this.#begin(host), disk: host.disk };
+    proc.onDeath(() => {
       host.node = undefined;
-      disk.crash(life.random.unit() < 0.5);
+      disk.crash(proc.random.unit() < 0.5);
     });
     const onFatal = (error: unknown): void => {
-      if (life.over) return;
+      if (proc.over) return;
       this.#trace.event(`${host.name} ends: ${messageOf(error)}`);
       const code = codeOf(error);
       if (code === undefined) this.#observer.fatal(host.name, error);
       this.kill(host, "kill");
       if (code === "DISK_REFUSED") this.#observer.refused(host);
     };
-    this.#boot(host, disk, life, onFatal).catch(onFatal);
+    this.#boot(host, disk, proc, onFatal).catch(onFatal);
   }
 
-  async #boot(host: DataHost, disk: Disk, life: Life, onFatal: (error: unknown) => void): Promise<void> {
+  async #boot(host: DataHost, disk: Disk, proc: SimProcess, onFatal: (error: unknown) => void): Promise<void> {
     const { network } = this;
     const [grpc, http] = [`${host.name}:1`, `${host.name}:2`];
     const node = await dataNodeOn({
       disk,
-      life,
+      proc,
       network,
       grpc,
       http,
@@ -244,7 +244,7 @@ export class SimCluster {
       format: this.shape.upgrades && disk.servedAs === 0 ? 1 : FORMAT_LEVEL,
       onFatal,
     });
-    if (life.over) return;
+    if (proc.over) return;
     host.node = node;
     this.#served += 1;
     disk.servedAs = this.#served;
@@ -280,11 +280,11 @@ export class SimCluster {
   /** If the disk has no state, the state is recovered first. */
   startSuperNode(host = this.superHost): void {
     const boot = this.#superBoot(host);
-    const { life } = boot;
+    const { proc } = boot;
     recoveredSuperNode(boot)
-      .then((superNode) => (life.over ? undefined : this.#serveSuperNode(host, boot, superNode)))
+      .then((superNode) => (proc.over ? undefined : this.#serveSuperNode(host, boot, superNode)))
       .catch((error) => {
-        if (!life.over) this.#superNodeEnds(host, error);
+        if (!proc.over) this.#superNodeEnds(host, error);
       });
   }
 
@@ -314,18 +314,18 @@ export class SimCluster {
   }
 
   #superBoot(host: SuperHost): SuperNodeBoot {
-    const life = this.#begin(host);
-    const front = new SuperNodeFront(life.log);
+    const proc = this.#begin(host);
+    const front = new SuperNodeFront(proc.log);
     const address = `${host.name}:1`;
     host.listeners.push(this.network.listen(address, { control: front }));
-    life.onDeath(() => {
+    proc.onDeath(() => {
       host.superNode = undefined;
       host.control = undefined;
     });
     const { changingMax, replaceAfterMs = null } = this.shape;
     return {
       disk: host,
-      life,
+      proc,
       network: this.network,
       address,
       front,
@@ -333,7 +333,7 @@ export class SimCluster {
       rebalance: { calmMs: REBALANCE_CALM_MS, changingMax },
       replaceAfterMs,
       onFatal: (error) => {
-        if (!life.over) this.#superNodeEnds(host, error);
+        if (!proc.over) this.#superNodeEnds(host, error);
       },
       onIssued: (map) => {
         if (host === this.superHost) this.#observer.detection?.mapped(map);
@@ -363,7 +363,7 @@ export class SimCluster {
     this.#trace.event(`${host.name} ends: ${messageOf(error)}`);
     if (codeOf(error) === undefined) this.#observer.fatal(host.name, error);
     this.kill(host, "kill");
-    const other = this.superHosts.find(({ life, superNode }) => life !== undefined && superNode !== undefined);
+    const other = this.superHosts.find(({ proc, superNode }) => proc !== undefined && superNode !== undefined);
     const hasRecovered = host.maps.map !== undefined && !host.maps.isBackup;
     const isSame = other?.maps.map?.generation === host.maps.map?.generation;
     if (other !== undefined && (isSame || !hasRecovered)) {
@@ -385,24 +385,24 @@ export class SimCluster {
     const { network } = this;
     const host: ClientHost = { ...this.#host(name), client: undefined };
     this.clientHosts.push(host);
-    const life = this.#begin(host);
-    const { place } = life;
+    const proc = this.#begin(host);
+    const { place } = proc;
     assemble({
       addresses: [SUPERNODE, ...this.dataHosts.map((data) => `${data.name}:1`)],
       cache: noMapCache,
-      runtime: life,
-      control: new MemoryControlDialer(network, place, life),
+      runtime: proc,
+      control: new MemoryControlDialer(network, place, proc),
       sessions: (counter, clusterId) =>
-        new MemorySessionDialer(network, place, life, counter, () => ({ clusterId: clusterId(), node: 0, version: VERSION })),
-      bulk: new MemoryBulkClient(network, place, life),
+        new MemorySessionDialer(network, place, proc, counter, () => ({ clusterId: clusterId(), node: 0, version: VERSION })),
+      bulk: new MemoryBulkClient(network, place, proc),
     }).then(
       (client) => {
-        if (life.over) return;
+        if (proc.over) return;
         host.client = client;
         ready(client);
       },
       (error) => {
-        if (life.over) return;
+        if (proc.over) return;
         if (codeOf(error) === undefined) this.#observer.fatal(name, error);
         ready(undefined);
       },
@@ -412,14 +412,14 @@ export class SimCluster {
 
   /** Ends a host's process. Data that was already durable stays. */
   kill(host: Host, death: Death): void {
-    const { life, listeners } = host;
-    if (life === undefined) return;
+    const { proc, listeners } = host;
+    if (proc === undefined) return;
     this.#trace.event(`${host.name} dies (${death})`);
-    host.life = undefined;
+    host.proc = undefined;
     this.network.release(host.name);
-    this.network.silence(life.place);
+    this.network.silence(proc.place);
     for (const listener of listeners) listener.vanish();
-    life.end();
+    proc.end();
     if (death === "power") {
       this.cuts.cutHost(host.name, "power", this.hostNames);
       return;
@@ -433,12 +433,12 @@ export class SimCluster {
 
   /** Suspends the process, like SIGSTOP: connections stay, but nothing is answered. */
   freeze(host: Host): void {
-    host.life?.freeze();
+    host.proc?.freeze();
     this.network.hold(host.name);
   }
 
   thaw(host: Host): void {
-    host.life?.thaw();
+    host.proc?.thaw();
     this.network.release(host.name);
   }
 
@@ -448,8 +448,8 @@ export class SimCluster {
     const working =
       superHost.superNode !== undefined && dataHosts.every((other) => other.name === name || other.node !== undefined);
     const others = [superHost, ...dataHosts].filter((other) => other.name !== name);
-    const hears = ({ name: other, life }: Host): boolean =>
-      life?.frozen === false && !network.link(name, other).cut && !network.link(other, name).cut;
+    const hears = ({ name: other, proc }: Host): boolean =>
+      proc?.frozen === false && !network.link(name, other).cut && !network.link(other, name).cut;
     return working && others.every(hears);
   }
 
@@ -460,30 +460,30 @@ export class SimCluster {
 
   // ------------------------------------------------------------------------------------------------------- within
 
-  #begin(host: Host): Life {
+  #begin(host: Host): SimProcess {
     this.cuts.healHost(host.name, "power");
     for (const listener of host.listeners) listener.close(); // messages to the previous process are now answered by a reset
     host.listeners = [];
-    this.#lives += 1;
-    const random = seededRandom(this.#seed + 7919 * this.#lives);
-    const place = `${host.name}/${this.#lives}`;
+    this.#starts += 1;
+    const random = seededRandom(this.#seed + 7919 * this.#starts);
+    const place = `${host.name}/${this.#starts}`;
     const trace = this.#trace;
     const say = (message: string, fields?: Readonly<Record<string, unknown>>): void => {
       if (trace.verbose) trace.say(`${host.name} says: ${message}${fields === undefined ? "" : ` ${JSON.stringify(fields)}`}`);
     };
-    const life = new Life({
+    const proc = new SimProcess({
       runtime: this.runtime,
       place,
       wall: host.wall,
       random,
       log: { debug: () => {}, info: say, warn: say },
     });
-    host.life = life;
-    return life;
+    host.proc = proc;
+    return proc;
   }
 
   #host(name: string): Host {
-    return { name, wall: { skewMs: 0, driftShare: 0 }, life: undefined, listeners: [] };
+    return { name, wall: { skewMs: 0, driftShare: 0 }, proc: undefined, listeners: [] };
   }
 
   /** Servers check that each host sends only what its role allows (access/table.ts). */

@@ -78,7 +78,7 @@ export class CopiedDisks {
     this.#violations.check(!this.#newest.has(host.disk), "P34", () => `the newest disk of ${host.name} is refused`);
     this.#cluster.runtime.timers.after(REACTS_MS, () => {
       const { dataHosts } = this.#cluster;
-      if (host.life !== undefined || !dataHosts.includes(host) || host.disk.store.facts.refused === undefined) return;
+      if (host.proc !== undefined || !dataHosts.includes(host) || host.disk.store.facts.refused === undefined) return;
       if (dataHosts.some((other) => other !== host && other.disk.diskId === host.disk.diskId)) {
         this.#cluster.bury(host);
         return;

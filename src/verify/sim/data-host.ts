@@ -10,7 +10,7 @@ import type { MemoryNetwork } from "../../transport/memory-network.ts";
 import { MemorySessionDialer } from "../../transport/memory-session.ts";
 import { type Disk, filesOf, storeOf } from "./disk.ts";
 import type { ClusterShape } from "./first-map.ts";
-import type { Life } from "./life.ts";
+import type { SimProcess } from "./process.ts";
 import { countKeyOn } from "./signed-maps.ts";
 
 const CAPACITY_BYTES = 1e9;
@@ -19,7 +19,7 @@ export const SCRUB_PERIOD_MS = 20_000;
 
 export interface DataNodeBoot {
   readonly disk: Disk;
-  readonly life: Life;
+  readonly proc: SimProcess;
   readonly network: MemoryNetwork;
   /** The address as HOST:PORT, like `http`. */
   readonly grpc: string;
@@ -36,12 +36,12 @@ export interface DataNodeBoot {
 
 /** Returns the DataNode, ready to serve. Rejects as serveDataNode does. */
 export async function dataNodeOn(boot: DataNodeBoot): Promise<DataNode> {
-  const { disk, life, network, grpc, http, version, onFatal } = boot;
-  const { place } = life;
-  const store = storeOf(disk, life);
+  const { disk, proc, network, grpc, http, version, onFatal } = boot;
+  const { place } = proc;
+  const store = storeOf(disk, proc);
   const runs = beginRun(store, place);
   const given = boot.supernode(store.facts.map !== undefined);
-  const supernodes = new SuperNodes(new MemoryControlDialer(network, place, life), [given], knownSuperNodes(store));
+  const supernodes = new SuperNodes(new MemoryControlDialer(network, place, proc), [given], knownSuperNodes(store));
   const joined = {
     clusterId: disk.number === 0 ? "" : boot.clusterId,
     number: disk.number,
@@ -60,7 +60,7 @@ export async function dataNodeOn(boot: DataNodeBoot): Promise<DataNode> {
     alone: false,
   };
   let node: DataNode | undefined;
-  const map = await admit(life, supernodes, {
+  const map = await admit(proc, supernodes, {
     request: joined,
     store,
     admitted: ({ number }) => {
@@ -69,11 +69,11 @@ export async function dataNodeOn(boot: DataNodeBoot): Promise<DataNode> {
     onFatal: (error) => (node === undefined ? onFatal(error) : node.end(error)),
   });
   node = new DataNode({
-    runtime: life,
+    runtime: proc,
     store,
-    files: filesOf(disk, life),
-    sessions: (counter, hello, disks) => new MemorySessionDialer(network, place, life, counter, hello, disks),
-    bulk: new MemoryBulkClient(network, place, life),
+    files: filesOf(disk, proc),
+    sessions: (counter, hello, disks) => new MemorySessionDialer(network, place, proc, counter, hello, disks),
+    bulk: new MemoryBulkClient(network, place, proc),
     supernodes,
     joined,
     self: disk.number,

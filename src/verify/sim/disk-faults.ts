@@ -190,7 +190,7 @@ export class DiskFaults {
   #wipe(host: DataHost): Heal | undefined {
     if (!this.#mayLoseDisk()) return undefined;
     this.#cluster.kill(host, "power");
-    assert(host.life === undefined, "a disk is only changed while its process is dead");
+    assert(host.proc === undefined, "a disk is only changed while its process is dead");
     this.#cluster.wipe(host);
     return () => this.#processes.restart(host);
   }

@@ -4,7 +4,7 @@ import type { ChunkFiles, NodeStore, NodeWrites } from "../../datanode-ports.ts"
 import type { Random, Timers } from "../../ports.ts";
 import { MemoryChunkFiles } from "../../storage/memory/memory-chunk-files.ts";
 import { MemoryNodeStore } from "../../storage/memory/memory-node-store.ts";
-import { type Life, never } from "./life.ts";
+import { never, type SimProcess } from "./process.ts";
 
 export interface DiskOptions {
   readonly diskId: string;
@@ -73,16 +73,16 @@ export class Disk {
 }
 
 /** The store as one process sees it. After its death, nothing it does has an effect. */
-export function storeOf({ store }: Disk, life: Life): NodeStore {
+export function storeOf({ store }: Disk, proc: SimProcess): NodeStore {
   return {
     register: (path) => store.register(path),
     current: (path) => store.current(path),
     content: (path, random) => store.content(path, random),
     commit: (writes) => {
-      life.use();
-      return life.over ? never() : store.commit(writes).finally(() => life.awake());
+      proc.use();
+      return proc.over ? never() : store.commit(writes).finally(() => proc.awake());
     },
-    choose: (path, ballot) => !life.over && store.choose(path, ballot),
+    choose: (path, ballot) => !proc.over && store.choose(path, ballot),
     get sequence() {
       return store.sequence;
     },
@@ -106,17 +106,17 @@ export function storeOf({ store }: Disk, life: Life): NodeStore {
     flushTimes: store.flushTimes,
     usage: () => store.usage(),
     maintain: () => {
-      if (!life.over) store.maintain();
+      if (!proc.over) store.maintain();
     },
     close: () => {},
   };
 }
 
 /** The chunk files as one process sees them. */
-export function filesOf({ files }: Disk, life: Life): ChunkFiles {
+export function filesOf({ files }: Disk, proc: SimProcess): ChunkFiles {
   const alive = <T>(run: () => Promise<T>): Promise<T> => {
-    life.use();
-    return life.over ? never() : run();
+    proc.use();
+    return proc.over ? never() : run();
   };
   return {
     write: (chunk, body, checksum, sizeBytesMax, indexed) =>

@@ -98,8 +98,8 @@ export class Faults {
     this.#heals.clear();
     const { superHosts, dataHosts } = this.#cluster;
     this.network.end(GOOD_LINKS);
-    for (const { life } of [...superHosts, ...dataHosts, ...this.#cluster.clientHosts])
-      life?.whenUsed(Number.POSITIVE_INFINITY, () => {});
+    for (const { proc } of [...superHosts, ...dataHosts, ...this.#cluster.clientHosts])
+      proc?.whenUsed(Number.POSITIVE_INFINITY, () => {});
     this.superNode.completeRecoveries();
     for (const host of dataHosts) {
       // It waits for a SuperNode that no longer exists, and knows no other. Whether it was admitted or not, it has no map.

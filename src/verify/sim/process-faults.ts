@@ -20,11 +20,11 @@ export class ProcessFaults {
   }
 
   restart(host: DataHost): void {
-    if (host.life === undefined) this.#cluster.startDataNode(host);
+    if (host.proc === undefined) this.#cluster.startDataNode(host);
   }
 
   freeze(host: Host): Heal | undefined {
-    if (host.life === undefined) return undefined;
+    if (host.proc === undefined) return undefined;
     this.#cluster.freeze(host);
     return () => this.#cluster.thaw(host);
   }
@@ -34,7 +34,7 @@ export class ProcessFaults {
     "power-loss": ({ choices: [whom] }) => this.#die(this.dataHost(whom), "power"),
     "death-at-await": ({ forMs, choices: [whom, when, how] }) => {
       const host = this.dataHost(whom);
-      host.life?.whenUsed(1 + Math.floor(when * USES_MAX), () => {
+      host.proc?.whenUsed(1 + Math.floor(when * USES_MAX), () => {
         this.#cluster.kill(host, how < 0.5 ? "kill" : "power");
         this.#cluster.runtime.timers.after(forMs, () => this.restart(host));
       });
@@ -50,10 +50,10 @@ export class ProcessFaults {
     freeze: ({ choices: [whom] }) => this.freeze(this.dataHost(whom)),
     flap: (fault) => (fault.choices[1] < 0.7 ? this.#dieRepeatedly(fault) : this.#vanishRepeatedly(fault)),
     "client-death": ({ choices: [whom, when] }) => {
-      const living = this.#cluster.clientHosts.filter(({ life }) => life !== undefined);
+      const living = this.#cluster.clientHosts.filter(({ proc }) => proc !== undefined);
       if (living.length === 0) return undefined;
       const host = pick(living, whom);
-      host.life?.whenUsed(1 + Math.floor(when * 60), () => this.#cluster.kill(host, "kill"));
+      host.proc?.whenUsed(1 + Math.floor(when * 60), () => this.#cluster.kill(host, "kill"));
       return undefined;
     },
     "clock-jump": ({ choices: [whom, how] }) => {

@@ -257,7 +257,7 @@ class Run {
   #checkSuperNodes(): void {
     const living = (): readonly string[] =>
       this.#cluster.superHosts
-        .filter(({ life }) => life !== undefined)
+        .filter(({ proc }) => proc !== undefined)
         .map(({ name, superNode }) => (superNode ? name : `${name}, recovering`));
     const alone = (): boolean => living().length === 1 && this.#cluster.superHost.superNode !== undefined;
     if (!this.#runtime.advanceUntil(alone, SUCCESSION_MS))

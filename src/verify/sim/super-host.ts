@@ -15,13 +15,13 @@ import { MemoryControlDialer } from "../../transport/memory-control.ts";
 import type { MemoryNetwork } from "../../transport/memory-network.ts";
 import { MemorySessionDialer } from "../../transport/memory-session.ts";
 import type { ClusterMap } from "../../wire/messages.ts";
-import type { Life } from "./life.ts";
+import type { SimProcess } from "./process.ts";
 import { signed } from "./signed-maps.ts";
 
 export interface SuperDisk {
   readonly maps: MemoryMapStore;
   readonly catalogue: MemoryCatalogueStore;
-  /** Distinguishes its lives from those of other machines. */
+  /** Distinguishes its processes from those of other machines. */
   readonly diskId: string;
   /** Addresses of DataNodes from its operator. Used while the disk has no state of its own. */
   recoverFrom: readonly string[];
@@ -33,7 +33,7 @@ export interface SuperDisk {
 
 export interface SuperNodeBoot {
   readonly disk: SuperDisk;
-  readonly life: Life;
+  readonly proc: SimProcess;
   readonly network: MemoryNetwork;
   /** HOST:PORT. */
   readonly address: string;
@@ -53,41 +53,41 @@ const PATIENCE_MS = 60_000;
 
 /** The SuperNode on this disk, not started yet. Rejects as `serveSuperNode` does. */
 export async function recoveredSuperNode(boot: SuperNodeBoot): Promise<SuperNode> {
-  const { disk, life, network, address } = boot;
+  const { disk, proc, network, address } = boot;
   // Maps that it stores before it may serve are not reported.
-  const maps = mapsOf(disk.maps, life, () => {});
+  const maps = mapsOf(disk.maps, proc, () => {});
   const map = await beginMap({
-    runtime: life,
-    control: new MemoryControlDialer(network, life.place, life),
+    runtime: proc,
+    control: new MemoryControlDialer(network, proc.place, proc),
     maps,
     recoverFrom: maps.load() === undefined ? disk.recoverFrom : undefined, // as its operator would do
     restored: disk.isRestored,
     diskId: disk.diskId,
-    life: life.place,
+    life: proc.place,
     alone: !disk.isCopy,
     early: boot.front,
     address,
     patienceMs: PATIENCE_MS,
   });
   disk.isRestored = false;
-  if (!life.over) boot.onIssued(map);
+  if (!proc.over) boot.onIssued(map);
   return superNodeOn(boot);
 }
 
 /** Like `recoveredSuperNode`, for a disk whose state is certainly the current one. */
 export function superNodeOn(boot: SuperNodeBoot): SuperNode {
-  const { disk, life, network, onFatal, onIssued, version, rebalance, replaceAfterMs } = boot;
-  const maps = mapsOf(disk.maps, life, onIssued);
-  const map = firstMap(maps, undefined, life.random);
+  const { disk, proc, network, onFatal, onIssued, version, rebalance, replaceAfterMs } = boot;
+  const maps = mapsOf(disk.maps, proc, onIssued);
+  const map = firstMap(maps, undefined, proc.random);
   const { clusterId } = map;
   const counter = new HeardCounter();
   return new SuperNode({
-    runtime: life,
+    runtime: proc,
     maps,
-    catalogue: catalogueOf(disk.catalogue, life),
+    catalogue: catalogueOf(disk.catalogue, proc),
     events: new MemoryEventStore(),
-    dialer: new MemorySessionDialer(network, life.place, life, counter, () => ({ clusterId, node: 0, version })),
-    control: new MemoryControlDialer(network, life.place, life),
+    dialer: new MemorySessionDialer(network, proc.place, proc, counter, () => ({ clusterId, node: 0, version })),
+    control: new MemoryControlDialer(network, proc.place, proc),
     counter,
     map,
     sign: signed,
@@ -101,11 +101,11 @@ export function superNodeOn(boot: SuperNodeBoot): SuperNode {
  * The stores as one process sees them. After its death, nothing it does has an effect. A map takes a while to store, and
  * now and then a long one.
  */
-function mapsOf(store: MemoryMapStore, life: Life, onIssued: (map: ClusterMap) => void): MapStore {
+function mapsOf(store: MemoryMapStore, proc: SimProcess, onIssued: (map: ClusterMap) => void): MapStore {
   return {
     load: () => store.load(),
     save: async (map) => {
-      await sleep(life.timers, SAVE_MS_MAX * life.random.unit() ** 8);
+      await sleep(proc.timers, SAVE_MS_MAX * proc.random.unit() ** 8);
       onIssued(map);
       await store.save(map);
     },
@@ -116,10 +116,10 @@ function mapsOf(store: MemoryMapStore, life: Life, onIssued: (map: ClusterMap) =
   };
 }
 
-function catalogueOf(store: CatalogueStore, life: Life): CatalogueStore {
+function catalogueOf(store: CatalogueStore, proc: SimProcess): CatalogueStore {
   return {
     apply: (writes) => {
-      if (!life.over) store.apply(writes);
+      if (!proc.over) store.apply(writes);
     },
     entry: (path) => store.entry(path),
     list: (query) => store.list(query),

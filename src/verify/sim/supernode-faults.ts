@@ -52,7 +52,7 @@ export class SuperNodeFaults {
     const { superHost } = this.#cluster;
     this.#cluster.kill(superHost, death);
     return () => {
-      if (superHost.life === undefined) this.#cluster.startSuperNode(superHost);
+      if (superHost.proc === undefined) this.#cluster.startSuperNode(superHost);
     };
   }
 
@@ -69,10 +69,10 @@ export class SuperNodeFaults {
     const addresses = how < 0.5 ? [`${known}:1`] : this.#addresses();
     const host = cluster.replaceSuperNode(addresses, how % 0.5 < 0.15 ? cluster.firstMap : undefined);
     if (when < 0.4) {
-      host.life?.whenUsed(1 + Math.floor(when * USES_MAX), () => {
+      host.proc?.whenUsed(1 + Math.floor(when * USES_MAX), () => {
         cluster.kill(host, "kill");
         cluster.runtime.timers.after(forMs, () => {
-          if (host.life === undefined) cluster.startSuperNode(host);
+          if (host.proc === undefined) cluster.startSuperNode(host);
         });
       });
     }
@@ -81,7 +81,7 @@ export class SuperNodeFaults {
       for (const other of this.#network.others(host.name)) if (other !== known) cluster.cuts.cutBoth(host.name, other, reason);
     return () => {
       cluster.cuts.healAll(reason);
-      if (before.life === undefined && old % 0.3 < 0.2) cluster.startSuperNode(before);
+      if (before.proc === undefined && old % 0.3 < 0.2) cluster.startSuperNode(before);
     };
   }
 
@@ -91,10 +91,10 @@ export class SuperNodeFaults {
    */
   ended(): void {
     if (!this.#over) return;
-    if (this.#cluster.superHosts.every(({ life }) => life === undefined)) this.#cluster.replaceSuperNode(this.#addresses());
+    if (this.#cluster.superHosts.every(({ proc }) => proc === undefined)) this.#cluster.replaceSuperNode(this.#addresses());
     // New DataNodes may still wait for the SuperNode that ended. The operator gives them the address of the present one.
     for (const host of this.#cluster.dataHosts) {
-      if (host.life === undefined || host.disk.store.facts.map !== undefined) continue;
+      if (host.proc === undefined || host.disk.store.facts.map !== undefined) continue;
       this.#cluster.kill(host, "kill");
       this.#cluster.startDataNode(host);
     }
@@ -113,7 +113,7 @@ export class SuperNodeFaults {
     for (const host of this.#cluster.superHosts) if (host.superNode === undefined) this.#cluster.kill(host, "kill");
     this.#cluster.superHost.recoverFrom = this.#addresses();
     this.replaceBrokenOff();
-    if (this.#cluster.superHost.life === undefined) this.#cluster.startSuperNode();
+    if (this.#cluster.superHost.proc === undefined) this.#cluster.startSuperNode();
   }
 
   /**
@@ -123,7 +123,7 @@ export class SuperNodeFaults {
   replaceBrokenOff(): void {
     const { superHosts, superHost, dataHosts } = this.#cluster;
     // its generation will be above all that it finds
-    if (superHosts.some(({ life, superNode }) => life !== undefined && superNode === undefined)) return;
+    if (superHosts.some(({ proc, superNode }) => proc !== undefined && superNode === undefined)) return;
     const { generation = 0, lives = [] } = superHost.maps.map ?? {};
     const isElsewhere = ({ disk }: DataHost): boolean => {
       const followed = disk.store.facts.followed;
@@ -131,7 +131,7 @@ export class SuperNodeFaults {
       return followed.generation > generation || !lives.some(({ id }) => id === followed.life);
     };
     if (!dataHosts.some(isElsewhere)) return;
-    for (const host of superHosts) if (host.life !== undefined) this.#cluster.kill(host, "kill");
+    for (const host of superHosts) if (host.proc !== undefined) this.#cluster.kill(host, "kill");
     this.#cluster.replaceSuperNode(this.#addresses());
   }
 

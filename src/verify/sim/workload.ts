@@ -2,9 +2,9 @@
 import type { Client } from "../../client/client.ts";
 import type { ClientHost, SimCluster } from "./cluster.ts";
 import type { Faults } from "./faults.ts";
-import type { Life } from "./life.ts";
 import { type OperationContext, type Running, start } from "./operations.ts";
 import type { Plan, PlannedOperation } from "./plan.ts";
+import type { SimProcess } from "./process.ts";
 import type { Recorder } from "./recorder.ts";
 import type { Trace } from "./trace.ts";
 import type { Violations } from "./violation.ts";
@@ -51,30 +51,30 @@ export class Workload {
   }
 
   /** Starts a process of client `number` that performs the remaining operations. */
-  #process(number: number, left: PlannedOperation[], life: number): void {
+  #process(number: number, left: PlannedOperation[], nth: number): void {
     const { cluster, faults, trace } = this.#parts;
     const { runtime } = cluster;
     let running: { readonly operation: PlannedOperation; readonly started: Running } | undefined;
     const another = (): void =>
       void runtime.timers.after(NEXT_PROCESS_MS, () => {
-        if (left.length > 0) this.#process(number, left, life + 1);
+        if (left.length > 0) this.#process(number, left, nth + 1);
       });
-    const host: ClientHost = cluster.startClient(`client-${number}${life === 1 ? "" : `-${life}`}`, (client) => {
+    const host: ClientHost = cluster.startClient(`client-${number}${nth === 1 ? "" : `-${nth}`}`, (client) => {
       if (client === undefined) cluster.kill(host, "kill");
-      else next(client, this.#context(client, host.life));
+      else next(client, this.#context(client, host.proc));
     });
     faults.network.joined(host);
-    host.life?.onDeath(() => {
+    host.proc?.onDeath(() => {
       if (running !== undefined) this.#abandoned(running.operation, running.started);
       another();
     });
     const next = (client: Client, context: OperationContext): void => {
       const operation = left[0];
       if (operation === undefined) return;
-      host.life?.timers.after(operation.pauseMs, () => {
+      host.proc?.timers.after(operation.pauseMs, () => {
         left.shift();
         const started = start(operation, context);
-        if (host.life === undefined) {
+        if (host.proc === undefined) {
           this.#abandoned(operation, started); // it died while starting this operation
           return;
         }
@@ -94,9 +94,9 @@ export class Workload {
     };
   }
 
-  #context(client: Client, life: Life | undefined): OperationContext {
+  #context(client: Client, proc: SimProcess | undefined): OperationContext {
     const { recorder, violations, plan, copied } = this.#parts;
-    return { client, recorder, violations, n: plan.shape.n, known: new Map(), copied, over: () => life?.over ?? true };
+    return { client, recorder, violations, n: plan.shape.n, known: new Map(), copied, over: () => proc?.over ?? true };
   }
 
   /** The client has died, so the outcome of the operation is unknown. */

@@ -155,7 +155,7 @@ export const PART_BUGS: readonly PartBug[] = [
     wrong: "the fence needs only one other replica (P35); in runs, all replicas adopt a map at nearly the same time",
     edits: [
       {
-        file: "src/supernode/membership/entering.ts",
+        file: "src/supernode/membership/fencing.ts",
         find: "const need = Math.max(barrierNeed(set), readNeed(set));",
         replace: "const need = 1;",
       },

@@ -19,7 +19,7 @@ import type { CatchUp } from "./repair/catch-up.ts";
 import type { Replica } from "./replica/replica.ts";
 import type { Witness } from "./replica/witness.ts";
 
-export interface EnteringParts {
+export interface StartupParts {
   readonly runtime: Runtime;
   readonly supernodes: SuperNodes;
   /** Its request to join. */
@@ -35,12 +35,12 @@ export interface EnteringParts {
   readonly onFatal: (error: unknown) => void;
 }
 
-export class Entering {
-  readonly #parts: EnteringParts;
+export class Startup {
+  readonly #parts: StartupParts;
   /** Why this disk must not serve any more. `noted` resolves when the disk has recorded it, or takes too long. */
   #refusal: { readonly error: QdfsError; readonly noted: Promise<unknown> } | undefined;
 
-  constructor(parts: EnteringParts) {
+  constructor(parts: StartupParts) {
     this.#parts = parts;
   }
 
@@ -56,7 +56,7 @@ export class Entering {
     await this.#announceRun();
     await this.#fetchLacking();
     witness.serve();
-    await this.#greetOthers();
+    await this.#greetOthers(); // only now do our messages carry the commit count, so only now do the others record this run
     await this.#requireAccepted();
   }
 

@@ -1,6 +1,6 @@
 /**
- * One life of a simulated process, and the world as this process sees it. When the process dies, its timers stop, no more
- * messages leave it, and its disk accepts nothing more. All effects that others can see begin at a port. So by ending a life at
+ * A simulated process from its start to its death, and the world as it sees it. When the process dies, its timers stop, no more
+ * messages leave it, and its disk accepts nothing more. All effects that others can see begin at a port. So by ending a process at
  * its k-th use of a port, the simulator can end it at any await.
  */
 import type { Cancel, Clock, Log, Random, Runtime, Timers } from "../../ports.ts";
@@ -11,7 +11,7 @@ export interface WallClock {
   driftShare: number;
 }
 
-export interface LifeParts {
+export interface SimProcessParts {
   readonly runtime: Runtime;
   readonly place: string;
   readonly wall: WallClock;
@@ -21,7 +21,7 @@ export interface LifeParts {
 
 const NOBODY = (): void => {};
 
-export class Life implements Runtime {
+export class SimProcess implements Runtime {
   readonly place: string;
   readonly clock: Clock;
   readonly random: Random;
@@ -35,7 +35,7 @@ export class Life implements Runtime {
   #usesLeft = Number.POSITIVE_INFINITY;
   #atLast: () => void = NOBODY;
 
-  constructor({ runtime, place, wall, random, log }: LifeParts) {
+  constructor({ runtime, place, wall, random, log }: SimProcessParts) {
     this.#runtime = runtime;
     this.place = place;
     this.random = random;
@@ -100,7 +100,7 @@ export class Life implements Runtime {
     if (this.#usesLeft === 0) this.#atLast();
   }
 
-  /** Calls `run`, which must end this life, at the `uses`-th use of a port from now. That use has no effect any more. */
+  /** Calls `run`, which must end this process, at the `uses`-th use of a port from now. That use has no effect any more. */
   whenUsed(uses: number, run: () => void): void {
     this.#usesLeft = uses;
     this.#atLast = run;
