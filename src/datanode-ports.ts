@@ -127,7 +127,7 @@ export interface NodeWrites {
 /** The SuperNode that this DataNode has promised to follow (P17). */
 export interface Followed {
   readonly generation: number;
-  /** Identifies it among all that may have asked for this generation. */
+  /** Distinguishes it from other SuperNodes that may have asked for this generation. */
   readonly life: string;
   /** Its address, HOST:PORT. Until it issues a map, no other source has it. */
   readonly supernode: string;

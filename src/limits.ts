@@ -7,7 +7,7 @@ const KIB = 1024;
 const MIB = 1024 * KIB;
 
 // ------------------------------------------------------------------------------------------------------- names
-/** Length of a name, UTF-8 bytes. S3 has names of 1,024 in buckets of 63. */
+/** Length of a name, UTF-8 bytes. S3 allows 1,024 for a key and 63 for a bucket's name. */
 export const PATH_BYTES_MAX = 1100;
 /** Length of the name of a DataNode's zone or host. */
 export const ZONE_CHARS_MAX = 64;
@@ -47,7 +47,7 @@ export const HEAD_BYTES_MAX = 1.25 * MIB;
 export const PARTITIONS = 1024;
 /** Replicas of a partition. */
 export const REPLICAS_MAX = 7;
-/** Servers may go by the settings of a bucket for this long after they have read them. */
+/** Servers may use the cached settings of a bucket for this long after reading them. */
 export const SETTINGS_KNOWN_MS = 1_000;
 /** Operation ids that a head remembers (P12). With more concurrent writers of ONE file, some must send their operation again. */
 export const WINDOW_OPERATIONS = 32;
@@ -107,7 +107,7 @@ export const CHANGES_MAX = 2000;
 /** Entries of a peer's change log that a DataNode examines at a time to catch up, and files that it fetches at a time. */
 export const CATCH_UP_BATCH = 500;
 export const CATCH_UP_IN_FLIGHT = 16;
-/** Things that an alarm lists one by one. */
+/** Items that an alarm lists one by one. */
 export const ALARMS_MAX = 20;
 /** Recent findings of damage that a DataNode remembers for reports, about 300 bytes each. */
 export const FINDINGS_MAX = 200;
@@ -128,7 +128,7 @@ export const CHUNKS_IN_FLIGHT = 4;
 export const CHUNKS_SENT_MAX = 4;
 /** Chunks that a client fetches before they are needed, for all its downloads together. */
 export const CHUNKS_AHEAD_MAX = 16;
-/** Buffers of one transfer, bytes in total, including the one that is being filled. A copy has two of them. */
+/** Buffers of one transfer, bytes in total, including the one that is being filled. A copy is two transfers. */
 export const TRANSFER_BUFFER_BYTES_MAX = 16 * MIB;
 /** Chunks that a client has read and not yet sent, of all its uploads together. */
 export const UPLOAD_BYTES_MAX = 48 * MIB;
@@ -358,7 +358,7 @@ export const HTTP_HEAD_BYTES_MAX = 16 * KIB;
 export const HTTP_KEPT_CONNECTIONS_MAX = 8;
 /** Body of an HTTP error response. */
 export const HTTP_FAILURE_BYTES_MAX = 64 * KIB;
-/** How often a client looks whether the socket has taken the last batches. The standard WebSocket does not tell. */
+/** How often a client checks whether the socket has taken the last batches. The standard WebSocket has no event for this. */
 export const WEB_SOCKET_LOOK_MS = 1;
 /** The server closes an HTTP connection that is idle for this long, which is more than it takes to store a chunk. */
 export const HTTP_IDLE_MS = 60_000;
@@ -411,7 +411,7 @@ export const YOUNG_ROWS_MAX = 4 * KIB;
 export const PATH_FILTER_BYTES = 64 * MIB;
 /** Accepted values that are cached in decoded form: heads, and inline bytes once they were read or written. */
 export const REGISTER_CACHE_BYTES = 64 * MIB;
-/** Up to this size a database is checked completely when it is opened (about a second); a larger one, header and schema only. */
+/** Up to this size a database is checked completely when it is opened (about a second); above it, only header and schema. */
 export const QUICK_CHECK_BYTES_MAX = 256 * MIB;
 /** Encoded size of the heads that a coordinator caches in decoded form, which take several times as much. */
 export const HEADS_CACHE_BYTES = 4 * MIB;

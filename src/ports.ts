@@ -126,7 +126,7 @@ export interface LamportCounter {
 export interface DiskWitness {
   /** The commit count of our own disk (P34). Every batch carries it. 0: this DataNode does not serve yet. */
   commits(): number;
-  /** The latest one that we have signed (access/signed-count.ts). Each session sends it once. Undefined in an open cluster. */
+  /** The latest count that we have signed (access/signed-count.ts). Each session sends it once. Undefined in an open cluster. */
   signedCommits(): string | undefined;
   /**
    * Why we refuse the disk of this DataNode (DISK_REFUSED); undefined: we accept it. The error's detail `proof` is what that
@@ -231,7 +231,7 @@ export interface Grant {
   readonly prefixes: readonly Path[];
   /** Unix epoch. 0 and undefined: for ever. */
   readonly untilMs?: number;
-  /** Its account ends with the former cluster key. So it must not make accounts that go on after that. */
+  /** Its account ends with the former cluster key. So it must not create accounts that outlive that key. */
   readonly isFormer?: boolean | undefined;
 }
 

@@ -34,7 +34,7 @@ export interface BackupSource {
   readonly backedUpAtMs: number;
 }
 
-/** Keeps when accounts were last used. If it is lost, that begins again. */
+/** Records when accounts were last used. If the file is lost, the record starts over. */
 export interface LastSeenFile {
   read(): LastSeen | undefined;
   /** @throws QdfsError STORAGE_FULL, DATA_DIR_UNUSABLE */
@@ -87,7 +87,7 @@ export interface CatalogueFile {
   readonly by: string;
   readonly checksum: string;
   readonly kind: Kind;
-  /** The header of that name; empty: it has none. */
+  /** The ETag header; empty: the file has none. */
   readonly etag: string;
 }
 
@@ -108,9 +108,9 @@ export interface ErasedFile {
 
 /** How far the catalogue's own change log reaches. */
 export interface CatalogueLog {
-  /** Another one after a rebuild. */
+  /** The id of the log. It changes with a rebuild. */
   readonly id: string;
-  /** The last sequence number that was given, at least 1. So 0 is before everything. */
+  /** The last sequence number that was assigned, at least 1. So 0 is before everything. */
   readonly sequence: number;
   /** Whoever has read the log up to here has seen every deletion of a file that is no longer listed. */
   readonly erased: number;
@@ -166,7 +166,7 @@ export interface CataloguePage {
 export type NamesQuery = Omit<NamesRequest, "eventual" | "known">;
 export type FoundNames = Omit<NamePage, "incomplete" | "tag">;
 
-/** Totals of files that are not tombstones. Markers of directories are no files. */
+/** Totals of files that are not tombstones. Directory markers do not count as files. */
 export interface CatalogueTotals {
   readonly files: number;
   readonly sizeBytes: number;

@@ -65,18 +65,18 @@ export const CHECK_VIOLATIONS_MAX = 10;
 // ---------------------------------------------------------------------------------------------------------- S3
 /** Difference between the clocks of a client and a gateway. */
 export const S3_SKEW_MS_MAX = 15 * 60_000;
-/** A connection is closed if nothing moves on it for so long. The client has gone, or it reads less than 7 KiB a second. */
+/** A connection is closed if nothing moves on it for this long. The client has gone, or it reads less than 7 KiB a second. */
 export const S3_STALLED_MS = 10 * 60_000;
 /** How long a connection may be idle. Proxies close theirs earlier, so they never send a request on a closed one. */
 export const S3_IDLE_MS = 2 * 60_000;
-/** A body is cut off if its client sends nothing for so long, because it takes up memory that other uploads need. */
+/** A body is cut off if its client sends nothing for this long, because it takes up memory that other uploads need. */
 export const S3_SILENT_MS = 60_000;
 /** A thread hashes bodies that are larger than a block. The blocks are the memory that it shares with the main thread. */
 export const HASH_BLOCK_BYTES = 256 * KIB;
 export const HASH_BLOCKS = 16;
 /** How long a presigned URL may be valid. */
 export const S3_PRESIGNED_SEC_MAX = 7 * 24 * 3_600;
-/** An XML document. 1,000 names of 1,024 bytes must fit, even if each byte is written as six: `&quot;`. */
+/** Size of an XML document. 1,000 names of 1,024 bytes must fit, even if each byte is written as six: `&quot;`. */
 export const XML_BYTES_MAX = 1_000 * (6 * 1_024 + 256);
 /** Elements of a document. 10,000 parts with an ETag and all kinds of checksums have 80,000. */
 export const XML_TAGS_MAX = 100_000;

@@ -1,6 +1,6 @@
 /**
  * Sends the last hash of the SuperNode's audit log to a place that its operators cannot change. The log has the hashes of all
- * other servers (audit-log.ts), so from then on nobody can rewrite any log unseen.
+ * other servers (audit-log.ts), so from then on nobody can rewrite any log undetected.
  */
 import { messageOf } from "../base/errors.ts";
 import { isoTime } from "../base/units.ts";
@@ -28,12 +28,12 @@ export class AuditAnchor {
     this.#sendLater();
   }
 
-  /** Why the last hash has not arrived. Empty: it has. */
+  /** Why the last hash has not arrived. Empty if it has arrived. */
   get trouble(): string {
     return this.#trouble;
   }
 
-  /** Sends the last hash now, and nothing more. */
+  /** Sends the last hash now, and then stops sending. */
   async stop(): Promise<void> {
     this.#cancel();
     await this.#sendNow();

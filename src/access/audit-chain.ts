@@ -1,13 +1,13 @@
 /**
  * The lines of an audit log, and the chain that shows whether any of them was changed. Lines are NDJSON. After some of them, a
- * seal ends the batch. Its hash covers the lines of the batch and the hash before. So whoever changes a line must also change all
- * later seals, and some of these are known elsewhere: the SuperNode writes the seals of all DataNodes into its own log, as
+ * seal ends the batch. Its hash covers the lines of the batch and the previous hash. So whoever changes a line must also change
+ * all later seals, and some of these are known elsewhere: the SuperNode writes the seals of all DataNodes into its own log, as
  * anchors.
  *
  *   {"time":"2026-10-01T12:00:00.000Z","who":"anna","from":"10.0.0.5","what":"put","path":"/a","version":3,"outcome":"done"}
  *   {"batch":17,"after":"<hash of batch 16>","hash":"<SHA-256 of this batch, including this line up to here>"}
  *   {"time":"…","anchor":"dn-3","batch":17,"hash":"…"}      what another server said about its own log
- *   {"time":"…","removed":16}                               the files with the batches up to 16 were too many
+ *   {"time":"…","removed":16}                               the files with batches up to 16 were removed to save space
  */
 import { createHash } from "node:crypto";
 import type { Seal } from "../wire/audit-messages.ts";
@@ -75,7 +75,7 @@ export function removedLine(time: string, removed: number): string {
 export class Anchors {
   readonly #hashes = new Map<string, Map<number, string>>();
 
-  /** Other lines than anchors are ignored. */
+  /** Lines other than anchors are ignored. */
   take(line: string): void {
     const [, , server, batch, hash] = ANCHOR.exec(line) ?? [];
     if (server !== undefined && hash !== undefined) this.add(server, { batch: Number(batch), hash });
@@ -87,7 +87,7 @@ export class Anchors {
     if (!known.has(batch)) known.set(batch, hash);
   }
 
-  /** The hashes of a server's log, by their batches. Also those that are added later. */
+  /** The hashes of a server's log, by batch, including those that are added later. */
   of(server: string): ReadonlyMap<number, string> {
     return this.#knownOf(server);
   }
@@ -107,7 +107,7 @@ export interface ChainReport {
   readonly since: string;
   /** When the server last removed older lines, because the log was too large; "": never. */
   readonly removedAt: string;
-  /** What is wrong, for people. */
+  /** Human-readable descriptions of what is wrong. */
   readonly flaws: readonly string[];
 }
 
@@ -129,12 +129,12 @@ export class ChainCheck {
   #time = "";
   #isForged = false;
 
-  /** `anchors`: hashes that are known, by their batches. */
+  /** `anchors`: the known hashes, by batch. */
   constructor(anchors: ReadonlyMap<number, string>) {
     this.#anchors = anchors;
   }
 
-  /** `line`: without its end. */
+  /** `line`: without its line break. */
   take(line: string): void {
     const [, batch, after = "", hash = ""] = SEAL.exec(line) ?? [];
     if (batch !== undefined) {
@@ -166,7 +166,7 @@ export class ChainCheck {
     const anchor = this.#anchors.get(batch);
     if (anchor !== undefined && anchor !== hash && !this.#isForged) {
       this.#isForged = true; // so all later batches have other hashes, too
-      this.#flaws.push(`the log was written anew, at least a part of it until ${at}`);
+      this.#flaws.push(`the log was rewritten, at least in part, up to ${at}`);
     }
     this.#last = { batch, hash };
     this.#batch = new Batch();

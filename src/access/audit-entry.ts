@@ -27,7 +27,7 @@ export function lineOf(time: string, fields: object, times = 1): string {
   return `{"time":"${time}",${times === 1 ? "" : `"times":${times},`}${JSON.stringify(fields).slice(1)}\n`;
 }
 
-/** None: another line, or one that a power loss has torn. A line about reads has an entry for each file (audit-reads.ts). */
+/** Empty for other kinds of lines and for torn lines. A line about reads has an entry for each file (audit-reads.ts). */
 export function entriesIn(line: string, server: string): readonly AuditEntry[] {
   let fields: Record<string, unknown>;
   try {

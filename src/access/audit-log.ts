@@ -1,10 +1,11 @@
 /**
  * The audit log of a server in a secure cluster: who did what, from where, with which outcome. Each change has its own line. It
  * is written in the same turn of the event loop as the answer, so a crash of the process does not lose it. Once a second, a seal
- * ends the batch (audit-chain.ts), and the file is flushed. A power loss takes what was written since then.
+ * ends the batch (audit-chain.ts), and the file is flushed. A power loss may discard what was written since then.
  *
- * Requests that were refused or failed are gathered until the seal. Equal ones share a line that counts them, and a batch has a
- * limited number of such lines. Otherwise, somebody without any rights could fill the disk. audit-reads.ts gathers the reads.
+ * Requests that were refused or failed are gathered until the seal. Identical requests share a line that counts them, and a batch
+ * has a limited number of such lines. Otherwise, somebody without any rights could fill the disk. audit-reads.ts gathers the
+ * reads.
  *
  * If the log cannot be written, the server goes on and raises an alarm. A later line says how many are missing.
  */
@@ -19,7 +20,7 @@ import { GatheredReads } from "./audit-reads.ts";
 
 /** A batch is sealed this long after its first line. */
 const BATCH_MS = 1_000;
-/** Lines of a batch for requests that were refused or failed. */
+/** Maximum number of lines per batch for requests that were refused or failed. */
 const FAILURES_MAX = 20;
 /** The seals of another server are noted at most this often. */
 const ANCHOR_MS = 10_000;
@@ -45,7 +46,7 @@ export class AuditLog {
   /** Lines to write at the end of this turn. */
   #text = "";
   #batch = new Batch();
-  /** The last batch that was written, and the last one that a power loss cannot take. */
+  /** The last batch that was written, and the last one that is durable. */
   #written: Seal;
   #flushed: Seal;
   #flushing: Promise<void> = Promise.resolve();
@@ -56,7 +57,7 @@ export class AuditLog {
   #lostLines = 0;
   #trouble = "";
 
-  /** Goes on where the last run ended. */
+  /** Continues where the last run ended. */
   constructor(parts: AuditLogParts) {
     this.#parts = parts;
     this.#reads = new GatheredReads(parts.runtime.clock);
@@ -69,12 +70,12 @@ export class AuditLog {
     this.#write(this.#ownLine({ what: "start", outcome: "done" }));
   }
 
-  /** The last batch that a power loss cannot take. */
+  /** The last batch that is durable. */
   get sealed(): Seal {
     return this.#flushed;
   }
 
-  /** Why lines are being lost. Empty: they are not. */
+  /** Why lines are being lost. Empty if none are. */
   get trouble(): string {
     return this.#trouble;
   }
@@ -97,9 +98,9 @@ export class AuditLog {
     else this.#failures.add(`${who} ${from} ${what} ${outcome} ${path}`, fields, () => this.#now());
   }
 
-  /** Notes how far the log of another server has come. From then on, nobody can rewrite it unseen. */
+  /** Notes how far the log of another server has come. From then on, nobody can rewrite it undetected. */
   anchor(server: string, seal: Seal): void {
-    if (!HASH.test(seal.hash)) return; // with a long one, a compromised DataNode could drive out older lines
+    if (!HASH.test(seal.hash)) return; // with a long hash, a compromised DataNode could push out older lines
     const nowMs = this.#parts.runtime.clock.monotonicMs();
     const last = this.#anchored.get(server);
     if (seal.batch === (last?.batch ?? 0) || nowMs - (last?.atMs ?? Number.NEGATIVE_INFINITY) < ANCHOR_MS) return;
@@ -107,7 +108,7 @@ export class AuditLog {
     this.#write(anchorLine(this.#now(), server, seal));
   }
 
-  /** A part of the log. The first one comes with everything that was noted so far. */
+  /** Reads a part of the log. Before the first part is read, everything that was noted so far is written. */
   async page({ from, sinceMs }: AuditRequest, caller: Caller): Promise<AuditPage> {
     if (from === "") {
       this.note(caller, { what: "audit", outcome: "done", isRead: true });
@@ -180,7 +181,7 @@ export class AuditLog {
     files.beginBatch(seal.batch + 1);
   }
 
-  /** Files may only go once it is certain that the log says so. */
+  /** Files may only be removed once the log durably records their removal. */
   async #flush(seal: Seal, surplus: number): Promise<void> {
     try {
       await this.#parts.files.flush();
@@ -207,7 +208,7 @@ export async function pageOf(log: AuditLog | undefined, request: AuditRequest, c
   return await log.page(request, caller);
 }
 
-/** Counts lines that say the same. */
+/** Counts identical lines. */
 class Failures {
   readonly #lines = new Map<string, { readonly time: string; readonly fields: object; times: number }>();
   #otherTimes = 0;
@@ -219,7 +220,7 @@ class Failures {
     else this.#otherTimes += 1;
   }
 
-  /** The lines so far. Begins anew. */
+  /** Returns the lines so far, and starts over. */
   take(now: string): string {
     if (this.#lines.size === 0) return "";
     let text = "";

@@ -9,7 +9,7 @@ import { isoTime } from "../base/units.ts";
 import type { Caller, Clock } from "../ports.ts";
 import { lineOf } from "./audit-entry.ts";
 
-/** Different files between two seals. Further ones are only counted. */
+/** Maximum number of distinct files between two seals. Further files are only counted. */
 const FILES_MAX = 10_000;
 /** So that a line fits into an answer (storage/files/audit-files.ts). */
 const FILES_OF_LINE = 100;
@@ -25,7 +25,7 @@ interface Reader {
 export class GatheredReads {
   readonly #clock: Clock;
   #readers = new Map<string, Reader>();
-  /** The last one. On a session, all requests have the same caller, so it need not be looked up again. */
+  /** The last reader. On a session, all requests have the same caller, so it need not be looked up again. */
   #last: { readonly caller: Caller; readonly reader: Reader } | undefined;
   #files = 0;
   #otherTimes = 0;
@@ -58,7 +58,7 @@ export class GatheredReads {
     return reader;
   }
 
-  /** The lines so far. Begins anew. */
+  /** Returns the lines so far, and starts over. */
   take(now: string): string {
     let text = "";
     for (const { time, fields, times: all } of this.#readers.values()) {

@@ -1,6 +1,6 @@
 /**
- * Certificates for TLS. The cluster's own key signs those of its servers, which contain their names (server-names.ts). Only
- * servers load this file, because the library takes time to load.
+ * Certificates for TLS. The cluster's own key signs the certificates of its servers, which contain their names (server-names.ts).
+ * Only servers load this file, because the library takes time to load.
  *
  * Validity begins in 1970 and ends far in the future. So wrong clocks, or a cluster that was off for years, do no harm. A server
  * that must not take part any more is removed from the access list.
@@ -25,7 +25,7 @@ const SERIAL_DIGITS = 16;
 const NAME = "CN=qdfs cluster";
 
 /**
- * The certificate of a cluster's CA, in PEM. Another one that is made with the same key does the same. `by`: the key that signs
+ * The certificate of a cluster's CA, in PEM. Any other certificate made with the same key is equivalent. `by`: the key that signs
  * it. If this is the key of another CA, whoever trusts that CA also trusts this one.
  */
 export async function makeCaCertificate(clusterKey: KeyObject, by = clusterKey): Promise<string> {
@@ -63,7 +63,7 @@ export interface ServerCertificate {
 export async function makeServerCertificate(options: ServerCertificate): Promise<string> {
   const { clusterKey, ca, server, publicKey, serial } = options;
   const certificate = await X509CertificateGenerator.create({
-    serialNumber: `01${serial.slice(0, SERIAL_DIGITS)}`, // positive, and without zeros in front
+    serialNumber: `01${serial.slice(0, SERIAL_DIGITS)}`, // positive, and without leading zeros
     subject: `CN=${server}`,
     issuer: new X509Certificate(ca).subject,
     ...VALIDITY,
@@ -72,7 +72,7 @@ export async function makeServerCertificate(options: ServerCertificate): Promise
     publicKey: await forChecking(publicKey),
     extensions: [
       new SubjectAlternativeNameExtension([{ type: "dns", value: tlsNameOf(server) }]),
-      // While a cluster gets a new key, there are two CAs of the same name. This says which of them has signed.
+      // While a cluster gets a new key, there are two CAs of the same name. This says which of them is the signer.
       await AuthorityKeyIdentifierExtension.create(await forChecking(createPublicKey(clusterKey))),
     ],
   });

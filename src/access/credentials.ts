@@ -17,7 +17,7 @@ interface Options {
   readonly isServer?: boolean;
   /** See Credentials. Undefined: never. */
   readonly allowsOpen?: () => boolean;
-  /** The SuperNode has the former cluster key, too, for DataNodes that know no other yet. */
+  /** The SuperNode has the former cluster key, too, for DataNodes that do not know the new one yet. */
   readonly formerKey?: KeyObject | undefined;
 }
 
@@ -48,7 +48,7 @@ export function credentialsOf(
     proofFor: (server) => (isFormer(server) ? formerProver : prover).proofFor(server),
     allowsOpen,
     checkMap: (map) => {
-      // While a cluster becomes secure, some DataNodes still have a map from before. It names nobody who may enter.
+      // While a cluster becomes secure, some DataNodes still have an older map, which lists no accounts.
       if (allowsOpen() && !map.signature && !map.security && !map.accounts?.length) return;
       const signers = former && formerKey ? [clusterKey, publicPartOf(former.ca)] : [clusterKey];
       checkSignature(map, (text, signature) => signers.some((signer) => isSigned(text, signature, signer)), isServer);
@@ -68,7 +68,7 @@ function formerIn({ security, accounts = [] }: Pick<ClusterMap, "security" | "ac
   return { ca: security.former, keyIds: new Set(nodes.map((node) => keyIdOf(node.key))) };
 }
 
-/** `former`: the SuperNode's keys from before, if it has them. */
+/** `former`: the SuperNode's previous keys, if it has them. */
 export function serverCredentials({ ca, key }: ServerKeys, allowsOpen: () => boolean, former?: ServerKeys): Credentials {
   const formerKey = former && createPrivateKey(former.key);
   return credentialsOf(ca, createPrivateKey(key), { isServer: true, allowsOpen, formerKey });

@@ -11,7 +11,7 @@ export type ChangeKind = (typeof CHANGES)[number] | "unknown";
 
 export function changeIn(mutate: Mutate): ChangeKind {
   for (const kind of CHANGES) if (mutate[kind]) return kind;
-  return "unknown"; // of a newer version
+  return "unknown"; // a change from a newer version
 }
 
 /** Does what the caller wants, and notes the outcome. Rejects as `work` does. `deed`: undefined if there is nothing to note. */
@@ -42,7 +42,7 @@ export function noteAnswer({ note }: Caller, request: RequestBody, answer: Answe
     note({ what: "read", path: (fetch ?? read)?.path, outcome, isRead: true });
 }
 
-/** Undefined: this is only a step of an upload, or a gateway remembers up to where it has notified a webhook. */
+/** Undefined: this is only a step of an upload, or a gateway records how far it has notified a webhook. */
 function changeOf(mutate: Mutate, { failure, mutated }: AnswerBody): Deed | undefined {
   const { path, copy } = mutate;
   const outcome = failure?.code ?? (mutated?.outcome.refusal || "done");

@@ -1,6 +1,6 @@
 /**
- * Knows who calls a server of a secure cluster. The accounts are in the cluster map, so a server goes on with those that it knows
- * while no SuperNode answers. Whoever has the cluster key is the SuperNode.
+ * Knows who calls a server of a secure cluster. The accounts are in the cluster map, so a server keeps using the accounts that it
+ * knows while no SuperNode answers. Whoever has the cluster key is the SuperNode.
  *
  * While the cluster is only becoming secure, callers without a proof are let in, too. A wrong proof is refused even then.
  */
@@ -57,18 +57,18 @@ export class Gatekeeper implements Gate {
     this.#known = new Map([[this.#supernode.keyId, this.#supernode]]);
   }
 
-  /** Knows the accounts in this map from now on, and no others. A map without accounts is older than the keys of this server. */
+  /** Replaces the known accounts with those in this map. A map without accounts is older than the keys of this server. */
   know({ security, accounts = [] }: Pick<ClusterMap, "security" | "accounts">): void {
     if (!security) return;
     const owners = accounts.filter(({ s3 }) => s3);
-    // A gateway also reads in its own name, such as the settings of buckets. It could read all that in the names of the owners.
+    // A gateway also reads in its own name, for example bucket settings. It could read all that on behalf of the owners anyway.
     const prefixes = [...new Set(owners.flatMap((owner) => owner.prefixes))].sort();
     const callers = accounts.filter(({ s3 }) => !s3);
     const known = callers.map((account) => knownAs(account.role === "gateway" ? { ...account, prefixes } : account));
     this.#known = new Map([...known, this.#supernode].map((one) => [one.keyId, one]));
     this.#owners = new Map(owners.map((owner) => [owner.name, knownAs(owner)]));
     const enrolled = accounts.filter(({ role }) => role === "datanode").length;
-    if (enrolled !== this.#enrolled) this.#strangers.forget(); // a DataNode was one of them, and has keys now
+    if (enrolled !== this.#enrolled) this.#strangers.forget(); // one of the strangers was a DataNode that has keys now
     this.#enrolled = enrolled;
     this.#security = security;
   }
@@ -78,7 +78,7 @@ export class Gatekeeper implements Gate {
     return mode === SecurityMode.MIXED || mode === SecurityMode.OPEN;
   }
 
-  /** The addresses from which requests without a proof came in the last minutes. */
+  /** The addresses from which requests without a proof came in the last few minutes. */
   get strangers(): readonly string[] {
     return this.isMixed ? this.#strangers.list(this.#clock.monotonicMs()) : [];
   }
@@ -129,10 +129,10 @@ export class Gatekeeper implements Gate {
   #ownerNamed(name: string, gateway: Grant): Known {
     const owner = this.#owners.get(name);
     if (gateway.role !== "gateway") throw new QdfsError("ACCESS_DENIED", `${identityOf(gateway)}, and cannot speak for others`);
-    if (owner === undefined) throw new QdfsError("ACCESS_DENIED", `there is no S3 key called ${name}, or no longer`);
+    if (owner === undefined) throw new QdfsError("ACCESS_DENIED", `the S3 key ${name} does not exist, or was removed`);
     this.#checkEnd(owner);
     this.callers.saw(owner.keyId);
-    // A session can last longer than the token of the gateway. Then the owner's rights end with that.
+    // A session can last longer than the token of the gateway. The owner's rights then end when that token expires.
     const { untilMs = 0 } = gateway;
     const isShorter = untilMs !== 0 && untilMs < (owner.grant.untilMs || Number.POSITIVE_INFINITY);
     return isShorter ? { ...owner, grant: { ...owner.grant, untilMs } } : owner;
@@ -144,7 +144,7 @@ export class Gatekeeper implements Gate {
     if (flaw !== undefined) throw new QdfsError("ACCESS_DENIED", flaw);
   }
 
-  /** @throws QdfsError CLUSTER_WAITING: a DataNode that was refused for ever would end */
+  /** @throws QdfsError CLUSTER_WAITING: a permanent refusal would make a DataNode exit */
   #keyOf(id: string): Uint8Array | undefined {
     const known = this.#known.get(id);
     if (known === undefined && this.#security === undefined)

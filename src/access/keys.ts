@@ -37,7 +37,7 @@ export function certifiedNameOf({ certificate, server }: ServerKeys): string {
 
 export const SEED_BYTES = 16;
 
-/** What stands before the 32 secret bytes of an Ed25519 key in PKCS 8 (RFC 8410). */
+/** The prefix of the 32 secret bytes of an Ed25519 key in PKCS 8 (RFC 8410). */
 const ED25519 = Buffer.from("302e020100300506032b657004220420", "hex");
 /** The same for a public key in SPKI. Any 32 bytes can follow. */
 const ED25519_PUBLIC = Buffer.from("302a300506032b6570032100", "hex");

@@ -5,7 +5,7 @@
 import type { Clock } from "../ports.ts";
 
 const PERIOD_MS = 3_600_000;
-/** Callers in one report. The others follow with the next ones. */
+/** Maximum number of callers in one report. The rest follow in later reports. */
 const REPORTED_MAX = 100;
 
 export class RecentCallers {
@@ -13,7 +13,7 @@ export class RecentCallers {
   /** Ids of the keys that were used in this period, each of which belongs to an account. */
   readonly #known = new Set<string>();
   #periodEndsMs: number;
-  /** Those that were not reported yet, or perhaps in vain. */
+  /** The ids that were not reported yet, or whose report may have been lost. */
   readonly #waiting = new Set<string>();
   #reported: readonly string[] = [];
 

@@ -1,5 +1,5 @@
 /**
- * The signature of the SuperNode in the maps of a secure cluster. With it, a DataNode can hand on a map (P5), but not invent one.
+ * The signature of the SuperNode in the maps of a secure cluster. With it, a DataNode can pass on a map (P5), but not forge one.
  *
  * An encoded map has three parts: what everybody may know, the signature, and the accounts. The signature covers the first part
  * and the SHA-256 of the last one, which it also contains. So a server can send the map without the accounts, and people can
@@ -31,8 +31,8 @@ function textFor(known: Uint8Array, accounts: Uint8Array): Buffer {
 }
 
 /**
- * The map with a signature, for the SuperNode. Any change makes it wrong. `signAsFormer`: signs with the former cluster key, for
- * those who know no other yet.
+ * The map with a signature, for the SuperNode. Any change invalidates it. `signAsFormer`: signs with the former cluster key, for
+ * those who do not know the new one yet.
  */
 export function signedMap(map: ClusterMap, sign: Sign, signAsFormer?: Sign): ClusterMap {
   const all = mapCodec.encode({ ...map, signature: null });
@@ -77,7 +77,7 @@ export function checkSignature(map: ClusterMap, isSigned: IsSigned, isWhole: boo
 /** Maps without their accounts, by the whole map. Many clients ask for the same one. */
 const shown = new WeakMap<ClusterMap, ClusterMap>();
 
-/** The same map without its accounts. Its signature stays right. */
+/** The same map without its accounts. Its signature stays valid. */
 export function withoutAccounts(map: ClusterMap): ClusterMap {
   let rest = shown.get(map);
   if (rest === undefined) {

@@ -8,7 +8,7 @@ import { QdfsError } from "../base/errors.ts";
 import { isSigned, keyIdOf, publicPartOf, signatureOf } from "./keys.ts";
 import { LOGIN_ADVICE } from "./table.ts";
 
-/** Behind its proof, an S3 gateway names the account for which it speaks: `… for anna`. Only TLS protects this part. */
+/** After its proof, an S3 gateway names the account for which it speaks: `… for anna`. Only TLS protects this part. */
 const FOR = " for ";
 
 export function proofNaming(proof: string, owner: string): string {
@@ -77,6 +77,8 @@ export class ProofChecker {
 
 function refusalOf(id: string): QdfsError {
   const why =
-    id === "" ? "this cluster is secure, and the request proves nothing" : "this cluster does not know the key, or no longer";
+    id === ""
+      ? "this cluster is secure, and the request has no credentials"
+      : "this cluster does not know the key, or has revoked it";
   return new QdfsError("ACCESS_DENIED", `${why}. ${LOGIN_ADVICE}`);
 }

@@ -1,5 +1,5 @@
 /**
- * The cluster key, encrypted for the case that the SuperNode's directory is lost. All DataNodes hold it, and the operator has the
+ * The cluster key, encrypted and kept in case the SuperNode's directory is lost. All DataNodes hold it, and the operator has the
  * recovery key. Without it, a new SuperNode could not prove to the DataNodes that it is theirs.
  */
 import { createHash } from "node:crypto";
@@ -27,8 +27,8 @@ export function sealedForRecovery(clusterKey: string, recoveryKey: string, nonce
 }
 
 /**
- * The first of these that the recovery key opens. Nobody without that key can make one that it opens.
- * @throws QdfsError ACCESS_DENIED: this is another cluster's recovery key; BAD_USAGE: it is none
+ * Opens the first sealed key that the recovery key fits. Nobody can forge such a sealed key without the recovery key.
+ * @throws QdfsError ACCESS_DENIED: this is another cluster's recovery key; BAD_USAGE: it is not a recovery key
  */
 export function recoveredKey(candidates: readonly Uint8Array[], recoveryKey: string): string {
   const key = cipherKey(recoveryKey);

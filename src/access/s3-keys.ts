@@ -1,7 +1,7 @@
 /**
- * The access keys of S3 clients. These sign with a secret that the other side must know, too. So the secrets are in the cluster
- * map, encrypted with a key that only the holder of the cluster key can derive. S3 gateways do not get them. They get a key for
- * each day, with which they can check the signatures of that day only.
+ * The access keys of S3 clients. The clients sign with a secret that the other side must know, too. So the secrets are in the
+ * cluster map, encrypted with a key that only the holder of the cluster key can derive. S3 gateways do not get them. They get a
+ * key for each day, with which they can check the signatures of that day only.
  */
 import { createHmac, hkdfSync, type KeyObject } from "node:crypto";
 import { assert } from "../base/errors.ts";
@@ -18,13 +18,13 @@ const FUTURE_DAYS = 1;
 const ACCESS_KEY = /^[\w.+-]{3,128}$/;
 const SECRET = /^[\x21-\x7e]{8,128}$/;
 
-/** Undefined: this can be an access key with its secret. */
+/** Why the access key or its secret is invalid. Undefined if both are valid. */
 export function s3KeyFlaw(accessKey: string, secretKey: string): string | undefined {
   if (!ACCESS_KEY.test(accessKey)) return "an access key has 3 to 128 letters, digits and - _ . +";
   return SECRET.test(secretKey) ? undefined : "a secret key has 8 to 128 characters, without spaces";
 }
 
-/** From this key, S3 clients derive those with which they sign on a day, for all regions. `day`: as in "20130524" */
+/** From this key, S3 clients derive their signing keys for one day, for all regions. `day`: as in "20130524" */
 export function dayKeyOf(secretKey: string, day: string): Buffer {
   return createHmac("sha256", `AWS4${secretKey}`).update(day).digest();
 }
@@ -33,7 +33,7 @@ export function dayKeyOf(secretKey: string, day: string): Buffer {
 export class S3Secrets {
   readonly #clusterKey: Buffer;
   readonly #random: Random;
-  /** The last answer, and for what it holds. It stays the same object, so that it is encoded only once. */
+  /** The last answer, and what it is valid for. It stays the same object, so that it is encoded only once. */
   #known: { readonly accounts: readonly Account[]; readonly today: string; readonly keys: readonly SigningKey[] } | undefined;
 
   constructor(clusterKey: KeyObject, random: Random) {
@@ -65,7 +65,7 @@ export class S3Secrets {
     return keys;
   }
 
-  /** Each access key has its own, so that nobody can exchange the secrets of two. */
+  /** Each access key has its own sealing key, so that nobody can swap two secrets. */
   #keyFor(accessKey: string): Buffer {
     return Buffer.from(hkdfSync("sha256", this.#clusterKey, "", `qdfs S3 secret\n${accessKey}`, 32));
   }

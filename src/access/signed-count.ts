@@ -1,5 +1,5 @@
 /**
- * Proves that a disk was copied or put back to an older state (P33, P34). Each DataNode of a secure cluster signs its commit
+ * Proves that a disk was copied or rolled back to an older state (P33, P34). Each DataNode of a secure cluster signs its commit
  * count now and then, and the others keep the latest one. If they refuse its disk later, they show it. So the refused DataNode
  * sees by its own signature that they are right, and a compromised DataNode cannot end another one.
  */
@@ -7,7 +7,7 @@ import { createPrivateKey } from "node:crypto";
 import type { HeardDisk } from "../wire/lineage-messages.ts";
 import { isSigned, publicPartOf, signatureOf } from "./keys.ts";
 
-/** So there may be no proof for what a disk has lost of its last tenth of a second. */
+/** If a disk loses only the commits of its last tenth of a second, there may be no proof of that. */
 const SIGN_EVERY_MS = 100;
 
 /** The key of one DataNode. */
@@ -30,7 +30,7 @@ export function countKeyOf(pem: string): CountKey {
 }
 
 export interface SignedCount extends Pick<HeardDisk, "run" | "commits"> {
-  /** The last restore of all disks of the cluster from a snapshot (ClusterMap.restoredBy); "": none. They then lack commits. */
+  /** The last restore of all the cluster's disks from a snapshot (ClusterMap.restoredBy); "": none. Such disks lack commits. */
   readonly restoredBy: string;
 }
 

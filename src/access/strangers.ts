@@ -15,7 +15,7 @@ export class Strangers {
     if (this.#seenMs.size < ADDRESSES_MAX || this.#seenMs.has(address)) this.#seenMs.set(address, nowMs);
   }
 
-  /** The addresses of the last minutes. */
+  /** The addresses seen in the last few minutes. */
   list(nowMs: number): readonly string[] {
     for (const [address, seenMs] of this.#seenMs) if (nowMs - seenMs > REMEMBERED_MS) this.#seenMs.delete(address);
     return [...this.#seenMs.keys()];

@@ -17,7 +17,7 @@ const DATANODES = ["datanode"] as const;
 const SUPERNODES = ["supernode"] as const;
 const NEWCOMERS = ["newcomer"] as const;
 
-/** Requests on sessions, the most frequent first. Some kinds have a second form, for which only servers have a use. */
+/** Requests on sessions, the most frequent first. Some kinds have a second form, which only servers need. */
 const REQUESTS = {
   read: READERS,
   mutate: WRITERS,
@@ -140,7 +140,7 @@ function roleFlaw(what: string, allowed: readonly Role[], grant: Grant): string 
   return `${identityOf(grant)}, and may not do this${way}`;
 }
 
-/** People and services may be limited to some directories. Undefined: not to others than those of the request. */
+/** People and services may be limited to some directories. Undefined: the request stays within them. */
 function outside({ mutate, read, fetch, settle, confirm, suspect }: RequestBody, grant: Grant): string | undefined {
   const about = mutate ?? read ?? fetch ?? settle ?? confirm ?? suspect;
   const flaw = about ? pathFlaw(grant, about.path) : undefined;
@@ -152,14 +152,15 @@ export function pathFlaw(grant: Grant, name: Path): string | undefined {
   return covers(grant, name) ? undefined : `${grant.name} has no access to ${JSON.stringify(placeOf(name))}`;
 }
 
-/** The file or directory to which a register belongs. That of the settings of a bucket is its directory. */
+/** The file or directory to which a register belongs. The settings of a bucket belong to its directory. */
 export function placeOf(name: Path): Path {
   return fileOf(name).replace(/^bucket /, "");
 }
 
 /**
- * Whether a grant applies to a register. Those of webhooks belong to no directory, but to the gateways. That of the access keys
- * is from when the cluster was open. If somebody still uses one of these, others must not read its secret.
+ * Whether a grant applies to a register. The registers of webhooks belong to the gateways, not to a directory. The register of
+ * the access keys dates from when the cluster was open. If somebody still uses one of those keys, others must not read its
+ * secret.
  */
 export function covers({ role, prefixes }: Grant, name: Path): boolean {
   if (role === "gateway" && isWebhook(name)) return true;

@@ -1,6 +1,6 @@
 /**
- * What somebody needs to enter a secure cluster, in one word: `qdfs1-…@HOST:PORT`. It stands wherever an open cluster has only
- * its address. It holds a fingerprint of the cluster key, so that nobody can pose as the cluster, and the seed of a key
+ * What somebody needs to enter a secure cluster, in one word: `qdfs1-…@HOST:PORT`. It is used wherever a plain address is used
+ * for an open cluster. It holds a fingerprint of the cluster key, so that nobody can pose as the cluster, and the seed of a key
  * (keys.ts). People, services and new DataNodes get the same kind.
  */
 import { createHash, X509Certificate } from "node:crypto";
@@ -23,8 +23,8 @@ export function fingerprintOf(ca: string): Buffer {
 }
 
 /**
- * The cluster's certificate, if the text begins with it. Only that one is returned, because TLS would also trust others behind
- * it. Undefined: it has another fingerprint, somebody has changed the rest of it, or it is none.
+ * The cluster's certificate, if the text begins with it. Only that one is returned, because TLS would also trust any that follow
+ * it. Undefined: it has another fingerprint, somebody has changed the rest of it, or it is not a certificate.
  */
 export function certificateIn(text: string, fingerprint: Uint8Array): string | undefined {
   try {
@@ -60,9 +60,9 @@ export function addressesIn(given: readonly string[]): readonly string[] {
   return tokenIn(given)?.addresses ?? given;
 }
 
-/** The certificate of the server at this address is not one of the token's cluster. */
+/** The certificate of the server at this address does not belong to the token's cluster. */
 export function otherCluster(address: string): QdfsError {
-  const why = `the server at ${address} belongs to another cluster than the token`;
+  const why = `the server at ${address} does not belong to the token's cluster`;
   return new QdfsError("ACCESS_DENIED", `${why}. Check the address, or log in with a token of that cluster: qdfs login TOKEN`, {
     address,
   });

@@ -25,7 +25,7 @@ export function requireSight(directory: string, grant: Grant | undefined): void 
 }
 
 /**
- * Names that begin like this: with "/photos", also those in "/photos-2". The names of multipart uploads belong to their files.
+ * Checks all names with this prefix: "/photos" also matches "/photos-2". The names of multipart uploads belong to their files.
  * @throws QdfsError ACCESS_DENIED
  */
 export function requireSightOfNames(beginning: string, grant: Grant | undefined): void {

@@ -21,7 +21,7 @@ export function checksumOf(bytes: Uint8Array): string {
   return formatChecksum(xxHash3(bytes));
 }
 
-/** SHA-256 in hex. Only this says that two contents are the same: whoever wants to can make two with one xxh3. */
+/** SHA-256 in hex. Only this proves that two contents are the same: anybody can construct an xxh3 collision. */
 export function sha256(bytes: Uint8Array): string {
   return createHash("sha256").update(bytes).digest("hex");
 }

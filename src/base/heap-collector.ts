@@ -26,7 +26,7 @@ export class HeapCollector {
     this.#collect = collect;
   }
 
-  /** Call this when so many bytes have passed through new buffers. */
+  /** Call this when this many bytes have passed through new buffers. */
   moved(sizeBytes: number): void {
     this.#bytes += sizeBytes;
     if (this.#bytes < COLLECT_EVERY_BYTES) return;

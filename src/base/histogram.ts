@@ -25,7 +25,7 @@ export function floorOf(bucket: number): number {
 }
 
 export class Histogram {
-  /** By bucket. */
+  /** The number of values in each bucket. */
   readonly counts = new Float64Array(BUCKETS);
   sum = 0;
 

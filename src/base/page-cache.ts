@@ -1,4 +1,4 @@
-/** Keeps pages of listings by what was asked for, in bounded memory. */
+/** Caches pages of listings by request, in bounded memory. */
 import { LISTED_CACHED } from "../limits.ts";
 
 export class PageCache<Page extends { readonly entries: readonly unknown[] }> {
@@ -9,7 +9,7 @@ export class PageCache<Page extends { readonly entries: readonly unknown[] }> {
     return this.#pages.get(key);
   }
 
-  /** If there is no room for another page, it takes the place of all others. */
+  /** If there is no room for the new page, the cache is cleared first. */
   set(key: string, page: Page): void {
     const before = this.#pages.get(key);
     this.#size += sizeOf(page) - (before === undefined ? 0 : sizeOf(before));

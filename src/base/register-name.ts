@@ -2,18 +2,18 @@
  * Names of registers. Every name is kept exactly, byte for byte. path.ts parses what people type.
  *
  * * The register of a file has the file's name: "/", and any text without NUL.
- * * A directory exists while something is below it, or while its marker exists. The marker's name is the directory's and "/". The
+ * * A directory exists while something is below it, or while its marker exists. Its name is the directory's name plus "/". The
  *   marker has a mode and times. Only a few S3 tools give it content.
  * * A directory whose own name is empty keeps the "/" at its end: `/a//b` is in `/a//`, which is in `/a`. Without that "/", it
  *   would be taken for `/a/`, the marker of `/a`.
  * * Internal names do not begin with "/", so no listing and no prefix of a user's matches them:
- *     upload KEY /file         an interrupted put, with which another one can go on
+ *     upload KEY /file         an interrupted put, which a later put can resume
  *     multipart /file ID       a multipart upload. It owns the chunks of all its parts
  *     part /file ID 00017      what is known of one of its parts
  *     version /file 0000000017 an old version of a file that keeps them all
  *     bucket /name             the settings of an S3 bucket
- *     access keys              those of the S3 gateways
- *     webhook name             up to where the S3 gateways have notified it
+ *     access keys              the access keys of the S3 gateways
+ *     webhook name             how far the S3 gateways have got in notifying a webhook
  */
 import { PATH_BYTES_MAX } from "../limits.ts";
 import { codeOf, QdfsError } from "./errors.ts";
@@ -57,12 +57,12 @@ export function isArchivedName(name: Path): boolean {
   return ARCHIVED.test(name);
 }
 
-/** The register of a bucket's settings. `directory`: the bucket's. */
+/** The register of a bucket's settings. `directory`: the bucket's directory. */
 export function bucketName(directory: Path): Path {
   return `bucket ${directory}`;
 }
 
-/** The register in which the gateways remember up to where they have notified a webhook. `name`: letters, digits and "_". */
+/** The register in which the gateways record how far they have got in notifying a webhook. `name`: letters, digits and "_". */
 export function webhookName(name: string): Path {
   return `webhook ${name}`;
 }
@@ -80,7 +80,7 @@ export function isMultipart(name: Path): boolean {
   return isUpload(name) && !name.startsWith("upload ");
 }
 
-/** Whether the name is internal, and not a user's. */
+/** Whether the name is internal, and not that of a user's file. */
 export function isOwn(name: Path): boolean {
   return !name.startsWith("/");
 }
@@ -92,7 +92,7 @@ export function fileOf(name: Path): Path {
   return file ?? ofMultipart ?? ofPart ?? name;
 }
 
-/** The marker of a directory, with which the names of everything below begin. The root has none, but its "/" does the same. */
+/** The marker of a directory, which is the prefix of all names below it. The root has no marker; its prefix is "/". */
 export function markerOf(directory: Path): Path {
   return isMarker(directory) ? directory : `${directory}/`;
 }
@@ -111,7 +111,7 @@ export function unmarked(name: Path): Path {
   return /[^/]\/$/.test(name) ? name.slice(0, -1) : name;
 }
 
-/** All directories above a file, from the top, without the root. With a marker: also its own directory. */
+/** All directories above a file, from the top, without the root. For a marker, this includes its own directory. */
 export function directoriesAbove(name: Path): readonly Path[] {
   const found: Path[] = [];
   for (let end = name.indexOf("/", 1); end !== -1; end = name.indexOf("/", end + 1)) found.push(unmarked(name.slice(0, end + 1)));
@@ -131,7 +131,7 @@ export function checkedName(name: string): Path {
   return name;
 }
 
-/** A directory's name. A "/" too many at the end is dropped; the root is "/". @throws QdfsError BAD_PATH */
+/** A directory's name. An extra "/" at the end is dropped; the root is "/". @throws QdfsError BAD_PATH */
 export function checkedDirectory(name: string): Path {
   if (name === "" || name === "/") return "/";
   if (isOwn(name)) throw bad(name, 'it does not begin with "/"');

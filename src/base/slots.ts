@@ -1,4 +1,4 @@
-/** A counting semaphore. Those that wait are served in order. */
+/** A counting semaphore. Waiting callers are served in order. */
 export class Slots {
   readonly #count: number;
   #free: number;

@@ -14,7 +14,7 @@ export interface TraceContext {
 /** Later versions may append fields. Ids of zeros are invalid. */
 const FORM = /^(?!ff)([0-9a-f]{2})-(?!0{32})([0-9a-f]{32})-(?!0{16})([0-9a-f]{16})-([0-9a-f]{2})($|-)/;
 
-/** Undefined: this is none, or a malformed one. Callers may send anything. */
+/** Undefined: the `traceparent` is missing or malformed. Callers may send anything. */
 export function parseTraceContext(text: string | null | undefined): TraceContext | undefined {
   const [, version, traceId, spanId, flags = "", more] = (text && FORM.exec(text)) || [];
   if (traceId === undefined || spanId === undefined || (version === "00" && more !== "")) return undefined;

@@ -9,7 +9,7 @@ export function oneLine(text: string): string {
   return text.replace(/\p{Cc}/gu, escaped);
 }
 
-/** All but the line break. \p{Cc} takes three times as long. */
+/** All control characters but the line break. \p{Cc} takes three times as long. */
 // biome-ignore lint/suspicious/noControlCharactersInRegex: this finds them in order to escape them
 const CONTROLS = /[\u0000-\u0009\u000b-\u001f\u007f-\u009f]/g;
 

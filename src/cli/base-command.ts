@@ -29,14 +29,14 @@ export function supernodesOf(typed: string | undefined): readonly string[] {
 /** When --timeout is over, the client library has this long to fail with its own error, which says more than ours. */
 const TIMEOUT_GRACE_MS = 500;
 
-/** A person who has not said --wait learns this soon that no SuperNode runs. */
+/** Without --wait, a command reports after this long that no SuperNode is running. */
 const ABSENT_MS = 1_000;
 
 export abstract class QdfsCommand extends Command {
   readonly json = Option.Boolean("--json", false, { description: "print results as NDJSON, one object per line" });
   readonly quiet = Option.Boolean("-q,--quiet", false, { description: "print nothing but errors" });
   readonly verbose = Option.Boolean("-v,--verbose", false, { description: "print details on stderr" });
-  /** Only what serves has this flag (flags/log-format-flag.ts). */
+  /** Only commands that run a server have this flag (flags/log-format-flag.ts). */
   readonly logFormat: string | undefined = undefined;
 
   /** Parses the flags, does the work and prints the result. Failures are thrown; run.ts reports them. */
@@ -123,7 +123,7 @@ export abstract class ClientCommand extends QdfsCommand {
     return await within(timeoutMs + TIMEOUT_GRACE_MS, working, late);
   }
 
-  /** As withClient, for two places, which may be in different clusters. One that is undefined is local. */
+  /** As withClient, for two places, which may be in different clusters. An undefined place is local. */
   async withClients<Result>(
     a: Place | undefined,
     b: Place | undefined,

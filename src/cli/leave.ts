@@ -48,7 +48,7 @@ export async function untilEmpty(
 ): Promise<StatusReply> {
   const look = () => client.status({ eventual: true });
   const looks = renewed({ look }, ({ message }) => output.notice(`waiting: ${message}`));
-  adviseIfInterrupted("the cluster goes on with it; `qdfs nodes` shows how much is left");
+  adviseIfInterrupted("the cluster continues; `qdfs nodes` shows how much is left");
   let said = "";
   try {
     for (;;) {

@@ -61,7 +61,7 @@ export abstract class TwoPathsCommand extends ClientCommand {
     });
   }
 
-  /** `isNoDirectory`: B is known to be none. */
+  /** `isNoDirectory`: B is known not to be a directory. */
   async #carryAny(client: Client, output: Output, file: TypedFile, to: Path, isNoDirectory: boolean): Promise<void> {
     const { path: from } = file;
     if (!isMarker(from) && (await this.#carryFile(client, output, file, to, isNoDirectory))) return;
@@ -115,7 +115,7 @@ export abstract class TwoPathsCommand extends ClientCommand {
     report.finish();
   }
 
-  /** Resolves with false if there is none: the directory only exists because something is in it. */
+  /** Resolves with false if there is no marker: the directory only exists because something is in it. */
   async #carryMarker(client: Client, from: Path, to: Path, by: string): Promise<boolean> {
     return (await ifFound(this.carry(client, { path: from, version: 0 }, to, by))) !== undefined;
   }

@@ -111,7 +111,7 @@ export class Client implements FileClient {
     return ports === undefined ? this : new Client(ports, this.#defaults);
   }
 
-  /** Operations do this by themselves. It is for those who only look at the map. */
+  /** Operations do this automatically. This method is for callers that only look at the map. */
   async refreshMap(): Promise<ClusterMap> {
     await this.#ports.holder.refresh();
     return this.map;
@@ -276,7 +276,7 @@ export class Client implements FileClient {
 
   /**
    * Who may use this secure cluster.
-   * @throws QdfsError CLUSTER_UNREACHABLE, WRONG_STATE (it is open), ACCESS_DENIED (no admin)
+   * @throws QdfsError CLUSTER_UNREACHABLE, WRONG_STATE (it is open), ACCESS_DENIED (not an admin)
    */
   async accounts(): Promise<readonly KnownAccount[]> {
     return await accounts(this.#ports.superNodes);
@@ -292,13 +292,13 @@ export class Client implements FileClient {
     return (await this.#ports.superNodes.call((server) => server.signingKeys({}), timeoutMs)).entries;
   }
 
-  /** Returns what the account was. @throws QdfsError NOT_FOUND, WRONG_STATE, CLUSTER_UNREACHABLE */
+  /** Returns the account as it was before. @throws QdfsError NOT_FOUND, WRONG_STATE, CLUSTER_UNREACHABLE */
   async removeAccount(name: string): Promise<Account> {
     return (await this.#ports.superNodes.call((server) => server.removeAccount({ name }))).account;
   }
 
   /**
-   * What was noted in the audit logs since `sinceMs` (Unix epoch), the oldest first. Only for admins.
+   * The entries of the audit logs since `sinceMs` (Unix epoch), the oldest first. Only for admins.
    * @throws QdfsError WRONG_STATE: the cluster is open
    */
   audit(sinceMs: number, onMissing: OnMissing): AsyncGenerator<AuditEntry> {

@@ -72,7 +72,7 @@ function connectionsWith(runtime: Runtime, credentials: Credentials | undefined,
   };
 }
 
-/** Node.js collects in time by itself. */
+/** Node.js needs no help: it collects garbage early enough. */
 function collectGarbage(): void {
   if (typeof Bun !== "undefined") Bun.gc(true);
 }

@@ -1,4 +1,4 @@
-/** Operations as steps of traces. One that is not traced only costs a look at two fields. */
+/** Records operations as steps of traces. An untraced operation only costs a check of two fields. */
 import { codeOf, isFault, withDetails } from "../base/errors.ts";
 import { checkedTraceparent, parseTraceContext } from "../base/trace-context.ts";
 import type { Runtime } from "../ports.ts";

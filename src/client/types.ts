@@ -34,7 +34,7 @@ export interface FileClient {
    */
   put(path: string, content: Content, options?: PutOptions): Promise<PutResult>;
   /**
-   * Makes a directory, which then exists also while nothing is in it. In every method, the directory's own name ends with "/".
+   * Makes a directory, which then exists even while it is empty. In every method, the directory's own name ends with "/".
    * @throws QdfsError ALREADY_EXISTS
    */
   makeDirectory(path: string, options?: DirectoryOptions): Promise<PutResult>;
@@ -63,7 +63,7 @@ export interface FileClient {
   trash(prefix: string, options?: ListOptions): FileList;
   /**
    * Every new version below a directory, or of a file, as soon as it is listed. It comes at least once, and after the earlier
-   * versions of the same file. Waits for more until `signal` is aborted, also while servers are down. Iterating rejects with
+   * versions of the same file. Waits for more until `signal` is aborted, even while servers are down. Iterating rejects with
    * BAD_USAGE (a bad position) and ACCESS_DENIED, and without `onTrouble` at the beginning with CLUSTER_UNREACHABLE.
    */
   watch(prefix: string, options?: WatchOptions): AsyncIterable<WatchEvent>;
@@ -89,7 +89,7 @@ export interface OperationOptions {
 export interface VersionsOptions extends OperationOptions {
   /** Only versions with a lower number. */
   readonly below?: number;
-  /** At most so many. */
+  /** Maximum number of versions. */
   readonly limit?: number;
 }
 
@@ -125,7 +125,7 @@ export interface PutOptions extends OperationOptions {
   readonly sizeHintBytes?: number;
   /**
    * Identifies the content of a large stream, for example by a local file's size and time. If the put is interrupted, another one
-   * with the same key goes on where it was, also from another process.
+   * with the same key resumes it, even from another process.
    */
   readonly resumeKey?: string;
   /** Called with the number of bytes that are durable so far. */
@@ -224,7 +224,7 @@ export interface RemoveOptions extends ChangeOptions {
 
 export interface ListOptions {
   readonly recursive?: boolean;
-  /** Only files that this node should hold, also if it is down. Takes its name or number. */
+  /** Only files that this node should hold, even if it is down. Takes its name or number. */
   readonly node?: string | number;
   /** Maximum number of entries. */
   readonly limit?: number;
@@ -246,11 +246,11 @@ export interface FileList extends AsyncIterable<FileEntry> {
 }
 
 export interface WatchOptions {
-  /** The `position` of an earlier event: goes on there. `start`: first everything that is kept. Default: from now on. */
+  /** The `position` of an earlier event: resumes there. `start`: first everything that is kept. Default: from now on. */
   readonly after?: string;
   /** Ends the iteration, but first waits for the request in progress. Usually that takes three seconds at most. */
   readonly signal?: AbortSignal;
-  /** Called when it begins to wait for servers that do not answer. With it, that may be at the beginning, too. */
+  /** Called when the watch begins to wait for servers that do not answer. If set, the watch also waits for them at the start. */
   readonly onTrouble?: (error: Error) => void;
 }
 

@@ -19,7 +19,7 @@ export function isOpen({ security }: Pick<ClusterMap, "security">): boolean {
   return !security || security.mode === SecurityMode.OPEN;
 }
 
-/** Not NOT_ALLOWED: clients take that for the answer of a DataNode, and go on to look for a SuperNode. */
+/** Avoids NOT_ALLOWED: clients would mistake that code for a DataNode's answer, and keep looking for a SuperNode. */
 export function openCluster(): QdfsError {
   const why = "this cluster is open: everybody who reaches it may do everything, without a token";
   return new QdfsError("WRONG_STATE", `${why}. To make it secure, restart its SuperNode with --secure (docs/security.md)`);
@@ -35,7 +35,7 @@ export function withAccount(map: ClusterMap, account: Account): ClusterMap {
   return { ...map, accounts: [...others, account] };
 }
 
-/** The map without this account. If it was that of a DataNode, its certificate is revoked. */
+/** The map without this account. If it belonged to a DataNode, that node's certificate is revoked. */
 export function withoutAccount(map: ClusterMap, name: string): ClusterMap {
   const found = accountsIn(map).find((account) => account.name === name);
   if (found === undefined) return map;
@@ -62,7 +62,7 @@ export function withoutFormerKey(map: ClusterMap): ClusterMap {
   return { ...map, security: { ...security, former: "" }, accounts: accountsIn(map).filter(({ former }) => !former) };
 }
 
-/** What has to be done before a cluster is secure. None: it is secure, or open. */
+/** What has to be done before a cluster is secure. Empty if it is secure or open. */
 export function insecureWords(insecure: Insecure | null | undefined): readonly string[] {
   if (!insecure) return [];
   const { nodes, clients, former } = insecure;

@@ -34,7 +34,7 @@ export function alarmWords({ kind, count, words }: Alarm): readonly string[] {
   return more > 0 ? [...words, words.length === 0 ? `${kind}: ${count}` : `and ${more} more of kind ${kind}`] : words;
 }
 
-/** The alarm about this DataNode that is of one of these kinds. */
+/** This DataNode's alarm of one of these kinds. */
 export function alarmAbout(
   status: Pick<StatusReply, "raised"> | undefined,
   about: NodeNumber,

@@ -6,7 +6,7 @@ import type { ClusterMap, Configuration, Policy, ReplicaSet } from "../wire/mess
 import { FORMAT_LEVEL, levelOf, tooOldWords } from "./format-level.ts";
 
 const CLUSTER_ID = /^[\w-]{1,64}$/;
-/** A joint configuration has two. */
+/** A joint configuration has two replica sets. */
 const SETS_MAX = 2;
 
 /**

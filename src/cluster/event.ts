@@ -7,10 +7,10 @@ export const EVENT_KINDS = {
   "node-up": "note",
   "node-stopped": "note",
   "node-down": "warning",
-  /** It comes and goes, and is held back until it is steady. */
+  /** A DataNode comes and goes, and is held back until it is steady. */
   "node-held": "warning",
   "node-steady": "note",
-  /** It is drained, replaced, declared dead, or a member again. */
+  /** A DataNode is drained, replaced, declared dead, or a member again. */
   "node-standing": "note",
   "node-removed": "note",
   "files-unavailable": "critical",

@@ -9,29 +9,29 @@ import { standingOf } from "./standing.ts";
 
 /** The highest level that this program reads and writes. */
 export const FORMAT_LEVEL = 4;
-/** The level from which on files can share chunks, and a version can have several extents. */
+/** The level from which files can share chunks, and a version can have several extents. */
 export const SHARING_LEVEL = 2;
-/** The level from which on names are kept exactly, and versions have headers: what S3 needs. */
+/** The level from which names are kept exactly, and versions have headers: what S3 needs. */
 export const OBJECTS_LEVEL = 3;
-/** The level from which on a bucket can keep every version, and single versions can be discarded. */
+/** The level from which a bucket can keep every version, and single versions can be discarded. */
 export const VERSIONS_LEVEL = 4;
 
 /**
- * The level in force, at least 1. Nothing of a higher level may be written. But every level must be read that this program knows,
+ * The level in force, at least 1. Nothing of a higher level may be written. But this program must read every level that it knows,
  * because other nodes may have a newer map.
  */
 export function levelOf({ format }: Pick<ClusterMap, "format">): number {
   return format || 1;
 }
 
-/** Why a program that knows levels up to `known` cannot take part. `version`: of that program. */
+/** Why a program that knows levels up to `known` cannot take part. `version`: that program's version. */
 export function tooOldWords(map: Pick<ClusterMap, "clusterId" | "format">, version: string, known: number): string {
   const what = `cluster ${map.clusterId} uses formats of level ${levelOf(map)}, and qdfs ${version} knows level ${known} at most`;
   return `${what}. Install a newer version of qdfs`;
 }
 
 /**
- * The map with the highest level that all its members can write, if that is more than it has. Members that are down count
+ * The map with the highest level that all its members can write, if that is above its current level. Members that are down count
  * with their last report, because they will return with the same program. The dead do not return.
  *
  * All configurations get new numbers. Otherwise a coordinator that missed this map could still change files. It would not

@@ -1,7 +1,7 @@
 /**
  * Generations of cluster maps (P17). A SuperNode that lost its state, or was restored from a backup, cannot know which
  * maps it has issued. If it went on, it could issue two maps with the same version. So it opens a new generation. It
- * issues the first map of it only after enough replicas follow the generation: they have handed over their newest map,
+ * issues that generation's first map only after enough replicas follow the generation: they have handed over their newest map,
  * and refuse maps of older generations from then on.
  *
  * **How many followers.** Let k = min(R,W). N-k+1 replicas of a set meet every read and every write quorum of it. So if
@@ -42,7 +42,7 @@
  * has a higher number than the one that it had adopted. `since` keeps its number in a new generation:
  * * A replica that had adopted the configuration `since`, or a later one on the way to c, has received everything from
  *   then on, and keeps it.
- * * A replica that had not drops its data, as it would have without the recovery.
+ * * A replica that had not done so drops its data, as it would have without the recovery.
  * * A replica that had adopted a configuration that no follower has heard of keeps its data. That number is above every
  *   `since` of c, and nothing was chosen there without this replica.
  * * A replica that joins later does so with a higher number than all of these. So it drops whatever the lost SuperNode
@@ -72,7 +72,7 @@ export function followNeed({ nodes, w, r }: ReplicaSet): number {
   return Math.max(nodes.length - least + 1, least);
 }
 
-/** The first map of a generation, based on the newest map that a follower has. `life`, `address`: of the new SuperNode. */
+/** The first map of a generation, based on the newest map that a follower has. `life`, `address`: the new SuperNode's. */
 export function openGeneration(
   newest: ClusterMap,
   generation: number,

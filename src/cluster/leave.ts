@@ -59,7 +59,7 @@ export function partitionsOf(map: ClusterMap, number: NodeNumber): readonly numb
   return map.partitions.flatMap((configuration, partition) => (isReplica(configuration, number) ? [partition] : []));
 }
 
-/** The map with a new standing for one DataNode. In a secure cluster, the key of a dead one is worthless. */
+/** The map with a new standing for one DataNode. In a secure cluster, the key of a dead node is no longer valid. */
 export function regarded(map: ClusterMap, number: NodeNumber, standing: Standing): ClusterMap {
   const nodes = map.nodes.map((node) => (node.number === number ? { ...node, standing } : node));
   return { ...(standing === Standing.DEAD ? withoutAccount(map, nodeName(number)) : map), nodes };

@@ -12,7 +12,7 @@ export interface LifecycleRule {
   readonly id: string;
   /** The rule is kept, but not applied. */
   readonly isOff?: boolean;
-  /** Written by a client of the old API. It finds the prefix only where it has put it. */
+  /** Written by a client of the old API. Such a client looks for the prefix in the rule itself, not in a filter. */
   readonly isOldForm?: boolean;
   /** Only files whose name in the bucket begins with this. */
   readonly prefix: string;
@@ -52,7 +52,7 @@ function isRule(value: unknown): value is LifecycleRule {
   return hasTexts && hasTags && Object.entries(value).every(([key, one]) => !NUMBERS.includes(key) || typeof one === "number");
 }
 
-/** Whether the rule is about this version of a file. `key`: the file's name in the bucket. */
+/** Whether the rule applies to this version of a file. `key`: the file's name in the bucket. */
 export function concerns(rule: LifecycleRule, key: Path, { sizeBytes, headers }: Version): boolean {
   const { prefix, tags, aboveBytes = -1, belowBytes = Number.POSITIVE_INFINITY } = rule;
   if (!key.startsWith(prefix) || sizeBytes <= aboveBytes || sizeBytes >= belowBytes) return false;

@@ -24,7 +24,7 @@ export function isRemembered({ ceiling, map, followed, erasures = [] }: NodeWrit
   return ceiling !== undefined || map !== undefined || followed !== undefined || erasures.length > 0;
 }
 
-/** The form of the ids of runs and disks. Those of others go into our files and messages. */
+/** The form of the ids of runs and disks. Ids from other servers end up in our files and messages. */
 const ID = /^\S{0,64}$/;
 
 export function isId(text: string): boolean {
@@ -54,7 +54,7 @@ export function flawOf(heard: Heard | undefined, runs: readonly Run[]): Flaw | u
   return lacks(runs[at + 1], heard.commits) ? "older" : undefined;
 }
 
-/** Whether this run began without commits that the one before had reported. */
+/** Whether this run began without commits that the previous run had reported. */
 function lacks(run: Run | undefined, commits: number): boolean {
   return run !== undefined && run.from < commits - (run.moved ? LACKING_MAX : 0);
 }
@@ -84,5 +84,5 @@ export function flawWords({ number, grpc }: Pick<Node, "number" | "grpc">, flaw:
     flaw === "copied"
       ? `is a copy or an old backup. Another process has been started as ${name} since${at}. Keep that one`
       : `was put back to an older copy. It lacks changes that ${name} has confirmed. Put the newest directory back`;
-  return `${name} is refused: this data directory ${why}, or start with an empty data directory. See \`qdfs help recovery\``;
+  return `${name} is refused: this data directory ${why}, or start with an empty directory: it then joins as a new DataNode. See \`qdfs help recovery\``;
 }

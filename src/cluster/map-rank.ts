@@ -1,4 +1,4 @@
-/** How much the cluster map speaks against a DataNode: 0 means nothing, higher is worse. */
+/** A DataNode's penalty according to the cluster map: 0 means none, higher is worse. */
 import { type Node, NodeState } from "../wire/messages.ts";
 
 /** Nobody writes to a full node if another replica can coordinate. */
@@ -9,7 +9,7 @@ export function mapRank({ state, held }: Node): number {
   return state === NodeState.SUSPECT || held ? 1 : 0;
 }
 
-/** `rank`: what speaks against the node apart from its disk. */
+/** `rank`: the node's penalty, not counting its disk. */
 export function writeRank(rank: number, { full }: Node): number {
   return full ? Math.max(rank, FULL_RANK) : rank;
 }

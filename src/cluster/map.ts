@@ -50,7 +50,7 @@ export function joinedWith({ sets }: Configuration, node: NodeNumber): number {
   return set?.since?.[set.nodes.indexOf(node)] ?? 0;
 }
 
-/** Replaces a DataNode's addresses when another one is found there, so that no client mistakes the other one for it. */
+/** Replaces a DataNode's addresses when another node is found there, so that no client confuses the two. */
 export const NO_ADDRESS = "0.0.0.0:0";
 
 /**

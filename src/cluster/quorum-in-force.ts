@@ -12,7 +12,7 @@ export function isInForce({ policy, partitions }: ClusterMap): boolean {
   return partitions.length > 0 && partitions.every(({ sets }) => sets.every((set) => has(policy, set)));
 }
 
-/** The map with the time since when its quorum is in force: `wallMs`, unless the map already has one. */
+/** The map with the time at which its quorum came into force: `wallMs`, unless the map already has one. */
 export function withQuorumSince(map: ClusterMap, wallMs: number): ClusterMap {
   const sinceMs = isInForce(map) ? map.policy.sinceMs || Math.round(wallMs) : 0;
   return sinceMs === (map.policy.sinceMs ?? 0) ? map : { ...map, policy: { ...map.policy, sinceMs } };

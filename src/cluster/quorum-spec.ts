@@ -23,7 +23,7 @@ export const majority = (n: number): { w: number; r: number } => ({ w: majorityO
 /** The quorum follows the load (adaptive-quorum.ts). */
 export const ADAPTIVE = "adaptive";
 
-/** The quorum that a name stands for with n replicas. An adaptive one begins here. */
+/** The quorum that a name stands for with n replicas. An adaptive quorum starts with these values. */
 const NAMED: ReadonlyMap<string, (n: number) => { w: number; r: number }> = new Map([
   [ADAPTIVE, majority],
   ["majority", majority],
@@ -83,7 +83,7 @@ function checkQuorum(spec: string, n: number, w: number, r: number): void {
 }
 
 /**
- * Checks a quorum from outside. A name that does not match the numbers becomes "custom". An adaptive quorum may have any.
+ * Checks a quorum from outside. A name that does not match the numbers becomes "custom". An adaptive quorum may have any numbers.
  * @throws QdfsError BAD_QUORUM, with the arithmetic
  */
 export function checkedQuorum({ n, w, r, name }: QuorumSpec): QuorumSpec {

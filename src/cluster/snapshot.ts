@@ -14,7 +14,7 @@ import type { ClusterMap, Configuration, Node, ReplicaSet } from "../wire/messag
 import { NodeState } from "../wire/messages.ts";
 import { openGeneration } from "./generation.ts";
 
-/** The first map after the restore. `stored`: the map in the snapshot. `life`, `address`: of the SuperNode. */
+/** The first map after the restore. `stored`: the map in the snapshot. `life`, `address`: the SuperNode's. */
 export function openSnapshot(stored: ClusterMap, life: string, address: string): ClusterMap {
   const opened = openGeneration(stored, stored.generation + 1, life, address, stored.nextNode);
   return {

@@ -1,6 +1,6 @@
 /**
  * Which requests the page's server answers. An open cluster trusts everybody who reaches it. But any web site that somebody
- * visits could send requests from their browser, and must not.
+ * visits could send requests from their browser. These must be refused.
  */
 import { isIP } from "node:net";
 import { QdfsError } from "../base/errors.ts";

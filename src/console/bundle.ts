@@ -8,7 +8,7 @@ export interface Bundled {
 }
 
 /**
- * The fonts of the style sheet. Bun would put them into it, but then everybody would wait for both. As files of their own, each
+ * The fonts of the style sheet. Bun would inline them, but then everybody would wait for both. As files of their own, each
  * is loaded when a text needs it.
  */
 const FONTS = {

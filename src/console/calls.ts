@@ -64,7 +64,7 @@ function count(query: URLSearchParams, name: string): number {
   return parseCount(text(query, name), name, 0);
 }
 
-/** 0 is the current one. @throws QdfsError BAD_USAGE */
+/** 0 means the current version. @throws QdfsError BAD_USAGE */
 function version(query: URLSearchParams): number {
   return query.has("version") ? count(query, "version") : 0;
 }

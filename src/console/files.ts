@@ -8,7 +8,7 @@ import type { Listing } from "../client/files/listing.ts";
 import type { Stat } from "../client/files/stat.ts";
 import { type CopiesByPath, type Copy, type FileVersion, type Folder, PREVIEW_BYTES_MAX } from "./model.ts";
 
-/** Entries of a directory that the page gets at a time, and files whose copies are compared at a time. */
+/** How many directory entries the page gets at a time, and how many files have their copies compared at a time. */
 const ENTRIES_MAX = 100;
 const VERSIONS_MAX = 100;
 

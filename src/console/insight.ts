@@ -32,7 +32,7 @@ export async function explain(client: Client, path: string): Promise<ExplainedRe
   };
 }
 
-/** DataNodes that do not answer are left out, and all of them if only an administrator may ask. */
+/** DataNodes that do not answer are left out. All are left out if only an administrator may ask. */
 export async function scrubs(client: Client): Promise<readonly Scrub[]> {
   const found = await Promise.all(
     client.map.nodes.map(async ({ number }) => {

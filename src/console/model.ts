@@ -18,7 +18,7 @@ export interface Status {
   readonly quorum: Quorum & { readonly name: string; readonly sinceMs: number | null };
   /** How many more DataNodes may fail, whichever they are, and the copies of the files that tolerate no more. */
   readonly spare: { readonly nodes: number; readonly copies: readonly Copy[]; readonly need: number };
-  /** `short`: those of which a copy is away. */
+  /** `short`: partitions with an unavailable copy. */
   readonly partitions: { readonly all: number; readonly short: number };
   readonly stored: { readonly files: number; readonly sizeBytes: number } | null;
   /** When the SuperNode's state was last backed up; 0: never. */
@@ -127,7 +127,7 @@ export interface FileVersion {
   readonly checksum: string;
 }
 
-/** The answer to `GET /api/explain`: how a read went, which was done for this. */
+/** The answer to `GET /api/explain`: how a read went. The read is made just for this call. */
 export interface ExplainedRead {
   /** How many replicas must answer. */
   readonly need: number;
@@ -144,7 +144,7 @@ export interface ExplainedRead {
 
 export interface AskedReplica {
   readonly node: string;
-  /** When its answer was there. Null: it was not asked, or did not answer. */
+  /** When its answer arrived. Null: it was not asked, or did not answer. */
   readonly elapsedMs: number | null;
   readonly words: string;
 }

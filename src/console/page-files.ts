@@ -35,7 +35,7 @@ const TYPES: Readonly<Record<string, string>> = {
 /** The files by their paths. The page itself is "/". */
 export async function pageFiles(): Promise<ReadonlyMap<string, PageFile>> {
   const inside = await embedded();
-  // From source, they are made now.
+  // When qdfs runs from source, the files are built now.
   const files = inside.length > 0 ? inside : await (await import("./bundle.ts")).bundlePage(PUBLIC_PATH);
   return new Map(
     files.map(({ name, packed }) => [name === "index.html" ? "/" : PUBLIC_PATH + name, { packed, headers: headersOf(name) }]),

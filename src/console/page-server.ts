@@ -49,7 +49,7 @@ export class PageServer {
     this.#names = new Set(options.names);
   }
 
-  /** Undefined: this is not for the page. @throws QdfsError, also after a bug: it must not end the server that shows the page */
+  /** Undefined: this is not for the page. @throws QdfsError, even after a bug, which must not end the page's server */
   async answer(request: Request, caller: Caller): Promise<Response | undefined> {
     try {
       return await this.#answer(request, caller);
@@ -104,7 +104,7 @@ export class PageServer {
     }
   }
 
-  /** All pages that are open share one look at the cluster, and a slow one is not repeated before it has ended. */
+  /** All pages that are open share one look at the cluster, and a slow look is not repeated before it has ended. */
   async #status(): Promise<Status> {
     const { clock } = this.#options.runtime;
     if (this.#look === undefined || clock.monotonicMs() >= this.#look.untilMs) {

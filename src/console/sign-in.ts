@@ -25,8 +25,8 @@ export class SignIn {
   }
 
   /**
-   * The answer to the link: a cookie, and the way to the page. Undefined: this is not the link. The browser that is signed in may
-   * open it again, because people do.
+   * The answer to the link: a cookie, and a redirect to the page. Undefined: this is not the link. The browser that is signed in
+   * may open it again, because people do.
    */
   enter(request: Request): Response | undefined {
     const url = new URL(request.url);

@@ -45,7 +45,7 @@ export interface DataNodeParts {
   readonly sessions: (counter: LamportCounter, hello: () => Hello, disks: DiskWitness) => SessionDialer;
   readonly bulk: BulkClient;
   readonly supernodes: SuperNodes;
-  /** Its request to join. */
+  /** This node's request to join. */
   readonly joined: JoinRequest;
   readonly self: NodeNumber;
   readonly diskId: string;
@@ -68,7 +68,7 @@ export interface DataNodeParts {
   readonly compares?: boolean;
   /** Called when an invariant is broken or the disk is unusable. The process must end. */
   readonly onFatal: (error: unknown) => void;
-  /** Called with every map that it adopts. */
+  /** Called with every map that this node adopts. */
   readonly onMap?: (map: ClusterMap) => void;
 }
 

@@ -28,7 +28,7 @@ function bad(message: string): QdfsError {
   return new QdfsError("BAD_REQUEST", message);
 }
 
-/** Nobody uses the ballots of another node (I3). Undefined: the caller does not. */
+/** Nobody may use the ballots of another node (I3). Undefined if the caller obeys this rule. */
 export function ballotFlaw({ prepare, accept }: Request, { address, node }: Caller): QdfsError | undefined {
   const ballot = (prepare ?? accept)?.ballot;
   if (!ballot || ballot.node === node) return undefined;
@@ -37,7 +37,7 @@ export function ballotFlaw({ prepare, accept }: Request, { address, node }: Call
 
 /**
  * A DataNode of a secure cluster changes only partitions of which it is a replica. So a compromised one cannot change the
- * others. Undefined: the caller does not.
+ * others. Undefined if the caller obeys this rule.
  */
 export function outsiderFlaw(request: Request, { node, grant }: Caller, map: ClusterMap): QdfsError | undefined {
   if (grant?.role !== "datanode") return undefined;
@@ -46,7 +46,7 @@ export function outsiderFlaw(request: Request, { node, grant }: Caller, map: Clu
   const path = (proposal ?? erase ?? complete)?.path;
   const configuration = map.partitions[path === undefined ? (remember?.of.partition ?? -1) : partitionOf(map, path)];
   if (configuration === undefined || isReplica(configuration, node)) return undefined;
-  // The sender may have a newer map, in which it is one. Then this node fetches that map first (P5).
+  // The sender may have a newer map, in which it is a replica. Then this node fetches that map first (P5).
   if (proposal && configuration.number !== request.configuration) return undefined;
   return new QdfsError("ACCESS_DENIED", `${nodeName(node)} is not a replica of ${path ?? "this partition"}`);
 }
@@ -92,8 +92,8 @@ export function checkFollow({ generation, life, supernode }: Omit<FollowRequest,
 }
 
 /**
- * The change with its author. In a secure cluster, that is the caller that has proved its identity. Only
- * other DataNodes are believed.
+ * The change with its author. In a secure cluster, the author is the authenticated caller. Only other DataNodes are trusted to
+ * name a different author.
  */
 export function authored(mutate: Mutate, { grant }: Caller): Mutate {
   if (grant === undefined || grant.role === "datanode") return mutate;
@@ -131,12 +131,14 @@ function checkPut({ version, content, upload }: Put, path: Path, policy: Policy)
   if (version.extents.length > 0) {
     const flaw = extentsFlaw(version);
     if (flaw !== undefined) throw bad(flaw);
-    // A version that was assembled from parts has none, because nobody has read it as a whole. Its chunks have theirs.
+    // A version that was assembled from parts has no checksum, because nobody has read it whole. Its chunks have theirs.
     if (version.checksum !== "" && !CHECKSUM.test(version.checksum)) throw bad("a checksum must be xxh3: and 16 hex digits");
     return;
   }
   if (content.length > policy.inlineLimitBytes) {
-    throw bad(`inline content has ${content.length} bytes, at most ${policy.inlineLimitBytes}: larger files are cut into chunks`);
+    throw bad(
+      `inline content has ${content.length} bytes, at most ${policy.inlineLimitBytes} are allowed: larger files are cut into chunks`,
+    );
   }
   if (content.length !== version.sizeBytes) throw bad("the content does not match its size");
   if (checksumOf(content) !== version.checksum)
@@ -146,7 +148,8 @@ function checkPut({ version, content, upload }: Put, path: Path, policy: Policy)
 /** What a client says about a version besides its content. */
 function checkFacts({ contentType, by, metadata, headers, modifiedAtMs }: Version): void {
   const metadataBytes = contentType.length + by.length + textBytes(metadata);
-  if (metadataBytes > METADATA_BYTES_MAX) throw bad(`user metadata has ${metadataBytes} bytes, at most ${METADATA_BYTES_MAX}`);
+  if (metadataBytes > METADATA_BYTES_MAX)
+    throw bad(`user metadata has ${metadataBytes} bytes, at most ${METADATA_BYTES_MAX} are allowed`);
   checkHeaders(headers);
   checkTime(modifiedAtMs);
 }
@@ -157,5 +160,6 @@ function checkTime(modifiedAtMs: number): void {
 
 function checkHeaders(headers: Version["headers"]): void {
   const headerBytes = textBytes(headers);
-  if (headerBytes > HEADERS_BYTES_MAX) throw bad(`the headers have ${headerBytes} bytes, at most ${HEADERS_BYTES_MAX}`);
+  if (headerBytes > HEADERS_BYTES_MAX)
+    throw bad(`the headers have ${headerBytes} bytes, at most ${HEADERS_BYTES_MAX} are allowed`);
 }

@@ -42,7 +42,7 @@ export class DataNode implements SessionHandler, DataNodeApi {
     });
   }
 
-  /** Stores the first ceiling (P3) and the map. After that, requests may come. */
+  /** Stores the first ceiling (P3) and the map. After that, requests may arrive. */
   async open(): Promise<void> {
     const map = this.#given.store.facts.map === undefined ? { map: this.#given.map } : {};
     await this.#parts.replica.write({ ceiling: this.counter.ceilingFor(this.counter.ceiling), ...map });
@@ -99,7 +99,7 @@ export class DataNode implements SessionHandler, DataNodeApi {
     return { map: this.#parts.maps.map, loads: this.#parts.heartbeats.loads, counter: this.counter.current(), wallMs, version };
   }
 
-  /** Follows a rebuilt SuperNode, and uses the address that it gives. */
+  /** Follows a restarted or rebuilt SuperNode, and uses the address that it gives. */
   async follow({ clusterId, generation, life, supernode, lives, dryRun }: FollowRequest): Promise<FollowReply> {
     const { clusterId: own } = this.#parts.maps.map;
     if (clusterId !== own) throw new QdfsError("WRONG_CLUSTER", `this DataNode belongs to cluster ${own}, not ${clusterId}`);
@@ -109,7 +109,7 @@ export class DataNode implements SessionHandler, DataNodeApi {
     return { map, number: this.#parts.maps.self, diskId: this.#given.diskId };
   }
 
-  /** Finishes the work under way, signs off at the SuperNode, and closes the disk. Nothing may be submitted afterwards. */
+  /** Finishes the work under way, signs off with the SuperNode, and closes the disk. Nothing may be submitted afterwards. */
   async stop(): Promise<void> {
     this.#parts.dispatcher.stop();
     this.#parts.housekeeping.stop();

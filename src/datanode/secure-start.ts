@@ -19,8 +19,8 @@ import { enroll } from "./membership/enrollment.ts";
 import { patiently, SuperNodes } from "./membership/supernodes.ts";
 
 /**
- * The keys of this DataNode; undefined: the cluster is open. With a token that it has not used yet, it asks for new ones. It gets
- * them if it has none, or if its old ones were revoked, or if the whole cluster has new ones.
+ * The keys of this DataNode; undefined: the cluster is open. If it has an unused token, it asks for new keys. It gets them if it
+ * has none, if its old keys were revoked, or if the whole cluster has new keys.
  */
 export async function keysOf(
   runtime: Runtime,
@@ -36,14 +36,14 @@ export async function keysOf(
     return await newKeys(runtime, token, dataDir, known);
   } catch (error) {
     if (codeOf(error) === "WRONG_CLUSTER")
-      throw new QdfsError("ACCESS_DENIED", `the token is for another cluster than the data in ${dataDir.path}`);
+      throw new QdfsError("ACCESS_DENIED", `the token is not for the cluster of the data in ${dataDir.path}`);
     if (known === undefined || codeOf(error) === undefined) throw error;
     runtime.log.info("this DataNode keeps its keys", { why: messageOf(error) });
     return known;
   }
 }
 
-/** Enrolls a DataNode of a secure cluster, and stores its keys. One that has keys does not wait for a SuperNode. */
+/** Enrolls a DataNode of a secure cluster, and stores its keys. A node that has keys does not wait for a SuperNode. */
 async function newKeys(runtime: Runtime, token: Token, dataDir: DataDir, known: ServerKeys | undefined): Promise<ServerKeys> {
   const ca = await askCertificate(runtime, token);
   const control = new HttpControlDialer(runtime, credentialsOf(ca, keyFromSeed(token.seed)));
@@ -58,7 +58,7 @@ async function newKeys(runtime: Runtime, token: Token, dataDir: DataDir, known: 
   }
 }
 
-/** Whom this DataNode lets in, and how it proves itself to others. Both depend on the map. An open cluster has neither. */
+/** Whom this DataNode lets in, and how it proves its identity to others. Both depend on the map. An open cluster has neither. */
 export class Trust {
   readonly gate: Gatekeeper | undefined;
   readonly credentials: ReturnType<typeof serverCredentials> | undefined;

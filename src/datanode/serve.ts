@@ -49,7 +49,7 @@ export interface DataNodeOptions {
   readonly dataDir: string;
   /** HOST:PORT of the SuperNodes. For a new DataNode of a secure cluster, with a token (access/token.ts). */
   readonly supernodes: readonly string[];
-  /** Nobody has said where the SuperNodes are, and `supernodes` is only a guess. What the directory knows is better. */
+  /** Nobody has said where the SuperNodes are, and `supernodes` is only a guess. Stored addresses take precedence. */
   readonly isGuess?: boolean;
   readonly zone: string;
   /** Default: the id of this machine. */

@@ -2,7 +2,7 @@
  * Limits how far the stamps of clients raise the counter of this DataNode (P4). Without a limit, a client could use up all
  * counters within a day, and then nothing could be written any more. With it, that takes centuries.
  *
- * A stamp is a counter that the client has heard from another DataNode. That one can be further ahead, because its counter rises
+ * A stamp is a counter that the client has heard from another DataNode. That node can be further ahead, because its counter rises
  * by CEILING_STEP with each restart. Then the client tries again with the counter of this DataNode. It also does so if it has
  * heard a wrong counter from a compromised node.
  */
@@ -15,7 +15,7 @@ const PERIOD_MS = 1_000;
 export class StampLeaps {
   readonly #clock: Clock;
   #beganMs = 0;
-  /** The sum of the leaps since then. */
+  /** The sum of the leaps since `#beganMs`. */
   #leaped = 0;
 
   constructor(clock: Clock) {

@@ -22,7 +22,7 @@ import type { Witness } from "./replica/witness.ts";
 export interface StartupParts {
   readonly runtime: Runtime;
   readonly supernodes: SuperNodes;
-  /** Its request to join. */
+  /** This node's request to join. */
   readonly joined: JoinRequest;
   readonly self: NodeNumber;
   readonly maps: AdoptedMap;
@@ -77,7 +77,7 @@ export class Startup {
     void noted.then(() => onFatal(error));
   }
 
-  /** Every message to another DataNode says something about our disk. */
+  /** Every message to another DataNode carries information about our disk. */
   async #greetOthers(): Promise<void> {
     const { maps, peers, self } = this.#parts;
     const others = maps.map.nodes.filter(({ number }) => number !== self);

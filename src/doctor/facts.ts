@@ -44,15 +44,15 @@ export interface FileFacts {
   readonly checked: number;
   readonly isAll: boolean;
   readonly thin: readonly ThinFile[];
-  /** Files whose name a directory has, too. */
+  /** Files that have the same name as a directory. */
   readonly sameNames: readonly Path[];
 }
 
 /** An account of a secure cluster, and what its SuperNode knows about its use. */
 export interface KnownAccount extends Account {
-  /** When it was last used, about to the hour, Unix epoch; 0: never, as far as is known. */
+  /** When it was last used, to about an hour, Unix epoch; 0: never, as far as is known. */
   readonly seenAtMs: number;
-  /** For how long at least nobody has used it. */
+  /** It has been unused for at least this long. */
   readonly unusedMs: number;
   /** How long it is still valid; not positive: it has expired; undefined: for ever. */
   readonly leftMs: number | undefined;

@@ -45,7 +45,7 @@ export function nodeList(nodes: Iterable<NodeNumber>): string {
   return andList([...nodes].toSorted((a, b) => a - b).map(nodeName));
 }
 
-/** The command that adds a DataNode, with a remark on where or why. That of a secure cluster prints the one to run there. */
+/** The command that adds a DataNode, with a remark on where or why. In a secure cluster, it prints the command to run. */
 export function addition({ supernodes, security }: ClusterMap, remark?: string): string {
   if (!isOpen({ security }))
     return `qdfs token create --node   # prints the command for another DataNode${remark ? `, ${remark}` : ""}`;

@@ -1,4 +1,4 @@
-/** The first thing that people read about a cluster, in one sentence. Every view of the cluster has it from here. */
+/** The first thing that people read about a cluster, in one sentence. Every view of the cluster gets it from here. */
 import type { NodeNumber } from "../base/ids.ts";
 import { formatCount, formatFiles, formatMany } from "../base/units.ts";
 import { deadOf } from "../cluster/standing.ts";

@@ -11,7 +11,7 @@ export interface HealthRow {
   readonly state: string;
   /** Null means unknown, here and below. */
   readonly version: string | null;
-  /** How far its clock is ahead of ours, and the error of that. */
+  /** How far its clock is ahead of ours, and the margin of error. */
   readonly clockAheadMs: number | null;
   readonly clockErrorMs: number | null;
   readonly mapVersion: number | null;

@@ -24,7 +24,7 @@ export function serverFindings(facts: Facts): readonly Finding[] {
   ];
 }
 
-/** The SuperNode's alarms about itself. Those about DataNodes have a kind, and are judged by it (storage.ts). */
+/** The SuperNode's alarms about itself. Alarms about DataNodes have a kind, and are judged by it (storage.ts). */
 const OWN_ALARM = "SuperNode: ";
 
 function superNodeFindings({ superNodes, status, map }: Facts): readonly Finding[] {

@@ -19,7 +19,7 @@ export function storageFindings(facts: Facts): readonly Finding[] {
   ];
 }
 
-/** How to get room on disks that are full or nearly so. */
+/** How to make room on disks that are full or nearly so. */
 export function roomHints({ map }: Facts): readonly string[] {
   return [
     addition(map, "on another disk; data moves there by itself"),

@@ -7,10 +7,10 @@ import { NO_BYTES } from "../base/bytes.ts";
 import { checksumOf } from "../base/checksum.ts";
 import { type Head, Kind, type Older, type Version } from "../wire/messages.ts";
 
-/** Ranges of one file. Each may take 16 bytes of every head. New ones arise only when single versions are discarded. */
+/** Most ranges per file. Each may take 16 bytes of every head. New ones arise only when single versions are discarded. */
 export const ARCHIVED_RANGES_MAX = 2_000;
 
-/** The highest number that a version of the file ever had. No number is given twice (I3). */
+/** The highest number that a version of the file ever had. No number is assigned twice (I3). */
 export function lastNumber({ current, older }: Head): number {
   return Math.max(current.version, older?.last ?? 0);
 }
@@ -37,7 +37,7 @@ export function* archivedBelow({ older }: Head, below: number): Generator<number
   }
 }
 
-/** The number of the archived version at this place, the newest first. Undefined if there are not so many. */
+/** The number of the archived version at this index, counted from the newest. Undefined if there are too few. */
 export function archivedAt({ older }: Head, index: number): number | undefined {
   let left = index;
   for (const [first, last] of pairs(older?.archived ?? []).toReversed()) {

@@ -4,7 +4,7 @@ import { reaches, readNeed, type Tally } from "./quorum.ts";
 
 /** Whom a read or a phase 1 asks: R replicas of every set, best first, and more if some fail or are late. */
 export class Asking {
-  /** Those that were asked, in this order. */
+  /** The replicas that were asked, in the order of asking. */
   readonly asked: NodeNumber[] = [];
   readonly #configuration: Configuration;
   readonly #order: readonly NodeNumber[];
@@ -42,7 +42,7 @@ export class Asking {
     }
   }
 
-  /** Those that have neither answered nor failed. */
+  /** The replicas that have neither answered nor failed. */
   late(answers: ReadonlyMap<NodeNumber, unknown>): readonly NodeNumber[] {
     return this.asked.filter((node) => !answers.has(node) && !this.#tally.failed(node));
   }

@@ -1,6 +1,6 @@
 /**
  * Combined changes (P38). While writers wait in the queue of a file, its coordinator proposes several of their changes at once.
- * Each change is decided on the head that the one before it makes. Only the last head is proposed, so the changes become chosen
+ * Each change is decided on the head that the previous one yields. Only the last head is proposed, so the changes become chosen
  * together, or not at all.
  *
  * To the rest of the protocol, this is a single change. A change function may compute anything from the head that phase 1 showed,

@@ -89,7 +89,7 @@ export function headAlone(version: Version): Head {
 
 /** Versions that leave a head at a time. */
 const ARCHIVED_AT_ONCE = 10;
-/** At most, if a file has many more than it should. */
+/** The most that leave at a time, if a head has many more versions than it should. */
 const ARCHIVED_AT_ONCE_MAX = 100;
 
 /** The newest stamp in the head. When the file is erased, `forgotten` rises to it (P14). */
@@ -196,7 +196,7 @@ export function outgrown({ current, history }: Head, keepVersions: number, perio
   return kept.filter((version) => history.indexOf(version) >= keepVersions).slice(-ARCHIVED_AT_ONCE_MAX);
 }
 
-/** The head after these versions have got registers of their own. What it still holds is newer than everything in the archive. */
+/** The head after these versions have moved to their own registers. What remains is newer than everything in the archive. */
 export function archiving(head: Head, versions: readonly Version[]): Head {
   const archived = versions.reduce((ranges, { version }) => withArchived(ranges, version), head.older?.archived ?? []);
   const storedBytes = versions.reduce((sum, { sizeBytes }) => sum + sizeBytes, head.older?.storedBytes ?? 0);

@@ -92,7 +92,7 @@ export function namedIn(head: Head): (chunk: ChunkId) => NamedChunk | undefined 
 
 /**
  * Whether a register owns a chunk: a file by a kept version that names it, an unfinished upload for as long as it exists. `head`
- * is the register's.
+ * is the head of that register.
  */
 export function ownedIn(register: Path, head: Head): (chunk: ChunkId) => boolean {
   if (isUpload(register)) return () => isLive(head);

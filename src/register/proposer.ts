@@ -144,7 +144,7 @@ class Preparing {
     }
   }
 
-  /** Lost. Waits briefly for the last answers, so that the error has complete counts. */
+  /** The vote is lost. Waits briefly for the last answers, so that the error has complete counts. */
   #giveUp(): void {
     this.#cancelTimer?.();
     this.#cancelTimer = this.#timers.after(LAST_ANSWERS_MS, () => {
@@ -244,7 +244,7 @@ class Proposing {
   #floor: Ballot = ABSENT;
   /** A replica that did not accept has no room. */
   #full: QdfsError | undefined;
-  /** A replica that did not say so may have accepted. */
+  /** A replica may have accepted without confirming it. */
   #isUnclear = false;
   /** Replicas that have neither answered nor failed. */
   #open: number;
@@ -326,7 +326,7 @@ class Proposing {
     }
   }
 
-  /** Undefined: it is still open. */
+  /** Undefined: the outcome is still open. */
   #outcome(vote: Vote): Proposed | undefined {
     if (vote === "won") return { kind: "chosen", acks: this.#tally.count };
     if (vote === "pending") return undefined;

@@ -26,7 +26,7 @@ export const chosenNeed: Need = (set) => set.nodes.length - set.w + 1;
 /** N-min(R,W)+1: once this many replicas have adopted a newer configuration, no quorum of the older one can form (P16). */
 export const barrierNeed: Need = (set) => set.nodes.length - Math.min(set.r, set.w) + 1;
 
-/** Since when as many replicas as needed are up to date. `sinceMs`: since when one is; undefined: it is not. */
+/** The time since which enough replicas have been up to date. `sinceMs`: that time for one replica; undefined: it is behind. */
 export function upToDateSince(
   set: ReplicaSet,
   need: Need,
@@ -50,7 +50,7 @@ export class Tally {
   readonly #need: Need;
   readonly #yes = new Set<NodeNumber>();
   readonly #no = new Map<NodeNumber, string>();
-  /** Those of them that say that we have no right to ask. */
+  /** The nodes in `#no` that deny us access. */
   readonly #denying = new Set<NodeNumber>();
 
   constructor(configuration: Configuration, need: Need) {
@@ -63,7 +63,7 @@ export class Tally {
     this.#no.delete(node);
   }
 
-  /** `cause` goes into the error message. `code`: of an error. A later yes of the same node counts. */
+  /** `cause` goes into the error message. `code`: the error code, if any. A later yes of the same node counts. */
   no(node: NodeNumber, cause: string, code?: ErrorCode): void {
     if (this.#yes.has(node)) return;
     this.#no.set(node, cause);
@@ -98,7 +98,7 @@ export class Tally {
     return won ? "won" : "pending";
   }
 
-  /** What denies us access. Undefined: the count could still be reached if all others said yes. */
+  /** The ACCESS_DENIED error. Undefined: the count could still be reached if all others said yes. */
   #denial(): QdfsError | undefined {
     for (const set of this.#sets) {
       const denying = set.nodes.filter((node) => this.#denying.has(node) && !this.#yes.has(node));

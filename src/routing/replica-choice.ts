@@ -166,7 +166,7 @@ export class ReplicaChoice {
   }
 
   /**
-   * True if the node was not measured for long and should be asked for this purpose. Returns true once per period. New
+   * True if the node has not been measured for a while and should be asked for this purpose. Returns true once per period. New
    * nodes get some time first.
    */
   stale(node: NodeNumber): boolean {

@@ -1,6 +1,6 @@
 /**
  * The recent mean of a time, and its mean deviation, as TCP computes them for round trips (Jacobson 1988). Each
- * observation has a weight of 1/16, or more if the previous one is long ago.
+ * observation has a weight of 1/16, or more if the previous one was long ago.
  */
 const WEIGHT_MIN = 1 / 16;
 /** In this time, earlier observations lose two thirds of their weight, however few new ones arrive. */

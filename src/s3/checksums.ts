@@ -1,4 +1,4 @@
-/** The five checksum algorithms of S3, for streams and for multipart uploads. Checksums in text are base64. */
+/** The five checksum algorithms of S3, for streams and for multipart uploads. As text, checksums are base64. */
 import { createHash, type Hash } from "node:crypto";
 import { crc32 } from "node:zlib";
 import { createCRC32, createCRC64, type IHasher } from "hash-wasm";

@@ -11,7 +11,7 @@ import type { Message, Reply } from "./hash-worker.ts";
 export interface BodyHash {
   /** The piece may be overwritten as soon as this resolves. */
   update(piece: Uint8Array): Promise<void>;
-  /** In the order of the algorithms. Must be called at the end, also if the body was cut off. */
+  /** In the order of the algorithms. Must be called at the end, even if the body was cut off. */
   digests(): Promise<readonly Buffer[]>;
 }
 

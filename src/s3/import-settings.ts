@@ -56,7 +56,7 @@ export class SettingsImport {
   async finish(): Promise<void> {
     const { by, directory, dryRun } = this.#parts;
     if (dryRun) return;
-    // A bucket also exists without objects.
+    // The bucket must exist even if it has no objects.
     if (directory !== ROOT) await this.#bucket();
     await this.#copyRules();
     if (this.#versioning === "Suspended") await this.#buckets.setVersioning(await this.#bucket(), false, by);
@@ -76,7 +76,7 @@ export class SettingsImport {
     }
   }
 
-  /** The rules for the imported objects, with the names that these have here. */
+  /** The rules for the imported objects, with the names that the objects have here. */
   #translated(rules: readonly LifecycleRule[]): readonly LifecycleRule[] {
     const { prefix, directory } = this.#parts;
     const below = markerOf(directory).split("/").slice(2).join("/");
@@ -99,7 +99,7 @@ export class SettingsImport {
     try {
       return await this.#parts.remote.setting(name);
     } catch (error) {
-      // Some services do not have it, and some access keys may not read it. Any other failure would happen again.
+      // Some services lack this setting, and some access keys may not read it. Any other failure would happen again.
       if (!(error instanceof QdfsError) || ![403, 405, 501].includes(Number(error.details.status))) throw error;
       this.#parts.onSkipped(`${why}: ${error.message}`);
       return undefined;

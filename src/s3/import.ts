@@ -67,14 +67,14 @@ async function* filesBelow(client: Client, top: Path): AsyncGenerator<NameEntry,
   }
 }
 
-/** Identifies a remote version in the file that was made from it. A null version can be replaced, so the time belongs to it. */
+/** Identifies a remote version in the file that was made from it. A null version can be replaced, so its time is included. */
 function originOf({ versionId, modifiedAt }: RemoteObject): string | undefined {
   return versionId && `${versionId} ${modifiedAt}`;
 }
 
 /**
- * The ETag of an encrypted object may look like an MD5 without being one. rclone and others would take each download for damaged.
- * So the copy gets one as if it had been uploaded in one part.
+ * The ETag of an encrypted object may look like an MD5 without being one. rclone and others would treat each download as damaged.
+ * So the copy gets an ETag as if it had been uploaded in one part.
  */
 const inOnePart = (etag: string) => `${etag}-1`;
 
@@ -88,7 +88,7 @@ function sourceOf({ tombstone, headers, sizeBytes }: FileVersion, versions: read
   if (tombstone) return -1;
   const origin = headers[UPLOAD];
   if (origin !== undefined) return versions.findIndex((version) => originOf(version) === origin);
-  // It was imported before there was versioning. If there are older versions, all have to come in their order.
+  // It was imported before there was versioning. If there are older versions, all must be copied in order.
   const [oldest] = versions;
   return oldest !== undefined && isCopy(headers.etag, sizeBytes, oldest) ? 0 : -1;
 }

@@ -95,7 +95,7 @@ function unescaped(text: string): string {
   });
 }
 
-/** "": there is no such character. Half of a surrogate pair is none. In UTF-8, it would become another character. */
+/** "": there is no such character. Half of a surrogate pair does not count: in UTF-8, it would become another character. */
 function characterOf(code: number): string {
   const character = code <= 0x10ffff ? String.fromCodePoint(code) : "";
   return character.isWellFormed() ? character : "";

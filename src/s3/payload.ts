@@ -97,7 +97,7 @@ export function payloadOf(request: S3Request, signed: Signed | undefined, source
   };
 }
 
-/** Undefined: the body is not encoded. Content-Encoding does not tell, because some clients omit `aws-chunked` there. */
+/** Undefined: the body is not encoded. Content-Encoding is unreliable, because some clients omit `aws-chunked` there. */
 function formatOf(sha256: string, signed: Signed | undefined): ChunkedFormat | undefined {
   if (sha256 === "UNSIGNED-PAYLOAD" || /^[0-9a-f]{64}$/i.test(sha256)) return undefined;
   if (sha256 === "STREAMING-UNSIGNED-PAYLOAD-TRAILER") return { hasTrailer: true };

@@ -50,7 +50,7 @@ export async function parsePostForm(
   const policy = fields.get("policy");
   const accessKey = policy === undefined ? undefined : checkSigned(policy, fields, secrets, region);
   const range = policy === undefined ? undefined : checkPolicy(policy, fields, request.bucket, nowMs);
-  // In a form, tags are XML. The policy is about the field as it was sent.
+  // In a form, tags are XML. The policy applies to the field as it was sent.
   const tagging = fields.get("tagging");
   if (tagging !== undefined) fields.set(TAGGING, taggingIn(parseXml(tagging)));
   return { request: put, accessKey, payload: payloadOf(put, undefined, fileOf(reader, mark, range)) };
@@ -58,7 +58,7 @@ export async function parsePostForm(
 
 export interface FormAnswer {
   readonly status: 200 | 201 | 204 | 303;
-  /** The header Location: the URL of the object, or where the form goes on. */
+  /** The header Location: the URL of the object, or the URL to which the form redirects. */
   readonly location: string;
   /** XML, or "". */
   readonly body: string;

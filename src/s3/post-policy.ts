@@ -1,4 +1,4 @@
-/** Policies of upload forms. With one, the owner of a secret key lets others upload certain files. */
+/** Policies of upload forms. With a policy, the owner of a secret key lets others upload certain files. */
 import { S3Error } from "./s3-error.ts";
 
 type Condition =

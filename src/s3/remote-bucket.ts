@@ -62,7 +62,7 @@ export class RemoteBucket {
     }
   }
 
-  /** Like `list`, but all versions and delete markers. Those of one object come newest first. */
+  /** Like `list`, but all versions and delete markers. The versions of an object come newest first. */
   async *listVersions(prefix: string): AsyncGenerator<RemoteObject> {
     for (let after: readonly string[] | undefined = []; after !== undefined; ) {
       const page = await this.#xml("", ["encoding-type=url", ...after, `prefix=${uriEncoded(prefix)}`, "versions"].join("&"));
@@ -128,7 +128,7 @@ export class RemoteBucket {
   }
 
   async *#piecesOf(answer: IncomingMessage): AsyncGenerator<Uint8Array> {
-    // The time in which the cluster stores a piece does not count.
+    // The time that the cluster takes to store a piece does not count.
     let cancel = this.#endIfSilent(answer);
     try {
       for await (const piece of answer) {

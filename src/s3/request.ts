@@ -9,7 +9,7 @@ export interface S3Request {
   readonly bucket: string;
   /** Decoded, but not normalised. "": none */
   readonly key: string;
-  /** Decoded. A name without "=" has the value "". Of a repeated name, the first value counts. */
+  /** Decoded. A name without "=" has the value "". If a name is repeated, the first value counts. */
   readonly query: ReadonlyMap<string, string>;
   /** Names in lower case. Repeated values are joined with ",". */
   readonly headers: ReadonlyMap<string, string>;
@@ -38,7 +38,7 @@ export function parseRequest(method: string, target: string, rawHeaders: readonl
   }
   const end = path.indexOf("/", 1);
   const bucket = uriDecoded(path.slice(1, end === -1 ? undefined : end));
-  // A signature for the object /a/b is also one for /a%2Fb, and must not open a bucket of that name.
+  // A signature for the object /a/b is also valid for /a%2Fb, and must not open a bucket of that name.
   if (bucket.includes("/")) throw new S3Error("InvalidBucketName", "The name of a bucket has no slash.", { BucketName: bucket });
   return { method, path, bucket, key: end === -1 ? "" : uriDecoded(path.slice(end + 1)), query, headers };
 }
@@ -52,7 +52,7 @@ function queryOf(text: string): ReadonlyMap<string, string> {
   return query;
 }
 
-/** @throws S3Error InvalidURI, also if the bytes are not UTF-8 */
+/** @throws S3Error InvalidURI, including when the bytes are not UTF-8 */
 export function uriDecoded(text: string): string {
   try {
     return decodeURIComponent(text);
@@ -67,7 +67,7 @@ export function uriEncoded(text: string, except = ""): string {
   return except === "" ? encoded : encoded.replaceAll(encodeURIComponent(except), except);
 }
 
-/** The names in a header with commas between them, in lower case. */
+/** The names in a comma-separated header, in lower case. */
 export function namesIn(list = ""): readonly string[] {
   // A pattern such as /\s*,\s*/ takes a second for a header full of spaces.
   return list.split(",").map((name) => name.trim().toLowerCase());

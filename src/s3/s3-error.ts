@@ -97,7 +97,7 @@ export function invalidValue(name: string, value: string): S3Error {
   return new S3Error("InvalidArgument", "The value is not valid.", { ArgumentName: name, ArgumentValue: value });
 }
 
-/** ServiceUnavailable and SlowDown mean that nothing was done. After InternalError, nobody knows. */
+/** ServiceUnavailable and SlowDown mean that nothing was done. After InternalError, the outcome is unknown. */
 const CODES: Readonly<Record<ErrorCode, S3Code>> = {
   BUG: "InternalError",
   BAD_USAGE: "InvalidArgument",

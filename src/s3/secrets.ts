@@ -2,7 +2,7 @@
 import { isSameSecret } from "../base/same-secret.ts";
 import { type S3Details, S3Error } from "./s3-error.ts";
 
-/** The secret of an access key. In a secure cluster, only the keys that it yields for some days (access/s3-keys.ts). */
+/** The secret of an access key. In a secure cluster, only the keys derived from it for certain days (access/s3-keys.ts). */
 export type Secret = string | ReadonlyMap<string, Uint8Array>;
 
 /** Undefined: there is no such access key. */

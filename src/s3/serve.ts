@@ -38,14 +38,14 @@ export interface S3Options {
   readonly domain?: string | undefined;
   /** An access key that clients already use. Only for an open cluster. */
   readonly key?: AccessKey | undefined;
-  /** Then the endpoint speaks HTTPS. When the files change, new connections get the new certificate. */
+  /** If set, the endpoint speaks HTTPS. When the files change, new connections get the new certificate. */
   readonly tls?: CertificateFiles | undefined;
-  /** Those that buckets may notify. All gateways of a cluster need the same ones. */
+  /** The webhooks that buckets may notify. All gateways of a cluster need the same ones. */
   readonly webhooks?: readonly WebhookOptions[];
   readonly runtime: Runtime;
 }
 
-/** In a secure cluster, each client has an access key of its own. Then the one here is empty. */
+/** In a secure cluster, each client has an access key of its own. The key here is then empty. */
 export interface S3Server extends AccessKey {
   /** `http://HOST:PORT`, or with https */
   readonly endpoint: string;
@@ -167,7 +167,7 @@ async function respond(
   );
   meter.observe(method, answer.status, clock.monotonicMs() - startMs);
   const headers = { ...lengthOf(answer, method), ...sendable(answer.headers) };
-  // The client still waits to send its body. What it sends next could be the body or a new request, so the connection ends.
+  // The client is still waiting to send its body. What it sends next could be the body or a new request, so the connection ends.
   response.writeHead(answer.status, isAsked ? headers : { ...headers, connection: "close" });
   // Most clients read the answer only after they have sent the whole body, so the rest of the body is read and dropped.
   request.resume();

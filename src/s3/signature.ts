@@ -105,7 +105,7 @@ export function signerOf({ credential, date, fault }: Claim, secrets: Secrets, r
   return { accessKey, scope, sign: (text) => hmac(key, text).toString("hex") };
 }
 
-/** Signing keys by the key of the day and the scope. A client uses the same one all day. */
+/** Caches signing keys by day key and scope. A client uses the same signing key all day. */
 const signingKeys = new Map<string, Buffer>();
 const SIGNING_KEYS_MAX = 1_000;
 
@@ -114,7 +114,7 @@ function signingKey(secret: Secret, scope: string): Buffer {
   const dayKey = typeof secret === "string" ? dayKeyOf(secret, day) : secret.get(day);
   if (dayKey === undefined) {
     const known = "This gateway knows the signing keys of the last seven days, and gets new ones from the SuperNode.";
-    throw new S3Error("ServiceUnavailable", `${known} It has none of ${day}.`);
+    throw new S3Error("ServiceUnavailable", `${known} It has no key for ${day}.`);
   }
   const name = `${Buffer.from(dayKey).toString("latin1")}/${scope}`;
   const known = signingKeys.get(name);

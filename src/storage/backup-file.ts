@@ -74,7 +74,7 @@ function unsealed(file: string, bytes: Buffer, keyFiles: KeyFiles | undefined): 
     throw new QdfsError("WRONG_KEY", `${file} is encrypted; add --encrypt --key-file FILE, as for the SuperNode`, { file });
   const opened = openWith(keyFiles, NAME, bytes);
   if (opened !== undefined) return opened;
-  const hint = "If the key file was replaced since, name the one of that time with --old-key-file";
+  const hint = "If the key file was replaced since, name the earlier one with --old-key-file";
   throw new QdfsError("WRONG_KEY", `${file} is damaged, or ${keyFiles.current} is not its key. ${hint}`, { file });
 }
 

@@ -3,7 +3,7 @@
  *
  * Like the log of a DataNode (P19), it has one entry per file, which moves to the end with each new version. So it never needs
  * trimming, and a reader may be away for as long as it likes. But the entry alone does not say which versions are new to a
- * reader. So each file keeps its steps. Each says which version was the first new one at a sequence number.
+ * reader. So each file keeps its steps. Each step says which version was the first new one at a sequence number.
  *
  * Why a reader misses nothing: a version that was acknowledged is in the head of every later one until retention drops it (I5),
  * and the catalogue lists the newest head (I11). The numbers of the versions have no gaps (I3). So whatever head is listed next,
@@ -30,7 +30,7 @@ const STEPS_MAX = 8;
 
 /**
  * After a power loss, the catalogue may have forgotten sequence numbers that readers know. So each process begins this much
- * higher. No process gives as many between two flushes.
+ * higher. No process assigns this many numbers between two flushes.
  */
 export const SEQUENCE_LEAP = 1_000_000_000;
 

@@ -211,7 +211,7 @@ function newIdentity(role: Role, random: Random, keyFiles: KeyFiles | undefined)
 }
 
 interface Unlocked {
-  /** The one that was given, unless the key file was replaced. */
+  /** The identity that was given, unless the key file was replaced. */
   readonly identity: Identity;
   readonly key: SealingKey | undefined;
 }

@@ -1,4 +1,4 @@
-/** What both catalogue stores share of a listing by prefix and delimiter. */
+/** Listing by prefix and delimiter: the code that both catalogue stores share. */
 import { behindPrefix, compareUtf8, LAST_CHARACTER } from "../base/utf8-order.ts";
 import { PATH_BYTES_MAX } from "../limits.ts";
 import type { FoundNames, NamesQuery } from "../supernode-ports.ts";

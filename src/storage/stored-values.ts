@@ -50,7 +50,7 @@ export function movedText(runs: readonly Run[]): string {
   return runs.flatMap(({ id, moved }) => (moved ? [id] : [])).join(" ");
 }
 
-/** `movedIds`: those that have moved. @throws QdfsError DATA_DIR_UNUSABLE */
+/** `movedIds`: the ids of the runs that have moved. @throws QdfsError DATA_DIR_UNUSABLE */
 export function runsIn(value: unknown, movedIds: unknown, database: string): readonly Run[] {
   if (value === undefined) return [];
   const moved = new Set(String(movedIds ?? "").split(" "));
@@ -63,7 +63,7 @@ export function runsIn(value: unknown, movedIds: unknown, database: string): rea
     });
 }
 
-/** As JSON, because others have chosen the ids. */
+/** Uses JSON, because the ids were chosen by others. */
 export function heardText(heard: readonly HeardDisk[]): string {
   return JSON.stringify(heard.map(({ node, run, commits, signed = "", diskId }) => [node, run, commits, signed, diskId]));
 }

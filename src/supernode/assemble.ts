@@ -58,14 +58,14 @@ export interface SuperNodeParts {
    * From then on it answers no calls (requireInPlace).
    */
   readonly onFatal: (error: unknown) => void;
-  /** Only a secure cluster has it. The same goes for `sign`. */
+  /** Set only in a secure cluster. The same goes for `sign`. */
   readonly clusterKey?: ClusterKeyHolder | undefined;
   readonly sign?: MapInForceParts["sign"];
   /** Other machines can reach this cluster. */
   readonly isExposed?: boolean | undefined;
   /** The addresses of clients that came without a proof (access/strangers.ts). */
   readonly strangers?: (() => readonly string[]) | undefined;
-  /** Its own alarms, as text. */
+  /** The SuperNode's own alarms, as text. */
   readonly alarms?: (() => readonly string[]) | undefined;
   /** Called with every new map. */
   readonly onMap?: ((map: ClusterMap) => void) | undefined;

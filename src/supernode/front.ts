@@ -48,7 +48,7 @@ export type SuperNodeCalls = SuperNodeApi & {
 
 /** Callers remembered during the start. Further DataNodes are found through the map. */
 const CALLERS_MAX = 1_000;
-/** Lives of SuperNodes of which callers reported maps. */
+/** How many SuperNode lives are remembered from the maps that callers report. */
 const REPORTED_MAX = 100;
 
 /** The commands by LeaveStep. */
@@ -198,7 +198,7 @@ export class SuperNodeFront {
     return await this.#served().signingKeys(request, caller);
   }
 
-  /** Carries out an operator's command, and logs who gave it. Undefined: it changes nothing. */
+  /** Carries out an operator's command, and logs who gave it. `command` is undefined if the call changes nothing. */
   async #command<T>(command: string | undefined, caller: Caller, work: () => Promise<T>): Promise<T> {
     const reply = await noting(caller, command === undefined ? undefined : { what: command }, work);
     if (command !== undefined) this.#log.info(`done: qdfs ${command}`, { from: caller.address, by: caller.grant?.name });

@@ -13,7 +13,9 @@ export interface OwnAddress {
 /** Addresses that mean "listen on all interfaces". Other hosts cannot connect to them. */
 const EVERYWHERE: ReadonlySet<string> = new Set(["0.0.0.0", "::"]);
 
-/** DataNodes store the address of a recovered SuperNode, and tokens contain that of a new one. @throws QdfsError BAD_USAGE */
+/**
+ * DataNodes store the address of a recovered SuperNode, and tokens contain the address of a new one. @throws QdfsError BAD_USAGE
+ */
 export function checkReachable({ host, advertise }: OwnAddress): void {
   if (advertise !== undefined || !EVERYWHERE.has(host)) return;
   throw new QdfsError(
@@ -23,8 +25,8 @@ export function checkReachable({ host, advertise }: OwnAddress): void {
 }
 
 /**
- * Without --host, a server can only be reached from its own machine. The DataNodes on others would count as down, and after some
- * time their files would be copied elsewhere.
+ * Without --host, a server can only be reached from its own machine. DataNodes on other machines would count as down, and after
+ * some time their files would be copied elsewhere.
  * @throws QdfsError BAD_USAGE
  */
 export function checkNotHidden(

@@ -1,4 +1,4 @@
-/** The keys of a SuperNode that starts, and who may use its cluster from then on. */
+/** The keys of a starting SuperNode, and who may use its cluster from then on. */
 import { createPrivateKey, createPublicKey, type KeyObject } from "node:crypto";
 import { makeCaCertificate } from "../access/certificates.ts";
 import { certificateFor, certified, clusterKeysOf, type Founded, found } from "../access/founding.ts";
@@ -42,13 +42,13 @@ export interface KeyOptions {
 
 type StartOptions = KeyOptions & OwnAddress & { readonly runtime: Runtime };
 
-/** The keys of a SuperNode that starts, and what has become of those from before. */
+/** The keys of a starting SuperNode, and what has become of its previous keys. */
 export interface KeysAtStart {
-  /** In use from now on. Undefined: the cluster is open. */
+  /** The keys in use from now on. Undefined: the cluster is open. */
   readonly keys: ServerKeys | undefined;
-  /** Those on the disk. */
+  /** The keys on the disk. */
   readonly kept: ServerKeys | undefined;
-  /** Those from before, if they are to work until all have new ones. */
+  /** The previous keys, if they must keep working until everybody has new ones. */
   readonly former: ServerKeys | undefined;
   /** The cluster was open until now. */
   readonly wasOpen: boolean;
@@ -88,15 +88,16 @@ export async function keysAtStart(
 /** The first accounts under new keys. Undefined: the cluster is open, or keeps its accounts. */
 export function foundedBy(start: KeysAtStart, map: ClusterMap, address: string, runtime: Runtime): Founded | undefined {
   const { keys, kept, wasOpen, replacesKeys, before } = start;
-  const needsAccounts = replacesKeys || !map.security || (wasOpen && kept === undefined); // those of lost keys are worthless
+  const needsAccounts = replacesKeys || !map.security || (wasOpen && kept === undefined); // lost keys make accounts useless
   if (keys === undefined || !needsAccounts) return undefined;
   const mode = wasOpen ? SecurityMode.MIXED : SecurityMode.SECURE;
   return found(keys, mode, address, runtime, replacesKeys ? before : undefined);
 }
 
 /**
- * Keys for a cluster that is or becomes secure with this start, or replaces them (`founds`), or for one whose SuperNode has lost
- * them. `former`: those from before, if they are to work until all have new ones. Undefined: the cluster is open.
+ * Keys for a cluster that is or becomes secure with this start, or replaces its keys (`founds`), or for a cluster whose SuperNode
+ * has lost them. `former`: the previous keys, if they must keep working until everybody has new ones. Undefined: the cluster is
+ * open.
  */
 async function newKeys(
   options: StartOptions,
@@ -112,8 +113,8 @@ async function newKeys(
 }
 
 /**
- * The sealed cluster key (access/recovery-key.ts) as the backup or each DataNode has it. Those of DataNodes may differ, because
- * one may be compromised. The cluster may have become secure after the backup. None: it is open.
+ * The sealed cluster key (access/recovery-key.ts) as the backup or each DataNode has it. The DataNodes' copies may differ,
+ * because a node may be compromised. The cluster may have become secure after the backup. Empty if the cluster is open.
  */
 async function sealedKeysOf(
   runtime: Runtime,
@@ -154,8 +155,8 @@ interface LostKey {
 }
 
 /**
- * The keys of the SuperNode of a new cluster, or of one that was lost. `former`: its keys from before. Whoever trusts them also
- * trusts the new certificates then.
+ * The keys of the SuperNode of a new cluster, or of one that was lost. `former`: its previous keys. Whoever trusts them will also
+ * trust the new certificates.
  */
 export async function newSuperNodeKeys(server: string, random: Random, lost?: LostKey, former?: ServerKeys): Promise<ServerKeys> {
   const clusterKey = lost === undefined ? newTlsKey() : keyOfLost(lost);
@@ -166,8 +167,8 @@ export async function newSuperNodeKeys(server: string, random: Random, lost?: Lo
 }
 
 /**
- * Who may use a cluster that gets a new key, until an administrator ends that: everybody from before. `former`: the SuperNode's
- * keys from before.
+ * Who may use a cluster that gets a new key, until an administrator ends the transition: everybody who could use it before.
+ * `former`: the SuperNode's previous keys.
  */
 function underFormerKey(map: ClusterMap, former: ServerKeys, keys: ServerKeys, random: Random): Access {
   const { security, accounts = [] } = map;
@@ -194,7 +195,7 @@ function keyOfLost({ sealed, recoveryKey }: LostKey): KeyObject {
   return createPrivateKey(recoveredKey(sealed, recoveryKey));
 }
 
-/** Signs maps, also with the key from before while it is in use. */
+/** Signs maps, also with the previous key while that is still in use. */
 export function signerOf(keys: ServerKeys, former?: ServerKeys): (map: ClusterMap) => ClusterMap {
   const [sign, signAsFormer] = [keys, former].map((signer): Sign | undefined => {
     const clusterKey = signer && createPrivateKey(signer.key);
@@ -204,7 +205,7 @@ export function signerOf(keys: ServerKeys, former?: ServerKeys): (map: ClusterMa
   return (map) => signedMap(map, sign, map.security?.former ? signAsFormer : undefined);
 }
 
-/** `keys`: those of the SuperNode. */
+/** `keys`: the SuperNode's keys. */
 export function clusterKeyHolder(keys: ServerKeys, random: Random): ClusterKeyHolder {
   const chain = keys.certificate.slice(keys.certificate.indexOf(PEM_END) + PEM_END.length); // see newSuperNodeKeys
   const certify = async (server: string, tlsKey: Uint8Array): Promise<string> => {

@@ -42,7 +42,7 @@ export interface SuperNodeOptions extends OwnAddress, KeyOptions {
   /** 0 picks a free port. The same goes for `httpPort`. */
   readonly port: number;
   readonly httpPort: number;
-  /** As `advertise`, for the HTTP port. */
+  /** Like `advertise`, for the HTTP port. */
   readonly advertiseHttp?: string | undefined;
   readonly dataDir: string;
   /** For a new cluster; undefined: majority. An existing cluster keeps its quorum. */
@@ -149,7 +149,7 @@ export async function serveSuperNode(options: SuperNodeOptions): Promise<ServedS
     if (founded !== undefined) writeAdminToken(dataDir, founded.admin);
     const access = founded ?? accessOf(begun, keysNow);
     know(access);
-    const signing = keys ?? (access.security ? kept : undefined); // DataNodes that still use their keys believe nobody else
+    const signing = keys ?? (access.security ? kept : undefined); // DataNodes that still use their keys trust no other signer
     const notice = otherQuorum(begun, options.quorum);
     if (notice !== undefined) runtime.log.warn(notice);
     const catalogue = SqliteCatalogueStore.open(dataDir.file("catalogue.db"), dataDir.key);

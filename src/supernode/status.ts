@@ -43,7 +43,7 @@ export interface StatusFacts {
   readonly own: readonly string[];
 }
 
-/** The largest parts of a status are only made on request. */
+/** The largest parts of a status are built only on request. */
 type Wanted = Pick<StatusRequest, "partitions" | "peers">;
 
 export function statusReply(facts: StatusFacts, { partitions, peers }: Wanted = {}): StatusReply {
@@ -91,7 +91,7 @@ export function statusReply(facts: StatusFacts, { partitions, peers }: Wanted = 
 const EXPOSED =
   "this cluster is open: everybody on the network who reaches its servers can read, change and delete everything (`qdfs help supernode`)";
 
-/** Nothing if it is away: what it said last may be of any age. */
+/** Returns nothing if the node is away, because its last report may be stale. */
 function timesSeenBy({ number, state }: Node, { liveness }: StatusFacts): NodeStatus["peers"] {
   return (state === NodeState.UP && liveness(number)?.heartbeat?.peers) || [];
 }

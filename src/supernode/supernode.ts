@@ -92,7 +92,7 @@ export class SuperNode implements SuperNodeApi {
   }
 
   /**
-   * Whoever passes calls on asks this before each of them.
+   * Code that forwards calls must call this before each one.
    * @throws QdfsError SUPERSEDED, DATA_DIR_UNUSABLE: this SuperNode was replaced
    */
   requireInPlace(): void {
@@ -231,7 +231,7 @@ export class SuperNode implements SuperNodeApi {
 
   /** Calls of secure clusters. @throws QdfsError like Accounts */
   async enroll(request: EnrollRequest, caller?: Caller): Promise<EnrollReply> {
-    requireCluster(this.map, request.clusterId); // the keys of its own cluster would be lost
+    requireCluster(this.map, request.clusterId); // a node of another cluster would lose its keys
     return await this.#parts.accounts.enroll(request, caller);
   }
 

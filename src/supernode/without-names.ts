@@ -1,6 +1,6 @@
 /**
  * What the SuperNode says about the cluster can contain names of files and chunks. Callers who may only see some directories get
- * the same without these names.
+ * the same answers without these names.
  */
 import { covers } from "../access/table.ts";
 import { nodeName } from "../base/ids.ts";
@@ -25,7 +25,7 @@ function seesAll(grant: Grant | undefined): boolean {
   return grant === undefined || covers(grant, "/");
 }
 
-/** For each answer that says what it may lack. */
+/** Removes the names from an answer's description of what it may lack. */
 export function withoutNames<Answer extends { readonly incomplete: string }>(answer: Answer, grant: Grant | undefined): Answer {
   if (answer.incomplete === "" || seesAll(grant)) return answer;
   return { ...answer, incomplete: "recent writes may be missing" };

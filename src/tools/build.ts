@@ -15,7 +15,7 @@ function sourcesHash(): string {
   const files = ["{src,proto}/**/*", "package.json", "package-lock.json"].flatMap((pattern) => [
     ...new Bun.Glob(pattern).scanSync({ cwd: ROOT }),
   ]);
-  // The other tools are not in it.
+  // The other tools are not part of the executable.
   const parts = files.filter((file) => !file.startsWith("src/tools/") || file === "src/tools/build.ts");
   for (const file of parts.sort()) hasher.update(`${file}\n`).update(readFileSync(join(ROOT, file)));
   return hasher.update(`${Bun.version} ${process.platform} ${process.arch}`).digest("hex");

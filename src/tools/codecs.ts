@@ -44,7 +44,7 @@ function isMessage(field: protobuf.Field): boolean {
   return field.resolvedType instanceof protobuf.Type;
 }
 
-/** The name of the methods that read and write a value of this field, which is no message. */
+/** The name of the methods that read and write a value of this field. The field is not a message. */
 function scalarOf(field: protobuf.Field): string {
   return field.resolvedType instanceof protobuf.Enum ? "int32" : field.type;
 }

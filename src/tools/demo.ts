@@ -16,7 +16,7 @@ import { play, seconds, timed } from "./show.ts";
 const BIG_FILE_BYTES = 256 * 2 ** 20;
 /** Real directories that every checkout has. */
 const TREES = ["src", "test", "proto", "node_modules/@grpc", "node_modules/clipanion"];
-/** Time limit for the whole demo. After that, something hangs, and the demo says so. */
+/** Time limit for the whole demo. If it is exceeded, the demo reports that it hangs. */
 const DEMO_MS = 170_000;
 
 const narrator = new Narrator();

@@ -71,7 +71,7 @@ export class LocalCluster {
   readonly supernode: ServerProcess;
   readonly nodes: ServerProcess[] = [];
   readonly #dataDirs: Readonly<Record<number, string>>;
-  /** Where DataNodes join. In a secure cluster, a token for them. */
+  /** The address at which DataNodes join, or their token in a secure cluster. */
   #entrance: string;
 
   /**
@@ -185,7 +185,7 @@ export class LocalCluster {
   }
 
   /**
-   * Resolves with the first status that meets the condition. It keeps one client for all looks. A command for each would keep a
+   * Resolves with the first status that meets the condition. It uses one client for all polls. A command per poll would keep a
    * processor busy while a test waits.
    */
   async waitFor(

@@ -40,7 +40,7 @@ async function main(): Promise<number> {
   const seed = Number(values.seed);
   const runs = Number(values.runs);
   if (!Number.isSafeInteger(seed) || seed < 0 || seed >= 2 ** 32) throw new Error("--seed takes a number from 0 to 4294967295");
-  if (!Number.isSafeInteger(runs) || runs < 1) throw new Error("--runs takes a number from 1");
+  if (!Number.isSafeInteger(runs) || runs < 1) throw new Error("--runs takes a number of at least 1");
   say(`seed ${seed}, ${formatCount(runs)} runs of each`);
   const model = await Model.load();
   say("These must hold:");

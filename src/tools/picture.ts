@@ -5,7 +5,7 @@ import { LocalCluster } from "./local-cluster.ts";
 import { BINARY, ROOT } from "./repository.ts";
 
 const LOAD_SEC = 55;
-/** The DataNode is killed when so much of the time is left. */
+/** The DataNode is killed when this much of the time is left. */
 const LEFT_SEC = 25;
 
 const cluster = await LocalCluster.start({ binary: process.env.QDFS_BIN ?? BINARY, nodes: 5 });

@@ -1,4 +1,4 @@
-/** The message types of qdfs.v1 as protobufjs reads them from the .proto files. codecs.ts makes code of them. */
+/** The message types of qdfs.v1 as protobufjs reads them from the .proto files. codecs.ts generates code from them. */
 import protobuf from "protobufjs";
 import clusterText from "../../proto/qdfs/v1/cluster.proto" with { type: "text" };
 import headText from "../../proto/qdfs/v1/head.proto" with { type: "text" };
@@ -8,7 +8,7 @@ import { assert } from "../base/errors.ts";
 
 /**
  * Sub-messages that must be present. proto3 cannot express this, so the decoder refuses a message that lacks one, and the
- * types of messages.ts are right. The operation of a Version is missing here, because thin clients leave it to the
+ * types of messages.ts are right. The operation of a Version is not listed here, because thin clients leave it to the
  * coordinator. wire/codec.ts checks it in heads.
  */
 const REQUIRED: Readonly<Record<string, readonly string[]>> = {

@@ -33,7 +33,7 @@ export class ServerProcess {
     this.#env = env;
   }
 
-  /** Resolves when the server is ready. Rejects with its stderr if it is not in time. `more` are flags for this start only. */
+  /** Resolves when the server is ready. Rejects with its stderr on a timeout. `more` has flags for this start only. */
   async start(...more: readonly string[]): Promise<Ready> {
     // If the system chose the port, an outgoing connection could take it while the server is down.
     const port = this.#ready?.grpc.split(":").at(-1) ?? String(await freePort());

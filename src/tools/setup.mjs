@@ -1,6 +1,6 @@
 #!/usr/bin/env node
-// Makes node_modules what package-lock.json says, and makes sure that Bun's binary runs. Plain Node >= 20 without dependencies:
-// it runs before anything is installed. Says nothing when there is nothing to do.
+// Makes node_modules match package-lock.json, and checks that Bun's binary runs. Uses only plain Node >= 20, because
+// it runs before anything is installed. Prints nothing when there is nothing to do.
 import { spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
@@ -61,11 +61,11 @@ if (major < 20) fail(`Node.js 20 or newer is needed, this is ${process.version}`
 if (!(isStamped() && bunRuns())) {
   if (!isInstalled()) {
     process.stderr.write("setup: installing dependencies (npm ci)\n");
-    // Without install scripts: npm would compile better-sqlite3, whose package brings the binary that we use. Bun's comes below.
+    // Skip install scripts: npm would compile better-sqlite3, which already ships the binary we use. Bun's script runs below.
     if (!npm("ci", "--ignore-scripts", "--no-audit", "--no-fund", "--loglevel=error")) fail("npm ci failed; see above");
   }
   if (!bunRuns()) {
-    // Bun's own install script, which npm was told not to run: puts the binary of this platform in place.
+    // Run Bun's install script, which npm skipped. It puts the binary for this platform in place.
     spawnSync(process.execPath, [join(MODULES, "bun", "install.js")], { cwd: join(MODULES, "bun"), stdio: ["ignore", 2, 2] });
     if (!bunRuns()) fail("Bun's binary does not run here; `node_modules/.bin/bun --version` says why");
   }

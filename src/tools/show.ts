@@ -9,7 +9,7 @@ import { BINARY } from "./repository.ts";
 
 export interface Show {
   readonly narrator: Narrator;
-  /** Time limit. After that, something hangs, and the demo says so. */
+  /** Time limit. If it is exceeded, the demo reports that it hangs. */
   readonly longestMs: number;
   readonly scenes: readonly ((cluster: LocalCluster) => Promise<void> | void)[];
 }

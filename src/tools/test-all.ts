@@ -1,5 +1,5 @@
 /**
- * `npm run test:all`: every test, also those that are too long or too random for `npm test`. It takes an hour at most. The tests
+ * `npm run test:all`: runs all tests, even those too long or too random for `npm test`. It takes an hour at most. The tests
  * run in parts, one after another, and each part has its share of the hour. `-- NAME…` runs only these parts.
  *
  * The last line counts what passed, what failed and what could not run here. The exit code is 0 only if everything ran and
@@ -73,15 +73,15 @@ interface Outcome extends Readonly<Counts> {
 async function run({ name, minutesMax, tests }: Part, limitMs: number): Promise<Outcome> {
   const flags = [`--timeout=${Math.ceil(limitMs)}`, "--timings=test/timings.json", `--parallel=${2 * availableParallelism()}`];
   const command = [process.execPath, "test", ...flags, ...tests.map((path) => `test/${path}`)];
-  // With CI=true tests that lack something fail, where they would else be left out.
+  // With CI=true, tests that lack a prerequisite fail instead of being skipped.
   const env = { ...process.env, CI: "true", QDFS_LONG: "1", QDFS_CATCH_UP_COST: "50000,500", SHOW: "1" };
-  // A group of processes of its own, so that it can be ended as a whole.
+  // Use a separate process group, so that all its processes can be ended together.
   const child = Bun.spawn(command, { cwd: ROOT, env, stdin: "ignore", stdout: "inherit", stderr: "pipe", detached: true });
   const endAll = (): void => {
     try {
       process.kill(-child.pid, "SIGKILL");
     } catch {
-      // They have ended.
+      // The processes have already ended.
     }
   };
   process.on("exit", endAll);
@@ -107,7 +107,7 @@ async function run({ name, minutesMax, tests }: Part, limitMs: number): Promise<
   process.off("exit", endAll);
 
   const { pass, fail, skip } = tally.counts;
-  // Something besides a test went wrong: an error that nobody caught, or the end of all tests before theirs.
+  // Something other than a test failed: there was an uncaught error, or the run ended before all tests had finished.
   const others = fail === 0 && child.exitCode !== 0 ? 1 : 0;
   const minutes = ((performance.now() - beganMs) / MINUTE_MS).toFixed(1);
   const end = isLate ? "; it was ended, and some tests had not run" : "";

@@ -1,4 +1,4 @@
-/** Who sends a request to a server. Only in a secure cluster, callers prove it. */
+/** Who sends a request to a server. Callers prove their identity only in a secure cluster. */
 import type { Caller, Gate } from "../ports.ts";
 
 /** `authorization`: the header of that name. @throws QdfsError ACCESS_DENIED */

@@ -35,7 +35,7 @@ export function readCertificate(files: CertificateFiles): Certificate {
 }
 
 /**
- * Calls `renewed` whenever there is another certificate than the last one. Until the files fit together, the last one stays in
+ * Calls `renewed` whenever the certificate changes. Until the two files match, the previous certificate stays in
  * use.
  */
 export function watchCertificate(

@@ -1,4 +1,4 @@
-/** The methods of the control plane, as functions from bytes to bytes. HTTP, gRPC and the network in memory carry the bytes. */
+/** The methods of the control plane, as functions from bytes to bytes. HTTP, gRPC and the in-memory network carry the bytes. */
 import { withoutAccounts } from "../access/map-signature.ts";
 import { callRefusalOf } from "../access/table.ts";
 import { checkedMap } from "../cluster/check-map.ts";

@@ -6,7 +6,7 @@ import { Slots } from "./slots.ts";
 /** The first byte of each TLS connection: a handshake follows (RFC 8446 section 5.1). */
 export const TLS = 0x16;
 
-/** One address can have a quarter of them. */
+/** One address can have a quarter of these connections. */
 const CONNECTIONS_MAX = 8_192;
 
 /** `begin` takes each connection over, with what was already read from it. It must end the time limit of the socket. */

@@ -26,7 +26,7 @@ export function authorizationIn({ metadata }: Call): string | undefined {
   return typeof proof === "string" ? proof : undefined;
 }
 
-/** Who opened the stream. Undefined: nobody who may, and the stream has ended with the refusal. */
+/** Who opened the stream. Undefined: the caller was refused, and the stream has ended with that error. */
 export function admit<Q, A>(stream: ServerDuplexStream<Q, A>, callerOf: CallerOf): Caller | undefined {
   try {
     return callerOf(stream);

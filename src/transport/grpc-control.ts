@@ -1,6 +1,6 @@
 /**
  * The control plane over gRPC: unary calls of the services Cluster, Member, Maintenance and SuperNode. The server side is for
- * programs in other languages. Our own use HTTP (http-control.ts), and the client side here only for older servers.
+ * programs in other languages. Our own programs use HTTP (http-control.ts). They use the client side here only for older servers.
  */
 import {
   type Client,

@@ -50,7 +50,7 @@ function isMessage(definition: AnyDefinition): definition is MessageTypeDefiniti
   return "fileDescriptorProtos" in definition;
 }
 
-/** protobufjs describes two things otherwise than protoc does, and tools such as grpcurl refuse the whole file for that. */
+/** protobufjs describes two things differently from protoc, which makes tools such as grpcurl refuse the whole file. */
 function asProtocDoes(file: Buffer): Buffer {
   const described: IFileDescriptorProto = FileDescriptorProto.toObject(FileDescriptorProto.decode(file));
   for (const message of described.messageType ?? []) correct(message);
@@ -58,7 +58,7 @@ function asProtocDoes(file: Buffer): Buffer {
 }
 
 function correct({ field = [], nestedType = [], reservedRange = [] }: IDescriptorProto): void {
-  // The end of a range does not belong to it.
+  // The end of a range is exclusive.
   for (const range of reservedRange) range.end = (range.end ?? 0) + 1;
   for (const nested of nestedType) {
     correct(nested);

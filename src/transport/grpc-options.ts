@@ -36,7 +36,7 @@ const CHANNEL_OPTIONS: ChannelOptions = {
 };
 
 export const SERVER_OPTIONS: ServerOptions = {
-  // Further ones wait at the client.
+  // Further calls wait at the client.
   "grpc.max_concurrent_streams": STREAMS_MAX,
   "grpc-node.max_session_memory": SESSION_MEMORY_MAX,
   "grpc.max_receive_message_length": MESSAGE_BYTES_MAX,

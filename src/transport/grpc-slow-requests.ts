@@ -1,6 +1,6 @@
 /**
- * Limits the gRPC requests that are only partly here. grpc-js collects each one, up to MESSAGE_BYTES_MAX, before a handler can
- * refuse it. So anybody could fill the memory with requests that never end. This is not about sessions (session-budget.ts).
+ * Limits the gRPC requests that have only partly arrived. grpc-js collects each one, up to MESSAGE_BYTES_MAX, before a handler
+ * can refuse it. So anybody could fill the memory with requests that never end. This is not about sessions (session-budget.ts).
  */
 import { ServerInterceptingCall, type ServerInterceptingCallInterface, type ServerInterceptor } from "@grpc/grpc-js";
 import type { Runtime } from "../ports.ts";
@@ -14,7 +14,7 @@ const ARRIVAL_MS = 250;
 export const SLOW_REQUESTS_MAX = 32;
 
 export function limitSlowRequests(runtime: Runtime): ServerInterceptor {
-  const slots = new Slots("requests on their way", SLOW_REQUESTS_MAX);
+  const slots = new Slots("requests in transit", SLOW_REQUESTS_MAX);
   return ({ requestStream }, call) => {
     if (requestStream) return new ServerInterceptingCall(call);
     const over = watch(call, runtime, slots);

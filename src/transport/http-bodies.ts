@@ -4,11 +4,11 @@ import { BODIES_WHOLE_BYTES_MAX } from "../limits.ts";
 import type { Caller } from "../ports.ts";
 import { Slots } from "./slots.ts";
 
-/** Large bodies that are received at a time. Each takes up to 2 MiB before it is complete. */
+/** Maximum number of large bodies that are received at a time. Each takes up to 2 MiB before it is complete. */
 export const LARGE_BODIES_MAX = 512;
-/** Smaller ones are always received. So nobody can keep heartbeats out by sending slowly. */
+/** Smaller bodies are always received. So nobody can keep heartbeats out by sending slowly. */
 export const LARGE_BYTES_MIN = 64 * 2 ** 10;
-const slots = new Slots("large requests on their way", LARGE_BODIES_MAX);
+const slots = new Slots("large requests in transit", LARGE_BODIES_MAX);
 
 /** Total size of the bodies that are currently being read in one piece, without those of control calls. */
 let takenWholeBytes = 0;
@@ -50,7 +50,7 @@ export async function receivedBytes(request: Request, { address }: Caller, sizeB
   }
 }
 
-/** Takes a slot if the body is large. Returns what gives it back. @throws QdfsError OVERLOADED */
+/** Takes a slot if the body is large. Returns a function that releases it. @throws QdfsError OVERLOADED */
 function slotFor(sizeBytes: number, address: string): () => void {
   if (sizeBytes < LARGE_BYTES_MIN) return () => {};
   const refusal = slots.enter(address);

@@ -23,7 +23,7 @@ const CLUSTER_HEADER = "x-qdfs-cluster";
 /** Answers one call. @throws QdfsError */
 type ControlHandler = (path: string, request: Request, caller: Caller) => Promise<Response>;
 
-/** `clusterId`: that of the server. Empty: none yet. */
+/** `clusterId`: the server's cluster. Empty: none yet. */
 export function controlHandler(api: ControlApi, clusterId = () => ""): ControlHandler {
   const methods = new Map(servedMethods(api).map((method) => [method.path, method]));
   return async (path, request, caller) => {
@@ -119,7 +119,7 @@ export class HttpControlDialer implements ControlDialer {
   readonly #credentials: Credentials | undefined;
   readonly #clusterId: () => string;
 
-  /** `credentials`: for a secure cluster. `clusterId`: of the cluster that is meant. Empty: any. */
+  /** `credentials`: for a secure cluster. `clusterId`: the intended cluster. Empty: any. */
   constructor(runtime: Runtime, credentials?: Credentials, clusterId = () => "") {
     this.#runtime = runtime;
     this.#credentials = credentials;

@@ -12,7 +12,7 @@ const INNER_HOST = "127.0.0.1";
 
 export interface HttpDoorOptions {
   readonly host: string;
-  /** Others of this user may listen on the same port. */
+  /** Other listeners of this user may listen on the same port. */
   readonly port: number;
   /** Starts one of the two servers. */
   readonly serve: (host: string, isSecure: boolean) => Bun.Server<unknown>;
@@ -57,7 +57,7 @@ export class HttpDoor implements Listening {
       this.#clients.set(localPort, client);
       inner.once("close", () => {
         if (this.#clients.get(localPort) === client) this.#clients.delete(localPort);
-        // Nobody reads any more what the client sends. Unless its end is read, its socket never closes.
+        // Nothing reads the client's data any more. Unless its end is read, its socket never closes.
         client.resume();
         client.setTimeout(CONNECT_MS, () => client.destroy());
       });

@@ -1,6 +1,6 @@
 /**
- * Listens on an HTTP port. While a server with keys runs, it can begin or cease to take plain connections: another listener takes
- * the same port, and the first one retires.
+ * Listens on an HTTP port. While a server with keys runs, it can start or stop accepting plain connections: another listener
+ * takes the same port, and the first one retires.
  */
 import { HTTP_IDLE_MS } from "../limits.ts";
 import type { Cancel, Runtime } from "../ports.ts";
@@ -14,14 +14,14 @@ export interface Listening {
   stop(atOnce?: boolean): Promise<void>;
 }
 
-/** Starts a listener. With `isShared`, others of this user may listen on the same port. */
+/** Starts a listener. With `isShared`, other listeners of this user may listen on the same port. */
 type Begin = (port: number, isShared: boolean) => Listening;
 
 export class HttpListener {
   readonly #runtime: Runtime;
   readonly #begin: Begin;
   #current: Listening;
-  /** They still have connections. */
+  /** Retired listeners that still have connections. */
   readonly #retired = new Map<Listening, Cancel>();
 
   /** Throws what `begin` throws. */
@@ -50,7 +50,7 @@ export class HttpListener {
   }
 
   /**
-   * Begins to listen anew. No request fails: the old listener goes on until each connection that a client had kept was either
+   * Starts a new listener. No request fails: the old listener goes on until each connection that a client had kept was either
    * used again, and so ended properly, or idle for too long. WebSockets live on.
    */
   renew(): void {

@@ -1,4 +1,4 @@
-/** What our HTTP clients share: a time limit for each request, no proxy, and words for what went wrong. */
+/** What our HTTP clients share: a time limit for each request, no proxy, and descriptions of failures. */
 import { messageOf } from "../base/errors.ts";
 import type { Runtime } from "../ports.ts";
 
@@ -105,9 +105,9 @@ export interface HttpFailure {
   /** The system's or the runtime's code; "" if there is none. */
   readonly code: string;
   readonly reason: string;
-  /** False if nothing was sent for certain. */
+  /** False if it is certain that nothing was sent. */
   readonly sent: boolean;
-  /** The server has proved to be another one, or nothing. */
+  /** The server turned out to be a different one, or did not prove its identity. */
   readonly isUntrusted?: boolean;
 }
 

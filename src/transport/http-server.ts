@@ -32,7 +32,7 @@ export interface HttpServerOptions {
   readonly host: string;
   /** 0 means any free port. */
   readonly port: number;
-  /** The text of /metrics besides that about the process, in the Prometheus exposition format. */
+  /** The text of /metrics besides the process metrics, in the Prometheus exposition format. */
   readonly metrics: () => string;
   readonly bulk?: BulkHandler;
   readonly sessions?: SessionService;
@@ -195,7 +195,7 @@ function wireOver(socket: Socket, caller: Caller): ServerWire {
   };
 }
 
-/** What people see who open the address of a secure server. Browsers do not trust its certificate, and send no proof. */
+/** What people see when they open the address of a secure server. Browsers do not trust its certificate, and send no proof. */
 const SECURE_WORDS = "This is a server of a secure qdfs cluster. To see the cluster in your browser, run: qdfs console\n";
 
 type Answering = (request: Request, from: string, http: string) => Promise<Response>;
@@ -228,7 +228,7 @@ function answering({ host, metrics, bulk, control, clusterId, page, gate }: Http
       return new Response(null, { headers: { [SERVER_HEADER]: gate.server } });
     if (gate && pathname === "/" && reading) return new Response(SECURE_WORDS);
     const isMetrics = pathname === "/metrics" && reading;
-    // A server that only has an address for others is asked by its own machine from that address.
+    // If a server listens only on an external address, requests from its own machine come from that address.
     if (isMetrics && (isLoopback(from) || from === host)) return new Response(metrics());
     const caller = callerBehind(gate, request.headers.get("authorization"), from);
     if (isMetrics) return new Response(metrics());

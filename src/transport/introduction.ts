@@ -1,6 +1,6 @@
 /**
- * What somebody with a token asks first of a secure cluster: the certificate of its CA. Nobody is trusted yet. The answer counts
- * only if it has the fingerprint that is in the token. Nothing is sent before that.
+ * The first thing that somebody with a token requests from a secure cluster: the certificate of its CA. Nobody is trusted yet.
+ * The answer counts only if it has the fingerprint that is in the token. Nothing is sent before that.
  */
 import { certificateIn, otherCluster, type Token } from "../access/token.ts";
 import { codeOf, messageOf, QdfsError } from "../base/errors.ts";
@@ -17,7 +17,7 @@ export interface Introduction {
 }
 
 /**
- * `address`: either port of a server. `fingerprint`: as in the token; undefined: what the server says proves itself.
+ * `address`: either port of a server. `fingerprint`: as in the token; undefined: the server's answer is self-authenticating.
  * @throws QdfsError CLUSTER_UNREACHABLE; ACCESS_DENIED: the cluster is open, or another one
  */
 export async function askIntroduction(runtime: Runtime, address: string, fingerprint?: Uint8Array): Promise<Introduction> {

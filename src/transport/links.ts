@@ -35,7 +35,7 @@ export interface LinkTls extends TlsOptions {
 }
 
 /**
- * The server at `address`, which is either of its two. Undefined: an older server, which only speaks gRPC.
+ * The server at `address`, which may be either of its ports. Undefined: an older server, which only speaks gRPC.
  * @throws QdfsError ACCESS_DENIED: the cluster is secure and there are no credentials, or the reverse; or like fetch
  */
 export async function findLink(address: string, signal: AbortSignal, credentials?: Credentials): Promise<Link | undefined> {

@@ -1,4 +1,4 @@
-/** Where to send traces, and which, by the environment variables that all programs with OpenTelemetry understand. */
+/** Which traces to send and where, according to the standard OpenTelemetry environment variables. */
 import { hostname } from "node:os";
 import { messageOf } from "../base/errors.ts";
 import { VERSION } from "../base/version.ts";
@@ -7,7 +7,7 @@ import type { OtlpOptions } from "./otlp-tracer.ts";
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
-/** A share of the traces is chosen by these last digits of their ids, which are random. Then all programs choose the same. */
+/** A share of the traces is chosen by these last digits of their ids, which are random. So all programs pick the same ones. */
 const CHOOSING_DIGITS = 13;
 
 /**

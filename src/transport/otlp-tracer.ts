@@ -17,14 +17,14 @@ const BATCH_MAX = 512;
 const PAUSE_MS = 1_000;
 const PAUSE_MS_MAX = 30_000;
 const ANSWER_MS = 10_000;
-/** How long the end of a process may wait for the collector. */
+/** How long an exiting process may wait for the collector. */
 const CLOSE_MS = 500;
 /** The wall clock shows whole ms. If it differs by more, it was changed. */
 const CLOCK_SLACK_MS = 2;
 
 const KINDS = { internal: 1, server: 2, client: 3 } as const satisfies Record<Step["kind"], number>;
 const STATUS_ERROR = 2;
-/** Later, the collector may take what it has refused with one of these. */
+/** Transient HTTP statuses: the collector may accept the same spans later. */
 const PASSING: ReadonlySet<number> = new Set([429, 502, 503, 504]);
 
 export interface OtlpOptions {
@@ -47,7 +47,7 @@ function nanoseconds(ms: number): string {
   return `${Math.round(ms * 1_000)}000`;
 }
 
-/** Refusals such as "the file exists" are no failures. */
+/** Refusals such as "the file exists" are not failures. */
 function hasFailed(outcome: string): boolean {
   return isErrorCode(outcome) ? isFault(outcome) : /^5\d\d$/.test(outcome);
 }
@@ -59,7 +59,7 @@ export class OtlpTracer implements Tracer {
   #queue: object[] = [];
   #sent = 0;
   #dropped = 0;
-  /** In a row. */
+  /** Consecutive failures. */
   #failures = 0;
   #sending: Promise<void> | undefined;
   #cancelPause: Cancel | undefined;

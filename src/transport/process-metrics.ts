@@ -1,4 +1,4 @@
-/** What every server reports at /metrics about its process. Names without `qdfs` are those of all Prometheus clients. */
+/** What every server reports at /metrics about its process. Names without `qdfs` are standard among Prometheus clients. */
 import { readdirSync } from "node:fs";
 import { durations, metric } from "../base/exposition.ts";
 import { Histogram } from "../base/histogram.ts";
@@ -9,7 +9,7 @@ import { traffic } from "./traffic.ts";
 const startedSec = Date.now() / 1_000 - process.uptime();
 const LOOK_MS = 200;
 
-/** Each server does nearly everything in one thread. So whatever keeps that busy delays all requests. */
+/** Each server does nearly everything in one thread. So whatever keeps that thread busy delays all requests. */
 export class EventLoopWatch {
   readonly #runtime: Runtime;
   readonly #delays = new Histogram();
@@ -34,7 +34,7 @@ export class EventLoopWatch {
   }
 
   metrics(): string {
-    const help = "How long a task that was due had to wait for others, looked at five times a second.";
+    const help = "How long a task that was due had to wait for others, sampled five times a second.";
     return durations("qdfs_event_loop_delay_seconds", help, [["", this.#delays]]);
   }
 }
@@ -56,7 +56,7 @@ export function processMetrics(tracer?: Tracer): string {
   ].join("");
 }
 
-/** Undefined: this system does not tell. */
+/** Undefined: this system does not report it. */
 function openFiles(): number | undefined {
   try {
     return readdirSync("/proc/self/fd").length;

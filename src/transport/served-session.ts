@@ -112,7 +112,7 @@ export class ServedSession {
     this.gone();
   }
 
-  /** Called when the hello of a client that works would have arrived. */
+  /** Called when a working client would have sent its hello. */
   requireHello(): void {
     if (this.#peer === undefined) this.end(HELLO_MISSING);
   }
@@ -224,7 +224,7 @@ export class ServedSession {
     else answer(failureAnswer(refusal));
   }
 
-  /** In an open cluster, everybody may be one. */
+  /** In an open cluster, any caller may be a server. */
   #isServer(): boolean {
     const role = this.#caller.grant?.role;
     return role === undefined || role === "datanode" || role === "supernode";

@@ -27,8 +27,8 @@ export interface HttpPort {
 }
 
 /**
- * The HTTP port of the server at `address`, which is either of its two. Asks in plain text. How the answer begins tells what
- * listens there. Undefined: an older server, which only speaks gRPC. Rejects like fetch.
+ * The HTTP port of the server at `address`, which may be either of its ports. Asks in plain text. The start of the answer shows
+ * what listens there. Undefined: an older server, which only speaks gRPC. Rejects like fetch.
  */
 export async function findHttpPort(address: string, signal: AbortSignal): Promise<HttpPort | undefined> {
   const answer = await answerTo(`HEAD / HTTP/1.1\r\nhost: ${address}\r\nconnection: close\r\n\r\n`, address, signal);

@@ -14,7 +14,7 @@ import { Slots } from "./slots.ts";
 export const BUDGET_BYTES = 32 * 2 ** 20;
 /** The share of a session: 11 reads of content at a time. It is smaller while more than 42 sessions use memory. */
 export const SHARE_BYTES = 768 * 2 ** 10;
-/** One address can have a quarter of them, which is enough for 1,000 clients that share it. */
+/** One address can have a quarter of the sessions, which is enough for 1,000 clients that share it. */
 export const SESSIONS_MAX = 8_192;
 
 export class SessionBudget {

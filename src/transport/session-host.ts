@@ -39,7 +39,7 @@ export class SessionHost {
     this.#sessions.delete(session);
   }
 
-  /** Ends the sessions of callers who may not do any more what they could do when they came. */
+  /** Ends the sessions of callers who have lost rights since they connected. */
   recheck(gate: Gate): void {
     for (const [session, wire] of this.#sessions) {
       const change = changeFor(wire, gate);

@@ -15,7 +15,7 @@ export class Slots {
     this.#max = max;
   }
 
-  /** Takes a slot until `leave`. Returns why there is none; undefined: it is taken. */
+  /** Takes a slot until `leave`. Returns an error if no slot is free, otherwise undefined. */
   enter(address: string): QdfsError | undefined {
     const taken = this.#byAddress.get(address) ?? 0;
     const isShareTaken = taken >= this.#max * SHARE_MAX;

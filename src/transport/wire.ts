@@ -48,7 +48,7 @@ export interface SessionService {
   /** Sent in the first batch of every stream. */
   readonly hello: () => Hello;
   readonly counter: LamportCounter;
-  /** One for all ports. */
+  /** Shared by all ports. */
   readonly budget: SessionBudget;
   /** Only DataNodes have one. */
   readonly disks?: DiskWitness | undefined;

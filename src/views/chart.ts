@@ -26,7 +26,7 @@ export interface Chart {
   readonly lines: readonly Line[];
   /** Something that happened, which the lines may show. */
   readonly events?: readonly { readonly x: number; readonly name: string }[];
-  /** Where the cursor is; null: nowhere. Undefined: the chart has no cursor, and its points say their values. */
+  /** Where the cursor is; null: nowhere. Undefined: the chart has no cursor, and its points show their values. */
   readonly cursor?: number | null;
 }
 
@@ -130,10 +130,10 @@ function lineSvg({ name, colour, dashed, points }: Line, { chart, x, y, leftOf, 
   return `<path class="line c${colour}${dashed ? " dashed" : ""}" d="${path}"/>${marks.join("")}`;
 }
 
-/** Events that are closer share a line. */
+/** Events that are closer than this share a line. */
 const EVENT_PIXELS = 6;
 
-/** Only the last event has its name, because names would cover each other. */
+/** Only the last event is labelled, because the labels would overlap. */
 function eventsSvg({ chart: { events = [] }, frame, leftOf }: Plot): readonly string[] {
   let drawn = Number.NEGATIVE_INFINITY;
   return events.map(({ x, name }, index) => {

@@ -86,7 +86,7 @@ export function nodeRow(status: NodeStatus): NodeRow {
 }
 
 /**
- * What somebody who waits for a DataNode wants to hear of: that it is back, complete, repaired or empty. Load, space and
+ * What somebody who is waiting for a DataNode wants to know: that it is back, complete, repaired or empty. Load, space and
  * suspicion change all the time.
  */
 export function nodeNews(row: NodeRow): object {
@@ -191,7 +191,7 @@ export function garbageWords(garbage: Garbage | null | undefined): readonly stri
   ];
 }
 
-/** Columns that say the same of all these nodes are left out. */
+/** Columns that have the same value for all these nodes are left out. */
 export function nodeColumns(rows: readonly NodeRow[]): readonly Column<NodeRow>[] {
   const zones = rows.some((row) => row.zone !== "");
   const hosts = new Set(rows.map(({ hostId }) => hostId)).size > 1;

@@ -1,4 +1,4 @@
-/** What people hear about copies: whether a file is safe, and how many copies are bad. */
+/** Messages about copies: whether a file is safe, and how many copies are bad. */
 import { formatCount } from "../base/units.ts";
 
 interface FoundCopies {

@@ -33,8 +33,8 @@ export function timesAsSeenBy(nodes: Nodes, number: NodeNumber): readonly Respon
 }
 
 /**
- * How quickly each DataNode answers. A slow one also measures long times of the others, so the median of what they see counts, or
- * the shorter one of two times.
+ * How quickly each DataNode answers. A slow DataNode also measures long times for the others, so this takes the median of
+ * the measurements, or the shorter time if there are only two.
  */
 export function responseTimes(nodes: Nodes): readonly ResponseTimes[] {
   const measured = Map.groupBy(
@@ -57,7 +57,7 @@ export interface QuorumTimes {
   readonly writeMs: number | null;
 }
 
-/** The replicas of so many partitions are typical of all. */
+/** This many partitions are a representative sample. */
 const PARTITIONS_ASKED = 32;
 
 /** What reads and writes take with any quorum of `n` copies, as the adaptive quorum expects it (cluster/adaptive-quorum.ts). */
@@ -69,7 +69,7 @@ export function timesWith(map: ClusterMap, nodes: Nodes, n: number): (quorum: Qu
   const sets = assigned.flatMap((configuration) => configuration.sets.map((set) => set.nodes.filter((node) => up.has(node))));
   const times = new Map(nodes.map(({ node, peers }) => [node.number, new Map(peers.map((one) => [one.number, one]))]));
   const seen: TimesSeen = (by, of): PeerTimes | undefined => times.get(by)?.get(of);
-  // The page shows only one of them for each quorum, and each takes a while.
+  // The page shows only one of the two times for each quorum, and each is slow to compute.
   return (quorum) => ({
     get readMs() {
       return costMs({ ...quorum, w: 1 }, { readsPerSec: 1, writesPerSec: 0 }, sets, seen) ?? null; // a read needs no W

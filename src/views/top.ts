@@ -83,7 +83,7 @@ export function topOf({ map, failuresTolerated, status, history, events, wallMs 
   };
 }
 
-/** The orders of the DataNodes. The first ones are the most interesting. */
+/** The sort orders of the DataNodes. The most interesting DataNodes come first. */
 const ORDERS = {
   name: () => 0,
   "operations per second": (a, b) => b.opsPerSec - a.opsPerSec,
@@ -120,7 +120,7 @@ export function topLines(top: Top, order: Order, rows: number): readonly string[
   return latest.length === 0 || rows - lines.length < 3 ? lines : [...lines, "", "lately", ...latest.toReversed()];
 }
 
-/** Nothing if some files are unavailable already. */
+/** Empty if some files are already unavailable. */
 function spareWords({ headline: { severity }, failuresTolerated: count }: Top): string {
   if (severity === "critical") return "";
   return ` ${count === 0 ? "No" : formatCount(count)} more may fail.`;

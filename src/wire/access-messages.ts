@@ -40,9 +40,9 @@ export interface Insecure {
 export interface MapSignature {
   /** SHA-256 of all that follows the signature in the map. */
   readonly accounts: Uint8Array;
-  /** By the cluster key. */
+  /** Signed with the cluster key. */
   readonly value: Uint8Array;
-  /** By the former one, for those who know no other yet. */
+  /** Signed with the former cluster key, for those who do not know the new key yet. */
   readonly former?: Uint8Array;
 }
 
@@ -73,9 +73,9 @@ export interface AddAccountRequest {
   readonly secretKey?: string | undefined;
 }
 
-/** When accounts were last used, about to the hour. By the SuperNode's clock, Unix epoch. */
+/** When accounts were last used, to within about an hour. By the SuperNode's clock, Unix epoch. */
 export interface LastSeen {
-  /** What was before is unknown. */
+  /** Nothing is known before this time. */
   readonly sinceMs: number;
   readonly accounts: readonly Seen[];
 }
@@ -98,7 +98,7 @@ export interface AccountReply {
 export interface EnrollRequest {
   /** The key of its account. */
   readonly key: Uint8Array;
-  /** For its certificate. */
+  /** The key for its certificate. */
   readonly tlsKey: Uint8Array;
   /** A member without keys keeps its number. */
   readonly diskId: string;

@@ -16,7 +16,7 @@ export interface AuditRequest {
 }
 
 export interface AuditPage {
-  /** NDJSON. A line can go on in the next page. */
+  /** NDJSON. A line can continue on the next page. */
   readonly lines: Uint8Array;
   /** "": this was the last page. */
   readonly next: string;

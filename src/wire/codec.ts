@@ -18,13 +18,13 @@ export interface Codec<T> {
   decode(bytes: Uint8Array): T;
 }
 
-/** Sub-messages in a message of a stranger. A batch of the smallest prepares and hints has 40,000. */
+/** The most sub-messages in a message from a stranger. A batch of the smallest prepares and hints has 40,000. */
 export const PARTS_MAX = 65_536;
 
 const TYPES: Readonly<Record<string, MessageType>> = MESSAGES;
 
 /**
- * The codec of a message type of qdfs.v1, by its name in the .proto file. `partsMax` is for messages of strangers, because an
+ * The codec of a message type of qdfs.v1, by its name in the .proto file. `partsMax` is for messages from strangers, because an
  * empty part takes 2 bytes there, and a hundred times as much when it is decoded.
  */
 export function codecOf<T>(name: string, partsMax?: number): Codec<T> {

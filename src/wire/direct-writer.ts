@@ -1,7 +1,7 @@
 /**
  * Writes the parts of a message, for the generated codecs. protobufjs's writer first builds a list of operations, one object
  * each, to learn the lengths of sub-messages. This one writes into the buffer at once. It leaves as much room for a length as the
- * last one at that depth needed, and moves the bytes behind it in the rare case that this was wrong. Encoding takes half as long.
+ * last one at that depth needed, and moves the bytes after it in the rare case that this was wrong. Encoding takes half as long.
  */
 import { assert } from "../base/errors.ts";
 

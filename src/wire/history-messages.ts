@@ -12,7 +12,7 @@ export interface HistoryReply {
   readonly stepMs: number;
   /** When the last step ended, Unix epoch. */
   readonly endMs: number;
-  /** The first one is about the whole cluster. */
+  /** The first series is about the whole cluster. */
   readonly series: readonly Series[];
 }
 
@@ -23,7 +23,7 @@ export interface Series {
   /** Reads that were answered in this step, and changes that ended in it. */
   readonly reads: readonly number[];
   readonly writes: readonly number[];
-  /** Half of them (p50), or 99 % of them, took at most this long at their DataNode, in microseconds; 0: there was none. */
+  /** Half (p50) or 99 % of the reads took at most this long at their DataNode, in microseconds; 0: there was none. */
   readonly readP50Us: readonly number[];
   readonly readP99Us: readonly number[];
   readonly writeP50Us: readonly number[];
@@ -51,7 +51,7 @@ export interface ClusterEvent {
   readonly atMs: number;
   /** See cluster/event.ts. */
   readonly kind: string;
-  /** 0: it is about no single DataNode. */
+  /** 0: it is not about a single DataNode. */
   readonly node: NodeNumber;
   /** What happened, as one sentence. */
   readonly words: string;

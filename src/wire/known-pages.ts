@@ -1,6 +1,6 @@
 /**
  * Sends a page of a listing only if the client does not have it yet. Many clients ask for the same pages again and again, and
- * encoding, sending and decoding their entries costs much more than all else.
+ * encoding, sending and decoding their entries costs much more than everything else.
  *
  * The tag of a page is a hash of its encoded entries. A client sends the tag of the last answer to the same request. If the new
  * answer has the same tag, it comes without entries. The server has waited for the change logs as always, so the guarantee of the
@@ -15,7 +15,7 @@ interface Entries {
 }
 
 interface TaggedPage extends Entries {
-  /** Servers of earlier versions send none. */
+  /** Servers of earlier versions send no tag. */
   readonly tag?: string;
 }
 

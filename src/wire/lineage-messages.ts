@@ -10,10 +10,10 @@ export interface Run {
   readonly moved?: boolean;
 }
 
-/** The latest that was heard of another node's disk (P34). */
+/** The latest news of another node's disk (P34). */
 export interface HeardDisk {
   readonly node: NodeNumber;
-  /** Two disks can have one number for a while, if a lost SuperNode had given it to the first. */
+  /** Two disks can have the same number for a while, if a lost SuperNode had given it to the first. */
   readonly diskId: string;
   readonly run: string;
   /** The highest commit count that this run has reported. */

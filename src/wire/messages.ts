@@ -315,7 +315,7 @@ export interface Batch {
   readonly refusal?: string;
   /** What the refused DataNode had signed (access/signed-count.ts). */
   readonly refusalProof?: string;
-  /** The same of the sender, whenever it has signed anew. */
+  /** The sender's own signed count, sent whenever it has signed a new one. */
   readonly signedCommits?: string;
 }
 

@@ -41,7 +41,7 @@ export interface Amend {
   readonly headers: Version["headers"];
   /** Also weaken a lock in governance mode. */
   readonly bypass?: boolean;
-  /** Replace those of the version. */
+  /** These replace the attributes of the version. */
   readonly attributes?: Attributes | null;
 }
 /** What a file system knows of a file besides its name and content. */
@@ -50,7 +50,7 @@ export type Attributes = Pick<Version, "modifiedAtMs" | "modifiedNs" | "mode">;
 export interface Discard {
   readonly version: number;
   readonly random: string;
-  /** Also if it is locked in governance mode. */
+  /** Delete it even if it is locked in governance mode. */
   readonly bypass?: boolean;
 }
 export interface Mutate {

@@ -72,7 +72,7 @@ export interface StatusReply {
   /** Null: the cluster is open or secure, and not between the two. */
   readonly insecure?: Insecure | null;
 }
-/** A partition in a joint configuration, and for how long this SuperNode has seen it so. */
+/** A partition in a joint configuration, and for how long this SuperNode has seen it in that state. */
 export interface Joint {
   readonly partition: number;
   readonly number: number;

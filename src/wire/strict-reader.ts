@@ -19,7 +19,7 @@ const VARINT_BITS_MAX = 70;
 /** Scale of the eighth byte of a varint. Up to there, a sum of plain numbers shows whether it is exact. */
 const SCALE_MAX = 2 ** 49;
 const GROUPS_MAX = 100;
-/** More parts than fit a message. */
+/** More parts than fit in a message. */
 const ANY_PARTS = 2 ** 30;
 
 export class StrictReader {
@@ -144,7 +144,7 @@ export class StrictReader {
         this.#skipBytes(this.uint32());
         return;
       case WIRE.GROUP:
-        if (groups > GROUPS_MAX) throw new RangeError("too many groups within each other");
+        if (groups > GROUPS_MAX) throw new RangeError("too many nested groups");
         for (let inner = this.uint32(); (inner & 7) !== WIRE.GROUP_END; inner = this.uint32()) this.skip(inner, groups + 1);
         return;
       case WIRE.FIXED32:

@@ -21,13 +21,13 @@ export interface WatchedFile {
   readonly by: string;
   readonly checksum: string;
   readonly link: boolean;
-  /** Where to go on when the file and all before it have been processed. */
+  /** Where to resume when the file and all before it have been processed. */
   readonly position: string;
 }
 
 export interface WatchReply {
   readonly files: readonly WatchedFile[];
-  /** Where to go on after this answer. */
+  /** Where to resume after this answer. */
   readonly position: string;
   /** What may be missing at this place, as text; empty: nothing. An answer with a gap has no files. */
   readonly gap: string;

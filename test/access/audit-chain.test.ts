@@ -75,7 +75,7 @@ describe("an audit log", () => {
     const forged = logOf([["a"], ["nobody"], ["c"], ["d"]]);
     expect(flawsIn(forged.lines)).toEqual([]);
     expect(flawsIn(forged.lines, old.last, forged.last)).toEqual([
-      expect.stringMatching(/^the log was written anew, at least a part of it until .* \(batch 3\)$/),
+      expect.stringMatching(/^the log was rewritten, at least in part, up to .* \(batch 3\)$/),
     ]);
   });
 

@@ -89,7 +89,7 @@ test("a gateway has the rights of the owner whom it names, and nobody else can n
   });
 
   expect(grantFor("player")?.untilMs).toBe(nowMs + 1);
-  expect(() => grantFor("wilma")).toThrow("there is no S3 key called wilma");
+  expect(() => grantFor("wilma")).toThrow("the S3 key wilma does not exist");
   expect(() => grantFor("old")).toThrow("the token of old has expired");
   const posing = speakingFor("camera", writer).proofFor(gate.server);
   expect(() => gate.callerOf(posing, "")).toThrow("wilma is a writer, and cannot speak for others");
@@ -97,7 +97,7 @@ test("a gateway has the rights of the owner whom it names, and nobody else can n
   expect(refusalOf(() => gate.callerOf(keyless.proofFor(gate.server), ""))).toBe("ACCESS_DENIED"); // the id of an empty key
 
   known(accounts.filter(({ name }) => name !== "camera"));
-  expect(() => grantFor("camera")).toThrow("or no longer");
+  expect(() => grantFor("camera")).toThrow("or was removed");
   known(accounts.filter(({ name }) => name !== "s3"));
-  expect(() => grantFor("player")).toThrow("does not know the key, or no longer");
+  expect(() => grantFor("player")).toThrow("does not know the key, or has revoked it");
 });

@@ -53,7 +53,7 @@ test("a server of another cluster at the address is reported, because the token 
     throw new QdfsError("CLUSTER_UNREACHABLE", "its certificate is not the expected one", { isUntrusted: true });
   });
   const error = await c.failure(c.client());
-  expect([error.code, error.message]).toEqual(["ACCESS_DENIED", expect.stringContaining("super:1 belongs to another cluster")]);
+  expect([error.code, error.message]).toEqual(["ACCESS_DENIED", expect.stringContaining("super:1 does not belong")]);
 });
 
 test("a client learns at the next refresh that its token was revoked, and that it is valid again", async () => {

@@ -172,7 +172,7 @@ test("after a leak of the SuperNode's directory, the whole cluster gets new keys
   expect(await textOf(cluster, "/a")).toBe("kept");
   await putText(cluster, "/b", "new");
   expect((await cluster.ok(["ls"])).stdout.toString()).toBe("/a\n/b\n");
-  expect((await fails(cluster, Exit.DENIED, ["cat", "/a"], old)).stderr).toContain("another cluster than the token");
+  expect((await fails(cluster, Exit.DENIED, ["cat", "/a"], old)).stderr).toContain("does not belong to the token's cluster");
   // Services still have the old commands. They change nothing.
   for (const server of [supernode, ...cluster.nodes]) {
     await server.stop("SIGTERM");

@@ -111,12 +111,12 @@ test("every bad token gets a sentence that says what to do", async () => {
   await cluster.ok(["token", "revoke", "former"]);
   const tokens = {
     missing: [own.addresses.join(), "this cluster is secure. Log in with a token: qdfs login TOKEN"],
-    wrong: [formatToken({ ...own, seed: foreign.seed }), "does not know the key, or no longer. Log in with a token"],
-    revoked: [revoked, "does not know the key, or no longer. Log in with a token"],
+    wrong: [formatToken({ ...own, seed: foreign.seed }), "does not know the key, or has revoked it. Log in with a token"],
+    revoked: [revoked, "does not know the key, or has revoked it. Log in with a token"],
     expired: [await tokenFor("--ttl", "1ms", "--name", "old"), "the token of old has expired. An administrator makes a new one"],
     foreign: [
       formatToken({ ...foreign, addresses: own.addresses }),
-      "another cluster than the token. Check the address, or log in",
+      "does not belong to the token's cluster. Check the address, or log in",
     ],
   };
   using files = scratch();

@@ -213,7 +213,7 @@ describe("admission", () => {
     const join = (changes: object) => refusal(cluster.until(cluster.superNode.join({ ...known, ...changes })));
     expect(await join({ clusterId: "other" })).toMatch(/^WRONG_CLUSTER: .*cluster other, and this SuperNode to cluster/);
     expect(await join({ number: 7 })).toMatch(/^NOT_ALLOWED: dn-7 is not a member/);
-    expect(await join({ diskId: "wiped" })).toMatch(/^DISK_REFUSED: dn-1 .*another disk.*empty data directory/);
+    expect(await join({ diskId: "wiped" })).toMatch(/^DISK_REFUSED: dn-1 .*different disk.*empty data directory/);
     expect(await join({ diskId: "" })).toMatch(/^BAD_REQUEST/);
   });
 

@@ -94,7 +94,7 @@ test("a server with another disk at a member's address does not count as a repli
   const world = members();
   world.add("n2:1", 2, testMap({ version: 7 }), "another");
   world.away.add("n3:1");
-  expect(await world.refusal(["n1:1"])).toContain("dn-2: the DataNode at n2:1 has another disk; dn-3: ");
+  expect(await world.refusal(["n1:1"])).toContain("dn-2: the DataNode at n2:1 has a different disk; dn-3: ");
 });
 
 test("a member that has moved is found at the address that the operator gives", async () => {

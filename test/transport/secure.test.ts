@@ -134,7 +134,7 @@ describe("a server of a secure cluster", () => {
     const { address, http, seen } = await serve(await cluster.gate("dn-1"));
     const foreign = { ...other.admit(), caOf: () => cluster.ca };
     expect(await outcomes({ address, http: http.address }, foreign)).toEqual(
-      all(saying("ACCESS_DENIED: this cluster does not know the key, or no longer. Log in")),
+      all(saying("ACCESS_DENIED: this cluster does not know the key, or has revoked it. Log in")),
     );
     expect(seen.asked).toBe(0);
   });
@@ -209,7 +209,7 @@ describe("a server of a secure cluster", () => {
     const proof = cluster.admit().proofFor("dn-1");
     expect(await secure.unary("/qdfs.v1.Cluster/GetMap", Buffer.of(), proof).catch((error) => error.details)).toBe("no map yet");
     const stream = secure.stream(SESSION_PATH);
-    expect(await new Promise((resolve) => stream.on("error", (error) => resolve(error.message)))).toContain("proves nothing");
+    expect(await new Promise((resolve) => stream.on("error", (error) => resolve(error.message)))).toContain("has no credentials");
     expect(seen.asked).toBe(1);
   });
 });
@@ -352,7 +352,9 @@ describe("a newcomer", () => {
     const expected = { ca: cluster.ca, more: { server: "sn-1", recovery: "wrapped" } };
     for (const known of [address, http.address])
       expect(await askIntroduction(real, known, fingerprintOf(cluster.ca))).toEqual(expected);
-    expect(await failure(askIntroduction(real, address, fingerprintOf(other.ca)))).toContain("belongs to another cluster");
+    expect(await failure(askIntroduction(real, address, fingerprintOf(other.ca)))).toContain(
+      "does not belong to the token's cluster",
+    );
   });
 
   test("does not trust other certificates that somebody on the way adds to it", async () => {

@@ -130,7 +130,7 @@ export class BenchChild implements LoadProcess {
     else this.#done.resolve({ endMs: this.clock.fromOther(said.endMs), found: new Map(said.found) });
   }
 
-  /** Rejects what is still awaited; has no effect on promises that are resolved. */
+  /** Rejects the pending promises; has no effect on resolved ones. */
   #lost(how: string): void {
     const failure =
       this.#failure === undefined

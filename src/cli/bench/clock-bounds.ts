@@ -1,5 +1,5 @@
 /**
- * Bounds the difference between two clocks of one machine, which run at the same rate. The other clock was read after the
+ * Bounds the difference between two clocks on one machine, which run at the same rate. The other clock was read after the
  * question and before the answer, so each exchange gives a lower and an upper bound. Many exchanges narrow them (Cristian, 1989).
  * The bounds are certain, even if answers were slow.
  */

@@ -99,7 +99,7 @@ function portsOf(
   };
 }
 
-/** Undefined if single operations are neither shown nor recorded. This saves the time to describe them. */
+/** Undefined if single operations are neither shown nor recorded. This saves the cost of describing them. */
 function observerOf(output: Output, trace: boolean, history: LineFile | undefined): Observer | undefined {
   if (!trace && history === undefined) return undefined;
   return {

@@ -51,7 +51,7 @@ export class Recorder implements Observer {
     this.#write({ listing });
   }
 
-  /** Everything is in the file when it returns. @throws QdfsError LOCAL_FILE */
+  /** When this returns, all records are in the file. @throws QdfsError LOCAL_FILE */
   flush(): void {
     this.#file.flush();
   }

@@ -12,7 +12,7 @@ export interface FleetOptions {
   readonly args: readonly string[];
   readonly clock: Clock;
   readonly say: (text: string) => void;
-  /** Takes details that are shown with -v. */
+  /** Receives details that are shown with -v. */
   readonly explain: (text: string) => void;
 }
 

@@ -13,7 +13,7 @@ import { historyLine } from "../../verify/check/history-file.ts";
 import { LineFile } from "../local/line-file.ts";
 import { ProcessCluster } from "./process-cluster.ts";
 
-/** Each has its own counters and connections. */
+/** Each client has its own counters and connections. */
 const CLIENTS = 2;
 /** An operation that is held up by faults ends after this long, so that the next one can start. */
 const OPERATION_MS = 8_000;
@@ -30,7 +30,7 @@ export class ChaosRun {
   readonly #startedMs = performance.now();
   #stopped = false;
 
-  /** `dir` exists and is empty. `timeline` takes a line for each event. @throws QdfsError LOCAL_FILE */
+  /** `dir` exists and is empty. `timeline` receives a line for each event. @throws QdfsError LOCAL_FILE */
   constructor(dir: string, plan: ChaosPlan, timeline: (line: string) => void) {
     this.#plan = plan;
     this.#timeline = timeline;

@@ -18,7 +18,7 @@ export class IpCommands {
   readonly #stdin: NodeJS.WritableStream;
   readonly #waiting: (() => void)[] = [];
 
-  /** `enter`: the command that starts `ip` in its namespace. `failed` takes the error messages of `ip`. */
+  /** `enter`: the command that starts `ip` in its namespace. `failed` receives the error messages of `ip`. */
   constructor(enter: readonly string[], failed: (line: string) => void) {
     const [program = "", ...args] = [...enter, "ip", "-force", "-batch", "-"];
     const child = spawn(program, args, { stdio: ["pipe", "pipe", "pipe"], env: withAdminPath(process.env), detached: true });

@@ -41,7 +41,7 @@ export class NamespaceNetwork implements Network {
   /** Directions that currently lose packets, as `from to`. */
   readonly #broken = new Set<string>();
 
-  /** `incident` takes the errors of failed commands. This process must be in its own network namespace. */
+  /** `incident` receives the errors of failed commands. This process must be in its own network namespace. */
   constructor(incident: (line: string) => void) {
     this.#incident = incident;
   }
@@ -113,7 +113,7 @@ export class NamespaceNetwork implements Network {
     return machine;
   }
 
-  /** Makes exactly those directions lose packets that some rule cuts. */
+  /** Drops packets in exactly the directions that some rule cuts. */
   #apply(): void {
     for (const from of this.#machines) {
       for (const to of this.#machines) {

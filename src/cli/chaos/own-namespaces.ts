@@ -17,7 +17,7 @@ export function isMoved(): boolean {
   return process.env[MOVED_ENV] === "1";
 }
 
-/** Replaces this process by a new run of itself in new namespaces. Returns only if that fails, with the reason. */
+/** Replaces this process with a new run of itself in new namespaces. Returns only if that fails, with the reason. */
 export function moveToOwnNamespaces(): string {
   const env = withAdminPath(process.env);
   const path = (program: string) => Bun.which(program, { PATH: env.PATH ?? "" });

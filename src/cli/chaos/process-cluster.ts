@@ -29,7 +29,7 @@ export interface ProcessClusterOptions {
   readonly quorum: string | undefined;
   /** Put one DataNode on a disk that can be filled, if this machine allows it. */
   readonly wantsSmallDisk: boolean;
-  /** Takes what servers write to stderr, and other events outside the plan. */
+  /** Receives what servers write to stderr, and other events outside the plan. */
   readonly log: (line: string) => void;
 }
 

@@ -8,7 +8,7 @@ import { NodeState } from "../../wire/messages.ts";
 import { ClientCommand } from "../base-command.ts";
 import type { Output } from "../output/output.ts";
 
-/** A DataNode that waits asks again every second. */
+/** A waiting DataNode asks again every second. */
 const JOINS_MS = 10_000;
 const ASK_EVERY_MS = 100;
 
@@ -39,7 +39,7 @@ export class AdmitCommand extends ClientCommand {
     });
   }
 
-  /** Waits until the DataNode has joined. Null: it takes too long. */
+  /** Waits until the DataNode has joined. Null: the wait timed out. */
   async #servedAt(client: Client, number: NodeNumber): Promise<string | null> {
     for (const endMs = Date.now() + JOINS_MS; Date.now() < endMs; await Bun.sleep(ASK_EVERY_MS)) {
       const status = await client.status({ eventual: true });

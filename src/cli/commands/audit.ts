@@ -11,7 +11,7 @@ import { worseOf } from "../output/failure.ts";
 import type { Output } from "../output/output.ts";
 
 const SINCE_DEFAULT = "1h";
-/** Entries after which it waits for the reader of stdout. */
+/** After this many entries, the command waits for the reader of stdout. */
 const DRAIN_EVERY = 1_000;
 
 export class AuditCommand extends ClientCommand {
@@ -26,13 +26,13 @@ export class AuditCommand extends ClientCommand {
       than 20 different refusals, the others are only counted. Commands do not ask a server for directories that their token is
       not for, so such attempts are only noted if somebody makes them with another program.
 
-      If a server is killed, its log can lack the refusals and reads of the last second. A power loss can take everything of the
+      If a server is killed, its log can lack the refusals and reads of the last second. A power loss can lose everything from the
       last two seconds. If the log cannot be written, for example because the disk is full, the server goes on, raises an alarm,
       and later notes how many lines are missing. Beyond --audit-size, the oldest lines are removed.
 
       \`qdfs audit verify\` finds out whether somebody has changed, removed, added or moved lines. Each second of a log ends with a
       hash that covers everything before. The SuperNode notes the hashes of the DataNodes every ten seconds, so nobody can
-      rewrite their logs. To keep even the operator of the SuperNode from it, run the SuperNode with --audit-anchor. It then
+      rewrite their logs. To stop even the SuperNode's operator from doing so, run the SuperNode with --audit-anchor. It then
       sends its last hash elsewhere every minute, and --anchors FILE compares the log with what arrived there. Exit code 11 if
       something is wrong.
 

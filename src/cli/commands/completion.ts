@@ -11,8 +11,8 @@ import type { Output } from "../output/output.ts";
 import { type Place, parsePlace, readClusters, TAKE_PLACES } from "../places/clusters.ts";
 
 /**
- * What each shell runs. All of them ask `qdfs completion words` what can stand for the last word. In bash, the script must quote
- * that. Otherwise bash would carry out a name such as `$(rm -r ~)`.
+ * What each shell runs. All of them ask `qdfs completion words` how to complete the last word. In bash, the script must quote
+ * the results. Otherwise bash would execute a name such as `$(rm -r ~)`.
  */
 const SCRIPTS: Readonly<Record<string, string>> = {
   bash: `_qdfs() {
@@ -42,7 +42,7 @@ complete -c qdfs -a '(__qdfs_words)'`,
 
 const CLUSTER_FLAGS: readonly string[] = ["-c", "--cluster"];
 const CANDIDATES_MAX = 200;
-/** A person waits for this. */
+/** The timeout is short, because the user is waiting. */
 const PATIENCE_MS = 1_000;
 
 export class CompletionCommand extends ClientCommand {
@@ -73,7 +73,7 @@ export class CompletionCommand extends ClientCommand {
     return Exit.DONE;
   }
 
-  /** What can stand for `word` after the words before it. None: the shell offers local files. */
+  /** The completions of `word`, given the words before it. If there are none, the shell offers local files. */
   async #candidates(before: readonly string[], word: string): Promise<readonly string[]> {
     const [name, ...words] = before;
     const starting = (found: readonly string[]) => found.filter((one) => one.startsWith(word));

@@ -35,6 +35,6 @@ export class ConsoleCommand extends ClientCommand {
     const [{ serveConsole }, runtime] = await Promise.all([import("../../console/serve.ts"), serverRuntime(this, "console")]);
     const { link, drain } = serveConsole({ runtime, port, addresses, by: author() });
     const ready: ConsoleReady = { event: "ready", role: "console", link, pid: process.pid };
-    return await serveUntilStopped(output, ready, `Open this link in your browser. Press Ctrl-C to end.\n  ${link}`, drain);
+    return await serveUntilStopped(output, ready, `Open this link in your browser. Press Ctrl-C to stop.\n  ${link}`, drain);
   }
 }

@@ -23,7 +23,7 @@ import type { TreeSide } from "../tree/side.ts";
 
 /** Larger files are compared, but their lines are not shown. */
 const TEXT_BYTES_MAX = 16 * 2 ** 20;
-/** Time and memory grow with the square of the number of different lines. This many take some seconds. */
+/** Time and memory grow with the square of the number of different lines. This many lines take a few seconds. */
 const DIFFERENT_LINES_MAX = 10_000;
 
 interface ComparedFile {
@@ -37,7 +37,7 @@ export class DiffCommand extends ClientCommand {
   static override paths = [["diff"]];
   static override usage = Command.Usage({
     details: `
-      Compares the content of two files, and shows which lines of a text differ. Of two directories, it lists what is only in
+      Compares the content of two files, and shows which lines of a text differ. For two directories, it lists what is only in
       one of them, and which files differ.
 
       What begins with / is in the cluster, and anything else is local. If one place is written as qdfs:/PATH or NAME:/PATH, as
@@ -76,7 +76,7 @@ export class DiffCommand extends ClientCommand {
     const { json, quiet } = output.options;
     const lines = json || quiet ? undefined : await linesOf(a, b);
     if (lines === undefined) output.row({ path: a.place, difference: "content" }, differ(a, b));
-    else await output.bytes(Buffer.from(`${lines}\n`)); // exactly, so that others can apply the patch
+    else await output.bytes(Buffer.from(`${lines}\n`)); // byte for byte, so that others can apply the patch
     return Exit.VIOLATION;
   }
 
@@ -147,7 +147,7 @@ function differ(a: Pick<ComparedFile, "place" | "sizeBytes">, b: Pick<ComparedFi
   return `${oneLine(a.place)} (${formatSize(a.sizeBytes)}) and ${oneLine(b.place)} (${formatSize(b.sizeBytes)}) differ`;
 }
 
-/** The different lines, as `diff -u` shows them. Undefined: the files are not both text, or too large or too different. */
+/** The differing lines, as `diff -u` shows them. Undefined: the files are not both text, or too large or too different. */
 async function linesOf(a: ComparedFile, b: ComparedFile): Promise<string | undefined> {
   if (Math.max(a.sizeBytes, b.sizeBytes) > TEXT_BYTES_MAX) return undefined;
   const [textA, textB] = await Promise.all([a, b].map(async (file) => textOf(await file.read())));

@@ -13,7 +13,7 @@ export class EventsCommand extends ClientCommand {
   static override usage = Command.Usage({
     details: `
       Shows what has happened to the cluster: which DataNodes came and went, what was repaired and moved, which alarms rose and
-      fell, and when files could not be read or written. The SuperNode remembers the last 10,000 events, also when it is restarted.
+      fell, and when files could not be read or written. The SuperNode remembers the last 10,000 events, even across restarts.
 
       \`!!\`: files could not be read or written. \`!\`: something was wrong.
     `,

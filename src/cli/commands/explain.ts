@@ -31,7 +31,7 @@ export class ExplainCommand extends ClientCommand {
     if (operation !== "get" && operation !== "put") {
       throw new QdfsError("BAD_USAGE", `explain takes get or put, not ${JSON.stringify(operation)}`);
     }
-    // A put always makes a new version, so what looks like one is a part of the name.
+    // A put always makes a new version, so a suffix that looks like a version is part of the name.
     const file = operation === "get" ? parseVersionedPath(this.remote) : { path: parseFilePath(this.remote), version: 0 };
     return await this.withClient(async (client) => {
       const explanation = await onVersion(client, file, async ({ path, version }) => {

@@ -45,7 +45,7 @@ export class LoginCommand extends QdfsCommand {
   }
 }
 
-/** The name of a cluster if the user gives it none. Another cluster keeps its name, or its token would be lost. */
+/** The name of a cluster if the user gives none. Another cluster keeps its name, or its token would be lost. */
 export function nameFor({ fingerprint }: Token, clusters: Clusters): string {
   for (let number = 1; ; number += 1) {
     const name = number === 1 ? MAIN : `${MAIN}-${number}`;

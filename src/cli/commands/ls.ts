@@ -25,7 +25,7 @@ import { segmentsBelow } from "../places/targets.ts";
 
 /** No screen has more lines. So a large directory need not be listed to its end. */
 const SCREEN_MAX = 500;
-/** After each listing, --watch pauses this many times as long. So a large directory does not keep the SuperNode busy. */
+/** After each listing, --watch pauses for this multiple of its duration, so a large directory cannot hog the SuperNode. */
 const PAUSE_FACTOR = 9;
 
 export class LsCommand extends ClientCommand {
@@ -128,7 +128,7 @@ export class LsCommand extends ClientCommand {
     const look = async () => {
       await changes.begin();
       const beganMs = performance.now();
-      // Later, what is not in the list yet comes as a change, so nothing has to wait for it.
+      // Later listings can be eventual: an entry that is still missing will arrive as a change.
       const { entries } = this.#listing(client, prefix, { ...options, limit, eventual: isKnown || options.eventual });
       const rows: Row[] = [];
       for await (const entry of entries) rows.push({ key: pathWords(entry), facts: entryRow(entry), words: this.#words(entry) });
@@ -194,7 +194,7 @@ async function* newest(entries: AsyncIterable<ListEntry>, limit?: number): Async
   yield* all.sort((a, b) => b.modifiedAtMs - a.modifiedAtMs).slice(0, limit);
 }
 
-/** What is directly in the directory: entries below it become one for each directory. */
+/** The direct children of the directory: deeper entries are collapsed into one entry per subdirectory. */
 async function* direct(prefix: Path, entries: AsyncIterable<ListEntry>): AsyncIterable<ListEntry> {
   let last = "";
   for await (const entry of entries) {

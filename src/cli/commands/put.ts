@@ -41,7 +41,7 @@ export class PutCommand extends ClientCommand {
 
       A large file sends only the chunks that differ from those at the same place in the current version. So appending is
       cheap, but an insertion sends everything after it. If the put of a file of 64 MiB or more is interrupted, the same command
-      goes on where it stopped.
+      resumes where it stopped.
     `,
     examples: [
       ["A file, under its own name", "$0 put report.pdf /docs/"],
@@ -85,7 +85,7 @@ export class PutCommand extends ClientCommand {
     if (this.sources.length > 1 || (this.recursive && (await isLocalDirectory(only))))
       return await this.withClient((client) => this.#putTree(client, output, typed, options));
     if (only !== "-") {
-      await withLocalFile(only, async () => {}); // what is wrong with the file is said without a cluster, too
+      await withLocalFile(only, async () => {}); // reports a problem with the file even without a cluster
       return await this.withClient((client) => this.#putFile(client, output, only, typed, options));
     }
     if (typed.directory) throw new QdfsError("BAD_USAGE", "standard input has no name: PATH must be a file, not a directory");

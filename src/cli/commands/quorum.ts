@@ -84,7 +84,7 @@ export class QuorumCommand extends ClientCommand {
       return;
     }
     if (partitions > 0) output.notice(planWords(reply, false));
-    adviseIfInterrupted("the change goes on; `qdfs quorum` shows how far it is");
+    adviseIfInterrupted("the change continues; `qdfs quorum` shows its progress");
     const { policy } = await inForce(output, client, after);
     const elapsedMs = Math.round(performance.now() - startedMs);
     const words = `the quorum ${formatQuorum(policy)} is ${partitions > 0 ? `in force after ${formatDuration(elapsedMs)}` : "already in force"}`;

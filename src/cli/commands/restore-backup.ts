@@ -19,7 +19,7 @@ export class RestoreBackupCommand extends QdfsCommand {
       --recover-from.
 
       The backup of an encrypted SuperNode needs --encrypt and the same --key-file. With these flags, the new directory is
-      encrypted, also if the backup is not.
+      encrypted, even if the backup is not.
     `,
     examples: [
       ["Restore the backup", "$0 restore-backup /backups/super.qdfs --data ./super-2"],

@@ -35,7 +35,7 @@ export class RestoreCommand extends ClientCommand {
       ["Bring back a deleted file", "$0 restore /draft.txt"],
       ["Bring back all that match a pattern", "$0 restore '/photos/*.raw'"],
       ["Bring back a whole directory", "$0 restore -r /photos"],
-      ["Undo everything of the last two hours", "$0 restore -r --at 2h --delete /docs"],
+      ["Undo everything from the last two hours", "$0 restore -r --at 2h --delete /docs"],
     ],
   });
 
@@ -87,7 +87,7 @@ export class RestoreCommand extends ClientCommand {
 
   async #restoreTree(client: Client, output: Output, report: BatchReport, directory: Path, atMs: number): Promise<void> {
     let isEmpty = true;
-    // By then, `2h` would mean another time.
+    // In a later run, `2h` would mean a different time.
     adviseIfInterrupted(`run the same command with --at ${isoTime(atMs)} to continue`);
     try {
       await manyAtOnce(output, directory, client.past(directory, atMs), async (file) => {
@@ -118,7 +118,7 @@ async function isDeletedDirectory(client: Client, path: Path): Promise<boolean> 
   return false;
 }
 
-/** Everything that is deleted, and with `orExists` everything else, below a directory. */
+/** The deleted paths below a directory. With `orExists`, the existing ones follow. */
 async function* restorable(client: Client, directory: Path, orExists: boolean): AsyncIterable<Path> {
   for await (const { path } of client.trash(directory)) yield path;
   if (orExists) for await (const { path } of client.list(directory, { recursive: true })) yield path;
@@ -157,7 +157,7 @@ async function restoreAny(client: Client, output: Output, report: BatchReport, f
 async function restoreOne(client: Client, output: Output, file: TypedFile): Promise<void> {
   const restoring = ({ path, version }: TypedFile) => client.restore(path, version, { by: author() });
   const { path, version, restored } = await onVersion(client, file, restoring, FOR_DIRECTORIES);
-  // Only programs are shown the facts about the new version.
+  // The details of the new version are printed only with --json.
   const versions = output.options.json ? await client.versions(path) : [];
   const made = versions.find((candidate) => candidate.version === version);
   output.row(

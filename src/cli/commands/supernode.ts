@@ -15,7 +15,7 @@ import { endWithParent } from "../serve/serving.ts";
 const PORT_DEFAULT = 7000;
 const NODES_MAX = 1_000;
 
-/** At later starts. An address alone does not let anybody in. */
+/** Printed on later starts. An address alone does not let anybody in. */
 const SECURE_WORDS = "  its members and clients find it by themselves. New ones need a token: qdfs token create";
 
 function foundedWords({ security: { mode, former }, admin, join, recoveryKey }: Founded): string {
@@ -49,7 +49,7 @@ export class SuperNodeCommand extends ServerCommand {
 
       An adaptive quorum starts as a majority. It then follows the rates of reads and writes, and which DataNodes are up.
       \`qdfs status\` shows the current quorum, and why. It does not change often (--adaptive-dwell), and needs every
-      replica only when all of them have been up for long (--adaptive-calm).
+      replica only when all of them have been up for a while (--adaptive-calm).
 
       A new cluster is open if it only listens on 127.0.0.1, and secure if others can reach it. A secure cluster uses TLS, and
       everybody who uses it needs a token (\`qdfs help token\`). The first start prints what you need for that. Keep the

@@ -27,7 +27,7 @@ export class TokenCommand extends ClientCommand {
       S3 clients need an access key instead, which --s3 makes. Its --prefix is a bucket, as in /photos. \`qdfs s3\` needs the token
       of a gateway. A gateway does what the access key of each request allows, and nothing else.
 
-      \`qdfs token ls\` lists all tokens, without their secrets, and when they were last used, about to the hour.
+      \`qdfs token ls\` lists all tokens, without their secrets, and when they were last used, to about an hour.
       \`qdfs token revoke NAME\` makes one worthless at once.
 
       \`qdfs token revoke dn-3\` replaces the keys of a DataNode that somebody else may have. It ends, and you start it again with
@@ -151,7 +151,7 @@ function shown({ name, role, prefixes, untilMs, former }: Account) {
   return { name, role, prefixes, until: untilMs === 0 ? null : isoTime(untilMs), old: former || undefined };
 }
 
-/** What its owner does with a token. All users of a machine can see the command lines of servers, but not their environment. */
+/** Tells the owner how to use a token. All users of a machine can see the command lines of servers, but not their environment. */
 function useOf({ role }: Account, token: string): string {
   if (role === "newcomer") return joinCommand(token);
   return role === "gateway" ? `QDFS_SUPERNODE=${token} qdfs s3 --host HOST` : `qdfs login ${token}`;

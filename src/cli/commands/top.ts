@@ -11,7 +11,7 @@ import { hasScreen } from "../output/screen.ts";
 
 const SPAN_MS = 120_000;
 const EVENTS_MAX = 50;
-/** Lines of a snapshot, which has no screen. */
+/** The number of lines in a snapshot, which has no screen to limit it. */
 const SNAPSHOT_ROWS = 40;
 
 export class TopCommand extends ClientCommand {
@@ -19,7 +19,7 @@ export class TopCommand extends ClientCommand {
   static override usage = Command.Usage({
     details: `
       Shows the cluster on one screen, and refreshes it every second: what the cluster has to do, how long that takes, and how the
-      DataNodes are. \`s\` sorts them by another column, \`q\` ends. If the output is not a terminal, or with --json, it prints
+      DataNodes are. \`s\` sorts them by another column, \`q\` quits. If the output is not a terminal, or with --json, it prints
       one snapshot.
 
       \`99 % within\`: 99 % of the last reads or writes took at most this long at their DataNode. \`store\`: how long the other

@@ -181,7 +181,7 @@ function printReady(
   output.row({ event: "ready", role: "cluster", supernode: address, processes, s3 }, words.join("\n"));
 }
 
-/** Removes the data, unless a server that somebody has started by hand still uses a part of it. */
+/** Removes the data, unless a manually started server still uses part of it. */
 async function removeUnused(output: Output, dataDir: string): Promise<void> {
   const { isInUse } = await import("../../storage/data-dir.ts");
   const used = readdirSync(dataDir)

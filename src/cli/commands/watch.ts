@@ -46,7 +46,7 @@ export class WatchCommand extends ClientCommand {
     });
   }
 
-  /** Waits for servers that were reached before. Any other address may be a mistake, which waiting does not mend. */
+  /** Waits for servers that were reached before. Any other address may be a mistake, which waiting would not fix. */
   override async connectClient(cluster?: string): Promise<Client> {
     for (let tries = 0; ; tries += 1) {
       try {

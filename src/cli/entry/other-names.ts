@@ -7,7 +7,7 @@ import { nearestVerb } from "./verbs.ts";
 
 export interface OtherName {
   readonly names: readonly string[];
-  /** What they do and qdfs cannot. `use` then comes nearest. */
+  /** What these commands do that qdfs cannot. `use` is then the closest alternative. */
   readonly cannot?: string;
   readonly use: string;
   readonly note?: string;

@@ -17,7 +17,7 @@ import { asUsageError } from "./usage-error.ts";
 import { findVerb, type Verb } from "./verbs.ts";
 
 const ASK_VERSION = new Set(["--version", "-V", "-v", "version"]);
-/** Flags that the parser cannot take, and that ask for what the command does anyway: readable sizes, and one name a line. */
+/** Flags that the parser rejects, but that only ask for the default behaviour: readable sizes, and one name per line. */
 const HABITUAL: Readonly<Record<string, readonly string[]>> = { ls: ["-h", "-1"], du: ["-h"] };
 
 /** Runs one command line, given without the program's name. Never throws: failures are reported on stderr. */

@@ -6,12 +6,12 @@ import { type FailureFormat, reportFailure } from "../output/failure.ts";
 export type Stop = "SIGINT" | "SIGTERM";
 const STOPS: readonly Stop[] = ["SIGINT", "SIGTERM"];
 
-/** The advice if a command continues where an earlier one was interrupted. */
+/** The advice for commands that can resume after an interruption. */
 export const RUN_AGAIN = "run the same command again to continue";
 
 let advice: string | undefined;
 
-/** Sets what an interruption says besides, from now on; undefined: nothing. So does the end of --timeout. */
+/** Sets the advice that is printed after an interruption or when --timeout expires; undefined: none. */
 export function adviseIfInterrupted(text: string | undefined): void {
   advice = text;
 }

@@ -3,7 +3,7 @@ import type { Definition } from "clipanion";
 import { messageOf, QdfsError } from "../../base/errors.ts";
 import { OTHER_FLAGS, OTHER_MEANINGS } from "./other-names.ts";
 
-/** What to write if the target is missing. */
+/** The hint for a missing target. */
 const WITHOUT_TARGET: Readonly<Record<string, string>> = {
   get: "`qdfs get PATH .` gets it into the current directory",
   put: "`qdfs put FILE /` stores it in the top directory",
@@ -14,7 +14,7 @@ const COPY_ALL: readonly string[] = ["put", "get", "cp"];
 const ONLY_SYNC: readonly string[] = ["--exclude", "--include", "--dry-run", "--delete", "--checksum"];
 
 /**
- * The error of clipanion for `qdfs NAME`, followed by `typed`, in our words. Other errors are returned as they are.
+ * Rewords clipanion's error for `qdfs NAME` followed by `typed`. Other errors are returned as they are.
  * @param definition of the command
  */
 export function asUsageError(error: unknown, name: string, typed: readonly string[], definition?: Definition): unknown {

@@ -341,7 +341,7 @@ export function nearestVerb(name: string): string | undefined {
   return near[0]?.name;
 }
 
-/** Levenshtein's distance. */
+/** The Levenshtein distance. */
 function editDistance(a: string, b: string): number {
   let previous = Array.from({ length: b.length + 1 }, (_, index) => index);
   for (let i = 1; i <= a.length; i++) {

@@ -19,7 +19,7 @@ export function parseMoment(text: string): number {
   return moment;
 }
 
-/** Says which time is shown, and since when nothing is missing. */
+/** Says which time is shown, and how far back deleted files are included. */
 export function sayMoment(output: Output, client: Client, atMs: number): void {
   const sinceMs = Date.now() - tombstoneGraceMs(client.map.policy);
   const missing = atMs < sinceMs ? `; files that were deleted before ${formatTime(sinceMs)} are missing` : "";

@@ -1,4 +1,4 @@
-/** `--log-format` of everything that serves. `qdfs up` passes it on. */
+/** `--log-format` of all commands that run a server. `qdfs up` passes it on. */
 import { Option } from "clipanion";
 import { QdfsError } from "../../base/errors.ts";
 import { LOG_FORMATS, type LogFormat } from "../../base/log-line.ts";

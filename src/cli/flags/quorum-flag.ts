@@ -6,7 +6,7 @@ import { parseQuorumSpec } from "../../cluster/quorum-spec.ts";
 const REPLICAS_DEFAULT = 3;
 
 /**
- * The quorum of a new cluster with `nodes` DataNodes. If they are too few for the default, it is a majority of them.
+ * The quorum of a new cluster with `nodes` DataNodes. If there are too few for the default, it is a majority of them.
  * @throws QdfsError BAD_USAGE, BAD_QUORUM
  */
 export function quorumFor(spec: string | undefined, nodes: number): string | undefined {

@@ -19,7 +19,7 @@ const REASONS: Readonly<Record<string, string>> = {
   EFBIG: "it is too large for this file system",
 };
 
-/** With these, no other file can be written to the disk either. */
+/** After these errors, no other file can be written to the disk either. */
 const WHOLE_DISK: readonly string[] = ["ENOSPC", "EDQUOT", "EROFS"];
 
 /** The hint if a tree has a directory where another has a file. */

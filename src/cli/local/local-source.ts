@@ -163,7 +163,7 @@ export async function factsAt(file: string, follow: boolean): Promise<LocalFacts
   }
 }
 
-/** Continuing after an interruption has a cost of its own, so smaller files are transferred again. */
+/** Resuming after an interruption has its own cost, so smaller files are transferred again from the start. */
 export const RESUMABLE_BYTES_MIN = 64 * 1024 * 1024;
 
 /** The options for a put that stores the file with its mode and time. */

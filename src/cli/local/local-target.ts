@@ -65,13 +65,13 @@ export async function writeLocalFile(
   await replaceFile(place.file, fill, kept);
 }
 
-/** If the cluster does not know the mode of a file, the file that it replaces decides. So a private file stays private. */
+/** If the cluster does not know the mode of a file, it gets the mode of the file it replaces. So a private file stays private. */
 function modeFor(facts: LocalFacts | undefined, replaced: Stats | undefined): number {
   if (facts !== undefined && facts.mode !== 0) return facts.mode;
   return replaced?.isFile() ? replaced.mode & PERMISSION_BITS || NO_PERMISSIONS : 0;
 }
 
-/** Only those who may read the finished file can read it before. We must be able to write it, whatever its mode. */
+/** The unfinished file is readable only by those who may read the finished one. We must be able to write it in any case. */
 function modeWhileWritten(mode: number): number | undefined {
   return mode === 0 ? undefined : (mode & 0o777) | 0o600;
 }
@@ -194,19 +194,19 @@ export async function restoreFacts(file: string, facts: LocalFacts, isDirectory 
 /** Undefined: unknown, or not possible for a local file. */
 interface RestoredFacts {
   readonly mode?: number;
-  /** Seconds, to a microsecond. More is lost on the way to the system. Before 1970 a date, to a millisecond. */
+  /** Seconds, to a microsecond. The system call loses finer precision. Times before 1970 are a Date, to a millisecond. */
   readonly modifiedAt?: number | Date;
 }
 
 function factsToRestore({ mode, modifiedAtMs, modifiedNs }: LocalFacts, isDirectory = false): RestoredFacts {
   const isKnown = Math.abs(modifiedAtMs) <= DATE_MS_MAX;
-  // The runtime takes a negative number of seconds for now.
+  // The runtime treats a negative number of seconds as the current time.
   const time = modifiedAtMs < 0 ? new Date(modifiedAtMs) : secondsOf(modifiedAtMs, modifiedNs);
   const bits = isDirectory ? PERMISSION_BITS : PERMISSION_BITS & ~SET_ID_BITS;
   return { mode: mode === 0 ? undefined : mode & bits, modifiedAt: isKnown ? time : undefined };
 }
 
-/** The next number that is not too small: of the number just below 0.405, the system would make 404 ms, which is another time. */
+/** Rounds up if necessary: the system would truncate the float just below 0.405 to 404 ms, which is a different time. */
 function secondsOf(modifiedAtMs: number, modifiedNs: number): number {
   const microseconds = (modifiedAtMs % 1_000) * 1_000 + Math.floor(modifiedNs / 1_000);
   const seconds = Math.floor(modifiedAtMs / 1_000) + microseconds / 1e6;

@@ -25,12 +25,12 @@ export function placeBelow(root: string, name: string): string {
 /** Creates the directories of a tree, each once, and never through a symbolic link. */
 export class LocalTree {
   readonly #root: string;
-  /** By directory: whether it is new. */
+  /** For each directory, whether it is new. */
   readonly #made = new Map<string, Promise<boolean>>();
   readonly #facts = new Map<string, LocalFacts>();
   /** The names of the directories that `unlockAbove` has seen. */
   readonly #seen = new Set<string>();
-  /** The directories that it has made writable, and their modes from before. */
+  /** The directories that it has made writable, and their previous modes. */
   readonly #unlocked = new Map<string, number>();
 
   constructor(root: string) {
@@ -52,7 +52,7 @@ export class LocalTree {
 
   /**
    * Creates a directory of the tree. `finish` sets its mode and time, because the mode may forbid writing, and writing changes
-   * the time. What others may not do later is forbidden at once: an interruption must not leave a private directory open.
+   * the time. Restrictions for other users apply at once: an interruption must not leave a private directory open.
    */
   async addDirectory(name: string, facts: LocalFacts): Promise<void> {
     const { file } = await this.prepare(name);
@@ -64,7 +64,7 @@ export class LocalTree {
     this.#facts.set(file, facts);
   }
 
-  /** Makes read-only directories above this name writable until `finish`. An earlier copy may have brought such modes. */
+  /** Makes read-only directories above this name writable until `finish`. An earlier copy may have set such modes. */
   unlockAbove(name: string): void {
     for (const above of name === "" ? [] : ["", ...directoriesAbove(name)]) {
       if (this.#seen.has(above)) continue;
@@ -83,7 +83,7 @@ export class LocalTree {
     }
   }
 
-  /** Restores the modes and times of the directories, those below first. If one belongs to somebody else, the others go on. */
+  /** Restores the modes and times of the directories, deepest first. One that somebody else owns does not stop the rest. */
   async finish(failed: (directory: string, failure: QdfsError) => void): Promise<void> {
     for (const [directory, mode] of this.#unlocked) {
       try {

@@ -56,7 +56,7 @@ export function keptBeside(file: string, checksum: string): string {
   return join(dirname(file), `.qdfs-${checksum}.part`);
 }
 
-/** The unfinished files of the same content whose processes were killed, so that they could not give them the name `kept`. */
+/** Unfinished files of the same content whose processes were killed before they could rename them to `kept`. */
 export function orphansOf(kept: string): readonly string[] {
   const beginning = `${basename(kept, ".part")}-${HOST}-`;
   const orphans = readdirSync(dirname(kept)).filter((name) => {

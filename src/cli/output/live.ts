@@ -13,8 +13,8 @@ export interface View<Seen> {
 }
 
 /**
- * Looks again and again. While servers are down, it waits for them, and `onTrouble` gets the reason once.
- * @throws any error of the first look, and later only errors that do not go away by waiting
+ * Polls repeatedly. While servers are down, it waits for them, and `onTrouble` gets the reason once.
+ * @throws any error of the first poll, and later only errors that waiting does not fix
  */
 export async function* renewed<Seen>(
   { look, changed }: View<Seen>,
@@ -80,7 +80,7 @@ export async function showOnScreen<Seen>(view: View<Seen>, { lines, onKey, keys 
 }
 
 export interface Row {
-  /** Tells the row from the others, and finds it again the next time. */
+  /** Identifies the row across refreshes. */
   readonly key: string;
   /** For --json. */
   readonly facts: object;
@@ -120,7 +120,7 @@ function linesOf({ title, rows, remark }: Moment): readonly string[] {
   return [...parts, ...(remark === undefined ? [] : ["", remark])].flatMap((part) => part.split("\n"));
 }
 
-/** Rows that have gone are printed once more, and marked. A remark is printed when there begins to be one. */
+/** Rows that have gone are printed once more, and marked. A remark is printed when it first appears. */
 function printChanges(output: Output, before: Moment, { title, rows, remark }: Moment, stamp: object): void {
   const newsOf = ({ facts, words, news }: Row) => JSON.stringify(news ?? (output.options.json ? facts : words));
   const old = new Map(before.rows.map((row) => [row.key, row]));

@@ -11,7 +11,7 @@ import type { Output } from "./output.ts";
 const DRAW_MS = 125;
 const BAR_WIDTH = 20;
 const CLEAR_LINE = "\r\u001b[2K";
-/** Before that, the speed would only be a guess. */
+/** Until this much time has passed, the speed would only be a guess. */
 const SPEED_MS_MIN = 1_000;
 /** Items that are read ahead of the work. They take about 20 MB. */
 const AHEAD_MAX = 50_000;
@@ -21,7 +21,7 @@ type Unit = "bytes" | "files";
 export interface Progress {
   /** The same items, read ahead of the work. Once all are read, the total is known. */
   ahead<Item>(items: AsyncIterable<Item>, amountOf: (item: Item) => number): AsyncIterable<Item>;
-  /** The same content. What passes is counted as done. */
+  /** The same content. Bytes that pass through are counted as done. */
   through(content: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array>;
   through(content: Content): Content;
   advance(amount: number): void;
@@ -50,7 +50,7 @@ export function printAside(lines: string): void {
   process.stderr.write(`${line === "" ? "" : CLEAR_LINE}${harmless(lines)}\n${line}`);
 }
 
-/** Removes the progress. Without any, nothing happens. */
+/** Removes the progress line, if there is one. */
 export function stopProgress(): void {
   clearInterval(drawing);
   draw("");
@@ -145,7 +145,7 @@ async function* counted(content: AsyncIterable<Uint8Array>, advance: (bytes: num
   }
 }
 
-/** `read` gets each item as soon as it is read, and at last undefined. */
+/** `read` gets each item as soon as it is read, and undefined at the end. */
 function readAhead<Item>(items: AsyncIterable<Item>, read: (item: Item | undefined) => void): AsyncIterable<Item> {
   const iterator = items[Symbol.asyncIterator]();
   return new ReadableStream<Item>(

@@ -1,9 +1,9 @@
-/** A full screen that is drawn again and again, with plain ANSI sequences. The terminal is as before when the process ends. */
+/** A full screen that is redrawn repeatedly, with plain ANSI sequences. The terminal is restored when the process ends. */
 import { oneLine } from "../../base/words.ts";
 import type { Output } from "./output.ts";
 
-const [OPEN, CLOSE] = ["\u001b[?1049h\u001b[?25l", "\u001b[?25h\u001b[?1049l"]; // another screen, no cursor
-const [BEGIN, END] = ["\u001b[?2026h", "\u001b[?2026l"]; // terminals that know these show all of it at once
+const [OPEN, CLOSE] = ["\u001b[?1049h\u001b[?25l", "\u001b[?25h\u001b[?1049l"]; // alternate screen, no cursor
+const [BEGIN, END] = ["\u001b[?2026h", "\u001b[?2026l"]; // terminals that support these draw a frame at once
 const [HOME, CLEAR_LINE, CLEAR_REST] = ["\u001b[H", "\u001b[K", "\u001b[J"];
 const CTRL_C = "\u0003";
 
@@ -18,7 +18,7 @@ export class Screen {
     process.stdout.write(CLOSE);
   };
 
-  /** `onKey` gets each key, `onResize` is called when there is more or less room. */
+  /** `onKey` gets each key, `onResize` is called when the terminal is resized. */
   constructor(onKey: (key: string) => void, onResize: () => void) {
     process.once("exit", this.#restore);
     process.stdin.setRawMode(true);
@@ -33,7 +33,7 @@ export class Screen {
     return process.stdout.rows || 24;
   }
 
-  /** Lines that are too long or too many are cut. The terminal obeys nothing that is in them: names come from others. */
+  /** Lines that are too long or too many are cut. Control characters are made harmless, because names are untrusted. */
   draw(lines: readonly string[]): void {
     const columns = process.stdout.columns || 80;
     const shown = lines.slice(0, this.rows).map((line) => `${Bun.sliceAnsi(oneLine(line), 0, columns)}${CLEAR_LINE}`);

@@ -2,7 +2,7 @@ import type { Path } from "../../base/ids.ts";
 import type { Client } from "../../client/connect.ts";
 import type { WatchEvent } from "../../client/types.ts";
 
-/** Tells when something below a directory has changed. Until then, nobody has to list it again. */
+/** Reports when something below a directory has changed. Until then, nobody has to list it again. */
 export class Changes {
   readonly #client: Client;
   readonly #directory: Path;
@@ -13,7 +13,7 @@ export class Changes {
     this.#directory = directory;
   }
 
-  /** From now on. @throws QdfsError ACCESS_DENIED */
+  /** Starts to watch for changes. @throws QdfsError ACCESS_DENIED */
   async begin(): Promise<void> {
     const over = new AbortController();
     const watching = this.#client.watch(this.#directory, { signal: over.signal, onTrouble: () => over.abort() });

@@ -51,7 +51,7 @@ export function writeClusters(clusters: Clusters): void {
   writeDurably(file, Buffer.from(`${JSON.stringify(clusters, null, 2)}\n`));
 }
 
-/** The addresses of a cluster; undefined: of the one to use if none is named. @throws QdfsError BAD_USAGE, LOCAL_FILE */
+/** The addresses of the named cluster or, without a name, of the default one. @throws QdfsError BAD_USAGE, LOCAL_FILE */
 export function addressesOf(name: string | undefined): readonly string[] | undefined {
   const clusters = readClusters();
   if (name === undefined || name === USUAL) {

@@ -28,7 +28,7 @@ export async function refuseBelowFile(client: Client, path: Path): Promise<void>
 }
 
 /**
- * @param isNoDirectory that is known already
+ * @param isNoDirectory `path` is already known not to be a directory
  * @throws QdfsError ALREADY_EXISTS if a file at `path` would have the name of a directory, or be below a file
  */
 export async function refuseCollision(client: Client, output: Output, path: Path, isNoDirectory = false): Promise<void> {
@@ -36,7 +36,7 @@ export async function refuseCollision(client: Client, output: Output, path: Path
   await refuseBelowFile(client, path);
 }
 
-/** False also if no replica answers: that must not prevent a put elsewhere. */
+/** Also false if no replica answers: that must not prevent a put elsewhere. */
 export async function looksLikeFile(client: Client, path: Path): Promise<boolean> {
   try {
     return await exists(client, path);

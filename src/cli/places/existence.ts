@@ -1,4 +1,4 @@
-/** What is at a path of the cluster: questions that commands ask beside their actual operation. */
+/** What is at a path of the cluster: questions that commands ask in addition to their actual operation. */
 import { codeOf, type ErrorCode, QdfsError } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
 import { ROOT, typedName } from "../../base/path.ts";

@@ -12,7 +12,7 @@ const LINKS_MAX = 40;
 /**
  * What a symbolic link leads to. Any other file is returned as it is.
  * @param get finds the file at a path
- * @throws QdfsError NOT_FOUND, BAD_USAGE (a circle of links), and what `get` throws
+ * @throws QdfsError NOT_FOUND, BAD_USAGE (a loop of links), and what `get` throws
  */
 export async function followed(file: FoundFile, get: (path: Path) => Promise<FoundFile>): Promise<FoundFile> {
   let found = file;

@@ -12,7 +12,7 @@ export interface NewToken {
 
 /**
  * Makes an account in a secure cluster, and the token that belongs to it. The secret is not sent to the cluster. `addresses`:
- * those with which the client was connected.
+ * the addresses that the client used to connect.
  * @throws QdfsError WRONG_STATE (the cluster is open), ACCESS_DENIED (the client is not an admin), BAD_REQUEST
  */
 export async function newToken(
@@ -23,7 +23,7 @@ export async function newToken(
   const seed = randomBytes(SEED_BYTES);
   const account = await client.addAccount({ ...wanted, key: publicPartOf(keyFromSeed(seed)), madeAtMs: Date.now() });
   const own = tokenIn(addresses);
-  assert(own !== undefined, "a secure cluster only answers who has a token");
+  assert(own !== undefined, "a secure cluster only answers clients that have a token");
   const { supernodes } = client.map;
   const token = formatToken({ ...own, seed, addresses: supernodes.length > 0 ? supernodes : own.addresses });
   return { account, token };
@@ -35,8 +35,8 @@ export interface S3KeyPair {
 }
 
 /**
- * Makes an account for S3 clients. `pair`: one that they already use.
- * @throws as newToken; ALREADY_EXISTS: another account has it
+ * Makes an account for S3 clients. `pair`: a key pair that they already use.
+ * @throws as newToken; ALREADY_EXISTS: another account has this access key
  */
 export async function newS3Key(
   client: Client,

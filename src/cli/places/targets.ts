@@ -29,7 +29,7 @@ export async function resolveTarget(client: Client, output: Output, target: Targ
   return target.path;
 }
 
-/** The target as a directory, because several files can only go into one. @throws QdfsError BAD_USAGE: it is none */
+/** The target as a directory, because several files can only go into one. @throws QdfsError BAD_USAGE: not a directory */
 export async function resolveDirectory(client: Client, output: Output, target: Target): Promise<Target> {
   if (target.directory || (await looksLikeDirectory(client, output, target.path))) return { ...target, directory: true };
   throw new QdfsError("BAD_USAGE", `${target.path} is not a directory: for several files, write a / at its end`);

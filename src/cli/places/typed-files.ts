@@ -1,4 +1,4 @@
-/** Files as people name them: with a version behind `@`, and sometimes a directory by mistake. */
+/** Files as people name them: with a version after `@`, and sometimes a directory by mistake. */
 
 import { codeOf, QdfsError } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
@@ -31,7 +31,7 @@ export async function versionThen(client: Client, path: Path, atMs: number, inst
   return (await onFile(client, path, () => client.versionAt(path, atMs), instead)).version;
 }
 
-/** False also if no SuperNode answers: files can be read without one. */
+/** Also false if no SuperNode answers: files can be read without one. */
 async function isKnownDirectory(client: Client, path: Path): Promise<boolean> {
   try {
     return await isDirectory(client, path);
@@ -47,7 +47,7 @@ export interface TypedFile {
   readonly version: number;
 }
 
-/** `PATH@3` is version 3 of PATH. Only if PATH has no such version, it is the file of that very name. */
+/** `PATH@3` is version 3 of PATH. If PATH has no such version, it means the file with that literal name. */
 export async function onVersion<Result>(
   client: Client,
   { path, version }: TypedFile,

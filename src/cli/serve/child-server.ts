@@ -20,7 +20,7 @@ export interface ChildOptions {
   readonly args: readonly string[];
   /** Further arguments of its first start. */
   readonly firstArgs?: readonly string[] | undefined;
-  /** Where it joins: addresses or a token. All users of the machine can read a command line, but not this. */
+  /** Where it joins: addresses or a token. All users of the machine can read a command line, but not this value. */
   readonly supernode?: string | undefined;
   /** Prefix of its command line: a program that runs the server in its place. */
   readonly command?: readonly string[];

@@ -1,6 +1,6 @@
 /**
  * The DataNodes of one server, one for each disk. They are child processes, so a disk that fails ends only its own DataNode.
- * That one is started again after growing pauses, because the disk may come back.
+ * That DataNode is restarted after increasing pauses, because the disk may come back.
  */
 import { type ErrorCode, QdfsError } from "../../base/errors.ts";
 import { formatDuration } from "../../base/units.ts";
@@ -138,7 +138,7 @@ export class DiskServers {
     if (refusals.length === this.#places.length) this.#over.reject(worstOf(refusals));
   }
 
-  /** Starts the DataNode again after a pause. `what` happened to it. */
+  /** Starts the DataNode again after a pause. `what` says what happened to it. */
   #startAgain(place: DiskServer, what: string): void {
     if (this.#stopping) return;
     if (place.servesSinceMs > 0 && performance.now() - place.servesSinceMs >= STEADY_MS) place.pauseMs = PAUSE_MS;

@@ -21,7 +21,7 @@ export class ServedPage {
     return await (await this.#server).answer(request, caller);
   };
 
-  /** To be called before the server drains: it would wait for our own connections. */
+  /** Call this before the server drains, or it would wait for our own connections. */
   async close(): Promise<void> {
     await (await this.#server)?.close();
   }

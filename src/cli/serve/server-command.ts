@@ -67,7 +67,7 @@ export abstract class ServerCommand extends QdfsCommand {
 
   /**
    * Checks the ports before the first start with a data directory. TLS needs a certificate. So before they listen, a SuperNode
-   * makes the keys of a secure cluster, and a DataNode gets an account there. If a port is in use, neither is left behind.
+   * makes the keys of a secure cluster, and a DataNode gets an account there. A port in use must not leave these behind.
    * @throws QdfsError ADDRESS_IN_USE, BAD_USAGE
    */
   protected async requirePorts({ host, port, httpPort }: Listening, dataDir: string): Promise<void> {

@@ -28,7 +28,7 @@ function levelOf({ quiet, verbose }: LogFlags): LogLevel {
   return verbose ? "info" : "warn";
 }
 
-/** `role`: what serves, as in "datanode". @throws QdfsError BAD_USAGE */
+/** `role`: the kind of server, as in "datanode". @throws QdfsError BAD_USAGE */
 export async function serverRuntime(flags: LogFlags, role: string): Promise<Runtime> {
   const format = parseLogFormat(flags.logFormat);
   process.umask(PRIVATE);

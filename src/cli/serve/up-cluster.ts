@@ -25,7 +25,7 @@ function lostSuperNode(dataDir: string, member: string): QdfsError {
   return new QdfsError("DATA_DIR_UNUSABLE", why, { hint });
 }
 
-/** The address of the cluster. For a secure one, the token of its administrator. One that is open again still has the token. */
+/** The cluster's address, or its administrator's token if it is secure. A cluster that is open again still has the token. */
 async function addressOf({ grpc, dataDir: path }: Ready, keyFiles: KeyFiles | undefined): Promise<string> {
   const { readAdminToken } = await import("../../storage/files/server-keys.ts");
   const { keyOf } = await import("../../storage/data-dir.ts");

@@ -8,7 +8,7 @@ import { givenKey, REGION_DEFAULT } from "./s3-access.ts";
 
 const ALL = { prefixes: ["/"], untilMs: 0 } as const;
 
-/** `address`: of the cluster. If it is secure, the token of its administrator. @throws QdfsError as serveS3 */
+/** `address`: the cluster's address, or its administrator's token if it is secure. @throws QdfsError as serveS3 */
 export async function serveUpS3(
   runtime: Runtime,
   address: string,
@@ -22,7 +22,7 @@ export async function serveUpS3(
   const { connect } = await import("../../client/connect.ts");
   const client = await connect({ addresses: [address], runtime });
   try {
-    // Clients can go on with their access key after the next start, because the same seed yields the same one.
+    // Clients can keep using their access key after the next start, because the same seed yields the same one.
     const wanted = { ...ALL, name: "s3-of-up", role: "writer" } as const;
     const { accessKey, secretKey } = await newS3Key(client, wanted, givenKey() ?? drawnPair(admin.seed));
     const { token } = await newToken(client, [address], { ...ALL, name: "gateway-of-up", role: "gateway" });

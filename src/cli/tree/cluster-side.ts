@@ -18,7 +18,7 @@ import { OrderedLookups } from "./ordered-lookups.ts";
 import type { Obstacle, OnFailure, Read, TreeItem, TreeSide } from "./side.ts";
 
 export interface ClusterSideOptions {
-  /** By default, nothing. */
+  /** By default, nothing is ignored. */
   readonly ignored?: Ignored;
   readonly get?: GetOptions;
   readonly put?: PutOptions;
@@ -119,7 +119,7 @@ export class ClusterSide implements TreeSide {
     return version && { ...version, name, kind: kindOf(kind === "directory", version.kind === Kind.LINK), place: path };
   }
 
-  /** The marker of the directory itself, which no listing of it has. */
+  /** The marker of the directory itself, which its own listing does not include. */
   async #top(): Promise<TreeItem | undefined> {
     const marker = markerOf(this.#root);
     if (this.#options.refusesCollisions) await refuseBelowFile(this.#client, marker);

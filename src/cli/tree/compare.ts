@@ -38,7 +38,7 @@ async function checksum(side: TreeSide, item: TreeItem): Promise<string> {
 /** What two files of the same size must have in common to count as the same. */
 export type Sameness = "time" | "content" | "content and mode";
 
-/** What makes `existing` the same as `item`. `touch`: the content is the same, and only the time or the mode is to be set. */
+/** The action that makes `existing` the same as `item`. `touch`: the content matches, so only the time or mode is set. */
 export async function actionFor(
   { source, target }: Sides,
   item: TreeItem,
@@ -118,7 +118,7 @@ export async function* differences(a: TreeSide, b: TreeSide, failed: OnFailure):
   }
 }
 
-/** True also if that cannot be found out, which is reported. */
+/** Also true if the comparison fails; the failure is reported. */
 async function isSame(a: TreeSide, itemA: TreeItem, b: TreeSide, itemB: TreeItem, failed: OnFailure): Promise<boolean> {
   if (itemA.kind === "directory") return true;
   try {
@@ -130,7 +130,7 @@ async function isSame(a: TreeSide, itemA: TreeItem, b: TreeSide, itemB: TreeItem
   }
 }
 
-/** A place in the ordered items of a tree. */
+/** A position in the ordered items of a tree. */
 class Cursor {
   readonly #items: AsyncIterator<TreeItem>;
   item: TreeItem | undefined;
@@ -141,7 +141,7 @@ class Cursor {
     this.#items = items[Symbol.asyncIterator]();
   }
 
-  /** Goes to the next item, and passes over the top of the tree. */
+  /** Goes to the next item, and skips the top of the tree. */
   async next(): Promise<void> {
     const { done, value } = await this.#items.next();
     if (!done && value.name === "") return await this.next();
@@ -150,7 +150,7 @@ class Cursor {
     this.key = this.item === undefined ? "" : keyOf(this.item);
   }
 
-  /** Whether the tree has this directory, for a name in it that would stand here. What is in a directory stands together. */
+  /** Whether the tree has this directory, given a name in it that would sort here. A directory's items are contiguous. */
   has(directory: string): boolean {
     return this.#before.startsWith(directory) || this.key.startsWith(directory);
   }

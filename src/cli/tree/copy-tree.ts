@@ -1,6 +1,6 @@
 /**
- * Makes one tree like another: the work of `put -r`, `get -r` and `sync`. Files that are the same already are skipped, so the
- * same command goes on after an interruption.
+ * Makes one tree like another: the work of `put -r`, `get -r` and `sync`. Files that are already identical are skipped, so the
+ * same command resumes after an interruption.
  */
 
 import { inParallel } from "../../base/parallel.ts";
@@ -26,11 +26,11 @@ const WEIGHT_MAX = 4 * CHUNK_BYTES_DEFAULT;
 export interface CopyTreeOptions {
   /** Default: content. */
   readonly same?: Sameness;
-  /** Copy also files that are the same already. */
+  /** Also copy files that are already identical. */
   readonly always?: boolean;
   /** Delete what the source does not have. */
   readonly delete?: boolean;
-  /** Rename files whose name a local directory has. By default, they are left out. */
+  /** Rename files that have the same name as a local directory. By default, they are left out. */
   readonly renames?: boolean;
   /** Only report what would be done. */
   readonly dryRun?: boolean;

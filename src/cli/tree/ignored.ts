@@ -1,4 +1,4 @@
-/** The choice of what takes part in a sync, by patterns as in .gitignore. */
+/** Selects what takes part in a sync, with patterns as in .gitignore. */
 import ignore from "ignore";
 import { keyOf, type TreeItem } from "./side.ts";
 

@@ -7,7 +7,7 @@ import { formatMany } from "../../base/units.ts";
 import { oneLine } from "../../base/words.ts";
 import { isTemporary } from "../local/replace-file.ts";
 
-/** Further ones are only counted. */
+/** Further names are only counted. */
 const SHOWN_MAX = 3;
 const HARD_LINK = "hard link";
 
@@ -27,7 +27,7 @@ export class Irregular {
     return kind !== undefined;
   }
 
-  /** Counts the file if an earlier one was the same. `inode`: of a file with several names */
+  /** Counts the file if an earlier one was the same. `inode` is given for a file with several names. */
   file(inode: string, name: string): void {
     if (this.#inodes.has(inode)) this.#add(HARD_LINK, name);
     this.#inodes.add(inode);

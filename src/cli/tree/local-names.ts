@@ -1,11 +1,11 @@
-/** In a cluster, files can have names that a local directory cannot hold, or not beside the others. */
+/** In a cluster, files can have names that a local directory cannot hold, either at all or next to the other names. */
 import { QdfsError } from "../../base/errors.ts";
 import { typedName } from "../../base/path.ts";
 import { markerOf } from "../../base/register-name.ts";
 import { isLocalName } from "../local/local-tree.ts";
 import { keyOf, type OnFailure, type TreeItem } from "./side.ts";
 
-/** What a file is called if a directory has its name. All names like this come before what is in the directory. */
+/** The suffix for a file that has the same name as a directory. Such names sort before the directory's contents. */
 const RENAMED = ".file";
 
 /**
@@ -19,7 +19,7 @@ export async function* withLocalNames(
 ): AsyncIterable<TreeItem> {
   const leaveOut = ({ place }: TreeItem, why: string): void =>
     failed(place, new QdfsError("LOCAL_FILE", `left out, because ${why}`, { path: place }));
-  /** Files of which a directory may still come: names like `a-b` are between `a` and `a/b`. */
+  /** Files that a directory of the same name may still follow: names like `a-b` sort between `a` and `a/b`. */
   let held: readonly TreeItem[] = [];
   const taken = new Set<string>();
   const freeName = (name: string): string => (taken.has(name) ? freeName(name + RENAMED) : name);

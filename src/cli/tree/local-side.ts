@@ -19,10 +19,10 @@ import { keyOf, type Obstacle, type OnFailure, type Read, type TreeItem, type Tr
 import { itemAt, type Named, walk, walkNamed } from "./walk.ts";
 
 export interface LocalSideOptions {
-  /** By default, nothing. */
+  /** By default, nothing is ignored. */
   readonly ignored?: Ignored;
   readonly follow?: boolean;
-  /** If given, the tree consists of these, and not of what is in the directory. It can only be read then. */
+  /** If given, the tree consists of these items instead of the directory's contents. It is then read-only. */
   readonly named?: Named;
 }
 

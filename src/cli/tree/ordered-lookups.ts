@@ -18,11 +18,11 @@ export class OrderedLookups {
   readonly #findsCollisions: boolean;
   /** The name that was last asked for. */
   #asked = "";
-  /** The part of the listing in which that name was. */
+  /** The part of the listing that contained that name. */
   #page: readonly ListEntry[] = [];
   #at = 0;
   #isLast = false;
-  /** Files that were passed, and of which a directory of the same name may still come. */
+  /** Files already passed that a directory of the same name may still follow. */
   #passed: readonly Path[] = [];
 
   /** @param findsCollisions whether `collision` is used, which costs some requests */
@@ -72,7 +72,7 @@ export class OrderedLookups {
     return false;
   }
 
-  /** Goes on after the last entry, or shortly before `path`: nobody asks for what is in between. */
+  /** Continues after the last entry, or shortly before `path`: nobody asks for what is in between. */
   async #nextPage(path: Path): Promise<void> {
     const last = this.#page.at(-1)?.path ?? "";
     const near = path.slice(0, -1);

@@ -61,7 +61,7 @@ export interface TreeSide {
   /** What must be deleted before the item can be written. Call it right after `find` for the same item. */
   obstacle(item: TreeItem): Obstacle | undefined;
   read<Result>(item: TreeItem, work: (read: Read) => Promise<Result>): Promise<Result>;
-  /** Creates or replaces the item of this name. Nobody ever sees a part of it. Resolves with what the cluster said. */
+  /** Creates or replaces the item of this name. Nobody ever sees it half written. Resolves with what the cluster said. */
   write(item: TreeItem, read: Read): Promise<object | undefined>;
   /** Gives a file that has the right content the mode and times of the source. */
   touch(existing: TreeItem, facts: FileFacts): Promise<void>;

@@ -17,7 +17,7 @@ import { followed } from "../places/links.ts";
 import { onVersion, type TypedFile, versionThen } from "../places/typed-files.ts";
 import { largeFile, withProgress } from "./large-file.ts";
 
-/** Each has a chunk in memory, because nobody knows yet how large the files are. */
+/** Each file in flight holds a chunk in memory, because the sizes of the files are not known yet. */
 const FILES_AT_A_TIME = 16;
 
 export interface SingleFilesOptions extends GetOptions {
@@ -31,7 +31,7 @@ export class SingleFiles {
   readonly #client: Client;
   readonly #output: Output;
   readonly #options: SingleFilesOptions;
-  /** The local files that have been begun. */
+  /** The local files whose transfer has begun. */
   readonly #begun = new Set<string>();
 
   constructor(client: Client, output: Output, options: SingleFilesOptions) {

@@ -11,7 +11,7 @@ import type { Irregular } from "./irregular.ts";
 import { keyOf, type OnFailure, type TreeItem } from "./side.ts";
 
 export interface WalkOptions {
-  /** Symbolic links are what they point to. */
+  /** Follow symbolic links. */
   readonly follow: boolean;
   readonly ignored: Ignored;
   readonly irregular: Irregular;

@@ -21,7 +21,7 @@ interface Server {
   readonly connection: ControlConnection;
 }
 
-/** The SuperNode is the first. @throws QdfsError WRONG_STATE: the cluster is open */
+/** The SuperNode comes first. @throws QdfsError WRONG_STATE: the cluster is open */
 function serversOf(holder: MapHolder): readonly Server[] {
   const { supernodes, nodes } = holder.map;
   if (isOpen(holder.map)) throw openCluster();
@@ -32,7 +32,7 @@ function serversOf(holder: MapHolder): readonly Server[] {
 }
 
 interface Page {
-  /** Whole ones. */
+  /** Complete lines only. */
   readonly lines: readonly string[];
   readonly written: Seal | null;
 }
@@ -63,7 +63,7 @@ async function* entriesOf(server: Server, sinceMs: number, onMissing: OnMissing)
     for (const line of lines) {
       for (const entry of entriesIn(line, server.name)) if (entry.time >= since) batch.push(entry);
       if (!isSeal(line)) continue;
-      yield* sorted(batch); // the server gathers some until the end of the batch
+      yield* sorted(batch); // the server holds some entries back until the end of the batch
       batch = [];
     }
   }
@@ -76,7 +76,7 @@ function sorted(entries: readonly AuditEntry[]): readonly AuditEntry[] {
 }
 
 /**
- * What all servers have noted since `sinceMs` (Unix epoch), the oldest first.
+ * The entries that all servers have logged since `sinceMs` (Unix epoch), the oldest first.
  * @throws QdfsError WRONG_STATE: the cluster is open; ACCESS_DENIED
  */
 export async function* auditEntries(holder: MapHolder, sinceMs: number, onMissing: OnMissing): AsyncGenerator<AuditEntry> {

@@ -76,7 +76,7 @@ export async function clocks(ports: ReadPorts): Promise<Clocks> {
 }
 
 async function files(ports: ExaminePorts, filesMax: number, live: ReadonlySet<NodeNumber>): Promise<FileFacts | undefined> {
-  // One more than we compare, to learn whether these are all.
+  // One more than we compare, to learn whether there are more.
   const listing = new Listing(ports.superNodes, "/", ListKind.FILES, { recursive: true, limit: filesMax + 1 });
   return await ifKnown(fileHealth(ports, listing, filesMax, live));
 }

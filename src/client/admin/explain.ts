@@ -31,7 +31,7 @@ export interface ExplainedReplica {
   readonly holds: ReplicaStat;
   /** For a get: what it answered, or why it did not. */
   readonly answer?: string;
-  /** For a get: when its answer was there. Undefined if it was not asked. */
+  /** For a get: when its answer arrived. Undefined if it was not asked. */
   readonly answeredMs?: number;
 }
 
@@ -198,7 +198,7 @@ function eventualStep(replicas: readonly ExplainedReplica[]): string {
   const reachable = replicas.filter(({ holds }) => holds.state !== "unreachable");
   const ages = reachable.flatMap(({ holds }) => holds.ageMs ?? []);
   const first = "An eventual read would ask one of them only.";
-  if (ages.length === 0 || ages.length < reachable.length) return `${first} Nobody can say now how old its answer would be.`;
+  if (ages.length === 0 || ages.length < reachable.length) return `${first} The age of its answer is unknown at the moment.`;
   return `${first} Its answer would be at most ${formatDuration(Math.max(...ages))} old now.`;
 }
 

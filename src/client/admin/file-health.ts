@@ -32,7 +32,7 @@ export async function fileHealth(
 ): Promise<FileFacts> {
   const suspects: Path[] = [];
   const sameNames: Path[] = [];
-  /** Files of which a directory may still come: names like `a-b` are between `a` and `a/b`. */
+  /** Files that a directory of the same name may still follow: names like `a-b` sort between `a` and `a/b`. */
   let open: readonly Path[] = [];
   /** Markers of directories are checked, too, but do not count as files. */
   let [names, checked] = [0, 0];

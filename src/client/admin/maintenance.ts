@@ -27,7 +27,7 @@ export async function scrubNode({ holder }: ReadPorts, node: NodeNumber, start: 
   return { node: nodeName(node), ...report };
 }
 
-/** Has one node compare and repair its copies of these files. The result has any failure but ACCESS_DENIED, which is thrown. */
+/** Has one node compare and repair its copies of these files. Throws ACCESS_DENIED; other failures are in the result. */
 export async function repairAt(ports: ReadPorts, node: NodeNumber, paths: readonly Path[]): Promise<NodeRepair> {
   const { holder } = ports;
   const server = holder.server(nodeOf(holder.map, node).grpc);

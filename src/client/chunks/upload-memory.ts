@@ -27,7 +27,7 @@ export class UploadMemory {
     return this.#bytes.take(sizeBytes) ? this.#buffers.take(sizeBytes) : undefined;
   }
 
-  /** Waits for its turn. Copies that are late and not needed for W give way. Rejects as soon as `failed` does. */
+  /** Waits for its turn. Late copies that are not needed for W are aborted. Rejects as soon as `failed` does. */
   async wait(sizeBytes: number, failed: Promise<never>): Promise<Uint8Array> {
     const turn = this.#bytes.wait(sizeBytes);
     let cancel = () => {};

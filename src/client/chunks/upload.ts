@@ -44,7 +44,7 @@ export interface UploadRequest {
 export interface StoredBefore {
   /** The current version of the file. Chunks with the same bytes at the same place are shared. */
   readonly current?: Version | undefined;
-  /** An upload that this one goes on with. Its register owns the chunks until the file does. */
+  /** The unfinished upload that this upload resumes. Its register owns the chunks until the file does. */
   readonly unfinished?: { readonly register: Path; readonly upload: string; readonly isOld: boolean } | undefined;
 }
 

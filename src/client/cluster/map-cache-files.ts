@@ -13,7 +13,7 @@ const SUFFIX = ".map.json";
 const FORMAT = 1;
 
 interface Kept {
-  /** Through which the cluster was reached. */
+  /** The addresses through which the cluster was reached. */
   readonly addresses: readonly string[];
   readonly map: ClusterMap;
 }
@@ -76,7 +76,7 @@ function serversOf({ supernodes, nodes }: ClusterMap): readonly string[] {
   return [...supernodes, ...nodes.map(({ grpc }) => grpc)];
 }
 
-/** `wanted`: only if the cluster has one of these addresses. The maps of other clusters are not decoded, which takes long. */
+/** `wanted`: only if the cluster has one of these addresses. The maps of other clusters are skipped, because decoding is slow. */
 async function load(file: string, wanted?: ReadonlySet<string>): Promise<Kept | undefined> {
   try {
     const parsed: unknown = JSON.parse(await readFile(file, "utf8"));

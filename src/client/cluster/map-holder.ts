@@ -110,7 +110,7 @@ export class MapHolder {
     return this.#refreshing;
   }
 
-  /** Like `refresh`, but one that is under way does not count: its answers may be older than what the caller has seen. */
+  /** Like `refresh`, but a refresh in progress does not count: its answers may be older than what the caller has seen. */
   refreshAnew(): Promise<boolean> {
     return this.#refreshing?.then(() => this.refresh()) ?? this.refresh();
   }
@@ -126,7 +126,7 @@ export class MapHolder {
   }
 
   /**
-   * Says at once what every replica would answer. A gateway cannot know that: it has the rights of the owners of all S3 keys.
+   * Refuses early what every replica would refuse. A gateway skips this: it has the rights of the owners of all S3 keys.
    * @throws QdfsError ACCESS_DENIED
    */
   #checkAccess(path: Path): void {

@@ -16,7 +16,7 @@ export async function change(
 ): Promise<ChangeResult> {
   const { clock } = ports.runtime;
   const startedMs = clock.monotonicMs();
-  if (always) await requireLevel(ports, VERSIONS_LEVEL, "a deletion without a file can be recorded");
+  if (always) await requireLevel(ports, VERSIONS_LEVEL, "the deletion of a missing file can be recorded");
   const writtenAtMs = clock.wallMs();
   const mutation: Mutation = {
     path,

@@ -47,7 +47,7 @@ export class Listing implements AsyncIterable<ListEntry> {
       this.incomplete ||= page.incomplete;
       this.ageMs = Math.max(this.ageMs, page.ageMs);
       this.prefixIsFile ||= page.prefixIsFile;
-      // A deletion is a version, too. It follows the last one that can be restored, to which the other facts belong.
+      // A deletion is a version, too. It follows the last restorable version, which the other fields describe.
       const isTrash = this.#kind === ListKind.TRASH;
       // In an async generator, this takes two thirds of the time of `yield*`.
       for (const entry of page.entries) yield isTrash ? { ...entry, version: entry.version - 1 } : entry;

@@ -38,7 +38,7 @@ import type { Router } from "../cluster/router.ts";
 import { Attempts } from "./attempts.ts";
 import { alreadyExists, versionDiffers } from "./preconditions.ts";
 
-/** A coordinator that is asked at the last moment needs its own time before it gives up. */
+/** A coordinator that is asked at the last moment still needs time to reach its own time limit. */
 const GIVE_UP_MS = UNAVAILABLE_PATIENCE_MS + 2 * QUORUM_PATIENCE_MS;
 
 export interface Mutation {

@@ -1,6 +1,6 @@
 /**
  * Files as they were at a time. The time of a version is stamped by its coordinator, and is never earlier than that of the
- * version before (register/head.ts). So the newest version that is not younger than the asked time was the current one then.
+ * version before (register/head.ts). So the newest version that is not later than the requested time was current then.
  */
 import { QdfsError } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
@@ -35,7 +35,7 @@ export async function* pastFiles(ports: ReadPorts, live: Listing, trash: Listing
   for await (const known of merged(live, trash)) {
     batch.push(known);
     if (batch.length < FILES_IN_FLIGHT) continue;
-    const next = lookUp(); // while the caller is busy with the files before
+    const next = lookUp(); // while the caller is busy with the previous files
     next.catch(() => {}); // thrown when its turn comes
     yield* await before;
     before = next;

@@ -45,7 +45,7 @@ export async function restore(
   const isContent = ({ tombstone }: Version) => !tombstone;
   const last = head.history.find(isContent) ?? (await versionsOf(ports, path, options)).find(isContent);
   if (last === undefined) throw new QdfsError("NOT_FOUND", `no version of ${path} is kept`, { path });
-  // If somebody else has brought it back or written it meanwhile, that stays.
+  // If somebody else has restored or written the file meanwhile, their version stays.
   const ifVersion = { version: head.current.version, random: head.current.operation.random };
   return { ...(await restoreKept(ports, path, last.version, { ...options, ifVersion })), restored: last.version };
 }

@@ -1,5 +1,5 @@
 /**
- * An upload that a later put can go on with, also after its process was killed. It is a register of its own, which owns the
+ * An upload that a later put can resume, even after its process was killed. It is a register of its own, which owns the
  * chunks until the file does (P21). Its content is the id under which its chunks are stored.
  */
 import { checksumOf, sha256 } from "../../base/checksum.ts";

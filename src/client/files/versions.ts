@@ -13,7 +13,7 @@ import { requireLevel } from "./format.ts";
 import { type MutatePorts, mutate } from "./mutate.ts";
 import { type ReadPorts, readStrong } from "./read.ts";
 
-/** No file has so many. Their numbers alone would take 128 MiB. */
+/** No file has this many archived versions. Their numbers alone would take 128 MiB. */
 const ARCHIVED_MAX = 2 ** 24;
 
 /** The kept versions, newest first, tombstones included. @throws QdfsError NOT_FOUND, QUORUM_UNAVAILABLE */

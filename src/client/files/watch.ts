@@ -22,7 +22,7 @@ interface WatchPorts extends ReadPorts {
 
 /**
  * The position of a file's newest version is the place after the file in the log. Its earlier versions, which come first, still
- * have the position before it. So whoever goes on from a stored position may see some versions again, but misses none.
+ * have the position before it. So a watcher that resumes from a stored position may see some versions again, but misses none.
  */
 export async function* watch(ports: WatchPorts, prefix: Path, options: WatchOptions): AsyncGenerator<WatchEvent, undefined> {
   const { clock } = ports.runtime;
@@ -84,7 +84,7 @@ function lost(path: Path, first: number, last: number, position: string): WatchE
   return { kind: "gap", gap: `${which} not kept any more`, position };
 }
 
-/** Tries until it succeeds: servers may be down for long. Undefined: the caller does not want to go on. */
+/** Tries until it succeeds: servers may be down for a long time. Undefined: the caller does not want to go on. */
 async function patiently<T>(
   ports: WatchPorts,
   { signal, onTrouble }: WatchOptions,

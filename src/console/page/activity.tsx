@@ -87,7 +87,7 @@ function foundWords(found: number, repaired: number): string {
   return found === 0 ? "nothing bad found" : `${badCopies(found)} found, ${formatCount(repaired)} repaired`;
 }
 
-/** When the DataNodes last read all of their disks. Those without a finding share a line. */
+/** When the DataNodes last read all of their disks. Nodes without a finding share a line. */
 function Verified({ scrubs }: { readonly scrubs: readonly Scrub[] }) {
   const done = scrubs.filter(({ finishedAtMs }) => finishedAtMs > 0);
   if (done.length === 0) return null;

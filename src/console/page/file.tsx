@@ -162,7 +162,7 @@ function Preview({ path, version: { version, sizeBytes } }: { readonly path: str
   );
 }
 
-/** Undefined: this is not a text. The last character may be cut off. */
+/** Undefined: this is not text. The last character may be cut off. */
 function textIn(bytes: ArrayBuffer): string | undefined {
   const text = new TextDecoder().decode(bytes, { stream: true });
   return /[\0\ufffd]/.test(text) ? undefined : text;

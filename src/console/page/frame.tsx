@@ -1,4 +1,4 @@
-/** What surrounds every view: the way to the others, and the state of the cluster in a few words. */
+/** What surrounds every view: links to the other views, and the state of the cluster in a few words. */
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { Status } from "../model.ts";

@@ -1,4 +1,4 @@
-/** The page begins here. An address such as `#/nodes/dn-3` has the view, and what it is about. */
+/** The page begins here. An address such as `#/nodes/dn-3` names the view and its subject. */
 import { render } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import type { Status } from "../model.ts";
@@ -57,7 +57,7 @@ function View({ status, view, about }: { readonly status: Status; readonly view:
   return <Overview status={status} />;
 }
 
-/** The parts of the address behind `#/`. */
+/** The parts of the address after `#/`. */
 function usePlace(): readonly string[] {
   const parts = (): readonly string[] => location.hash.slice(2).split("/").map(decodeURIComponent);
   const [place, go] = useState(parts);

@@ -7,7 +7,7 @@ import { ask, useAnswer } from "./server.ts";
 
 const AGAIN_MS = 5_000;
 
-/** As most of the others see it, or with `node` how quickly that one answers each of the others. */
+/** Each node's response times as most of its peers see them. With `node`: how quickly that node answers each peer. */
 function useResponseTimes(node = ""): readonly ResponseTimes[] {
   return useAnswer(node, () => ask<readonly ResponseTimes[]>("response-times", { node }), AGAIN_MS).answer ?? [];
 }
@@ -61,7 +61,7 @@ export function Nodes({ status: { nodes, addition } }: { readonly status: Status
       </div>
       <section>
         <h2>Add a node</h2>
-        <p class="soft">A new node gets its share of the files at once, while everything goes on.</p>
+        <p class="soft">A new node gets its share of the files at once, while the cluster keeps serving.</p>
         {addition.remark !== "" && <p class="soft">{addition.remark}:</p>}
         <Command>{addition.command}</Command>
       </section>
@@ -95,7 +95,7 @@ export function OneNode({ status, id }: { readonly status: Status; readonly id: 
         <div>
           <dt>If it died now</dt>
           <dd>
-            {ifItDied ?? "it is away already"}
+            {ifItDied ?? "it is already down"}
             <small>on top of what is down already</small>
           </dd>
         </div>

@@ -4,7 +4,7 @@ import { Command, Copies, Disk, Mark, State } from "./parts.tsx";
 import { Plots } from "./plots.tsx";
 import { when } from "./words.ts";
 
-/** If there are more, only those with a problem are shown. The table of nodes has them all. */
+/** If there are more nodes, only those with a problem are shown. The table of nodes has them all. */
 const NODES_MAX = 12;
 
 export function Overview({ status }: { readonly status: Status }) {

@@ -4,7 +4,7 @@ import { useRef, useState } from "preact/hooks";
 import { formatSize } from "../../base/units.ts";
 import type { Copy, FileCopies, Severity } from "../model.ts";
 
-/** Each has its own shape, so nobody needs the colour. */
+/** Each severity has its own shape, so nobody needs the colour. */
 const SHAPES: Readonly<Record<Severity, string>> = {
   note: "M6 1.5a4.5 4.5 0 1 0 0 9 4.5 4.5 0 0 0 0-9Z",
   warning: "M6 .8 11.6 10.8H.4Z",
@@ -66,7 +66,7 @@ export function Gauge({ done, isFull = false }: { readonly done: number; readonl
   );
 }
 
-/** From here on, a disk is marked. The doctor reports it a little later. */
+/** A disk is marked once it is this full. The doctor reports it a little later. */
 const NEARLY_FULL = 0.85;
 
 export function Disk({ usedBytes, capacityBytes }: { readonly usedBytes: number | null; readonly capacityBytes: number | null }) {
@@ -92,7 +92,7 @@ const INSIDE: Readonly<Record<Copy["state"], string>> = {
   unreachable: "M1 1L10 10",
 };
 
-/** A square for each copy: filled, half (an older version), empty or crossed (away). The line is under as many as are needed. */
+/** A square for each copy: filled, half (an older version), empty or crossed (away). The needed number is underlined. */
 export function Copies({ copies, need }: { readonly copies: readonly Copy[]; readonly need: number }) {
   const words = copies.map((copy) => `${copy.node} ${copy.words}`).join("; ");
   const widthOf = (count: number): number => count * (SQUARE + GAP) - GAP;
@@ -110,7 +110,7 @@ export function Copies({ copies, need }: { readonly copies: readonly Copy[]; rea
   );
 }
 
-/** Those of the file, or of its content if that has fewer. */
+/** The copies of the file, or of its content if that has fewer. */
 export function worstCopies({ copies, chunkCopies }: FileCopies): readonly Copy[] {
   if (chunkCopies === null || chunkCopies >= copies.filter(({ state }) => state === "current").length) return copies;
   return copies.map((_, index): Copy => {

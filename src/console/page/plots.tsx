@@ -12,15 +12,15 @@ const SPAN_MS = 15 * 60_000;
 const AGAIN_MS = 5_000;
 /** The frame of each plot. Its width depends on the window. */
 const FRAME = { height: 110, left: 44, right: 18, top: 6, bottom: 22, rows: 3 } as const;
-/** Pixels that a time needs below a plot. */
+/** The width of a time label below a plot, in pixels. */
 const TIME_WIDTH = 76;
 
 interface Quantity {
   readonly title: string;
   readonly unit: string;
-  /** Instead of a value, if there is none. */
+  /** Shown if there is no value. */
   readonly none?: string;
-  /** Null: there was none in this step, so there is a gap. */
+  /** Null: there was no value in this step, so there is a gap. */
   readonly valueIn: (series: Series, step: number, stepMs: number) => number | null;
 }
 

@@ -91,7 +91,7 @@ function writeMs(times: QuorumTimes | undefined, { w, r }: Quorum): number | nul
   return times?.writeMs[r - 1]?.[w - 1] ?? null;
 }
 
-/** When so many copies have answered: on average over all files, because each has its own nodes. */
+/** When each number of copies has answered, averaged over all files, because each has its own nodes. */
 function Races({ quorum, times }: { readonly quorum: Quorum; readonly times: QuorumTimes }) {
   const { n, w, r } = quorum;
   const counts = Array.from({ length: n }, (_, index) => index + 1);
@@ -169,7 +169,7 @@ function Overlap({ quorum: { n, w, r } }: { readonly quorum: Quorum }) {
 interface ConsequencesProps {
   readonly now: Quorum;
   readonly chosen: Quorum;
-  /** With as many copies as now, and as many as chosen. */
+  /** The times with the current number of copies, and with the chosen number. */
   readonly timesNow: QuorumTimes | undefined;
   readonly times: QuorumTimes | undefined;
   readonly storedBytes: number | undefined;
@@ -220,7 +220,7 @@ function Plan({ quorum: { n, w, r } }: { readonly quorum: Quorum }) {
       {answer !== undefined && (
         <p class="soft">
           {formatMany(answer.partitions, "partition")} would change, with {formatFiles(answer.files)} to look through and about{" "}
-          {formatSize(answer.sizeBytes)} to copy. That takes at least {formatDuration(answer.aboutMs)}; everything goes on
+          {formatSize(answer.sizeBytes)} to copy. That takes at least {formatDuration(answer.aboutMs)}; the cluster keeps serving
           meanwhile.
         </p>
       )}

@@ -1,4 +1,4 @@
-/** Who answered when, and a line where enough had. */
+/** Who answered when, with a line at the moment when enough had answered. */
 
 export interface Runner {
   readonly name: string;

@@ -94,7 +94,7 @@ interface ChooserProps {
   readonly onChoose: (files: readonly File[]) => void;
 }
 
-/** A button that lets people choose files of their machine. */
+/** A button that lets people choose files from their machine. */
 export function Chooser({ label, kind, isMultiple = false, onChoose }: ChooserProps) {
   const input = useRef<HTMLInputElement>(null);
   return (

@@ -113,7 +113,7 @@ export class BadCopies {
     return this.#lacking.get(chunk) ?? [];
   }
 
-  /** With the rows in the index. */
+  /** The rows of the owners that lack the chunk, plus the rows in the index. */
   #allRows(chunk: ChunkId): readonly ChunkRow[] {
     return [...this.#rowsLacking(chunk), ...this.#parts.store.rowsOfChunk(chunk)];
   }

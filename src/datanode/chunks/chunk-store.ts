@@ -208,8 +208,8 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
   }
 
   /**
-   * The row to add, if there is one of another owner. With a checksum, it must have the same. Otherwise a client could get the
-   * bytes of others, or give them its own, by storing something under the name of their chunk where that is missing.
+   * The row to add, if another owner has a row. If a checksum is given, that row must match it. Otherwise a client could get the
+   * bytes of others, or give them its own, by storing something under the name of their chunk on a node that lacks it.
    *
    * This is decided in the turn that writes it. Otherwise the last row could be dropped, and the bytes with it, while the new one
    * is on its way (P21).

@@ -44,7 +44,7 @@ export class Archive {
 
   /**
    * Writes the registers of versions that leave the head, whatever is there: a leftover may be older than the last amendment.
-   * `counter`: of the ballot at which the head was read. False: the head must be read again. @throws as Coordinator.mutate
+   * `counter` is that of the ballot at which the head was read. False: the head must be read again. @throws as Coordinator.mutate
    */
   async store(path: Path, versions: readonly Version[], counter: number): Promise<boolean> {
     const done = await Promise.all(versions.map((version) => this.#store(path, version, counter)));
@@ -96,8 +96,8 @@ export class Archive {
   }
 
   /**
-   * Deletes the register of a version that is about to be discarded. `stored`: what it holds. `counter`, false: as in `store`.
-   * `isLeftover`: the head still holds the version, so a lock in the register does not count.
+   * Deletes the register of a version that is about to be discarded. `stored`: what it holds. For `counter` and the result, see
+   * `store`. `isLeftover`: the head still holds the version, so a lock in the register does not count.
    */
   async remove(
     path: Path,

@@ -18,7 +18,7 @@ export class Attempt {
   #unavailableSinceMs: number | undefined;
   #tries = 0;
   #mayHaveChanged = false;
-  /** The same before the last `mayChange`. */
+  /** The value of `mayHaveChanged` before the last `mayChange`. */
   #mayHaveChangedBefore = false;
 
   constructor(runtime: Runtime, path: Path, budgetMs: number, trace?: string) {
@@ -39,7 +39,7 @@ export class Attempt {
     this.#mayHaveChanged = true;
   }
 
-  /** Takes the last `mayChange` back: no replica took the accept, and none can any more. */
+  /** Undoes the last `mayChange`: no replica took the accept, and none can any more. */
   changedNothing(): void {
     this.#mayHaveChanged = this.#mayHaveChangedBefore;
   }

@@ -1,7 +1,7 @@
 /**
- * What DataNodes need of a bucket's settings: when it had versioning (cluster/versioning.ts), and its lifecycle rules. A
- * coordinator reads them before a head drops a version, and then remembers them for a moment. Whoever changes the settings waits
- * that long before the answer.
+ * What DataNodes need from a bucket's settings: when it had versioning (cluster/versioning.ts), and its lifecycle rules. A
+ * coordinator reads them before a head drops a version, and then caches them briefly. Whoever changes the settings waits that
+ * long before answering.
  */
 import { NO_BYTES } from "../../base/bytes.ts";
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
@@ -104,7 +104,7 @@ export class BucketSettings {
   }
 }
 
-/** The top directory of a file. Undefined: it is in none. */
+/** The top directory of a file. Undefined if the file is not in a directory. */
 export function bucketOf(path: Path): Path | undefined {
   const end = path.startsWith("/") ? path.indexOf("/", 1) : -1;
   return end > 1 ? path.slice(0, end) : undefined;

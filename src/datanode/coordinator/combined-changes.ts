@@ -31,7 +31,7 @@ interface Companion {
 export class CombinedChanges {
   readonly #attempt: Attempt;
   readonly #companions: readonly Companion[];
-  /** What the last change makes of the file. */
+  /** The head that results from the last change. */
   readonly head: Head;
   /** The same head as it is proposed. It says how many changes joined the first. */
   readonly proposedHead: Head;
@@ -49,7 +49,7 @@ export class CombinedChanges {
     return this.#companions.length;
   }
 
-  /** The inline bytes to propose, newest first. `own`: those of the first change; null: none. */
+  /** The inline bytes to propose, newest first. `own`: the bytes of the first change, or null if it has none. */
   contents(own: Uint8Array | null): Uint8Array[] {
     const sent = this.#companions.filter(({ decision }) => isInline(decision.version)).map(({ change }) => change.sentContent);
     return (own === null ? sent : [own, ...sent]).reverse();

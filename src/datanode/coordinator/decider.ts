@@ -66,8 +66,8 @@ export class Decider {
 
   /**
    * Looks up what `atOnce` lacks. Archives the versions for which the new head has no room. If an archived version is discarded,
-   * its register is deleted here. `changes` is called before that, because from then on something was done. `counter` is that of
-   * the ballot at which `base` was read. "retry": another coordinator has changed the archive since.
+   * its register is deleted here. `changes` is called before that, because from then on the operation has had an effect.
+   * `counter` is that of the ballot at which `base` was read. "retry": another coordinator has changed the archive since.
    */
   async withLookUp(base: Head, counter: number, changes: () => void): Promise<Decision | "retry"> {
     const { archive, buckets, maps } = this.#parts;

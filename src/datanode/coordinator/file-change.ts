@@ -62,7 +62,7 @@ export class FileChange implements WaitingChange {
 
   /**
    * Runs until the operation is chosen, refused or found in the list of recent operations. Calls `answer` then, or earlier or
-   * later depending on `ack`. `promised`: what the change before this one has left (P7).
+   * later depending on `ack`. `promised`: the promise that the previous change left behind (P7).
    */
   async run(promised: NextPromise | undefined): Promise<void> {
     const { maps, queues, rounds } = this.#parts;
@@ -136,7 +136,7 @@ export class FileChange implements WaitingChange {
     const change = this.#changeUnasked(own.head);
     if (change === undefined) return "retry";
     const { maps, peers, queues, runtime } = this.#parts;
-    // With more to do, our replica writes many accepts at a time, and should begin soon.
+    // Under load, our replica writes many accepts at a time, and should begin soon.
     const waitMs = queues.size === 1 && peers.areQuick(replicasOf(at.configuration)) ? OWN_WAIT_MS : 0;
     const { ballot: base, head } = own;
     const folding = { self: maps.self, base, forgotten: head.forgotten, waitMs, timers: runtime.timers };

@@ -1,6 +1,6 @@
 /**
  * One queue per file at the coordinator. Writers of one file wait here instead of competing with ballots. Each file runs one task
- * at a time, in order of arrival. The queues are bounded, each and in total.
+ * at a time, in order of arrival. The queues are bounded, individually and in total.
  */
 import { QdfsError } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
@@ -8,7 +8,7 @@ import { COORDINATOR_OPERATIONS_MAX, FILE_QUEUE_MAX } from "../../limits.ts";
 
 interface Task<Change> {
   readonly start: () => Promise<void>;
-  /** What the task will do, for the one that runs before it. Undefined: that does not concern it. */
+  /** What the task will do, for the task that runs before it. Undefined if that task need not know. */
   readonly change: Change | undefined;
 }
 

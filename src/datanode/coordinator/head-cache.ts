@@ -24,7 +24,7 @@ export class HeadCache {
     return entry !== undefined && sameBallot(entry.ballot, ballot) ? entry.head : undefined;
   }
 
-  /** `sizeBytes`: of the encoded head. */
+  /** `sizeBytes` is the size of the encoded head. */
   set(path: Path, ballot: Ballot, head: Head, sizeBytes: number): void {
     this.#drop(path);
     this.#entries.set(path, { ballot, head, sizeBytes });

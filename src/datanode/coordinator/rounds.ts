@@ -61,7 +61,7 @@ export class Rounds {
   readonly #peers: Peers;
   readonly #contents: ContentSource;
   readonly heads = new HeadCache();
-  /** Phases 2 by their end. refused: another coordinator was at work on the file. */
+  /** Counts the runs of phase 2 by outcome. refused: another coordinator was working on the file. */
   readonly proposals: Record<Proposed["kind"], number> = { chosen: 0, refused: 0, undecided: 0, failed: 0 };
 
   constructor({ runtime, maps, counter, replica, peers, contents }: RoundsParts) {
@@ -167,7 +167,7 @@ export class Rounds {
     return proposed;
   }
 
-  /** Waits before the next try, or throws the error if it cannot pass. */
+  /** Waits before the next try, or throws the error if it is not temporary. */
   async failed(attempt: Attempt, proposed: Exclude<Proposed, { kind: "chosen" }>): Promise<"retry"> {
     if (proposed.kind === "refused") {
       attempt.available();

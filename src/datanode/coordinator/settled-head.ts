@@ -44,7 +44,7 @@ export async function settledHead(
   throw failure;
 }
 
-/** The head that a replica holds, the quickest first. It may be old. Undefined if none answers. */
+/** The head that any replica holds; the quickest is asked first. The head may be old. Undefined if no replica answers. */
 export async function anyHead({ maps, peers }: Omit<Settlers, "coordinator">, path: Path): Promise<Head | undefined> {
   const configuration = configurationOf(maps.map, partitionOf(maps.map, path));
   for (const node of peers.inOrder(replicasOf(configuration))) {

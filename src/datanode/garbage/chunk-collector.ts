@@ -110,7 +110,7 @@ export class ChunkCollector {
     return { chunks, sizeBytes };
   }
 
-  /** Goes through the chunk index once. The rows of one upload are next to each other in it, those of its owners mixed. */
+  /** Goes through the chunk index once. The rows of one upload are adjacent, with their owners interleaved. */
   async #round(): Promise<void> {
     const { store, replica } = this.#parts;
     this.#met.clear();

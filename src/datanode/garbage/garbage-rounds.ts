@@ -1,4 +1,4 @@
-/** Repeats a search for garbage until it is stopped. The less time garbage is left alone, the more often it is looked for. */
+/** Repeats a search for garbage until it is stopped. The shorter garbage is kept, the more often the search runs. */
 import { GARBAGE_LOOK_MS_MAX, GARBAGE_LOOK_MS_MIN } from "../../limits.ts";
 import type { Cancel, Runtime } from "../../ports.ts";
 

@@ -57,7 +57,7 @@ export class LifecycleCollector {
     }
   }
 
-  /** Goes through the next names that begin with `from`. Returns where to go on. Undefined: there are no more. */
+  /** Goes through the next names that begin with `from`. Returns where to continue. Undefined: there are no more. */
   async #page(from: string, after: Path): Promise<Path | undefined> {
     const { coordinator, replica, store } = this.#parts;
     const all = await replica.lookThrough(() => store.pathsAfter(after, SCAN_PAGE_MAX));
@@ -114,13 +114,13 @@ export class LifecycleCollector {
     await this.#discardOld(path, key, head, rule);
   }
 
-  /** Old versions are replaced in their order. So the search ends at the first one that is too young. */
+  /** Old versions were superseded in order. So the search ends at the first one that is too young. */
   async #discardOld(path: Path, key: string, head: Head, rule: LifecycleRule): Promise<void> {
     const { coordinator, runtime } = this.#parts;
     if (rule.discardAfterMs === undefined) return;
     const nowMs = runtime.clock.wallMs();
     const count = head.history.length + archivedCount(head);
-    /** The old version at this place, the newest first. */
+    /** The old version at this index, counting from the newest. */
     const at = async (index: number): Promise<Version | undefined> =>
       index < 0
         ? head.current

@@ -189,7 +189,7 @@ export class TombstoneCollector {
     const configuration = maps.configurationOf(path);
     const head = headCodec.decode(accepted.head);
     if (levelOf(maps.map) >= VERSIONS_LEVEL && (await coordinator.keeps(path, head))) {
-      this.#watched.delete(path); // when its last version is discarded, that is in the log
+      this.#watched.delete(path); // the log will show when its last version is discarded
       return undefined;
     }
     if (head.history.length > 0) {

@@ -71,7 +71,7 @@ export class Alarms {
     this.set("disk-full", full ? `the disk is full: ${RESERVE_WORDS}` : "");
   }
 
-  /** For kinds that are about the node itself. Empty words clear the alarm. */
+  /** For kinds that are about the node itself. An empty text clears the alarm. */
   set(kind: AlarmKind, words: string): void {
     if (words === "") this.clear(kind, "");
     else this.raise(kind, "", words);

@@ -1,5 +1,5 @@
 /**
- * Logs operations that have failed, and those that took long. The lines contain the id that is also in the client's error. So an
+ * Logs operations that have failed, and those that were slow. The lines contain the id that is also in the client's error. So an
  * operator can follow one operation through the logs of all servers.
  */
 import { isFault } from "../../base/errors.ts";
@@ -21,7 +21,7 @@ export class OperationLog {
     this.#runtime = runtime;
   }
 
-  /** `what` was done, as in "put". */
+  /** `what` names the operation, for example "put". */
   ended(
     what: string,
     { mutate, read, settle, trace }: RequestBody,

@@ -15,7 +15,7 @@ const KINDS = ["read", "accept", "mutate", "prepare", "settle", "fetch", "confir
 
 type Operation = "read" | "settle" | ChangeKind;
 
-/** Undefined: it is only a step of one. Of the R requests of a read, one asks for more than the ballot. */
+/** Undefined if the request is only a step of an operation. Of the R requests of a read, one asks for more than the ballot. */
 function operationIn({ read, mutate, settle }: RequestBody): Operation | undefined {
   if (read) return read.want === Want.BALLOT ? undefined : "read";
   if (mutate) return changeIn(mutate);
@@ -74,7 +74,7 @@ export class OperationMeter {
     return histogram;
   }
 
-  /** The counts of all reads, or of all changes, that were done. For heartbeats. */
+  /** The histogram counts of all successful reads, or of all successful changes. Heartbeats carry them. */
   timesOf(what: "reads" | "writes"): readonly number[] {
     const counts = new Float64Array(BUCKETS);
     for (const [operation, outcomes] of this.#times) {

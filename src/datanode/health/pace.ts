@@ -6,7 +6,7 @@ export class Pace {
   readonly #clock: Clock;
   readonly #timers: Timers;
   readonly #perSec: number;
-  /** When the work done so far is within the rate. */
+  /** The time from which the work done so far is within the rate. */
   #paidMs = 0;
 
   constructor(clock: Clock, timers: Timers, perSec: number) {

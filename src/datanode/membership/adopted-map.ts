@@ -3,7 +3,7 @@
  * configuration are refused (P5).
  *
  * Which maps may be adopted:
- * * In a secure cluster, only maps that the SuperNode has signed. So another DataNode can hand on a map, but not invent one.
+ * * In a secure cluster, only maps that the SuperNode has signed. So another DataNode can pass on a map, but not invent one.
  * * Only newer maps.
  * * No map of an older generation than the one that this node follows. Within that generation, only maps of the SuperNode life
  *   that it follows (P17). The promise to follow counts once it is on disk.

@@ -25,7 +25,7 @@ export async function enroll(
   return { server, certificate, tlsKey: pemOf(tls), key: pemOf(own) };
 }
 
-/** The same error. If the cluster does not know the key of this DataNode, it says what the operator can do. */
+/** The same error. If the cluster does not know the key of this DataNode, a hint says what the operator can do. */
 export function advised(error: unknown): unknown {
   if (codeOf(error) !== "ACCESS_DENIED") return error;
   const hint =

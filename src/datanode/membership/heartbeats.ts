@@ -34,8 +34,8 @@ export class Heartbeats {
   loads: readonly NodeLoad[] = [];
 
   /**
-   * `joined`: this node's request to join. `report` learns whether the last heartbeat has arrived. `onRefused` is called when a
-   * SuperNode refuses its disk or its key.
+   * `joined`: this node's request to join. `report` is told whether the last heartbeat has arrived. `onRefused` is called when a
+   * SuperNode refuses this node's disk or key.
    */
   constructor(
     runtime: Runtime,

@@ -31,7 +31,7 @@ const MEASURE_ACCEPT_EVERY_MS = 100;
 /** Answers of other replicas include the network round trip. */
 const QUICK_FACTOR = 4;
 
-/** Answer times of one replica. The smoothed ones are those of the last moments. */
+/** Answer times of one replica. The smoothed times reflect the most recent answers. */
 interface Times {
   readonly lookUp: Smoothed;
   readonly accept: Smoothed;

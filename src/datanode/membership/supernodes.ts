@@ -36,7 +36,7 @@ export class SuperNodes {
     return this.#hasAnswered;
   }
 
-  /** Updates the known addresses. A rebuilt SuperNode may have another address than the operator once gave. */
+  /** Updates the known addresses. A rebuilt SuperNode may no longer be at the address that the operator gave. */
   know(addresses: readonly string[]): void {
     if (addresses.join() === this.#known.join()) return;
     this.#known = addresses;

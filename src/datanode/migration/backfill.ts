@@ -27,7 +27,7 @@ export class Backfill {
     this.#parts = parts;
   }
 
-  /** `number`: of the configuration of the file's partition. @throws as Reconciler.complete */
+  /** `number` is the configuration number of the file's partition. @throws as Reconciler.complete */
   async complete(wanted: Complete, number: number): Promise<Completed> {
     const { maps, reconciler } = this.#parts;
     return await reconciler.complete(wanted, maps.checkPartition(partitionOf(maps.map, wanted.path), number));

@@ -1,8 +1,9 @@
 /**
- * Copies partitions to their new replica sets, on the SuperNode's order (P16). This is the part of a change between the barrier
- * and the new set alone. Any replica of the joint configuration can do it. Several can do it at once, and it can start again at
- * any time, because each step only adds copies of existing data. So no progress is stored. If the replica that does it dies, the
- * SuperNode orders another one. If the SuperNode dies, its successor finds the joint configuration in the map and orders again.
+ * Copies partitions to their new replica sets, when the SuperNode orders it (P16). This is the part of a change between the
+ * barrier and the new set alone. Any replica of the joint configuration can do it. Several can do it at once, and it can start
+ * again at any time, because each step only adds copies of existing data. So no progress is stored. If the replica that does it
+ * dies, the SuperNode orders another one. If the SuperNode dies, its successor finds the joint configuration in the map and
+ * orders again.
  *
  * A file is carried over when two things are done. It is settled in the joint configuration. And W replicas of the new set, and
  * all that join, hold the settled value or a newer one, with all inline bytes in it. A value that is already known to be chosen

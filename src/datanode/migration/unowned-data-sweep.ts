@@ -1,5 +1,5 @@
 /**
- * Drops data of partitions of which this node is not a replica. When the node joins a partition, old data of it is dropped in the
+ * Drops data of partitions of which this node is not a replica. When the node joins a partition, its old data is dropped in the
  * commit that adopts the map (P15, adopted-map.ts). When it leaves one, the data is dropped after a while, once nobody uses the
  * old map any more.
  */
@@ -37,7 +37,7 @@ export class UnownedDataSweep {
   /**
    * Adopts a map. The same commit drops what this node holds of the partitions that it joins with the map (P15).
    *
-   * Scanning the store takes long, so that comes first. The change log then shows which files have arrived since. Chunks that
+   * Scanning the store is slow, so it comes first. The change log then shows which files have arrived since. Chunks that
    * have arrived since stay, because they were put for the new configuration.
    */
   async adopt(map: ClusterMap, joined: ReadonlySet<number>, inForce: () => void): Promise<void> {

@@ -6,8 +6,8 @@
  * settles the file with R promises, and this node learns the result (P6, P11, Reconciler.takeSettled). The settle finds another
  * value, or makes this one chosen.
  *
- * Erased files do not come back this way. A tombstone that a peer has not erased yet is no difference (P14). If the peer does not
- * answer, we cannot tell such a tombstone from a lost file. Nothing is reported then, and the next comparison decides.
+ * Erased files do not come back this way. A tombstone that a peer has not erased yet is not a difference (P14). If the peer does
+ * not answer, we cannot tell such a tombstone from a lost file. Nothing is reported then, and the next comparison decides.
  *
  * A file counts as lost only if it is still missing here when the peer has confirmed that it holds it. It may have been written
  * again while we waited for the peer.

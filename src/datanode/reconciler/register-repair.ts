@@ -9,7 +9,7 @@
  * refuse (P5, P15), and the file is checked again. Only chosen values and verified bytes are written (reconciler.ts). So every
  * count of a joint configuration (P10) is based on an accept or a verified copy.
  *
- * A replica that *joins* lacks what the migration has not copied yet. That is no fault: before the replica counts alone, the
+ * A replica that *joins* lacks what the migration has not copied yet. That is not a fault: before the replica counts alone, the
  * migration brings everything, verified (P16). Only damaged data that it already holds is repaired.
  */
 import { checksumOf } from "../../base/checksum.ts";
@@ -50,7 +50,7 @@ type Left = readonly CopyFault[];
 const MISSING_BYTES = "the bytes are missing";
 const BAD_BYTES = "the bytes do not match their checksum";
 
-/** A file that is being written is checked later. This is how often and how long to wait for that. */
+/** A file that is being written is checked later. These say how many times, and how long, to wait for the write. */
 const WRITING_LOOKS = 20;
 const WRITING_LOOK_MS = 25;
 
@@ -82,7 +82,7 @@ export class RegisterRepair {
     if (this.#isBehind(newest)) return await this.#takeNewer(newest);
     const why = damage ?? (compares ? this.#outvoted(others) : undefined);
     if (why !== undefined) return await this.#replaceHead(others, why);
-    // Too few may have answered to outvote a head that is known to be wrong. It is right if another replica has the same.
+    // Too few may have answered to outvote a head that is known to be wrong. It is right if another replica has the same one.
     return this.#agreeing(others) > 0 ? [] : this.#open("head");
   }
 
@@ -119,7 +119,7 @@ export class RegisterRepair {
     return others.filter((other) => sameBallot(other.ballot, ballot) && Buffer.compare(other.head, head) === 0).length;
   }
 
-  /** Says so if more replicas agree on another head than on this one, which has our own vote, too. */
+  /** Describes the fault if more replicas agree on another head than on ours. Our own copy counts as a vote. */
   #outvoted(others: readonly OtherCopy[]): string | undefined {
     const most = usualHead(others, this.#accepted.ballot)?.count ?? 0;
     return most > this.#agreeing(others) + 1 ? `${most} replicas hold another head at the same ballot` : undefined;

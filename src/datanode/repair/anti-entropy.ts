@@ -1,13 +1,13 @@
 /**
  * Anti-entropy: this node compares its data with each peer that it shares partitions with, and repairs what is missing here
- * (anti-entropy-repair.ts). After a start it does so quickly, then slowly for ever. A peer that shares partitions only since a
- * later change is compared slowly from the beginning, because the migration has just copied that data (partition-migration.ts).
+ * (anti-entropy-repair.ts). After a start it does so quickly, then slowly for ever. A peer that came to share partitions through
+ * a later change is compared slowly from the beginning, because the migration has just copied that data (partition-migration.ts).
  * Anti-entropy finds what the change logs cannot show: rows that the disk lost, and the bytes of earlier versions and chunks that
  * this node missed while it was slow or away.
  *
  * The comparison goes through all names in order. The peer sends a digest of its next COMPARE_PAGE files. If ours over the same
  * range of names differs, the range is compared again in COMPARE_FAN_OUT parts, and so on down to single files. Equal data costs
- * some 50 bytes per COMPARE_PAGE files. A difference costs log16(4096) answers of some sixteen ranges. Only the differences of
+ * about 50 bytes per COMPARE_PAGE files. A difference costs log16(4096) answers of about sixteen ranges. Only the differences of
  * one page are kept in memory. Chunks are compared in the same way.
  *
  * Both sides read while others write, so differences are checked again after COMPARE_AGAIN_MS. By then this node has the peer's

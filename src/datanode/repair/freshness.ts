@@ -1,5 +1,5 @@
 /**
- * How old an answer of this replica alone may be, for eventual reads, which ask no other replica.
+ * How stale this replica's answer to an eventual read may be. Such a read asks no other replica.
  *
  * A put that was acknowledged by W replicas (`--ack` not below W) is in the logs of W replicas of each set. This replica has
  * fetched everything in the logs of N-W others. Any W replicas include this one or one of those. So whatever was acknowledged

@@ -43,7 +43,7 @@ interface Held {
   readonly what: HeldFile | ChunkRow;
 }
 
-/** Consecutive names of a range, and what is shared of them. `end`: no more names follow. */
+/** Consecutive names of a range, and which of them are shared. `end`: no more names follow. */
 interface Slice {
   readonly looked: number;
   readonly last: string;

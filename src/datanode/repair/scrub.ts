@@ -135,8 +135,8 @@ export class Scrub {
 
   /**
    * Requests another pass after the current one, because this node has just joined partitions. The migration copied what the
-   * others had when they were scanned (P16). Later writes are at W replicas, and until now it was no damage if this node lacked
-   * them.
+   * others had when they were scanned (P16). Later writes are at W replicas, and until now it did not count as damage if this
+   * node lacked them.
    */
   again(): void {
     this.#isDueAnyway = true;
@@ -276,7 +276,7 @@ export class Scrub {
     return row.held === undefined || (await this.#parts.fileRepair.holdsAll(head, row.path, row.held));
   }
 
-  /** Asks the stores of a file's chunks that are not replicas of the file. They do not know which chunks they lack. */
+  /** Asks the nodes that store a file's chunks but are not replicas of the file. They do not know which chunks they lack. */
   async #askStores(path: Path, bytes: Uint8Array): Promise<void> {
     const { map } = this.#parts.maps;
     const replicas = replicasOf(configurationOf(map, partitionOf(map, path)));

@@ -28,7 +28,7 @@ export interface Remembering {
   readonly forgotten: number;
 }
 
-/** P14. `configuration` is the number of the one in which the erase was requested. */
+/** An erase (P14). `configuration` is the number of the configuration in which it was requested. */
 export type Erasing = Erase & { readonly configuration: number };
 
 interface Asked<Kind extends string, Request> {

@@ -1,7 +1,7 @@
 /**
  * The replica writes requests that arrived together in one commit (group commit, P1). Requests that write wait in a queue. A
- * batch takes them in order, and each stages its writes (executor.ts). These are committed with one fsync, and only after that
- * the answers that depend on them are sent. The next batch collects during the commit.
+ * batch takes them in order, and each stages its writes (executor.ts). These are committed with one fsync, and only then are the
+ * answers that depend on them sent. The next batch collects during the commit.
  *
  * A prepare, read or fetch is answered at once from memory or the store, unless an accept of the same file is waiting or being
  * committed. Then it waits behind it. A prepare also waits if it needs a higher ceiling on disk (P3). So uncommitted data is
@@ -45,7 +45,7 @@ export interface ReplicaParts {
   readonly counter: BallotCounter;
   readonly maps: ReplicaMaps;
   readonly onFatal: (error: unknown) => void;
-  /** Returns what any next commit should also write. */
+  /** Returns what the next commit should also write. */
   readonly alongside?: () => Partial<NodeWrites> | undefined;
 }
 

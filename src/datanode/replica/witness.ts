@@ -3,8 +3,8 @@
  * the runs of both disks, and every batch carries the sender's commit count. So a DataNode that knew a disk before refuses a copy
  * or an older state of it.
  *
- * A refused disk never serves again. In a secure cluster, one compromised DataNode could end all others like this. So
- * there a refusal needs a proof, which the refused DataNode itself has signed before (access/signed-count.ts).
+ * A refused disk never serves again. In a secure cluster, one compromised DataNode could stop all the others this way. So in such
+ * a cluster a refusal needs a proof that the refused DataNode itself signed earlier (access/signed-count.ts).
  */
 import { type CountKey, countIn, isSignedCount, signedCount } from "../../access/signed-count.ts";
 import { QdfsError } from "../../base/errors.ts";
@@ -43,7 +43,7 @@ export class Witness implements DiskWitness {
   readonly #self: NodeNumber;
   readonly #options: WitnessOptions;
   readonly #heard = new Map<NodeNumber, { -readonly [Key in keyof HeardDisk]: HeardDisk[Key] }>();
-  /** Those that have refused our disk without a proof. */
+  /** The DataNodes that have refused our disk without a proof. */
   readonly #unproved = new Set<NodeNumber>();
   #isServing = false;
   #isNew = false;

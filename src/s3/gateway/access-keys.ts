@@ -1,8 +1,8 @@
 /**
- * The access keys that a gateway accepts. It reads them again every second, because others add and remove some. There are two
- * kinds of clusters:
+ * The access keys that a gateway accepts. It reads them again every second, because keys are added and removed elsewhere. There
+ * are two kinds of clusters:
  * * A secure cluster has keys for different people and services (`qdfs token create --s3`). Their secrets stay at the SuperNode.
- * * An open cluster has some for everything (open-keys.ts).
+ * * An open cluster has keys that allow everything (open-keys.ts).
  */
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import type { Client } from "../../client/client.ts";
@@ -18,7 +18,7 @@ export interface KnownKey {
 type Keys = ReadonlyMap<string, KnownKey>;
 
 const KNOWN_MS = 1_000;
-/** Those of a secure cluster are only for some days. So a gateway that nobody uses must read them, too. */
+/** The keys of a secure cluster cover only a few days. So even an idle gateway must read them again. */
 const UNUSED_MS = 3_600_000;
 /** While the cluster is unreachable, requests wait for the keys only once in ten seconds. */
 const UNREACHABLE_MS = 10_000;
@@ -30,7 +30,7 @@ export class AccessKeys {
   #untilMs = 0;
   #refreshing: Promise<void> | undefined;
 
-  /** `read`: reads the present keys. `keys`: the first ones. */
+  /** `read`: reads the current keys. `keys`: the initial keys. */
   constructor(read: (timeoutMs: number) => Promise<Keys>, keys: Keys, clock: Clock) {
     this.#read = read;
     this.#clock = clock;
@@ -55,7 +55,7 @@ export class AccessKeys {
     await this.#refreshing;
   }
 
-  /** Reads the keys every hour, also if there are no requests. */
+  /** Reads the keys every hour, even if there are no requests. */
   keepFresh(timers: Timers): Cancel {
     let cancel: Cancel = () => {};
     const later = (): void => {

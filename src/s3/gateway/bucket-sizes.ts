@@ -1,4 +1,4 @@
-/** How many bytes the buckets with a quota have. The SuperNode counts them. */
+/** The sizes of the buckets that have a quota. The SuperNode counts their bytes. */
 import { codeOf } from "../../base/errors.ts";
 import { sleep } from "../../base/sleep.ts";
 import type { Client } from "../../client/client.ts";
@@ -23,8 +23,8 @@ export class BucketSizes {
   }
 
   /**
-   * The bytes of the objects, as of a few seconds ago. In a bucket that keeps its versions, these count, too. Undefined: no
-   * SuperNode says it in time.
+   * The bytes of the objects, as of a few seconds ago. If the bucket keeps its versions, they count, too. Undefined: no
+   * SuperNode answered in time.
    */
   async of(bucket: string, keepsVersions: boolean): Promise<number | undefined> {
     const usage = await this.#known.get(bucket, () => this.#count(bucket));

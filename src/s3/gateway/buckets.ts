@@ -33,7 +33,7 @@ export interface Bucket extends BucketSettings {
   readonly name: string;
 }
 
-/** Gets the settings before the change, and returns those that differ after it. */
+/** Gets the settings before the change, and returns the settings that change. */
 type Change = (before: BucketSettings) => Partial<BucketSettings>;
 
 /** The settings in their register. */
@@ -104,7 +104,7 @@ export class Buckets {
     return directory.settings;
   }
 
-  /** Makes the marker. Whoever may only read the bucket leaves that to others. */
+  /** Makes the marker. A client that may only read the bucket leaves this to other clients. */
   async #adopt(name: string): Promise<void> {
     try {
       await this.makeDirectory(name);
@@ -134,7 +134,7 @@ export class Buckets {
   }
 
   /**
-   * Refuses a write that would take the bucket over its quota. If its size cannot be told now, the write goes on.
+   * Refuses a write that would take the bucket over its quota. If its size is not available now, the write proceeds.
    * @throws S3Error QuotaExceeded, NoSuchBucket
    */
   async requireRoom(name: string, addedBytes: number): Promise<void> {
@@ -167,7 +167,7 @@ export class Buckets {
     if (hasLock) await sleep(this.#runtime.timers, SETTINGS_KNOWN_MS);
   }
 
-  /** The settings of a new bucket. `left`: those of a deleted one with that name, whose versions may have to stay. */
+  /** The settings of a new bucket. `left`: those of a deleted bucket of that name, whose versions may have to stay. */
   async #firstSettings(name: string, left: BucketSettings | undefined, hasLock: boolean): Promise<BucketSettings> {
     const settings = defaultSettings(this.#runtime.clock.wallMs());
     const marker = markerOf(`/${name}`);
@@ -265,7 +265,7 @@ export class Buckets {
     return false;
   }
 
-  /** Those that the client may see. @throws S3Error ServiceUnavailable */
+  /** The buckets that the client may see. @throws S3Error ServiceUnavailable */
   async list(): Promise<readonly Bucket[]> {
     const names: string[] = [];
     const listing = this.#client.list(ROOT);

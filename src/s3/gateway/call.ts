@@ -19,7 +19,7 @@ export interface Call {
   readonly origin: string;
   /** What the gateway says when a client asks for its region. */
   readonly region: string;
-  /** The names of those that buckets may notify. */
+  /** The names of the webhooks that buckets may notify. */
   readonly webhooks: ReadonlySet<string>;
   /** The object comes from an HTML form. */
   readonly isForm?: boolean;

@@ -5,10 +5,10 @@ import type { S3Request } from "../request.ts";
 import { S3Error } from "../s3-error.ts";
 
 const UNKNOWN = /^x-amz-(?:server-side-encryption|copy-source-server-side-encryption|grant-|if-match-)/;
-/** With these, only the owner has access. The owner of an object and that of its bucket are the same. */
+/** With these, only the owner has access. An object always has the same owner as its bucket. */
 const ACLS = ["private", "bucket-owner-full-control", "bucket-owner-read"];
 
-/** What people do instead who want to make a bucket public. */
+/** A hint for people who want to make a bucket public. */
 export const HOW_TO_OPEN = " `qdfs bucket set NAME --public read` lets everybody read a bucket.";
 
 /** @throws S3Error NotImplemented */

@@ -25,7 +25,7 @@ export const TAGGING = "x-amz-tagging";
 export const PARTS = "x-qdfs-parts";
 /** The upload or request that created a version. It identifies the retry of a client that missed the answer. */
 export const UPLOAD = "x-qdfs-upload";
-/** `Copy` or `Post`, if one of these requests created a version. Notifications say it. */
+/** `Copy` or `Post`, if one of these requests created a version. Notifications report this. */
 export const MADE_BY = "x-qdfs-made-by";
 /** Stored headers that are not sent as they are. */
 const HIDDEN: readonly string[] = ["etag", TAGGING, PARTS, UPLOAD, MADE_BY];

@@ -21,9 +21,9 @@ export interface GatewayParts {
   readonly runtime: Runtime;
   readonly keys: AccessKeys;
   readonly region: string;
-  /** Clients must sign their requests for this region. Undefined: for any. */
+  /** Clients must sign their requests for this region. Undefined: any region. */
   readonly requiredRegion?: string | undefined;
-  /** The names of those that buckets may notify. */
+  /** The names of the webhooks that buckets may notify. */
   readonly webhooks: ReadonlySet<string>;
   /** The host may also name the bucket, as in `photos.DOMAIN`. */
   readonly domain?: string | undefined;
@@ -37,14 +37,14 @@ export interface Incoming {
   readonly target: string;
   /** Alternating names and values. */
   readonly rawHeaders: readonly string[];
-  /** A client may wait with the body until the gateway requests the first piece. */
+  /** A client may hold back the body until the gateway requests the first piece. */
   readonly body: AsyncIterable<Uint8Array>;
 }
 
 export type Answer = S3Response & Required<Pick<S3Response, "status" | "headers">>;
 
 const REQUEST_ID_DIGITS = 16;
-/** From here on, the gateway or the cluster has failed, and not the client. */
+/** From this status up, the fault lies with the gateway or the cluster, not the client. */
 const FAULT_STATUS = 500;
 /** The exception: qdfs does not support what the client wants. */
 const NOT_IMPLEMENTED = 501;
@@ -133,7 +133,7 @@ export class Gateway {
   }
 }
 
-/** A proxy before the gateway may speak HTTPS for it. */
+/** A proxy in front of the gateway may speak HTTPS for it. */
 function originOf({ headers }: S3Request, isSecure: boolean): string {
   const isHttps = isSecure || headers.get("x-forwarded-proto") === "https";
   return `${isHttps ? "https" : "http"}://${headers.get("host")}`;

@@ -8,7 +8,7 @@ import { invalidTags } from "./facts.ts";
 
 const RULES_MAX = 1_000;
 const ID_MAX = 255;
-/** Terraform waits until S3 says so. It is about transitions, which no rule has here. */
+/** Terraform waits until S3 sends this header. It concerns transitions, which no rule here has. */
 const HEADERS = { "x-amz-transition-default-minimum-object-size": "all_storage_classes_128K" };
 
 export async function getLifecycle({ buckets, request }: Call): Promise<S3Response> {
@@ -103,7 +103,7 @@ function noncurrentIn(node: XmlNode | undefined): Partial<LifecycleRule> {
   if (node === undefined) return {};
   requireKnown(node, ["NoncurrentDays", "NewerNoncurrentVersions"]);
   if (node.children.length === 0) throw new S3Error("MalformedXML", "NoncurrentVersionExpiration needs NoncurrentDays.");
-  // MinIO's clients may only say how many old versions stay.
+  // MinIO's clients may give just the number of old versions to keep.
   const days = countIn(node, "NoncurrentDays") ?? 0;
   return { discardAfterMs: days * DAY_MS, keepOld: countIn(node, "NewerNoncurrentVersions") };
 }
@@ -124,7 +124,7 @@ function countIn(node: XmlNode, name: string, min = 1): number | undefined {
   throw invalidValue(name, text);
 }
 
-/** A rule without one of its parts could delete too much. @throws S3Error NotImplemented */
+/** If a part of a rule were ignored, the rule could delete too much. @throws S3Error NotImplemented */
 function requireKnown(node: XmlNode, names: readonly string[]): void {
   const unknown = node.children.find(({ name }) => !names.includes(name))?.name;
   if (unknown === undefined) return;
@@ -157,7 +157,7 @@ function elementOf(rule: LifecycleRule): XmlElements {
   };
 }
 
-/** S3 wants several conditions to be in one element. */
+/** S3 requires multiple conditions to be wrapped in one element. */
 function filterOf({ prefix, tags, aboveBytes, belowBytes }: LifecycleRule): XmlElements {
   const named = Object.entries(tags).map(([Key, Value]) => ({ Key, Value }));
   const others = named.length + [aboveBytes, belowBytes].filter((bytes) => bytes !== undefined).length;

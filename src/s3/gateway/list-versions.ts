@@ -13,7 +13,7 @@ import { type ShownVersion, shownVersions, storedAs } from "./versions.ts";
 /** A version, a delete marker or a common prefix. */
 interface Item {
   readonly name: string;
-  /** With it, the next page begins after this version. Without, it begins after the name. */
+  /** If set, the next page begins after this version. Otherwise it begins after the name. */
   readonly marker?: string;
   readonly element: XmlElements;
 }

@@ -23,11 +23,11 @@ export async function getNotification({ buckets, request }: Call): Promise<S3Res
   return { body: xml("NotificationConfiguration", { QueueConfiguration: rules }) };
 }
 
-/** Resolves when all gateways know the rules. So whatever is written from then on is judged by them. */
+/** Resolves when all gateways know the rules. So they apply to everything that is written from then on. */
 export async function putNotification({ client, buckets, request, by, payload, webhooks }: Call): Promise<S3Response> {
   const rules = rulesIn(await readXml(payload()), webhooks);
   const now = rules.length === 0 ? "" : await presentPosition(client, `/${request.bucket}`);
-  // A webhook that is in the old rules, too, goes on where it is.
+  // A webhook that is also in the old rules keeps its position.
   const sinceOf = (arn: string, before: readonly NotificationRule[]) => rulesFor(webhookIn(arn) ?? "", before)[0]?.since ?? now;
   await buckets.changeEverywhere(
     request.bucket,
@@ -60,7 +60,7 @@ function rulesIn(sent: XmlNode, webhooks: ReadonlySet<string>): readonly NewRule
   return rules;
 }
 
-/** Adds it to `ids`. Clients send the rules that they have read, and new ones without an ID. */
+/** Adds the new ID to `ids`. Clients send the rules that they have read, and new ones without an ID. */
 function unusedId(ids: string[]): string {
   let number = 1;
   while (ids.includes(`rule-${number}`)) number += 1;
@@ -91,7 +91,7 @@ function filterIn(node: XmlNode): Pick<NewRule, "prefix" | "suffix"> {
   return found;
 }
 
-/** S3 begins the message like this, too, if a target does not exist. */
+/** The message begins like the one that S3 sends if a target does not exist. */
 function unknownWebhook(arn: string, webhooks: ReadonlySet<string>): S3Error {
   const known = webhooks.size === 0 ? "no webhooks" : `only ${[...webhooks].map(arnOf).join(", ")}`;
   const why = `This gateway has ${known}. Its operator adds one with --webhook NAME=URL.`;

@@ -1,4 +1,4 @@
-/** The access keys of an open cluster. A register has them for all gateways, and the first gateway makes one. */
+/** The access keys of an open cluster. A register holds them for all gateways. The first gateway generates a key. */
 import { assert, codeOf, QdfsError } from "../../base/errors.ts";
 import { ACCESS_KEYS } from "../../base/register-name.ts";
 import type { Client } from "../../client/client.ts";
@@ -13,7 +13,7 @@ export interface AccessKey {
 
 export interface OpenKeys {
   readonly keys: AccessKeys;
-  /** The newest one, which is shown to the user. */
+  /** The newest key, which is shown to the user. */
   readonly newest: AccessKey;
 }
 

@@ -158,7 +158,7 @@ const OPERATIONS: Readonly<Record<string, Handler>> = {
   "DELETE /bucket/key?uploadId": abortMultipartUpload,
 };
 
-/** Answers about a bucket that are read for each request. Gateways keep its settings for a second. */
+/** Bucket operations whose answers are read afresh each time. Gateways cache a bucket's settings for a second. */
 const LISTINGS = ["GET /bucket", "GET /bucket?uploads", "GET /bucket?versions"];
 
 interface Operation {

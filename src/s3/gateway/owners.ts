@@ -1,6 +1,6 @@
 /**
  * In a secure cluster, a gateway uses the rights of whoever signed a request, and the servers check them. So it has a client for
- * each owner of an access key. In an open cluster, all are the same.
+ * each owner of an access key. In an open cluster, all these clients are the same.
  *
  * Each client has a connection of its own to each DataNode. There are at most ACCOUNTS_MAX owners, and DataNodes have room for
  * more connections from one address (session-budget.ts).
@@ -15,7 +15,7 @@ import type { Call } from "./call.ts";
 type Store = Pick<Call, "client" | "buckets">;
 
 export class Owners {
-  /** Has the rights of the gateway itself. It may only read, and only what it needs before it knows who asks. */
+  /** Has the rights of the gateway itself. It may only read, and only what it needs before it knows who is asking. */
   readonly nobody: Store;
   readonly #runtime: Runtime;
   readonly #keys: AccessKeys;
@@ -27,7 +27,7 @@ export class Owners {
     this.#keys = keys;
   }
 
-  /** `accessKey`: has signed the request. @throws S3Error InvalidAccessKeyId: it was removed since */
+  /** `accessKey`: the key that signed the request. @throws S3Error InvalidAccessKeyId: it has since been removed */
   storeFor(accessKey: string): Store {
     const key = this.#keys.get(accessKey);
     if (key === undefined) throw noSuchKey(accessKey);
@@ -42,7 +42,7 @@ export class Owners {
     return store;
   }
 
-  /** Otherwise a gateway that runs for years would keep clients for all keys that ever were. */
+  /** Otherwise a gateway that runs for years would keep clients for all keys that ever existed. */
   #forgetFormer(): void {
     const owners = this.#keys.owners();
     for (const [owner, { client }] of this.#stores) {

@@ -25,14 +25,14 @@ export interface ObjectLock {
   readonly years?: number;
 }
 
-/** Has a webhook notified of some changes (s3/webhooks). */
+/** Says which changes a webhook is notified of (s3/webhooks). */
 export interface NotificationRule {
   readonly id: string;
   /** Names the webhook. */
   readonly arn: string;
   /** As in `s3:ObjectCreated:*`. */
   readonly events: readonly string[];
-  /** The beginning and the end of the keys that it is about. */
+  /** The prefix and suffix of the keys to which the rule applies. */
   readonly prefix: string;
   readonly suffix: string;
   /** A position of `qdfs watch`. The webhook is notified of what happened after it. */
@@ -51,7 +51,7 @@ export interface BucketSettings {
   readonly notifications: readonly NotificationRule[];
   /** Undefined: versions of the bucket cannot be locked. */
   readonly objectLock?: ObjectLock;
-  /** Undefined: the bucket may grow. */
+  /** Undefined: the bucket may grow without limit. */
   readonly quotaBytes?: number;
 }
 

@@ -25,7 +25,7 @@ export function switched(periods: Periods, isOn: boolean, nowMs: number): Period
   const last = periods.at(-1);
   if (isOn === (statusOf(periods) === "Enabled") && last !== undefined) return periods;
   if (isOn) return [...periods, { fromMs: Math.max(nowMs, last?.toMs ?? 0) }];
-  // In a bucket that never had versioning, S3 suspends it, too.
+  // S3 suspends versioning even in a bucket that never had it.
   const { fromMs } = last ?? { fromMs: nowMs };
   return [...periods.slice(0, -1), { fromMs, toMs: Math.max(nowMs, fromMs) }];
 }
@@ -34,7 +34,7 @@ export function idOf(periods: Periods, version: FileVersion): string {
   return isKept(periods, version.writtenAtMs) ? ownId(storedId(version)) : NULL;
 }
 
-/** How the store knows a version. */
+/** The id by which the store knows a version. */
 export function storedId({ version, operation }: FileVersion): VersionId {
   return { version, random: operation.random };
 }
@@ -73,7 +73,7 @@ export function writtenHeaders(periods: Periods, written: VersionId): Record<str
   };
 }
 
-/** The headers of an answer to a deletion. Once versioning was on, it makes a delete marker. */
+/** The headers of an answer to a deletion. If versioning has ever been on, a deletion makes a delete marker. */
 export function deletedHeaders(periods: Periods, written: VersionId): Record<string, string> {
   const headers = writtenHeaders(periods, written);
   return periods.length === 0 ? headers : { "x-amz-version-id": NULL, ...headers, "x-amz-delete-marker": "true" };

@@ -7,7 +7,7 @@ import { S3Error } from "../s3-error.ts";
 import { type Call, nameOf, type Target } from "./call.ts";
 import { hasBegun, idOf, NULL, parseId, versionHeaders } from "./versioning.ts";
 
-/** Versions that are read at a time. Most objects have few. */
+/** How many versions are read at a time. Most objects have few. */
 const PAGE_MIN = 10;
 const PAGE_MAX = 1_000;
 
@@ -79,7 +79,7 @@ export async function* shownVersions(
 }
 
 /**
- * The version or delete marker with this id, and then older ones that S3 does not know, but that would get the id after it.
+ * The version or delete marker with this id, then older versions that S3 does not know, but that would inherit the id.
  * @throws S3Error InvalidArgument
  */
 export async function* storedAs(store: Store, path: Path, periods: Periods, id: string): AsyncGenerator<FileVersion, undefined> {

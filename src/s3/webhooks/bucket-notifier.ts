@@ -1,7 +1,7 @@
 /**
  * Notifies one webhook of what happens in one bucket, until it is ended. The cluster has the list of changes, so nothing is kept
- * here: if the receiver is away for a day, the gateway waits, and then goes on at the same place. Each change is sent at least
- * once, and those of an object in their order.
+ * here: if the receiver is away for a day, the gateway waits, and then resumes at the same position. Each change is sent at least
+ * once, and the changes of one object are sent in order.
  */
 import { backoffMs } from "../../base/backoff.ts";
 import { LineLimit } from "../../base/line-limit.ts";
@@ -24,13 +24,13 @@ export interface NotifierParts {
   readonly webhook: Webhook;
 }
 
-/** The pause before the next try grows from the one to the other. */
+/** The pause before the next try grows from RETRY_MS to RETRY_MS_MAX. */
 const RETRY_MS = 250;
 const RETRY_MS_MAX = 30_000;
-/** Notifications that were sent when it ended may be answered within this time. Otherwise they are sent again. */
+/** When the notifier ends, notifications in flight have this long to be answered. Otherwise they are sent again. */
 const ENDING_MS = 1_000;
 
-/** In this time, the same warning comes once, because tries go on for as long as it takes. */
+/** The same warning is logged only once in this period, because retries continue indefinitely. */
 export const WARNED_MS = 600_000;
 
 type Change = WatchEvent & { readonly kind: "version" };
@@ -51,12 +51,12 @@ export class BucketNotifier {
     void this.#run();
   }
 
-  /** The webhook knows everything before it. */
+  /** The webhook knows everything before this position. */
   get position(): string {
     return this.#events.position;
   }
 
-  /** When the oldest change happened that the webhook does not know yet. */
+  /** The time of the oldest change that the webhook does not know yet. */
   get oldestMs(): number | undefined {
     return this.#events.oldestMs;
   }
@@ -76,7 +76,7 @@ export class BucketNotifier {
           await this.#take(event);
         }
       } catch (error) {
-        this.#warn(this.#waits, "notifications wait", { error });
+        this.#warn(this.#waits, "notifications are waiting", { error });
       }
       // The next watch begins at the oldest event that is not done.
       await this.#events.settled();
@@ -94,7 +94,7 @@ export class BucketNotifier {
     await this.#events.add(event.position);
   }
 
-  /** Tries until the webhook has accepted the notification, if it wants one. Returns false if this was ended before. */
+  /** Tries until the webhook has accepted the notification, if it wants one. Returns false if the notifier ended first. */
   async #notify(change: Change): Promise<boolean> {
     const { webhook, runtime } = this.#parts;
     const { signal } = this.#ended;
@@ -104,15 +104,15 @@ export class BucketNotifier {
         if (notification !== undefined) await webhook.notify(notification);
         return true;
       } catch (error) {
-        // Whatever it is, also a bug: nothing may be lost.
-        this.#warn(this.#waits, "notifications wait", { error });
+        // Retry after any error, even a bug: nothing may be lost.
+        this.#warn(this.#waits, "notifications are waiting", { error });
       }
       await pause(runtime.timers, backoffMs(runtime.random, RETRY_MS, tries, RETRY_MS_MAX), signal);
     }
     return false;
   }
 
-  /** Undefined: no rule asks for it. */
+  /** Undefined: no rule asks for a notification. */
   async #notificationOf(change: Change): Promise<string | undefined> {
     const { buckets, webhook, region } = this.#parts;
     const bucket = this.#bucket;
@@ -126,7 +126,7 @@ export class BucketNotifier {
     return rule && notificationOf(about, eventName, rule.id, region);
   }
 
-  /** Undefined: it is not kept any more. */
+  /** Undefined: the version is no longer kept. */
   async #stored({ path, version, writtenAtMs }: Change): Promise<FileVersion | undefined> {
     const [found] = await keptVersions(this.#parts, path, { below: version + 1, limit: 1 });
     return found?.version === version && found.writtenAtMs === writtenAtMs ? found : undefined;

@@ -1,6 +1,6 @@
 /**
- * Works on several events of a watch at a time, but on those of one file in their order. It remembers up to where everything is
- * done: whoever goes on from there misses nothing.
+ * Works on several events of a watch at a time, but on the events of one file in order. It remembers how far everything is
+ * done: whoever resumes from there misses nothing.
  */
 
 interface Begun {
@@ -17,32 +17,32 @@ const BEGUN_MAX = 64;
 
 export class InOrder {
   readonly #begun: Begun[] = [];
-  /** The last event of each file that is worked on. */
+  /** For each file, the last event in progress. */
   readonly #last = new Map<string, Promise<void>>();
   readonly #signal: AbortSignal;
   #position: string;
   #hasRoom = (): void => {};
 
-  /** `position`: where the watch begins. `signal`: then nothing more has to be done. */
+  /** `position`: where the watch begins. `signal`: once it is aborted, nothing more has to be done. */
   constructor(position: string, signal: AbortSignal) {
     this.#position = position;
     this.#signal = signal;
     signal.addEventListener("abort", () => this.#hasRoom(), { once: true });
   }
 
-  /** Everything before it is done. */
+  /** Everything before this position is done. */
   get position(): string {
     return this.#position;
   }
 
-  /** When the oldest event that is not done happened. Undefined: none waits. */
+  /** The time of the oldest event that is not done. Undefined: no event is waiting. */
   get oldestMs(): number | undefined {
     return this.#begun[0]?.atMs;
   }
 
   /**
-   * Resolves when there is room for the next event. `path` and `atMs`: undefined if it is about no file. `work`: returns whether
-   * the event is done. It must not reject.
+   * Resolves when there is room for the next event. `path` and `atMs`: undefined if the event is not about a file. `work`:
+   * returns whether the event is done. It must not reject.
    */
   async add(position: string, path = "", atMs?: number, work = () => Promise.resolve(true)): Promise<void> {
     const event: Begun = { position, atMs, isDone: false };
@@ -59,7 +59,7 @@ export class InOrder {
       });
   }
 
-  /** Resolves when nothing is worked on. */
+  /** Resolves when no work is in progress. */
   async settled(): Promise<void> {
     await Promise.all(this.#last.values());
   }

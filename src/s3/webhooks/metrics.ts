@@ -2,7 +2,7 @@
 import { durations, metric } from "../../base/exposition.ts";
 import type { Notifier } from "./notifier.ts";
 
-/** `wallMs`: the present time. */
+/** `wallMs`: the current time. */
 export function webhookMetrics(notifiers: readonly Pick<Notifier, "webhook" | "oldestMs">[], wallMs: number): string {
   if (notifiers.length === 0) return "";
   const times = notifiers.flatMap(({ webhook: { name, times } }) =>

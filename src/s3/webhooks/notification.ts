@@ -1,4 +1,4 @@
-/** What a webhook is told. The records are those of Amazon S3. `EventName` and `Key` around them are as from MinIO. */
+/** What a webhook is told. The records are those of Amazon S3. `EventName` and `Key` around them follow MinIO. */
 import type { FileVersion, WatchedVersion } from "../../client/types.ts";
 import type { Periods } from "../../cluster/versioning.ts";
 import { etagOf, MADE_BY, PARTS } from "../gateway/facts.ts";
@@ -34,7 +34,7 @@ export function notificationOf(change: ObjectChange, eventName: string, rule: st
     eventTime: new Date(writtenAtMs).toISOString(),
     eventName,
     userIdentity: { principalId: by },
-    // Nobody remembers the request. Some programs need the fields.
+    // Nothing about the request is stored, but some programs need these fields.
     requestParameters: { sourceIPAddress: "" },
     responseElements: { "x-amz-request-id": "", "x-amz-id-2": "" },
     s3: {

@@ -1,4 +1,4 @@
-/** Notifies one webhook of what happens in all buckets that ask for it, whenever it is the turn of this gateway. */
+/** Notifies one webhook of what happens in all buckets that ask for it, whenever it is this gateway's turn. */
 import { codeOf } from "../../base/errors.ts";
 import { LineLimit } from "../../base/line-limit.ts";
 import { inParallel } from "../../base/parallel.ts";
@@ -9,7 +9,7 @@ import { rulesFor } from "./rules.ts";
 import { BEAT_MS, type Progress, type ProgressByBucket, Turn } from "./turn.ts";
 import type { Webhook } from "./webhook.ts";
 
-/** Their positions must fit into a register without chunks, about 150 bytes each. Gateways may not store chunks. */
+/** The buckets' positions, about 150 bytes each, must fit into a register without chunks. Gateways may not store chunks. */
 const BUCKETS_MAX = 400;
 const READS = { count: 16, weight: Number.POSITIVE_INFINITY };
 /** In a cluster with very many buckets, reading their rules takes no more than this share of the time. */
@@ -30,12 +30,12 @@ export class Notifier {
     this.#running = this.#run();
   }
 
-  /** When the oldest change happened that the webhook does not know yet. Undefined: none, or another gateway notifies it. */
+  /** The time of the oldest change that the webhook does not know yet. Undefined: none, or another gateway notifies it. */
   get oldestMs(): number | undefined {
     return this.#buckets?.oldestMs;
   }
 
-  /** Another gateway goes on. */
+  /** Another gateway takes over. */
   async stop(): Promise<void> {
     this.#stopped.abort();
     await this.#running;
@@ -55,7 +55,7 @@ export class Notifier {
     }
   }
 
-  /** Returns when the turn of this gateway is over. */
+  /** Returns when this gateway's turn is over. */
   async #notify(places: ProgressByBucket): Promise<void> {
     const { signal } = this.#stopped;
     const buckets = new BucketNotifiers(this.#parts, places);
@@ -80,7 +80,7 @@ class BucketNotifiers {
   /** Where each bucket began. */
   readonly #places: Map<string, Progress>;
   readonly #notifiers = new Map<string, BucketNotifier>();
-  /** For the warning that no more buckets have room. Each of these is tried again every few seconds. */
+  /** Limits the warning that there is no room for more buckets. Each waiting bucket is tried again every few seconds. */
   readonly #full = new LineLimit(1, WARNED_MS);
   #isEnded = false;
   #isReading = false;
@@ -107,7 +107,7 @@ class BucketNotifiers {
     await Promise.all([...this.#notifiers.values()].map((notifier) => notifier.end()));
   }
 
-  /** Begins and ends with buckets as their rules say. */
+  /** Starts and stops the notifications of each bucket, as its rules say. */
   async readRules(): Promise<void> {
     const { clock, log } = this.#parts.runtime;
     const beganMs = clock.monotonicMs();

@@ -1,4 +1,4 @@
-/** Which changes a webhook gets to know. The settings of each bucket have its rules. */
+/** Which changes a webhook is notified of. Each bucket's rules are in its settings. */
 import type { NotificationRule } from "../gateway/settings.ts";
 
 /** The same names as in MinIO, so that its tools can be used. The region between the colons means nothing. */
@@ -12,7 +12,7 @@ export const EVENTS: readonly string[] = [...CREATED, ...REMOVED, "ObjectCreated
   (name) => `s3:${name}`,
 );
 
-/** The name of the webhook. Undefined: this is not the ARN of one. */
+/** The name of the webhook. Undefined: this is not the ARN of a webhook. */
 export function webhookIn(arn: string): string | undefined {
   return ARN.exec(arn)?.[1];
 }

@@ -1,8 +1,8 @@
 /**
- * Decides which gateway notifies a webhook, and remembers up to where it has done so. Both are in one register. Whoever notifies
- * writes it every few seconds. If that stops, another gateway takes its turn, and goes on at the last position.
+ * Decides which gateway notifies a webhook, and remembers how far it has got. Both are in one register. Whoever notifies
+ * writes it every few seconds. If that stops, another gateway takes over, and resumes at the last position.
  *
- * Nothing depends on clocks that agree: others compare only whether the register has changed, by their own clock. A gateway that
+ * The clocks need not agree: other gateways check only whether the register has changed, by their own clock. A gateway that
  * was frozen may go on for a moment, although another one has taken over. Then the webhook gets some notifications twice. But it
  * misses none: a gateway replaces only positions that it has read, so they never go back, and none is skipped.
  */
@@ -21,7 +21,7 @@ export const BEAT_MS = 5_000;
 const SILENT_MS = 15_000;
 const GATEWAY_DIGITS = 16;
 
-/** Up to where a webhook knows what happens in a bucket. */
+/** How far a webhook has been notified of the changes in a bucket. */
 export interface Progress {
   /** Where it began, as in the rules. After a change of the rules, it may begin anew. */
   readonly since: string;
@@ -32,7 +32,7 @@ export interface Progress {
 export type ProgressByBucket = Readonly<Record<string, Progress>>;
 
 interface Stored {
-  /** Whose turn it is. Empty: the last one has stopped. */
+  /** Whose turn it is. Empty: the last gateway has stopped. */
   readonly gateway: string;
   readonly places: ProgressByBucket;
   readonly version: ExpectedVersion;
@@ -43,7 +43,7 @@ export class Turn {
   readonly #runtime: Runtime;
   readonly #register: string;
   readonly #gateway: string;
-  /** What this gateway has written last. */
+  /** What this gateway last wrote. */
   #written: ExpectedVersion | undefined;
 
   constructor(client: Client, runtime: Runtime, webhook: string) {
@@ -53,7 +53,7 @@ export class Turn {
     this.#gateway = runtime.random.hex(GATEWAY_DIGITS);
   }
 
-  /** Waits until it is the turn of this gateway. Undefined: the signal came first. */
+  /** Waits until it is this gateway's turn. Undefined: the signal came first. */
   async take(signal: AbortSignal): Promise<ProgressByBucket | undefined> {
     const { clock, timers, log } = this.#runtime;
     let seen: string | undefined;
@@ -80,7 +80,7 @@ export class Turn {
     return undefined;
   }
 
-  /** Returns whether it is still the turn of this gateway, as far as it knows. */
+  /** Returns whether it is still this gateway's turn, as far as it knows. */
   async keep(places: ProgressByBucket): Promise<boolean> {
     try {
       await this.#write(this.#gateway, places, this.#written);
@@ -91,7 +91,7 @@ export class Turn {
     }
   }
 
-  /** Lets another gateway go on at once. */
+  /** Lets another gateway take over at once. */
   async leave(places: ProgressByBucket): Promise<void> {
     try {
       await this.#write("", places, this.#written);

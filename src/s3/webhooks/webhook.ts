@@ -8,19 +8,19 @@ export interface WebhookOptions {
   /** Letters, digits and "_". Clients name it in their rules. */
   readonly name: string;
   readonly url: string;
-  /** Sent with each notification, so that the receiver knows from whom it comes. */
+  /** Sent with each notification, so that the receiver knows who sent it. */
   readonly token?: string | undefined;
 }
 
 const ANSWER_MS = 15_000;
-/** Notifications that are sent at a time. */
+/** How many notifications are sent at a time. */
 const IN_FLIGHT_MAX = 16;
-/** At most this much of an answer is read. Nothing in it matters, but then the connection can be used again. */
+/** At most this much of an answer is read. Its content does not matter, but reading it lets the connection be reused. */
 const ANSWER_BYTES_MAX = 64 * 1024;
 
 export class Webhook {
   readonly name: string;
-  /** How long it took until a notification was accepted, or until that had failed. */
+  /** How long notifications took to be accepted, or to fail. */
   readonly times = { done: new Histogram(), failed: new Histogram() };
   /** How often changes may have been missed. */
   gaps = 0;
@@ -62,7 +62,7 @@ export class Webhook {
         readBytes += piece.length;
         if (readBytes > ANSWER_BYTES_MAX) break;
       }
-      if (!answer.ok) throw new QdfsError("NODE_UNREACHABLE", `the webhook has answered ${answer.status}`);
+      if (!answer.ok) throw new QdfsError("NODE_UNREACHABLE", `the webhook answered with status ${answer.status}`);
     } catch (error) {
       if (error instanceof QdfsError) throw error;
       const why = late.signal.aborted ? `there was no answer within ${ANSWER_MS / 1_000} s` : messageOf(error);

@@ -1,8 +1,8 @@
 /**
  * Remembers which accepted values are known to be chosen, without a write for each. Nearly every accept is known to be chosen
  * moments later. So one small row is enough: a sequence, and the few accepted values up to it that are not known to be chosen. It
- * is written along with a later commit. A crash may lose marks, which costs a look at other replicas. It never adds one, because
- * the row is written in a later transaction than the accepts that it covers.
+ * is written along with a later commit. A crash may lose marks, which costs a look at other replicas. A crash never adds a mark,
+ * because the row is written in a later transaction than the accepts that it covers.
  */
 
 /** At least this many changes between two writes, plus the length of the list. So the cost per change is constant. */

@@ -39,7 +39,7 @@ export class DiskChunkFiles implements ChunkFiles {
   #serial = 0;
 
   /**
-   * Opens `chunks/` and `quarantine/` of a data directory. `key`: of an encrypted one.
+   * Opens `chunks/` and `quarantine/` of a data directory. `key`: the directory's key, if it is encrypted.
    * @throws QdfsError DATA_DIR_UNUSABLE, STORAGE_FULL
    */
   static open(dataDir: string, key?: SealingKey): DiskChunkFiles {
@@ -161,7 +161,7 @@ export class DiskChunkFiles implements ChunkFiles {
    * journal covers bytes and name; flushing first would cost a second one. If there is a row, it must never point to unflushed
    * bytes after a crash, so we flush first.
    *
-   * If there was an earlier copy and the flush fails, the file stays: chunks never change, so it is as good.
+   * If there was an earlier copy and the flush fails, the file stays: chunks never change, so it is just as good.
    */
   async #publish(file: NewFile, incoming: string, path: string, indexed: boolean): Promise<void> {
     const replaces = existsSync(path);
@@ -187,7 +187,7 @@ export class DiskChunkFiles implements ChunkFiles {
   }
 }
 
-/** The name under which an encrypted chunk is sealed. So it cannot stand for another one. */
+/** The name under which an encrypted chunk is sealed. So one chunk cannot be substituted for another. */
 function nameOf(chunk: ChunkId): string {
   return `chunk ${chunk}`;
 }

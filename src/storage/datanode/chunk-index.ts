@@ -27,14 +27,14 @@ export class ChunkIndex {
       .map(([chunk, owner, sizeBytes, checksum]) => ({ chunk, owner, sizeBytes, checksum }));
   }
 
-  /** Returns by how many bytes the total grows. */
+  /** Returns the number of bytes added to the total. */
   put({ chunk, owner, sizeBytes, checksum }: ChunkRow): number {
     const before = this.#sizeOf(chunk);
     this.#sql.putChunk.run(chunk, owner, sizeBytes, checksum);
     return this.#sizeOf(chunk) - before;
   }
 
-  /** Also removes its mark for deletion. Returns by how many bytes the total shrinks. */
+  /** Also removes its mark for deletion. Returns the number of bytes removed from the total. */
   drop({ chunk, owner }: OwnedChunk): number {
     const before = this.#sizeOf(chunk);
     this.#sql.dropChunk.run(chunk, owner);

@@ -1,6 +1,6 @@
 /**
- * One commit of a node store. It writes the rows within a transaction, and collects what changes in memory. The store takes that
- * over once the commit is durable, so that no read shows it earlier.
+ * One commit of a node store. It writes the rows within a transaction, and collects what changes in memory. The store applies
+ * those changes once the commit is durable, so that no read shows it earlier.
  */
 import type { Path } from "../../base/ids.ts";
 import type { NodeWrites, VersionBytes } from "../../datanode-ports.ts";
@@ -64,7 +64,7 @@ export class NodeCommit implements RowTransaction<VersionRow> {
     this.#chunkBytes = totals.chunkBytes;
   }
 
-  /** Those after this commit. */
+  /** The counters after this commit. */
   get totals(): Totals {
     return { sequence: this.#sequence, oldest: this.#oldest, files: this.#files, chunkBytes: this.#chunkBytes };
   }

@@ -218,7 +218,7 @@ export class SqliteNodeStore implements NodeStore {
     }
   }
 
-  /** Frees the space of all trimmed rows, if the disk has room for the log of that. */
+  /** Frees the space of all trimmed rows, if the disk has room to log the deletion. */
   #deleteTrimmed(): void {
     if (!this.#index.hasTrimmed) return;
     try {

@@ -86,7 +86,7 @@ function allSet(bits: Uint32Array, first: number, step: number): boolean {
 }
 
 /**
- * The word that has the bit of a hash. The lowest five digits of the hash select the bit in the word, the next ones the word.
+ * The word that has the bit of a hash. The lowest five bits of the hash select the bit in the word, the next ones the word.
  * Sizes are powers of two.
  */
 function wordOf(bits: Uint32Array, hash: number): number {

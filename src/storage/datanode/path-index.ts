@@ -118,7 +118,7 @@ export class PathIndex {
     const old = this.#sql.pathsAfter.rows(after, limit).map(([path]) => path);
     const to = old.length < limit ? undefined : old.at(-1);
     const young: Path[] = [];
-    const shared = to === undefined ? "" : sharedPrefix(after, to); // what lies between has it, too, and this is quick to check
+    const shared = to === undefined ? "" : sharedPrefix(after, to); // all paths in between share it, and it is quick to check
     for (const path of this.#young.now.keys()) {
       if (!path.startsWith(shared)) continue;
       if (compareUtf8(path, after) > 0 && (to === undefined || compareUtf8(path, to) < 0)) young.push(path);
@@ -146,7 +146,7 @@ export class PathIndex {
     }
   }
 
-  /** Adds a row that was inserted into `accepted`. One that is outside the change log goes to the table at once. */
+  /** Adds a row that was inserted into `accepted`. A row outside the change log goes to the table at once. */
   add(path: Path, row: VersionRow): void {
     if (row.sequence <= this.#through) this.#insert(path, row);
     else this.#changeYoung(path, (rows) => [...rows, row]);

@@ -83,7 +83,7 @@ export class DiskAuditFiles implements AuditFiles {
   #flushing: Promise<unknown> = Promise.resolve();
 
   /**
-   * `sizeBytesMax`: of all files together. `key`: of an encrypted directory.
+   * `sizeBytesMax`: the limit for all files together. `key`: the directory's key, if it is encrypted.
    * @throws QdfsError DATA_DIR_UNUSABLE, STORAGE_FULL
    */
   static open(dataDir: string, sizeBytesMax: number, key?: SealingKey): DiskAuditFiles {
@@ -119,7 +119,7 @@ export class DiskAuditFiles implements AuditFiles {
     return text;
   }
 
-  /** The text in a part of a file. `sizeBytes`: how much of the part that is. */
+  /** The text in a part of a file. `sizeBytes`: how many bytes of the part it covers. */
   #opened(bytes: Buffer): { readonly text: Buffer; readonly sizeBytes: number } {
     return this.#key === undefined ? { text: bytes, sizeBytes: bytes.length } : openedLines(this.#key, SEALED_AS, bytes);
   }

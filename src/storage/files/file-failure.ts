@@ -6,7 +6,7 @@ export function systemCode(error: unknown): string {
   return error instanceof Error && "code" in error && typeof error.code === "string" ? error.code : "";
 }
 
-/** Failures that can pass. After any other one, the directory or its disk cannot be relied on. */
+/** Transient failures. After any other failure, the directory or its disk cannot be relied on. */
 const OURS: Readonly<Record<string, ErrorCode>> = {
   ENOSPC: "STORAGE_FULL",
   EDQUOT: "STORAGE_FULL",

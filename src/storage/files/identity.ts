@@ -15,11 +15,11 @@ export interface Identity {
   readonly node: number;
   /** 16 random hex digits, drawn when the directory is created. So a wiped disk is a new node (I2). */
   readonly diskId: string;
-  /** The key of an encrypted directory, sealed with that in the key file (key-file.ts). */
+  /** The key of an encrypted directory, sealed with the key in the key file (key-file.ts). */
   readonly dataKey?: string | undefined;
 }
 
-/** Versions that do not know of encryption must refuse an encrypted directory. */
+/** Versions that do not support encryption must refuse an encrypted directory. */
 const FORMAT_PLAIN = 1;
 const FORMAT = 2;
 /** Messages carry node numbers in 32 bits. */

@@ -10,7 +10,7 @@ import { KEY_BYTES, SealingKey } from "./sealing-key.ts";
 
 export interface KeyFiles {
   readonly current: string;
-  /** The key file before this one. */
+  /** The previous key file. */
   readonly old?: string | undefined;
 }
 
@@ -30,7 +30,7 @@ export function readKeyFile(path: string): SealingKey {
   });
 }
 
-/** qdfs never makes a key file. Nobody might copy it then, or notice that it is on a disk that does not survive a restart. */
+/** qdfs never makes a key file. Otherwise the key might never be copied, or sit unnoticed on a disk that a restart wipes. */
 function howToMake(path: string): string {
   return `For a new server, make one with \`(umask 077; head -c ${KEY_BYTES} /dev/urandom > ${path})\`, and keep a copy elsewhere`;
 }
@@ -41,7 +41,7 @@ export function requireOutside(directory: string, keyFile: string): void {
   throw new QdfsError("BAD_USAGE", `the key file ${keyFile} must not be in the data directory ${directory}`);
 }
 
-/** What was sealed with one of the key files. Undefined: with neither. @throws QdfsError LOCAL_FILE */
+/** Opens what was sealed with one of the key files. Undefined: neither file opens it. @throws QdfsError LOCAL_FILE */
 export function openWith({ current, old }: KeyFiles, name: string, bytes: Uint8Array): Buffer | undefined {
   return readKeyFile(current).open(name, bytes) ?? (old === undefined ? undefined : readKeyFile(old).open(name, bytes));
 }

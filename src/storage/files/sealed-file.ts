@@ -6,7 +6,7 @@ import { CHUNK_BYTES_DEFAULT } from "../../limits.ts";
 import type { NewFile } from "./new-file.ts";
 import { SEAL_BYTES, type Sealing, type SealingKey } from "./sealing-key.ts";
 
-/** Usual chunks are encrypted and decrypted at once. More would keep this thread busy for too long. */
+/** Chunks of the usual size are encrypted and decrypted in one step. A larger step would keep this thread busy for too long. */
 const PART_BYTES = CHUNK_BYTES_DEFAULT;
 const buffers = new BufferPool(PART_BYTES);
 

@@ -12,7 +12,7 @@ const CIPHER = "aes-256-gcm";
 export const KEY_BYTES = 32;
 const TAG_BYTES = 16;
 const SALT_BYTES = 16;
-/** How much longer sealed bytes are. */
+/** The number of bytes that sealing adds. */
 export const SEAL_BYTES = TAG_BYTES + SALT_BYTES;
 const NONCE = new Uint8Array(12);
 
@@ -24,7 +24,7 @@ export class SealingKey {
     this.#secret = secret;
   }
 
-  /** A key for something that encrypts by itself. */
+  /** A key for a component that does its own encryption. */
   derived(name: string, salt: Uint8Array = new Uint8Array()): Uint8Array {
     return new Uint8Array(hkdfSync("sha256", this.#secret, salt, name, KEY_BYTES));
   }
@@ -63,7 +63,7 @@ const PART_BYTES = 2 ** 18;
 
 /**
  * Writes the result into given memory. A cipher returns new memory each time. The system would have to clear it, which costs more
- * than the encryption. So it is given back at once, and the next part gets the same.
+ * than the encryption. So it is freed at once, and the next part reuses it.
  */
 function transform(cipher: { update(part: Uint8Array): Buffer }, bytes: Uint8Array, into: Uint8Array): void {
   for (let start = 0; start < bytes.length; start += PART_BYTES) {

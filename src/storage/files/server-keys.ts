@@ -1,8 +1,8 @@
 /**
  * `keys.json`: the keys of a server of a secure cluster. Only its owner can read the file. Servers of open clusters have none.
- * `old-keys.json`: those of the SuperNode from before the cluster got a new key. An operator has given `keys.json` this name.
+ * `old-keys.json`: the SuperNode's keys from before the cluster got a new key. An operator has renamed `keys.json` to this.
  * `admin-token`: the first token of an administrator, in the directory of the first SuperNode. Whoever can read it can read the
- * cluster key, too. In an encrypted directory, both are sealed (sealing-key.ts).
+ * cluster key, too. In an encrypted directory, these files are sealed (sealing-key.ts).
  */
 import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
@@ -45,7 +45,7 @@ function readKeys(place: SecretsPlace, file: string): ServerKeys | undefined {
 }
 
 function damaged(path: string): QdfsError {
-  return new QdfsError("DATA_DIR_UNUSABLE", `${path} is damaged, or of a newer qdfs`, { path });
+  return new QdfsError("DATA_DIR_UNUSABLE", `${path} is damaged, or was written by a newer qdfs`, { path });
 }
 
 /** `sealedAs`: the name of the file when it was written. */
@@ -84,7 +84,7 @@ export function writeServerKeys(place: SecretsPlace, keys: ServerKeys): void {
   write(place, FILE, `${JSON.stringify({ format: FORMAT, ...keys }, null, 2)}\n`);
 }
 
-/** Undefined: this SuperNode has founded no secure cluster. */
+/** Undefined: this SuperNode has not founded a secure cluster. */
 export function readAdminToken(place: SecretsPlace): string | undefined {
   return read(place, ADMIN_FILE)?.trim();
 }

@@ -1,6 +1,7 @@
 /**
  * The only file that uses the SQLite drivers: the usual one, and one that encrypts, which is loaded only if it is needed. They
- * are two builds of SQLite. So within a process, all must open a file with the same one: each would drop the locks of the other.
+ * are two builds of SQLite. So within a process, a file must always be opened with the same driver. Otherwise each would drop the
+ * other's locks.
  */
 import type BetterSqlite3 from "better-sqlite3";
 import { QdfsError } from "../../base/errors.ts";
@@ -37,7 +38,7 @@ function encryptingDriver(): Driver<EncryptedConnection> {
 }
 
 const UsualDriver = usualDriver();
-/** Says that the key follows as it is, not as a password. */
+/** Says that a raw key follows, not a password. */
 const RAW = Buffer.from("raw:");
 
 /** `source`: the path of a database, or the content of one. With `key`, the database is encrypted, and so is its log. */

@@ -35,7 +35,7 @@ export interface Statement<Row extends readonly unknown[]> {
 }
 
 export interface DatabaseOptions {
-  /** FULL: a commit is on stable storage when it returns. NORMAL: a power loss may take the newest commits. */
+  /** FULL: a commit is on stable storage when it returns. NORMAL: a power loss may undo the newest commits. */
   readonly synchronous: "FULL" | "NORMAL";
   /** Page size of a new database. An existing one keeps its own. */
   readonly pageBytes: number;

@@ -11,7 +11,7 @@ export type DirectoryPath = string;
 
 export interface Count {
   files: number;
-  /** Markers of directories. They are no files, and have no bytes. */
+  /** Markers of directories. They are not files, and have no bytes. */
   markers: number;
   deleted: number;
   sizeBytes: number;

@@ -1,6 +1,6 @@
 /**
  * Reads one page of a listing. Files and subdirectories are read from their own indexes, and sorted by the bytes of their paths.
- * So the cost depends on the page alone: a subdirectory is a single row, however many files are below it. Only a listing of few
+ * So the cost depends on the page alone: a subdirectory is a single row, however many files are below it. Only a listing of a few
  * partitions may have to skip many files.
  */
 import { isMarker, markerOf } from "../../base/register-name.ts";
@@ -51,7 +51,7 @@ function entriesIn(sql: Statements, query: CatalogueQuery): ListEntry[] {
   return [...files, ...directories].sort((a, b) => compareUtf8(a.path, b.path));
 }
 
-/** As catalogue-schema.ts has it: 1 for each of these partitions. */
+/** In the form that catalogue-schema.ts expects: 1 for each of these partitions. */
 function maskOf(partitions: ReadonlySet<number>): Uint8Array {
   const mask = new Uint8Array(Math.max(0, ...partitions) + 1);
   for (const partition of partitions) mask[partition] = 1;

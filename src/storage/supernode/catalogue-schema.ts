@@ -22,7 +22,7 @@
  *   directories_listed, directories_trashed    (parent, path) of the directories with that flag
  *   totals            partition INTEGER PRIMARY KEY, files, size, stored
  *   cursors           disk TEXT PRIMARY KEY, sequence INTEGER
- *   heard             disk TEXT PRIMARY KEY, run TEXT, commits INTEGER: what the disk has last said of itself (P34)
+ *   heard             disk TEXT PRIMARY KEY, run TEXT, commits INTEGER: what the disk has last reported about itself (P34)
  *   log               one row: id TEXT, sequence, erased, as CatalogueLog in supernode-ports.ts
  *
  * The counters of directories and partitions change in the same transaction as the files. So `du` and `status` are look-ups, and

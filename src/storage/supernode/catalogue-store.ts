@@ -59,7 +59,7 @@ export class SqliteCatalogueStore implements CatalogueStore {
   readonly #totals: Map<number, CatalogueTotals>;
   readonly #cursors: Map<string, number>;
   #log: CatalogueLog;
-  /** The leap of this process is on stable storage. */
+  /** This process's leap in sequence numbers is on stable storage. */
   #hasLeapt = false;
   /**
    * The pages that were read since the last write. Many clients want the same one at once, because their listings waited for the
@@ -70,7 +70,7 @@ export class SqliteCatalogueStore implements CatalogueStore {
 
   /**
    * Opens or creates the catalogue. A damaged one is deleted: the change logs fill the new one.
-   * `key`: of an encrypted directory. @throws QdfsError DATA_DIR_UNUSABLE (of a newer format), DATA_DIR_LOCKED, STORAGE_FULL
+   * `key`: the directory's key, if any. @throws QdfsError DATA_DIR_UNUSABLE (of a newer format), DATA_DIR_LOCKED, STORAGE_FULL
    */
   static open(path: string, key?: SealingKey): SqliteCatalogueStore {
     return openReplaceable(path, () => new SqliteCatalogueStore(path, key));

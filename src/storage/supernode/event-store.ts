@@ -42,7 +42,7 @@ export class SqliteEventStore implements EventStore {
   #isClosed = false;
 
   /**
-   * A damaged file is deleted. `key`: of an encrypted directory.
+   * A damaged file is deleted. `key`: the directory's key, if it is encrypted.
    * @throws QdfsError DATA_DIR_UNUSABLE (of a newer format), DATA_DIR_LOCKED, STORAGE_FULL
    */
   static open(path: string, key?: SealingKey): SqliteEventStore {

@@ -59,7 +59,7 @@ export class SqliteMapStore implements MapStore, BackupSource {
   readonly #replaceBackup: Statement<[]>;
   #backedUpAtMs: number | undefined;
 
-  /** `key`: of an encrypted directory. @throws QdfsError DATA_DIR_UNUSABLE, DATA_DIR_LOCKED, STORAGE_FULL */
+  /** `key`: the directory's key, if any. @throws QdfsError DATA_DIR_UNUSABLE, DATA_DIR_LOCKED, STORAGE_FULL */
   constructor(path: string, key?: SealingKey) {
     const options = { synchronous: "FULL", pageBytes: SMALL_PAGE_BYTES, migrations: MAP_MIGRATIONS, key } as const;
     this.#database = Database.open(path, options);
@@ -85,7 +85,7 @@ export class SqliteMapStore implements MapStore, BackupSource {
     this.#database.maintain();
   }
 
-  /** Stores the map of a backup. From then on, this is one. */
+  /** Stores the map of a backup. From then on, this database is a backup. */
   restore(map: ClusterMap): void {
     this.#save(map, true);
   }

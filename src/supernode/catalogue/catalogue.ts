@@ -38,7 +38,7 @@ export class Catalogue {
   readonly #recent = new RecentBallots(RECENT_LISTED_MAX);
   /** Logs whose `resolved` is ahead of the stored cursor. */
   readonly #moved = new Set<FollowedLog>();
-  /** What disks have said of themselves since the last transaction. */
+  /** What disks have reported about themselves since the last transaction. */
   readonly #heard = new Map<string, Heard>();
   readonly #watchers = new Set<() => void>();
   #committedMs: number;
@@ -214,7 +214,7 @@ export class Catalogue {
     return [...this.#pending.keys()].slice(0, limit);
   }
 
-  /** Since when the oldest pending change has waited, monotonic. */
+  /** When the oldest pending change began to wait, monotonic. */
   get pendingSinceMs(): number | undefined {
     for (const pending of this.#pending.values()) return pending.sinceMs;
     return undefined;

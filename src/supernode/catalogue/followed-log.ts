@@ -4,7 +4,7 @@
  * * `through`: the log was read up to here. The next request asks for what follows.
  * * `resolved`: every entry up to here is listed, superseded or settled. Only this mark is stored as the cursor, so a
  *   restart reads the pending entries again.
- * * `covered`: for every accept up to here, it or a later accept of the same file was read. `through` does not guarantee
+ * * `covered`: every accept up to here was read, or a later accept of the same file was. `through` does not guarantee
  *   this. A log lists each file once, at its latest sequence number. So while there is more to read, a file may have moved
  *   from 90 to 130, and an answer that ends at 120 lacks it. An answer that reaches the end of the log lacks nothing.
  */

@@ -59,7 +59,7 @@ export class LogFollower {
     this.#heard = heard;
   }
 
-  /** A problem with this log that an operator should know; empty: none. */
+  /** A problem with this log that an operator should know about; empty: none. */
   get alarm(): string {
     return this.#untaken || this.#rollback;
   }
@@ -130,10 +130,10 @@ export class LogFollower {
     } else this.elsewhere = "";
   }
 
-  /** A node with another disk is not this member (I2), and its log says nothing about it. */
+  /** A node with another disk is not this member (I2), and its log says nothing about the member. */
   #checkDisk(node: Node, diskId: string): void {
     if (diskId === node.diskId) return;
-    throw new QdfsError("NODE_UNREACHABLE", `the DataNode at ${node.grpc} has another disk than ${nodeName(node.number)}`);
+    throw new QdfsError("NODE_UNREACHABLE", `the DataNode at ${node.grpc} has a different disk from ${nodeName(node.number)}`);
   }
 
   /** Sequence numbers never repeat (P19), so the disk has lost acknowledged writes. Reads its log again and raises an alarm. */

@@ -62,7 +62,7 @@ export class LogFollowers {
     for (const follower of this.#followers.values()) follower.wake();
   }
 
-  /** A problem with the log of this node that an operator should know; empty: none. */
+  /** A problem with the log of this node that an operator should know about; empty: none. */
   alarm(number: NodeNumber): string {
     return this.#followers.get(number)?.alarm ?? "";
   }

@@ -30,7 +30,7 @@ export interface Report {
 export class PendingFile {
   readonly path: Path;
   readonly partition: number;
-  /** Since when the lowest candidate has waited, monotonic. */
+  /** When the lowest candidate began to wait, monotonic. */
   sinceMs: number;
   /** The ballot in the catalogue, if it was looked up or has just been listed. */
   listed: Ballot | undefined;

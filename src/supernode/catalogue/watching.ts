@@ -3,16 +3,15 @@
  * nothing.
  *
  * The SuperNode remembers nothing about its readers. An answer is one page, and the position in it says all that is needed for
- * the next one. So a slow reader costs nothing, and may be away for long. A position is `LOG-SEQUENCE` when everything was read,
- * and `LOG-SEQUENCE-BASE-TOLD` on the way there:
+ * the next one. So a slow reader costs nothing, and may stay away for a long time. A position is `LOG-SEQUENCE` when everything
+ * was read, and `LOG-SEQUENCE-BASE-TOLD` on the way there:
  *
- * * LOG is the id of the log. After a rebuild of the catalogue it is another one. Then the reader is told of a gap, and begins
- *   anew.
- * * SEQUENCE: the log was read up to here. All of it is about chosen heads, because nothing else is listed (P20).
+ * * LOG is the id of the log. It changes when the catalogue is rebuilt. The reader is then notified of a gap, and starts over.
+ * * SEQUENCE: the log was read up to here. All entries are about chosen heads, because nothing else is listed (P20).
  * * BASE: the end of the log when everything was last read. Entries move to the end with each new version. So a file that was at
- *   90 may be at 130 when the reader has come to 120. It has seen the versions up to BASE for certain, and gets the others.
- * * TOLD: a file that was deleted and erased (P14) leaves the log. If this happens before the reader has come to its deletion,
- *   the reader is told of a gap. For entries up to TOLD, it has been told already, or it has begun later.
+ *   90 may be at 130 when the reader reaches 120. The reader has certainly seen the versions up to BASE, and gets the others.
+ * * TOLD: a file that was deleted and erased (P14) leaves the log. If this happens before the reader reaches its deletion, the
+ *   reader is notified of a gap. For entries up to TOLD, it has already been notified, or it started later.
  *
  * One thing leaves no trace: a file that was written, deleted and erased while no SuperNode ran, for longer than the trash keeps
  * it.
@@ -29,7 +28,7 @@ import type { Catalogue } from "./catalogue.ts";
 const PAGE_MAX = 1_000;
 /** If there is nothing new, the answer comes after this long, well within CONTROL_CALL_MS. */
 export const WATCH_WAIT_MS = 2_500;
-/** Requests that wait at a time. Each commit of the catalogue that has something new wakes them all. */
+/** How many requests may wait at once. Each commit of the catalogue that has something new wakes them all. */
 const WATCHERS_MAX = 1_000;
 
 interface Position {
@@ -139,7 +138,7 @@ export class Watching {
   }
 }
 
-/** The facts about a file for a reader at `place`. `next`: where it goes on afterwards. */
+/** The facts about a file for a reader at this position. `next`: where the reader continues. */
 function watchedFile({ file, first }: ListedChange, { base }: Position, next: Position): WatchedFile {
   const { path, version, tombstone: deleted, writtenAtMs, by } = file;
   return { path, version, first: base === 0 ? 0 : first, deleted, writtenAtMs, by, ...contentOf(file), position: textOf(next) };

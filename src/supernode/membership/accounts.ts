@@ -1,6 +1,6 @@
 /**
- * Who may use a secure cluster: adds and removes accounts, makes DataNodes of newcomers, tells gateways the S3 keys, and decides
- * whether callers need a proof.
+ * Who may use a secure cluster: adds and removes accounts, enrolls newcomers as DataNodes, tells gateways the S3 keys, and
+ * decides whether callers need a proof.
  *
  * An open cluster becomes secure in steps, and a secure one gets a new key in steps (docs/security.md). Meanwhile, callers
  * without a proof, or with an old one, may do what they could do before. But they may not decide who gets in later. So everything
@@ -43,10 +43,10 @@ const NAME = /^(?!(?:dn-|sn-)?\d+$)[\w.@-]{1,64}$/;
 const ROLES: readonly string[] = ["reader", "writer", "admin", "gateway", "newcomer"];
 /** An S3 key is for whole buckets. Otherwise its owner could not read their settings. */
 const BUCKET = /^\/[^/]*$/;
-/** A usual one has 91 bytes. */
+/** A typical key has 91 bytes. */
 const TLS_KEY_BYTES_MAX = 200;
 const PREFIXES_MAX = 32;
-/** A DataNode proves itself more often than this. Until then, heartbeats without a proof come from somebody else. */
+/** A DataNode sends a proof more often than this. For this long after a proof, heartbeats without one are somebody else's. */
 const PROVED_MS = 4 * HEARTBEAT_MS;
 
 /** What only the holder of the cluster key can do. */
@@ -84,7 +84,7 @@ export class Accounts {
   }
 
   /**
-   * Adds or replaces the account of a person or a service. `untilMs` and `madeAtMs` are by the clock of the sender. Only the time
+   * Adds or replaces the account of a person or a service. `untilMs` and `madeAtMs` come from the sender's clock. Only the time
    * between them counts, because that clock may be wrong.
    * @throws QdfsError WRONG_STATE (the cluster is open), BAD_REQUEST, ALREADY_EXISTS (see requireFree), WRONG_STATE (this was the
    * last admin), STORAGE_FULL
@@ -104,7 +104,7 @@ export class Accounts {
   }
 
   /**
-   * A DataNode without an account ends, and can get new keys. Until then it counts as down.
+   * A DataNode without an account exits, and can get new keys. Until then it counts as down.
    * @throws QdfsError NOT_FOUND, WRONG_STATE (this is the last admin, or another DataNode has no keys)
    */
   async remove(name: string, caller?: Caller): Promise<Account> {
@@ -126,7 +126,7 @@ export class Accounts {
 
   /**
    * Gives a newcomer a number, an account and a certificate. It joins as that DataNode. A member whose keys were revoked keeps
-   * its number, and so does one with keys from before the cluster got a new one. Repeating the same request gives the same name.
+   * its number, and so does a member whose keys predate the current cluster key. Repeating the same request gives the same name.
    * @throws QdfsError WRONG_STATE, BAD_REQUEST, ACCESS_DENIED (the key is not its own), DISK_REFUSED (this member has keys),
    * STORAGE_FULL
    */
@@ -168,7 +168,7 @@ export class Accounts {
     const clients = new Set(strangers);
     for (const { number } of map.nodes) {
       const heard = this.#heard.get(number);
-      // With an older map, it still takes the last DataNode that got keys for a client.
+      // A node with an older map still mistakes the most recently enrolled DataNode for a client.
       if (heard && heard.mapVersion >= this.#enrolledIn) for (const stranger of heard.strangers ?? []) clients.add(stranger);
     }
     return { nodes, clients: [...clients].sort() };
@@ -180,7 +180,7 @@ export class Accounts {
   }
 
   /**
-   * Decides whether callers need a proof. SECURE also means that it must be a new one, if the cluster has got a new key.
+   * Decides whether callers need a proof. SECURE also means that the proof must be new, if the cluster has a new key.
    * @throws QdfsError BAD_REQUEST; WRONG_STATE: it is open, some DataNodes would be locked out, or some clients could reach no
    * server
    */
@@ -256,7 +256,7 @@ function managed(map: ClusterMap): ClusterMap {
   );
 }
 
-/** Two DataNodes without keys could be two of three copies. @throws QdfsError WRONG_STATE */
+/** Two DataNodes without keys could hold two of three copies. @throws QdfsError WRONG_STATE */
 function requireOthers(map: ClusterMap, name: string): void {
   const known = new Set(accountsIn(map).map((account) => account.name));
   const before = map.nodes.map(({ number }) => nodeName(number)).find((other) => other !== name && !known.has(other));
@@ -267,7 +267,7 @@ function requireOthers(map: ClusterMap, name: string): void {
   );
 }
 
-/** An access key belongs to one account, and a new S3 key must not end somebody's token. @throws QdfsError ALREADY_EXISTS */
+/** An access key belongs to one account, and a new S3 key must not replace somebody's token. @throws QdfsError ALREADY_EXISTS */
 function requireFree(map: ClusterMap, { name, s3 }: Account): void {
   for (const other of accountsIn(map)) {
     if (other.name === name && !other.s3 !== !s3)
@@ -311,7 +311,7 @@ function checkS3Key(accessKey: string, secretKey: string, role: string, prefixes
 
 /**
  * The number that a DataNode has proved to have; 0: this is an open cluster.
- * @throws QdfsError ACCESS_DENIED: it speaks for another one
+ * @throws QdfsError ACCESS_DENIED: it claims to be another DataNode
  */
 export function enrolledAs(caller: Caller | undefined, number: NodeNumber): NodeNumber {
   if (caller?.grant === undefined || caller.node === 0) return 0;

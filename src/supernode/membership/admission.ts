@@ -1,6 +1,6 @@
 /**
  * Lets DataNodes join, one at a time. A join has four steps:
- * 1. The map says who asks (applicant.ts).
+ * 1. The map identifies the applicant (applicant.ts).
  * 2. Its disk and its address are checked (testimony.ts). A process that still answers keeps its place.
  * 3. If it has moved, a map fences its old process (fencing.ts).
  * 4. A map records its address and its run.
@@ -64,7 +64,8 @@ export class Admission {
   }
 
   /**
-   * Asks the DataNodes. `tentative`: one that may know better has not answered, so the map does not name the new run yet (P33).
+   * Asks the DataNodes. `tentative`: a DataNode that may know better has not answered, so the map does not name the new run yet
+   * (P33).
    * @throws QdfsError DISK_REFUSED, NOT_ALLOWED
    */
   async #examine(map: ClusterMap, { request, number, member }: Applicant): Promise<"passed" | "tentative"> {
@@ -120,7 +121,7 @@ function mayPutOff({ nodes }: ClusterMap, number: NodeNumber, request: JoinReque
   return member.grpc === request.grpc && !member.entering && levelOf(request) >= levelOf(member);
 }
 
-/** The members with this one, which is new or has changed. If it is at the address of another one, that one has none now. */
+/** The members, including this new or changed node. Any other member at the same address loses its address. */
 function withNode({ nodes }: ClusterMap, node: Node): readonly Node[] {
   const others = nodes.filter(({ number }) => number !== node.number);
   const placed = others.map((other) => (other.grpc === node.grpc ? { ...other, grpc: NO_ADDRESS, http: NO_ADDRESS } : other));

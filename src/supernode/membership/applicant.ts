@@ -1,6 +1,6 @@
 /**
- * Who asks to join, according to the map. Pure. A number belongs to one disk for ever, and a wiped disk joins as a new node. A
- * node that has a member's number but another disk, or that belongs to another cluster, is refused (I2).
+ * Uses the map to identify a node that asks to join. Pure. A number belongs to one disk for ever, and a wiped disk joins as a new
+ * node. A node that has a member's number but another disk, or that belongs to another cluster, is refused (I2).
  */
 import { QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName } from "../../base/ids.ts";
@@ -46,7 +46,7 @@ function checkJoin({ diskId, grpc, http, zone, hostId = "", runs }: JoinRequest)
     throw new QdfsError("BAD_REQUEST", `a zone or host id has at most ${ZONE_CHARS_MAX} characters, and no control characters`);
 }
 
-/** The code is one that old programs know, too. @throws QdfsError NOT_ALLOWED: it cannot write the formats in force */
+/** Uses an error code that old programs know. @throws QdfsError NOT_ALLOWED: the node cannot write the formats in force */
 function refuseOld(map: ClusterMap, request: JoinRequest): void {
   const known = levelOf(request);
   if (known < levelOf(map)) throw new QdfsError("NOT_ALLOWED", tooOldWords(map, request.version, known));
@@ -69,7 +69,7 @@ function memberOf({ nodes }: ClusterMap, { number, diskId }: JoinRequest): Node 
   if (member === undefined || member.diskId === diskId) return member;
   throw new QdfsError(
     "DISK_REFUSED",
-    `${nodeName(number)} has another disk in this cluster (${member.diskId}, not ${diskId}). Start this one with an empty data directory: it then joins as a new DataNode`,
+    `${nodeName(number)} has a different disk in this cluster (${member.diskId}, not ${diskId}). Start this one with an empty data directory: it then joins as a new DataNode`,
   );
 }
 

@@ -1,4 +1,4 @@
-/** When accounts were last used, about to the hour. This changes too often to be in the map. */
+/** When accounts were last used, to about the nearest hour. This changes too often to be in the map. */
 import type { Gatekeeper } from "../../access/gatekeeper.ts";
 import { messageOf, QdfsError } from "../../base/errors.ts";
 import type { Cancel, Runtime } from "../../ports.ts";
@@ -12,11 +12,11 @@ export class LastSeenAccounts {
   readonly #gate: Gatekeeper;
   readonly #file: LastSeenFile;
   readonly #sinceMs: number;
-  /** By the ids of their keys. */
+  /** When each account was last used, by key id. */
   readonly #atMs: Map<string, number>;
   #cancelSave: Cancel | undefined;
 
-  /** `gate`: of this SuperNode. It knows all accounts. */
+  /** `gate`: this SuperNode's gatekeeper, which knows all accounts. */
   constructor(runtime: Runtime, gate: Gatekeeper, file: LastSeenFile) {
     this.#runtime = runtime;
     this.#gate = gate;
@@ -26,7 +26,7 @@ export class LastSeenAccounts {
     this.#atMs = new Map(accounts.map(({ keyId, atMs }) => [keyId, atMs]));
   }
 
-  /** A DataNode reports these callers. Those of the SuperNode itself are added. */
+  /** A DataNode reports these callers. The SuperNode's own callers are added. */
   saw(keyIds: readonly string[]): void {
     const seen = [...keyIds, ...this.#gate.callers.report(true)].filter((keyId) => this.#gate.knows(keyId));
     if (seen.length === 0) return;

@@ -46,7 +46,7 @@ export interface LifeParts {
 
 /** What DataNodes have said while this SuperNode was starting. The map may not list them, or not at these addresses. */
 export interface EarlyCalls {
-  /** HOST:PORT of those that tried to join. */
+  /** HOST:PORT of the DataNodes that tried to join. */
   readonly callers: ReadonlySet<string>;
   /** The highest map version that they have, by the life of the SuperNode that they follow. */
   readonly reported: ReadonlyMap<string, number>;
@@ -116,8 +116,8 @@ export async function takePlace({ runtime, control, address, alone, early }: Lif
 }
 
 /**
- * The DataNodes would follow a copy of the directory, or a recovered SuperNode, and the healthy one would end. `address`: of this
- * one.
+ * Without this check, the DataNodes would follow a copy of the directory, or a recovered SuperNode, and the healthy SuperNode
+ * would end. `address`: this SuperNode's address.
  * @throws QdfsError SUPERSEDED: the SuperNode that the map names still answers
  */
 export async function requireEnded(map: ClusterMap, address: string, runtime: Runtime, control: ControlDialer): Promise<void> {

@@ -1,11 +1,11 @@
 /**
  * The cluster map that is in force, and the only way to change it. A change is a function from the newest map to the next
- * one. It is called when its turn comes, so it decides on all that was decided before (P28).
+ * one. It is called when its turn comes, so it sees all earlier decisions (P28).
  *
- * The next map is stored first. Only then is it in force: told to other servers, acted upon, and answered to those who
- * asked for the changes in it (P27). What is asked while a map is being stored goes into the next one together.
+ * The next map is stored first. Only then is it in force: it is sent to other servers and acted upon, and the callers that
+ * requested its changes get their answers (P27). All changes requested while a map is being stored go into the next map.
  *
- * The SuperNode of a secure cluster signs each map here, so that DataNodes can hand it on.
+ * The SuperNode of a secure cluster signs each map here, so that DataNodes can pass it on.
  */
 import { assert, codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import { withLevel } from "../../cluster/format-level.ts";

@@ -192,8 +192,8 @@ export class Membership {
   }
 
   /**
-   * The node with what it last reported and the state of the last look. Its standing stays, but a node that was being replaced is
-   * a member again when it is up.
+   * The node with what it last reported and its state at the last check. Its standing stays, but a node that was being replaced
+   * is a member again when it is up.
    */
   #seen(node: Node): Node {
     const { state, isHeld: held, isFull: full, format } = this.#watch(node);

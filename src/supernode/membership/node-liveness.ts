@@ -40,12 +40,12 @@ export class LivenessWatch {
     this.#format = format;
   }
 
-  /** The state at the last look. */
+  /** The state at the last call of `look`. */
   get state(): NodeState {
     return this.#state;
   }
 
-  /** Whether the node was held back at the last look (flap-damping.ts). */
+  /** Whether the node was held back at the last call of `look` (flap-damping.ts). */
   get isHeld(): boolean {
     return this.#isHeld;
   }

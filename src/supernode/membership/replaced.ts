@@ -20,7 +20,7 @@ export function copied({ clusterId }: ClusterMap): QdfsError {
   );
 }
 
-/** `address`: HOST:PORT of the other one. */
+/** `address`: HOST:PORT of the other SuperNode. */
 export function stillServed({ clusterId }: ClusterMap, address: string): QdfsError {
   return new QdfsError(
     "SUPERSEDED",

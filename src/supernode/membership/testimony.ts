@@ -57,7 +57,7 @@ export class Testimony {
     return (await this.#ask(grpc))?.diskId === diskId;
   }
 
-  /** `about`: the DataNode of whose disk we want to know more. */
+  /** `about`: the DataNode whose disk we are asking about. */
   async #ask(address: string, about?: NodeNumber): Promise<SequenceAt | undefined> {
     try {
       // A session that has failed to connect pauses before it tries again. But this DataNode may have started meanwhile.
@@ -81,7 +81,7 @@ function refuseFlawed(member: Node, runs: readonly Run[], allHeard: readonly (He
   }
 }
 
-/** In a secure cluster, only what the disk's own DataNode has signed, because another one may be compromised. */
+/** In a secure cluster, believes only what the disk's own DataNode has signed, because other nodes may be compromised. */
 function believed(map: ClusterMap, heard: HeardDisk): Heard | undefined {
   if (isOpen(map)) return heard;
   const key = accountsIn(map).find(({ name }) => name === nodeName(heard.node))?.key;

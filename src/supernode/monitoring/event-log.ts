@@ -14,7 +14,7 @@ export class EventLog {
     this.#store = store;
   }
 
-  /** `node`: 0 if it is about no single DataNode. `fields` are only logged. */
+  /** `node`: 0 if the event is not about a particular DataNode. `fields` are only logged. */
   record(kind: EventKind, node: NodeNumber, words: string, fields?: Readonly<Record<string, unknown>>): void {
     const { log, clock } = this.#runtime;
     const severity = EVENT_KINDS[kind];

@@ -1,9 +1,9 @@
 /**
- * How many reads and changes there were, and how long they took, in the last 15 minutes and on the last day. Kept in memory only.
- * A DataNode takes 40 KB, however much it does.
+ * How many reads and changes there were, and how long they took, in the last 15 minutes and in the last 24 hours. Kept in memory
+ * only. A DataNode takes 40 KB, however much it does.
  *
- * Heartbeats bring counts since the start of each DataNode's process. The difference to the heartbeat before belongs to the
- * present step. When a step ends, only its totals and quantiles are kept.
+ * Heartbeats bring counts since the start of each DataNode's process. The difference from the previous heartbeat belongs to the
+ * current step. When a step ends, only its totals and quantiles are kept.
  */
 import { addCounts, BUCKETS, quantileOf, totalOf } from "../../base/histogram.ts";
 import type { NodeNumber } from "../../base/ids.ts";
@@ -41,7 +41,7 @@ class Track {
     addCounts(this.#current.writes, writes);
   }
 
-  /** The present step becomes the value at this place, and the next one begins. */
+  /** Stores the current step at this index, and the next one begins. */
   end(at: number): void {
     const { reads, writes } = this.#current;
     const microseconds = (counts: Float64Array, share: number) => Math.ceil(quantileOf(counts, share) * US_PER_MS);
@@ -75,7 +75,7 @@ class Steps {
   readonly stepMs: number;
   readonly #stepsMax: number;
   readonly #first: number;
-  /** The number of the present step. */
+  /** The number of the current step. */
   #present: number;
   readonly #tracks = new Map<NodeNumber, Track>();
 
@@ -147,7 +147,7 @@ export class LoadHistory {
     for (const steps of [this.#fine, this.#coarse]) steps.add(node, times);
   }
 
-  /** Forgets DataNodes that are no members any more. */
+  /** Forgets DataNodes that are no longer members. */
   keep(members: ReadonlySet<NodeNumber>): void {
     for (const node of this.#last.keys()) {
       if (members.has(node)) continue;

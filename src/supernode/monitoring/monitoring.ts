@@ -21,7 +21,7 @@ export class Monitoring {
   #isAvailable: boolean;
   #isMoving = false;
 
-  /** `map`: the first one of this process. `hasLeft`: whether a DataNode has said that it stops. */
+  /** `map`: the first map of this process. `hasLeft`: whether a DataNode has announced its shutdown. */
   constructor(runtime: Runtime, store: EventStore, events: EventLog, map: ClusterMap, hasLeft: (node: NodeNumber) => boolean) {
     this.#hasLeft = hasLeft;
     this.#store = store;
@@ -53,7 +53,8 @@ export class Monitoring {
       this.events.record(isMeant ? "files-stopped" : "files-unavailable", NOBODY, `some files cannot be read or written: ${why}`);
     }
     if (!wasAvailable && this.#isAvailable) this.events.record("files-available", NOBODY, "all files can be read and written");
-    if (isMoving !== this.#isMoving && isMoving) this.events.record("rebalance-started", NOBODY, "partitions begin to move");
+    if (isMoving !== this.#isMoving && isMoving)
+      this.events.record("rebalance-started", NOBODY, "partitions have started to move");
     if (isMoving !== this.#isMoving && !isMoving)
       this.events.record("rebalance-ended", NOBODY, "all partitions are where they belong");
     this.#isMoving = isMoving;

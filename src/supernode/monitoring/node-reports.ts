@@ -1,4 +1,4 @@
-/** Makes events of what changes in the reports of a DataNode: its alarms, and the number of copies that it has repaired. */
+/** Records events for changes in a DataNode's reports: its alarms, and the number of copies that it has repaired. */
 import { type NodeNumber, nodeName } from "../../base/ids.ts";
 import { formatCount } from "../../base/units.ts";
 import { ALARM_KINDS, type AlarmKind } from "../../cluster/alarm.ts";
@@ -13,7 +13,7 @@ const REPAIRS_TOGETHER_MS = 60_000;
 interface Known {
   readonly run: string;
   readonly alarms: ReadonlySet<string>;
-  /** Repaired copies that were told of, and when. */
+  /** Repaired copies that were already reported, and when. */
   readonly repaired: number;
   readonly toldMs: number;
 }
@@ -55,7 +55,7 @@ export class NodeReports {
   }
 }
 
-/** The texts of an alarm may have names of files, which not everybody may see. */
+/** The texts of an alarm can contain file names, which not everybody is allowed to see. */
 function wordsOf(kind: string): string {
   return Object.hasOwn(ALARM_KINDS, kind) ? ALARM_KINDS[kind as AlarmKind] : kind;
 }

@@ -65,7 +65,7 @@ export class LiveQuorum implements QuorumChanger {
     return reply;
   }
 
-  /** Carries out a change that the cluster has decided on itself. If it fails, the previous quorum is restored. */
+  /** Carries out a change that the cluster itself has decided on. If it fails, the previous quorum is restored. */
   async change(to: QuorumSize): Promise<QuorumChangeEnd> {
     try {
       return await this.#carryOut(to);
@@ -104,7 +104,7 @@ export class LiveQuorum implements QuorumChanger {
   }
 }
 
-/** The map with this quorum as what every partition is to have. Partitions that are not assigned yet will begin with it. */
+/** The map with this quorum as the target for every partition. Partitions that are not assigned yet will begin with it. */
 function withQuorum(map: ClusterMap, { n, w, r, name }: QuorumSpec): ClusterMap {
   return { ...map, policy: { ...map.policy, n, w, r, name } };
 }

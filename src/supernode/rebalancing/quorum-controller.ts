@@ -182,7 +182,7 @@ export class QuorumController {
     if (!stays) {
       const middle = safe.find((quorum) => quorum.w < n && quorum.r < n) ?? safe[0];
       const to = best?.to ?? middle;
-      const reason = present < n ? `${present} of ${n} replicas are up` : "a replica was away lately";
+      const reason = present < n ? `${present} of ${n} replicas are up` : "a replica was down recently";
       return to === undefined ? undefined : this.#want({ to, reason, forced: true });
     }
     if (best === undefined) return this.#stay(enough ? "nothing measured yet" : "too few reads and writes to decide");
@@ -260,7 +260,7 @@ function sumOf(counts: readonly number[]): number {
   return counts.reduce((sum, count) => sum + count, 0);
 }
 
-/** The busiest DataNode counts like the second. A compromised one must not decide about the quorum. */
+/** Caps the busiest DataNode's count at the second highest, so that a compromised node cannot decide the quorum. */
 function sumWithoutLies(counts: readonly number[]): number {
   const [, second = 0] = counts.toSorted((a, b) => b - a);
   return sumOf(counts.map((count) => Math.min(count, second)));

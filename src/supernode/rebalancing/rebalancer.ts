@@ -256,7 +256,7 @@ export class Rebalancer {
       // An admitted node may not know of its admission, because the answer was lost. If the SuperNode's disk is lost as
       // well, nobody can tell the node. It would be a replica that follows no SuperNode, and the next SuperNode would
       // wait for it for ever (P17).
-      if (!this.#isHeard(node)) return `${nodeName(node)} has not been heard yet`;
+      if (!this.#isHeard(node)) return `${nodeName(node)} has not sent a heartbeat yet`;
       if (!writable.has(node)) return `${nodeName(node)} has no room`;
     }
     const needs = [readNeed, writeNeed, barrierNeed];

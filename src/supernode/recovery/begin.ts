@@ -1,5 +1,5 @@
 /**
- * Decides with which map a SuperNode starts: the one on its disk, one recovered from the DataNodes if that is lost or a
+ * Decides which map a SuperNode starts with: the one on its disk, one recovered from the DataNodes if that is lost or a
  * backup, or a new cluster's.
  */
 import { QdfsError } from "../../base/errors.ts";

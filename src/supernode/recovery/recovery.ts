@@ -4,9 +4,9 @@
  * replicas of every replica set in the newest map follow, it begins with that map. The catalogue is not recovered here.
  * It is derived data, and is rebuilt from the change logs after any start (I11).
  *
- * A backup is only one more map that was issued once. It names DataNodes to ask, and its state counts only if no DataNode has
- * a newer map. Otherwise this could happen: the SuperNode continues from version 7, which the backup holds. It issues another
- * version 8 than the one that the DataNodes have, and assigns the number of a DataNode that joined since to another one.
+ * A backup is just another map that was once issued. It names DataNodes to ask, and its state counts only if no DataNode has
+ * a newer map. Otherwise this could happen: the SuperNode continues from version 7, which the backup holds. It issues a version 8
+ * that differs from the DataNodes' version 8, and reuses the number of a DataNode that has joined since.
  *
  * Nothing is stored before enough replicas follow, so an interrupted recovery can begin again, here or elsewhere. If two
  * recoveries run at once, each replica follows only one of them per generation, and the one that is refused tries a
@@ -43,7 +43,7 @@ export interface RecoveryParts {
   readonly onMap?: ((map: ClusterMap) => void) | undefined;
 }
 
-/** Replica sets that an error describes. */
+/** How many replica sets an error describes. */
 const SETS_SHOWN = 3;
 
 /**
@@ -74,9 +74,9 @@ class Recovery {
   readonly #followers = new Followers();
   /** The disk that answered, by address. */
   readonly #disks = new Map<string, string>();
-  /** The highest generation because of which a DataNode refused ours. */
+  /** The highest generation that made a DataNode refuse ours. */
   #taken = 0;
-  /** How often one refused although enough others followed. */
+  /** How often a DataNode refused although enough others followed. */
   #refusals = 0;
   /** Addresses with an unanswered request. */
   readonly #asking = new Set<string>();
@@ -289,7 +289,7 @@ class Recovery {
     const told = this.#causes.get(address);
     if (told !== undefined) return told;
     if (this.#asking.has(address) || !this.#disks.has(address)) return `no answer from ${address} yet`;
-    return `the DataNode at ${address} has another disk`;
+    return `the DataNode at ${address} has a different disk`;
   }
 }
 

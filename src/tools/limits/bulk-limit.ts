@@ -7,7 +7,7 @@ import { runScript, type Served, serveScript } from "./scripts.ts";
 const RECEIVERS = 3;
 /** Ways for a receiver to store a body through the page cache. The fastest one is the limit. */
 const PUT_WAYS = ["streamed", "segment", "pooled"] as const;
-/** Or bypassing the page cache. */
+/** `direct` bypasses the page cache. */
 type PutWay = (typeof PUT_WAYS)[number] | "direct";
 /** One response with all bytes, or one block at a time with a few read ahead. */
 const GET_WAYS = ["whole", "block"] as const;

@@ -17,7 +17,7 @@ export function allExperiments(lab: Lab): readonly Experiment[] {
     ...contentionExperiments(lab),
     ...treeExperiments(lab),
     ...coldStartExperiments(lab),
-    // Before the large files, because the system writes those back later, which delays the flushes of others.
+    // These run before the large files, because the system writes large files back later, which delays other flushes.
     ...faultExperiments(lab),
     ...bulkExperiments(lab),
     ...millionExperiments(lab),

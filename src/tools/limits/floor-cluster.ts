@@ -9,7 +9,7 @@ export interface FloorRates {
 export interface FloorLoad {
   readonly sizeBytes: number;
   readonly inFlight: number;
-  /** Before the puts, and again before the gets. */
+  /** The warm-up before the puts, and again before the gets. */
   readonly warmUpMs: number;
   readonly putMs: number;
   readonly getMs: number;

@@ -19,9 +19,9 @@ export interface BarChart {
 
 const [WIDTH, HEIGHT] = [720, 300];
 const BOX = { left: 52, right: 12, top: 62, bottom: 28 } as const;
-/** Part of a group's width that has bars. */
+/** The fraction of a group's width that the bars fill. */
 const FILLED = 0.86;
-/** Without variables, which some viewers do not know. */
+/** Uses no CSS variables, because some viewers do not support them. */
 const STYLE = `
 text { fill: #59636e; font: 12px system-ui, sans-serif; } .title { font-size: 14px; font-weight: 600; } .value { font-size: 10px; }
 .title, .value { fill: #1b1f24; } .ground { fill: #ffffff; } .grid { stroke: #d8dde3; } .pale { opacity: 0.4; }

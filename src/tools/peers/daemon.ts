@@ -11,7 +11,7 @@ export class Daemon implements StorageNode {
   readonly #env: Readonly<Record<string, string>>;
   #child: Bun.Subprocess;
 
-  /** Starts it. */
+  /** Starts the process. */
   constructor(lab: Lab, name: string, command: readonly string[], env: Readonly<Record<string, string>> = {}) {
     this.#command = command;
     this.#dir = lab.directory(name);

@@ -7,7 +7,7 @@ export type Fault = "killed" | "frozen";
 
 const CONTENT = contentOf(SIZE_BYTES_USUAL);
 const BEFORE_MS = 500;
-/** The node has joined again by then. */
+/** The node has rejoined after this time. */
 const AFTER_MS = 2000;
 /** A put without an answer is sent again after this time, so that its time limit does not matter. The first answer counts. */
 const AGAIN_MS = 200;

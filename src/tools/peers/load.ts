@@ -15,7 +15,7 @@ export interface Rate {
   readonly p99Ms: number;
 }
 
-/** Keeps so many operations in flight for a time, as a closed loop. Resolves after the last answer. */
+/** Keeps the given number of operations in flight for the given time, as a closed loop. Resolves after the last answer. */
 export async function drive(inFlight: number, durationMs: number, operation: () => Promise<unknown>): Promise<Rate> {
   const answersMs: number[] = [];
   let failed = 0;

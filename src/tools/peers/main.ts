@@ -1,5 +1,5 @@
 /**
- * `npm run bench:peers`: sets the compiled executable beside other stores, which run on this machine as well, with three copies
+ * `npm run bench:peers`: compares the compiled executable with other stores, which also run on this machine, with three copies
  * each. It ends all processes and removes their data in any case.
  */
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -26,7 +26,7 @@ import { seaweedfs } from "./systems/seaweedfs.ts";
 
 const SYSTEMS: readonly System[] = [qdfs, etcd, seaweedfs, minio];
 const DOCUMENT = join(ROOT, "docs/performance.md");
-/** What the comments around the tables say. */
+/** The name in the marker comments around the tables. */
 const PART = "tables of npm run bench:peers";
 const PICTURES = join(ROOT, "docs/pictures");
 
@@ -86,7 +86,7 @@ async function run(flags: Flags): Promise<Result> {
   }
 }
 
-/** Starts a system. Returns none if its program is missing. */
+/** Starts a system. Returns an empty list if its program is missing. */
 async function started(lab: Lab, system: System): Promise<readonly Competitor[]> {
   const { name, copies, flushes } = system;
   const program = system.program === undefined ? lab.binary : findProgram(system.program);

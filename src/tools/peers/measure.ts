@@ -18,9 +18,9 @@ const OBJECTS = 500;
 const FILL_IN_FLIGHT = 32;
 const IDLE_MS = 2000;
 const FAULTS: readonly Fault[] = ["killed", "frozen"];
-/** The longest wait of all counts. */
+/** The longest wait over all repeats is reported. */
 const REPEATS = 2;
-/** Only Linux says what a process has written and how much memory it uses. */
+/** Only Linux reports how much a process has written and how much memory it uses. */
 const KNOWS_PROCESSES = process.platform === "linux";
 
 type Measured = Pick<Result, "systems" | "loads">;

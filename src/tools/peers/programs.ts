@@ -19,7 +19,7 @@ export async function installPrograms(names: readonly string[], say: (text: stri
   if (missing.length === 0) return;
   const micromamba = Bun.which("micromamba");
   if (micromamba === null) {
-    say(`micromamba, which would install ${missing.join(", ")}, is missing, so only what is there is measured`);
+    say(`micromamba is needed to install ${missing.join(", ")} but is missing, so only installed systems are measured`);
     return;
   }
   say(`installing ${PACKAGES.join(", ")}`);
@@ -28,10 +28,10 @@ export async function installPrograms(names: readonly string[], say: (text: stri
     ({ exit, stderr }) => (exit === 0 ? undefined : stderr.trim().slice(-600)),
     messageOf,
   );
-  if (failure !== undefined) say(`micromamba could not install them, so only what is there is measured: ${failure}`);
+  if (failure !== undefined) say(`micromamba could not install them, so only installed systems are measured: ${failure}`);
 }
 
-/** What the program says about its version, as far as the pattern's group matches. */
+/** The program's version: the part of its output that the pattern's group matches. */
 export async function versionOf(program: string, args: readonly string[], pattern: RegExp): Promise<string> {
   const { stdout } = await runCommand(program, args);
   return pattern.exec(stdout.toString())?.[1] ?? "unknown";

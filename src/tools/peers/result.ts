@@ -1,4 +1,4 @@
-/** The figures of a run. They are written as JSON, and the documents are made of them. */
+/** The figures of a run. They are written as JSON, and the documents are generated from them. */
 import { medianOf } from "../../base/median.ts";
 import type { Fault } from "./failure.ts";
 import type { Way } from "./system.ts";

@@ -1,4 +1,4 @@
-/** A histogram of latencies with microsecond resolution and 3 significant digits. Its size does not depend on their number. */
+/** A histogram of latencies with microsecond resolution and 3 significant digits. Its size does not depend on the count. */
 import { build, decodeFromCompressedBase64, encodeIntoCompressedBase64, type Histogram } from "hdr-histogram-js";
 
 const HOUR_US = 3_600_000_000;
@@ -40,7 +40,7 @@ export class Latencies {
     return new Latencies(decodeFromCompressedBase64(encoded), maxUs);
   }
 
-  /** Counts one operation. Anything below a microsecond counts as one. */
+  /** Counts one operation. Anything below a microsecond counts as 1 µs. */
   record(ms: number): void {
     const us = Math.min(HOUR_US, Math.max(1, Math.round(ms * 1000)));
     this.#histogram.recordValue(us);

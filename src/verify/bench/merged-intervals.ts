@@ -30,7 +30,7 @@ export class MergedIntervals {
   /** For each process that ended early, the first interval that it did not report. */
   readonly #missingFrom: number[] = [];
   #stability: Stability;
-  /** The last complete interval. It is held back, because a short rest at the end of the run is added to it. */
+  /** The last complete interval. It is held back, because a short remainder at the end of the run is added to it. */
   #last: { readonly index: number; readonly counts: LoadCounts } | undefined;
 
   constructor(options: MergeOptions) {

@@ -4,9 +4,9 @@ import { CHUNK_BYTES_DEFAULT, INLINE_BYTES_MAX } from "../../limits.ts";
 import type { Clock, Random } from "../../ports.ts";
 import { contentBlock, VALUE_ID_BYTES, Values } from "../bench/values.ts";
 
-/** Stored inline. The last one is the largest that is. */
+/** Sizes that are stored inline, up to the largest possible one. */
 const SMALL_BYTES = [16, 100, 1_000, 4_096, 20_000, INLINE_BYTES_MAX] as const;
-/** Stored in one chunk. The first one is the smallest that is. */
+/** Sizes that are stored in one chunk, starting with the smallest possible one. */
 const MEDIUM_BYTES = [INLINE_BYTES_MAX + 1, 150_000] as const;
 const LARGE_BYTES = CHUNK_BYTES_DEFAULT + 100_000;
 

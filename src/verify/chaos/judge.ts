@@ -20,7 +20,7 @@ const JUDGE_CLIENT = 0;
 const RETRY_MS = 300;
 const VIOLATIONS_MAX = 20;
 
-/** What is kept of a file once its round was checked. */
+/** What is kept of a file once its round has been checked. */
 export interface FileFate {
   /** As last read. Null means absent. */
   readonly version: number | null;

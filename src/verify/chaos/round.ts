@@ -1,6 +1,6 @@
 /**
  * A round has a few hot files that exist for some seconds, and all operations on them. Rounds limit the memory of a run: once a
- * round was checked, only a few words about each of its files are kept.
+ * round has been checked, only a few words about each of its files are kept.
  */
 import type { Path } from "../../base/ids.ts";
 import type { RecordedListing, RecordedOperation } from "../check/history.ts";

@@ -21,7 +21,7 @@ const ROUND_MS = 12_000;
 /** Limit per round, whatever the rate, because the checker's work grows with it. */
 const ROUND_OPERATIONS_MAX = 3_000;
 
-/** Parts of 100. */
+/** The shares are percentages. */
 const MIX: readonly (readonly [
   parts: number,
   what: "get" | "put" | "put-if-version" | "put-if-absent" | "rm" | "rm-if-version" | "ls",
@@ -36,7 +36,7 @@ const MIX: readonly (readonly [
 ];
 
 export interface WorkloadPorts {
-  /** Logical clients take turns using them. */
+  /** The logical clients take turns using these clients. */
   readonly clients: readonly ChaosClient[];
   readonly runtime: Runtime;
   readonly directory: Path;

@@ -1,7 +1,7 @@
 /**
  * What the answers say about single versions, over all operations on a file: which change created a version, what it contains,
  * and how many unplaced answers belong to the time when it was current. Only valid if version numbers never restart (no erased
- * tombstones). The search would find out all of this itself, but this saves it nearly all of its work.
+ * tombstones). The search would discover all of this itself, but knowing it in advance saves nearly all the work.
  */
 import type { RecordedOperation } from "./history.ts";
 

@@ -1,8 +1,8 @@
 /**
  * Decides whether the operations on one file are linearizable (Herlihy and Wing 1990). They are if there is an order that
  * explains every answer and respects real time: an operation that returned before another was called comes first. The search is
- * that of Wing and Gong (1993) with the memory of Lowe (2017): if a set of placed operations was tried once with some state of
- * the file, it is not tried again with this state.
+ * that of Wing and Gong (1993) with the memoization of Lowe (2017): if a set of placed operations was tried once with some state
+ * of the file, it is not tried again with this state.
  *
  * Three things make it fast here:
  * - An observation that fits is placed at once, for good. It changes nothing, and no unplaced operation had returned before it.
@@ -50,7 +50,7 @@ interface Fork {
   tried: number;
 }
 
-/** While alternatives are left, a state is remembered once in this many versions, even if there is only one way on. */
+/** While alternatives are left, a state is remembered once per this many versions, even if only one step is possible. */
 const REMEMBER_EVERY = 8;
 
 class FileSearch {

@@ -26,7 +26,7 @@ function operationOf(kind: RecordedOperation["kind"], fields: Fields): RecordedO
   const returnNs = fields.orNull("returnNs", () => fields.number("returnNs"));
   if ((returnNs === null) !== (outcome === "unknown")) throw bad(`"returnNs" is null if and only if the outcome is unknown`);
   if (returnNs !== null && returnNs < callNs) throw bad(`"returnNs" is before "callNs"`);
-  if (fields.has("refusal") && outcome !== "fail") throw bad(`"refusal" belongs to the outcome fail`);
+  if (fields.has("refusal") && outcome !== "fail") throw bad(`"refusal" requires the outcome "fail"`);
   return {
     client: fields.number("client"),
     kind,

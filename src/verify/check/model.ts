@@ -1,5 +1,5 @@
 /**
- * One file as users are promised it: a versioned register that performs one operation at a time. This model does not depend on
+ * One file as promised to users: a versioned register that performs one operation at a time. This model does not depend on
  * how qdfs keeps the promise. It is used to check `register/head.ts`.
  */
 import { unreachable } from "../../base/errors.ts";
@@ -15,7 +15,7 @@ export interface FileState {
   readonly valueId: string | null;
   /** The version before. Null if there is none, or if it was discarded. */
   readonly before: FileState | null;
-  /** The numbers have begun at 1 again, so one of them may have belonged to another version before. */
+  /** The numbers have begun at 1 again, so a number may have belonged to another version before. */
   readonly restarted: boolean;
 }
 
@@ -68,7 +68,7 @@ export function changed(state: FileState, operation: RecordedOperation): FileSta
   }
 }
 
-/** The versions without one of them. Undefined if it is not there. */
+/** The state with this version removed. Undefined if the version does not exist. */
 function without(state: FileState, version: number): FileState | undefined {
   if (state.version === version && version > 0) return state.before ?? NEVER_WRITTEN;
   const before = state.before && without(state.before, version);

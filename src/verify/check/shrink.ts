@@ -27,7 +27,7 @@ export function smallestCore(operations: readonly RecordedOperation[], search: S
 type Test = (history: readonly RecordedOperation[]) => boolean;
 
 /**
- * The time of the first return after which the history has no valid order. If a history has an order, so has every earlier part
+ * The time of the first return after which the history has no valid order. If a history has an order, so does every earlier part
  * of it. So a binary search finds this time.
  */
 function firstContradictionNs(told: readonly RecordedOperation[], contradictory: Test): number {

@@ -442,7 +442,7 @@ export class SimCluster {
     this.network.release(host.name);
   }
 
-  /** True if all other servers are at work, and no link between them and this machine is cut. */
+  /** True if all other servers are running, and no link between them and this machine is cut. */
   reachesAll({ name }: DataHost): boolean {
     const { superHost, dataHosts, network } = this;
     const working =
@@ -453,12 +453,12 @@ export class SimCluster {
     return working && others.every(hears);
   }
 
-  /** Replaces the disk by an empty one. The process must be dead. */
+  /** Replaces the disk with an empty one. The process must be dead. */
   wipe(host: DataHost): void {
     host.disk = this.#newDisk(0);
   }
 
-  // ------------------------------------------------------------------------------------------------------- within
+  // ---------------------------------------------------------------------------------------------------- internals
 
   #begin(host: Host): SimProcess {
     this.cuts.healHost(host.name, "power");

@@ -1,6 +1,6 @@
 /**
  * Contents that identify their operation. Every byte depends on the operation's number, except for the beginning of large
- * contents. It is always the same, so that a new version shares its first chunk with the one before.
+ * contents. That beginning is always the same, so that a new version shares its first chunk with the one before.
  */
 
 /** The simulator's chunks have this size (plan.ts). */

@@ -8,7 +8,7 @@ import type { Disk } from "./disk.ts";
 import type { Trace } from "./trace.ts";
 import type { Violations } from "./violation.ts";
 
-/** A copy has only whole commits, so it waits for a flush to end. It checks this often. */
+/** A copy has only whole commits, so it waits for a flush to end. This is the polling interval. */
 const FLUSHED_LOOK_MS = 0.1;
 /** How long the operator takes to react when a process has ended. */
 const REACTS_MS = 300;
@@ -19,9 +19,9 @@ export class CopiedDisks {
   readonly #cluster: SimCluster;
   readonly #trace: Trace;
   readonly #violations: Violations;
-  /** The newest disks that were replaced, by the older copies in their place. */
+  /** Maps each older copy to the newest disk that it replaced. */
   readonly #replaced = new Map<Disk, Disk>();
-  /** Those that were put back just now. */
+  /** The newest disks that have just been put back. */
   readonly #newest = new Set<Disk>();
   /** Older copies that began to serve without asking the current SuperNode. They knew only an earlier one. */
   readonly #unchecked = new WeakSet<Disk>();
@@ -86,7 +86,7 @@ export class CopiedDisks {
       if (newest === undefined) this.#cluster.wipe(host);
       else {
         this.#trace.event(`${host.name} gets its newest disk back`);
-        // If the copy has served because nobody who knew better was asked, the newest disk is refused, too (P33).
+        // If the copy has served because it asked no server that knew better, the newest disk is refused, too (P33).
         if (!this.#unchecked.has(host.disk)) this.#newest.add(newest);
         host.disk = newest;
         this.#cluster.runtime.timers.after(STARTS_MS, () => this.#newest.delete(newest));

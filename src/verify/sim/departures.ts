@@ -39,14 +39,14 @@ export class Departures {
   forgotten(): string | undefined {
     for (const number of this.#drained) {
       const node = this.#cluster.map.nodes.find((member) => member.number === number);
-      if (node !== undefined && standingOf(node) !== Standing.DRAINING) return `${nodeName(number)} is not drained any more`;
+      if (node !== undefined && standingOf(node) !== Standing.DRAINING) return `${nodeName(number)} is no longer draining`;
     }
     return undefined;
   }
 
   /**
    * The SuperNode's directory was lost, copied, or put back. The new SuperNode may not know of steps that the old one had
-   * acknowledged, so the operator looks, and repeats them.
+   * acknowledged, so the operator checks, and repeats them.
    */
   repeatLost(): void {
     for (const node of this.#cluster.map.nodes) {
@@ -89,7 +89,7 @@ export class Departures {
     this.#later(sayAfterMs, () => this.#declare(number));
   }
 
-  /** Shuts a node down for longer than it takes until it is replaced. */
+  /** Shuts a node down for longer than it takes to be replaced. */
   leave(host: DataHost): void {
     this.count += 1;
     this.#stops(host);

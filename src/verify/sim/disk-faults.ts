@@ -127,9 +127,9 @@ export class DiskFaults {
   }
 
   /**
-   * How many disks may be gone for good under all these quorums. N - max(R, W) leave quorums. More may be gone if the operator
-   * declares them all dead: then one replica of every write quorum must live, and one of any N-R+1 that decided a read. A
-   * SuperNode that recovers its map knows of no declaration, and needs quorums.
+   * How many disks may be gone for good under all these quorums. Losing N - max(R, W) still leaves quorums. More may be gone if
+   * the operator declares them all dead: then one replica of every write quorum must live, and one of any N-R+1 that decided a
+   * read. A SuperNode that recovers its map knows of no declaration, and needs quorums.
    */
   mayLose(quorums: readonly Quorum[]): number {
     const allDeclared = this.wipes === 0 && !this.#parts.recoversMaps;
@@ -179,7 +179,7 @@ export class DiskFaults {
     return undefined;
   }
 
-  /** Looks after `delayMs`, and then for a while. */
+  /** Calls `run` once the host reaches all other servers. Checks after `delayMs`, then polls for a while. */
   #whenReachesAll(host: DataHost, delayMs: number, run: () => void, looks = REACHES_LOOKS): void {
     this.#cluster.runtime.timers.after(delayMs, () => {
       if (this.#cluster.reachesAll(host)) run();

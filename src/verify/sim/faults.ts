@@ -15,7 +15,7 @@ import type { Violations } from "./violation.ts";
 
 /** After these, a SuperNode may have to recover its map, or may know an older one. */
 const MAP_LOSSES: readonly FaultKind[] = ["supernode-loss", "supernode-copy", "supernode-older"];
-/** How often, and when, an operator looks whether a new SuperNode knows of earlier steps. */
+/** How often, and when, an operator checks whether a new SuperNode knows of earlier steps. */
 const LOOKS = 4;
 const LOOK_MS = 1_000;
 /** By then, the SuperNode knows which DataNodes are gone. */
@@ -102,7 +102,7 @@ export class Faults {
       proc?.whenUsed(Number.POSITIVE_INFINITY, () => {});
     this.superNode.completeRecoveries();
     for (const host of dataHosts) {
-      // It waits for a SuperNode that no longer exists, and knows no other. Whether it was admitted or not, it has no map.
+      // This DataNode waits for a SuperNode that no longer exists, and knows no other. Admitted or not, it has no map.
       if (host.node === undefined && host.disk.store.facts.map === undefined && superHosts.length > 1)
         this.#cluster.kill(host, "kill");
       this.#processes.restart(host);

@@ -1,7 +1,7 @@
 /**
  * A simulated process from its start to its death, and the world as it sees it. When the process dies, its timers stop, no more
- * messages leave it, and its disk accepts nothing more. All effects that others can see begin at a port. So by ending a process at
- * its k-th use of a port, the simulator can end it at any await.
+ * messages leave it, and its disk accepts nothing more. All effects that others can see begin at a port. So by ending a process
+ * at its k-th use of a port, the simulator can end it at any await.
  */
 import type { Cancel, Clock, Log, Random, Runtime, Timers } from "../../ports.ts";
 
@@ -100,7 +100,7 @@ export class SimProcess implements Runtime {
     if (this.#usesLeft === 0) this.#atLast();
   }
 
-  /** Calls `run`, which must end this process, at the `uses`-th use of a port from now. That use has no effect any more. */
+  /** Calls `run`, which must end this process, at the `uses`-th use of a port from now. That use no longer has any effect. */
   whenUsed(uses: number, run: () => void): void {
     this.#usesLeft = uses;
     this.#atLast = run;
@@ -118,7 +118,7 @@ export class SimProcess implements Runtime {
   }
 }
 
-/** The result that a dead process waits for. */
+/** A promise that never settles. A dead process waits for it. */
 export function never<T>(): Promise<T> {
   return new Promise(() => {});
 }

@@ -1,5 +1,6 @@
 /**
- * One DataNode hears little or nothing of the others. Some clients reach only this one, some only the others, and some reach all.
+ * One DataNode hears little or nothing of the others. Some clients reach only this DataNode, some only the others, and some reach
+ * all.
  * So a file has a coordinator on each side while the quorum changes, and neither knows what the other does.
  */
 import type { SimCluster } from "./cluster.ts";

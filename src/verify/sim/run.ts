@@ -42,7 +42,7 @@ export interface RunResult {
   readonly trace: readonly string[];
 }
 
-/** By then, all processes serve and all clients have found the cluster, or it goes on without them. */
+/** By then, all processes serve and all clients have found the cluster, or the run goes on without them. */
 const START_MS = 50;
 /** Maximum duration of the phase with operations and faults. */
 const WORK_MS_MAX = 8_000;
@@ -208,7 +208,7 @@ class Run {
     const paths = [...new Set(this.#plan.operations.map(({ path }) => path))].sort();
     const runtime = this.#runtime;
     const endMs = runtime.clock.monotonicMs() + CONVERGENCE_MS;
-    // Attempts that clients gave up may still be carried out. They must end first, because the last reads and listings are
+    // Attempts that clients abandoned may still be carried out. They must end first, because the last reads and listings are
     // compared.
     runtime.advance(LEFTOVERS_MS);
     this.#faults.superNode.replaceBrokenOff();

@@ -41,7 +41,7 @@ export async function shrink(options: PlanOptions, first: RunResult, simulate: S
   return best;
 }
 
-/** Searches for the shortest prefix by halving. A run that fails with few operations mostly fails with more, too. */
+/** Searches for the shortest prefix by bisection. A run that fails with few operations usually fails with more, too. */
 async function fewerOperations(
   from: Shrunk,
   attempt: (candidate: PlanOptions) => Promise<boolean>,

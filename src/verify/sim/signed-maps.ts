@@ -1,6 +1,6 @@
 /**
  * The SuperNode of a simulated cluster signs its maps, and the DataNodes their commit counts (P34), as in a secure cluster. A
- * hash is enough for this: nobody there forges one, and it is the same in every run.
+ * hash is enough for this: nobody in a simulation forges a signature, and a hash is the same in every run.
  */
 import { createHash } from "node:crypto";
 import { checkSignature, signedMap } from "../../access/map-signature.ts";

@@ -98,8 +98,8 @@ export function superNodeOn(boot: SuperNodeBoot): SuperNode {
 }
 
 /**
- * The stores as one process sees them. After its death, nothing it does has an effect. A map takes a while to store, and
- * now and then a long one.
+ * The stores as one process sees them. After its death, nothing it does has an effect. Storing a map takes some time,
+ * occasionally a long time.
  */
 function mapsOf(store: MemoryMapStore, proc: SimProcess, onIssued: (map: ClusterMap) => void): MapStore {
   return {

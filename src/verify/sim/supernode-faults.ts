@@ -118,7 +118,7 @@ export class SuperNodeFaults {
 
   /**
    * If a DataNode follows a SuperNode whose recovery was interrupted, the current SuperNode raises an alarm, and its operator
-   * replaces it by another one. This is called at the end of the faults, and again when no DataNode can still begin to follow.
+   * replaces it with a new one. This is called at the end of the faults, and again when no DataNode can still begin to follow.
    */
   replaceBrokenOff(): void {
     const { superHosts, superHost, dataHosts } = this.#cluster;

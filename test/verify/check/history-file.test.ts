@@ -43,7 +43,7 @@ describe("a line of a history", () => {
     [{ ...good, returnNs: null }, `"returnNs" is null if and only if the outcome is unknown`],
     [{ ...good, outcome: "unknown" }, `"returnNs" is null if and only if the outcome is unknown`],
     [{ ...good, returnNs: 0 }, `"returnNs" is before "callNs"`],
-    [{ ...good, refusal: "exists" }, `"refusal" belongs to the outcome fail`],
+    [{ ...good, refusal: "exists" }, `"refusal" requires the outcome "fail"`],
     [{ ...good, precondition: { absent: false } }, `"absent" can only be true`],
     [{ ...good, precondition: null }, "not a JSON object"],
     [{ ...good, guarantee: "some" }, `"guarantee" is "some"`],

@@ -11,7 +11,7 @@ import { processorUs, writtenBytes } from "../processes.ts";
 import type { Spent } from "./table.ts";
 
 const IN_FLIGHT = [1, 32];
-/** The warm-up before each measurement is this part of it. */
+/** The warm-up before each measurement is its operation count divided by this. */
 const WARM_UP_PART = 10;
 const FILES = 1000;
 /** Enough for all versions that are kept, and for the deletion of older ones to begin. */
@@ -32,7 +32,7 @@ const files = pathsIn(DIRECTORY);
 const overwritten = Array.from({ length: FILES }, () => files.next().value);
 const fresh = pathsIn("/budget/new");
 
-/** Paths of which the same DataNode is the home, so that it coordinates all puts. */
+/** Paths that all have the same home, so that one DataNode coordinates all puts. */
 function* pathsIn(directory: string): Generator<string, string> {
   for (let index = 0; ; index++) {
     const path = `${directory}/file-${index}`;
@@ -43,7 +43,7 @@ function* pathsIn(directory: string): Generator<string, string> {
 
 const anyFile = () => overwritten[Math.floor(Math.random() * FILES)] ?? "";
 
-/** Enough of each for some checkpoints of the databases. */
+/** Each count is large enough to cause several database checkpoints. */
 const OPERATIONS = [
   { operation: "new file", count: 4000, run: () => client.put(fresh.next().value, content) },
   { operation: "overwritten file", count: 4000, run: () => client.put(anyFile(), content) },

@@ -26,7 +26,7 @@ export function budgetTable(runs: readonly Spent[]): readonly string[] {
   );
 }
 
-/** Three significant digits, and at most two places. */
+/** Three significant digits, and at most two decimal places. */
 function figure(value: number): string {
   return String(Number(value.toFixed(value >= 100 ? 0 : value >= 10 ? 1 : 2)));
 }

@@ -1,4 +1,4 @@
-/** One large file, put and got, compared with the limit. Also measures the client's memory. */
+/** Put and get of one large file, compared with the limit. Also measures the client's memory. */
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { checksumOfFile, writeRandomFile } from "../../file-trees.ts";

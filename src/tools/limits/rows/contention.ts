@@ -7,7 +7,7 @@ import { benchFlags } from "./floor.ts";
 
 const PROCESSES = 16;
 const IN_FLIGHT_EACH = 4;
-/** From the first second on, because scripts start new processes all the time. */
+/** Measured from the first second, because scripts start new processes all the time. */
 const PROCESSES_MS = 5000;
 const WRITERS = 64;
 const WARM_UP_MS = 1000;

@@ -11,7 +11,7 @@ const PUT_MS = 600;
 const GET_MS = 600;
 /** Warm-up of each measured client, ours and the floor's, until its JIT compiler has seen the hot path. */
 const WARM_UP_MS = 800;
-/** The floor's client has been running for a while when its gets begin. Our gets are a new process, so it warms up as long. */
+/** The floor's client has been running for a while when its gets begin. Our gets run in a new process, which warms up as long. */
 const GET_WARM_UP_MS = WARM_UP_MS + PUT_MS + WARM_UP_MS;
 /** Files that the gets choose from. Our client puts them first. */
 const FILES = 2000;

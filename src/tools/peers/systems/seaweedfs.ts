@@ -9,7 +9,7 @@ import type { RunningSystem, System } from "../system.ts";
 const VOLUME_SERVERS = 3;
 /** Two more copies, on other servers. */
 const REPLICATION = "002";
-/** Each server has a gRPC port that is this much above its port. With another one, the gateway does not find the filer. */
+/** A server's gRPC port is its port plus this offset. With any other offset, the gateway does not find the filer. */
 const GRPC_PORT_OFFSET = 10_000;
 const ACCESS = { accessKey: "peers", secretKey: "peers-secret", region: "us-east-1" };
 const IDENTITY = { name: "peers", credentials: [ACCESS], actions: ["Admin", "Read", "Write", "List"] };

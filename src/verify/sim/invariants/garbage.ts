@@ -38,7 +38,7 @@ export class GarbageInvariants {
     }
   }
 
-  /** True if some store has collected it. */
+  /** True if some store has collected this row. */
   wasDeleted(row: OwnedChunk): boolean {
     return this.#deleted.has(rowName(row));
   }
@@ -61,8 +61,8 @@ export class GarbageInvariants {
   /**
    * I7. `map` is the map that the disk uses. Chunks that are dropped while a new map is adopted were not counted before.
    * `heldByOthers` says whether W stores hold the chunk without this one. A store does not confirm a copy that it has marked for
-   * deletion (P21). So a head may name the chunk because W others confirmed it. Then this copy may be deleted, because none of
-   * those that count is lost. It is fetched again later.
+   * deletion (P21). So a head may name the chunk because W others confirmed it. Then this copy may be deleted, because no copy
+   * that counts is lost. It is fetched again later.
    */
   deleted(
     { diskId, number }: Disk,

@@ -233,8 +233,8 @@ export class RegisterInvariants {
     const holders = replicasOf(configuration).filter((node) => {
       if (node === without?.number) return false;
       const disk = this.#view.diskOfNode(node);
-      // A disk that was wiped since may have held the chunk, so it counts as a holder. So does one whose copy was found damaged
-      // since, and one in whose place an operator has started an earlier copy: anti-entropy brings the chunk to that one.
+      // A disk that was wiped since may have held the chunk, so it counts as a holder. So does a disk whose copy was later found
+      // damaged, or that an operator replaced with an earlier copy: anti-entropy brings the chunk to that copy.
       if (disk === undefined || disk.files.quarantined().includes(chunk)) return true;
       const storedBy = this.#storedBy.get(`${node} ${rowName({ chunk, owner })}`) ?? disk;
       return storedBy !== disk || disk.store.rowsOfChunk(chunk).some((row) => row.owner === owner);
@@ -295,7 +295,8 @@ export class RegisterInvariants {
   }
 
   /**
-   * A wiped disk may have held it, and so may a disk that lost rows of the file, or whose head has forgotten operations this old.
+   * A wiped disk may have held the operation. So may a disk that lost rows of the file, or whose head has forgotten operations
+   * this old.
    */
   #holds(node: number, path: Path, operation: OperationId): boolean {
     const disk = this.#view.diskOfNode(node);
