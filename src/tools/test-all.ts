@@ -23,16 +23,16 @@ interface Part {
 }
 
 const PARTS: readonly Part[] = [
-  { name: "power", minutesMax: 6, tests: ["power"] },
-  { name: "fuzz", minutesMax: 10, tests: ["fuzz"] },
-  { name: "clusters", minutesMax: 20, tests: ["e2e"] },
+  { name: "power", minutesMax: 9, tests: ["power"] },
+  { name: "fuzz", minutesMax: 11, tests: ["fuzz"] },
+  { name: "clusters", minutesMax: 18, tests: ["e2e"] },
   { name: "simulator", minutesMax: 12, tests: ["verify"] },
-  { name: "s3", minutesMax: 7, tests: ["s3"] },
+  { name: "s3", minutesMax: 4, tests: ["s3"] },
 ];
 /** Whatever is in no other part, so that no test can be forgotten. */
 const OTHERS: Part = {
   name: "others",
-  minutesMax: 3,
+  minutesMax: 4,
   tests: readdirSync(join(ROOT, "test")).filter((name) => !PARTS.some(({ tests }) => tests.includes(name))),
 };
 
