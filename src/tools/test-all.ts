@@ -23,11 +23,12 @@ interface Part {
 }
 
 const PARTS: readonly Part[] = [
-  { name: "power", minutesMax: 9, tests: ["power"] },
   { name: "fuzz", minutesMax: 11, tests: ["fuzz"] },
   { name: "clusters", minutesMax: 18, tests: ["e2e"] },
   { name: "simulator", minutesMax: 12, tests: ["verify"] },
   { name: "s3", minutesMax: 4, tests: ["s3"] },
+  // Its time varies most, from five to nine minutes. Here it can use what the others have left.
+  { name: "power", minutesMax: 9, tests: ["power"] },
 ];
 /** Whatever is in no other part, so that no test can be forgotten. */
 const OTHERS: Part = {
