@@ -58,7 +58,7 @@ async function newKeys(runtime: Runtime, token: Token, dataDir: DataDir, known: 
   }
 }
 
-/** Whom this DataNode lets in, and how it proves its identity to others. Both depend on the map. An open cluster has neither. */
+/** Keeps the gatekeeper and the credentials of a DataNode in step with the cluster map. An open cluster has neither. */
 export class Trust {
   readonly gate: Gatekeeper | undefined;
   readonly credentials: ReturnType<typeof serverCredentials> | undefined;

@@ -56,7 +56,7 @@ export class Startup {
     await this.#announceRun();
     await this.#fetchLacking();
     witness.serve();
-    await this.#greetOthers(); // only now do our messages carry the commit count, so only now do the others record this run
+    await this.#greetOthers(); // our messages now carry the commit count, so the others record this run
     await this.#requireAccepted();
   }
 

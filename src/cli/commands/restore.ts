@@ -27,7 +27,7 @@ export class RestoreCommand extends ClientCommand {
 
       With -r, brings back every deleted file below a directory. With -r and --at, every file below the directory becomes what
       it was at that time. Newer files stay, unless you say --delete. If it is interrupted, run the same command again to
-      continue. This works only if --at is a date and time, not an age.
+      continue. For that, --at must be an absolute time.
     `,
     examples: [
       ["List the versions", "$0 versions /notes.txt"],
