@@ -8,6 +8,11 @@ import { ROOT } from "./repository.ts";
 const DIST = join(ROOT, "dist");
 const BINARY = join(DIST, "qdfs");
 const STAMP = join(DIST, "qdfs.stamp");
+/**
+ * `--aot` makes machine code instead of JavaScript: commands start in half the time, and servers need no time to warm up. It
+ * takes most of the build's time, so QDFS_QUICK_BUILD=1 leaves it out while one works on the source.
+ */
+const AHEAD_OF_TIME: readonly string[] = process.env.QDFS_QUICK_BUILD === "1" ? ["--bytecode", "--format=esm"] : ["--aot"];
 
 /** A hash of everything that goes into the executable: the sources, the locked packages and this compiler. */
 function sourcesHash(): string {
@@ -18,7 +23,7 @@ function sourcesHash(): string {
   // The other tools are not part of the executable.
   const parts = files.filter((file) => !file.startsWith("src/tools/") || file === "src/tools/build.ts");
   for (const file of parts.sort()) hasher.update(`${file}\n`).update(readFileSync(join(ROOT, file)));
-  return hasher.update(`${Bun.version} ${process.platform} ${process.arch}`).digest("hex");
+  return hasher.update(`${Bun.version} ${process.platform} ${process.arch} ${AHEAD_OF_TIME}`).digest("hex");
 }
 
 /** The files of the page (console/page-files.ts). Their paths are passed to the compiler, which puts them into the executable. */
@@ -39,8 +44,7 @@ async function compile(target: string): Promise<void> {
       process.execPath,
       "build",
       "--compile",
-      // Machine code instead of JavaScript: commands start in half the time, and servers need no time to warm up.
-      "--aot",
+      ...AHEAD_OF_TIME,
       "--no-compile-autoload-dotenv",
       "--no-compile-autoload-bunfig",
       "src/main.ts",
