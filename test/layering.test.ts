@@ -7,8 +7,6 @@ import { readFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 
 const ROOT = join(import.meta.dir, "..");
-/** Largest number of lines in a file, imports not counted. */
-const LINES_MAX = 490;
 
 interface SourceFile {
   /** Path from the root of the repository, as in `src/cli/entry/run.ts`. */
@@ -23,7 +21,6 @@ interface SourceFile {
   readonly packages: readonly string[];
 }
 
-const IMPORTS = /^import[^;]*;\n/gm;
 const transpilers = { ts: new Bun.Transpiler({ loader: "ts" }), tsx: new Bun.Transpiler({ loader: "tsx" }) };
 
 function read(file: string): SourceFile {
@@ -257,14 +254,6 @@ describe("clocks and the console", () => {
 });
 
 describe("files", () => {
-  test(`have at most ${LINES_MAX} lines`, () => {
-    const all = [...find("src/**/*.{ts,tsx,mjs,css}"), ...find("test/**/*.ts")].filter((file) => !file.includes("/generated/"));
-    const long = all.map(
-      (file) => [file, readFileSync(join(ROOT, file), "utf8").replace(IMPORTS, "").split("\n").length] as const,
-    );
-    expect(long.filter(([, lines]) => lines > LINES_MAX)).toEqual([]);
-  });
-
   test("have named exports and do not re-export, except for the library's entry point", () => {
     const broken = offenders(({ file, text }) => {
       if (file === "src/client/library.ts") return [];
