@@ -1,9 +1,13 @@
-/** Builds the executable of an earlier commit, for tests of upgrades. */
+/** Builds the executables of the releases, for tests of upgrades. */
 import { copyFileSync, existsSync, mkdirSync, renameSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { scratch } from "./harness.ts";
 
 const ROOT = resolve(import.meta.dir, "../..");
+
+/** The commit of each release, and the highest format level that it knows. Only the second has secure clusters and S3. */
+export const FIRST_RELEASE = { commit: "a6c85b6", level: 1 } as const;
+export const SECOND_RELEASE = { commit: "c9786a70", level: 4 } as const;
 
 /** The executable of this commit. It is built from the git history, with its own packages, and kept in build/. */
 export function releaseOf(commit: string): string {
