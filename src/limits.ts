@@ -134,7 +134,7 @@ export const TRANSFER_BUFFER_BYTES_MAX = 16 * MIB;
 export const UPLOAD_BYTES_MAX = 48 * MIB;
 /** Chunk bodies that a DataNode receives in one piece at a time. Beyond this limit they arrive in small pieces. */
 export const BODIES_WHOLE_BYTES_MAX = 64 * MIB;
-/** Chunk bytes that a process moves before it requests a garbage collection. At 24 MiB, this took a third of its CPU time. */
+/** Chunk bytes that a process moves before it requests a garbage collection. At 24 MiB, this takes a third of its CPU time. */
 export const COLLECT_EVERY_BYTES = 64 * MIB;
 /** How often a read of the current version starts over if that version is replaced and dropped while it is being read. */
 export const OVERTAKEN_TRIES_MAX = 5;
@@ -144,7 +144,7 @@ export const FILES_IN_FLIGHT = 64;
 // --------------------------------------------------------------------------------- changes of configurations
 /** Partitions that change at a time. Each replica scans its files once for all changes that begin together. */
 export const PARTITIONS_CHANGING_MAX = 256;
-/** Files or chunks per page of a scan: less than 4 ms of work. Pages of 4,096 delayed other requests by up to 33 ms. */
+/** Files or chunks per page of a scan: less than 4 ms of work. Pages of 4,096 delay other requests by up to 33 ms. */
 export const SCAN_PAGE_MAX = 512;
 /** Files and groups of chunks that one DataNode copies at a time for a change, and its limits per second. */
 export const MIGRATION_FILES_IN_FLIGHT = 8;
@@ -175,7 +175,7 @@ export const COMPARE_TURN = 24;
 /** Names per second that a DataNode compares: RETURN once with its peers after a restart, STEADY all the time from then on. */
 export const COMPARE_RETURN_PER_SEC = 4_000;
 export const COMPARE_STEADY_PER_SEC = 500;
-/** Slowdown while clients are active. 500 names per second doubled the p99 latency of a light load on five DataNodes. */
+/** Slowdown while clients are active. 500 names per second double the p99 latency of a light load on five DataNodes. */
 export const COMPARE_BUSY_FACTOR = 8;
 /** A difference is checked again after this long, because the file may just have been written. */
 export const COMPARE_AGAIN_MS = 2_000;

@@ -63,7 +63,7 @@ export class GrpcConnection {
 
   /**
    * Runs at most CONTROL_CALLS_MAX calls at a time, in the order of arrival. With more large answers sharing the window of one
-   * connection, single ones starved for as long as others kept coming.
+   * connection, single ones starve for as long as others keep coming.
    *
    * Fails at once if the connection is refused, after CONNECT_MS if it is not established, and after CONTROL_CALL_MS if the call
    * is not answered.

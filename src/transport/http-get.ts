@@ -1,7 +1,7 @@
 /**
  * GET requests that copy the body from the socket directly into the caller's memory. Uses persistent connections (HTTP/1.1, RFC
  * 9112) and only supports bodies with a content-length. fetch allocates two new buffers for each body, which the garbage
- * collector then has to find. With bodies of 4 MiB, four at a time, fetch reached 1.5 GiB/s and this reaches 2.4 GiB/s.
+ * collector then has to find. With bodies of 4 MiB, four at a time, fetch reaches 1.5 GiB/s and this reaches 2.4 GiB/s.
  */
 import { messageOf, QdfsError } from "../base/errors.ts";
 import { HTTP_HEAD_BYTES_MAX, HTTP_KEPT_CONNECTIONS_MAX } from "../limits.ts";

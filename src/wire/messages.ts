@@ -1,8 +1,8 @@
 /**
  * The messages of proto/qdfs/v1 as TypeScript types, one for each. In a decoded message, every scalar is set (to
  * protobuf's default if it was absent), an absent list is an empty array, and an absent sub-message is null, or undefined
- * if it belongs to a oneof. A message to be encoded may leave out the optional fields. `codec.test.ts` compares these types
- * with the .proto files.
+ * if it belongs to a oneof. A message to be encoded may leave out the optional fields. These types are written by hand: change
+ * them together with the .proto files.
  */
 import type { NodeNumber, Path } from "../base/ids.ts";
 import type { Grant } from "../ports.ts";

@@ -3,8 +3,8 @@
  * and moved to the table many at a time, sorted: on its own, an accept of a new file would write a whole page there, as much as
  * the content itself. After a crash, the young rows are read again from `accepted`.
  *
- * For a new file, a filter in memory (path-filter.ts) shows that the table has nothing. Looking there took a tenth of the time of
- * an accept.
+ * For a new file, a filter in memory (path-filter.ts) shows that the table has nothing. Looking there costs a tenth of the time
+ * of an accept.
  *
  * Trimmed rows are deleted many at a time, too, the oldest first. Rows that were accepted together share pages. By then, most of
  * their neighbours are trimmed as well, and whole pages become free. Deleting each row at once would write three pages. After a

@@ -1,4 +1,4 @@
-/** Defines the shares of the kinds of operations. The four named mixes are the four client types of the course report. */
+/** The shares of the kinds of operations. The named mixes are mostly reads, mostly writes, half of each, and listings. */
 import { QdfsError } from "../../base/errors.ts";
 import { parseCount } from "../../base/units.ts";
 import type { Random } from "../../ports.ts";

@@ -31,9 +31,7 @@ export interface PartBug extends Mistake {
 export const FEW_PROMISES: Edit = { file: "src/limits.ts", find: "PROMISES_MAX = 64 * KIB", replace: "PROMISES_MAX = 1" };
 /** Heads remember three operations only, so stamps are forgotten all the time. */
 export const SHORT_WINDOW: Edit = { file: "src/limits.ts", find: "WINDOW_OPERATIONS = 32", replace: "WINDOW_OPERATIONS = 3" };
-/**
- * Turns off next promises (P7). Some seeds were found before these existed, and need the old order of messages. Harmless, too.
- */
+/** Turns off next promises (P7), for bugs whose seeds need the order of messages without them. Harmless, too. */
 export const NO_NEXT_PROMISES: Edit = {
   file: "src/datanode/coordinator/file-change.ts",
   find: "const next = queues.behind(path).length > changes.joined ? counter.next() : undefined;",
