@@ -4,21 +4,30 @@ export function andList(words: readonly string[]): string {
   return `${words.slice(0, -1).join(", ")} and ${words.at(-1)}`;
 }
 
-/** Escapes control characters, because names may contain line breaks and terminal sequences. */
-export function oneLine(text: string): string {
-  return text.replace(/\p{Cc}/gu, escaped);
+/**
+ * What a terminal obeys instead of showing it: control characters, and those that change the direction of text or separate lines.
+ * The line break is left out. A class such as \p{Cc} takes three times as long.
+ */
+// biome-ignore lint/suspicious/noControlCharactersInRegex: this finds them in order to escape them
+const CONTROLS = /[\u0000-\u0009\u000b-\u001f\u007f-\u009f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069]/g;
+
+/** Whether `oneLine` would change the text. */
+export function hasControls(text: string): boolean {
+  return text.includes("\n") || text.search(CONTROLS) !== -1;
 }
 
-/** All control characters but the line break. \p{Cc} takes three times as long. */
-// biome-ignore lint/suspicious/noControlCharactersInRegex: this finds them in order to escape them
-const CONTROLS = /[\u0000-\u0009\u000b-\u001f\u007f-\u009f]/g;
+/** Escapes control characters, because names may contain line breaks and terminal sequences. */
+export function oneLine(text: string): string {
+  return harmless(text).replaceAll("\n", "\\n");
+}
 
-/** Escapes all control characters but line breaks, so that a terminal obeys none of them. For long texts. */
+/** Escapes all control characters but line breaks, so that a terminal obeys none of them. JSON keeps its meaning. */
 export function harmless(text: string): string {
   return text.replace(CONTROLS, escaped);
 }
 
 function escaped(character: string): string {
   const inJson = JSON.stringify(character).slice(1, -1);
-  return inJson === character ? `\\u00${character.charCodeAt(0).toString(16)}` : inJson; // JSON leaves those above 0x7e
+  // JSON leaves those above 0x7e as they are.
+  return inJson === character ? `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}` : inJson;
 }
