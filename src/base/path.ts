@@ -1,15 +1,17 @@
 /**
  * Names as people type them: UTF-8 in NFC, separated by `/`, without empty, `.` or `..` segments, NUL or control characters
- * (Unicode's Cc). `exact:/any//name` stands for a name that cannot be typed like that (register-name.ts).
+ * (Unicode's Cc). `exact:/any//name` stands for a name that cannot be typed like that (register-name.ts). After
+ * `exact%:`, it is percent-encoded as in a URL: unlike a backslash, a percent sign passes through a shell unchanged.
  */
 import { PATH_BYTES_MAX } from "../limits.ts";
 import { QdfsError } from "./errors.ts";
 import type { Path } from "./ids.ts";
 import { checkedDirectory, checkedName, isMarker, markerOf, unmarked } from "./register-name.ts";
-import { oneLine } from "./words.ts";
+import { hasControls } from "./words.ts";
 
 export const ROOT: Path = "/";
 const EXACT = "exact:";
+const ENCODED = "exact%:";
 
 // biome-ignore lint/suspicious/noControlCharactersInRegex: this finds them in order to refuse them
 const FORBIDDEN = /[\u0000-\u001f\u007f-\u009f]/;
@@ -34,15 +36,20 @@ export function parseFilePath(text: string): Path {
   return path;
 }
 
-/** Whether the text begins with `exact:`. Then it is a name, never a pattern. */
+/** Whether the text begins with `exact:` or `exact%:`. Then it is a name, never a pattern. */
 export function isExact(text: string): boolean {
-  return text.startsWith(EXACT);
+  return text.startsWith(EXACT) || text.startsWith(ENCODED);
 }
 
 function exactName(text: string): string {
-  const name = text.slice(EXACT.length);
+  const name = text.slice(text.indexOf(":") + 1);
   if (!name.startsWith("/")) throw bad(text, "an exact name begins with /");
-  return name;
+  if (text.startsWith(EXACT)) return name;
+  try {
+    return decodeURIComponent(name);
+  } catch {
+    throw bad(text, "each % must begin a character in UTF-8, as in %0A; write % itself as %25");
+  }
 }
 
 /** Like parseFilePath, but `/` and the empty path mean the root, and one trailing `/` is dropped. */
@@ -70,9 +77,10 @@ export function parseName(text: string): Path {
   return directory === ROOT ? parseFilePath(text) : markerOf(directory);
 }
 
-/** A stored name as people can type it. Control characters are escaped, because a terminal would obey them. */
+/** A stored name as people can type it. Control characters are encoded, because a terminal would obey them. */
 export function typedName(name: Path): string {
-  return isPlain(name) ? name : oneLine(`${EXACT}${name}`);
+  if (!hasControls(name)) return isPlain(name) ? name : `${EXACT}${name}`;
+  return ENCODED + name.replace(/[^ -$&-~]/gu, (one) => (one === "%" || hasControls(one) ? encodeURIComponent(one) : one));
 }
 
 /** False for a name that only `exact:` can express. */

@@ -16,7 +16,7 @@ export function shellCommand(parts: TemplateStringsArray, ...values: readonly (W
   return line;
 }
 
-/** One word for sh, bash, zsh and fish, in quotes if it needs them. Control characters take the form `$'\x0a'`, which fish lacks. */
+/** One word for sh, bash, zsh and fish, in quotes if needed. Control characters take the form `$'\x0a'`, which fish lacks. */
 export function quoted(word: string): string {
   if (/^[\w./:,@%+-][\w./:=,@%+-]*$/.test(word)) return word;
   if (hasControls(word)) return `$'${[...word].map(inDollarQuotes).join("")}'`;

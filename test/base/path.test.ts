@@ -20,6 +20,8 @@ describe("a path", () => {
     [LONGEST, LONGEST],
     ["exact:/a//b/./../\t", "/a//b/./../\t"],
     ["exact:/e\u0301", "/e\u0301"],
+    ["exact:/a\\n%0A", "/a\\n%0A"],
+    ["exact%:/a%0A%25%E2%80%AE", "/a\n%\u202e"],
   ])("%p is %p", (text, path) => {
     expect(parseFilePath(text)).toBe(path);
   });
@@ -44,6 +46,8 @@ describe("a path", () => {
     "exact:",
     "exact:/",
     "exact:a",
+    "exact%:/100%",
+    "exact%:/a%00",
     "exact:access keys",
     "exact:/a\u0000",
     `exact:${LONGEST}x`,
@@ -72,7 +76,7 @@ describe("a path", () => {
 
   test("is shown as it can be typed, without control characters", () => {
     const names = ["/", "/a b/", "/a//", "/a/../b", "/e\u0301", "/a\t\u009b\u007f"];
-    const shown = ["/", "/a b/", "exact:/a//", "exact:/a/../b", "exact:/e\u0301", "exact:/a\\t\\u009b\\u007f"];
+    const shown = ["/", "/a b/", "exact:/a//", "exact:/a/../b", "exact:/e\u0301", "exact%:/a%09%C2%9B%7F"];
     expect(names.map(typedName)).toEqual(shown);
   });
 

@@ -28,7 +28,14 @@ test("names that cannot be typed work like any others, and never lead out of a l
   expect(await listed("find", "/b")).toEqual(NAMES);
   expect(await listed("ls", "/b/a")).toEqual(["/b/a/\ttab", "/b/a/ blank ", "/b/a/.", "/b/a/..", "/b/a//", ...LOCAL.slice(2)]);
   expect(await listed("ls", "exact:/b/a//")).toEqual(["/b/a//x"]);
-  const shown = ["exact:/b/a/\\ttab", "/b/a/ blank ", "exact:/b/a/./", "exact:/b/a/../", "exact:/b/a//", "exact:/b/a/cafe\u0301"];
+  const shown = [
+    "exact%:/b/a/%09tab",
+    "/b/a/ blank ",
+    "exact:/b/a/./",
+    "exact:/b/a/../",
+    "exact:/b/a//",
+    "exact:/b/a/cafe\u0301",
+  ];
   expect(await text("ls", "/b/a")).toBe(`${[...shown, "/b/a/caf\u00e9"].join("\n")}\n`);
   for (const line of ['├── ""  (1 file', '├── ".."  (1 file', '├── "\\ttab"  '])
     expect(await text("tree", "/b/a")).toContain(line);

@@ -46,7 +46,7 @@ describe("paths", () => {
       "BAD_PATH",
     );
     if (path === undefined) return;
-    expect([isRegisterName(path), typedName(path), parseFilePath(path)]).toEqual([true, path, path]);
+    expect([isRegisterName(path), parseFilePath(typedName(path)), parseFilePath(path)]).toEqual([true, path, path]);
     expect(path.normalize("NFC")).toBe(path);
     expect(Buffer.byteLength(path)).toBeLessThanOrEqual(PATH_BYTES_MAX);
     expect(Buffer.from(path).toString()).toBe(path);
@@ -59,8 +59,8 @@ describe("paths", () => {
     const name = `/${text}`;
     if (!isRegisterName(name)) return;
     const typed = typedName(name);
-    expect(typed).not.toMatch(/\p{Cc}/u);
-    if (!/\p{Cc}/u.test(name)) expect(parseName(typed)).toBe(name);
+    expect(typed).not.toMatch(/\p{Cc}|\p{Bidi_Control}/u);
+    expect(parseName(typed)).toBe(name);
   });
 
   fuzz("a directory is the root, or what a file could be called", anyPath, (text) => {
