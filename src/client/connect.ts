@@ -22,7 +22,7 @@ export type { Finding } from "../wire/maintenance-messages.ts";
 export type { NodeRepair, NodeScrub } from "./admin/maintenance.ts";
 export { Client } from "./client.ts";
 
-const DEFAULT_ADDRESS = "127.0.0.1:7000";
+export const DEFAULT_ADDRESS = "127.0.0.1:7000";
 
 /**
  * Finds the cluster and fetches its map. The caller closes the client.

@@ -3,17 +3,23 @@
  * tcp.ts replace the parts of Bun that the client uses.
  */
 import { loadHashes } from "../base/xxhash.ts";
-import { connect as connectClient } from "./connect.ts";
-import type { ConnectOptions, FileClient } from "./types.ts";
+import { connect as connectClient, DEFAULT_ADDRESS as LOCAL_ADDRESS } from "./connect.ts";
+import { Client } from "./library-client.ts";
+import type { ConnectOptions } from "./types.ts";
 
 export { type ErrorCode, QdfsError } from "../base/errors.ts";
+export type * from "./admin-types.ts";
 export type * from "./types.ts";
+export { Client };
+
+/** Where `connect` looks if neither its options nor QDFS_SUPERNODE name an address. */
+export const DEFAULT_ADDRESS: string = LOCAL_ADDRESS;
 
 /**
  * Finds the cluster and fetches its map. The caller closes the client.
  * @throws QdfsError CLUSTER_UNREACHABLE after about 4.5 s
  */
-export async function connect(options: ConnectOptions = {}): Promise<FileClient> {
+export async function connect(options: ConnectOptions = {}): Promise<Client> {
   await loadHashes();
-  return await connectClient(options);
+  return new Client(await connectClient(options));
 }

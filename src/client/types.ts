@@ -22,7 +22,8 @@ export interface ConnectOptions {
 /**
  * A connection to one cluster, as `connect` returns it. Any number of operations may run at a time.
  *
- * A path begins with "/". It is any text without NUL, of at most 1,100 bytes in UTF-8, and is stored exactly.
+ * A path is any text without NUL, of at most 1,100 bytes in UTF-8, and is stored exactly. A missing "/" at its beginning is
+ * added.
  *
  * Every method rejects with QdfsError: BAD_PATH and BAD_USAGE before anything is sent, CLUSTER_WAITING while the cluster has too
  * few DataNodes.

@@ -66,6 +66,7 @@ export class NodeMetrics {
       ["qdfs_capacity_bytes", "Bytes that this node may use.", this.#parts.capacityBytes],
       ...this.#parts.repairs.antiEntropy.findings.metrics(),
       ...this.#parts.garbage.metrics(),
+      ...this.#oldMetrics(),
     ];
     const alarms = this.#parts.alarms.list().map(({ kind, count }) => [`{kind="${kind}"}`, count] as const);
     const proposals = Object.entries(this.#parts.coordinator.proposals).map(
@@ -86,6 +87,16 @@ export class NodeMetrics {
       ),
       metric("qdfs_alarms", "Alarms raised, by kind.", alarms),
     ].join("");
+  }
+
+  /** Metrics of a release that newer ones have replaced. Dashboards still ask for them. */
+  #oldMetrics(): readonly (readonly [string, string, number])[] {
+    const { copyFaults, load } = this.#parts;
+    return [
+      ["qdfs_mended_copies_total", "The old name of qdfs_repaired_copies_total.", copyFaults.repairedCount],
+      ["qdfs_unmended_copies", "The old name of qdfs_unrepaired_copies.", copyFaults.openCount],
+      ["qdfs_operations_total", "Requests taken. qdfs_requests_total has them by kind.", load.total],
+    ];
   }
 
   /** `wasHeard`: the last report has arrived. */

@@ -12,7 +12,7 @@ const SOURCES = join(ROOT, "src");
 const TARGET = join(ROOT, "dist", "library");
 const ENTRY = "client/library";
 /** The entry point, and the sources of its types. */
-const TYPED = [ENTRY, "client/types", "base/errors"];
+const TYPED = [ENTRY, "client/library-client", "client/types", "client/admin-types", "base/errors"];
 
 async function bundle(): Promise<void> {
   const { metafile } = await Bun.build({
@@ -34,13 +34,22 @@ async function bundle(): Promise<void> {
 
 function declareTypes(): void {
   const files = TYPED.map((name) => join(SOURCES, `${name}.ts`));
-  const only = ["--ignoreConfig", "--noResolve", "--noCheck", "--declaration", "--emitDeclarationOnly", "--target", "esnext"];
+  const only = [
+    "--ignoreConfig",
+    "--noResolve",
+    "--noCheck",
+    "--declaration",
+    "--stripInternal",
+    "--emitDeclarationOnly",
+    "--target",
+    "esnext",
+  ];
   const folders = ["--rootDir", SOURCES, "--outDir", TARGET];
   const tsc = Bun.spawnSync([join(ROOT, "node_modules/.bin/tsc"), ...only, ...folders, ...files]);
   assert(tsc.exitCode === 0, `tsc writes the types: ${tsc.stdout}`);
   // tsc leaves the names of the sources in imports, which not every editor understands.
-  const entry = join(TARGET, `${ENTRY}.d.ts`);
-  writeFileSync(entry, readFileSync(entry, "utf8").replaceAll('.ts";', '.js";'));
+  for (const file of TYPED.map((name) => join(TARGET, `${name}.d.ts`)))
+    writeFileSync(file, readFileSync(file, "utf8").replaceAll('.ts";', '.js";'));
 }
 
 rmSync(TARGET, { recursive: true, force: true });

@@ -2,6 +2,7 @@ import { Command, Option } from "clipanion";
 import { Exit } from "../../base/errors.ts";
 import { formatCount, formatFiles, formatMany, parseCount } from "../../base/units.ts";
 import { oneLine } from "../../base/words.ts";
+import { withOldNames } from "../../client/old-names.ts";
 import { type BackupAge, backupAge } from "../../doctor/backup.ts";
 import { byCause } from "../../doctor/causes.ts";
 import { diagnose, isHealthy } from "../../doctor/diagnose.ts";
@@ -54,7 +55,7 @@ export class DoctorCommand extends ClientCommand {
       const files = facts.files === undefined ? null : { checked, all: isAll, belowN: facts.files.thin.length };
       const backup = backupAge(facts);
       output.row(
-        { clusterId, mapVersion, healthy, findings, nodes, hosts, files, backup: backup ?? null },
+        { clusterId, mapVersion, healthy, findings: withOldNames(findings), nodes, hosts, files, backup: backup ?? null },
         words(facts, findings, nodes, hosts, backup),
       );
       return healthy ? Exit.DONE : Exit.VIOLATION;

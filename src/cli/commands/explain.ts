@@ -4,6 +4,7 @@ import { parseFilePath, parseVersionedPath, typedName } from "../../base/path.ts
 import type { Column } from "../../base/table.ts";
 import { formatCount, formatDuration } from "../../base/units.ts";
 import type { ExplainedReplica, Explanation } from "../../client/admin/explain.ts";
+import { explanationRow } from "../../client/old-names.ts";
 import { ClientCommand } from "../base-command.ts";
 import { type Output, table } from "../output/output.ts";
 import { onVersion } from "../places/typed-files.ts";
@@ -41,7 +42,7 @@ export class ExplainCommand extends ClientCommand {
         throw explained.failure;
       });
       const { failure } = explanation;
-      output.row({ ...explanation, failure: failure?.message }, words(explanation));
+      output.row(explanationRow(explanation), words(explanation));
       if (failure !== undefined) throw failure;
       return Exit.DONE;
     });

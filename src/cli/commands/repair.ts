@@ -4,6 +4,7 @@ import { type NodeNumber, nodeName, type Path } from "../../base/ids.ts";
 import { parseFilePath } from "../../base/path.ts";
 import { formatCount, formatFiles } from "../../base/units.ts";
 import type { Client, NodeRepair } from "../../client/connect.ts";
+import { withOldNames } from "../../client/old-names.ts";
 import { ClientCommand } from "../base-command.ts";
 import { nodesFor } from "../flags/node-flag.ts";
 import { worseOf } from "../output/failure.ts";
@@ -57,7 +58,7 @@ export class RepairCommand extends ClientCommand {
       const { node, findings, failure } = repair;
       const state = stateOf(repair);
       const words = [`${node}: ${failure ?? STATE_WORDS[state]}`, ...findings.map((finding) => `  ${findingWords(finding)}`)];
-      output.row({ path, node, state, findings, failure }, words.join("\n"));
+      output.row(withOldNames({ path, node, state, findings, failure }), words.join("\n"));
       worst = worseFor(worst, repair);
     }
     return worst;
@@ -77,7 +78,8 @@ export class RepairCommand extends ClientCommand {
           totals.found += repair.findings.length;
           totals.repaired += repair.findings.filter(({ repaired }) => repaired).length;
           totals.unrepaired += repair.unrepaired.length;
-          for (const finding of repair.findings) output.row({ node, ...finding }, `${node}: ${findingWords(finding)}`);
+          for (const finding of repair.findings)
+            output.row(withOldNames({ node, ...finding }), `${node}: ${findingWords(finding)}`);
           progress.advance(paths.length);
           worst = worseFor(worst, repair);
           if (repair.failure !== undefined) break;
@@ -86,7 +88,7 @@ export class RepairCommand extends ClientCommand {
         progress.stop();
       }
       const words = `${node}: ${formatFiles(totals.files)} compared; ${formatCount(totals.found)} bad, old or missing ${totals.found === 1 ? "copy" : "copies"}, ${formatCount(totals.repaired)} repaired`;
-      output.row({ node, ...totals }, words);
+      output.row(withOldNames({ node, ...totals }), words);
     }
     return worst;
   }
@@ -125,5 +127,5 @@ function worseFor(worst: QdfsError | undefined, { node, unrepaired, failure, fin
   if (unrepaired.length === 0) return worst;
   const example = findings.find(({ repaired }) => !repaired);
   const words = example === undefined ? unrepaired.join(", ") : findingWords(example);
-  return worseOf(worst, new QdfsError("CORRUPT", `${node}: ${words}; it keeps trying`, { node, unrepaired }));
+  return worseOf(worst, new QdfsError("CORRUPT", `${node}: ${words}; it keeps trying`, withOldNames({ node, unrepaired })));
 }

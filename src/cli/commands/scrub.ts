@@ -3,6 +3,7 @@ import { codeOf, Exit, QdfsError } from "../../base/errors.ts";
 import type { NodeNumber } from "../../base/ids.ts";
 import { formatCount, formatDuration, formatFiles, formatMany, formatSize, isoTime } from "../../base/units.ts";
 import type { Client, NodeScrub } from "../../client/connect.ts";
+import { withOldNames } from "../../client/old-names.ts";
 import { ClientCommand } from "../base-command.ts";
 import { nodesFor } from "../flags/node-flag.ts";
 import { worseOf } from "../output/failure.ts";
@@ -97,13 +98,13 @@ function unrepaired({ node, unrepaired: count, findings }: NodeScrub): QdfsError
   return new QdfsError(
     "CORRUPT",
     `${node}: ${formatCount(count)} bad or missing copies could not be repaired yet${words}; it keeps trying`,
-    { node, unrepaired: count },
+    withOldNames({ node, unrepaired: count }),
   );
 }
 
 function rowOf(scrub: NodeScrub): object {
   const { startedAtMs, finishedAtMs, ...facts } = scrub;
-  return { ...facts, startedAt: isoTime(startedAtMs), finishedAt: isoTime(finishedAtMs) };
+  return { ...withOldNames(facts), startedAt: isoTime(startedAtMs), finishedAt: isoTime(finishedAtMs) };
 }
 
 function words(scrub: NodeScrub): string {

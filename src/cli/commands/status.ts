@@ -2,6 +2,7 @@ import { Command } from "clipanion";
 import { Exit } from "../../base/errors.ts";
 import { formatFiles, formatSize } from "../../base/units.ts";
 import { oneLine } from "../../base/words.ts";
+import { withOldNames } from "../../client/old-names.ts";
 import { headline } from "../../doctor/headline.ts";
 import {
   adaptiveWords,
@@ -74,5 +75,5 @@ function rowOf(map: ClusterMap, status: StatusReply): Row {
   ];
   const quorum = quorumRow(status);
   const facts = { clusterId, mapVersion, quorum, state, files, bytes, nodes, alarms, waitingFor, rebalance, garbage };
-  return { key: clusterId, facts, words: words.join("\n"), news: clusterNews(status) };
+  return { key: clusterId, facts: withOldNames(facts), words: words.join("\n"), news: clusterNews(status) };
 }

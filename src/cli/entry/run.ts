@@ -1,4 +1,5 @@
 /** Parses a command line, runs the command and returns its exit code. */
+
 import { Cli } from "clipanion";
 import { assert, Exit } from "../../base/errors.ts";
 import { VERSION } from "../../base/version.ts";
@@ -10,6 +11,7 @@ import { TAKE_PLACES } from "../places/clusters.ts";
 import { endTracing } from "../tracing.ts";
 import { arrange, beforeDashes, valueFlagsOf, verbFirst, withoutClusters } from "./arguments.ts";
 import { commandHelp } from "./help.ts";
+import { withoutOldFlags } from "./old-flags.ts";
 import { unknownCommand } from "./other-names.ts";
 import { overview } from "./overview.ts";
 import { watchSignals } from "./signals.ts";
@@ -44,7 +46,7 @@ async function dispatch(argv: readonly string[], flags: readonly string[]): Prom
   if (verb === undefined) throw unknownCommand(name);
   const habitual = HABITUAL[name] ?? [];
   if (flags.includes("--help") || (flags.includes("-h") && !habitual.includes("-h"))) return print(await commandHelp(verb));
-  const typed = rest.filter((word) => !habitual.includes(word));
+  const typed = withoutOldFlags(name, rest).filter((word) => !habitual.includes(word));
   const { command, places } = await parse(verb, typed);
   try {
     return await command.execute();

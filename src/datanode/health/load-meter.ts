@@ -9,6 +9,8 @@ export class LoadMeter {
   #since: number;
   #count = 0;
   #perSec = 0;
+  /** Since the start. */
+  total = 0;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -17,6 +19,7 @@ export class LoadMeter {
 
   count(): void {
     this.#count += 1;
+    this.total += 1;
   }
 
   perSec(): number {

@@ -1,0 +1,358 @@
+/**
+ * The types of the npm package that describe replicas and the cluster. Like types.ts, they stay compatible, so they do not
+ * come from the protocol: library-client.ts stops compiling if the protocol no longer fits them.
+ */
+import type { FileVersion, ReadFacts } from "./types.ts";
+
+/** The number of a proposal. Ballots are ordered by these fields, in this order. */
+export interface Ballot {
+  readonly configuration: number;
+  readonly counter: number;
+  readonly node: number;
+}
+
+export type ReplicaState = "current" | "behind" | "absent" | "unreachable";
+
+export interface ReplicaStat {
+  readonly node: string;
+  readonly state: ReplicaState;
+  /** The version that it holds. 0 means none or unknown. */
+  readonly version: number;
+  readonly ballot?: Ballot;
+  /** How old an eventual read from it may be, if it knows. */
+  readonly ageMs?: number;
+  /** Why it is unreachable. */
+  readonly cause?: string;
+}
+
+export interface Stat extends ReadFacts {
+  readonly version: FileVersion & { readonly operation: { readonly stamp: number } };
+  readonly partition: number;
+  readonly configuration: number;
+  readonly ballot: Ballot;
+  readonly chunks: number;
+  /** In the order of the configuration; the home is first. */
+  readonly replicas: readonly ReplicaStat[];
+}
+
+/** Of `n` replicas, a change needs `w` and a read `r`. */
+export interface Quorum {
+  readonly n: number;
+  readonly w: number;
+  readonly r: number;
+}
+
+export interface Policy extends Quorum {
+  readonly name: string;
+  readonly chunkSizeBytes: number;
+  readonly inlineLimitBytes: number;
+  readonly keepVersions: number;
+  /** 0 means the default, here and in `orphanAgeMs`. */
+  readonly tombstoneGraceMs: number;
+  readonly orphanAgeMs: number;
+  readonly keepForMs?: number;
+  /** Since when all partitions have this quorum. 0 or undefined: some do not have it yet. */
+  readonly sinceMs?: number;
+}
+
+export interface ClusterNode {
+  /** 2 for dn-2. */
+  readonly number: number;
+  /** HOST:PORT, as is `http`. */
+  readonly grpc: string;
+  readonly http: string;
+  readonly zone: string;
+  readonly weight: number;
+  /** 0: up, 1: suspect, 2: down. */
+  readonly state: number;
+  readonly diskId: string;
+  /** 0 or undefined: a member, 1: draining, 2: replaced, 3: given up as dead. */
+  readonly standing?: number;
+  /** It came and went too often, so others are preferred for a while. */
+  readonly held?: boolean;
+}
+
+export interface ClusterMap {
+  readonly clusterId: string;
+  readonly generation: number;
+  readonly version: number;
+  readonly policy: Policy;
+  readonly nodes: readonly ClusterNode[];
+  /** A partition has two sets of replicas while it moves. */
+  readonly partitions: readonly {
+    readonly number: number;
+    readonly sets: readonly { readonly nodes: readonly number[]; readonly w: number; readonly r: number }[];
+  }[];
+  readonly supernodes: readonly string[];
+  readonly waitingFor: string;
+  readonly nextNode: number;
+}
+
+/** `qdfs help nodes` and `qdfs help concepts` explain these figures. */
+export interface NodeStatus {
+  readonly node: ClusterNode;
+  readonly version: string;
+  readonly partitions: number;
+  readonly leads: number;
+  readonly files: number;
+  readonly bytes: number;
+  readonly usedBytes: number;
+  readonly freeBytes: number;
+  readonly capacityBytes: number;
+  readonly opsPerSec: number;
+  readonly catchingUp: number;
+  readonly suspicion: number;
+  readonly flaps: number;
+  readonly heldForMs: number;
+  readonly badCopiesFound: number;
+  readonly badCopiesRepaired: number;
+  /** @deprecated The same as `badCopiesRepaired`. */
+  readonly badCopiesMended: number;
+}
+
+export interface ClusterStatus {
+  readonly clusterId: string;
+  readonly mapVersion: number;
+  /** The SuperNode's version of qdfs. */
+  readonly version: string;
+  readonly policy: Policy;
+  /** `ok`, `degraded` or `unavailable`. */
+  readonly state: string;
+  readonly files: number;
+  readonly bytes: number;
+  readonly nodes: readonly NodeStatus[];
+  readonly alarms: readonly string[];
+  /** The alarms that are about single nodes. */
+  readonly raised: readonly {
+    readonly node: number;
+    readonly alarm: { readonly kind: string; readonly count: number; readonly words: readonly string[] };
+  }[];
+  readonly waitingFor: string;
+  /** What the counts may lack. Empty: nothing. */
+  readonly incomplete: string;
+  /** The quorums in use, the most common first. */
+  readonly quorums: readonly (Quorum & { readonly partitions: number; readonly changing: boolean })[];
+  /** Null: the quorum is fixed. */
+  readonly adaptive: {
+    readonly wantedW: number;
+    readonly wantedR: number;
+    readonly reason: string;
+    readonly readsPerSec: number;
+    readonly writesPerSec: number;
+    readonly moves: number;
+    readonly failed: number;
+  } | null;
+  /** Counts of partitions, and what was copied for them. Null: every partition is where it belongs. */
+  readonly rebalance: {
+    readonly moving: number;
+    readonly waiting: number;
+    readonly moved: number;
+    readonly files: number;
+    readonly chunks: number;
+    readonly sizeBytes: number;
+    readonly waitsFor: readonly string[];
+  } | null;
+  /** Partitions that are moving, and for how long nothing has been copied for them. */
+  readonly joint: readonly { readonly partition: number; readonly number: number; readonly forMs: number }[];
+  readonly standstillMs: number;
+  readonly garbage?: {
+    readonly orphanChunks: number;
+    readonly orphanBytes: number;
+    readonly doomedChunks: number;
+    readonly doomedBytes: number;
+    readonly tombstones: number;
+    readonly collectedChunks: number;
+    readonly collectedBytes: number;
+    readonly erasedTombstones: number;
+    readonly waitsFor: string;
+  } | null;
+  readonly partitionFiles: readonly number[];
+  /** 0: never. */
+  readonly backedUpAtMs: number;
+}
+
+export interface Usage {
+  readonly files: number;
+  readonly sizeBytes: number;
+  /** With all copies. */
+  readonly storedBytes: number;
+  readonly incomplete: string;
+  readonly reclaimable?: readonly {
+    readonly why: string;
+    readonly count: number;
+    readonly sizeBytes: number;
+    readonly when: string;
+  }[];
+}
+
+/** A copy that was damaged, missing or outdated. */
+export interface Finding {
+  readonly what: string;
+  readonly path: string;
+  readonly name: string;
+  readonly why: string;
+  readonly repaired: boolean;
+  /** @deprecated The same as `repaired`. */
+  readonly mended: boolean;
+}
+
+/** The last pass of a DataNode over its disk, which may still be running. */
+export interface NodeScrub {
+  readonly node: string;
+  readonly pass: number;
+  readonly running: boolean;
+  /** It was asked for. */
+  readonly forced: boolean;
+  /** It pauses while clients are busy. */
+  readonly aside: boolean;
+  readonly startedAtMs: number;
+  readonly finishedAtMs: number;
+  readonly periodMs: number;
+  readonly bytes: number;
+  readonly bytesTotal: number;
+  readonly files: number;
+  readonly contents: number;
+  readonly chunks: number;
+  readonly found: number;
+  readonly repaired: number;
+  readonly unrepaired: number;
+  readonly untried: number;
+  readonly findings: readonly Finding[];
+  /** @deprecated The same as `repaired`. */
+  readonly mended: number;
+  /** @deprecated The same as `unrepaired`. */
+  readonly unmended: number;
+}
+
+export interface NodeRepair {
+  readonly node: string;
+  readonly findings: readonly Finding[];
+  /** Files that could not be fully repaired now. The node keeps trying. */
+  readonly unrepaired: readonly string[];
+  /** @deprecated The same as `unrepaired`. */
+  readonly unmended: readonly string[];
+  /** Why the node could not do it. */
+  readonly failure?: string;
+}
+
+export interface ExplainedReplica {
+  readonly node: string;
+  readonly address: string;
+  readonly zone: string;
+  readonly state: string;
+  readonly session: string;
+  /** Undefined: it did not answer the probe. */
+  readonly probeMs?: number;
+  readonly latencyMs: number;
+  readonly inFlight: number;
+  readonly opsPerSec?: number;
+  readonly holds: ReplicaStat;
+}
+
+/** What `qdfs explain --json` prints. */
+export interface Explanation {
+  readonly operation: "get" | "put";
+  readonly path: string;
+  readonly partition: number;
+  readonly configuration: number;
+  readonly joint: boolean;
+  readonly quorum: Quorum;
+  readonly mapVersion: number;
+  readonly replicas: readonly ExplainedReplica[];
+  readonly order: readonly string[];
+  readonly steps: readonly string[];
+  /** For a get: the read that was performed. */
+  readonly read?: {
+    readonly version: number;
+    readonly sizeBytes: number;
+    readonly chunks: number;
+    readonly answeredBy: string;
+    readonly asked: readonly { readonly node: string; readonly elapsedMs?: number; readonly answer: string }[];
+    readonly settled: boolean;
+    readonly elapsedMs: number;
+  };
+  /** For a get: why the read failed. */
+  readonly failure?: string;
+}
+
+export interface ExaminedServer {
+  readonly name: string;
+  readonly address: string;
+  /** Text says why there is no answer. */
+  readonly answer:
+    | string
+    | {
+        readonly version: string;
+        readonly clockAheadMs: number;
+        readonly clockErrorMs: number;
+        readonly generation: number;
+        readonly mapVersion: number;
+      };
+}
+
+/** What `qdfs doctor` bases its findings on. `status` and `files` are undefined if no SuperNode answers. */
+export interface Examination {
+  readonly wallMs: number;
+  readonly map: ClusterMap;
+  readonly superNodes: readonly ExaminedServer[];
+  readonly nodes: ReadonlyMap<number, ExaminedServer>;
+  readonly status: ClusterStatus | undefined;
+  readonly files:
+    | {
+        readonly checked: number;
+        readonly isAll: boolean;
+        /** Files with fewer than `n` whole copies. */
+        readonly thin: readonly {
+          readonly path: string;
+          readonly copies: number;
+          readonly n: number;
+          readonly lacking: readonly { readonly node: number; readonly what: string }[];
+        }[];
+      }
+    | undefined;
+}
+
+export interface LeaveRequest {
+  readonly node: number;
+  /** 0: drain it, 1: cancel that, 2: remove it once it is drained, 3: remove it as dead. */
+  readonly step: 0 | 1 | 2 | 3;
+  readonly dryRun: boolean;
+  /** For step 3: go on although acknowledged writes may be nowhere else. */
+  readonly acceptLoss: boolean;
+}
+
+/** What has to be copied. */
+export interface LeaveResult {
+  readonly partitions: number;
+  readonly files: number;
+  readonly sizeBytes: number;
+  readonly expectedMs: number;
+  /** Partitions that may lose acknowledged writes. */
+  readonly losing: number;
+  readonly remaining: readonly number[];
+}
+
+export interface QuorumRequest extends Quorum {
+  readonly name: string;
+  readonly dryRun: boolean;
+}
+
+/** What has to be copied. */
+export interface QuorumResult {
+  readonly before: Policy;
+  readonly after: Policy;
+  readonly partitions: number;
+  readonly placements: number;
+  readonly files: number;
+  readonly sizeBytes: number;
+  readonly aboutMs: number;
+}
+
+export interface Backup {
+  /** For `qdfs restore-backup`. */
+  readonly file: Uint8Array;
+  readonly clusterId: string;
+  readonly generation: number;
+  readonly mapVersion: number;
+  readonly nodes: number;
+}

@@ -1,0 +1,133 @@
+/** The client of the npm package. It keeps the shapes that releases have promised, so that client.ts is free to change. */
+import type * as Admin from "./admin-types.ts";
+import type { Client as InternalClient } from "./client.ts";
+import { explanationRow, withOldNames } from "./old-names.ts";
+import type * as Files from "./types.ts";
+
+/** Also keeps programs away from internal names, which are those without the "/". */
+function absolute(path: string): string {
+  return path.startsWith("/") ? path : `/${path}`;
+}
+
+/** What `connect` returns. FileClient describes the methods for files. The others do what the commands of the same names do. */
+export class Client implements Files.FileClient {
+  readonly #client: InternalClient;
+
+  /** @internal */
+  constructor(client: InternalClient) {
+    this.#client = client;
+  }
+
+  put(path: string, content: Files.Content, options?: Files.PutOptions): Promise<Files.PutResult> {
+    return this.#client.put(absolute(path), content, options);
+  }
+
+  makeDirectory(path: string, options?: Files.DirectoryOptions): Promise<Files.PutResult> {
+    return this.#client.makeDirectory(absolute(path), options);
+  }
+
+  get(path: string, options?: Files.GetOptions): Promise<Files.GetResult> {
+    return this.#client.get(absolute(path), options);
+  }
+
+  read(path: string, options?: Files.ReadOptions): Promise<Files.ReadResult> {
+    return this.#client.read(absolute(path), options);
+  }
+
+  /** A version's metadata, and what each replica of the file holds. @throws QdfsError NOT_FOUND, QUORUM_UNAVAILABLE */
+  stat(path: string, options?: Files.ReadOptions): Promise<Admin.Stat> {
+    return this.#client.stat(absolute(path), options);
+  }
+
+  versions(path: string, options?: Files.VersionsOptions): Promise<readonly Files.FileVersion[]> {
+    return this.#client.versions(absolute(path), options);
+  }
+
+  restore(path: string, version: number, options?: Files.ChangeOptions): Promise<Files.RestoreResult> {
+    return this.#client.restore(absolute(path), version, options);
+  }
+
+  remove(path: string, options?: Files.RemoveOptions): Promise<Files.ChangeResult> {
+    return this.#client.remove(absolute(path), options);
+  }
+
+  copy(from: string, to: string, options?: Files.CopyOptions): Promise<Files.PutResult> {
+    return this.#client.copy(absolute(from), absolute(to), options);
+  }
+
+  move(from: string, to: string, options?: Files.ChangeOptions): Promise<Files.ChangeResult> {
+    return this.#client.move(absolute(from), absolute(to), options);
+  }
+
+  list(prefix: string, options?: Files.ListOptions): Files.FileList {
+    return this.#client.list(absolute(prefix), options);
+  }
+
+  trash(prefix: string, options?: Files.ListOptions): Files.FileList {
+    return this.#client.trash(absolute(prefix), options);
+  }
+
+  watch(prefix: string, options?: Files.WatchOptions): AsyncIterable<Files.WatchEvent> {
+    return this.#client.watch(absolute(prefix), options);
+  }
+
+  close(): Promise<void> {
+    return this.#client.close();
+  }
+
+  /** The newest cluster map that this client has. */
+  get map(): Admin.ClusterMap {
+    return this.#client.map;
+  }
+
+  /** `eventual`: do not wait for the DataNodes' change logs. @throws QdfsError CLUSTER_UNREACHABLE */
+  async status(options?: { readonly eventual?: boolean }): Promise<Admin.ClusterStatus> {
+    return withOldNames(await this.#client.status({ eventual: options?.eventual ?? false }));
+  }
+
+  /** Counts files and bytes under a prefix, as `qdfs du` does. @throws QdfsError CLUSTER_UNREACHABLE */
+  usage(prefix: string, options?: { readonly reclaimable?: boolean }): Promise<Admin.Usage> {
+    return this.#client.usage(absolute(prefix), options);
+  }
+
+  /** What a get or put of the path would do, and why. A get is also performed. */
+  async explain(operation: "get" | "put", path: string): Promise<Admin.Explanation> {
+    return explanationRow(await this.#client.explain(operation, absolute(path)));
+  }
+
+  /** Collects facts about the cluster's health. Compares the replicas of at most `filesMax` files. Changes nothing. */
+  async examine(filesMax: number): Promise<Admin.Examination> {
+    const facts = await this.#client.examine(filesMax);
+    return { ...facts, status: withOldNames(facts.status) };
+  }
+
+  /** The progress of a DataNode's scrub. `start` begins a new pass now. @throws QdfsError NOT_FOUND, CLUSTER_UNREACHABLE */
+  async scrub(node: number, options?: { readonly start?: boolean }): Promise<Admin.NodeScrub> {
+    return withOldNames(await this.#client.scrub(node, options));
+  }
+
+  /** Has every replica of the file, and every store of its chunks, check its copy and repair it. */
+  async repair(path: string): Promise<readonly Admin.NodeRepair[]> {
+    return withOldNames(await this.#client.repair(absolute(path)));
+  }
+
+  /** Like `repair`, but for one node's copies of many files. */
+  async repairAt(node: number, paths: readonly string[]): Promise<Admin.NodeRepair> {
+    return withOldNames(await this.#client.repairAt(node, paths.map(absolute)));
+  }
+
+  /** Drains or removes a DataNode, or cancels that. @throws QdfsError NOT_FOUND, WRONG_STATE, CLUSTER_UNREACHABLE */
+  leave(request: Admin.LeaveRequest): Promise<Admin.LeaveResult> {
+    return this.#client.leave(request);
+  }
+
+  /** Begins to move every partition to another quorum. @throws QdfsError BAD_QUORUM, CLUSTER_WAITING, CLUSTER_UNREACHABLE */
+  setQuorum(quorum: Admin.QuorumRequest): Promise<Admin.QuorumResult> {
+    return this.#client.setQuorum(quorum);
+  }
+
+  /** The SuperNode's state. @throws QdfsError CLUSTER_UNREACHABLE, STORAGE_FULL */
+  backup(): Promise<Admin.Backup> {
+    return this.#client.backup();
+  }
+}
