@@ -2,8 +2,10 @@
  * The cluster key, encrypted and kept in case the SuperNode's directory is lost. All DataNodes hold it, and the operator has the
  * recovery key. Without it, a new SuperNode could not prove to the DataNodes that it is theirs.
  */
+
 import { createHash } from "node:crypto";
 import { QdfsError } from "../base/errors.ts";
+import { unquoted } from "../base/words.ts";
 import { sealed, unsealed } from "./sealing.ts";
 
 const PREFIX = "qdfs-recovery-";
@@ -16,7 +18,7 @@ export function formatRecoveryKey(secret: Uint8Array): string {
 
 /** @throws QdfsError BAD_USAGE */
 function cipherKey(recoveryKey: string): Buffer {
-  const [, secret] = KEY.exec(recoveryKey.trim()) ?? [];
+  const [, secret] = KEY.exec(unquoted(recoveryKey)) ?? [];
   if (secret === undefined) throw new QdfsError("BAD_USAGE", `this is not a recovery key. It looks like ${PREFIX}…`);
   return createHash("sha256").update("qdfs recovery\n").update(Buffer.from(secret, "base64url")).digest();
 }

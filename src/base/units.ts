@@ -1,67 +1,110 @@
 /**
  * Parses and formats quantities: sizes, durations, times, addresses. The program itself uses bytes, milliseconds and `host:port`.
  */
+
 import { DATE_MS_MAX, ZONE_CHARS_MAX } from "../limits.ts";
 import { codeOf, QdfsError } from "./errors.ts";
+import { unquoted } from "./words.ts";
 
-const SIZES: Readonly<Record<string, number>> = {
-  "": 1,
-  b: 1,
-  k: 2 ** 10,
-  kib: 2 ** 10,
-  kb: 1e3,
-  m: 2 ** 20,
-  mib: 2 ** 20,
-  mb: 1e6,
-  g: 2 ** 30,
-  gib: 2 ** 30,
-  gb: 1e9,
-  t: 2 ** 40,
-  tib: 2 ** 40,
-  tb: 1e12,
-};
+const SIZES: ReadonlyMap<string, number> = new Map([
+  ...["", "b", "byte", "bytes"].map((unit) => [unit, 1] as const),
+  ...[..."kmgtp"].flatMap((letter, index) => [
+    ...[letter, `${letter}i`, `${letter}ib`].map((unit) => [unit, 1024 ** (index + 1)] as const),
+    [`${letter}b`, 1000 ** (index + 1)] as const,
+  ]),
+]);
 
-const DURATIONS: Readonly<Record<string, number>> = { ms: 1, s: 1e3, m: 60e3, min: 60e3, h: 3_600e3, d: 86_400e3 };
+const DAY_MS = 86_400e3;
 
-function parseQuantity(text: string, units: Readonly<Record<string, number>>, what: string, example: string): number {
-  const match = /^(\d{1,15}(?:\.\d{1,9})?)\s*([a-z]*)$/i.exec(text.trim());
-  const factor = match?.[2] === undefined ? undefined : units[match[2].toLowerCase()];
-  const value = Number(match?.[1]) * (factor ?? Number.NaN);
-  if (!Number.isFinite(value) || value > Number.MAX_SAFE_INTEGER) {
-    throw new QdfsError("BAD_USAGE", `${JSON.stringify(text)} is not a ${what}; write it as in ${example}`, { value: text });
-  }
-  return Math.round(value);
+const DURATIONS: ReadonlyMap<string, number> = new Map(
+  Object.entries({
+    "ms msec millisecond milliseconds": 1,
+    "s sec secs second seconds": 1e3,
+    "m min mins minute minutes": 60e3,
+    "h hr hrs hour hours": 3_600e3,
+    "d day days": DAY_MS,
+    "w week weeks": 7 * DAY_MS,
+    "mo month months": 30 * DAY_MS,
+    "y year years": 365 * DAY_MS,
+  }).flatMap(([units, ms]) => units.split(" ").map((unit) => [unit, ms] as const)),
+);
+
+/** No size or duration is longer. */
+const QUANTITY_CHARS_MAX = 100;
+const NUMBER = /^(?:\d+(?:\.\d+)?|\.\d+)$/;
+
+function refusal(text: string, why: string): QdfsError {
+  const value = text.length > QUANTITY_CHARS_MAX ? `${text.slice(0, QUANTITY_CHARS_MAX)}…` : text;
+  return new QdfsError("BAD_USAGE", `${JSON.stringify(value)} ${why}`, { value });
+}
+
+/** The numbers in `1h 30min`, each with its unit as typed. Empty: the text is something else. */
+function termsOf(text: string): readonly { readonly number: string; readonly unit: string }[] {
+  if (text.length > QUANTITY_CHARS_MAX) return [];
+  if (/\d,\d/.test(text)) throw refusal(text, "has a comma; write a point before decimals, and nothing between thousands");
+  const found = [...text.trim().matchAll(/([\d.]+)\s*([a-z]*)\s*/giy)];
+  const terms = found.map(([, number = "", unit = ""]) => ({ number, unit }));
+  const isAll = found.map(([term]) => term).join("") === text.trim();
+  return isAll && terms.every(({ number }) => NUMBER.test(number)) ? terms : [];
 }
 
 /**
- * Bytes in `4KiB`, `1.5 MiB`, `100GB` or `4096`. A bare K, M, G, T is binary.
+ * Bytes in `4KiB`, `1.5 MiB`, `10Gi`, `100GB` or `4096`, below 8 PiB. A bare K, M, G, T, P is binary.
  * @throws QdfsError BAD_USAGE
  */
 export function parseSize(text: string): number {
-  return parseQuantity(text, SIZES, "size", "4KiB, 100GiB or 4096");
+  const [term, ...more] = termsOf(text);
+  const factor = term && SIZES.get(term.unit.toLowerCase());
+  if (term === undefined || factor === undefined || more.length > 0)
+    throw refusal(text, "is not a size; write it as in 4KiB, 100GiB or 4096");
+  const bytes = Number(term.number) * factor;
+  // 0.4 would become 0, which often means "no limit". And to some, 1.000 is a thousand.
+  if (factor === 1 && !/^\d+(\.0)?$/.test(term.number))
+    throw refusal(text, "is not a whole number of bytes; add a unit, as in 1.5GiB");
+  if (bytes > Number.MAX_SAFE_INTEGER) throw refusal(text, "is too large; a size must be below 8PiB");
+  return Math.round(bytes);
 }
 
 /**
- * Milliseconds in `250ms`, `10s`, `5m`, `1h`, `2d` or `0`. Any other number needs a unit, because people mean days in one place,
- * and seconds in another.
+ * Milliseconds in `250ms`, `10s`, `1h30m`, `2 days`, `1w`, `6mo` (of 30 days), `1y` (of 365) or `0`. Any other number needs a
+ * unit, because people mean days in one place, and seconds in another.
  * @throws QdfsError BAD_USAGE
  */
 export function parseDuration(text: string): number {
-  const [number] = /^[\d.]+$/.exec(text.trim()) ?? [];
-  if (Number(number) === 0) return 0;
-  if (Number(number) > 0)
-    throw new QdfsError("BAD_USAGE", `${number} has no unit; write ${number}s, ${number}m, ${number}h or ${number}d`, {
-      value: text,
-    });
-  return parseQuantity(text, DURATIONS, "duration", "250ms, 10s or 5m");
+  const terms = termsOf(text);
+  const malformed = () => refusal(text, "is not a duration; write it as in 250ms, 10s, 1h30m, 7d, 6mo or 1y");
+  if (terms.length === 0) throw malformed();
+  let sumMs = 0;
+  let lastMs = Number.POSITIVE_INFINITY;
+  for (const { number, unit } of terms) {
+    if (unit === "" && terms.length === 1) {
+      if (Number(number) === 0) return 0;
+      const message = `${number} has no unit; write ${number}s, ${number}m, ${number}h or ${number}d`;
+      throw new QdfsError("BAD_USAGE", message, { value: text });
+    }
+    // 6M is six months in rclone, and 1y6m is a year and a half in restic. After hours, nobody means months.
+    if ((unit === "M" && lastMs > DAY_MS) || (unit === "m" && lastMs === DURATIONS.get("y")))
+      throw refusal(text, `is ambiguous; write ${number}min for minutes, or ${number}mo for months`);
+    const unitMs = DURATIONS.get(unit.toLowerCase());
+    if (unitMs === undefined || unitMs >= lastMs) throw malformed();
+    sumMs += Number(number) * unitMs;
+    lastMs = unitMs;
+  }
+  if (sumMs > Number.MAX_SAFE_INTEGER) throw refusal(text, "is too long; a duration must be below 285,000 years");
+  return Math.round(sumMs);
+}
+
+/** As parseDuration, for how long to wait or to run. There, a bare number is seconds, and `5M` is not months. */
+export function parseSeconds(text: string): number {
+  return parseDuration(NUMBER.test(text.trim()) ? `${text.trim()}s` : text.replace(/M\s*$/, "m"));
 }
 
 /**
- * A whole number from `min` to `max`.
+ * A whole number from `min` to `max`, also as in `10,000`.
  * @throws QdfsError BAD_USAGE with the name of the flag
  */
 export function parseCount(text: string, flag: string, min: number, max: number = Number.MAX_SAFE_INTEGER): number {
-  const value = /^\d{1,16}$/.test(text) ? Number(text) : Number.NaN;
+  const value = /^\s*(?:\d{1,16}|[1-9]\d{0,2}(?:[,_]\d{3}){1,5})\s*$/.test(text) ? Number(text.replace(/[,_]/g, "")) : Number.NaN;
   if (value >= min && value <= max) return value;
   const bounds = max === Number.MAX_SAFE_INTEGER ? `of at least ${min}` : `from ${min} to ${max}`;
   throw new QdfsError("BAD_USAGE", `${flag} takes a whole number ${bounds}, not ${JSON.stringify(text)}`, { flag, value: text });
@@ -84,11 +127,29 @@ export function parseAddress(text: string): HostPort {
   const host = match?.[1] ?? match?.[2];
   const port = Number(match?.[3]);
   if (host === undefined || !(port >= 1 && port <= 65_535)) {
-    throw new QdfsError("BAD_USAGE", `${JSON.stringify(text)} is not an address; write HOST:PORT, as in 127.0.0.1:7000`, {
-      value: text,
-    });
+    throw notAnAddress(text);
   }
   return { host, port };
+}
+
+/** What stands before an `@` is a token or a password, and is not shown. */
+function notAnAddress(text: string): QdfsError {
+  return refusal(text.replace(/^.*@/s, "…@"), "is not an address; write HOST:PORT, as in 127.0.0.1:7000");
+}
+
+/**
+ * An address as people type it: also as a URL, or without a port. The result is `HOST:PORT`.
+ * @throws QdfsError BAD_USAGE
+ */
+export function parseTypedAddress(text: string, portDefault: number): string {
+  const bare = text.trim().replace(/^(?:https?|grpc|tcp):\/\/([^/]*)\/?$/i, "$1");
+  const bracketed = URL.canParse(`http://[${bare}]`) && !/:\d{4}$/.test(bare) ? `[${bare}]` : bare; // ::1:7000 may have a port
+  // A number alone is a port, and a long word with capitals is a piece of a secret. Neither is looked up as a name.
+  const isHost = /^(?:\[.*\]|[^:]+)$/.test(bracketed) && !/^\d+$|^(?=.*[A-Z])[\w-]{20,}$/.test(bare);
+  const address = isHost ? `${bracketed}:${portDefault}` : bracketed;
+  if (!isAddress(address)) throw notAnAddress(/^[\w-]{20,}$/.test(bare) ? `${bare.slice(0, 6)}…` : text);
+  const { host, port } = parseAddress(address);
+  return formatAddress(host, port);
 }
 
 export function isAddress(text: string): boolean {
@@ -115,19 +176,28 @@ export function formatAddress(host: string, port: number): string {
   return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
 }
 
+const SUPERNODE_PORT = 7000;
+/** Room for the addresses of the largest cluster. */
+const ADDRESSES_CHARS_MAX = 65_536;
+
 /**
  * The addresses in `A[,B…]`, each checked and normalised. There is at least one. For a secure cluster, the text is a token, which
- * stays in front of the first address (access/token.ts).
+ * stays in front of the first address (access/token.ts). Mail may have broken its line.
  * @throws QdfsError BAD_USAGE. The message does not show the token
  */
-export function parseAddresses(text: string): readonly string[] {
-  if (/^\s*qdfs1-[\w-]{20,}\s*$/.test(text))
+export function parseAddresses(text: string, portDefault = SUPERNODE_PORT): readonly string[] {
+  if (text.length > ADDRESSES_CHARS_MAX)
+    throw new QdfsError("BAD_USAGE", `a list of addresses has at most ${formatCount(ADDRESSES_CHARS_MAX)} characters`);
+  const [, secret = "", list = ""] = /^(qdfs1-[\w\s-]+@)?(.*)$/s.exec(unquoted(text)) ?? [];
+  const token = secret.replace(/\s/g, "");
+  if (/^qdfs1-[\w\s-]{20,}$/.test(list))
     throw new QdfsError("BAD_USAGE", "this is only a part of a token. A token looks like qdfs1-…@HOST:PORT; copy all of it");
-  const [, token = "", list = ""] = /^\s*(qdfs1-[\w-]+@)?(.*)$/s.exec(text) ?? [];
-  return list.split(",").map((part, index) => {
-    const { host, port } = parseAddress(part);
-    return `${index === 0 ? token : ""}${formatAddress(host, port)}`;
-  });
+  if (list.includes("@")) throw notAnAddress(list);
+  if (token === "" && /https:/i.test(list))
+    throw new QdfsError("BAD_USAGE", "only a secure cluster uses TLS. Give its token, which looks like qdfs1-…@HOST:PORT");
+  const parts = list.split(/[,;\n]/).filter((part) => part.trim() !== "");
+  if (parts.length === 0) throw notAnAddress(token + list);
+  return parts.map((part, index) => `${index === 0 ? token : ""}${parseTypedAddress(part, portDefault)}`);
 }
 
 /** `0 B`, `999 B`, `4.0 KiB`, `1.5 GiB`. */

@@ -31,3 +31,11 @@ function escaped(character: string): string {
   // JSON leaves those above 0x7e as they are.
   return inJson === character ? `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}` : inJson;
 }
+
+/** A value without the space and the quotes around it, which `docker --env-file` and word processors leave there. */
+export function unquoted(text: string): string {
+  return text
+    .trim()
+    .replace(/^["'`“‘](.*)["'`”’]$/s, "$1")
+    .trim();
+}

@@ -5,7 +5,7 @@
 import { hostname } from "node:os";
 import { Command, Option } from "clipanion";
 import { codeOf, type Exit, QdfsError } from "../base/errors.ts";
-import { parseAddresses, parseDuration } from "../base/units.ts";
+import { parseAddresses, parseSeconds } from "../base/units.ts";
 import type { Client } from "../client/connect.ts";
 import type { ConnectOptions } from "../client/types.ts";
 import { RETRY_MAX_MS } from "../limits.ts";
@@ -86,13 +86,13 @@ export abstract class ClientCommand extends QdfsCommand {
    */
   timeoutMs(): number | undefined {
     if (this.timeout === undefined) return undefined;
-    const timeoutMs = parseDuration(this.timeout);
+    const timeoutMs = parseSeconds(this.timeout);
     if (timeoutMs < 1) throw new QdfsError("BAD_USAGE", "--timeout must be at least 1ms");
     return Math.min(timeoutMs, TIMEOUT_MS_MAX);
   }
 
   #waitMs(): number {
-    return this.wait === undefined ? 0 : parseDuration(this.wait);
+    return this.wait === undefined ? 0 : parseSeconds(this.wait);
   }
 
   /**

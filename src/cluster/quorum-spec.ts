@@ -2,7 +2,9 @@
  * `--quorum SPEC`: replicas N, write quorum W, read quorum R. Every valid specification has R + W > N. So every
  * read meets the last write, and every prepare the last accept (the two quorums of flexible Paxos).
  */
+
 import { QdfsError } from "../base/errors.ts";
+import { unquoted } from "../base/words.ts";
 import { REPLICAS_MAX } from "../limits.ts";
 
 export interface QuorumSpec {
@@ -15,6 +17,7 @@ export interface QuorumSpec {
 
 export const QUORUM_DEFAULT = "majority";
 const REPLICAS_DEFAULT = 3;
+const SPEC_CHARS_MAX = 100;
 
 const majorityOf = (n: number): number => Math.floor(n / 2) + 1;
 
@@ -42,7 +45,8 @@ function bad(spec: string, why: string): QdfsError {
  * @throws QdfsError BAD_QUORUM, with the arithmetic and a valid choice
  */
 export function parseQuorumSpec(spec: string): QuorumSpec {
-  const fields = spec.trim().split(",");
+  const fields = spec.length > SPEC_CHARS_MAX ? [] : fieldsOf(spec);
+  if (fields.length === 0) throw bad(spec.slice(0, SPEC_CHARS_MAX), `use ${FORMS}`);
   const first = fields[0] ?? "";
   const named = NAMED.get(first);
   const values = readValues(spec, named === undefined ? fields : fields.slice(1), named === undefined ? ["n", "w", "r"] : ["n"]);
@@ -56,10 +60,19 @@ export function parseQuorumSpec(spec: string): QuorumSpec {
   return { n, w, r, name: "custom" };
 }
 
+/** Also of `N = 3; W = 2` and `Read_Optimised`. */
+function fieldsOf(spec: string): readonly string[] {
+  const plain = unquoted(spec)
+    .toLowerCase()
+    .replace(/\s*=\s*/g, "=")
+    .replace(/[ _-]optimi[sz]ed/, "-optimized");
+  return plain.split(/[\s,;]+/).filter((field) => field !== "");
+}
+
 function readValues(spec: string, fields: readonly string[], known: readonly string[]): ReadonlyMap<string, number> {
   const values = new Map<string, number>();
   for (const field of fields) {
-    const match = /^([a-z]+)=(\d{1,4})$/.exec(field.trim());
+    const match = /^([a-z]+)=(\d{1,4})$/.exec(field);
     const [, key, digits] = match ?? [];
     if (key === undefined || digits === undefined || !known.includes(key)) {
       throw bad(spec, `${JSON.stringify(field)} is not understood; use ${FORMS}`);

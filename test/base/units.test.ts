@@ -8,6 +8,7 @@ import {
   parseAddresses,
   parseCount,
   parseDuration,
+  parseSeconds,
   parseSize,
 } from "../../src/base/units.ts";
 import { refusalOf } from "../refusal.ts";
@@ -23,11 +24,30 @@ describe("sizes", () => {
     ["100GiB", 107_374_182_400],
     ["100GB", 100_000_000_000],
     ["2TiB", 2 ** 41],
+    ["10Gi", 10 * 2 ** 30],
+    ["1PiB", 2 ** 50],
+    [".5M", 2 ** 19],
+    ["12 bytes", 12],
   ])("%s is %d bytes", (text, bytes) => {
     expect(parseSize(text)).toBe(bytes);
   });
 
-  test.each(["", "x", "-1", "4XiB", "KiB", "1e9", "99999999TiB", "4KiB4"])("%p is refused", (text) => {
+  test.each([
+    "",
+    "x",
+    "-1",
+    "4XiB",
+    "KiB",
+    "1e9",
+    "99999999TiB",
+    "4KiB4",
+    "8PiB",
+    "0.4",
+    "1.000",
+    "1,5GB",
+    "1constructor",
+    "1.2.3",
+  ])("%p is refused", (text) => {
     expect(refusalOf(() => parseSize(text))).toBe("BAD_USAGE");
   });
 
@@ -51,6 +71,15 @@ describe("durations", () => {
     ["0.5s", 500],
     ["5m", 300_000],
     ["1h", 3_600_000],
+    ["1H", 3_600_000],
+    ["1h30m", 5_400_000],
+    ["1H30M", 5_400_000],
+    ["1 h 30 min", 5_400_000],
+    ["168h0m0s", 604_800_000],
+    ["1w", 604_800_000],
+    ["2 days", 172_800_000],
+    ["6mo", 180 * 86_400_000],
+    ["1y", 365 * 86_400_000],
   ])("%s is %d ms", (text, ms) => {
     expect(parseDuration(text)).toBe(ms);
   });
@@ -60,7 +89,16 @@ describe("durations", () => {
   });
 
   test("are refused without a number or with an unknown unit", () => {
-    expect(["", "s", "10 years", "-5s"].map((text) => refusalOf(() => parseDuration(text)))).toEqual(Array(4).fill("BAD_USAGE"));
+    for (const text of ["", "s", "10 ages", "-5s", "1h30", "5m1h", "1d1d", "1.2.3s", "999999y", `${"0".repeat(100)}1s`])
+      expect(refusalOf(() => parseDuration(text))).toBe("BAD_USAGE");
+  });
+
+  test.each(["6M", "1y6m", "1y6M", "6M2d"])("%s is refused, because other tools take it for months", (text) => {
+    expect(() => parseDuration(text)).toThrow("is ambiguous; write 6min for minutes, or 6mo for months");
+  });
+
+  test("of waiting are seconds without a unit, and never months", () => {
+    expect(["30", " 0.5 ", "0", "5M", "1h"].map(parseSeconds)).toEqual([30_000, 500, 0, 300_000, 3_600_000]);
   });
 
   test("are shown as people write them", () => {
@@ -94,12 +132,31 @@ describe("addresses", () => {
 
   test("come in lists", () => {
     expect(parseAddresses("a:1, b:2")).toEqual(["a:1", "b:2"]);
-    expect(refusalOf(() => parseAddresses("a:1,"))).toBe("BAD_USAGE");
+    expect(parseAddresses("a:1,\r\nb,", 7101)).toEqual(["a:1", "b:7101"]);
   });
+
+  test.each([
+    ["db", "db:7000"],
+    ["10.0.0.9", "10.0.0.9:7000"],
+    ["http://db:7001/", "db:7001"],
+    ['"db:7001"\r', "db:7001"],
+    ["fd00::1", "[fd00::1]:7000"],
+    ["[::1]", "[::1]:7000"],
+  ])("%p is typed for %s", (text, address) => {
+    expect(parseAddresses(text)).toEqual([address]);
+  });
+
+  test.each(["", ",", "7000", "::1:7000", "db:", "http://db/x", "https://db:7000", "a b", "x.".repeat(200)])(
+    "%p is refused",
+    (text) => {
+      expect(refusalOf(() => parseAddresses(text))).toBe("BAD_USAGE");
+    },
+  );
 });
 
 test("counts have limits, and the refusal names the flag", () => {
-  expect(parseCount("3", "--ack", 1, 7)).toBe(3);
+  expect(["3", " 3\r", "10,000"].map((text) => parseCount(text, "--limit", 1))).toEqual([3, 3, 10_000]);
+  expect(refusalOf(() => parseCount("1,5", "--ack", 1))).toBe("BAD_USAGE");
   expect(refusalOf(() => parseCount("9", "--ack", 1, 7))).toBe("BAD_USAGE");
   expect(() => parseCount("9", "--ack", 1, 7)).toThrow('--ack takes a whole number from 1 to 7, not "9"');
   expect(refusalOf(() => parseCount("1.5", "--ack", 1))).toBe("BAD_USAGE");

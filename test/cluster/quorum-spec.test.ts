@@ -15,6 +15,13 @@ function refusal(spec: string): string {
 }
 
 describe("quorum specifications", () => {
+  test("case and spaces do not matter", () => {
+    for (const spec of ["N=3,W=2,R=2", "n = 3; w = 2; r = 2", "n=3 w=2 r=2,"])
+      expect(parseQuorumSpec(spec)).toEqual({ n: 3, w: 2, r: 2, name: "custom" });
+    for (const spec of ["Majority", '"majority"']) expect(parseQuorumSpec(spec)).toEqual({ n: 3, w: 2, r: 2, name: "majority" });
+    expect(parseQuorumSpec("Read_Optimised").name).toBe("read-optimized");
+  });
+
   test("all forms on the command line are understood", () => {
     expect(parseQuorumSpec("n=3,w=2,r=2")).toEqual({ n: 3, w: 2, r: 2, name: "custom" });
     expect(parseQuorumSpec("r=1, n=5 ,w=5")).toEqual({ n: 5, w: 5, r: 1, name: "custom" });

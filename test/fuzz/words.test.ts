@@ -227,7 +227,7 @@ describe("flags of one word", () => {
       );
       if (condition === undefined) return;
       const { version, random } = condition;
-      expect([String(version), `${version}#${random}`]).toContain(text.replace(/^0+/, ""));
+      expect([String(version), `${version}#${random}`]).toContain(text.replace(/[\s,_]/g, "").replace(/^0+/, ""));
     },
   );
 

@@ -3,9 +3,10 @@ import { Anchors } from "../../access/audit-chain.ts";
 import { type AuditEntry, isAbout } from "../../access/audit-entry.ts";
 import { Exit, QdfsError } from "../../base/errors.ts";
 import { parseDirectoryPath, typedName } from "../../base/path.ts";
-import { formatMany, formatTime, parseDuration } from "../../base/units.ts";
+import { formatMany, formatTime } from "../../base/units.ts";
 import { oneLine } from "../../base/words.ts";
 import { ClientCommand } from "../base-command.ts";
+import { parseMoment } from "../flags/at-flag.ts";
 import { readLines } from "../local/line-file.ts";
 import { worseOf } from "../output/failure.ts";
 import type { Output } from "../output/output.ts";
@@ -49,7 +50,9 @@ export class AuditCommand extends ClientCommand {
 
   readonly who = Option.String("--who", { description: "NAME only what this person, service or server did" });
   readonly prefix = Option.String("--prefix", { description: "DIR only what is about this directory, or something below it" });
-  readonly since = Option.String("--since", { description: `AGE how far back to look, as in 7d (default: ${SINCE_DEFAULT})` });
+  readonly since = Option.String("--since", {
+    description: `TIME how far back to look, as in 7d or 2026-12-01 (default: ${SINCE_DEFAULT})`,
+  });
   readonly anchors = Option.String("--anchors", {
     description: "FILE with verify: the hashes that --audit-anchor has sent there",
   });
@@ -64,7 +67,7 @@ export class AuditCommand extends ClientCommand {
     if (this.anchors !== undefined) throw new QdfsError("BAD_USAGE", "--anchors needs `qdfs audit verify`");
     const { who } = this;
     const prefix = this.prefix === undefined ? undefined : parseDirectoryPath(this.prefix);
-    const sinceMs = Date.now() - parseDuration(this.since ?? SINCE_DEFAULT);
+    const sinceMs = Math.max(0, parseMoment(this.since ?? SINCE_DEFAULT, "--since"));
     await this.withClient(async (client) => {
       const entries = client.audit(sinceMs, (server, { message }) =>
         output.warning(`what ${server} has noted is missing: ${message}`, { server, message }),

@@ -1,8 +1,8 @@
 import { Command, Option } from "clipanion";
 import { Exit } from "../../base/errors.ts";
-import { parseDuration } from "../../base/units.ts";
 import { eventLine, eventRow } from "../../views/events.ts";
 import { ClientCommand } from "../base-command.ts";
+import { parseMoment } from "../flags/at-flag.ts";
 import { renewed } from "../output/live.ts";
 import type { Output } from "../output/output.ts";
 
@@ -24,11 +24,13 @@ export class EventsCommand extends ClientCommand {
     ],
   });
 
-  readonly since = Option.String("--since", { description: `AGE how far back to look, as in 1h (default: ${SINCE_DEFAULT})` });
+  readonly since = Option.String("--since", {
+    description: `TIME how far back to look, as in 1h or 2026-12-01 (default: ${SINCE_DEFAULT})`,
+  });
   readonly follow = Option.Boolean("--follow", false, { description: "wait for more events, until you press Ctrl-C" });
 
   override async run(output: Output): Promise<Exit> {
-    const sinceMs = Math.max(0, Date.now() - parseDuration(this.since ?? SINCE_DEFAULT));
+    const sinceMs = Math.max(0, parseMoment(this.since ?? SINCE_DEFAULT, "--since"));
     return await this.withClient(async (client) => {
       let last = 0;
       const look = async () => await client.events({ after: last, sinceMs });

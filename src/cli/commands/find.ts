@@ -3,10 +3,11 @@ import { Exit, QdfsError } from "../../base/errors.ts";
 import { baseName, parseDirectoryPath } from "../../base/path.ts";
 import { unmarked } from "../../base/register-name.ts";
 import { lineOf } from "../../base/table.ts";
-import { parseCount, parseDuration, parseSize } from "../../base/units.ts";
+import { parseCount, parseSize } from "../../base/units.ts";
 import { ENTRY_COLUMNS, pathWords } from "../../views/files.ts";
 import type { ListEntry } from "../../wire/messages.ts";
 import { ClientCommand } from "../base-command.ts";
+import { parseMoment } from "../flags/at-flag.ts";
 import { entryRow, typeOf } from "../output/file-rows.ts";
 import { type Output, sayIncomplete } from "../output/output.ts";
 import { refuseMissing } from "../places/existence.ts";
@@ -31,8 +32,8 @@ export class FindCommand extends ClientCommand {
   readonly type = Option.String("--type", { description: "TYPE take only this type: file, dir or link" });
   readonly larger = Option.String("--larger", { description: "SIZE take files above this size, as in 10MiB" });
   readonly smaller = Option.String("--smaller", { description: "SIZE take files below this size" });
-  readonly newer = Option.String("--newer", { description: "DURATION take what was modified within this time, as in 2d" });
-  readonly older = Option.String("--older", { description: "DURATION take what was not modified within this time" });
+  readonly newer = Option.String("--newer", { description: "TIME take what was modified since then, as in 2d or 2026-12-01" });
+  readonly older = Option.String("--older", { description: "TIME take what was not modified since then" });
   readonly versions = Option.String("--versions", { description: "K take files that are at version K or above" });
   readonly long = Option.Boolean("-l,--long", false, { description: "also show size, version and modification time" });
   readonly directory = Option.String({ name: "DIR", required: false });
@@ -76,11 +77,11 @@ export class FindCommand extends ClientCommand {
       conditions.push(({ directory, sizeBytes }) => !directory && sizeBytes < below);
     }
     if (newer !== undefined) {
-      const from = Date.now() - parseDuration(newer);
+      const from = parseMoment(newer, "--newer");
       conditions.push(({ modifiedAtMs }) => modifiedAtMs >= from);
     }
     if (older !== undefined) {
-      const to = Date.now() - parseDuration(older);
+      const to = parseMoment(older, "--older");
       conditions.push(({ modifiedAtMs }) => modifiedAtMs < to);
     }
     if (versions !== undefined) {

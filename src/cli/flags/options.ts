@@ -3,6 +3,8 @@ import { Option } from "clipanion";
 import { QdfsError } from "../../base/errors.ts";
 
 export const PORT_MAX = 65_535;
+/** Where a DataNode listens by default. */
+export const DATANODE_PORT = 7101;
 
 /** Flags that people are used to, and that ask for what the command does anyway. The help does not list them. */
 export function habitualFlag(names: string) {

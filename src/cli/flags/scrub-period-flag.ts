@@ -1,7 +1,7 @@
 /** `--scrub-period` of `qdfs datanode`, and of `qdfs up`, which passes it on to its DataNodes. */
 import { Option } from "clipanion";
 import { QdfsError } from "../../base/errors.ts";
-import { parseDuration } from "../../base/units.ts";
+import { parseDuration, parseSeconds } from "../../base/units.ts";
 import { SCRUB_PERIOD_MS_MAX, SCRUB_PERIOD_MS_MIN } from "../../limits.ts";
 
 export function scrubPeriodOption() {
@@ -12,7 +12,7 @@ export function scrubPeriodOption() {
 
 /** @throws QdfsError BAD_USAGE */
 export function parseScrubPeriod(text: string): number {
-  const periodMs = parseDuration(text);
+  const periodMs = text.includes("M") ? parseDuration(text) : parseSeconds(text); // 1M may well be a month
   if (periodMs >= SCRUB_PERIOD_MS_MIN && periodMs <= SCRUB_PERIOD_MS_MAX) return periodMs;
   throw new QdfsError("BAD_USAGE", `--scrub-period takes 1s to 365d, not ${JSON.stringify(text)}`);
 }

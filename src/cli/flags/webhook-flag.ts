@@ -1,6 +1,8 @@
 /** `--webhook` of `qdfs s3` and `qdfs up`: where buckets may send notifications. */
+
 import { Option } from "clipanion";
 import { QdfsError } from "../../base/errors.ts";
+import { redactedUrl } from "../../base/redact.ts";
 import type { WebhookOptions } from "../../s3/webhooks/webhook.ts";
 
 export function webhookOption() {
@@ -20,7 +22,7 @@ export function webhooksOf(typed: readonly string[]): readonly WebhookOptions[] 
     if (name === "" || !parsed || !["http:", "https:"].includes(parsed.protocol))
       throw new QdfsError(
         "BAD_USAGE",
-        `--webhook takes NAME=URL, as in index=http://10.0.0.8:8080/changed, not ${JSON.stringify(text)}. A name has letters, digits and "_"`,
+        `--webhook takes NAME=URL, as in index=http://10.0.0.8:8080/changed, not ${JSON.stringify(redactedUrl(text))}. A name has letters, digits and "_"`,
       );
     const variable = `QDFS_WEBHOOK_TOKEN_${name.toUpperCase()}`;
     if (parsed.username !== "" || parsed.password !== "")

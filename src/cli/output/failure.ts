@@ -1,6 +1,8 @@
 /** Reports failures to the user: one line on stderr and an exit code. QDFS_DEBUG=1 adds the stack trace. */
+
 import { ERRORS, type ErrorCode, Exit, isErrorCode, messageOf, QdfsError } from "../../base/errors.ts";
 import { logLine } from "../../base/log-line.ts";
+import { redacted } from "../../base/redact.ts";
 import { harmless, oneLine } from "../../base/words.ts";
 import { stopProgress } from "./progress.ts";
 
@@ -45,7 +47,7 @@ export function worseOf(a: QdfsError | undefined, b: QdfsError): QdfsError {
 /** The line that a failing command prints with --json. */
 export function failureLine(failure: QdfsError): string {
   const { code, message, retry, details } = failure;
-  return JSON.stringify({ error: { code, message, retry, details } });
+  return harmless(redacted(JSON.stringify({ error: { code, message, retry, details } })));
 }
 
 /** Parses such a line from a child process; undefined for any other line. */
@@ -69,7 +71,7 @@ export function parseJson(line: string): unknown {
 
 /** The failure as one line for people. */
 export function failureText(failure: QdfsError): string {
-  const message = oneLine(failure.message);
+  const message = oneLine(redacted(failure.message));
   return message.startsWith(`${failure.code}:`) ? message : `${failure.code}: ${message}`;
 }
 
@@ -87,7 +89,8 @@ export function failureFormat(words: readonly string[]): FailureFormat {
 export function reportFailure(error: unknown, format: FailureFormat): Exit {
   const failure = asFailure(error);
   stopProgress();
-  if (process.env.QDFS_DEBUG === "1" && error instanceof Error) process.stderr.write(`${error.stack ?? ""}\n`);
+  if (process.env.QDFS_DEBUG === "1" && error instanceof Error)
+    process.stderr.write(`${harmless(redacted(error.stack ?? ""))}\n`);
   if (format === "log") {
     const { code, message, retry, details } = failure;
     const fields = { error: { code, message, retry, details } };
@@ -103,7 +106,7 @@ export function reportFailure(error: unknown, format: FailureFormat): Exit {
     // A read that fails is in no log. Each server only sees its own part of it.
     const where = operation === undefined ? "" : " in the logs of the servers";
     const id = ids.length === 0 ? undefined : `${ids.join(", ")}${where}`;
-    const more = [hint, id].map((text) => (text === undefined ? "" : `  ${harmless(text)}\n`)).join("");
+    const more = [hint, id].map((text) => (text === undefined ? "" : `  ${harmless(redacted(text))}\n`)).join("");
     process.stderr.write(`qdfs: ${failureText(failure)}\n${more}`);
   }
   return failure.exit;

@@ -1,6 +1,6 @@
 /** The checked settings of one run. */
 import { QdfsError } from "../../base/errors.ts";
-import { parseCount, parseDuration } from "../../base/units.ts";
+import { parseCount, parseSeconds } from "../../base/units.ts";
 import { BENCH_FILES_MAX, BENCH_IN_FLIGHT_MAX, BENCH_PROCESSES_MAX } from "../../tool-limits.ts";
 import { isKeys, KEYS, type Keys } from "./keys.ts";
 import { isMixName, isSingle, MIXES, type Mix, parseOperations, SINGLES } from "./mix.ts";
@@ -137,13 +137,13 @@ function rateOf(text: string): number {
 }
 
 function durationOf(text: string): number {
-  const durationMs = parseDuration(text);
+  const durationMs = parseSeconds(text);
   if (durationMs < 1 || durationMs > DURATION_MS_MAX) throw bad("--duration must be more than 0 and at most 7d");
   return durationMs;
 }
 
 function warmUpOf(text: string): number {
-  const warmUpMs = parseDuration(text);
+  const warmUpMs = parseSeconds(text);
   if (warmUpMs > DURATION_MS_MAX) throw bad("--warm-up must be at most 7d");
   return warmUpMs;
 }

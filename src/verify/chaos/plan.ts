@@ -1,6 +1,6 @@
 /** The checked settings of one chaos run. */
 import { QdfsError } from "../../base/errors.ts";
-import { parseCount, parseDuration } from "../../base/units.ts";
+import { parseCount, parseSeconds } from "../../base/units.ts";
 import { FAULTS, type FaultKind, isFaultKind } from "./faults.ts";
 
 export interface ChaosPlan {
@@ -39,7 +39,7 @@ const DURATION_MS_MAX = 7 * 86_400_000;
  * @throws QdfsError BAD_USAGE
  */
 export function chaosPlanOf(flags: PlanFlags, drawnSeed: number): ChaosPlan {
-  const durationMs = parseDuration(flags.duration ?? PLAN_DEFAULTS.duration);
+  const durationMs = parseSeconds(flags.duration ?? PLAN_DEFAULTS.duration);
   if (durationMs < 1 || durationMs > DURATION_MS_MAX)
     throw new QdfsError("BAD_USAGE", "--duration must be more than 0 and at most 7d");
   return {
