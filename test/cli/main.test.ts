@@ -95,7 +95,7 @@ describe("bad usage ends with exit code 2, before any cluster is asked", () => {
     ["get", "/a", "-", "--consistency", "maybe"],
     ["get", "-r", "/a", "-"],
     ["ls", "--limit", "0"],
-    ["ls", "--supernode", "nowhere"],
+    ["ls", "--supernode", "127.0.0.1:none"],
     ["ls", "--timeout", "soon"],
     ["token", "create", "--ttl", "5"],
     ["explain", "delete", "/a"],
