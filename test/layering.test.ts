@@ -92,6 +92,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
 const ASSEMBLIES = [
   "client/connect",
   "s3/serve",
+  "s3/respond",
   "console/serve",
   "supernode/serve",
   "supernode/secure-start",

@@ -9,18 +9,17 @@ import { codeOf, QdfsError } from "../base/errors.ts";
 import { formatAddress, isLoopback } from "../base/units.ts";
 import { connect } from "../client/connect.ts";
 import { DRAIN_MS, HTTP_HEAD_BYTES_MAX } from "../limits.ts";
-import type { Runtime, Timers } from "../ports.ts";
-import { S3_IDLE_MS, S3_SILENT_MS, S3_STALLED_MS } from "../tool-limits.ts";
+import type { Runtime } from "../ports.ts";
+import { S3_IDLE_MS, S3_STALLED_MS } from "../tool-limits.ts";
 import { type Certificate, type CertificateFiles, readCertificate, watchCertificate } from "../transport/certificate-files.ts";
 import { EventLoopWatch, processMetrics } from "../transport/process-metrics.ts";
-import { traffic } from "../transport/traffic.ts";
 import { keysOfAccounts } from "./gateway/access-keys.ts";
 import { Buckets } from "./gateway/buckets.ts";
-import type { S3Response } from "./gateway/call.ts";
-import { type Answer, Gateway } from "./gateway/gateway.ts";
+import { Gateway } from "./gateway/gateway.ts";
 import { type AccessKey, openKeys } from "./gateway/open-keys.ts";
 import { RequestMeter } from "./request-meter.ts";
-import { currentTraceparent, traced } from "./tracing.ts";
+import { respond } from "./respond.ts";
+import { currentTraceparent } from "./tracing.ts";
 import { webhookMetrics } from "./webhooks/metrics.ts";
 import { Notifier } from "./webhooks/notifier.ts";
 import { Webhook, type WebhookOptions } from "./webhooks/webhook.ts";
@@ -142,85 +141,4 @@ function asListenFailure(error: unknown, host: string, port: number): unknown {
   if (error.code === "EADDRINUSE")
     return new QdfsError("ADDRESS_IN_USE", `port ${port} is in use; choose another one with --port`, { host, port });
   return new QdfsError("BAD_USAGE", `cannot listen on ${host}:${port}: ${error.message}`, { host, port });
-}
-
-/** Calls `begin` before it reads the body. Rejects if the answer cannot be sent completely. */
-async function respond(
-  gateway: Gateway,
-  meter: RequestMeter,
-  { timers, clock, tracer }: Runtime,
-  request: IncomingMessage,
-  response: ServerResponse,
-  begin: () => void,
-): Promise<void> {
-  const { method = "", url = "", rawHeaders } = request;
-  const { expect, traceparent } = request.headers;
-  let isAsked = expect === undefined;
-  async function* body(): AsyncGenerator<Uint8Array> {
-    isAsked = true;
-    begin();
-    yield* piecesOf(request, timers);
-  }
-  const startMs = clock.monotonicMs();
-  const answer = await traced(tracer, method, traceparent?.toString(), () =>
-    gateway.answer({ method, target: url, rawHeaders, body: body() }),
-  );
-  meter.observe(method, answer.status, clock.monotonicMs() - startMs);
-  const headers = { ...lengthOf(answer, method), ...sendable(answer.headers) };
-  // The client is still waiting to send its body. What it sends next could be the body or a new request, so the connection ends.
-  response.writeHead(answer.status, isAsked ? headers : { ...headers, connection: "close" });
-  // Most clients read the answer only after they have sent the whole body, so the rest of the body is read and dropped.
-  request.resume();
-  await send(response, answer.body);
-}
-
-/** The body. Closes the connection if the client sends nothing for S3_SILENT_MS. */
-async function* piecesOf(request: IncomingMessage, timers: Timers): AsyncGenerator<Uint8Array> {
-  // If the request were destroyed instead, Bun would answer with status 200.
-  const watch = () => timers.after(S3_SILENT_MS, () => request.socket.destroy());
-  let cancel = watch();
-  try {
-    for await (const piece of request.iterator({ destroyOnReturn: false })) {
-      cancel();
-      traffic.receivedBytes += piece.length;
-      yield piece;
-      cancel = watch();
-    }
-  } finally {
-    cancel();
-  }
-}
-
-/** Some proxies do not support chunked answers. The handlers set the length of streams themselves. */
-function lengthOf({ status, body = "" }: Answer, method: string): Record<string, string> {
-  const hasNone = method === "HEAD" || status === 204 || status === 304;
-  return hasNone || typeof body !== "string" ? {} : { "content-length": String(Buffer.byteLength(body)) };
-}
-
-async function send(response: ServerResponse, body: S3Response["body"]): Promise<void> {
-  if (body === undefined || typeof body === "string") {
-    response.end(body);
-    return;
-  }
-  for await (const piece of body) {
-    if (response.destroyed) return;
-    traffic.sentBytes += piece.length;
-    // The next piece overwrites this one, so it must be sent first.
-    await new Promise<void>((resolve, reject) => response.write(piece, (error) => (error ? reject(error) : resolve())));
-  }
-  response.end();
-}
-
-/**
- * Node writes headers as Latin-1, but clients expect UTF-8. Metadata that was not written through S3 may be invalid in HTTP
- * headers. It is left out, and x-amz-missing-meta counts it.
- */
-function sendable(headers: Readonly<Record<string, string>>): Record<string, string> {
-  const all = Object.entries(headers).map(([name, value]) => [name, Buffer.from(value).toString("latin1")] as const);
-  // biome-ignore lint/suspicious/noControlCharactersInRegex: they would end the header
-  const sent = all.filter(([name, value]) => /^[\w!#$%&'*+.^`|~-]+$/.test(name) && !/[\x00-\x08\x0a-\x1f\x7f]/.test(value));
-  return {
-    ...Object.fromEntries(sent),
-    ...(sent.length < all.length && { "x-amz-missing-meta": String(all.length - sent.length) }),
-  };
 }
