@@ -9,6 +9,7 @@ import { parseAddresses, parseSeconds } from "../base/units.ts";
 import type { Client } from "../client/connect.ts";
 import type { ConnectOptions } from "../client/types.ts";
 import { RETRY_MAX_MS } from "../limits.ts";
+import { secretOfVariable } from "./config/small-file.ts";
 import { adviceIfInterrupted } from "./entry/signals.ts";
 import { parseLogFormat } from "./flags/log-format-flag.ts";
 import { Output } from "./output/output.ts";
@@ -20,11 +21,6 @@ import { withTracer } from "./tracing.ts";
 const TIMEOUT_MS_MAX = 21 * 24 * 3_600_000;
 
 export const DEFAULT_SUPERNODE = "127.0.0.1:7000";
-
-/** Where a server finds its cluster. `typed`: the value of --supernode. */
-export function supernodesOf(typed: string | undefined): readonly string[] {
-  return parseAddresses(typed ?? (process.env.QDFS_SUPERNODE || DEFAULT_SUPERNODE));
-}
 
 /** When --timeout is over, the client library has this long to fail with its own error, which says more than ours. */
 const TIMEOUT_GRACE_MS = 500;
@@ -76,7 +72,7 @@ export abstract class ClientCommand extends QdfsCommand {
    * @throws QdfsError BAD_USAGE, LOCAL_FILE
    */
   addresses(cluster = this.cluster): readonly string[] {
-    const typed = this.supernode ?? (cluster === undefined ? process.env.QDFS_SUPERNODE : undefined);
+    const typed = this.supernode ?? (cluster === undefined ? secretOfVariable("QDFS_SUPERNODE") : undefined);
     return typed ? parseAddresses(typed) : (addressesOf(cluster) ?? [DEFAULT_SUPERNODE]);
   }
 

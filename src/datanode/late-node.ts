@@ -47,6 +47,10 @@ export class LateNode implements SessionHandler, LamportCounter, DiskWitness {
     this.#node = node;
   }
 
+  get isServing(): boolean {
+    return this.#node !== undefined;
+  }
+
   served(): DataNode {
     if (this.#node === undefined)
       throw new QdfsError("CLUSTER_WAITING", "this DataNode is waiting to be admitted to its cluster");

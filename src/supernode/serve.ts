@@ -120,7 +120,9 @@ export async function serveSuperNode(options: SuperNodeOptions): Promise<ServedS
     const { httpPort, page } = options;
     const metrics = () => front.metrics();
     const ownCluster = () => dataDir.identity.clusterId;
-    const http = startHttpServer(runtime, { host, port: httpPort, control: front, clusterId: ownCluster, metrics, page, gate });
+    let isServing = false;
+    const served = { control: front, clusterId: ownCluster, isServing: () => isServing, metrics, page, gate };
+    const http = startHttpServer(runtime, { host, port: httpPort, ...served });
     undo.push(() => http.stop());
     const redirect = options.advertiseHttp ?? portOf(http.address);
     const grpc = new GrpcServer(runtime, { host, port: options.port, control: front, http: redirect, gate });
@@ -194,6 +196,7 @@ export async function serveSuperNode(options: SuperNodeOptions): Promise<ServedS
     dataDir.joinCluster(clusterId, 0);
     dataDir.keepPlace();
     front.serve(superNode);
+    isServing = true;
     grpc.setServing(true);
 
     const close = () => {

@@ -1,6 +1,6 @@
 /**
- * The HTTP port of a server, which our own programs use: control calls (http-control.ts), /healthz for load balancers and
- * /metrics for monitoring. DataNodes also serve sessions (web-socket-session.ts) and chunks (http-bulk-server.ts).
+ * The HTTP port of a server, which our own programs use: control calls (http-control.ts), /healthz and /readyz for probes,
+ * and /metrics for monitoring. DataNodes also serve sessions (web-socket-session.ts) and chunks (http-bulk-server.ts).
  */
 import { constants } from "node:crypto";
 import { messageOf, QdfsError } from "../base/errors.ts";
@@ -39,6 +39,8 @@ export interface HttpServerOptions {
   readonly control?: ControlApi;
   /** The cluster to which the server belongs. Empty: none yet. */
   readonly clusterId?: () => string;
+  /** What /readyz answers. A server listens before it serves. */
+  readonly isServing?: () => boolean;
   readonly page?: PageHandler | undefined;
   /** For a secure cluster. Then the port speaks only TLS, and callers prove who they are, unless the gate is mixed. */
   readonly gate?: Gate | undefined;
@@ -214,12 +216,15 @@ function traced(tracer: Tracer | undefined, answer: Answering): Answering {
 }
 
 /** Answers everything but sessions. */
-function answering({ host, metrics, bulk, control, clusterId, page, gate }: HttpServerOptions, unsent: UnsentAnswers): Answering {
+function answering(options: HttpServerOptions, unsent: UnsentAnswers): Answering {
+  const { host, metrics, bulk, control, clusterId, isServing, page, gate } = options;
   const controlled = control && controlHandler(control, clusterId);
   return async (request, from, http) => {
     const pathname = pathIn(request.url);
     const reading = request.method === "GET" || request.method === "HEAD";
     if (pathname === "/healthz" && reading) return new Response("ok\n");
+    if (pathname === "/readyz" && reading)
+      return isServing?.() === false ? new Response("starting\n", { status: 503 }) : new Response("ok\n");
     if (gate && pathname === INTRODUCTION_TARGET && reading)
       return Response.json({ ...gate.introduction?.(), ca: gate.tls.ca, server: gate.server });
     // How our clients find out that this server has keys (server-hints.ts). For a while after the cluster has become secure, the

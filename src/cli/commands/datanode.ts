@@ -1,18 +1,20 @@
 import { Command, Option } from "clipanion";
 import { addressesIn } from "../../access/token.ts";
 import { Exit, QdfsError } from "../../base/errors.ts";
-import { isZone, parseCount, parseSize } from "../../base/units.ts";
+import { isZone, parseAddresses, parseCount, parseSize } from "../../base/units.ts";
 import { NODE_WEIGHT_MAX, SCRUB_PERIOD_MS, ZONE_CHARS_MAX } from "../../limits.ts";
-import { DEFAULT_SUPERNODE, supernodesOf } from "../base-command.ts";
+import { DEFAULT_SUPERNODE } from "../base-command.ts";
 import { flagsFor } from "../entry/arguments.ts";
 import { stopSignal } from "../entry/signals.ts";
 import { auditOf } from "../flags/audit-flags.ts";
 import { keyFilesOf } from "../flags/encryption-flags.ts";
 import { parseScrubPeriod, scrubPeriodOption } from "../flags/scrub-period-flag.ts";
+import { givenSupernode, supernodeFileOption } from "../flags/supernode-flags.ts";
 import type { Output } from "../output/output.ts";
 import { type Disk, DiskServers } from "../serve/disk-servers.ts";
-import { nthAddress, nthPort, parseDataDir, readyWords, ServerCommand } from "../serve/server-command.ts";
+import { nthAddress, nthPort, parseDataDir, READY_ROUTE, readyWords, ServerCommand } from "../serve/server-command.ts";
 import { serverRuntime } from "../serve/server-runtime.ts";
+import { NOT_FOR_CHILDREN } from "../serve/service-command.ts";
 import { endWithParent } from "../serve/serving.ts";
 
 const PORT_DEFAULT = 7101;
@@ -57,6 +59,7 @@ export class DataNodeCommand extends ServerCommand {
   readonly supernode = Option.String("--supernode", {
     description: `HOST:PORT[,…] addresses of the SuperNodes, or a token (default: QDFS_SUPERNODE, then ${DEFAULT_SUPERNODE})`,
   });
+  readonly supernodeFile = supernodeFileOption();
   readonly data = Option.Array("--data", {
     description: "DIR data directory; created if missing; repeat the flag for each disk",
   });
@@ -78,8 +81,9 @@ export class DataNodeCommand extends ServerCommand {
   readonly scrubPeriod = scrubPeriodOption();
 
   override async run(output: Output): Promise<Exit> {
-    const supernodes = supernodesOf(this.supernode);
-    const isGuess = !(this.supernode ?? process.env.QDFS_SUPERNODE);
+    const supernode = givenSupernode(this);
+    const supernodes = parseAddresses(supernode ?? DEFAULT_SUPERNODE);
+    const isGuess = supernode === undefined;
     const next = isGuess ? "  member of its cluster" : `  member of the cluster at ${addressesIn(supernodes).join(",")}`;
     const weight = parseCount(this.weight, "--weight", 1, NODE_WEIGHT_MAX);
     if (!isZone(this.zone))
@@ -94,7 +98,7 @@ export class DataNodeCommand extends ServerCommand {
     const scrubPeriodMs = this.scrubPeriod === undefined ? SCRUB_PERIOD_MS : parseScrubPeriod(this.scrubPeriod);
     const dataDirs = (this.data ?? [""]).map(parseDataDir);
     const [dataDir = "", ...more] = dataDirs;
-    if (more.length > 0) return await this.#serveDisks(output, this.#disks(dataDirs, listening), next);
+    if (more.length > 0) return await this.#serveDisks(output, this.#disks(dataDirs, listening), supernode, next);
     const [{ serveDataNode }, runtime] = await Promise.all([import("../../datanode/serve.ts"), serverRuntime(this, "datanode")]);
     endWithParent(dataDir);
     await this.requirePorts(listening, dataDir);
@@ -120,6 +124,7 @@ export class DataNodeCommand extends ServerCommand {
     return dataDirs.map((dataDir, index) => {
       const args = flagsFor(DataNodeCommand, {
         ...this,
+        ...NOT_FOR_CHILDREN,
         data: undefined,
         port: undefined,
         httpPort: this.httpPort === undefined ? undefined : String(nthPort(httpPort, index)),
@@ -131,10 +136,14 @@ export class DataNodeCommand extends ServerCommand {
   }
 
   /** Runs a DataNode for each disk until a signal. */
-  async #serveDisks(output: Output, disks: readonly Disk[], next: string): Promise<Exit> {
+  async #serveDisks(output: Output, disks: readonly Disk[], supernode: string | undefined, next: string): Promise<Exit> {
     const servers = new DiskServers({
       disks,
-      onReady: (ready) => output.row(ready, readyWords(ready, next)),
+      supernode,
+      onReady: (ready) => {
+        this.noteHealth(output, ready.http, READY_ROUTE);
+        output.row(ready, readyWords(ready, next));
+      },
       say: (text, server) => output.notice(text, server),
     });
     const stopped = stopSignal(() => servers.kill());

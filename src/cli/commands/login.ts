@@ -3,6 +3,7 @@ import { type Token, tokenIn } from "../../access/token.ts";
 import { Exit, QdfsError } from "../../base/errors.ts";
 import { parseAddresses } from "../../base/units.ts";
 import { QdfsCommand } from "../base-command.ts";
+import { readSecretFile } from "../config/small-file.ts";
 import type { Output } from "../output/output.ts";
 import { type Clusters, readClusters, writeClusters } from "../places/clusters.ts";
 
@@ -18,14 +19,17 @@ export class LoginCommand extends QdfsCommand {
       The cluster gets the name NAME, or "main" (see \`qdfs help cluster\`). If you are logged in to another cluster as "main", that
       one keeps its name and its token, and the new one is "main-2". \`qdfs cluster rm NAME\` forgets a token.
     `,
-    examples: [["Use a secure cluster", "$0 login qdfs1-…@10.0.0.9:7000"]],
+    examples: [
+      ["Use a secure cluster", "$0 login qdfs1-…@10.0.0.9:7000"],
+      ["Keep the token out of the process list", "$0 login - < token"],
+    ],
   });
 
   readonly token = Option.String({ name: "TOKEN" });
   readonly name = Option.String({ name: "NAME", required: false });
 
   override async run(output: Output): Promise<Exit> {
-    const addresses = parseAddresses(this.token);
+    const addresses = parseAddresses(this.token === "-" ? readSecretFile("-") : this.token);
     const token = tokenIn(addresses);
     if (token === undefined)
       throw new QdfsError("BAD_USAGE", "login takes a token, as in qdfs1-…@10.0.0.9:7000. An open cluster needs none");

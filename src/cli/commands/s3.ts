@@ -1,18 +1,20 @@
 import { Command, Option } from "clipanion";
 import { type Exit, QdfsError } from "../../base/errors.ts";
-import { parseCount } from "../../base/units.ts";
-import { DEFAULT_SUPERNODE, QdfsCommand, supernodesOf } from "../base-command.ts";
-import { logFormatOption } from "../flags/log-format-flag.ts";
+import { parseAddresses, parseCount } from "../../base/units.ts";
+import { DEFAULT_SUPERNODE } from "../base-command.ts";
 import { PORT_MAX } from "../flags/options.ts";
+import { givenSupernode, supernodeFileOption } from "../flags/supernode-flags.ts";
 import { webhookOption, webhooksOf } from "../flags/webhook-flag.ts";
 import type { Output } from "../output/output.ts";
+import { addressesOf } from "../places/clusters.ts";
 import { accessWords, givenKey, REGION_DEFAULT } from "../serve/s3-access.ts";
 import { serverRuntime } from "../serve/server-runtime.ts";
+import { ServiceCommand } from "../serve/service-command.ts";
 import { type GatewayReady, serveUntilStopped } from "../serve/serving.ts";
 
 const PORT_DEFAULT = "9000";
 
-export class S3Command extends QdfsCommand {
+export class S3Command extends ServiceCommand {
   static override paths = [["s3"]];
   static override usage = Command.Usage({
     details: `
@@ -42,14 +44,14 @@ export class S3Command extends QdfsCommand {
   });
   readonly host = Option.String("--host", "127.0.0.1", { description: "HOST address to listen on (default: 127.0.0.1)" });
   readonly supernode = Option.String("--supernode", {
-    description: `HOST:PORT[,…] addresses of SuperNodes or DataNodes (default: QDFS_SUPERNODE, then ${DEFAULT_SUPERNODE})`,
+    description: `HOST:PORT[,…] addresses of SuperNodes or DataNodes (default: QDFS_SUPERNODE, then the cluster of \`qdfs login\`, then ${DEFAULT_SUPERNODE})`,
   });
+  readonly supernodeFile = supernodeFileOption();
   readonly region = Option.String("--region", { description: "NAME region that clients must use (default: any)" });
   readonly tlsCert = Option.String("--tls-cert", {
     description: "FILE speak HTTPS with this certificate, in PEM; it is read again when it changes",
   });
   readonly tlsKey = Option.String("--tls-key", { description: "FILE the key of the certificate" });
-  override readonly logFormat = logFormatOption();
   readonly domain = Option.String("--domain", { description: "NAME also accept requests to the host BUCKET.NAME" });
 
   readonly webhook = webhookOption();
@@ -57,7 +59,8 @@ export class S3Command extends QdfsCommand {
   override async run(output: Output): Promise<Exit> {
     const port = parseCount(this.port, "--port", 0, PORT_MAX);
     const webhooks = webhooksOf(this.webhook);
-    const addresses = supernodesOf(this.supernode);
+    const given = givenSupernode(this);
+    const addresses = given === undefined ? (addressesOf(undefined) ?? [DEFAULT_SUPERNODE]) : parseAddresses(given);
     const key = givenKey();
     const tls = this.#certificateFiles();
     const [{ serveS3 }, runtime] = await Promise.all([import("../../s3/serve.ts"), serverRuntime(this, "s3")]);

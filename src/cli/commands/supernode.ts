@@ -1,14 +1,18 @@
+import { existsSync } from "node:fs";
+import { join } from "node:path";
 import { Command, Option } from "clipanion";
 import type { Founded } from "../../access/founding.ts";
 import { addressesIn } from "../../access/token.ts";
 import { type Exit, QdfsError } from "../../base/errors.ts";
 import { isLoopback, parseAddresses, parseCount, parseDuration, parseSeconds } from "../../base/units.ts";
 import { SecurityMode } from "../../wire/access-messages.ts";
+import { secretOfFlag } from "../config/small-file.ts";
 import { auditOf } from "../flags/audit-flags.ts";
 import { keyFilesOf } from "../flags/encryption-flags.ts";
 import { DATANODE_PORT } from "../flags/options.ts";
 import { retentionOf, retentionOptions } from "../flags/retention-flags.ts";
 import type { Output } from "../output/output.ts";
+import { requireWritable, secretsFileOption, writeSecrets } from "../serve/secrets-file.ts";
 import { parseDataDir, ServerCommand } from "../serve/server-command.ts";
 import { serverRuntime } from "../serve/server-runtime.ts";
 import { endWithParent } from "../serve/serving.ts";
@@ -104,6 +108,8 @@ export class SuperNodeCommand extends ServerCommand {
   readonly recoveryKey = Option.String("--recovery-key", {
     description: "KEY recovery key of a secure cluster, to replace its lost SuperNode",
   });
+  readonly recoveryKeyFile = Option.String("--recovery-key-file", { description: "FILE read the recovery key from this file" });
+  readonly secretsFile = secretsFileOption();
   readonly newKeys = Option.Boolean("--new-keys", false, {
     description: "replace the keys of a secure cluster and all tokens, after you have renamed keys.json to old-keys.json",
   });
@@ -138,7 +144,11 @@ export class SuperNodeCommand extends ServerCommand {
     const audit = auditOf(this);
     const keyFiles = keyFilesOf(this);
     const listening = this.listening(PORT_DEFAULT);
+    const recoveryKey = secretOfFlag("--recovery-key", this.recoveryKey, this.recoveryKeyFile);
     const dataDir = parseDataDir(this.data);
+    const { secretsFile } = this;
+    const mayFound = this.newKeys || (this.#isSecure() && !existsSync(join(dataDir, "keys.json")));
+    if (secretsFile !== undefined && mayFound) requireWritable(secretsFile, dataDir);
     const [{ serveSuperNode }, runtime] = await Promise.all([
       import("../../supernode/serve.ts"),
       serverRuntime(this, "supernode"),
@@ -158,7 +168,7 @@ export class SuperNodeCommand extends ServerCommand {
       recoveryPatienceMs,
       secure: this.#isSecure(),
       becomeSecure: this.secure,
-      recoveryKey: this.recoveryKey,
+      recoveryKey,
       replaceKeys: this.newKeys,
       audit,
       auditAnchor: this.auditAnchor,
@@ -167,6 +177,11 @@ export class SuperNodeCommand extends ServerCommand {
       runtime,
     });
     const { founded, grpc, isSecure } = server;
+    if (founded !== undefined && secretsFile !== undefined) {
+      writeSecrets(secretsFile, founded);
+      const words = `  its tokens and its recovery key are in ${secretsFile}. Move the recovery key to another machine`;
+      return await this.serve(output, "supernode", server, dataDir, words);
+    }
     const words = founded === undefined ? (isSecure ? SECURE_WORDS : `  export QDFS_SUPERNODE=${grpc}`) : foundedWords(founded);
     return await this.serve(output, "supernode", server, dataDir, words, founded);
   }

@@ -7,6 +7,7 @@ import { isoTime, parseDuration } from "../../base/units.ts";
 import type { KnownAccount } from "../../doctor/facts.ts";
 import type { Account } from "../../wire/access-messages.ts";
 import { ClientCommand } from "../base-command.ts";
+import { secretOfVariable } from "../config/small-file.ts";
 import { type Output, table } from "../output/output.ts";
 import { forDataNodes, newS3Key, newToken, type S3KeyPair } from "../places/new-token.ts";
 import { SECRET_ENV } from "../serve/s3-access.ts";
@@ -111,7 +112,7 @@ export class TokenCommand extends ClientCommand {
 
   /** An access key that clients already use. @throws QdfsError BAD_USAGE */
   #pair(): S3KeyPair | undefined {
-    const { s3, accessKey, secretKey = process.env[SECRET_ENV] ?? "" } = this;
+    const { s3, accessKey, secretKey = (s3 ? secretOfVariable(SECRET_ENV) : undefined) ?? "" } = this;
     if (!s3 && (accessKey ?? this.secretKey) !== undefined)
       throw new QdfsError("BAD_USAGE", "--access-key and --secret-key need --s3");
     if (accessKey === undefined && this.secretKey !== undefined)

@@ -6,12 +6,10 @@ import { tokenIn } from "../../access/token.ts";
 import { codeOf, Exit, QdfsError } from "../../base/errors.ts";
 import { formatMany, parseCount } from "../../base/units.ts";
 import type { S3Server } from "../../s3/serve.ts";
-import { QdfsCommand } from "../base-command.ts";
 import { flagsFor } from "../entry/arguments.ts";
 import { stopSignal } from "../entry/signals.ts";
 import { auditOf, auditOptions } from "../flags/audit-flags.ts";
 import { encryptionOptions, keyFilesOf } from "../flags/encryption-flags.ts";
-import { logFormatOption } from "../flags/log-format-flag.ts";
 import { quorumFor } from "../flags/quorum-flag.ts";
 import { retentionOf, retentionOptions } from "../flags/retention-flags.ts";
 import { parseScrubPeriod, scrubPeriodOption } from "../flags/scrub-period-flag.ts";
@@ -20,6 +18,7 @@ import { asLocalFailure } from "../local/local-failure.ts";
 import type { Output } from "../output/output.ts";
 import { accessOf, accessWords } from "../serve/s3-access.ts";
 import { serverRuntime } from "../serve/server-runtime.ts";
+import { NOT_FOR_CHILDREN, ServiceCommand } from "../serve/service-command.ts";
 import type { Ready } from "../serve/serving.ts";
 import { UpCluster } from "../serve/up-cluster.ts";
 import { serveUpS3 } from "../serve/up-s3.ts";
@@ -33,7 +32,7 @@ const PORT_MAX = 65_000;
 /** With the default --port, S3 clients find the cluster at port 9000. */
 const S3_PORT_OFFSET = 2_000;
 
-export class UpCommand extends QdfsCommand {
+export class UpCommand extends ServiceCommand {
   static override paths = [["up"]];
   static override usage = Command.Usage({
     details: `
@@ -74,7 +73,6 @@ export class UpCommand extends QdfsCommand {
   readonly secure = Option.Boolean("--secure", false, {
     description: "make the cluster secure: other users of this machine need a token (see `qdfs help token`)",
   });
-  override readonly logFormat = logFormatOption();
   readonly audit = auditOptions.audit();
   readonly auditSize = auditOptions.auditSize();
   readonly encrypt = encryptionOptions.encrypt();
@@ -103,7 +101,7 @@ export class UpCommand extends QdfsCommand {
     const stopped = stopSignal(() => cluster.kill());
     const dataDir = this.#makeDataDir();
     // The servers get all flags that they know. UpCluster chooses their directories and ports, and who gets --restored.
-    const passedOn = { ...this, data: undefined, port: undefined, restored: undefined, quorum };
+    const passedOn = { ...this, ...NOT_FOR_CHILDREN, data: undefined, port: undefined, restored: undefined, quorum };
     const cluster = new UpCluster({
       nodes,
       port,

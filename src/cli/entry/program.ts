@@ -1,8 +1,7 @@
 /** The program: runs the command line and exits. It starts when this module is loaded. */
 import { AssertionFailed, QdfsError } from "../../base/errors.ts";
-import { failureFormat, reportFailure } from "../output/failure.ts";
-import { beforeDashes } from "./arguments.ts";
-import { runCommandLine } from "./run.ts";
+import { reportFailure } from "../output/failure.ts";
+import { currentFailureFormat, runCommandLine } from "./run.ts";
 
 const argv = process.argv.slice(2);
 
@@ -13,7 +12,7 @@ const argv = process.argv.slice(2);
  */
 function stop(error: unknown): void {
   const broken = error instanceof AssertionFailed ? new QdfsError("BUG", `broken invariant: ${error.message}`) : error;
-  process.exit(reportFailure(broken, failureFormat(beforeDashes(argv))));
+  process.exit(reportFailure(broken, currentFailureFormat()));
 }
 
 process.on("uncaughtException", stop);

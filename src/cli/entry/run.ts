@@ -4,10 +4,12 @@ import { Cli } from "clipanion";
 import { assert, Exit } from "../../base/errors.ts";
 import { VERSION } from "../../base/version.ts";
 import { QdfsCommand } from "../base-command.ts";
-import { failureFormat, reportFailure } from "../output/failure.ts";
+import { SERVERS } from "../config/settings.ts";
+import { type FailureFormat, failureFormat, reportFailure } from "../output/failure.ts";
 import { StdoutClosed } from "../output/output.ts";
 import { withAdvice } from "../places/advice.ts";
 import { TAKE_PLACES } from "../places/clusters.ts";
+import { PARENT_ENV } from "../serve/serving.ts";
 import { endTracing } from "../tracing.ts";
 import { arrange, beforeDashes, valueFlagsOf, verbFirst, withoutClusters } from "./arguments.ts";
 import { commandHelp } from "./help.ts";
@@ -22,16 +24,24 @@ const ASK_VERSION = new Set(["--version", "-V", "-v", "version"]);
 /** Flags that the parser rejects, but that only ask for the default behaviour: readable sizes, and one name per line. */
 const HABITUAL: Readonly<Record<string, readonly string[]>> = { ls: ["-h", "-1"], du: ["-h"] };
 
+/** The flags in force, which include those that a server takes from its configuration. */
+let flagsInForce: readonly string[] = [];
+
+/** How the command that is running wants its failures reported. */
+export function currentFailureFormat(): FailureFormat {
+  return failureFormat(flagsInForce);
+}
+
 /** Runs one command line, given without the program's name. Never throws: failures are reported on stderr. */
 export async function runCommandLine(argv: readonly string[]): Promise<Exit> {
   const flags = beforeDashes(argv);
-  const format = failureFormat(flags);
-  watchSignals(format);
+  flagsInForce = flags;
+  watchSignals(currentFailureFormat);
   try {
     return await dispatch(verbFirst(argv), flags);
   } catch (error) {
     if (error instanceof StdoutClosed) return Exit.DONE;
-    return reportFailure(error, format);
+    return reportFailure(error, currentFailureFormat());
   } finally {
     await endTracing();
   }
@@ -47,6 +57,24 @@ async function dispatch(argv: readonly string[], flags: readonly string[]): Prom
   const habitual = HABITUAL[name] ?? [];
   if (flags.includes("--help") || (flags.includes("-h") && !habitual.includes("-h"))) return print(await commandHelp(verb));
   const typed = withoutOldFlags(name, rest).filter((word) => !habitual.includes(word));
+  // A child process gets all its flags from its parent.
+  return await (SERVERS.includes(verb.name) && process.env[PARENT_ENV] === undefined ? runServer : run)(verb, typed);
+}
+
+async function runServer(verb: Verb, typed: readonly string[]): Promise<Exit> {
+  const { asWords, configure, withOrigins } = await import("../config/configure.ts");
+  const flags = beforeDashes(arrange(typed, valueFlagsOf((await cliOf(verb)).definitions())));
+  const configured = await configure(verb.name, flags, process.env);
+  const added = configured.flatMap(asWords);
+  flagsInForce = [...added, ...flagsInForce];
+  try {
+    return await run(verb, [...added, ...typed]);
+  } catch (error) {
+    throw withOrigins(error, configured);
+  }
+}
+
+async function run(verb: Verb, typed: readonly string[]): Promise<Exit> {
   const { command, places } = await parse(verb, typed);
   try {
     return await command.execute();
@@ -57,8 +85,7 @@ async function dispatch(argv: readonly string[], flags: readonly string[]): Prom
 
 /** `places`: the arguments as they were typed, without flags. */
 async function parse(verb: Verb, rest: readonly string[]): Promise<{ command: QdfsCommand; places: readonly string[] }> {
-  const cli = new Cli({ binaryName: "qdfs" });
-  cli.register(await verb.load());
+  const cli = await cliOf(verb);
   const definitions = cli.definitions();
   const arranged = arrange(rest, valueFlagsOf(definitions));
   const words = TAKE_PLACES.includes(verb.name) ? arranged : withoutClusters(arranged);
@@ -69,6 +96,12 @@ async function parse(verb: Verb, rest: readonly string[]): Promise<{ command: Qd
   } catch (error) {
     throw asUsageError(error, verb.name, rest, definitions[0]);
   }
+}
+
+async function cliOf(verb: Verb): Promise<Cli> {
+  const cli = new Cli({ binaryName: "qdfs" });
+  cli.register(await verb.load());
+  return cli;
 }
 
 async function print(text: string): Promise<Exit> {

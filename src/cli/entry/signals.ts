@@ -21,12 +21,12 @@ export function adviceIfInterrupted(): string | undefined {
 }
 
 /** Call this once, before a command runs. */
-export function watchSignals(format: FailureFormat): void {
+export function watchSignals(format: () => FailureFormat): void {
   for (const signal of STOPS) {
     process.on(signal, () => {
       if (process.listenerCount(signal) > 1) return;
       removeTemporaries();
-      reportFailure(new QdfsError("INTERRUPTED", `interrupted by ${signal}`, { hint: advice }), format);
+      reportFailure(new QdfsError("INTERRUPTED", `interrupted by ${signal}`, { hint: advice }), format());
       process.exit(Exit.INTERRUPTED);
     });
   }

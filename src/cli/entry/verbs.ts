@@ -335,8 +335,15 @@ export function findVerb(name: string): Verb | undefined {
 
 /** The most similar command, if any is similar enough. */
 export function nearestVerb(name: string): string | undefined {
-  const near = VERBS.map((verb) => ({ name: verb.name, edits: editDistance(name.toLowerCase(), verb.name) }))
-    .filter((verb) => verb.edits <= Math.max(1, Math.floor(verb.name.length / 3)))
+  const names = VERBS.map((verb) => verb.name);
+  return nearestOf(name, names);
+}
+
+/** The most similar of the names, if any is similar enough. */
+export function nearestOf(typed: string, names: readonly string[]): string | undefined {
+  const near = names
+    .map((name) => ({ name, edits: editDistance(typed.toLowerCase(), name) }))
+    .filter(({ name, edits }) => edits <= Math.max(1, Math.floor(name.length / 3)))
     .sort((a, b) => a.edits - b.edits);
   return near[0]?.name;
 }

@@ -4,6 +4,7 @@ import { Option } from "clipanion";
 import { QdfsError } from "../../base/errors.ts";
 import { redactedUrl } from "../../base/redact.ts";
 import type { WebhookOptions } from "../../s3/webhooks/webhook.ts";
+import { secretOfVariable } from "../config/small-file.ts";
 
 export function webhookOption() {
   return Option.Array("--webhook", [], {
@@ -27,7 +28,7 @@ export function webhooksOf(typed: readonly string[]): readonly WebhookOptions[] 
     const variable = `QDFS_WEBHOOK_TOKEN_${name.toUpperCase()}`;
     if (parsed.username !== "" || parsed.password !== "")
       throw new QdfsError("BAD_USAGE", `others can see the password in --webhook. Put a token into ${variable} instead`);
-    return { name, url, token: process.env[variable] || undefined };
+    return { name, url, token: secretOfVariable(variable) };
   });
   // Names that differ only in case would share a token.
   if (new Set(webhooks.map(({ name }) => name.toUpperCase())).size === webhooks.length) return webhooks;

@@ -85,7 +85,7 @@ export class ChildServer {
         ...process.env,
         ...ENGINE_ENV,
         [PARENT_ENV]: this.#options.parent,
-        ...(this.#options.supernode && { QDFS_SUPERNODE: this.#options.supernode }),
+        ...(this.#options.supernode && { QDFS_SUPERNODE: this.#options.supernode, QDFS_SUPERNODE_FILE: "" }),
       },
     });
     this.#process = child;

@@ -39,6 +39,8 @@ export interface Disk {
 
 export interface DiskServersOptions {
   readonly disks: readonly Disk[];
+  /** Where they join: addresses or a token. */
+  readonly supernode?: string | undefined;
   /** Called whenever a DataNode serves, for the first time or again. */
   readonly onReady: (ready: Ready) => void;
   /** Shows a text. `server`: the child that wrote this line on stderr. */
@@ -115,6 +117,7 @@ export class DiskServers {
       samePorts: false,
       // A DataNode that has served has data. If its directory is empty now, the disk is not mounted.
       args: [`--data=${disk.dataDir}`, ...disk.args, ...(id === undefined ? [] : ["--existing"])],
+      supernode: this.#options.supernode,
       parent: "kept",
       say: this.#options.say,
       onDeath: (_, how) => this.#startAgain(place, `ended (${how})`),

@@ -6,17 +6,19 @@ import type { Founded } from "../../access/founding.ts";
 import { type Exit, QdfsError } from "../../base/errors.ts";
 import { formatAddress, parseAddress, parseCount } from "../../base/units.ts";
 import type { Runtime } from "../../ports.ts";
-import { QdfsCommand } from "../base-command.ts";
 import { auditOptions } from "../flags/audit-flags.ts";
 import { encryptionOptions } from "../flags/encryption-flags.ts";
-import { logFormatOption } from "../flags/log-format-flag.ts";
 import { PORT_MAX } from "../flags/options.ts";
 import type { Output } from "../output/output.ts";
 import { ServedPage } from "./served-page.ts";
+import { ServiceCommand } from "./service-command.ts";
 import { type Ready, serveUntilStopped } from "./serving.ts";
 
 /** A server's HTTP port is this much above its gRPC port, unless --http-port says otherwise. */
 const HTTP_PORT_OFFSET = 80;
+
+/** Answers 200 while a SuperNode or DataNode serves. */
+export const READY_ROUTE = "/readyz";
 
 interface Server {
   readonly id: string;
@@ -33,7 +35,7 @@ interface Listening {
   readonly advertiseHttp: string | undefined;
 }
 
-export abstract class ServerCommand extends QdfsCommand {
+export abstract class ServerCommand extends ServiceCommand {
   readonly port = Option.String("--port", { description: "PORT gRPC port; 0: any free port" });
   readonly httpPort = Option.String("--http-port", { description: "PORT HTTP port; 0: any free port (default: --port + 80)" });
   readonly host = Option.String("--host", "127.0.0.1", {
@@ -46,7 +48,6 @@ export abstract class ServerCommand extends QdfsCommand {
     description: "HOST:PORT address where others reach the HTTP port, if different",
   });
 
-  override readonly logFormat = logFormatOption();
   readonly audit = auditOptions.audit();
   readonly auditSize = auditOptions.auditSize();
   readonly encrypt = encryptionOptions.encrypt();
@@ -96,6 +97,7 @@ export abstract class ServerCommand extends QdfsCommand {
     const { id, grpc, http } = server;
     const { admin, join, recoveryKey } = founded ?? {};
     const ready: Ready = { event: "ready", role, id, grpc, http, pid: process.pid, dataDir, admin, join, recoveryKey };
+    this.noteHealth(output, http, READY_ROUTE);
     return await serveUntilStopped(output, ready, readyWords(ready, next), async () => {
       await this.#page?.close();
       await server.drain();

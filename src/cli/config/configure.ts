@@ -1,0 +1,134 @@
+/** Completes the command line of a server with the settings from its environment and from its configuration file. */
+import { assert, Exit, QdfsError } from "../../base/errors.ts";
+import { findVerb, nearestOf } from "../entry/verbs.ts";
+import { SERVERS, type Setting, settingsOf } from "./settings.ts";
+import type { Environment } from "./small-file.ts";
+import { isTable, readTomlFile, type Table, type TomlFile } from "./toml-file.ts";
+
+const CONFIG = "--config";
+const SWITCHES: ReadonlyMap<string, boolean> = new Map([
+  ...["true", "1", "on", "yes"].map((word) => [word, true] as const),
+  ...["false", "0", "off", "no"].map((word) => [word, false] as const),
+]);
+
+/** A flag that is not on the command line. */
+export interface Configured {
+  readonly flag: string;
+  readonly value: boolean | readonly string[];
+  /** The variable, or `FILE:LINE`. */
+  readonly origin: () => string;
+}
+
+/**
+ * The settings that the command line leaves open. `typed`: its flags, as `--flag` or `--flag=value`.
+ * @throws QdfsError BAD_USAGE, LOCAL_FILE
+ */
+export async function configure(server: string, typed: readonly string[], env: Environment): Promise<readonly Configured[]> {
+  const file = typed.findLast((word) => word.startsWith(`${CONFIG}=`))?.slice(CONFIG.length + 1) ?? env.QDFS_CONFIG;
+  const sources = [fromEnvironment(await settingsFor(server), env), ...(file ? await fromFile(readTomlFile(file), server) : [])];
+  const taken = new Set(typed.map((word) => subjectOf(word.replace(/=.*/s, ""))));
+  return sources.flatMap((source) => {
+    const open = source.filter(({ flag }) => !taken.has(subjectOf(flag)));
+    for (const { flag } of open) taken.add(subjectOf(flag));
+    return open;
+  });
+}
+
+export function asWords({ flag, value }: Configured): readonly string[] {
+  if (typeof value === "boolean") return value ? [flag] : [];
+  return value.map((one) => `${flag}=${one}`);
+}
+
+/** Begins the message of a usage error with the places of the settings that it is about. Other errors stay as they are. */
+export function withOrigins(error: unknown, configured: readonly Configured[]): unknown {
+  if (!(error instanceof QdfsError) || error.exit !== Exit.USAGE) return error;
+  const { code, message, details } = error;
+  const named: readonly string[] = message.match(/--[a-z\d-]+/g) ?? [];
+  const isQuoted = (text: string) => message.includes(JSON.stringify(text)) || details.value === text;
+  const byName = configured.filter(({ flag, value }) => value !== false && named.includes(flag));
+  const byValue = configured.filter(({ value }) => typeof value !== "boolean" && value.some(isQuoted));
+  const origins = (byName.length > 0 ? byName : byValue).map(({ origin }) => origin());
+  return origins.length === 0 ? error : new QdfsError(code, `${origins.join(", ")}: ${message}`, details);
+}
+
+/** Flags that say the same thing in two ways. If a source has one of them, later sources do not count for the other. */
+function subjectOf(flag: string): string {
+  return { "--supernode-file": "--supernode", "--insecure": "--secure", "--temp": "--data" }[flag] ?? flag;
+}
+
+async function settingsFor(server: string): Promise<readonly Setting[]> {
+  const verb = findVerb(server);
+  assert(verb !== undefined, "every server is a command");
+  return settingsOf(await verb.load());
+}
+
+function fromEnvironment(settings: readonly Setting[], env: Environment): readonly Configured[] {
+  return settings.flatMap((setting) => {
+    const { flag, kind, variable } = setting;
+    const text = env[variable]?.trim() ?? "";
+    // For a Service called qdfs, Kubernetes sets QDFS_PORT=tcp://10.96.0.7:9000 in every pod.
+    if (text === "" || (variable.endsWith("_PORT") && text.startsWith("tcp://"))) return [];
+    if (setting.isOneStart) throw oneStartOnly(variable, setting);
+    const items = kind === "list" ? text.split(",").flatMap((item) => item.trim() || []) : [text];
+    const value = kind === "switch" ? SWITCHES.get(text.toLowerCase()) : items;
+    if (value === undefined) throw new QdfsError("BAD_USAGE", `${variable} takes true or false, not ${JSON.stringify(text)}`);
+    return [{ flag, value, origin: () => variable }];
+  });
+}
+
+/** The settings in the server's own table, and those above the first table. The tables of other servers are only checked. */
+async function fromFile(file: TomlFile, server: string): Promise<readonly (readonly Configured[])[]> {
+  const servers = new Map(await Promise.all(SERVERS.map(async (name) => [name, await settingsFor(name)] as const)));
+  const entries = Object.entries(file.root);
+  const shared = Object.fromEntries(entries.filter(([, value]) => !isTable(value)));
+  const own = servers.get(server) ?? [];
+  // Of the servers that have a flag, one that takes a list decides what its value may be. The server's own flag comes first.
+  const all = [...own, ...[...servers.values()].flat().sort((a, b) => Number(b.kind === "list") - Number(a.kind === "list"))];
+  const common = fromTable(file, [], shared, all).filter(({ flag }) => own.some((setting) => setting.flag === flag));
+  const tables = entries.flatMap(([name, table]) => {
+    if (!isTable(table)) return [];
+    const settings = servers.get(name);
+    const tablesAre = SERVERS.map((one) => `[${one}]`).join(", ");
+    if (settings === undefined) throw mistake(file, [name], `there is no table [${name}]. The tables are ${tablesAre}`);
+    const found = fromTable(file, [name], table, settings);
+    return name === server ? [found] : [];
+  });
+  return [...tables, common];
+}
+
+function fromTable(file: TomlFile, above: readonly string[], table: Table, settings: readonly Setting[]): readonly Configured[] {
+  return Object.entries(table).map(([key, given]) => {
+    const keys = [...above, key];
+    const setting = settings.find((one) => one.key === key);
+    if (setting === undefined) {
+      const near = nearestOf(
+        key.replaceAll("_", "-"),
+        settings.map((one) => one.key),
+      );
+      const owner = above.length === 0 ? "no server has a" : `qdfs ${above[0]} has no`;
+      throw mistake(file, keys, `${owner} setting ${JSON.stringify(key)}${near === undefined ? "" : `. Did you mean ${near}?`}`);
+    }
+    const { flag, kind } = setting;
+    if (setting.isOneStart) throw oneStartOnly(file.placeOf(keys), setting);
+    if (flag === CONFIG) throw mistake(file, keys, "a configuration file cannot name another one");
+    const value = valueFor(setting, given);
+    if (value !== undefined) return { flag, value, origin: () => file.placeOf(keys) };
+    const takes = { switch: "true or false, without quotes", value: "one string or number", list: "a list of strings" }[kind];
+    throw mistake(file, keys, `${key} takes ${takes}`);
+  });
+}
+
+/** Undefined: it has the wrong type. */
+function valueFor({ kind }: Setting, given: unknown): Configured["value"] | undefined {
+  if (kind === "switch") return typeof given === "boolean" ? given : undefined;
+  const items: readonly unknown[] = kind === "list" && Array.isArray(given) ? given : [given];
+  return items.every((item) => typeof item === "string" || typeof item === "number") ? items.map(String) : undefined;
+}
+
+function mistake(file: TomlFile, keys: readonly string[], why: string): QdfsError {
+  return new QdfsError("BAD_USAGE", `${file.placeOf(keys)}: ${why}`);
+}
+
+function oneStartOnly(origin: string, { flag }: Setting): QdfsError {
+  return new QdfsError("BAD_USAGE", `${origin}: ${flag} is for one start only, so it must be on the command line`);
+}

@@ -1,0 +1,56 @@
+/**
+ * The flags of a server, as settings. A flag is declared once, in its command. Its key in a configuration file and its variable
+ * follow from its name.
+ */
+import { Cli, type CommandClass } from "clipanion";
+
+/** The commands that take settings from the environment and from a file. Each has a table in the file. */
+export const SERVERS: readonly string[] = ["up", "supernode", "datanode", "s3"];
+
+/** In a file or in the environment, these flags would apply to every later start, too. */
+const ONE_START: readonly string[] = [
+  "--restored",
+  "--new-keys",
+  "--recover-from",
+  "--recovery-key",
+  "--recovery-key-file",
+  "--timeout",
+  "--temp",
+];
+
+const OTHER_VARIABLES: Readonly<Record<string, string>> = { "--bucket": "QDFS_BUCKETS" };
+
+export interface Setting {
+  /** The long name, as in `--http-port`. */
+  readonly flag: string;
+  /** A list is a flag that may be repeated. */
+  readonly kind: "switch" | "value" | "list";
+  readonly key: string;
+  readonly variable: string;
+  /** It is taken only from the command line. */
+  readonly isOneStart: boolean;
+}
+
+export function settingsOf(command: CommandClass): readonly Setting[] {
+  const cli = new Cli();
+  cli.register(command);
+  const flags = (cli.definitions()[0]?.options ?? []).map(({ definition }) => ({
+    flag: definition.replace(/^-\w,| .*/g, ""),
+    hasValue: definition.includes(" #"),
+  }));
+  // Only a parsed command shows which of its flags may be repeated.
+  const all = flags.flatMap(({ flag, hasValue }) => (hasValue ? [flag, flag.slice(2)] : []));
+  const repeated = Object.values(cli.process([...(command.paths?.[0] ?? []), ...all]))
+    .filter((value) => Array.isArray(value) && value.length === 1)
+    .flat();
+  return flags.map(({ flag, hasValue }) => {
+    const key = flag.slice(2);
+    return {
+      flag,
+      kind: hasValue ? (repeated.includes(key) ? "list" : "value") : "switch",
+      key,
+      variable: OTHER_VARIABLES[flag] ?? `QDFS_${key.toUpperCase().replaceAll("-", "_")}`,
+      isOneStart: ONE_START.includes(flag),
+    };
+  });
+}

@@ -1,0 +1,58 @@
+/** Reads the files that configure a program: settings, tokens and keys. */
+import { closeSync, openSync, readSync } from "node:fs";
+import { QdfsError } from "../../base/errors.ts";
+import { asLocalFailure, localFailure } from "../local/local-failure.ts";
+
+const SIZE_BYTES_MAX = 64 * 1024;
+
+export type Environment = Readonly<Record<string, string | undefined>>;
+
+/** The text of a file or a pipe, without a byte order mark. @throws QdfsError LOCAL_FILE */
+export function readSmallFile(file: string): string {
+  const bytes = Buffer.alloc(SIZE_BYTES_MAX + 1);
+  let sizeBytes = 0;
+  try {
+    const descriptor = file === "-" ? 0 : openSync(file, "r");
+    try {
+      for (let read = 1; read > 0 && sizeBytes < bytes.length; sizeBytes += read)
+        read = readSync(descriptor, bytes, sizeBytes, bytes.length - sizeBytes, null);
+    } finally {
+      if (descriptor !== 0) closeSync(descriptor);
+    }
+  } catch (error) {
+    throw asLocalFailure(error, file);
+  }
+  if (sizeBytes > SIZE_BYTES_MAX) throw localFailure(file, "it is larger than 64 KiB");
+  // Some programs on Windows write UTF-16.
+  const encoding = bytes[0] === 0xff && bytes[1] === 0xfe ? "utf-16" : "utf-8";
+  return new TextDecoder(encoding).decode(bytes.subarray(0, sizeBytes));
+}
+
+/** The one line of a file, without the white space around it. "-" is standard input. @throws QdfsError LOCAL_FILE */
+export function readSecretFile(file: string): string {
+  const secret = readSmallFile(file).trim();
+  if (secret === "") throw localFailure(file, "it is empty");
+  if (/[\r\n]/.test(secret)) throw localFailure(file, "it must have a single line, with nothing but the token or key");
+  return secret;
+}
+
+/**
+ * A secret that is given either by a flag or in the file that `FLAG-file` names.
+ * @throws QdfsError BAD_USAGE: both are given; LOCAL_FILE
+ */
+export function secretOfFlag(flag: string, value: string | undefined, file: string | undefined): string | undefined {
+  if (file === undefined) return value;
+  if (value === undefined) return readSecretFile(file);
+  throw new QdfsError("BAD_USAGE", `${flag} cannot be combined with ${flag}-file`);
+}
+
+/**
+ * A secret that is either in a variable or in the file that `VARIABLE_FILE` names. An empty variable counts as unset.
+ * @throws QdfsError BAD_USAGE: both are set; LOCAL_FILE
+ */
+export function secretOfVariable(variable: string, env: Environment = process.env): string | undefined {
+  const [value, file] = [env[variable] || undefined, env[`${variable}_FILE`] || undefined];
+  if (file === undefined) return value;
+  if (value === undefined) return readSecretFile(file);
+  throw new QdfsError("BAD_USAGE", `${variable} and ${variable}_FILE are both set. Unset one of them`);
+}

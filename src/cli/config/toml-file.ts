@@ -1,0 +1,54 @@
+/**
+ * Reads a TOML file, and finds the lines of its keys and of its mistakes. Bun's parser reports no positions. But a statement
+ * begins right after the longest run of first lines that is valid without it.
+ */
+import { messageOf, QdfsError } from "../../base/errors.ts";
+import { readSmallFile } from "./small-file.ts";
+
+export type Table = Readonly<Record<string, unknown>>;
+
+export interface TomlFile {
+  readonly root: Table;
+  /** `FILE:LINE` of a key, given with the tables above it. */
+  placeOf(keys: readonly string[]): string;
+}
+
+/** @throws QdfsError LOCAL_FILE; BAD_USAGE: it is not TOML */
+export function readTomlFile(file: string): TomlFile {
+  const text = readSmallFile(file);
+  const lines = text.split("\n");
+  const placeAfter = (isBefore: (root: Table) => boolean): string => {
+    const last = lines.findLastIndex((_, index) => {
+      const root = parseIfValid(`${lines.slice(0, index + 1).join("\n")}\n`);
+      return root !== undefined && isBefore(root);
+    });
+    return `${file}:${last + 2}`;
+  };
+  try {
+    return { root: parse(text), placeOf: (keys) => placeAfter((root) => valueAt(root, keys) === undefined) };
+  } catch (error) {
+    // The parser quotes what it has found, and that may be a token.
+    const why = messageOf(error).replace(/^TOML Parse error: |: ".*$/gs, "");
+    throw new QdfsError("BAD_USAGE", `${placeAfter(() => true)}: this is not valid TOML: ${why}`);
+  }
+}
+
+export function isTable(value: unknown): value is Table {
+  return typeof value === "object" && value !== null && [Object.prototype, null].includes(Object.getPrototypeOf(value));
+}
+
+function parse(text: string): Table {
+  return { ...Bun.TOML.parse(text) };
+}
+
+function parseIfValid(text: string): Table | undefined {
+  try {
+    return parse(text);
+  } catch {
+    return undefined;
+  }
+}
+
+function valueAt(root: Table, keys: readonly string[]): unknown {
+  return keys.reduce<unknown>((table, key) => (isTable(table) && Object.hasOwn(table, key) ? table[key] : undefined), root);
+}

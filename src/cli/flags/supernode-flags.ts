@@ -1,0 +1,19 @@
+/** `--supernode-file` of the servers that join a cluster. */
+import { Option } from "clipanion";
+import { secretOfFlag, secretOfVariable } from "../config/small-file.ts";
+
+export function supernodeFileOption() {
+  return Option.String("--supernode-file", {
+    description: "FILE read the value of --supernode from this file, so that a token is in no process list",
+  });
+}
+
+interface SuperNodeFlags {
+  readonly supernode: string | undefined;
+  readonly supernodeFile: string | undefined;
+}
+
+/** Addresses or a token; undefined: nothing says where the cluster is. @throws QdfsError BAD_USAGE, LOCAL_FILE */
+export function givenSupernode({ supernode, supernodeFile }: SuperNodeFlags): string | undefined {
+  return secretOfFlag("--supernode", supernode, supernodeFile) ?? secretOfVariable("QDFS_SUPERNODE");
+}
