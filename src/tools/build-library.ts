@@ -1,15 +1,16 @@
 /**
- * `npm run build:library`: makes the code of the npm package in dist/library. `npm pack` runs it, too.
+ * `npm run build:library`: makes the library of the npm package in dist/library. `npm pack` runs it, too.
  *
  * All other packages are in the bundle, so nothing else is installed.
  */
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { assert } from "../base/errors.ts";
-import { ROOT } from "./repository.ts";
+import { formatLicenses } from "./licenses.ts";
+import { DIST, ROOT } from "./repository.ts";
 
 const SOURCES = join(ROOT, "src");
-const TARGET = join(ROOT, "dist", "library");
+const TARGET = join(DIST, "library");
 const ENTRY = "client/library";
 /** The entry point, and the sources of its types. */
 const TYPED = [ENTRY, "client/library-client", "client/types", "client/admin-types", "base/errors"];
@@ -27,9 +28,7 @@ async function bundle(): Promise<void> {
     define: { __dirname: '"."' },
   });
   assert(metafile !== undefined, "the bundler lists its inputs");
-  const packages = Object.keys(metafile.inputs).flatMap((file) => /node_modules\/(?:@[^/]+\/)?[^/]+/.exec(file) ?? []);
-  const licenses = [...new Set(packages)].map((name) => `${name}\n\n${readFileSync(join(ROOT, name, "LICENSE"), "utf8")}`);
-  writeFileSync(join(TARGET, "LICENSES"), licenses.join("\n\n"));
+  writeFileSync(join(TARGET, "LICENSES"), formatLicenses(Object.keys(metafile.inputs)));
 }
 
 function declareTypes(): void {

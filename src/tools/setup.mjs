@@ -10,6 +10,15 @@ import { fileURLToPath } from "node:url";
 const ROOT = join(dirname(fileURLToPath(import.meta.url)), "..", "..");
 const MODULES = join(ROOT, "node_modules");
 const STAMP = join(MODULES, ".qdfs-setup");
+/** Overrides what we inherit from the npm that runs this script, such as --global, and what NODE_ENV=production implies. */
+const OWN_SETTINGS = [
+  `--prefix=${ROOT}`,
+  "--no-global",
+  "--location=project",
+  "--no-dry-run",
+  "--include=dev",
+  "--include=optional",
+];
 
 const lockText = readFileSync(join(ROOT, "package-lock.json"), "utf8");
 const lockHash = createHash("sha256").update(`${lockText}\n${process.platform} ${process.arch}`).digest("hex");
@@ -62,7 +71,8 @@ if (!(isStamped() && bunRuns())) {
   if (!isInstalled()) {
     process.stderr.write("setup: installing dependencies (npm ci)\n");
     // Skip install scripts: npm would compile better-sqlite3, which already ships the binary we use. Bun's script runs below.
-    if (!npm("ci", "--ignore-scripts", "--no-audit", "--no-fund", "--loglevel=error")) fail("npm ci failed; see above");
+    if (!npm("ci", ...OWN_SETTINGS, "--ignore-scripts", "--no-audit", "--no-fund", "--loglevel=error"))
+      fail("npm ci failed; see above");
   }
   if (!bunRuns()) {
     // Run Bun's install script, which npm skipped. It puts the binary for this platform in place.

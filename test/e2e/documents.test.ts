@@ -91,9 +91,11 @@ test("docs/library.md works for a programmer, on Node.js and on Bun", async () =
   await using guide = await TypedDocument.open("docs/library.md");
   await guide.serve("qdfs up --temp");
   await guide.write("package.json", "{}");
-  await guide.type("install", { "~/qdfs": resolve(import.meta.dir, "../..") });
-  expect(guide.left).toEqual([]);
-  expect((await guide.run("ls node_modules")).trim()).toBe("qdfs"); // it needs no other package
+  // Packing the executable is slow, so that block is left to the long tests of installation.
+  await guide.run(`bun ${resolve(import.meta.dir, "../../src/tools/build-library.ts")}`);
+  await guide.run("mkdir -p node_modules/qdfs/dist && cp -r dist/library node_modules/qdfs/dist");
+  await guide.run(`cp ${resolve(import.meta.dir, "../../package.json")} node_modules/qdfs`);
+  expect(guide.left).toEqual(["install"]);
   expect(Number.parseInt(await guide.run("du -sk node_modules"), 10)).toBeLessThan(2_000);
 
   const runs = [

@@ -9,7 +9,12 @@
  */
 const WITHOUT_FTL: readonly string[] = ["supernode", "datanode", "bench", "chaos", "sim", "sync"];
 
-export const ENGINE_ENV = { BUN_JSC_useFTLJIT: "0" } as const;
+export const ENGINE_ENV = {
+  BUN_JSC_useFTLJIT: "0",
+  // Bun loads SQLite from a copy in this directory, which fails where /tmp is mounted noexec. If it cannot write the copy, it
+  // loads it from memory; only Linux can do that.
+  ...(process.platform === "linux" && { BUN_TMPDIR: process.env.BUN_TMPDIR ?? "/dev/null" }),
+} as const;
 
 /** Arguments between the executable and the command: none if compiled, else the engine's flags and the main file. */
 export function programArguments(): readonly string[] {

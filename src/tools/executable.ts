@@ -1,0 +1,73 @@
+/** Compiles qdfs into a single self-contained executable, for this machine or for another platform. */
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { bundlePage } from "../console/bundle.ts";
+import { PUBLIC_PATH } from "../console/page-files.ts";
+import { DIST, ROOT } from "./repository.ts";
+
+export const ENTRY_POINTS: readonly string[] = ["src/main.ts", "src/s3/hash-worker.ts"];
+/** Machine code instead of JavaScript: commands start in half the time, and servers need no time to warm up. */
+export const MACHINE_CODE: readonly string[] = ["--aot"];
+/** Quick to compile, and the only choice for another platform. */
+export const BYTECODE: readonly string[] = ["--bytecode", "--format=esm"];
+
+const SOURCES: readonly string[] = ["src", "proto", "package.json", "package-lock.json"];
+/** The other tools have no effect on the executable. */
+const COMPILING_TOOLS: readonly string[] = ["src/tools/build.ts", "src/tools/executable.ts"];
+const COMMIT_DIGITS = 8;
+
+/**
+ * A hash of everything that goes into the executable: the sources, the locked packages and this compiler. The commit is left out.
+ * An executable names the commit that it was compiled from, and that stays true when a later commit has the same sources.
+ */
+export function sourcesHash(flags: readonly string[]): string {
+  const hasher = new Bun.CryptoHasher("sha256");
+  const patterns = SOURCES.map((source) => (source.endsWith(".json") ? source : `${source}/**/*`));
+  const files = patterns.flatMap((pattern) => [...new Bun.Glob(pattern).scanSync({ cwd: ROOT })]);
+  const parts = files.filter((file) => !file.startsWith("src/tools/") || COMPILING_TOOLS.includes(file));
+  for (const file of parts.sort()) hasher.update(`${file}\n`).update(readFileSync(join(ROOT, file)));
+  return hasher.update(`${Bun.version} ${process.platform} ${process.arch} ${flags}`).digest("hex");
+}
+
+/** The commit of the sources, with `-modified` if they differ from it. Empty if nobody knows it. */
+export function currentCommit(): string {
+  // Without this check, git would describe a repository that the sources were unpacked in.
+  if (!existsSync(join(ROOT, ".git")) || Bun.which("git") === null) {
+    // npm fetches a repository from a well-known host as an archive, and names the commit only here.
+    const fetched = /#([0-9a-f]{40})$/.exec(process.env._PACOTE_NO_PREPARE_ ?? "")?.[1];
+    return (process.env.QDFS_COMMIT ?? fetched ?? "").slice(0, COMMIT_DIGITS);
+  }
+  const git = (...args: string[]): string => Bun.spawnSync(["git", ...args], { cwd: ROOT }).stdout.toString();
+  const commit = git("rev-parse", "--verify", "--quiet", "HEAD").trim().slice(0, COMMIT_DIGITS);
+  // An `npm install` may rewrite the lock file without changing a version.
+  const changes = git("status", "--porcelain", "--", ...SOURCES, ":!package-lock.json");
+  return commit === "" || changes === "" ? commit : `${commit}-modified`;
+}
+
+/** `flags`: MACHINE_CODE or BYTECODE, and those that choose another platform. Throws with what the compiler said. */
+export async function compile(outfile: string, flags: readonly string[]): Promise<void> {
+  mkdirSync(DIST, { recursive: true });
+  const page = mkdtempSync(join(DIST, ".page-"));
+  try {
+    const command = [
+      ...[process.execPath, "build", "--compile", ...flags, "--no-compile-autoload-dotenv", "--no-compile-autoload-bunfig"],
+      `--define=QDFS_COMMIT=${JSON.stringify(currentCommit())}`,
+      ...ENTRY_POINTS,
+      ...["--loader=.gz:file", ...(await writePage(page))],
+      ...["--outfile", outfile],
+    ];
+    const { exitCode, stdout, stderr } = Bun.spawnSync(command, { cwd: ROOT });
+    if (exitCode !== 0) throw new Error(`bun build failed:\n${stdout}${stderr}`);
+  } finally {
+    rmSync(page, { recursive: true });
+  }
+}
+
+/** Writes the files of the page (console/page-files.ts). The compiler gets their paths, and puts them into the executable. */
+async function writePage(directory: string): Promise<readonly string[]> {
+  return (await bundlePage(PUBLIC_PATH)).map(({ name, packed }) => {
+    const path = join(directory, `${name}.gz`);
+    writeFileSync(path, packed);
+    return path;
+  });
+}
