@@ -3,6 +3,7 @@
  * for production and in memory. The simulator has its own implementations. SuperNode, DataNode and client read clocks, draw
  * random numbers, and open sockets and files only through them.
  */
+
 import type { QdfsError } from "./base/errors.ts";
 import type { NodeNumber, Path } from "./base/ids.ts";
 import type {
@@ -27,6 +28,7 @@ import type {
   HeartbeatRequest,
   JoinReply,
   JoinRequest,
+  RaiseStoreLevelRequest,
 } from "./wire/membership-messages.ts";
 import type {
   AnswerBody,
@@ -193,6 +195,8 @@ export interface Caller {
   readonly address: string;
   /** The number of a DataNode. 0: anybody else. */
   readonly node: NodeNumber;
+  /** The highest store level that a DataNode knows (P45). Undefined: the caller is not another DataNode. */
+  readonly storeLevel?: number;
   /**
    * What the caller has proved to be, and so may do (access/table.ts). Undefined: it has proved nothing, and everything is
    * allowed, because the cluster is open, or only becoming secure.
@@ -352,6 +356,8 @@ export interface SuperNodeApi extends ClusterApi {
   signingKeys(request: SigningKeysRequest): Promise<SigningKeysReply>;
   /** Decides whether callers must prove who they are. */
   setSecurity(request: SetSecurityRequest): Promise<Record<string, never>>;
+  /** Puts at least this store level in force (P45). @throws QdfsError WRONG_STATE: a server does not know it */
+  raiseStoreLevel(request: RaiseStoreLevelRequest): Promise<Record<string, never>>;
 }
 
 /** Calls about the copies on a DataNode. */

@@ -70,6 +70,7 @@ const CALLS: Readonly<Record<string, readonly Role[]>> = {
   "SuperNode/RemoveAccount": ADMINS,
   "SuperNode/SigningKeys": GATEWAYS,
   "SuperNode/SetSecurity": ADMINS,
+  "SuperNode/RaiseStoreLevel": [...WRITERS, "gateway"], // whoever first uses a feature that needs it
 };
 
 /** For people who have no token, or one that is worthless. */

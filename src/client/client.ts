@@ -26,7 +26,7 @@ import type { SuperNodes } from "./cluster/super-node.ts";
 import { amend } from "./files/amend.ts";
 import { change } from "./files/change.ts";
 import { copy, move } from "./files/copy.ts";
-import { requireLevel } from "./files/format.ts";
+import { requireLevel, requireStoreLevel } from "./files/format.ts";
 import { type FoundFile, get, readWhole } from "./files/get.ts";
 import { Listing } from "./files/listing.ts";
 import { MultipartUploads } from "./files/multipart.ts";
@@ -316,6 +316,15 @@ export class Client implements FileClient {
    */
   async setSecurity(mode: SecurityMode): Promise<void> {
     await this.#ports.superNodes.call((server) => server.setSecurity({ mode }));
+  }
+
+  /**
+   * Called before something is written that older servers would lose (P45). Raises the store level unless it is in force, after
+   * which no server can go back to an older release. `what` begins the refusal, as in "a bucket can have a policy".
+   * @throws QdfsError WRONG_STATE: a server must be upgraded first; CLUSTER_UNREACHABLE, ACCESS_DENIED
+   */
+  async requireStoreLevel(level: number, what: string): Promise<void> {
+    await requireStoreLevel(this.#ports, level, what);
   }
 
   /** The SuperNode's state as a file, for `qdfs restore-backup`. @throws QdfsError CLUSTER_UNREACHABLE, STORAGE_FULL */

@@ -24,6 +24,7 @@ export const EVENT_KINDS = {
   "rebalance-ended": "note",
   "quorum-changing": "note",
   "quorum-changed": "note",
+  "store-level": "note",
   backup: "note",
 } as const satisfies Readonly<Record<string, "note" | "warning" | "critical">>;
 

@@ -121,7 +121,8 @@ function withRegisters(given: DataNodeParts, { adopt, follow, submit, report, en
   const replica = new Replica({ runtime, store, counter, maps, onFatal, alongside: () => witness.toKeep() });
 
   const heartbeats = new Heartbeats(runtime, supernodes, maps, joined, report, end);
-  const greeting = (): Hello => ({ clusterId: maps.map.clusterId, node: self, version, runs: store.facts.runs, diskId });
+  const own = { node: self, version, diskId, storeLevel: given.joined.storeLevel };
+  const greeting = (): Hello => ({ clusterId: maps.map.clusterId, ...own, runs: store.facts.runs });
   const dialer = given.sessions(counter, greeting, witness);
   const peers = new Peers(maps, { submit, chosen: (hint) => replica.chosen(hint) }, dialer, runtime, heartbeats);
   const mapRefresh = new MapRefresh(runtime, maps, peers, () => heartbeats.send(false));

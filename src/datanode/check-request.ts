@@ -1,4 +1,5 @@
 /** Checks the requests of clients. Invalid ones are refused before anything is done. */
+
 import { textBytes } from "../base/bytes.ts";
 import { checksumOf } from "../base/checksum.ts";
 import { QdfsError } from "../base/errors.ts";
@@ -6,6 +7,7 @@ import { nodeName, type Path } from "../base/ids.ts";
 import { checkedName, fileOf, isArchivedName, isUpload } from "../base/register-name.ts";
 import { GENERATION_MAX } from "../cluster/generation.ts";
 import { isReplica, partitionOf } from "../cluster/map.ts";
+import { olderServerError } from "../cluster/store-level.ts";
 import {
   CHUNKS_MAX,
   DATE_MS_MAX,
@@ -49,6 +51,15 @@ export function outsiderFlaw(request: Request, { node, grant }: Caller, map: Clu
   // The sender may have a newer map, in which it is a replica. Then this node fetches that map first (P5).
   if (proposal && configuration.number !== request.configuration) return undefined;
   return new QdfsError("ACCESS_DENIED", `${nodeName(node)} is not a replica of ${path ?? "this partition"}`);
+}
+
+/**
+ * A DataNode that does not know the store level would drop fields of heads (P45). It can be running if it was started with an
+ * older program, and has not reached the SuperNode since. Undefined if the caller may coordinate.
+ */
+export function olderCallerError({ prepare, accept, erase }: Request, caller: Caller, map: ClusterMap): QdfsError | undefined {
+  if (!map.storeLevel || caller.storeLevel === undefined || !(prepare ?? accept ?? erase)) return undefined;
+  return olderServerError(map, nodeName(caller.node), caller.storeLevel);
 }
 
 /** Checks a proposal, so that everything stored can be read again. @throws QdfsError BAD_PATH, BAD_REQUEST */

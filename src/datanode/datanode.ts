@@ -100,11 +100,11 @@ export class DataNode implements SessionHandler, DataNodeApi {
   }
 
   /** Follows a restarted or rebuilt SuperNode, and uses the address that it gives. */
-  async follow({ clusterId, generation, life, supernode, lives, dryRun }: FollowRequest): Promise<FollowReply> {
+  async follow({ clusterId, generation, life, supernode, lives, dryRun, storeLevel }: FollowRequest): Promise<FollowReply> {
     const { clusterId: own } = this.#parts.maps.map;
     if (clusterId !== own) throw new QdfsError("WRONG_CLUSTER", `this DataNode belongs to cluster ${own}, not ${clusterId}`);
     checkFollow({ generation, life, supernode }, this.#parts.maps.generation);
-    const map = await this.#parts.maps.follow({ generation, life, supernode }, lives, dryRun);
+    const map = await this.#parts.maps.follow({ generation, life, supernode }, lives, dryRun, storeLevel);
     this.#given.supernodes.know(knownSuperNodes(this.#given.store));
     return { map, number: this.#parts.maps.self, diskId: this.#given.diskId };
   }

@@ -1,4 +1,5 @@
 /** Dispatches the requests of a DataNode: checks them, and passes each kind to the part that answers it. */
+
 import { AssertionFailed, messageOf, QdfsError } from "../base/errors.ts";
 import { type NodeNumber, nodeName, type Path } from "../base/ids.ts";
 import { checkedName } from "../base/register-name.ts";
@@ -9,7 +10,16 @@ import type { BallotCounter } from "../register/counter.ts";
 import { failureAnswer } from "../wire/failure.ts";
 import type { HeardDisk } from "../wire/lineage-messages.ts";
 import { type Request, type RequestBody, Want } from "../wire/messages.ts";
-import { authored, ballotFlaw, checkAccept, checkConfirm, checkMutate, checkTake, outsiderFlaw } from "./check-request.ts";
+import {
+  authored,
+  ballotFlaw,
+  checkAccept,
+  checkConfirm,
+  checkMutate,
+  checkTake,
+  olderCallerError,
+  outsiderFlaw,
+} from "./check-request.ts";
 import type { ChunkStore } from "./chunks/chunk-store.ts";
 import type { Coordinator } from "./coordinator/coordinator.ts";
 import type { Alarms } from "./health/alarms.ts";
@@ -94,7 +104,8 @@ export class Dispatcher {
 
   #answer(request: Request, answer: Reply, caller: Caller, mayWait: boolean): void {
     try {
-      const flaw = outsiderFlaw(request, caller, this.#parts.maps.map);
+      const { map } = this.#parts.maps;
+      const flaw = outsiderFlaw(request, caller, map) ?? olderCallerError(request, caller, map);
       if (flaw !== undefined) throw flaw;
       this.#dispatch(request, answer);
     } catch (error) {

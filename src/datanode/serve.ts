@@ -1,4 +1,5 @@
 /** Runs a DataNode with real sockets and a real disk. */
+
 import { statfsSync } from "node:fs";
 import type { AuditOptions } from "../access/audit-log.ts";
 import { countKeyOf } from "../access/signed-count.ts";
@@ -7,6 +8,7 @@ import { nodeName } from "../base/ids.ts";
 import { VERSION } from "../base/version.ts";
 import { FORMAT_LEVEL } from "../cluster/format-level.ts";
 import { firstSets } from "../cluster/snapshot.ts";
+import { STORE_LEVEL } from "../cluster/store-level.ts";
 import type { NodeStore } from "../datanode-ports.ts";
 import { DRAIN_MS } from "../limits.ts";
 import type { Runtime } from "../ports.ts";
@@ -202,6 +204,7 @@ function joinRequestOf(
     capacityBytes,
     version: VERSION,
     format: FORMAT_LEVEL,
+    storeLevel: STORE_LEVEL,
     mapGeneration: generationOf(map, followed),
     mapVersion: map?.version ?? 0,
     replicas: firstSets(map),

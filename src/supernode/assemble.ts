@@ -94,7 +94,8 @@ export function assemble(parts: SuperNodeParts) {
   const hasLeft = (node: NodeNumber): boolean => heartbeat(node)?.leaving === true;
   const monitoring = new Monitoring(runtime, parts.events, events, parts.map, hasLeft);
   const admission = new Admission(maps, membership, new Testimony(membership, dialer, store));
-  const accounts = new Accounts(maps, runtime.clock, parts.clusterKey, () => nodes.tell([...upIn(maps.map)]));
+  const tellAll = (): Promise<void> => nodes.tell([...upIn(maps.map)]);
+  const accounts = new Accounts(maps, runtime.clock, parts.clusterKey, tellAll);
 
   const catalogue = new Catalogue(runtime, store, map);
   const watching = new Watching(runtime, catalogue, store);
@@ -120,6 +121,6 @@ export function assemble(parts: SuperNodeParts) {
   const snapshot = new SnapshotAge(runtime.log);
   return {
     ...{ maps, generationGuard, membership, monitoring, admission, accounts, catalogue, watching, listingWait, listing },
-    ...{ followers, rebalancer, changes, leaving, liveQuorum, quorumController, housekeeping, snapshot },
+    ...{ followers, rebalancer, changes, leaving, liveQuorum, quorumController, housekeeping, snapshot, tellAll },
   };
 }

@@ -2,6 +2,7 @@
  * Takes the calls of a SuperNode: checks what the caller may see, writes the audit log, and passes the call on. While the
  * SuperNode is starting, it refuses all calls. It must listen early, because a recovery tells DataNodes its address.
  */
+
 import { type AuditLog, pageOf } from "../access/audit-log.ts";
 import { noting } from "../access/deeds.ts";
 import { requireSight, requireSightOfNames, wayThrough } from "../access/visible.ts";
@@ -24,7 +25,13 @@ import type { AuditPage, AuditRequest } from "../wire/audit-messages.ts";
 import type { SetQuorumReply, SetQuorumRequest } from "../wire/change-messages.ts";
 import type { EventsReply, EventsRequest, HistoryReply, HistoryRequest } from "../wire/history-messages.ts";
 import type { LeaveReply, LeaveRequest } from "../wire/leave-messages.ts";
-import type { HeartbeatReply, HeartbeatRequest, JoinReply, JoinRequest } from "../wire/membership-messages.ts";
+import type {
+  HeartbeatReply,
+  HeartbeatRequest,
+  JoinReply,
+  JoinRequest,
+  RaiseStoreLevelRequest,
+} from "../wire/membership-messages.ts";
 import type { BackupReply, ListReply, ListRequest, MapReply, UsageReply, UsageRequest } from "../wire/messages.ts";
 import type { NamePage, NamesRequest } from "../wire/name-messages.ts";
 import type { StatusReply, StatusRequest } from "../wire/status-messages.ts";
@@ -192,6 +199,11 @@ export class SuperNodeFront {
   async setSecurity(request: SetSecurityRequest, caller: Caller): Promise<Record<string, never>> {
     const command = `security ${Object.keys(SECURITY_MODES).find((name) => SECURITY_MODES[name] === request.mode)}`;
     return await this.#command(command, caller, async () => await this.#served().setSecurity(request, caller));
+  }
+
+  async raiseStoreLevel(request: RaiseStoreLevelRequest, caller: Caller): Promise<Record<string, never>> {
+    const deed = { what: `raise the store level to ${request.level}` };
+    return await noting(caller, deed, async () => await this.#served().raiseStoreLevel(request));
   }
 
   async signingKeys(request: SigningKeysRequest, caller: Caller): Promise<SigningKeysReply> {

@@ -1,4 +1,5 @@
 /** `qdfs status`: all that the SuperNode knows of the cluster, in one answer. Pure. */
+
 import { type NodeNumber, nodeName } from "../base/ids.ts";
 import { formatDuration, formatPhi, formatSize } from "../base/units.ts";
 import { VERSION } from "../base/version.ts";
@@ -7,6 +8,7 @@ import { type AlarmKind, alarmWords } from "../cluster/alarm.ts";
 import { replicasOf } from "../cluster/map.ts";
 import { FULL_RANK, mapRank, writeRank } from "../cluster/map-rank.ts";
 import { quorumShares } from "../cluster/quorum-in-force.ts";
+import { storeLevelOf } from "../cluster/store-level.ts";
 import { LOW_SPACE_BYTES } from "../limits.ts";
 import { partitionStates } from "../register/redundancy.ts";
 import type { CatalogueTotals } from "../supernode-ports.ts";
@@ -147,7 +149,8 @@ function nodeStatuses({ map, totals, liveness }: StatusFacts): NodeStatus[] {
   });
 }
 
-function nodeAlarms(node: Node, { liveness, nowMs, logAlarm, elsewhere, waitingWords, refusalWords }: StatusFacts): Alarm[] {
+function nodeAlarms(node: Node, facts: StatusFacts): Alarm[] {
+  const { map, liveness, nowMs, logAlarm, elsewhere, waitingWords, refusalWords } = facts;
   const known = liveness(node.number);
   const alarms: Alarm[] = [];
   const add = (kind: AlarmKind, words: string): void => void alarms.push({ kind, count: 1, words: [words] });
@@ -161,6 +164,9 @@ function nodeAlarms(node: Node, { liveness, nowMs, logAlarm, elsewhere, waitingW
     alarms.push(...(known?.heartbeat?.alarms ?? []));
     const freeBytes = known?.heartbeat?.freeBytes ?? LOW_SPACE_BYTES;
     if (freeBytes < LOW_SPACE_BYTES) add("low-space", `low disk space: ${formatSize(freeBytes)} left`);
+    const level = known?.heartbeat?.mapStoreLevel ?? 0;
+    if (level > storeLevelOf(map))
+      add("elsewhere", `its map has store level ${level}: it takes no other until all servers know that level`);
   }
   const { flaps = 0, heldForMs = 0 } = known ?? {};
   if (heldForMs > 0) {

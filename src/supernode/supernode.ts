@@ -2,11 +2,13 @@
  * The SuperNode: membership, the cluster map, the catalogue and its queries (assemble.ts). It is not on the data path. While it
  * is down, puts and gets continue, and their changes are listed when it is back. It uses the outside world only through ports.
  */
+
 import { codeOf, QdfsError } from "../base/errors.ts";
 import { VERSION } from "../base/version.ts";
 import { isOpen } from "../cluster/accounts.ts";
 import { withRetention } from "../cluster/retention.ts";
 import { isUntouched } from "../cluster/snapshot.ts";
+import { withStoreLevel } from "../cluster/store-level.ts";
 import type { Caller, SuperNodeApi } from "../ports.ts";
 import type {
   AccountReply,
@@ -21,7 +23,13 @@ import type {
 import type { SetQuorumReply, SetQuorumRequest } from "../wire/change-messages.ts";
 import type { EventsReply, EventsRequest, HistoryReply, HistoryRequest } from "../wire/history-messages.ts";
 import type { LeaveReply, LeaveRequest } from "../wire/leave-messages.ts";
-import type { HeartbeatReply, HeartbeatRequest, JoinReply, JoinRequest } from "../wire/membership-messages.ts";
+import type {
+  HeartbeatReply,
+  HeartbeatRequest,
+  JoinReply,
+  JoinRequest,
+  RaiseStoreLevelRequest,
+} from "../wire/membership-messages.ts";
 import type { BackupReply, ClusterMap, ListReply, ListRequest, MapReply, UsageReply, UsageRequest } from "../wire/messages.ts";
 import type { NamePage, NamesRequest } from "../wire/name-messages.ts";
 import type { StatusReply, StatusRequest } from "../wire/status-messages.ts";
@@ -245,6 +253,13 @@ export class SuperNode implements SuperNodeApi {
 
   async setSecurity({ mode }: SetSecurityRequest, caller?: Caller): Promise<Record<string, never>> {
     await this.#parts.accounts.setMode(mode, caller);
+    return {};
+  }
+
+  /** @throws QdfsError WRONG_STATE, STORAGE_FULL */
+  async raiseStoreLevel({ level }: RaiseStoreLevelRequest): Promise<Record<string, never>> {
+    await this.#parts.maps.change((map) => ({ map: withStoreLevel(map, level) }));
+    await this.#parts.tellAll();
     return {};
   }
 

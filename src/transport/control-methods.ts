@@ -1,4 +1,5 @@
 /** The methods of the control plane, as functions from bytes to bytes. HTTP, gRPC and the in-memory network carry the bytes. */
+
 import { withoutAccounts } from "../access/map-signature.ts";
 import { callRefusalOf } from "../access/table.ts";
 import { checkedMap } from "../cluster/check-map.ts";
@@ -27,6 +28,7 @@ import type {
   HeartbeatRequest,
   JoinReply,
   JoinRequest,
+  RaiseStoreLevelRequest,
 } from "../wire/membership-messages.ts";
 import type {
   BackupReply,
@@ -85,6 +87,11 @@ const SET_SECURITY = method<SetSecurityRequest, Record<string, never>>(
   "SuperNode/SetSecurity",
   "SetSecurityRequest",
   "SetSecurityReply",
+);
+const RAISE_STORE_LEVEL = method<RaiseStoreLevelRequest, Record<string, never>>(
+  "SuperNode/RaiseStoreLevel",
+  "RaiseStoreLevelRequest",
+  "RaiseStoreLevelReply",
 );
 const BACKUP = method<Record<string, never>, BackupReply>("SuperNode/Backup", "BackupRequest", "BackupReply");
 
@@ -166,6 +173,7 @@ export function servedMethods(api: ControlApi): readonly ServedMethod[] {
     served(REMOVE_ACCOUNT, (request, caller) => api.removeAccount(request, caller)),
     served(SIGNING_KEYS, (request, caller) => api.signingKeys(request, caller), encodeSigningKeys),
     served(SET_SECURITY, (request, caller) => api.setSecurity(request, caller)),
+    served(RAISE_STORE_LEVEL, (request, caller) => api.raiseStoreLevel(request, caller)),
     served(LEAVE, (request, caller) => api.leave(request, caller)),
     served(SET_QUORUM, (request, caller) => api.setQuorum(request, caller)),
   ];
@@ -213,6 +221,7 @@ export function calledApi(
     removeAccount: caller(REMOVE_ACCOUNT),
     signingKeys: (request) => knownKeys.ask(request, signingKeys),
     setSecurity: caller(SET_SECURITY),
+    raiseStoreLevel: caller(RAISE_STORE_LEVEL),
     scrub: caller(SCRUB),
     repair: caller(REPAIR),
     leave: caller(LEAVE),

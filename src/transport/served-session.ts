@@ -30,11 +30,11 @@ const CLIENT_LEAP_MAX = 1_024;
  * The caller after its hello, which says which DataNode it is.
  * @throws QdfsError ACCESS_DENIED: it has proved to be somebody else
  */
-function introduced(caller: Caller, { node }: Hello): Caller {
+function introduced(caller: Caller, { node, storeLevel = 0 }: Hello): Caller {
   const { grant } = caller;
   const isProved = caller.node !== 0 || (grant !== undefined && grant.role !== "datanode");
   if (isProved && node !== caller.node) throw new QdfsError("ACCESS_DENIED", `${grant?.name} claims to be ${nodeName(node)}`);
-  return { ...caller, node };
+  return node === 0 ? { ...caller, node } : { ...caller, node, storeLevel };
 }
 
 export class ServedSession {

@@ -15,12 +15,18 @@ export interface FollowRequest {
   readonly lives?: readonly Run[];
   /** Only answer whether you would follow. */
   readonly dryRun?: boolean;
+  /** The highest store level that this SuperNode knows (P45). */
+  readonly storeLevel?: number;
 }
 
 export interface FollowReply {
   readonly map: ClusterMap;
   readonly number: NodeNumber;
   readonly diskId: string;
+}
+
+export interface RaiseStoreLevelRequest {
+  readonly level: number;
 }
 
 export interface JoinRequest {
@@ -51,9 +57,10 @@ export interface JoinRequest {
   readonly tentative?: boolean;
   /** When the newest file on its disk was written, Unix epoch; 0: it has none. */
   readonly writtenAtMs?: number;
-  /** See Node. The same goes for `format`. */
+  /** See Node. The same goes for the levels. */
   readonly hostId?: string;
   readonly format: number;
+  readonly storeLevel?: number | undefined;
 }
 
 export interface JoinReply {
@@ -96,6 +103,9 @@ export interface HeartbeatRequest {
   readonly life?: string;
   /** See Node. */
   readonly format: number;
+  readonly storeLevel?: number | undefined;
+  /** The store level of its map. */
+  readonly mapStoreLevel?: number;
 }
 
 /** A problem on a node. `kind`: see cluster/alarm.ts. `count`: number of copies, files, … `words`: all of them, or examples. */

@@ -298,6 +298,8 @@ export interface Hello {
   /** The runs of a DataNode's disk, oldest first. The last one is the sender (P33). */
   readonly runs?: readonly Run[];
   readonly diskId?: string;
+  /** See Node. */
+  readonly storeLevel?: number | undefined;
 }
 export interface Chosen {
   readonly path: Path;
@@ -351,6 +353,8 @@ export interface Node {
   readonly hostId?: string;
   /** The highest format level that it reads and writes, as last reported; 0 or absent: 1 (cluster/format-level.ts). */
   readonly format?: number;
+  /** The highest store level that it knows, as last reported (P45). */
+  readonly storeLevel?: number | undefined;
 }
 /** A DataNode that was removed. Its number and its disk are refused for ever. */
 export interface Gone {
@@ -407,6 +411,8 @@ export interface ClusterMap {
   readonly restoredBy?: string;
   /** The format level in force; 0 or absent: 1 (cluster/format-level.ts). */
   readonly format?: number;
+  /** The store level in force (P45). It binds servers only. */
+  readonly storeLevel?: number;
   /** None: the cluster is open, and callers prove nothing. */
   readonly security?: Security | null;
   readonly signature?: MapSignature | null;

@@ -53,6 +53,7 @@ export function testNode(number: NodeNumber, state: Node["state"] = 0): Node {
     run: null,
     entering: 0,
     format: 0,
+    storeLevel: 0,
   };
 }
 
@@ -95,6 +96,7 @@ export function testMap(changes: Partial<ClusterMap> = {}, configuration?: Confi
     signature: null,
     accounts: [],
     format: 0,
+    storeLevel: 0,
     lives: [],
     ...changes,
   };
@@ -251,6 +253,7 @@ export class ScriptedControl implements ControlDialer {
       removeAccount: refuse,
       signingKeys: refuse,
       setSecurity: refuse,
+      raiseStoreLevel: refuse,
       scrub: refuse,
       repair: refuse,
       leave: refuse,

@@ -45,6 +45,7 @@ const NODE = {
   full: true,
   hostId: "i",
   format: 1,
+  storeLevel: 1,
 };
 export const MAP: ClusterMap = {
   clusterId: "c",
@@ -67,6 +68,7 @@ export const MAP: ClusterMap = {
   signature: null,
   accounts: [],
   format: 2,
+  storeLevel: 1,
   lives: [{ id: "l", from: 2, moved: false }],
 };
 
@@ -98,6 +100,7 @@ function superNode(overrides: Partial<Handled<SuperNodeApi>> = {}): Handled<Supe
     removeAccount: refuse,
     signingKeys: refuse,
     setSecurity: refuse,
+    raiseStoreLevel: refuse,
     leave: refuse,
     setQuorum: refuse,
     ...overrides,
@@ -119,6 +122,7 @@ const JOIN = {
   alone: true,
   hostId: "i",
   format: 2,
+  storeLevel: 1,
 };
 const BEAT = {
   clusterId: "c",
@@ -140,6 +144,7 @@ const BEAT = {
   run: "a",
   commits: 9,
   format: 2,
+  storeLevel: 1,
 };
 const LIST: ListRequest = { prefix: "/", recursive: true, node: 0, limit: 10, after: "", eventual: false, kind: 0 };
 
@@ -238,6 +243,7 @@ export function controlConformance(name: string, makeWorld: () => ControlWorld):
         supernode: "h:9",
         lives: [{ id: "l", from: 4, moved: false }],
         dryRun: true,
+        storeLevel: 1,
       };
       const refusal = await outcome(world, api.follow(request));
       expect([refusal.code, refusal.details]).toEqual(["SUPERSEDED", { generation: 2 }]);

@@ -34,6 +34,7 @@ export const MAP: ClusterMap = {
       hostId: "i",
       entering: 0,
       format: 2,
+      storeLevel: 1,
     },
   ],
   partitions: [],
@@ -47,5 +48,6 @@ export const MAP: ClusterMap = {
   signature: null,
   accounts: [],
   format: 2,
+  storeLevel: 1,
   lives: [],
 };

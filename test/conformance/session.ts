@@ -110,7 +110,7 @@ export function sessionConformance(name: string, makeWorld: () => Promise<Sessio
       };
       await scene({ request }, async ({ world, dialer, address }) => {
         await world.until(dialer.session(address).call(1, readOf("/a"), 5000));
-        expect(callers).toEqual([{ address: expect.stringMatching(/./), node: 4 }]);
+        expect(callers).toEqual([{ address: expect.stringMatching(/./), node: 4, storeLevel: 0 }]);
       });
     });
 

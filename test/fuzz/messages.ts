@@ -245,6 +245,7 @@ export const clusterMap: fc.Arbitrary<ClusterMap> = fc
         run: null,
         entering: 0,
         format: 0,
+        storeLevel: 0,
       })),
       partitions: assigned ? Array.from({ length: PARTITIONS }, () => ({ number: 1, sets, recovered: false })) : [],
       supernodes: ["127.0.0.1:7000"],
@@ -257,6 +258,7 @@ export const clusterMap: fc.Arbitrary<ClusterMap> = fc
       signature: null,
       accounts: [],
       format: 0,
+      storeLevel: 0,
       lives: [],
     };
   });

@@ -173,7 +173,7 @@ export function testServerDoors(file: string, mode: "secure" | "mixed"): void {
     );
   });
 
-  const decisions = ["Enroll", "SigningKeys", "AddAccount", "RemoveAccount", "SetSecurity"];
+  const decisions = ["Enroll", "SigningKeys", "AddAccount", "RemoveAccount", "SetSecurity", "RaiseStoreLevel"];
   const strangersCall = fc
     .constantFrom(...decisions, "List", "Names", "Usage", "Status", "History", "Events")
     .chain((name) => fc.tuple(fc.constant(name), anyMessage(`${name}Request`, SENSIBLE)));

@@ -1,4 +1,5 @@
 /** DataNodes that hold what the test says, in virtual time, around a real SuperNode with stores in memory. */
+
 import { NO_BYTES } from "../../src/base/bytes.ts";
 import { codeOf, type ErrorCode, messageOf, QdfsError } from "../../src/base/errors.ts";
 import type { NodeNumber, Path } from "../../src/base/ids.ts";
@@ -6,6 +7,7 @@ import { sleep } from "../../src/base/sleep.ts";
 import { FORMAT_LEVEL } from "../../src/cluster/format-level.ts";
 import { partitionOf } from "../../src/cluster/map.ts";
 import { parseQuorumSpec } from "../../src/cluster/quorum-spec.ts";
+import { STORE_LEVEL } from "../../src/cluster/store-level.ts";
 import type { Session, SessionDialer } from "../../src/ports.ts";
 import { ABSENT, compareBallots, sameBallot } from "../../src/register/ballot.ts";
 import { HeardCounter } from "../../src/register/heard-counter.ts";
@@ -377,6 +379,7 @@ export function joinRequest(node: Pick<ScriptedNode, "number" | "diskId" | "grpc
     capacityBytes: 0,
     version: "test",
     format: FORMAT_LEVEL,
+    storeLevel: STORE_LEVEL,
     mapGeneration: 0,
     runs: [],
     alone: false,
@@ -397,6 +400,7 @@ export function heartbeat(number: NodeNumber, changes: Partial<HeartbeatRequest>
     alarms: [],
     version: "test",
     format: FORMAT_LEVEL,
+    storeLevel: STORE_LEVEL,
     leaving: false,
     run: "",
     commits: 0,

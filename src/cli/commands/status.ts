@@ -3,6 +3,7 @@ import { Exit } from "../../base/errors.ts";
 import { formatFiles, formatSize } from "../../base/units.ts";
 import { oneLine } from "../../base/words.ts";
 import { withOldNames } from "../../client/old-names.ts";
+import { storeLevelOf } from "../../cluster/store-level.ts";
 import { headline } from "../../doctor/headline.ts";
 import {
   adaptiveWords,
@@ -28,7 +29,8 @@ export class StatusCommand extends ClientCommand {
   static override usage = Command.Usage({
     details: `
       Shows the state of the cluster. ok: every file can be read and written, and no copy is missing. degraded: copies are
-      missing, or a disk is full. unavailable: some files cannot be read or written.
+      missing, or a disk is full. unavailable: some files cannot be read or written. A store level is shown once a feature
+      is in use that older servers do not know. From then on, no server can go back to an older release.
 
       Without a terminal, --watch prints the state again when a DataNode comes or goes, an alarm rises or falls, or the quorum
       changes. It does not do so for the load or the number of files, which change all the time.
@@ -60,9 +62,10 @@ function rowOf(map: ClusterMap, status: StatusReply): Row {
   const { clusterId, mapVersion, policy, state, files, bytes, alarms, waitingFor, rebalance, garbage, adaptive } = status;
   const up = new Set(status.nodes.flatMap(({ node }) => (node.state === NodeState.UP ? [node.number] : [])));
   const nodes = status.nodes.map(nodeRow);
+  const storeLevel = storeLevelOf(map);
   const words = [
     headline(map, up, status).sentence,
-    `cluster ${clusterId}: ${state}, map version ${mapVersion}`,
+    `cluster ${clusterId}: ${state}, map version ${mapVersion}${storeLevel === 0 ? "" : `, store level ${storeLevel}`}`,
     quorumWords(status),
     ...(adaptive === null ? [] : [adaptiveWords(policy, adaptive)]),
     `${formatFiles(files)}, ${formatSize(bytes)}`,
@@ -74,6 +77,6 @@ function rowOf(map: ClusterMap, status: StatusReply): Row {
     ...(alarms.length === 0 ? [] : ["", ...alarms.map((alarm) => `! ${oneLine(alarm)}`)]),
   ];
   const quorum = quorumRow(status);
-  const facts = { clusterId, mapVersion, quorum, state, files, bytes, nodes, alarms, waitingFor, rebalance, garbage };
+  const facts = { clusterId, mapVersion, quorum, state, files, bytes, nodes, alarms, waitingFor, rebalance, garbage, storeLevel };
   return { key: clusterId, facts: withOldNames(facts), words: words.join("\n"), news: clusterNews(status) };
 }

@@ -1,10 +1,13 @@
-/** Refuses what older DataNodes would lose or reject, until the format level allows it (cluster/format-level.ts). */
+/** Refuses what older DataNodes would lose or reject, until the levels allow it (docs/formats.md). */
+
 import { QdfsError } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
 import { isPlain } from "../../base/path.ts";
 import { fileOf, isMarker, isMultipart, isOwn } from "../../base/register-name.ts";
 import { levelOf, OBJECTS_LEVEL, SHARING_LEVEL } from "../../cluster/format-level.ts";
+import { requireMembersKnow, storeLevelOf } from "../../cluster/store-level.ts";
 import type { MapHolder } from "../cluster/map-holder.ts";
+import type { SuperNodes } from "../cluster/super-node.ts";
 
 /** The longest name before OBJECTS_LEVEL, in UTF-8 bytes. */
 const PLAIN_BYTES_MAX = 1024;
@@ -21,4 +24,19 @@ export async function requireLevel({ holder }: { readonly holder: MapHolder }, l
   if (levelOf(holder.map) < level) await holder.refresh();
   if (levelOf(holder.map) >= level) return;
   throw new QdfsError("WRONG_STATE", `${what} once all DataNodes run this version of qdfs (qdfs nodes)`);
+}
+
+/** See Client.requireStoreLevel. */
+export async function requireStoreLevel(
+  { holder, superNodes }: { readonly holder: MapHolder; readonly superNodes: SuperNodes },
+  level: number,
+  what: string,
+): Promise<void> {
+  if (storeLevelOf(holder.map) < level) await holder.refreshAnew();
+  if (storeLevelOf(holder.map) >= level) return;
+  requireMembersKnow(holder.map, level, what); // an older SuperNode does not know the call, and lists all members with level 0
+  await superNodes.call((server) => server.raiseStoreLevel({ level }));
+  await holder.refreshAnew();
+  if (storeLevelOf(holder.map) < level)
+    throw new QdfsError("CLUSTER_UNREACHABLE", `no server has answered with the map that has store level ${level}`);
 }

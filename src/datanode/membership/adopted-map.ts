@@ -4,7 +4,7 @@
  *
  * Which maps may be adopted:
  * * In a secure cluster, only maps that the SuperNode has signed. So another DataNode can pass on a map, but not invent one.
- * * Only newer maps.
+ * * Only newer maps, and none with a lower store level (P45).
  * * No map of an older generation than the one that this node follows. Within that generation, only maps of the SuperNode life
  *   that it follows (P17). The promise to follow counts once it is on disk.
  * * No map that lists another disk under this node's number. It can happen when a SuperNode admits this node and is lost, and its
@@ -16,6 +16,7 @@
  * map drops this data, before the first vote. This is also correct when a new generation renumbers the configurations: see
  * cluster/generation.ts.
  */
+
 import { QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName, type Path } from "../../base/ids.ts";
 import { checkedMap } from "../../cluster/check-map.ts";
@@ -23,6 +24,7 @@ import { type Flaw, flawOf, flawWords, heardOf, isAnotherLife } from "../../clus
 import { configurationOf, isNewerMap, isReplica, joinedWith, partitionOf, replicasOf } from "../../cluster/map.ts";
 import { areOfTwoRestores } from "../../cluster/snapshot.ts";
 import { staleError } from "../../cluster/stale.ts";
+import { refuseOlderServer, STORE_LEVEL, storeLevelOf } from "../../cluster/store-level.ts";
 import type { Followed } from "../../datanode-ports.ts";
 import type { Credentials } from "../../ports.ts";
 import { mapCodec } from "../../wire/codec.ts";
@@ -107,9 +109,9 @@ export class AdoptedMap {
    * Follows a SuperNode that was rebuilt (P17) or started again (P36: `lives`). Resolves with the newest adopted map when the
    * promise is durable. The same life may ask again.
    * @throws QdfsError SUPERSEDED if this replica follows another life of this generation, or a newer generation. Details:
-   * `generation` and `flaw`
+   * `generation` and `flaw`. NOT_ALLOWED if the SuperNode knows levels up to `storeLevel` only, and a higher one is in force
    */
-  follow(claim: Followed, lives: readonly Run[] = [], dryRun = false): Promise<ClusterMap> {
+  follow(claim: Followed, lives: readonly Run[] = [], dryRun = false, storeLevel = 0): Promise<ClusterMap> {
     return this.#inTurn(async () => {
       const again = claim.generation === this.#followed?.generation && claim.life === this.#followed.life;
       const flaw = this.#flawOf(claim.generation, lives);
@@ -121,6 +123,7 @@ export class AdoptedMap {
           flaw,
         });
       }
+      refuseOlderServer(this.#map, "this SuperNode", storeLevel);
       if (dryRun) return this.#map;
       if (!again || claim.supernode !== this.#followed?.supernode) await this.#disk.follow(claim);
       this.#followed = claim;
@@ -170,6 +173,8 @@ export class AdoptedMap {
       if (map.generation < this.generation || !isNewerMap(map, this.#map) || areOfTwoRestores(map, this.#map)) return;
       // Another SuperNode has succeeded the one that issued it, or its directory was restored to an older state (P36).
       if (this.#flawOf(map.generation, map.lives ?? []) !== undefined) return;
+      if (storeLevelOf(map) < storeLevelOf(this.#map)) return;
+      refuseOlderServer(map, nodeName(this.self), STORE_LEVEL);
       const [now, then] = [this.#map.partitions.length, map.partitions.length];
       if (now !== 0 && then !== now) throw new QdfsError("BAD_REQUEST", `the new map has ${then} partitions instead of ${now}`);
       this.#refuseOther(map);

@@ -2,8 +2,10 @@
  * Heartbeats send this node's load and alarms to the SuperNode, and return newer maps and the loads of the others. Puts and gets
  * do not depend on them: a member serves even if no SuperNode answers.
  */
+
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import type { NodeNumber } from "../../base/ids.ts";
+import { storeLevelOf } from "../../cluster/store-level.ts";
 import { HEARTBEAT_MS } from "../../limits.ts";
 import type { Cancel, Runtime } from "../../ports.ts";
 import type { HeartbeatRequest, JoinRequest } from "../../wire/membership-messages.ts";
@@ -73,8 +75,9 @@ export class Heartbeats {
     const { map, generation, life } = this.#maps;
     // A node that follows a generation but has no map of it accepts any version.
     const mapVersion = generation > map.generation ? 0 : map.version;
-    const held = { clusterId: map.clusterId, mapVersion, mapGeneration: generation, life };
-    const request = { ...this.#report(!this.#lost), ...held, format: this.#joined.format, leaving };
+    const held = { clusterId: map.clusterId, mapVersion, mapGeneration: generation, life, mapStoreLevel: storeLevelOf(map) };
+    const { format, storeLevel } = this.#joined;
+    const request = { ...this.#report(!this.#lost), ...held, format, storeLevel, leaving };
     try {
       const answer = await this.#supernodes.call((supernode) => supernode.heartbeat(request));
       this.loads = answer.loads;

@@ -2,8 +2,10 @@
  * Everything in a DataNode's database besides files and chunks: the identity and runs of its disk, the ceiling, the map, the
  * SuperNode that it follows, what it has heard of other disks, log cursors, and the state of the scrub.
  */
+
 import { QdfsError } from "../../base/errors.ts";
 import { withRun } from "../../cluster/lineage.ts";
+import { storeLevelOf } from "../../cluster/store-level.ts";
 import type { DiskFacts, NodeWrites } from "../../datanode-ports.ts";
 import { mapCodec } from "../../wire/codec.ts";
 import { factsAfter } from "../commit-rules.ts";
@@ -67,7 +69,10 @@ export class NodeFacts {
   write(writes: NodeWrites): void {
     const { runs, unloggedCommits } = factsAfter(this.#committed, writes);
     if (writes.ceiling !== undefined) this.#sql.putMeta.run("ceiling", writes.ceiling);
-    if (writes.map !== undefined) this.#sql.putMeta.run("map", mapCodec.encode(writes.map));
+    if (writes.map !== undefined) {
+      this.#sql.putMeta.run("map", mapCodec.encode(writes.map));
+      this.#database.markStoreLevel(storeLevelOf(writes.map));
+    }
     if (writes.followed !== undefined) this.#sql.putMeta.run("followed", followedText(writes.followed));
     for (const { diskId, sequence } of writes.cursors ?? []) this.#sql.putCursor.run(diskId, sequence);
     if (writes.scrub !== undefined) this.#sql.putMeta.run("scrub", writes.scrub);

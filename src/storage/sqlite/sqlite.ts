@@ -5,10 +5,12 @@
  * The lock on the data directory ensures that a database has only one connection. So it runs with `locking_mode=EXCLUSIVE`, which
  * needs no lock system calls per statement and no shared-memory file.
  */
+
 import { closeSync, existsSync, fdatasync, fdatasyncSync, openSync, rmSync } from "node:fs";
 import { dirname } from "node:path";
 import { assert, type ErrorCode, messageOf, QdfsError } from "../../base/errors.ts";
 import { Histogram } from "../../base/histogram.ts";
+import { STORE_LEVEL } from "../../cluster/store-level.ts";
 import { PAGE_CACHE_BYTES, WAL_BYTES_MAX, WAL_CHECKPOINT_BYTES } from "../../limits.ts";
 import { syncDirectoryNow } from "../files/directory-sync.ts";
 import { systemCode } from "../files/file-failure.ts";
@@ -46,6 +48,9 @@ export interface DatabaseOptions {
 }
 
 const SYNCHRONOUS_LEVEL = { NORMAL: 1, FULL: 2 } as const;
+
+/** `PRAGMA user_version` is the format of the tables, plus this many times the store level of the map in the database (P45). */
+const FORMATS_PER_LEVEL = 100;
 
 /** Where a database says that it has a write-ahead log, or that it has none (www.sqlite.org/fileformat2.html). */
 const MODES_OFFSET = 18;
@@ -129,11 +134,11 @@ export class Database {
       driver = openConnection(path, { timeout: 1000 }, options.key);
       driver.pragma("locking_mode = EXCLUSIVE");
       driver.pragma(`page_size = ${options.pageBytes}`);
-      const format = Number(driver.pragma("user_version", { simple: true }));
-      refuseNewerFormat(path, format, options.migrations.length);
+      const version = userVersionOf(driver);
+      refuseNewerFormat(path, version, options.migrations.length);
       setModes(driver, path, options.synchronous);
       const database = new Database(path, driver);
-      database.#migrate(format, options.migrations);
+      database.#migrate(version % FORMATS_PER_LEVEL, options.migrations);
       return database;
     } catch (error) {
       if (driver !== undefined) closeDriver(driver, path);
@@ -274,6 +279,14 @@ export class Database {
     this.#driver.pragma(`application_id = ${kind}`);
   }
 
+  /** Makes programs that do not know this store level refuse the file. Runs in the transaction that stores the map. */
+  markStoreLevel(level: number): void {
+    if (level === 0) return;
+    const version = userVersionOf(this.#driver);
+    const marked = level * FORMATS_PER_LEVEL + (version % FORMATS_PER_LEVEL);
+    if (marked > version) this.#driver.pragma(`user_version = ${marked}`);
+  }
+
   /**
    * Like `maintain`, but flushes the database on another thread, which takes most of the time. Only for databases opened with
    * NORMAL.
@@ -326,7 +339,7 @@ export class Database {
         } catch (error) {
           throw schemaFailure(error, this.path);
         }
-        this.#driver.pragma(`user_version = ${index + 1}`);
+        this.#driver.pragma(`user_version = ${userVersionOf(this.#driver) + 1}`);
       }, 0);
     }
   }
@@ -357,12 +370,16 @@ function closeDriver(driver: Connection, path: string): void {
   driver.close();
 }
 
-/** @throws QdfsError DATA_DIR_UNUSABLE */
+function userVersionOf(driver: Connection): number {
+  return Number(driver.pragma("user_version", { simple: true }));
+}
+
+/** `format`: the file's `user_version`. `newest`: the newest format of its tables. @throws QdfsError DATA_DIR_UNUSABLE */
 export function refuseNewerFormat(path: string, format: number, newest: number): void {
-  if (format <= newest) return;
+  if (format % FORMATS_PER_LEVEL <= newest && Math.floor(format / FORMATS_PER_LEVEL) <= STORE_LEVEL) return;
   throw new QdfsError(
     "DATA_DIR_UNUSABLE",
-    `${path} has format ${format} of a newer qdfs; this version supports formats up to ${newest}`,
+    `${path} has format ${format} of a newer qdfs; this version supports formats up to ${newest}, and store levels up to ${STORE_LEVEL}`,
     {
       path,
       format,
@@ -399,7 +416,7 @@ export function inspectDatabase(path: string, thorough: boolean, key?: SealingKe
   let driver: Connection | undefined;
   try {
     driver = openConnection(path, { timeout: 0, readonly: true, fileMustExist: true }, key);
-    const format = Number(driver.pragma("user_version", { simple: true }));
+    const format = userVersionOf(driver);
     driver.prepare("SELECT count(*) FROM sqlite_schema").get();
     if (thorough) {
       const verdict = driver.pragma("quick_check(1)", { simple: true });

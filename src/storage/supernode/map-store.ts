@@ -7,6 +7,7 @@
  * A backup is the same file with `PRAGMA application_id` BACKUP_KIND. If such a file becomes a map.db, however it got there, the
  * SuperNode must open a new generation before it issues maps (P17). Saving the new state removes the mark.
  */
+import { storeLevelOf } from "../../cluster/store-level.ts";
 import type { BackupSource, MapStore } from "../../supernode-ports.ts";
 import { mapCodec } from "../../wire/codec.ts";
 import type { ClusterMap } from "../../wire/messages.ts";
@@ -95,6 +96,7 @@ export class SqliteMapStore implements MapStore, BackupSource {
     this.#database.transaction(
       () => {
         this.#replace.run(bytes, map.nextNode);
+        this.#database.markStoreLevel(storeLevelOf(map));
         if (this.#isBackup !== isBackup) this.#database.setKind(isBackup ? BACKUP_KIND : 0);
       },
       2 * this.#database.pageBytes + bytes.length,

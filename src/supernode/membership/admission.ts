@@ -5,12 +5,14 @@
  * 3. If it has moved, a map fences its old process (fencing.ts).
  * 4. A map records its address and its run.
  */
+
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName } from "../../base/ids.ts";
 import { levelOf } from "../../cluster/format-level.ts";
 import { isReplica, NO_ADDRESS } from "../../cluster/map.ts";
 import { isUntouched } from "../../cluster/snapshot.ts";
 import { standingOf } from "../../cluster/standing.ts";
+import { storeLevelOf } from "../../cluster/store-level.ts";
 import { NODE_WEIGHT_MAX } from "../../limits.ts";
 import type { JoinReply, JoinRequest } from "../../wire/membership-messages.ts";
 import { type ClusterMap, type Node, NodeState, Standing } from "../../wire/messages.ts";
@@ -113,12 +115,13 @@ export class Admission {
 /**
  * Whether the map can do without the new run until the DataNode has greeted the others itself (P33). That is safe at its old
  * address, where it may even start without a SuperNode. A DataNode that has moved needs its fence first (P35). An older program
- * must be in the map at once, or the format level could rise.
+ * must be in the map at once, or a level could rise.
  */
 function mayPutOff({ nodes }: ClusterMap, number: NodeNumber, request: JoinRequest): boolean {
   const member = nodes.find((node) => node.number === number);
   if (!request.tentative || !member?.run) return false;
-  return member.grpc === request.grpc && !member.entering && levelOf(request) >= levelOf(member);
+  const isOlder = levelOf(request) < levelOf(member) || storeLevelOf(request) < storeLevelOf(member);
+  return member.grpc === request.grpc && !member.entering && !isOlder;
 }
 
 /** The members, including this new or changed node. Any other member at the same address loses its address. */
@@ -128,10 +131,11 @@ function withNode({ nodes }: ClusterMap, node: Node): readonly Node[] {
   return [...placed, node].sort((a, b) => a.number - b.number);
 }
 
-function describe({ grpc, http, zone, diskId, weight, runs, format, hostId = "" }: JoinRequest): Omit<Node, "number" | "state"> {
+function describe(request: JoinRequest): Omit<Node, "number" | "state"> {
+  const { grpc, http, zone, diskId, weight, runs, format, storeLevel, hostId = "" } = request;
   const latest = runs.at(-1);
   const run = latest ? { id: latest.id, from: latest.from } : null;
-  return { grpc, http, zone, diskId, hostId, format, weight: Math.min(Math.max(1, weight), NODE_WEIGHT_MAX), run };
+  return { grpc, http, zone, diskId, hostId, format, storeLevel, weight: Math.min(Math.max(1, weight), NODE_WEIGHT_MAX), run };
 }
 
 function twin(member: Node, request: JoinRequest): QdfsError {

@@ -2,6 +2,7 @@
  * Uses the map to identify a node that asks to join. Pure. A number belongs to one disk for ever, and a wiped disk joins as a new
  * node. A node that has a member's number but another disk, or that belongs to another cluster, is refused (I2).
  */
+
 import { QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName } from "../../base/ids.ts";
 import { isAddress, isZone } from "../../base/units.ts";
@@ -9,6 +10,7 @@ import { levelOf, tooOldWords } from "../../cluster/format-level.ts";
 import { areRuns, isId } from "../../cluster/lineage.ts";
 import { isUntouched, refuseLaterSnapshot } from "../../cluster/snapshot.ts";
 import { standingOf } from "../../cluster/standing.ts";
+import { refuseOlderServer, storeLevelOf } from "../../cluster/store-level.ts";
 import { NODE_NUMBERS_LOST_MAX, ZONE_CHARS_MAX } from "../../limits.ts";
 import type { JoinRequest } from "../../wire/membership-messages.ts";
 import { type ClusterMap, type Node, Standing } from "../../wire/messages.ts";
@@ -50,6 +52,7 @@ function checkJoin({ diskId, grpc, http, zone, hostId = "", runs }: JoinRequest)
 function refuseOld(map: ClusterMap, request: JoinRequest): void {
   const known = levelOf(request);
   if (known < levelOf(map)) throw new QdfsError("NOT_ALLOWED", tooOldWords(map, request.version, known));
+  refuseOlderServer(map, `qdfs ${request.version}`, storeLevelOf(request));
 }
 
 /**

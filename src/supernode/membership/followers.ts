@@ -1,6 +1,8 @@
 /** The DataNodes that have promised to follow a SuperNode (P17, P36). */
+
 import { QdfsError } from "../../base/errors.ts";
 import { nodeName } from "../../base/ids.ts";
+import { STORE_LEVEL } from "../../cluster/store-level.ts";
 import type { ControlConnection } from "../../ports.ts";
 import type { FollowReply, FollowRequest } from "../../wire/membership-messages.ts";
 import type { Node } from "../../wire/messages.ts";
@@ -26,7 +28,7 @@ export class Followers {
  * @throws QdfsError like MemberApi.follow; ACCESS_DENIED: it answers for another DataNode
  */
 export async function askToFollow(dataNode: ControlConnection, request: FollowRequest): Promise<FollowReply> {
-  const reply = await dataNode.follow(request);
+  const reply = await dataNode.follow({ ...request, storeLevel: STORE_LEVEL });
   const { server } = dataNode;
   if (server === undefined || server === nodeName(reply.number)) return reply;
   throw new QdfsError("ACCESS_DENIED", `${server} answers for ${nodeName(reply.number)}`);

@@ -4,6 +4,7 @@
  *
  * A DataNode is its disk: a number belongs to one disk identity for ever, and a wiped disk joins as a new node (I2).
  */
+
 import { QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName } from "../../base/ids.ts";
 import { formatDuration } from "../../base/units.ts";
@@ -14,6 +15,7 @@ import { isNewerMap, NO_ADDRESS } from "../../cluster/map.ts";
 import { formatQuorum } from "../../cluster/quorum-spec.ts";
 import { standingOf } from "../../cluster/standing.ts";
 import { STATE_NAMES } from "../../cluster/state-names.ts";
+import { canRaiseStoreLevel, refuseOlderServer, storeLevelOf, withStoreLevel } from "../../cluster/store-level.ts";
 import { HEARTBEAT_MS } from "../../limits.ts";
 import type { Cancel, Runtime } from "../../ports.ts";
 import type { HeartbeatReply, HeartbeatRequest } from "../../wire/membership-messages.ts";
@@ -74,7 +76,7 @@ export class Membership {
     const isSameRun = node.run != null && known?.run?.id === node.run.id && !known.entering;
     const nowMs = this.#runtime.clock.monotonicMs();
     const watch = this.#watch(node);
-    watch.joined(nowMs, isSameRun, node.format);
+    watch.joined(nowMs, isSameRun, node);
     watch.look(nowMs);
     return this.#seen(node);
   }
@@ -160,13 +162,20 @@ export class Membership {
         this.refused(node, why, `a copy of the data directory of ${nodeName(number)} is refused`);
       throw new QdfsError("NOT_ALLOWED", `${nodeName(number)} was started again since it joined`);
     }
+    refuseOlderServer(map, nodeName(number), storeLevelOf(request));
     // The member itself is alive. So the process that waits or was refused is a copy.
     this.#waiting.delete(number);
     this.#refusals.delete(number);
     this.#watch(node).heard(this.#runtime.clock.monotonicMs(), request);
     await this.#look([node]);
+    if (canRaiseStoreLevel(this.#maps.map, request.mapStoreLevel ?? 0)) await this.#regain(request.mapStoreLevel ?? 0);
     const held = { ...map, generation: request.mapGeneration, version: request.mapVersion };
     return { map: isNewerMap(this.#maps.map, held) ? this.#maps.map : null, loads: this.loads() };
+  }
+
+  /** A recovery or a snapshot has lost the map that raised the level. A DataNode that has this map takes no lower one (P45). */
+  async #regain(level: number): Promise<void> {
+    await this.#maps.change((map) => ({ map: canRaiseStoreLevel(map, level) ? withStoreLevel(map, level) : map }));
   }
 
   #watch(node: Node): LivenessWatch {
@@ -183,7 +192,8 @@ export class Membership {
     const nowMs = this.#runtime.clock.monotonicMs();
     for (const node of nodes) this.#watch(node).look(nowMs);
     const isShown = (node: Node): boolean => {
-      const { state, standing, held, full, format } = this.#seen(node);
+      const { state, standing, held, full, format, storeLevel } = this.#seen(node);
+      if (storeLevelOf(node) !== storeLevelOf({ storeLevel })) return false;
       if (levelOf(node) !== levelOf({ format }) || isFull(node) !== full) return false;
       return node.state === state && standingOf(node) === standing && isHeld(node) === held;
     };
@@ -196,8 +206,9 @@ export class Membership {
    * is a member again when it is up.
    */
   #seen(node: Node): Node {
-    const { state, isHeld: held, isFull: full, format } = this.#watch(node);
-    return { ...node, state, held, full, format, standing: state === NodeState.UP ? standingOfReturned(node) : standingOf(node) };
+    const { state, isHeld: held, isFull: full, format, storeLevel } = this.#watch(node);
+    const standing = state === NodeState.UP ? standingOfReturned(node) : standingOf(node);
+    return { ...node, state, held, full, format, storeLevel, standing };
   }
 
   /** This process was stalled, and has not checked yet whether another SuperNode has replaced it (P36). */
@@ -257,6 +268,10 @@ export class Membership {
     }
     if (before.partitions.length < after.partitions.length) log.info("partitions assigned", { mapVersion });
     if (levelOf(before) !== levelOf(after)) log.info(`formats of level ${levelOf(after)} are used from now on`, { mapVersion });
+    if (storeLevelOf(before) !== storeLevelOf(after))
+      events.record("store-level", 0, `store level ${storeLevelOf(after)} is in force: older servers are refused`, {
+        mapVersion,
+      });
     const quorum = formatQuorum(after.policy);
     if (quorum !== formatQuorum(before.policy))
       events.record("quorum-changing", 0, `changing the quorum to ${quorum}`, { mapVersion });

@@ -27,9 +27,10 @@ export class LivenessWatch {
   #isHeld: boolean;
   #isFull: boolean;
   #format: number | undefined;
+  #storeLevel: number | undefined;
 
   /** Starts with what the map says, and as if the node had been heard now. All times here are monotonic. */
-  constructor(nowMs: number, { state, held = false, full = false, format }: Node) {
+  constructor(nowMs: number, { state, held = false, full = false, format, storeLevel }: Node) {
     this.#detector = new PhiDetector(nowMs);
     this.#damping = new FlapDamping(nowMs, state !== NodeState.UP);
     this.#gone = state === NodeState.DOWN;
@@ -38,6 +39,7 @@ export class LivenessWatch {
     this.#isHeld = held;
     this.#isFull = full;
     this.#format = format;
+    this.#storeLevel = storeLevel;
   }
 
   /** The state at the last call of `look`. */
@@ -60,6 +62,11 @@ export class LivenessWatch {
     return this.#format;
   }
 
+  /** The highest store level that it knows, as last reported. */
+  get storeLevel(): number | undefined {
+    return this.#storeLevel;
+  }
+
   get heartbeat(): HeartbeatRequest | undefined {
     return this.#heartbeat;
   }
@@ -67,8 +74,9 @@ export class LivenessWatch {
   /**
    * The node joins. `again`: the same process joins once more. Otherwise its previous process vanished, which counts as a flap.
    */
-  joined(nowMs: number, again: boolean, format: number | undefined): void {
+  joined(nowMs: number, again: boolean, { format, storeLevel }: Node): void {
     this.#format = format;
+    this.#storeLevel = storeLevel;
     if (!again && this.#heardSinceJoin && !this.#gone) this.#damping.vanished(nowMs);
     if (!again) this.#heardSinceJoin = false;
     this.#present(nowMs);
@@ -77,6 +85,7 @@ export class LivenessWatch {
   heard(nowMs: number, heartbeat: HeartbeatRequest): void {
     this.#heartbeat = heartbeat;
     this.#format = heartbeat.format;
+    this.#storeLevel = heartbeat.storeLevel;
     this.#isFull = heartbeat.freeBytes < FREE_BYTES_MIN;
     this.#heardSinceJoin = true;
     this.#present(nowMs);

@@ -12,6 +12,7 @@
  * recoveries run at once, each replica follows only one of them per generation, and the one that is refused tries a
  * higher generation.
  */
+
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName } from "../../base/ids.ts";
 import { sleep } from "../../base/sleep.ts";
@@ -19,6 +20,7 @@ import { andList } from "../../base/words.ts";
 import { followNeed, GENERATION_MAX, openGeneration } from "../../cluster/generation.ts";
 import { isNewerMap } from "../../cluster/map.ts";
 import { distinctSets } from "../../cluster/replica-sets.ts";
+import { refuseOlderServer, STORE_LEVEL } from "../../cluster/store-level.ts";
 import { GENERATION_LEAP_MAX, RECOVERY_ANSWER_MS, RECOVERY_RETRY_MS } from "../../limits.ts";
 import type { Cancel, ControlConnection, ControlDialer, Runtime } from "../../ports.ts";
 import type { FollowReply } from "../../wire/membership-messages.ts";
@@ -103,6 +105,7 @@ class Recovery {
     for (;;) {
       await this.#findMaps();
       const newest = this.#newest;
+      if (newest !== undefined) refuseOlderServer(newest, "this SuperNode", STORE_LEVEL);
       // A DataNode that follows us takes no more maps from the previous SuperNode. So ask only if this can lead to a new map.
       if (newest !== undefined && newest.partitions.length > 0) {
         await requireEnded(newest, address, runtime, control); // somebody may only want to try a backup

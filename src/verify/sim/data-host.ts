@@ -1,4 +1,5 @@
 /** Starts a simulated DataNode on its disk, in the same steps as datanode/serve.ts, but without sockets. */
+import { STORE_LEVEL } from "../../cluster/store-level.ts";
 import { DataNode } from "../../datanode/datanode.ts";
 import { generationOf, lifeOf } from "../../datanode/membership/adopted-map.ts";
 import { admit } from "../../datanode/membership/joining.ts";
@@ -53,6 +54,7 @@ export async function dataNodeOn(boot: DataNodeBoot): Promise<DataNode> {
     capacityBytes: CAPACITY_BYTES,
     version,
     format: boot.format,
+    storeLevel: STORE_LEVEL,
     mapGeneration: generationOf(store.facts.map, store.facts.followed),
     mapVersion: store.facts.map?.version ?? 0,
     life: lifeOf(store.facts.map, store.facts.followed),

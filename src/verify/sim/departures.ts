@@ -1,8 +1,10 @@
 /** DataNodes that leave during a run: they are drained, removed, declared dead, or down for so long that they are replaced. */
+
 import { codeOf } from "../../base/errors.ts";
 import { nodeName } from "../../base/ids.ts";
 import { FORMAT_LEVEL } from "../../cluster/format-level.ts";
 import { placeable, standingOf } from "../../cluster/standing.ts";
+import { STORE_LEVEL } from "../../cluster/store-level.ts";
 import { LeaveStep } from "../../wire/leave-messages.ts";
 import { Standing } from "../../wire/messages.ts";
 import type { DataHost, SimCluster } from "./cluster.ts";
@@ -142,6 +144,7 @@ export class Departures {
       alarms: [],
       version: "",
       format: FORMAT_LEVEL,
+      storeLevel: STORE_LEVEL,
       peers: [],
       leaving: true,
       run: facts.runs.at(-1)?.id ?? "",

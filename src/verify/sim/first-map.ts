@@ -1,7 +1,9 @@
 /** The initial state of a simulated cluster. */
+
 import { nodeName } from "../../base/ids.ts";
 import { FORMAT_LEVEL } from "../../cluster/format-level.ts";
 import { firstAssignment } from "../../cluster/placement.ts";
+import { STORE_LEVEL } from "../../cluster/store-level.ts";
 import { type ClusterMap, type Node, NodeState } from "../../wire/messages.ts";
 
 export interface ClusterShape {
@@ -48,6 +50,7 @@ export function firstMap(shape: ClusterShape, supernode: string): ClusterMap {
     state: NodeState.UP,
     diskId: firstDiskId(i + 1),
     format,
+    storeLevel: STORE_LEVEL,
   }));
   return {
     clusterId: "simulated",

@@ -57,6 +57,7 @@ export function watchedSuperNode(
     removeAccount: (request) => superNode.removeAccount(request),
     signingKeys: (request) => superNode.signingKeys(request),
     setSecurity: (request) => superNode.setSecurity(request),
+    raiseStoreLevel: (request) => superNode.raiseStoreLevel(request),
     metrics: () => superNode.metrics(),
     requireInPlace: () => superNode.requireInPlace(),
   };

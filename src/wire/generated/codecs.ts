@@ -205,7 +205,7 @@ function writeBatch(w: DirectWriter, m: Message): void {
   if (m.signedCommits != null) w.uint32(74).string(m.signedCommits);
 }
 function readHello(r: StrictReader, outer: number): Message {
-  const m: Message = { clusterId: "", node: 0, version: "", runs: [], diskId: "" };
+  const m: Message = { clusterId: "", node: 0, version: "", runs: [], diskId: "", storeLevel: 0 };
   while (r.pos < r.len) {
     const tag = r.uint32();
     switch (tag) {
@@ -214,6 +214,7 @@ function readHello(r: StrictReader, outer: number): Message {
       case 26: m.version = r.string(); break;
       case 34: m.runs.push(readRun(r, r.enter())); break;
       case 42: m.diskId = r.string(); break;
+      case 48: m.storeLevel = r.uint32(); break;
       default: r.skip(tag);
     }
   }
@@ -226,6 +227,7 @@ function writeHello(w: DirectWriter, m: Message): void {
   if (m.version != null) w.uint32(26).string(m.version);
   if (m.runs != null) for (const value of m.runs) { w.uint32(34).fork(); writeRun(w, value); w.ldelim(); }
   if (m.diskId != null) w.uint32(42).string(m.diskId);
+  if (m.storeLevel != null) w.uint32(48).uint32(m.storeLevel);
 }
 function readRun(r: StrictReader, outer: number): Message {
   const m: Message = { id: "", from: 0, moved: false };
@@ -1450,7 +1452,7 @@ function readRemembered(r: StrictReader, outer: number): Message {
 }
 function writeRemembered(_w: DirectWriter, _m: Message): void {}
 function readNode(r: StrictReader, outer: number): Message {
-  const m: Message = { number: 0, grpc: "", http: "", zone: "", weight: 0, state: 0, diskId: "", standing: 0, run: null, entering: 0, held: false, full: false, format: 0, hostId: "" };
+  const m: Message = { number: 0, grpc: "", http: "", zone: "", weight: 0, state: 0, diskId: "", standing: 0, run: null, entering: 0, held: false, full: false, format: 0, storeLevel: 0, hostId: "" };
   while (r.pos < r.len) {
     const tag = r.uint32();
     switch (tag) {
@@ -1467,6 +1469,7 @@ function readNode(r: StrictReader, outer: number): Message {
       case 160: m.held = r.bool(); break;
       case 176: m.full = r.bool(); break;
       case 88: m.format = r.uint32(); break;
+      case 96: m.storeLevel = r.uint32(); break;
       case 170: m.hostId = r.string(); break;
       default: r.skip(tag);
     }
@@ -1486,6 +1489,7 @@ function writeNode(w: DirectWriter, m: Message): void {
   if (m.run != null) { w.uint32(74).fork(); writeRun(w, m.run); w.ldelim(); }
   if (m.entering != null) w.uint32(80).uint64(m.entering);
   if (m.format != null) w.uint32(88).uint32(m.format);
+  if (m.storeLevel != null) w.uint32(96).uint32(m.storeLevel);
   if (m.held != null) w.uint32(160).bool(m.held);
   if (m.hostId != null) w.uint32(170).string(m.hostId);
   if (m.full != null) w.uint32(176).bool(m.full);
@@ -1583,7 +1587,7 @@ function writeConfiguration(w: DirectWriter, m: Message): void {
   if (m.recovered != null) w.uint32(24).bool(m.recovered);
 }
 function readClusterMap(r: StrictReader, outer: number): Message {
-  const m: Message = { clusterId: "", generation: 0, version: 0, policy: null, nodes: [], partitions: [], supernodes: [], waitingFor: "", nextNode: 0, gone: [], lives: [], restored: 0, format: 0, security: null, restoredBy: "", signature: null, accounts: [] };
+  const m: Message = { clusterId: "", generation: 0, version: 0, policy: null, nodes: [], partitions: [], supernodes: [], waitingFor: "", nextNode: 0, gone: [], lives: [], restored: 0, format: 0, security: null, restoredBy: "", storeLevel: 0, signature: null, accounts: [] };
   while (r.pos < r.len) {
     const tag = r.uint32();
     switch (tag) {
@@ -1602,6 +1606,7 @@ function readClusterMap(r: StrictReader, outer: number): Message {
       case 104: m.format = r.uint32(); break;
       case 114: m.security = readSecurity(r, r.enter()); break;
       case 122: m.restoredBy = r.string(); break;
+      case 152: m.storeLevel = r.uint32(); break;
       case 8002: m.signature = readMapSignature(r, r.enter()); break;
       case 8010: m.accounts.push(readAccount(r, r.enter())); break;
       default: r.skip(tag);
@@ -1627,6 +1632,7 @@ function writeClusterMap(w: DirectWriter, m: Message): void {
   if (m.format != null) w.uint32(104).uint32(m.format);
   if (m.security != null) { w.uint32(114).fork(); writeSecurity(w, m.security); w.ldelim(); }
   if (m.restoredBy != null) w.uint32(122).string(m.restoredBy);
+  if (m.storeLevel != null) w.uint32(152).uint32(m.storeLevel);
   if (m.signature != null) { w.uint32(8002).fork(); writeMapSignature(w, m.signature); w.ldelim(); }
   if (m.accounts != null) for (const value of m.accounts) { w.uint32(8010).fork(); writeAccount(w, value); w.ldelim(); }
 }
@@ -1697,6 +1703,33 @@ function readSetSecurityReply(r: StrictReader, outer: number): Message {
   return m;
 }
 function writeSetSecurityReply(_w: DirectWriter, _m: Message): void {}
+function readRaiseStoreLevelRequest(r: StrictReader, outer: number): Message {
+  const m: Message = { level: 0 };
+  while (r.pos < r.len) {
+    const tag = r.uint32();
+    switch (tag) {
+      case 8: m.level = r.uint32(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeRaiseStoreLevelRequest(w: DirectWriter, m: Message): void {
+  if (m.level != null) w.uint32(8).uint32(m.level);
+}
+function readRaiseStoreLevelReply(r: StrictReader, outer: number): Message {
+  const m: Message = {  };
+  while (r.pos < r.len) {
+    const tag = r.uint32();
+    switch (tag) {
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeRaiseStoreLevelReply(_w: DirectWriter, _m: Message): void {}
 function readAccount(r: StrictReader, outer: number): Message {
   const m: Message = { name: "", key: NO_BYTES, role: "", prefixes: [], untilMs: 0, madeAtMs: 0, s3: null, former: false };
   while (r.pos < r.len) {
@@ -2013,7 +2046,7 @@ function writeGrant(w: DirectWriter, m: Message): void {
   if (m.prefixes != null) for (const value of m.prefixes) w.uint32(26).string(value);
 }
 function readFollowRequest(r: StrictReader, outer: number): Message {
-  const m: Message = { clusterId: "", generation: 0, life: "", supernode: "", lives: [], dryRun: false };
+  const m: Message = { clusterId: "", generation: 0, life: "", supernode: "", lives: [], dryRun: false, storeLevel: 0 };
   while (r.pos < r.len) {
     const tag = r.uint32();
     switch (tag) {
@@ -2023,6 +2056,7 @@ function readFollowRequest(r: StrictReader, outer: number): Message {
       case 34: m.supernode = r.string(); break;
       case 42: m.lives.push(readRun(r, r.enter())); break;
       case 48: m.dryRun = r.bool(); break;
+      case 56: m.storeLevel = r.uint32(); break;
       default: r.skip(tag);
     }
   }
@@ -2036,6 +2070,7 @@ function writeFollowRequest(w: DirectWriter, m: Message): void {
   if (m.supernode != null) w.uint32(34).string(m.supernode);
   if (m.lives != null) for (const value of m.lives) { w.uint32(42).fork(); writeRun(w, value); w.ldelim(); }
   if (m.dryRun != null) w.uint32(48).bool(m.dryRun);
+  if (m.storeLevel != null) w.uint32(56).uint32(m.storeLevel);
 }
 function readFollowReply(r: StrictReader, outer: number): Message {
   const m: Message = { map: null, number: 0, diskId: "" };
@@ -2058,7 +2093,7 @@ function writeFollowReply(w: DirectWriter, m: Message): void {
   if (m.diskId != null) w.uint32(26).string(m.diskId);
 }
 function readJoinRequest(r: StrictReader, outer: number): Message {
-  const m: Message = { clusterId: "", number: 0, diskId: "", grpc: "", http: "", zone: "", weight: 0, capacityBytes: 0, version: "", mapGeneration: 0, mapVersion: 0, replicas: [], runs: [], alone: false, writtenAtMs: 0, life: "", entered: 0, hostId: "", format: 0, tentative: false };
+  const m: Message = { clusterId: "", number: 0, diskId: "", grpc: "", http: "", zone: "", weight: 0, capacityBytes: 0, version: "", mapGeneration: 0, mapVersion: 0, replicas: [], runs: [], alone: false, writtenAtMs: 0, life: "", entered: 0, hostId: "", format: 0, tentative: false, storeLevel: 0 };
   while (r.pos < r.len) {
     const tag = r.uint32();
     switch (tag) {
@@ -2082,6 +2117,7 @@ function readJoinRequest(r: StrictReader, outer: number): Message {
       case 98: m.hostId = r.string(); break;
       case 152: m.format = r.uint32(); break;
       case 160: m.tentative = r.bool(); break;
+      case 176: m.storeLevel = r.uint32(); break;
       default: r.skip(tag);
     }
   }
@@ -2109,6 +2145,7 @@ function writeJoinRequest(w: DirectWriter, m: Message): void {
   if (m.format != null) w.uint32(152).uint32(m.format);
   if (m.tentative != null) w.uint32(160).bool(m.tentative);
   if (m.replicas != null) for (const value of m.replicas) { w.uint32(170).fork(); writeReplicaSet(w, value); w.ldelim(); }
+  if (m.storeLevel != null) w.uint32(176).uint32(m.storeLevel);
 }
 function readJoinReply(r: StrictReader, outer: number): Message {
   const m: Message = { number: 0, map: null };
@@ -2129,7 +2166,7 @@ function writeJoinReply(w: DirectWriter, m: Message): void {
   { w.uint32(18).fork(); ClusterMap.write(w, m.map); w.ldelim(); }
 }
 function readHeartbeatRequest(r: StrictReader, outer: number): Message {
-  const m: Message = { clusterId: "", load: null, mapVersion: 0, mapGeneration: 0, usedBytes: 0, capacityBytes: 0, freeBytes: 0, leaving: false, catchingUp: 0, reads: 0, writes: 0, peers: [], badCopiesFound: 0, badCopiesRepaired: 0, alarms: [], version: "", run: "", commits: 0, life: "", format: 0, audit: null, strangers: [], garbage: null, callers: [], readTimes: [], writeTimes: [] };
+  const m: Message = { clusterId: "", load: null, mapVersion: 0, mapGeneration: 0, usedBytes: 0, capacityBytes: 0, freeBytes: 0, leaving: false, catchingUp: 0, reads: 0, writes: 0, peers: [], badCopiesFound: 0, badCopiesRepaired: 0, alarms: [], version: "", run: "", commits: 0, life: "", format: 0, storeLevel: 0, mapStoreLevel: 0, audit: null, strangers: [], garbage: null, callers: [], readTimes: [], writeTimes: [] };
   while (r.pos < r.len) {
     const tag = r.uint32();
     switch (tag) {
@@ -2153,6 +2190,8 @@ function readHeartbeatRequest(r: StrictReader, outer: number): Message {
       case 200: m.commits = r.uint64(); break;
       case 210: m.life = r.string(); break;
       case 216: m.format = r.uint32(); break;
+      case 400: m.storeLevel = r.uint32(); break;
+      case 408: m.mapStoreLevel = r.uint32(); break;
       case 226: m.audit = readSeal(r, r.enter()); break;
       case 234: m.strangers.push(r.string()); break;
       case 242: m.garbage = readGarbage(r, r.enter()); break;
@@ -2193,6 +2232,8 @@ function writeHeartbeatRequest(w: DirectWriter, m: Message): void {
   if (m.callers != null) for (const value of m.callers) w.uint32(250).string(value);
   if (m.readTimes?.length > 0) { w.uint32(322).fork(); for (const value of m.readTimes) w.uint64(value); w.ldelim(); }
   if (m.writeTimes?.length > 0) { w.uint32(330).fork(); for (const value of m.writeTimes) w.uint64(value); w.ldelim(); }
+  if (m.storeLevel != null) w.uint32(400).uint32(m.storeLevel);
+  if (m.mapStoreLevel != null) w.uint32(408).uint32(m.mapStoreLevel);
 }
 function readSeal(r: StrictReader, outer: number): Message {
   const m: Message = { batch: 0, hash: "" };
@@ -3352,6 +3393,8 @@ export const MESSAGES = {
   MapSignature: { read: readMapSignature, write: writeMapSignature },
   SetSecurityRequest: { read: readSetSecurityRequest, write: writeSetSecurityRequest },
   SetSecurityReply: { read: readSetSecurityReply, write: writeSetSecurityReply },
+  RaiseStoreLevelRequest: { read: readRaiseStoreLevelRequest, write: writeRaiseStoreLevelRequest },
+  RaiseStoreLevelReply: { read: readRaiseStoreLevelReply, write: writeRaiseStoreLevelReply },
   Account: { read: readAccount, write: writeAccount },
   S3Key: { read: readS3Key, write: writeS3Key },
   AddAccountRequest: { read: readAddAccountRequest, write: writeAddAccountRequest },

@@ -400,6 +400,48 @@ export const PART_BUGS: readonly PartBug[] = [
     test: "test/datanode/versions.test.ts",
   },
   {
+    name: "store-level-falls",
+    wrong: "a DataNode adopts a map with a lower store level (P45)",
+    edits: [
+      {
+        file: "src/datanode/membership/adopted-map.ts",
+        find: "if (storeLevelOf(map) < storeLevelOf(this.#map)) return;",
+        replace: "",
+      },
+    ],
+    test: "test/datanode/store-level.test.ts",
+  },
+  {
+    name: "older-supernode-followed",
+    wrong: "a DataNode follows a SuperNode that does not know the store level (P45)",
+    edits: [
+      {
+        file: "src/datanode/membership/adopted-map.ts",
+        find: 'refuseOlderServer(this.#map, "this SuperNode", storeLevel);',
+        replace: "",
+      },
+    ],
+    test: "test/datanode/store-level.test.ts",
+  },
+  {
+    name: "older-coordinator-heard",
+    wrong: "a replica takes proposals of a DataNode that does not know the store level (P45)",
+    edits: [{ file: "src/datanode/dispatcher.ts", find: "?? olderCallerError(request, caller, map)", replace: "" }],
+    test: "test/datanode/store-level.test.ts",
+  },
+  {
+    name: "store-level-without-a-fence",
+    wrong: "a coordinator that missed the map with a new store level changes files (P45)",
+    edits: [
+      {
+        file: "src/cluster/store-level.ts",
+        find: "storeLevel: level, partitions: map.partitions.map(renumbered)",
+        replace: "storeLevel: level",
+      },
+    ],
+    test: "test/datanode/store-level.test.ts",
+  },
+  {
     name: "combined-bytes-not-settled",
     wrong: "whoever settles a head sends the bytes of its current version only (P38); in runs, repair brings the others soon",
     edits: [
