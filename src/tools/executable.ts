@@ -52,7 +52,8 @@ export async function compile(outfile: string, flags: readonly string[]): Promis
     const command = [
       ...[process.execPath, "build", "--compile", ...flags, "--no-compile-autoload-dotenv", "--no-compile-autoload-bunfig"],
       `--define=QDFS_COMMIT=${JSON.stringify(currentCommit())}`,
-      ...ENTRY_POINTS,
+      // The root decides the path of the worker in the executable (s3/hash-thread.ts).
+      ...["--root=src", ...ENTRY_POINTS],
       ...["--loader=.gz:file", ...(await writePage(page))],
       ...["--outfile", outfile],
     ];

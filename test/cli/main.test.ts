@@ -1,12 +1,13 @@
 /** Output and exit codes of the executable, without a cluster. */
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
-import { mkdirSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { ERRORS, Exit } from "../../src/base/errors.ts";
 import { VERSION } from "../../src/base/version.ts";
 import { TOPICS } from "../../src/cli/entry/topics.ts";
 import { VERBS } from "../../src/cli/entry/verbs.ts";
+import { ROOT } from "../../src/tools/repository.ts";
 import { BINARY } from "../e2e/harness.ts";
 import { temporaryDirs } from "../temporary-dirs.ts";
 import { type Run, runCli } from "./run-cli.ts";
@@ -24,8 +25,10 @@ function expectRefusal(run: Run, exit: number, code: string): void {
 }
 
 describe("help", () => {
-  test.each(["--version", "version", "-v"])("%s prints the version", async (word) => {
-    expect(await runCli([word])).toEqual({ exit: 0, stdout: `${VERSION}\n`, stderr: "" });
+  test.each(["--version", "version", "-v"])("%s prints the version as its first word, and the commit", async (word) => {
+    const { exit, stdout, stderr } = await runCli([word]);
+    expect({ exit, stderr, first: stdout.split(/\s/)[0] }).toEqual({ exit: 0, stderr: "", first: VERSION });
+    if (existsSync(join(ROOT, ".git"))) expect(stdout).toMatch(/^\S+ \(commit [0-9a-f]{8}(-modified)?\)\n$/);
   });
 
   test("--help names every command, and so does qdfs alone", async () => {

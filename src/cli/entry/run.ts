@@ -2,7 +2,7 @@
 
 import { Cli } from "clipanion";
 import { assert, Exit } from "../../base/errors.ts";
-import { VERSION } from "../../base/version.ts";
+import { formatVersion } from "../../base/version.ts";
 import { QdfsCommand } from "../base-command.ts";
 import { SERVERS } from "../config/settings.ts";
 import { type FailureFormat, failureFormat, reportFailure } from "../output/failure.ts";
@@ -49,7 +49,7 @@ export async function runCommandLine(argv: readonly string[]): Promise<Exit> {
 
 async function dispatch(argv: readonly string[], flags: readonly string[]): Promise<Exit> {
   const [name, ...rest] = argv;
-  if (name !== undefined && ASK_VERSION.has(name)) return print(VERSION);
+  if (name !== undefined && ASK_VERSION.has(name)) return print(formatVersion());
   if (name === undefined || name === "--help" || name === "-h" || (name === "help" && rest.length === 0))
     return print(overview());
   const verb = findVerb(name);
