@@ -1,0 +1,20 @@
+name: test
+on:
+  push:
+    branches: [main]
+  pull_request:
+permissions:
+  contents: read
+jobs:
+  test:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # the tests of upgrades build earlier releases
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 20
+      # As root, because tests install the programs that they lack, and mount small disks.
+      - run: sudo env "PATH=$PATH" .ci/run

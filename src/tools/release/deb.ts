@@ -1,0 +1,63 @@
+/** The Debian package, from the files in deploy/debian. */
+import { chmodSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { VERSION } from "../../base/version.ts";
+import { LICENSES_FILE } from "../licenses.ts";
+import { DIST, ROOT } from "../repository.ts";
+import { run } from "./run.ts";
+
+const CONFIGURATION = "etc/qdfs/qdfs.toml";
+/** The maintainer scripts name them, too. */
+const UNITS = [
+  { name: "qdfs", command: "up", description: "on one machine" },
+  { name: "qdfs-supernode", command: "supernode", description: "SuperNode" },
+  { name: "qdfs-datanode", command: "datanode", description: "DataNodes" },
+  { name: "qdfs-s3", command: "s3", description: "S3 gateway" },
+];
+
+const read = (file: string): string => readFileSync(join(ROOT, file), "utf8");
+
+/** A file of deploy/debian, with its @NAME@ filled in. */
+function fill(template: string, values: Readonly<Record<string, string>>): string {
+  return read(`deploy/debian/${template}`).replaceAll(/@([A-Z]+)@/g, (all, name: string) => values[name] ?? all);
+}
+
+function completion(shell: string): string {
+  return run([process.execPath, "src/main.ts", "completion", shell], ROOT);
+}
+
+export function buildDeb(executable: string, architecture: string, outfile: string, scratch: string): void {
+  const tree = mkdtempSync(join(scratch, "deb-"));
+  chmodSync(tree, 0o755);
+  const sums: string[] = [];
+  let sizeKiB = 0;
+  const write = (path: string, content: string | Buffer, mode = 0o644): void => {
+    mkdirSync(dirname(join(tree, path)), { recursive: true });
+    writeFileSync(join(tree, path), content, { mode });
+  };
+  const install = (path: string, content: string | Buffer, mode?: number): void => {
+    write(path, content, mode);
+    sums.push(`${Bun.CryptoHasher.hash("md5", content, "hex")}  ${path}\n`);
+    sizeKiB += Math.ceil(Buffer.byteLength(content) / 1024);
+  };
+
+  install("usr/bin/qdfs", readFileSync(executable), 0o755);
+  for (const { name, command, description } of UNITS)
+    install(`usr/lib/systemd/system/${name}.service`, fill("qdfs.service.in", { COMMAND: command, DESCRIPTION: description }));
+  install("usr/share/bash-completion/completions/qdfs", completion("bash"));
+  // zsh runs this file in place of the function that it defines, so it has to call it.
+  install("usr/share/zsh/vendor-completions/_qdfs", `${completion("zsh")}_qdfs "$@"\n`);
+  install("usr/share/fish/vendor_completions.d/qdfs.fish", completion("fish"));
+  install("usr/share/doc/qdfs/copyright", read("LICENSE"));
+  install(`usr/share/doc/qdfs/${LICENSES_FILE}`, readFileSync(join(DIST, LICENSES_FILE)));
+  for (const page of new Bun.Glob("*.md").scanSync(join(ROOT, "docs")))
+    install(`usr/share/doc/qdfs/${page}`, read(`docs/${page}`));
+  write(CONFIGURATION, read("deploy/debian/qdfs.toml"));
+
+  write("DEBIAN/control", fill("control", { VERSION, ARCHITECTURE: architecture, SIZE: String(sizeKiB) }));
+  write("DEBIAN/conffiles", `/${CONFIGURATION}\n`);
+  write("DEBIAN/md5sums", sums.join(""));
+  for (const script of ["postinst", "prerm", "postrm"]) write(`DEBIAN/${script}`, read(`deploy/debian/${script}`), 0o755);
+  // Every dpkg that comes with a glibc new enough for qdfs reads zstd.
+  run(["dpkg-deb", "--root-owner-group", "-Zzstd", "-z9", "--build", tree, outfile]);
+}
