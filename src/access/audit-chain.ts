@@ -75,10 +75,12 @@ export function removedLine(time: string, removed: number): string {
 export class Anchors {
   readonly #hashes = new Map<string, Map<number, string>>();
 
-  /** Lines other than anchors are ignored. */
-  take(line: string): void {
-    const [, , server, batch, hash] = ANCHOR.exec(line) ?? [];
-    if (server !== undefined && hash !== undefined) this.add(server, { batch: Number(batch), hash });
+  /** Lines other than anchors are ignored. Returns whether this is one. */
+  take(line: string): boolean {
+    const [, , server, batch, hash] = ANCHOR.exec(line.replace(/\s/g, "")) ?? [];
+    if (server === undefined || hash === undefined) return false;
+    this.add(server, { batch: Number(batch), hash });
+    return true;
   }
 
   /** Whoever rewrites a log makes new seals with old numbers. So the first one with a number is the true one. */

@@ -74,7 +74,8 @@ const NOBODYS = new Set([LOCK, PLACE, TEMPORARY_IDENTITY, "lost+found"]);
  */
 export function openDataDir(path: string, role: Role, random: Random, keyFiles?: KeyFiles): DataDir {
   try {
-    if (keyFiles !== undefined) readKeyFile(keyFiles.current); // before anything is created
+    // The key file is checked before anything is created.
+    if (keyFiles !== undefined) readKeyFile(keyFiles.current, !existsSync(join(path, "identity.json")));
     makeDirectory(path);
     if (keyFiles !== undefined) requireOutside(path, keyFiles.current);
     identityFor(path, role);

@@ -1,10 +1,14 @@
 /** A TLS certificate in files that somebody else renews, as certbot does. */
-import { createPrivateKey, X509Certificate } from "node:crypto";
-import { readFileSync } from "node:fs";
+import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
+import { createSecureContext } from "node:tls";
 import { messageOf, QdfsError } from "../base/errors.ts";
+import { decodeText, readUpTo } from "../base/saved-file.ts";
+import { formatRoundSize, formatTime } from "../base/units.ts";
 import type { Cancel, Runtime } from "../ports.ts";
 
 const LOOK_MS = 2_000;
+const FILE_BYTES_MAX = 2 ** 20;
+const DER_KEYS = ["pkcs8", "pkcs1", "sec1"] as const;
 
 /** The names of the files. */
 export interface CertificateFiles {
@@ -18,50 +22,156 @@ export interface Certificate {
   readonly key: string;
 }
 
-/** @throws QdfsError LOCAL_FILE: a file cannot be used, or the key is not that of the certificate */
+/**
+ * Each file is in PEM or DER. One file in PEM may hold both, and the certificates may be in any order.
+ * @throws QdfsError LOCAL_FILE: a file cannot be used, or the key is not that of the certificate
+ */
 export function readCertificate(files: CertificateFiles): Certificate {
-  const read = <Parsed>(file: string, parse: (text: string) => Parsed) => {
-    try {
-      const text = readFileSync(file, "utf8");
-      return { text, parsed: parse(text) };
-    } catch (error) {
-      throw new QdfsError("LOCAL_FILE", `${file}: ${messageOf(error)}`, { file });
-    }
+  const chain = readChain(files.cert);
+  const key = readKey(files.key);
+  const own = chain.find((one) => one.checkPrivateKey(key));
+  if (own === undefined) throw new QdfsError("LOCAL_FILE", `${files.key} is not the key of the certificate in ${files.cert}`);
+  const certificate = {
+    cert: [own, ...chain.filter((one) => one !== own)].map((one) => `${one.toString().trimEnd()}\n`).join(""),
+    key: key.export({ type: "pkcs8", format: "pem" }).toString(),
   };
-  const cert = read(files.cert, (text) => new X509Certificate(text));
-  const key = read(files.key, (text) => createPrivateKey(text));
-  if (cert.parsed.checkPrivateKey(key.parsed)) return { cert: cert.text, key: key.text };
-  throw new QdfsError("LOCAL_FILE", `${files.key} is not the key of the certificate in ${files.cert}`);
+  try {
+    createSecureContext(certificate);
+  } catch (error) {
+    throw unusable(files.cert, `TLS cannot use this kind of certificate or key (${messageOf(error)})`);
+  }
+  return certificate;
+}
+
+function readChain(file: string): readonly X509Certificate[] {
+  const { bytes, blocks } = readPem(file);
+  const found = blocks.filter(({ label }) => label.endsWith("CERTIFICATE"));
+  if (found.length > 0)
+    return found.map(({ pem }, index) => {
+      const certificate = attempt(() => new X509Certificate(pem));
+      if (certificate === undefined) throw unusable(file, `certificate ${index + 1} of ${found.length} is damaged`);
+      return certificate;
+    });
+  const inDer = attempt(() => new X509Certificate(bytes));
+  if (inDer === undefined) throw notThere(file, "certificate", bytes, blocks);
+  return [inDer];
+}
+
+function readKey(file: string): KeyObject {
+  const { bytes, blocks } = readPem(file);
+  const block = blocks.find(({ label }) => label.endsWith("PRIVATE KEY"));
+  if (block?.isEncrypted) throw unusable(file, "the key has a passphrase; `openssl pkey -in KEY -out NEW_KEY` writes it without");
+  const key = block === undefined ? keyInDer(bytes) : attempt(() => createPrivateKey(block.pem));
+  if (key !== undefined) return key;
+  throw block === undefined
+    ? notThere(file, "private key", bytes, blocks)
+    : unusable(file, "the key is damaged, or is not for TLS");
+}
+
+function keyInDer(key: Buffer): KeyObject | undefined {
+  return DER_KEYS.map((type) => attempt(() => createPrivateKey({ key, format: "der", type }))).find((one) => one !== undefined);
+}
+
+interface PemBlock {
+  readonly label: string;
+  /** As OpenSSL wants it, even if it was indented, or on one line. */
+  readonly pem: string;
+  readonly isEncrypted: boolean;
+}
+
+/** A file that is not in PEM has no blocks. */
+function readPem(file: string): { readonly bytes: Buffer; readonly blocks: readonly PemBlock[] } {
+  let bytes: Buffer | undefined;
+  try {
+    bytes = readUpTo(file, FILE_BYTES_MAX);
+  } catch (error) {
+    throw unusable(file, messageOf(error));
+  }
+  if (bytes === undefined) throw unusable(file, `a file of certificates or a key has at most ${formatRoundSize(FILE_BYTES_MAX)}`);
+  const [, ...parts] = decodeText(bytes).split("-----BEGIN");
+  const blocks = parts.map((part) => {
+    const [, label, body = "", rest = ""] = /^ ([A-Z\d ]{1,40})-----(.*?)-----END \1-----(.*)$/s.exec(part) ?? [];
+    if (label === undefined || /^\s*-{1,5}[BEGIN]*$|-----END/.test(rest))
+      throw unusable(file, "it is cut off: a line with BEGIN or END is missing");
+    const lines = body.replace(/\s|\\[rn]/g, "").replace(/.{1,64}/g, "$&\n");
+    const isEncrypted = label.includes("ENCRYPTED") || body.includes(",ENCRYPTED");
+    return { label, pem: `-----BEGIN ${label}-----\n${lines}-----END ${label}-----\n`, isEncrypted };
+  });
+  return { bytes, blocks };
+}
+
+/** Says what the file has instead. */
+function notThere(file: string, wanted: string, bytes: Buffer, [block]: readonly PemBlock[]): QdfsError {
+  const isSwapped = block && /(CERTIFICATE|PRIVATE KEY)$/.test(block.label);
+  if (block)
+    return unusable(
+      file,
+      `it has a ${block.label.toLowerCase()}, but no ${wanted}${isSwapped ? "; are --tls-cert and --tls-key swapped?" : ""}`,
+    );
+  if (bytes.length === 0) return unusable(file, "it is empty");
+  if (decodeText(bytes).startsWith(btoa("-----B"))) return unusable(file, "it is PEM in base64; decode it with `base64 -d`");
+  return unusable(file, `it has no ${wanted} in PEM or DER. \`openssl pkcs12 -nodes -in FILE\` converts a .p12 or .pfx file`);
+}
+
+function unusable(file: string, why: string): QdfsError {
+  return new QdfsError("LOCAL_FILE", `${file}: ${why}`, { file });
+}
+
+/** Undefined: OpenSSL refuses it. Its codes say nothing to people. */
+function attempt<Parsed>(parse: () => Parsed): Parsed | undefined {
+  try {
+    return parse();
+  } catch {
+    return undefined;
+  }
+}
+
+/** Why clients refuse the certificate at this time, if they do. */
+function whyInvalid({ cert }: Certificate, nowMs: number): string | undefined {
+  const { validFrom, validTo } = new X509Certificate(cert);
+  if (nowMs > Date.parse(validTo)) return `it expired at ${formatTime(Date.parse(validTo))}`;
+  return nowMs < Date.parse(validFrom) ? `it is not valid before ${formatTime(Date.parse(validFrom))}` : undefined;
 }
 
 /**
- * Calls `renewed` whenever the certificate changes. Until the two files match, the previous certificate stays in
- * use.
+ * Calls `renewed` whenever the certificate changes, and warns if the one in use has expired. The previous certificate stays in
+ * use while the files are damaged or do not match, if `renewed` throws, and if clients would accept only the previous one.
  */
 export function watchCertificate(
-  { timers, log }: Runtime,
+  { timers, clock, log }: Runtime,
   files: CertificateFiles,
-  last: Certificate,
+  first: Certificate,
   renewed: (certificate: Certificate) => void,
 ): Cancel {
-  let { cert } = last;
-  let trouble = "";
+  let current = first;
   let cancel: Cancel = () => {};
-  const look = (): void => {
-    cancel = timers.after(LOOK_MS, look);
+  const warned = new Map<string, string | undefined>();
+  const warnOnce = (message: string, why: string | undefined): void => {
+    if (why !== undefined && why !== warned.get(message)) log.warn(message, { file: files.cert, why });
+    warned.set(message, why);
+  };
+  /** Returns why it failed. */
+  const renew = (): string | undefined => {
     try {
       const found = readCertificate(files);
-      trouble = "";
-      if (found.cert === cert) return;
-      cert = found.cert;
+      if (found.cert === current.cert) return undefined;
+      const why = whyInvalid(found, clock.wallMs());
+      if (why !== undefined && whyInvalid(current, clock.wallMs()) === undefined) return why;
       renewed(found);
+      current = found;
       log.info("the new TLS certificate is in use", { file: files.cert });
+      return undefined;
     } catch (error) {
-      if (!(error instanceof QdfsError)) throw error;
-      if (error.message !== trouble) log.warn("the TLS certificate cannot be renewed", { why: error.message });
-      trouble = error.message;
+      return messageOf(error);
     }
   };
-  cancel = timers.after(LOOK_MS, look);
+  const watch = (): void => {
+    warnOnce("clients will refuse the TLS certificate", whyInvalid(current, clock.wallMs()));
+    cancel = timers.after(LOOK_MS, () => {
+      warnOnce("the TLS certificate cannot be renewed", renew());
+      watch();
+    });
+  };
+  watch();
   return () => cancel();
 }

@@ -1,7 +1,9 @@
 /** Which traces to send and where, according to the standard OpenTelemetry environment variables. */
+
 import { hostname } from "node:os";
-import { messageOf } from "../base/errors.ts";
+import { redactedUrl } from "../base/redact.ts";
 import { VERSION } from "../base/version.ts";
+import { unquoted } from "../base/words.ts";
 import type { Log } from "../ports.ts";
 import type { OtlpOptions } from "./otlp-tracer.ts";
 
@@ -18,17 +20,17 @@ export function otlpOptions(env: Environment, service: string, log: Log): OtlpOp
   const url = urlIn(env);
   if (url === undefined) return undefined;
   if (!URL.canParse(url)) {
-    log.warn("traces are not sent, because the address of the collector is not a URL", { url });
+    log.warn("traces are not sent, because the address of the collector is not a URL", { url: redactedUrl(url) });
     return undefined;
   }
   if ((env.OTEL_EXPORTER_OTLP_TRACES_PROTOCOL || env.OTEL_EXPORTER_OTLP_PROTOCOL) === "grpc")
-    log.warn("traces are sent over HTTP, not over gRPC. The port of most collectors for that is 4318", { url });
+    log.warn("traces are sent over HTTP, not over gRPC. The port of most collectors for that is 4318", { url: redactedUrl(url) });
   const own = { "service.name": service, "service.version": VERSION, "host.name": hostname(), "process.pid": process.pid };
   const named = env.OTEL_SERVICE_NAME ? { "service.name": env.OTEL_SERVICE_NAME } : {};
   return {
     url,
-    headers: pairsIn(env.OTEL_EXPORTER_OTLP_TRACES_HEADERS || env.OTEL_EXPORTER_OTLP_HEADERS, log),
-    resource: { ...own, ...pairsIn(env.OTEL_RESOURCE_ATTRIBUTES, log), ...named },
+    headers: headersIn(env.OTEL_EXPORTER_OTLP_TRACES_HEADERS || env.OTEL_EXPORTER_OTLP_HEADERS, log),
+    resource: { ...own, ...Object.fromEntries(pairsIn(env.OTEL_RESOURCE_ATTRIBUTES)), ...named },
     samples: samplerOf(env.OTEL_TRACES_SAMPLER || "parentbased_always_on", env.OTEL_TRACES_SAMPLER_ARG, log),
   };
 }
@@ -40,18 +42,32 @@ function urlIn(env: Environment): string | undefined {
   return base ? `${base.replace(/\/$/, "")}/v1/traces` : undefined;
 }
 
-/** `a=1,b=2`, with percent-encoded values. */
-function pairsIn(text: string | undefined, log: Log): Readonly<Record<string, string>> {
-  try {
-    const pairs = (text ?? "").split(",").flatMap((pair) => {
+/** `a=1,b=2`, with percent-encoded values. A value with a stray `%` was not encoded, and is taken as it is. */
+function pairsIn(text = ""): readonly (readonly [name: string, value: string])[] {
+  return unquoted(text)
+    .split(",")
+    .flatMap((pair) => {
       const [name = "", ...value] = pair.split("=");
-      return name.trim() === "" ? [] : [[name.trim(), decodeURIComponent(value.join("=").trim())] as const];
+      return name.trim() === "" ? [] : [[name.trim(), decoded(value.join("=").trim())] as const];
     });
-    return Object.fromEntries(pairs);
-  } catch (error) {
-    log.warn("a list in the settings of traces is malformed", { text, why: messageOf(error) });
-    return {};
+}
+
+function decoded(value: string): string {
+  try {
+    return decodeURIComponent(value);
+  } catch {
+    return value;
   }
+}
+
+/** They hold keys. So the warning shows none of them, and `fetch`, whose error would, gets none that it refuses. */
+function headersIn(text: string | undefined, log: Log): Readonly<Record<string, string>> {
+  const valid = pairsIn(text).filter(([name, value], index) => {
+    if (/^[\w!#$%&'*+.^`|~-]+$/.test(name) && /^[\t -~]*$/.test(value)) return true;
+    log.warn("a header for the collector of traces is left out, because it is not NAME=VALUE in ASCII", { position: index + 1 });
+    return false;
+  });
+  return Object.fromEntries(valid);
 }
 
 function samplerOf(name: string, argument: string | undefined, log: Log): OtlpOptions["samples"] {

@@ -2,9 +2,11 @@
  * Sends traces to a collector: OTLP over HTTP, in JSON (opentelemetry.io/docs/specs/otlp). Spans that have ended wait in a queue
  * of limited length until the collector has taken them. While it does not answer, further ones are dropped and counted.
  */
+
 import { backoffMs } from "../base/backoff.ts";
 import { codeOf, isErrorCode, isFault, messageOf } from "../base/errors.ts";
 import { metric } from "../base/exposition.ts";
+import { redactedUrl } from "../base/redact.ts";
 import { sleep } from "../base/sleep.ts";
 import { formatTraceContext, parseTraceContext } from "../base/trace-context.ts";
 import { VERSION } from "../base/version.ts";
@@ -199,7 +201,7 @@ export class OtlpTracer implements Tracer {
 
   /** Only the first of several failures is logged. */
   #failed(why: string): void {
-    if (this.#failures === 0) this.#runtime.log.warn("traces cannot be sent", { to: this.#options.url, why });
+    if (this.#failures === 0) this.#runtime.log.warn("traces cannot be sent", { to: redactedUrl(this.#options.url), why });
     this.#failures += 1;
   }
 }

@@ -1,6 +1,6 @@
 /** An endpoint that speaks HTTPS, with a certificate that others renew. */
 import { afterAll, expect, setDefaultTimeout, test } from "bun:test";
-import { createPublicKey, X509Certificate } from "node:crypto";
+import { createPrivateKey, createPublicKey, X509Certificate } from "node:crypto";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -53,7 +53,7 @@ test("a renewed certificate is used once its key is there, too", async () => {
   write(first);
   const runtime = new FakeRuntime();
   const used: string[] = [];
-  const stop = watchCertificate(runtime, files, readCertificate(files), ({ cert, key }) => used.push(cert, key));
+  const stop = watchCertificate(runtime, files, readCertificate(files), ({ cert }) => used.push(serialOf(cert)));
   runtime.advance(60_000);
   writeFileSync(files.cert, second[0]);
   runtime.advance(60_000);
@@ -61,9 +61,65 @@ test("a renewed certificate is used once its key is there, too", async () => {
   expect(runtime.lines.filter((line) => line.includes("cannot be renewed"))).toHaveLength(1);
   write(second);
   runtime.advance(60_000);
-  expect(used).toEqual([...second]);
+  expect(used).toEqual([serialOf(second[0])]);
   stop();
   expect(runtime.waiting).toBe(0);
+});
+
+test("certificates and keys are read as people save them", async () => {
+  const [cert, key] = (await made("0055")).map((pem) => `${pem.trimEnd()}\n`);
+  write([`${cert}${ca}`, key]);
+  const expected = readCertificate(files);
+  const forms = [
+    (pem) => `\ufeff${pem.replaceAll("\n", "\r\n")}`,
+    (pem) => Buffer.from(`\ufeff${pem}`, "utf16le"),
+    (pem) => `Bag Attributes\n${pem.replace(/^/gm, "    ")}`,
+    (pem) => pem.replaceAll("\n", "\\n"),
+    (pem) => pem.replaceAll("\n", ""),
+    () => `${ca}\n${key}${cert}`,
+  ];
+  for (const form of forms) {
+    write([form(`${cert}${ca}`), form(key)]);
+    expect(readCertificate(files)).toEqual(expected);
+  }
+  write([new X509Certificate(cert).raw, createPrivateKey(key).export({ type: "sec1", format: "der" })]);
+  expect(readCertificate(files)).toEqual({ cert, key: expected.key });
+});
+
+test("the refusal of a certificate or a key names the cause", async () => {
+  const [cert, key] = await made("0066");
+  const locked = (type) => createPrivateKey(key).export({ type, format: "pem", cipher: "aes-128-cbc", passphrase: "secret" });
+  const cases = [
+    [key, cert, "it has a private key, but no certificate; are --tls-cert and --tls-key swapped?"],
+    [cert, cert, "it has a certificate, but no private key"],
+    [`${cert}\n${ca.slice(0, 300)}`, key, "it is cut off"],
+    [`${cert}\n${ca.slice(0, 8)}`, key, "it is cut off"],
+    [`${cert}\n${ca.replace(/\n.{40}/, "\n")}`, key, "certificate 2 of 2 is damaged"],
+    [cert, locked("pkcs8"), "the key has a passphrase"],
+    [cert, locked("sec1"), "the key has a passphrase"],
+    ["", key, "it is empty"],
+    [btoa(cert), key, "base64 -d"],
+    ["<html>", key, "it has no certificate in PEM or DER"],
+    ["x".repeat(2 ** 20 + 1), key, "at most 1 MiB"],
+  ];
+  for (const [badCert, badKey, cause] of cases) {
+    write([badCert, badKey]);
+    expect(() => readCertificate(files)).toThrow(cause);
+  }
+});
+
+test("a renewal that the server refuses ends nothing, and an expired certificate is warned of once", async () => {
+  write(await made("0077"));
+  const runtime = new FakeRuntime();
+  const stop = watchCertificate(runtime, files, readCertificate(files), () => {
+    throw new Error("refused by TLS");
+  });
+  write(await made("0088"));
+  runtime.advance(10_000);
+  runtime.wallSkewMs = 100 * 365 * 86_400_000;
+  runtime.advance(10_000);
+  stop();
+  expect(runtime.lines).toEqual([expect.stringContaining("refused by TLS"), expect.stringContaining("it expired at 2049-12-31")]);
 });
 
 test("S3 clients use HTTPS, and new connections get a renewed certificate", async () => {

@@ -110,6 +110,22 @@ describe("an encrypted data directory", () => {
     expect(refusal(path, keys, "supernode")).toMatch(/^DATA_DIR_UNUSABLE: .*it is not encrypted.*qdfs restore-backup/);
   });
 
+  test("opens with its key in base64 or hex, and no error offers to overwrite the key", () => {
+    const [path, current] = [join(temporary(), "new"), join(temporary(), "key")];
+    const secret = Buffer.alloc(KEY_BYTES, 0xfb);
+    writeFileSync(current, secret);
+    open(path, { current }).close();
+    for (const text of [`${secret.toString("base64")}\n`, `\ufeff${secret.toString("hex")}\r\n`]) {
+      writeFileSync(current, text);
+      open(path, { current }).close();
+    }
+    writeFileSync(current, Buffer.concat([secret, Buffer.from("\n")]));
+    expect(refusal(path, { current })).toEndWith("it ends with a line break, which an editor may have added");
+    expect(refusal(path, { current: `${current}-missing` })).toEndWith("Put it back from your copy; a new key opens nothing");
+    expect(refusal(path, { current: temporary() })).not.toContain("urandom");
+    expect(refusal(path, { current: "/dev/zero" })).toContain("has more than 1024 bytes");
+  });
+
   test("is not created while something is wrong with the key file", () => {
     const path = join(temporary(), "new");
     const missing = join(temporary(), "missing");

@@ -90,6 +90,18 @@ test("the end of a process sends what is left, and waits half a second at most",
   silent.stop(true);
 });
 
+test("a key in the headers or the address of the collector never reaches the log", () => {
+  const { log, lines } = new FakeRuntime(1);
+  const env = {
+    OTEL_EXPORTER_OTLP_TRACES_ENDPOINT: "http://me:SECRET@127.0.0.1:4318/?key=SECRET",
+    OTEL_EXPORTER_OTLP_PROTOCOL: "grpc",
+    OTEL_EXPORTER_OTLP_HEADERS: '"a=SECRET%,b=1%202,Authorization: Bearer SECRET,c=SECRET%0Ax"',
+  };
+  expect(otlpOptions(env, "qdfs", log)?.headers).toEqual({ a: "SECRET%", b: "1 2" });
+  expect(lines).toHaveLength(3);
+  expect(lines.join()).not.toContain("SECRET");
+});
+
 test("the usual variables decide whether there are traces, and which", () => {
   const at = { OTEL_EXPORTER_OTLP_ENDPOINT: "http://127.0.0.1:4318" };
   const { log, lines } = new FakeRuntime(1);

@@ -1,9 +1,15 @@
 /** `qdfs bench --compare A.json B.json`. */
+
 import { Exit } from "../../base/errors.ts";
+import { formatCount } from "../../base/units.ts";
 import { compare, comparisonLines } from "../../verify/bench/compare.ts";
 import { type ResultFigures, resultsOf } from "../../verify/bench/result-file.ts";
 import { readLines } from "../local/line-file.ts";
+import { localFailure } from "../local/local-failure.ts";
 import type { Output } from "../output/output.ts";
+
+/** A result has a few thousand, but the file may also have a trace. */
+const FILE_CHARACTERS_MAX = 256_000_000;
 
 /** @throws QdfsError LOCAL_FILE, BAD_USAGE */
 export async function compareFiles(fileA: string, fileB: string, output: Output): Promise<Exit> {
@@ -16,6 +22,12 @@ export async function compareFiles(fileA: string, fileB: string, output: Output)
 
 async function read(file: string): Promise<readonly ResultFigures[]> {
   const lines: string[] = [];
-  for await (const line of readLines(file)) lines.push(line);
+  let characters = 0;
+  for await (const line of readLines(file)) {
+    characters += line.length + 1;
+    if (characters > FILE_CHARACTERS_MAX)
+      throw localFailure(file, `it has more than ${formatCount(FILE_CHARACTERS_MAX)} characters`);
+    lines.push(line);
+  }
   return resultsOf(lines, file);
 }

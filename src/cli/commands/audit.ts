@@ -87,8 +87,7 @@ export class AuditCommand extends ClientCommand {
   async #verify(output: Output): Promise<Exit> {
     if ((this.who ?? this.prefix ?? this.since) !== undefined)
       throw new QdfsError("BAD_USAGE", "`qdfs audit verify` checks whole logs, so it takes no --who, --prefix or --since");
-    const anchors = new Anchors();
-    if (this.anchors !== undefined) for await (const line of readLines(this.anchors)) anchors.take(line);
+    const anchors = this.anchors === undefined ? new Anchors() : await readAnchors(this.anchors);
     return await this.withClient(async (client) => {
       let worst: QdfsError | undefined;
       let isSound = true;
@@ -123,4 +122,13 @@ function words({ time, who, from, what, path, source, version, outcome, times }:
     times > 1 && `(${times} times)`,
   ];
   return oneLine(parts.filter(Boolean).join(" "));
+}
+
+/** @throws QdfsError LOCAL_FILE; BAD_USAGE: without a single anchor, logs would pass that were compared with nothing */
+async function readAnchors(file: string): Promise<Anchors> {
+  const anchors = new Anchors();
+  let count = 0;
+  for await (const line of readLines(file)) if (anchors.take(line)) count += 1;
+  if (count > 0) return anchors;
+  throw new QdfsError("BAD_USAGE", `${file} has no anchors; it needs the lines that --audit-anchor has sent, as they were sent`);
 }

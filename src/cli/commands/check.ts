@@ -41,7 +41,8 @@ export class CheckCommand extends QdfsCommand {
       not show a version that did not exist yet when the listing ended. If it says "complete":false or is eventual, only
       this last rule applies.
 
-      The files must not have existed before the recording began.
+      The files must not have existed before the recording began. A history has at most ${formatCount(CHECK_RECORDS_MAX)} operations and entries of
+      listings, and a line at most 64 million characters.
     `,
     examples: [
       ["Record a run", "$0 bench --mix balanced --history run.ndjson"],

@@ -1,8 +1,13 @@
 /** Local files of lines. They are written and read in large pieces, because a system call per line would be slow. */
+
 import { closeSync, createReadStream, openSync, writeSync } from "node:fs";
-import { asLocalFailure, systemCodeOf } from "./local-failure.ts";
+import { decoderFor } from "../../base/saved-file.ts";
+import { formatCount } from "../../base/units.ts";
+import { asLocalFailure, localFailure, systemCodeOf } from "./local-failure.ts";
 
 const BUFFER_CHARACTERS = 256 * 1024;
+/** Room for a listing of a million files in a history. */
+const LINE_CHARACTERS_MAX = 64_000_000;
 
 export class LineFile {
   readonly #path: string;
@@ -58,18 +63,27 @@ export function checkWritable(path: string): void {
 }
 
 /**
- * Yields the lines without their line ends. The last line need not have one. With a descriptor, it reads that open file from the
- * beginning, and leaves it open.
- * @throws QdfsError LOCAL_FILE
+ * Yields the lines without their line ends, be it `\n`, `\r\n` or `\r`. The last line need not have one. With a descriptor, it
+ * reads that open file from the beginning, and leaves it open.
+ * @throws QdfsError LOCAL_FILE, also for a line that is too long
  */
 export async function* readLines(path: string, descriptor?: number): AsyncGenerator<string> {
-  const decoder = new TextDecoder();
+  let decoder: TextDecoder | undefined;
   let rest = "";
+  let number = 1;
+  let isAfterReturn = false;
   const which = descriptor === undefined ? {} : { fd: descriptor, start: 0, autoClose: false };
   try {
     for await (const piece of createReadStream(path, { highWaterMark: BUFFER_CHARACTERS, ...which })) {
-      const lines = (rest + decoder.decode(piece, { stream: true })).split("\n");
+      decoder ??= decoderFor(piece);
+      const text = decoder.decode(piece, { stream: true });
+      const lines = (isAfterReturn ? text.replace(/^\n/, "") : text).split(text.includes("\r") ? /\r\n?|\n/ : "\n");
+      isAfterReturn = text.endsWith("\r");
+      lines[0] = rest + lines[0];
+      if (lines[0].length > LINE_CHARACTERS_MAX)
+        throw localFailure(path, `line ${number} has more than ${formatCount(LINE_CHARACTERS_MAX)} characters`);
       rest = lines.pop() ?? "";
+      number += lines.length;
       yield* lines;
     }
   } catch (error) {

@@ -2,10 +2,15 @@
  * The key file of an encrypted data directory. It opens the directory's own key, which is in `identity.json` and never changes.
  * So a new key file only means that this one key is sealed again.
  */
+
 import { randomBytes } from "node:crypto";
-import { readFileSync, realpathSync } from "node:fs";
-import { relative } from "node:path";
+import { realpathSync } from "node:fs";
+import { relative, sep } from "node:path";
 import { messageOf, QdfsError } from "../../base/errors.ts";
+import { decodeText, readUpTo } from "../../base/saved-file.ts";
+import { shellCommand } from "../../base/shell.ts";
+import { unquoted } from "../../base/words.ts";
+import { systemCode } from "./file-failure.ts";
 import { KEY_BYTES, SealingKey } from "./sealing-key.ts";
 
 export interface KeyFiles {
@@ -15,29 +20,49 @@ export interface KeyFiles {
 }
 
 const DATA_KEY = "data key";
+const FILE_BYTES_MAX = 1024;
 
-/** @throws QdfsError LOCAL_FILE */
-export function readKeyFile(path: string): SealingKey {
-  let secret: Buffer;
+/**
+ * The file has the bytes of the key, or their text in base64 or hex, as a password manager keeps it.
+ * @param isNew nothing is encrypted with it yet. Only then would a new key help
+ * @throws QdfsError LOCAL_FILE
+ */
+export function readKeyFile(path: string, isNew = false): SealingKey {
+  const unusable = (message: string) => new QdfsError("LOCAL_FILE", message, { path });
+  let bytes: Buffer | undefined;
   try {
-    secret = readFileSync(path);
+    bytes = readUpTo(path, FILE_BYTES_MAX);
   } catch (error) {
-    throw new QdfsError("LOCAL_FILE", `cannot read the key file: ${messageOf(error)}. ${howToMake(path)}`, { path });
+    const advice = isNew ? howToMake(path) : "Put it back from your copy; a new key opens nothing";
+    throw unusable(`cannot read the key file: ${messageOf(error)}${systemCode(error) === "ENOENT" ? `. ${advice}` : ""}`);
   }
-  if (secret.length === KEY_BYTES) return new SealingKey(secret);
-  throw new QdfsError("LOCAL_FILE", `${path} has ${secret.length} bytes, but a key has ${KEY_BYTES}. ${howToMake(path)}`, {
-    path,
-  });
+  const secret = bytes && secretIn(bytes);
+  if (secret !== undefined) return new SealingKey(secret);
+  const has = `${path} has ${bytes?.length ?? `more than ${FILE_BYTES_MAX}`} bytes`;
+  const isLine = bytes !== undefined && /^\r?\n$/.test(bytes.toString("latin1", KEY_BYTES));
+  const or = isLine ? "; it ends with a line break, which an editor may have added" : ", or is their text in base64 or hex";
+  throw unusable(`${has}, but a key has ${KEY_BYTES}${or}`);
 }
 
-/** qdfs never makes a key file. Otherwise the key might never be copied, or sit unnoticed on a disk that a restart wipes. */
+function secretIn(bytes: Buffer): Buffer | undefined {
+  if (bytes.length === KEY_BYTES) return bytes;
+  const text = unquoted(decodeText(bytes)).replace(/\s/g, "");
+  if (/^[\da-f]{64}$/i.test(text)) return Buffer.from(text, "hex");
+  return /^[\w+/-]{43}=$/.test(text) ? Buffer.from(text, "base64") : undefined;
+}
+
+/**
+ * qdfs never makes a key file. Otherwise the key might never be copied, or sit unnoticed on a disk that a restart wipes. With
+ * `set -C`, the command overwrites nothing.
+ */
 function howToMake(path: string): string {
-  return `For a new server, make one with \`(umask 077; head -c ${KEY_BYTES} /dev/urandom > ${path})\`, and keep a copy elsewhere`;
+  const make = shellCommand`(set -C; umask 077; head -c ${KEY_BYTES} /dev/urandom > ${path})`;
+  return `For a new server, make one with \`${make}\`, and keep a copy elsewhere`;
 }
 
 /** @throws QdfsError BAD_USAGE: whoever has the disk would have the key, too */
 export function requireOutside(directory: string, keyFile: string): void {
-  if (relative(realpathSync(directory), realpathSync(keyFile)).startsWith("..")) return;
+  if (relative(realpathSync(directory), realpathSync(keyFile)).split(sep)[0] === "..") return;
   throw new QdfsError("BAD_USAGE", `the key file ${keyFile} must not be in the data directory ${directory}`);
 }
 

@@ -86,7 +86,7 @@ class Fields {
 
   number(name: string): number {
     const value = this.#fields.get(name);
-    if (typeof value !== "number") throw bad(`${JSON.stringify(name)} is not a number`);
+    if (typeof value !== "number" || !Number.isFinite(value)) throw bad(`${JSON.stringify(name)} is not a number`);
     return value;
   }
 
@@ -111,7 +111,8 @@ class Fields {
   oneOf<Word extends string>(name: string, words: readonly Word[]): Word {
     const text = this.text(name);
     const word = words.find((candidate) => candidate === text);
-    if (word === undefined) throw bad(`${JSON.stringify(name)} is ${JSON.stringify(text)}, not one of ${words.join(", ")}`);
+    if (word === undefined)
+      throw bad(`${JSON.stringify(name)} is ${JSON.stringify(text.slice(0, 100))}, not one of ${words.join(", ")}`);
     return word;
   }
 
@@ -130,7 +131,7 @@ function parsed(line: string): unknown {
   try {
     return JSON.parse(line);
   } catch (error) {
-    throw bad(`it is not JSON: ${messageOf(error)}`);
+    throw bad(`it is not JSON (${messageOf(error).slice(0, 100)}); each line must be one whole object`);
   }
 }
 

@@ -1,0 +1,32 @@
+/** Files as people save them. */
+import { closeSync, openSync, readSync } from "node:fs";
+
+/**
+ * All bytes of a small file or a pipe. Undefined: there are more than `bytesMax`, as in /dev/zero.
+ * @throws the errors of node:fs
+ */
+export function readUpTo(path: string, bytesMax: number): Buffer | undefined {
+  const bytes = Buffer.allocUnsafe(bytesMax + 1);
+  const descriptor = openSync(path, "r");
+  try {
+    for (let filled = 0; filled <= bytesMax; ) {
+      const count = readSync(descriptor, bytes, filled, bytes.length - filled, null);
+      if (count === 0) return Buffer.from(bytes.subarray(0, filled));
+      filled += count;
+    }
+    return undefined;
+  } finally {
+    closeSync(descriptor);
+  }
+}
+
+/** The decoder for a text that begins with these bytes. It drops a byte order mark. PowerShell's `>` writes UTF-16. */
+export function decoderFor([first, second]: Uint8Array): TextDecoder {
+  if (first === 0xff && second === 0xfe) return new TextDecoder("utf-16le");
+  return new TextDecoder(first === 0xfe && second === 0xff ? "utf-16be" : "utf-8");
+}
+
+/** The text in a file, with `\n` at the ends of lines. */
+export function decodeText(bytes: Uint8Array): string {
+  return decoderFor(bytes).decode(bytes).replace(/\r\n?/g, "\n");
+}
