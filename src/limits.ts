@@ -21,7 +21,7 @@ export const HEADERS_BYTES_MAX = 8 * KIB;
 // ------------------------------------------------------------------------------------------------------ content
 /** Content up to this size is sent with the accept and stored with the head. Larger content is cut into chunks. */
 export const INLINE_BYTES_MAX = 64 * KIB;
-/** The initial chunk size. It doubles for files that would need more than CHUNKS_MAX. */
+/** The initial chunk size. It doubles for files that would need more than CHUNKS_MAX. Larger chunks are no faster. */
 export const CHUNK_BYTES_DEFAULT = 4 * MIB;
 export const CHUNK_BYTES_MAX = 64 * MIB;
 /** Chunks of one version; each takes 8 bytes in the head. */
@@ -86,7 +86,7 @@ export const ACCOUNTS_MAX = 1_000;
 export const CONTROL_REQUEST_BYTES_MAX = 1 * MIB;
 /** Size of one answer to a control call: the longest page of a listing with the longest paths. */
 export const CONTROL_REPLY_BYTES_MAX = 16 * MIB;
-/** Requests in one batch of a replica, which is one SQLite transaction and one fsync. */
+/** Requests in one batch of a replica: one SQLite transaction and one fsync. Neither fewer nor waiting for more is faster. */
 export const COMMIT_REQUESTS_MAX = 4096;
 /** Requests that wait for the next batches of a replica. Further ones are refused with OVERLOADED. */
 export const REPLICA_QUEUE_MAX = 64 * KIB;
@@ -122,7 +122,7 @@ export const BAD_COPY_REPORTS_PER_SEC = 10;
 export const REPAIR_PATHS_MAX = 100;
 /** Entries on one page of a listing. */
 export const LIST_PAGE_MAX = 5000;
-/** Chunks that one transfer moves at a time. 3 copies of 4 chunks of 4 MiB stay below the client's limit of 200 MiB. */
+/** Chunks that a transfer moves at a time. 3 copies of 4 chunks of 4 MiB stay below the client's 200 MiB. More are no faster. */
 export const CHUNKS_IN_FLIGHT = 4;
 /** Chunks that a client sends at a time, of all its uploads together. */
 export const CHUNKS_SENT_MAX = 4;

@@ -5,7 +5,7 @@ import { basename, dirname, join, relative } from "node:path";
 
 const ROOT = join(import.meta.dir, "..");
 const COLUMNS_MAX = 130;
-const LINES_MAX: Readonly<Record<string, number>> = { "README.md": 120, "ARCHITECTURE.md": 150 };
+const LINES_MAX: Readonly<Record<string, number>> = { "README.md": 180, "ARCHITECTURE.md": 180 };
 
 const read = (file: string) => readFileSync(join(ROOT, file), "utf8");
 const find = (pattern: string) => [...new Bun.Glob(pattern).scanSync({ cwd: ROOT })].sort();

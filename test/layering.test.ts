@@ -167,9 +167,7 @@ describe("imports", () => {
   });
 
   test("one file owns the SQLite drivers", () => {
-    // Reference measurements share no code with what they measure. Otherwise a change would affect both.
-    const product = sources.filter(({ file }) => !file.startsWith("src/tools/limits/"));
-    const owners = product.filter(({ packages }) => packages.some((name) => name.startsWith("better-sqlite3")));
+    const owners = sources.filter(({ packages }) => packages.some((name) => name.startsWith("better-sqlite3")));
     expect(owners.map(({ file }) => file)).toEqual(["src/storage/sqlite/driver.ts"]);
   });
 

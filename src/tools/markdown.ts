@@ -1,5 +1,21 @@
 /** Tables and parts of documents in Markdown. */
 
+const COLUMNS_MAX = 130;
+
+/** The lines of a paragraph, or of a list item if it begins with `* `. Any white space in the text counts as one space. */
+export function wrap(text: string): readonly string[] {
+  const indent = text.startsWith("* ") ? "  " : "";
+  const [first = "", ...words] = text.trim().split(/\s+/);
+  const lines: string[] = [];
+  let line = first;
+  for (const word of words) {
+    const fits = [...line, ...word].length < COLUMNS_MAX;
+    if (!fits) lines.push(line);
+    line = fits ? `${line} ${word}` : `${indent}${word}`;
+  }
+  return [...lines, line];
+}
+
 /** Lines without line ends. */
 export function markdownTable(titles: readonly string[], rows: readonly (readonly string[])[]): readonly string[] {
   return [titles, titles.map(() => "---"), ...rows].map((cells) => `| ${cells.join(" | ")} |`);

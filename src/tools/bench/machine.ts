@@ -1,0 +1,67 @@
+/** What the machine is, and what servers use of it. Only Linux says all of this. */
+import { closeSync, fdatasyncSync, openSync, readFileSync, rmSync, writeSync } from "node:fs";
+import { availableParallelism, cpus, machine, totalmem } from "node:os";
+import { join } from "node:path";
+import { runCommand } from "../run-command.ts";
+import { median } from "./load.ts";
+
+const FLUSHES = 200;
+
+export interface Machine {
+  readonly cores: number;
+  readonly processor: string;
+  readonly memoryBytes: number;
+  readonly fileSystem: string;
+  /** To append 4 KiB to a file and flush it. */
+  readonly flushMs: number;
+}
+
+export async function describeMachine(dir: string): Promise<Machine> {
+  const { stdout } = await runCommand("df", ["--output=fstype", dir]);
+  return {
+    cores: availableParallelism(),
+    processor: `${cpus()[0]?.model.trim() ?? "unknown"}, ${machine()}`,
+    memoryBytes: totalmem(),
+    fileSystem: stdout.toString().trim().split("\n").at(-1) ?? "",
+    flushMs: measureFlushMs(join(dir, "flushed")),
+  };
+}
+
+function measureFlushMs(path: string): number {
+  const file = openSync(path, "w");
+  const timesMs = Array.from({ length: FLUSHES }, () => {
+    const beganMs = performance.now();
+    writeSync(file, Buffer.alloc(4096, 1));
+    fdatasyncSync(file);
+    return performance.now() - beganMs;
+  });
+  closeSync(file);
+  rmSync(path);
+  return median(timesMs);
+}
+
+function sumOf(pids: readonly number[], file: string, field: string): number {
+  const pattern = new RegExp(`^${field}:\\s+(\\d+)`, "m");
+  return pids.reduce((sum, pid) => sum + Number(pattern.exec(readFileSync(`/proc/${pid}/${file}`, "utf8"))?.[1]), 0);
+}
+
+/** Without mapped files, such as executables and databases: the kernel can drop those. */
+export function memoryMib(pids: readonly number[]): number {
+  return sumOf(pids, "status", "RssAnon") / 1024;
+}
+
+/** Bytes that the processes have caused to be written to disks. */
+export function writtenBytes(pids: readonly number[]): number {
+  return sumOf(pids, "io", "write_bytes");
+}
+
+/** Of the blocks that files and directories take. `du` complains of files that vanish meanwhile, but counts the rest. */
+export async function diskBytes(dir: string): Promise<number> {
+  const { stdout } = await runCommand("du", ["-sk", dir]);
+  return Number.parseInt(stdout.toString(), 10) * 1024;
+}
+
+/** Writes what waits in the page cache, so that the next store does not pay for the one before. */
+export async function flushFileSystem(dir: string): Promise<void> {
+  await runCommand("sync", ["--file-system", dir]);
+}

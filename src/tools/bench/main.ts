@@ -1,0 +1,126 @@
+/** `npm run bench`: measures the compiled executable beside other stores, and writes docs/performance.md. */
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { parseArgs } from "node:util";
+import { Exit, messageOf } from "../../base/errors.ts";
+import { VERSION } from "../../base/version.ts";
+import { withPart } from "../markdown.ts";
+import { BINARY, ROOT } from "../repository.ts";
+import { describeMachine } from "./machine.ts";
+import { type Competitor, measureCommands, measureStores, type Settings } from "./measure.ts";
+import { formatHeadlines, formatPage, type Run } from "./page.ts";
+import { executableOf, versionOf } from "./programs.ts";
+import type { Setup, Store } from "./store.ts";
+import { etcd } from "./stores/etcd.ts";
+import { garage, garageWithFsync } from "./stores/garage.ts";
+import { minio } from "./stores/minio.ts";
+import { qdfsThroughS3, qdfsWithLibrary, startServers } from "./stores/qdfs.ts";
+import { seaweedfs } from "./stores/seaweedfs.ts";
+
+const STORES: readonly Store[] = [qdfsThroughS3, minio, seaweedfs, garage, garageWithFsync, qdfsWithLibrary, etcd];
+const [KIB, MIB] = [2 ** 10, 2 ** 20];
+
+const FULL: Settings = {
+  sizes: [
+    { bytes: 4 * KIB, inFlight: [1, 32], objects: 200 },
+    { bytes: MIB, inFlight: [8], objects: 16 },
+    { bytes: 64 * MIB, inFlight: [1], objects: 1 },
+  ],
+  rounds: 3,
+  durationMs: 1000,
+  awayMs: 3000,
+  treeFiles: 5000,
+};
+
+const QUICK: Settings = {
+  sizes: [
+    { bytes: 4 * KIB, inFlight: [1, 4], objects: 4 },
+    { bytes: 8 * MIB, inFlight: [1], objects: 1 },
+  ],
+  rounds: 1,
+  durationMs: 100,
+  awayMs: 1000,
+  treeFiles: 20,
+};
+
+const SAVED = "build/bench.json";
+const USAGE = `npm run bench -- [--quick] [--only NAME,…] [--again]
+Writes docs/performance.md and the figures in README.md. It needs Linux, a quiet machine, about six minutes and 20 GB in build/.
+  --quick        very short loads, to see whether everything works; only prints the page
+  --only NAME,…  measure only these of qdfs, minio, seaweedfs, garage and etcd; only prints the page
+  --again        measure nothing, and write the documents from the last whole run (${SAVED})
+`;
+
+function say(text: string): void {
+  process.stderr.write(`${String(Math.round(performance.now() / 1000)).padStart(4)} s  ${text}\n`);
+}
+
+async function main(): Promise<void> {
+  const flag = { type: "boolean", default: false } as const;
+  const { values } = parseArgs({ options: { quick: flag, again: flag, help: flag, only: { type: "string" } } });
+  if (values.help) return void process.stdout.write(USAGE);
+  const isPartial = values.quick || values.only !== undefined;
+  if (values.again && isPartial) throw new Error("--again takes no other flag");
+  if (isPartial) return void process.stdout.write(formatPage(await measure(choose(values.only), values.quick ? QUICK : FULL)));
+  if (!values.again) writeFileSync(join(ROOT, SAVED), JSON.stringify(await measure(STORES, FULL)));
+  const run: Run = JSON.parse(readFileSync(join(ROOT, SAVED), "utf8"));
+  writeFileSync(join(ROOT, "docs/performance.md"), formatPage(run));
+  const readme = join(ROOT, "README.md");
+  writeFileSync(readme, withPart(readFileSync(readme, "utf8"), "figures of npm run bench", formatHeadlines(run)));
+  say("wrote docs/performance.md and the figures in README.md");
+}
+
+function choose(only: string | undefined): readonly Store[] {
+  if (only === undefined) return STORES;
+  const names = only.split(",").map((name) => name.trim().toLowerCase());
+  const nameOf = ({ name }: Store) => name.split(" ")[0]?.toLowerCase() ?? "";
+  const unknown = names.find((name) => !STORES.map(nameOf).includes(name));
+  if (unknown !== undefined) throw new Error(`there is no store ${JSON.stringify(unknown)}\n${USAGE}`);
+  return STORES.filter((store) => names.includes(nameOf(store)));
+}
+
+/** Ends all processes and removes their data in any case. The logs of the other stores stay in build/bench-logs. */
+async function measure(stores: readonly Store[], settings: Settings): Promise<Run> {
+  if (process.platform !== "linux") throw new Error("it needs Linux, which says what processes use");
+  // Not in the directory for temporary files, which may be in memory.
+  const [dir, logs] = [join(ROOT, "build/bench-"), join(ROOT, "build/bench-logs")];
+  rmSync(logs, { recursive: true, force: true });
+  mkdirSync(logs, { recursive: true });
+  const data = mkdtempSync(dir);
+  await using cleanup = new AsyncDisposableStack();
+  cleanup.defer(() => rmSync(data, { recursive: true, force: true }));
+  for (const signal of ["SIGINT", "SIGTERM"] as const) {
+    process.once(signal, () => void cleanup.disposeAsync().finally(() => process.exit(Exit.INTERRUPTED)));
+  }
+  const setupOf = (name: string, executable: string, stack: AsyncDisposableStack): Setup => {
+    const [dataDir, logDir] = [join(data, name), join(logs, name)];
+    for (const path of [dataDir, logDir]) mkdirSync(path);
+    return { executable, dataDir, logDir, cleanup: stack };
+  };
+
+  const machine = await describeMachine(data);
+  say("commands");
+  const alone = cleanup.use(new AsyncDisposableStack());
+  const commands = await measureCommands(await startServers(setupOf("commands", BINARY, alone)), data, settings);
+  await alone.disposeAsync();
+
+  const competitors: Competitor[] = [];
+  for (const { program, start, smallOnly = false, ...description } of stores) {
+    const executable = program === undefined ? BINARY : await executableOf(program, say);
+    const version = program === undefined ? VERSION : await versionOf(program, executable);
+    say(`starting ${description.name} ${version}`);
+    const setup = setupOf(`${description.name}-${description.api}`.replaceAll(" ", "-"), executable, cleanup);
+    const result = { ...description, version, loads: [], diskRatios: {}, memoryMib: {}, longestWaitMs: {} };
+    competitors.push({ cluster: await start(setup), dataDir: setup.dataDir, smallOnly, result });
+  }
+  await measureStores(competitors, settings, say);
+  return { machine, settings, commands, stores: competitors.map(({ result }) => result) };
+}
+
+try {
+  await main();
+  process.exit(Exit.DONE);
+} catch (error) {
+  process.stderr.write(`bench: ${messageOf(error)}\n`);
+  process.exit(Exit.BUG);
+}

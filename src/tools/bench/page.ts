@@ -1,0 +1,208 @@
+/** docs/performance.md and the figures of the README, from one run. No sentence here may assume a result. */
+import { formatRoundSize } from "../../base/units.ts";
+import { markdownTable, wrap } from "../markdown.ts";
+import { AGAIN_MS, FAULTS, type Fault, median } from "./load.ts";
+import type { Machine } from "./machine.ts";
+import { type CommandTime, findLoad, type Kind, type LoadResult, type Settings, type StoreResult } from "./measure.ts";
+import type { StoreDescription } from "./store.ts";
+
+export interface Run {
+  readonly machine: Machine;
+  readonly settings: Settings;
+  readonly stores: readonly StoreResult[];
+  readonly commands: readonly CommandTime[];
+}
+
+interface Row {
+  readonly title: string;
+  readonly better: "more" | "less";
+  /** Undefined or not finite: not measured. */
+  value(store: StoreResult): number | undefined;
+  /** Values from here on are only known to be at least this. */
+  readonly ceiling?: number;
+}
+
+type Api = StoreDescription["api"];
+const API_NAMES: Readonly<Record<Api, string>> = { s3: "S3", own: "own client" };
+const MIB = 2 ** 20;
+
+/** Three significant digits; a run is no more exact than that. */
+const formatNumber = (value: number): string => value.toLocaleString("en-US", { maximumSignificantDigits: 3 });
+
+function measured(row: Row, store: StoreResult | undefined): number | undefined {
+  const value = store && row.value(store);
+  if (value === undefined || !Number.isFinite(value)) return undefined;
+  return Number(Math.min(value, row.ceiling ?? value).toPrecision(3));
+}
+
+function formatCell(row: Row, store: StoreResult | undefined): string {
+  const value = measured(row, store);
+  if (value === undefined) return "–";
+  return value === row.ceiling ? `${formatNumber(value)} or more` : formatNumber(value);
+}
+
+function medianOf(sizeBytes: number, kind: Kind, inFlight: number, pick: (round: LoadResult["rounds"][number]) => number) {
+  return (store: StoreResult) =>
+    median(findLoad(store, sizeBytes, kind, inFlight)?.rounds.map(pick).filter(Number.isFinite) ?? []);
+}
+
+function rateRow(sizeBytes: number, kind: Kind, inFlight: number): Row {
+  const [unit, factor] = sizeBytes < MIB ? ["per second", 1] : ["MiB/s", sizeBytes / MIB];
+  const title = `${kind} ${formatRoundSize(sizeBytes)}, ${inFlight} at a time, ${unit}`;
+  return { title, better: "more", value: medianOf(sizeBytes, kind, inFlight, ({ perSec }) => perSec * factor) };
+}
+
+function waitRow(fault: Fault, { awayMs }: Settings): Row {
+  const title = `longest wait of a writer while a node is ${fault}, ms`;
+  return { title, better: "less", value: (store) => store.longestWaitMs[fault], ceiling: awayMs };
+}
+
+const IDLE_ROW: Row = { title: "memory when idle, MiB", better: "less", value: (store) => store.memoryMib.idle };
+
+function rowsOf(settings: Settings): readonly Row[] {
+  const { sizes } = settings;
+  const [small, kinds] = [sizes[0], ["put", "get"] as const];
+  const [smallSize, most] = [formatRoundSize(small.bytes), Math.max(...small.inFlight)];
+  const cost = (title: string, value: Row["value"]): Row => ({ title, better: "less", value });
+  return [
+    ...sizes.flatMap(({ bytes, inFlight }) => kinds.flatMap((kind) => inFlight.map((count) => rateRow(bytes, kind, count)))),
+    ...kinds.map((kind) =>
+      cost(
+        `${kind} ${smallSize}, ${most} at a time, p99 in ms`,
+        medianOf(small.bytes, kind, most, ({ p99Ms }) => p99Ms),
+      ),
+    ),
+    ...FAULTS.map((fault) => waitRow(fault, settings)),
+    IDLE_ROW,
+    cost(`memory after the loads with ${smallSize}, MiB`, (store) => store.memoryMib.loaded),
+    cost(
+      `written to disk for a put of ${smallSize}, ${most} at a time, KiB`,
+      medianOf(small.bytes, "put", most, ({ writtenBytes }) => writtenBytes / 1024),
+    ),
+    ...sizes.map(({ bytes }) =>
+      cost(`bytes on disk for a byte in objects of ${formatRoundSize(bytes)}`, (store) => store.diskRatios[bytes]),
+    ),
+  ];
+}
+
+const qdfsOf = ({ stores }: Run, api: Api) => stores.find((store) => store.api === api && store.name === "qdfs");
+
+function figuresTable(run: Run, api: Api): readonly string[] {
+  const stores = run.stores.filter((store) => store.api === api);
+  const rows = rowsOf(run.settings).map((row) => [row.title, ...stores.map((store) => formatCell(row, store))]);
+  return markdownTable(["", ...stores.map(({ name }) => name)], rows);
+}
+
+/** The rows in which another store beats qdfs through the same kind of interface. */
+function othersBetter(run: Run): readonly (readonly string[])[] {
+  return (["s3", "own"] as const).flatMap((api) =>
+    rowsOf(run.settings).flatMap((row) => {
+      const qdfs = qdfsOf(run, api);
+      const ours = measured(row, qdfs);
+      const better = run.stores.filter((store) => {
+        const theirs = store.api === api ? measured(row, store) : undefined;
+        return ours !== undefined && theirs !== undefined && (row.better === "more" ? theirs > ours : theirs < ours);
+      });
+      const others = better.map((store) => `${store.name} ${formatCell(row, store)}`).join("; ");
+      return better.length === 0 ? [] : [[`${API_NAMES[api]}: ${row.title}`, formatCell(row, qdfs), others]];
+    }),
+  );
+}
+
+function formatFailures({ stores }: Run): string {
+  const failures = stores.flatMap(({ name, api, loads }) => {
+    const failed = loads.flatMap(({ rounds }) => rounds).reduce((sum, round) => sum + round.failed, 0);
+    return failed === 0 ? [] : [`${failed} of ${name} (${API_NAMES[api]})`];
+  });
+  return failures.length === 0 ? "No operation failed." : `Operations that failed do not count: ${failures.join(", ")}.`;
+}
+
+export function formatPage(run: Run): string {
+  const { machine, settings, stores, commands } = run;
+  const better = othersBetter(run);
+  const blocks: readonly (readonly string[])[] = [
+    ["# Performance", "", "<!-- `npm run bench` writes this page. Its text is in src/tools/bench/page.ts. -->"],
+    wrap(`All figures are from one run of \`npm run bench\` on one Linux machine with ${machine.cores} cores (${machine.processor}) and
+      ${formatRoundSize(machine.memoryBytes)} of memory. Its disk has ${machine.fileSystem}, and flushes 4 KiB in
+      ${formatNumber(machine.flushMs)} ms. All servers and the client share these cores and this disk, and talk without TLS. So the
+      figures compare what an operation costs; a cluster of several machines has more of everything, and a network in between.
+      Measure your own with \`qdfs bench\`.`),
+    ["## The stores"],
+    wrap(
+      "They do not promise the same. A store that flushes nothing has less to do, and can lose acknowledged writes when the power fails.",
+    ),
+    markdownTable(
+      ["store", "version", "through", "processes", "copies", "flushed before a put is answered"],
+      stores.map(({ name, version, api, servers, copies, flushed }) => [name, version, API_NAMES[api], servers, copies, flushed]),
+    ),
+    ["## Through S3"],
+    wrap(
+      "The client is Bun's. It talks to one gateway or server, and sends each object in one request. MinIO is a single server here: it sends nothing to others, and has no node that could fail.",
+    ),
+    figuresTable(run, "s3"),
+    ["## With their own clients"],
+    wrap(`The clients are what a TypeScript program gets: the library of qdfs, and \`@grpc/grpc-js\` for etcd, whose client for Go may be faster. All gets are
+      linearizable. etcd is not made for large values, and gets none.`),
+    figuresTable(run, "own"),
+    ["## Where others are better"],
+    better.length === 0 ? ["In no row of this run."] : markdownTable(["", "qdfs", "better"], better),
+    ["## Commands"],
+    wrap(`From the start of the process to its end. The directory has ${formatNumber(settings.treeFiles)} files of
+      ${formatRoundSize(settings.sizes[0].bytes)}.`),
+    markdownTable(
+      ["command", "ms"],
+      commands.map(({ what, ms }) => [what, formatNumber(ms)]),
+    ),
+    ["## Method"],
+    [
+      `* Rates and times are medians of ${settings.rounds} rounds, in which the stores take turns. A load lasts
+        ${formatNumber(settings.durationMs / 1000)} s, and then until its last answer. Small differences are noise. ${formatFailures(run)}`,
+      `* Each put makes a new object with random bytes of its own. Gets read objects that are in the page cache. After each load of
+        puts the file system is flushed, outside the measured time.`,
+      `* For the longest wait, one client puts one small object after the other, and sends a put again after ${AGAIN_MS} ms without an
+        answer. A server with data is killed, or frozen with SIGSTOP, for ${formatNumber(settings.awayMs / 1000)} s, once each. It is
+        not the one that the client talks to. In etcd it is the leader, which is the worst case.`,
+      `* Memory is that of all servers together, without mapped files. Bytes on disk are the growth of their directories, with
+        databases and their logs; space that a store reserves at its start does not count.`,
+      `* The other stores have their default settings, except as the first table says. \`npm run bench\` takes them from the \`PATH\`,
+        or installs them from conda-forge with micromamba. \`npm run bench -- --help\` has its flags.`,
+    ].flatMap(wrap),
+    ["## What limits qdfs"],
+    LIMITS.flatMap(wrap),
+  ];
+  return `${blocks.map((lines) => lines.join("\n")).join("\n\n")}\n`;
+}
+
+const LIMITS = [
+  `* **Small files** cost processor time. Operations that arrive together share their messages and their flush, so one process with
+    many in flight is cheaper than many processes with one each.`,
+  `* **One put at a time** waits for four messages and a flush. It also writes whole pages of the database, of 16 KiB each.`,
+  `* **Large files** are written N times, past the page cache where that is possible. There is no erasure coding.`,
+  `* **S3** adds one process to the way of every byte, and an MD5 to every put.`,
+  `* **Writers of one file** take turns, because versions are numbered without gaps. Up to eleven of them share one round.`,
+  `* **Overwriting** costs more than creating: the file names its earlier versions, and the bytes of the oldest must be deleted.`,
+  `* **TLS and encrypted disks** cost most in gets of large files. Without them, the kernel sends a chunk straight from its file.`,
+  `* **A slow DataNode** delays a read only until another replica is asked instead. If R = N, every read waits for it.`,
+];
+
+/** For the README. */
+export function formatHeadlines(run: Run): readonly string[] {
+  const { machine, settings } = run;
+  const [small, large = small] = [settings.sizes[0], settings.sizes.at(-1)];
+  const cells = (...rows: readonly Row[]) =>
+    (["s3", "own"] as const).map((api) => rows.map((row) => formatCell(row, qdfsOf(run, api))).join("; "));
+  const rates = ({ bytes, inFlight }: typeof small) =>
+    cells(...(["put", "get"] as const).map((kind) => rateRow(bytes, kind, Math.max(...inFlight))));
+  return markdownTable(
+    [`three copies and the client on one machine with ${machine.cores} cores`, "through S3", "own client"],
+    [
+      [`puts; gets of ${formatRoundSize(small.bytes)} per second, ${Math.max(...small.inFlight)} at a time`, ...rates(small)],
+      [`put; get of ${formatRoundSize(large.bytes)}, MiB/s`, ...rates(large)],
+      [
+        "longest wait of a writer while a DataNode is killed; frozen, ms",
+        ...cells(...FAULTS.map((fault) => waitRow(fault, settings))),
+      ],
+      ["memory of all servers when idle, MiB", ...cells(IDLE_ROW)],
+    ],
+  );
+}

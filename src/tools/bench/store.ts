@@ -1,0 +1,72 @@
+/** What the benchmark needs of a store. `stores` has one file for each. */
+
+export interface Client {
+  put(key: string, content: Uint8Array): Promise<unknown>;
+  get(key: string): Promise<{ readonly byteLength: number }>;
+}
+
+/** A server process that holds data. */
+export interface StorageNode {
+  signal(signal: NodeJS.Signals): void;
+  /** Starts it again after it was killed, with the same data and ports. */
+  restart(): Promise<void>;
+}
+
+/** What the page says about a store. Each store is a column, and has a cluster to itself. */
+export interface StoreDescription {
+  readonly name: string;
+  readonly api: "s3" | "own";
+  readonly servers: string;
+  readonly copies: string;
+  /** What is on stable storage when a put is answered. */
+  readonly flushed: string;
+}
+
+/** The executable of another store. */
+export interface Program {
+  readonly name: string;
+  readonly condaPackage: string;
+  readonly versionArgs: readonly string[];
+  /** Its group matches the version in what the program prints. */
+  readonly versionPattern: RegExp;
+}
+
+export interface Store extends StoreDescription {
+  /** Undefined for qdfs. */
+  readonly program?: Program;
+  /** True if it is not made for objects of a megabyte and more. */
+  readonly smallOnly?: boolean;
+  /** Resolves when it accepts puts. */
+  start(setup: Setup): Promise<Cluster>;
+}
+
+export interface Setup {
+  readonly executable: string;
+  /** All that the servers store is below this directory, and nothing else. */
+  readonly dataDir: string;
+  readonly logDir: string;
+  /** Is disposed of when the benchmark ends, however it ends. */
+  readonly cleanup: AsyncDisposableStack;
+}
+
+export interface Cluster {
+  readonly client: Client;
+  /** All server processes. */
+  pids(): readonly number[];
+  /** The node to kill or freeze, and a client that does not depend on this node alone. Absent if there is one server. */
+  victim?(): Promise<{ readonly node: StorageNode; readonly client: Client }>;
+}
+
+const READY_MS = 60_000;
+const POLL_MS = 100;
+
+/** Repeats an operation until it succeeds, because a server has just been started. */
+export async function eventually<Result>(operation: () => Promise<Result>): Promise<Result> {
+  for (const endMs = performance.now() + READY_MS; ; await Bun.sleep(POLL_MS)) {
+    try {
+      return await operation();
+    } catch (error) {
+      if (performance.now() > endMs) throw error;
+    }
+  }
+}

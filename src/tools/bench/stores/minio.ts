@@ -1,0 +1,32 @@
+import { join } from "node:path";
+import { Daemon, freeAddress } from "../daemon.ts";
+import { ACCESS, openS3 } from "../s3-client.ts";
+import type { Cluster, Setup, Store } from "../store.ts";
+
+const VARIABLES = {
+  MINIO_ROOT_USER: ACCESS.accessKey,
+  MINIO_ROOT_PASSWORD: ACCESS.secretKey,
+  // Otherwise it refuses directories on the disk of the operating system.
+  MINIO_ROOTDRIVE_THRESHOLD_SIZE: "1",
+  MINIO_BROWSER: "off",
+  MINIO_UPDATE: "off",
+  MINIO_CALLHOME_ENABLE: "off",
+};
+
+export const minio: Store = {
+  name: "MinIO",
+  api: "s3",
+  servers: "1 server with 4 drives",
+  copies: "2 data and 2 parity parts",
+  flushed: "at least 3 parts",
+  program: { name: "minio", condaPackage: "minio-server", versionArgs: ["--version"], versionPattern: /(RELEASE\.[\d-]+)/ },
+  start,
+};
+
+/** One server, because in a container MinIO refuses a cluster on the loopback address. */
+async function start(setup: Setup): Promise<Cluster> {
+  const address = await freeAddress();
+  const drives = [1, 2, 3, 4].map((number) => join(setup.dataDir, `drive-${number}`));
+  const server = new Daemon(setup, "server", ["server", "--address", address, ...drives], VARIABLES);
+  return { client: await openS3(address), pids: () => [server.pid] };
+}
