@@ -13,6 +13,7 @@ declare module "aws4" {
   interface Credentials {
     readonly accessKeyId: string;
     readonly secretAccessKey: string;
+    readonly sessionToken?: string | undefined;
   }
   export function sign(options: Options, credentials: Credentials): { path: string; headers: Record<string, string> };
 }

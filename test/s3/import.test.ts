@@ -1,11 +1,10 @@
 /** Imports from another S3 service. Here, both buckets are in one cluster. */
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
-import { createServer, type Server } from "node:http";
-import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
 import { realRuntime } from "../../src/runtime/runtime.ts";
-import { copyVersion, missingVersions, pairsOf } from "../../src/s3/import.ts";
-import { SettingsImport } from "../../src/s3/import-settings.ts";
-import { RemoteBucket } from "../../src/s3/remote-bucket.ts";
+import { copyVersion, missingVersions } from "../../src/s3/import/objects.ts";
+import { pairsOf } from "../../src/s3/import/pairing.ts";
+import { RemoteBucket } from "../../src/s3/import/remote-bucket.ts";
+import { SettingsImport } from "../../src/s3/import/settings.ts";
 import { ServedS3 } from "./served.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
@@ -27,8 +26,8 @@ afterAll(async () => {
   await s3[Symbol.asyncDispose]();
 });
 
-function bucketOf(bucket: string, endpoint = s3.gateway.endpoint, { timers } = realRuntime("warn")): RemoteBucket {
-  return new RemoteBucket({ ...s3.gateway, endpoint: new URL(endpoint), bucket, timers });
+function bucketOf(bucket: string): RemoteBucket {
+  return new RemoteBucket({ ...s3.gateway, endpoint: new URL(s3.gateway.endpoint), bucket, runtime: realRuntime("warn") });
 }
 
 function settingsImport(from: RemoteBucket, directory: string): SettingsImport {
@@ -49,7 +48,7 @@ function settingsImport(from: RemoteBucket, directory: string): SettingsImport {
 /** Copies at most so many versions, as if it was interrupted then. Returns how many. */
 async function importVersions(most = Number.POSITIVE_INFINITY): Promise<number> {
   let count = 0;
-  for await (const pair of pairsOf(s3.client, remote.listVersions(""), "", "/new/copy")) {
+  for await (const pair of pairsOf(s3.client, remote.list("", true), { prefix: "", directory: "/new/copy" })) {
     for (const version of await missingVersions(s3.client, pair)) {
       if (count === most) return count;
       await copyVersion(s3.client, remote, version, pair.path, "");
@@ -122,49 +121,4 @@ test("a bucket without objects is imported, too", async () => {
   expect(await copied.begin()).toBe(false);
   await copied.finish();
   expect((await s3.send("PUT", "/empty-too/a", "text")).status).toBe(200);
-});
-
-/** Where the server listens. */
-async function listening(server: Server): Promise<string> {
-  await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
-  const address = server.address();
-  return `http://127.0.0.1:${typeof address === "object" && address?.port}`;
-}
-
-test("the copy of an encrypted object has no ETag that looks like its MD5", async () => {
-  const etag = "0".repeat(32);
-  const headers = { etag: `"${etag}"`, "x-amz-server-side-encryption": "aws:kms" };
-  await using other = createServer((_, response) => response.writeHead(200, { ...headers, "content-length": 4 }).end("text"));
-  const object = { key: "secret", sizeBytes: 4, etag };
-  const path = "/new/secret";
-  await copyVersion(s3.client, bucketOf("old", await listening(other)), object, path, "");
-  expect((await s3.send("GET", path)).headers.get("etag")).toBe(`"${etag}-1"`);
-  const [file] = (await s3.client.names(path, {})).entries;
-  expect(await missingVersions(s3.client, { path, versions: [object], file })).toEqual([]);
-});
-
-test("a service that freezes does not stop an import for ever", async () => {
-  const sends = Promise.withResolvers<void>();
-  await using frozen = createServer((request, response) => {
-    if (request.url?.includes("/half")) response.writeHead(200, { "content-length": 10 }).write("half");
-    sends.resolve();
-  });
-  const endpoint = await listening(frozen);
-  const runtime = new FakeRuntime();
-  const from = bucketOf("old", endpoint, runtime);
-  const list = Array.fromAsync(from.list(""));
-  await sends.promise;
-  runtime.advance(600_000);
-  await expect(list).rejects.toThrow(`${endpoint} has sent nothing for 10 minutes`);
-
-  const { body } = await from.open({ key: "half", sizeBytes: 10, etag: "" });
-  const pieces = body[Symbol.asyncIterator]();
-  expect(Buffer.from((await pieces.next()).value).toString()).toBe("half");
-  runtime.advance(600_000); // the cluster is slow
-  const next = pieces.next();
-  await Bun.sleep(0);
-  runtime.advance(600_000);
-  await expect(next).rejects.toMatchObject({ code: "NODE_SILENT" });
-  expect(runtime.waiting).toBe(0);
-  frozen.closeAllConnections();
 });

@@ -1,26 +1,21 @@
 /** Copies the settings of a bucket of another S3 service: versioning, object lock and lifecycle rules. */
-import { codeOf, messageOf, QdfsError } from "../base/errors.ts";
-import type { Path } from "../base/ids.ts";
-import { ROOT } from "../base/path.ts";
-import { markerOf } from "../base/register-name.ts";
-import type { Client } from "../client/client.ts";
-import type { LifecycleRule } from "../cluster/lifecycle.ts";
-import type { Runtime } from "../ports.ts";
-import { Buckets } from "./gateway/buckets.ts";
-import { rulesIn } from "./gateway/lifecycle.ts";
-import { objectLockIn } from "./gateway/object-lock.ts";
-import type { XmlNode } from "./parse-xml.ts";
-import type { RemoteBucket } from "./remote-bucket.ts";
-import { S3Error } from "./s3-error.ts";
+import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
+import { ROOT } from "../../base/path.ts";
+import type { Client } from "../../client/client.ts";
+import type { LifecycleRule } from "../../cluster/lifecycle.ts";
+import type { Runtime } from "../../ports.ts";
+import { Buckets } from "../gateway/buckets.ts";
+import { rulesIn } from "../gateway/lifecycle.ts";
+import { objectLockIn } from "../gateway/object-lock.ts";
+import type { XmlNode } from "../parse-xml.ts";
+import { S3Error } from "../s3-error.ts";
+import { pathOf, type Scope } from "./pairing.ts";
+import type { RemoteBucket, SettingName } from "./remote-bucket.ts";
 
-export interface SettingsImportParts {
+export interface SettingsImportParts extends Scope {
   readonly client: Client;
   readonly runtime: Pick<Runtime, "clock" | "timers">;
   readonly remote: RemoteBucket;
-  /** Only objects whose names begin with this are imported. */
-  readonly prefix: string;
-  /** Where they go. */
-  readonly directory: Path;
   readonly by: string;
   /** Change nothing. */
   readonly dryRun: boolean;
@@ -42,7 +37,7 @@ export class SettingsImport {
   async begin(): Promise<boolean> {
     const { by, dryRun } = this.#parts;
     this.#versioning = (await this.#read("versioning", "old versions are not copied"))?.textOf("Status");
-    if (this.#versioning === undefined) return false;
+    if (this.#versioning !== "Enabled" && this.#versioning !== "Suspended") return false;
     if (dryRun) return true;
     const bucket = await this.#bucket();
     await this.#buckets.setVersioning(bucket, true, by);
@@ -78,11 +73,11 @@ export class SettingsImport {
 
   /** The rules for the imported objects, with the names that the objects have here. */
   #translated(rules: readonly LifecycleRule[]): readonly LifecycleRule[] {
-    const { prefix, directory } = this.#parts;
-    const below = markerOf(directory).split("/").slice(2).join("/");
+    const { prefix } = this.#parts;
+    const keyHere = (key: string) => pathOf(this.#parts, key).split("/").slice(2).join("/");
     return rules
       .filter((rule) => rule.prefix.startsWith(prefix) || prefix.startsWith(rule.prefix))
-      .map((rule) => ({ ...rule, prefix: `${below}${rule.prefix.slice(prefix.length)}` }));
+      .map((rule) => ({ ...rule, prefix: keyHere(rule.prefix.startsWith(prefix) ? rule.prefix : prefix) }));
   }
 
   /** The bucket of the directory, which is made if it does not exist. @throws QdfsError BAD_USAGE */
@@ -95,7 +90,7 @@ export class SettingsImport {
   }
 
   /** A setting of the remote bucket. Undefined: it has none, or it cannot be read. */
-  async #read(name: string, why: string): Promise<XmlNode | undefined> {
+  async #read(name: SettingName, why: string): Promise<XmlNode | undefined> {
     try {
       return await this.#parts.remote.setting(name);
     } catch (error) {

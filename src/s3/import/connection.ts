@@ -1,0 +1,193 @@
+/**
+ * Sends signed requests to another S3 service, and repeats those that fail for a passing reason. It uses node:http, because the
+ * path must be sent exactly as it was signed. Redirects are never followed.
+ */
+import { isUtf8 } from "node:buffer";
+import { request as httpRequest, type IncomingMessage } from "node:http";
+import { request as httpsRequest } from "node:https";
+import { sign } from "aws4";
+import { backoffMs } from "../../base/backoff.ts";
+import { type Details, type ErrorCode, messageOf, QdfsError } from "../../base/errors.ts";
+import { sleep } from "../../base/sleep.ts";
+import type { Cancel, Runtime } from "../../ports.ts";
+import { parseXml, type XmlNode } from "../parse-xml.ts";
+import { gathered } from "../piece-reader.ts";
+import { S3Error } from "../s3-error.ts";
+
+export interface ConnectionOptions {
+  /** `https://HOST[:PORT]` */
+  readonly endpoint: URL;
+  readonly accessKey: string;
+  readonly secretKey: string;
+  /** Only temporary keys have one. */
+  readonly sessionToken?: string | undefined;
+  readonly region: string;
+  readonly runtime: Pick<Runtime, "timers" | "random">;
+  /** Called before the pause that follows a failed try. */
+  readonly onRetry?: (failure: QdfsError, tries: number) => void;
+}
+
+/** With these pauses, a service may be away for about 20 seconds. */
+const TRIES_MAX = 8;
+const PAUSE_BASE_MS = 250;
+const PAUSE_MS_MAX = 10_000;
+const RETRY_AFTER_MS_MAX = 60_000;
+/** An answer that is complete but wrong seldom gets better, and may be large. */
+const WRONG_ANSWER_TRIES_MAX = 3;
+/** After so many requests in a row have used up their tries, the service is down, and each further one gets a single try. */
+const GIVEN_UP_MAX = 16;
+const SILENT_MS_MAX = 2 * 60_000;
+const DOCUMENT_BYTES_MAX = 16 * 1024 * 1024;
+
+const CODES: Readonly<Record<number, ErrorCode>> = { 401: "NOT_ALLOWED", 403: "NOT_ALLOWED", 404: "NOT_FOUND" };
+const TRANSIENT_STATUSES: readonly number[] = [408, 429, 500, 502, 503, 504];
+const TRANSIENT_S3_CODES: readonly unknown[] = ["RequestTimeout", "SlowDown", "InternalError", "ServiceUnavailable"];
+const CUT_OFF: readonly unknown[] = ["ECONNRESET", "EPIPE", "ETIMEDOUT"];
+
+/** A failure that another try may not have. */
+export class TransientError extends QdfsError {
+  readonly triesMax: number;
+
+  constructor(code: ErrorCode, message: string, details: Details = {}, triesMax = TRIES_MAX) {
+    super(code, message, details);
+    this.triesMax = triesMax;
+  }
+}
+
+/** For an answer with the status 200 that is not what was asked for. */
+export function wrongAnswer(message: string, code: ErrorCode = "NODE_UNREACHABLE"): TransientError {
+  return new TransientError(code, message, {}, WRONG_ANSWER_TRIES_MAX);
+}
+
+export class Connection {
+  readonly #options: ConnectionOptions;
+  #hasAnswered = false;
+  #givenUp = 0;
+
+  constructor(options: ConnectionOptions) {
+    this.#options = options;
+  }
+
+  /** Repeats `work` while it throws a TransientError. Its own last error is none, so nested calls do not multiply tries. */
+  async retrying<Result>(work: () => Promise<Result>): Promise<Result> {
+    const { runtime, onRetry } = this.#options;
+    for (let tries = 1; ; tries += 1) {
+      try {
+        const result = await work();
+        this.#givenUp = 0;
+        return result;
+      } catch (error) {
+        if (!(error instanceof TransientError)) throw error;
+        const { retryAfterMs = 0, ...details } = error.details;
+        if (tries >= error.triesMax || this.#givenUp >= GIVEN_UP_MAX) {
+          this.#givenUp += 1;
+          throw new QdfsError(error.code, tries === 1 ? error.message : `${error.message} (tried ${tries} times)`, details);
+        }
+        onRetry?.(error, tries);
+        const pauseMs = backoffMs(runtime.random, PAUSE_BASE_MS, tries - 1, PAUSE_MS_MAX);
+        await sleep(runtime.timers, Math.max(pauseMs, Number(retryAfterMs)));
+      }
+    }
+  }
+
+  /**
+   * One try of a GET. The caller reads the answer with `piecesOf`, or destroys it.
+   * @param what begins the messages of errors
+   * @throws QdfsError NOT_FOUND, NOT_ALLOWED, NODE_UNREACHABLE, NODE_SILENT. The details of a refusal have its `status` and,
+   * if it is in the words of S3, its `s3Code`
+   */
+  async get(path: string, what: string, range?: string): Promise<IncomingMessage> {
+    const answer = await this.#send(path, range);
+    this.#hasAnswered = true;
+    const { statusCode: status = 0, headers } = answer;
+    if (status === 200 || (status === 206 && range !== undefined)) return answer;
+    throw refusalOf(status, headers, await this.#documentIn(answer), what);
+  }
+
+  /** One try of a GET whose answer is XML, with a root of one of these names. @throws QdfsError like `get` */
+  async getXml(path: string, what: string, roots: readonly string[]): Promise<XmlNode> {
+    const answer = await this.get(path, what);
+    const document = await this.#documentIn(answer);
+    if (document?.name === "Error") throw refusalOf(200, answer.headers, document, what);
+    if (document !== undefined && roots.includes(document.name)) return document;
+    throw wrongAnswer(`${what}: the answer is not the XML of an S3 service; is ${this.#options.endpoint.origin} its endpoint?`);
+  }
+
+  /** @throws TransientError NODE_SILENT */
+  async *piecesOf(answer: IncomingMessage): AsyncGenerator<Uint8Array> {
+    const cutOff = () => new TransientError("NODE_SILENT", `${this.#options.endpoint.origin} has cut off its answer`);
+    // The time that the cluster takes to store a piece does not count.
+    let cancel = this.#endIfSilent(answer);
+    let sizeBytes = 0;
+    try {
+      for await (const piece of answer) {
+        cancel();
+        sizeBytes += piece.length;
+        yield piece;
+        cancel = this.#endIfSilent(answer);
+      }
+    } catch (error) {
+      throw error instanceof QdfsError ? error : cutOff();
+    } finally {
+      cancel();
+    }
+    if (sizeBytes < Number(answer.headers["content-length"])) throw cutOff();
+  }
+
+  /** Undefined: it is not XML, or too large. */
+  async #documentIn(answer: IncomingMessage): Promise<XmlNode | undefined> {
+    try {
+      const bytes = await gathered(this.piecesOf(answer), DOCUMENT_BYTES_MAX);
+      return isUtf8(bytes) ? parseXml(bytes.toString()) : undefined;
+    } catch (error) {
+      if (error instanceof S3Error) return undefined;
+      throw error;
+    }
+  }
+
+  async #send(path: string, range: string | undefined): Promise<IncomingMessage> {
+    const { endpoint, accessKey, secretKey, sessionToken, region } = this.#options;
+    const unsigned = { host: endpoint.host, path, method: "GET", service: "s3", region };
+    const signed = sign(unsigned, { accessKeyId: accessKey, secretAccessKey: secretKey, sessionToken });
+    const headers = { ...signed.headers, ...(range !== undefined && { range }) };
+    const send = endpoint.protocol === "https:" ? httpsRequest : httpRequest;
+    const hostname = endpoint.hostname.replace(/^\[(.*)\]$/, "$1");
+    let cancel: Cancel = () => {};
+    try {
+      return await new Promise<IncomingMessage>((resolve, reject) => {
+        const request = send({ hostname, port: endpoint.port, path, method: "GET", headers }, resolve).on("error", reject);
+        cancel = this.#endIfSilent(request);
+        request.end();
+      });
+    } catch (error) {
+      if (error instanceof QdfsError) throw error;
+      const message = `${endpoint.origin} cannot be reached: ${messageOf(error)}`;
+      // Waiting does not help against a mistyped address or a wrong certificate.
+      const isTransient = this.#hasAnswered || (error instanceof Error && "code" in error && CUT_OFF.includes(error.code));
+      throw new (isTransient ? TransientError : QdfsError)("NODE_UNREACHABLE", message);
+    } finally {
+      cancel();
+    }
+  }
+
+  /** If the other service freezes, or its machine is gone, nothing else ends the connection. */
+  #endIfSilent(connection: { destroy(why: Error): unknown }): Cancel {
+    const { runtime, endpoint } = this.#options;
+    const why = `${endpoint.origin} has sent nothing for ${SILENT_MS_MAX / 60_000} minutes`;
+    return runtime.timers.after(SILENT_MS_MAX, () => connection.destroy(new TransientError("NODE_SILENT", why)));
+  }
+}
+
+function refusalOf(status: number, headers: IncomingMessage["headers"], error: XmlNode | undefined, what: string): QdfsError {
+  const s3Code = error?.name === "Error" ? (error.textOf("Code") ?? "") : undefined;
+  const why = error?.textOf("Message") || s3Code || `the answer has the status ${status}`;
+  const message = `${what}: ${why.slice(0, 500)}`;
+  if (TRANSIENT_STATUSES.includes(status) || TRANSIENT_S3_CODES.includes(s3Code)) {
+    const retryAfterMs = Math.min(Number(headers["retry-after"]) * 1_000 || 0, RETRY_AFTER_MS_MAX);
+    return new TransientError("NODE_UNREACHABLE", message, { status, s3Code, retryAfterMs });
+  }
+  const region = error?.textOf("Region") ?? headers["x-amz-bucket-region"];
+  const isElsewhere = [301, 307, 400].includes(status) && typeof region === "string" && /^[\w-]+$/.test(region);
+  const hint = isElsewhere ? { hint: `the bucket is in the region ${region}: set AWS_REGION=${region}` } : {};
+  return new QdfsError(CODES[status] ?? "NODE_UNREACHABLE", message, { status, s3Code, ...hint });
+}

@@ -1,0 +1,129 @@
+/** Imports objects from another S3 service. A second run imports only what has changed since the first. */
+import { createHash } from "node:crypto";
+import { codeOf, QdfsError } from "../../base/errors.ts";
+import type { Path } from "../../base/ids.ts";
+import type { Client } from "../../client/client.ts";
+import type { FileVersion } from "../../client/types.ts";
+import { LOCK } from "../../cluster/locks.ts";
+import { hashed } from "../checksums.ts";
+import { factsIn, TAGGING, UPLOAD } from "../gateway/facts.ts";
+import { storedVersions } from "../gateway/versions.ts";
+import { wrongAnswer } from "./connection.ts";
+import type { RemoteObject } from "./listing.ts";
+import type { Pair } from "./pairing.ts";
+import type { OpenedObject, RemoteBucket } from "./remote-bucket.ts";
+
+/** Identifies a remote version in the file that was made from it. A null version can be replaced, so its time is included. */
+function originOf({ versionId, modifiedAt }: RemoteObject): string | undefined {
+  return versionId && `${versionId} ${modifiedAt}`;
+}
+
+/**
+ * The ETag of an encrypted object may look like an MD5 without being one. rclone and others would treat each download as damaged.
+ * So the copy gets an ETag as if it had been uploaded in one part.
+ */
+const inOnePart = (etag: string) => `${etag}-1`;
+
+/** Whether these are the ETag and the size of a copy of the object. Without an ETag, nobody can tell. */
+function isCopy(etag: string | undefined, sizeBytes: number, object: RemoteObject): boolean {
+  return object.etag !== "" && sizeBytes === object.sizeBytes && (etag === object.etag || etag === inOnePart(object.etag));
+}
+
+/** The remote version from which a version of the file was made; -1: none of them. */
+function sourceOf({ tombstone, headers, sizeBytes }: FileVersion, versions: readonly RemoteObject[]): number {
+  if (tombstone) return -1;
+  const origin = headers[UPLOAD];
+  if (origin !== undefined) return versions.findIndex((version) => originOf(version) === origin);
+  // It was imported before there was versioning. If there are older versions, all must be copied in order.
+  const [oldest] = versions;
+  return oldest !== undefined && isCopy(headers.etag, sizeBytes, oldest) ? 0 : -1;
+}
+
+async function currentFile(client: Client, path: Path): Promise<Exclude<Pair["file"], "unknown">> {
+  try {
+    const { headers, sizeBytes } = (await client.get(path)).version;
+    return { etag: headers.etag ?? "", sizeBytes };
+  } catch (error) {
+    if (codeOf(error) !== "NOT_FOUND") throw error;
+    return undefined;
+  }
+}
+
+/** The versions that the file lacks, oldest first. @throws QdfsError NODE_UNREACHABLE: the current version was not listed */
+export async function missingVersions(client: Client, { path, versions, file }: Pair): Promise<readonly RemoteObject[]> {
+  const latest = versions.at(-1);
+  if (latest === undefined) return [];
+  if (latest.versionId === undefined) {
+    const current = file === "unknown" ? await currentFile(client, path) : file;
+    return current && isCopy(current.etag, current.sizeBytes, latest) ? [] : versions;
+  }
+  if (latest.isLatest === false)
+    throw new QdfsError("NODE_UNREACHABLE", "the other service has listed old versions without the current one");
+  let known = -1;
+  let others = 0;
+  let deletions = 0;
+  for await (const stored of storedVersions({ client }, path)) {
+    known = sourceOf(stored, versions);
+    if (known !== -1) break;
+    if (!stored.tombstone) others += 1;
+    else if (others === 0) deletions += 1;
+  }
+  const later = versions.slice(known + 1);
+  // Delete markers have no headers, so those after the last known version are counted.
+  const markers = later.findIndex(({ isDeleteMarker }) => !isDeleteMarker);
+  const missing = later.slice(Math.min(deletions, markers === -1 ? later.length : markers));
+  const isCurrent = others === 0 && (latest.isDeleteMarker ?? false) === deletions > 0;
+  return missing.length === 0 && !isCurrent ? [latest] : missing;
+}
+
+/**
+ * Copies one version with its metadata, headers, tags, lock and ETag, or repeats a deletion.
+ * @throws QdfsError CORRUPT: the bytes do not match the ETag
+ */
+export async function copyVersion(
+  client: Client,
+  remote: RemoteBucket,
+  object: RemoteObject,
+  path: Path,
+  by: string,
+): Promise<void> {
+  if (object.isDeleteMarker) await client.remove(path, { by, always: true });
+  else await remote.read(object, (opened) => store(client, remote, object, opened, path, by));
+}
+
+/** With S3's own keys (AES256) it is; with those of a key service or of the customer it is not. */
+function isEtagMd5(headers: OpenedObject["headers"]): boolean {
+  const encryption = headers.get("x-amz-server-side-encryption") ?? "AES256";
+  return encryption === "AES256" && !headers.has("x-amz-server-side-encryption-customer-algorithm");
+}
+
+async function store(
+  client: Client,
+  remote: RemoteBucket,
+  object: RemoteObject,
+  { headers, etag, body }: OpenedObject,
+  path: Path,
+  by: string,
+): Promise<void> {
+  const { headers: kept = {}, ...facts } = factsIn({ request: { headers } });
+  const added: Record<string, string> = {};
+  if (Number(headers.get("x-amz-tagging-count")) > 0) added[TAGGING] = await remote.tags(object);
+  const origin = originOf(object);
+  if (origin !== undefined) {
+    added[UPLOAD] = origin;
+    for (const name of Object.values(LOCK)) {
+      const value = headers.get(name);
+      if (value !== undefined) added[name] = value;
+    }
+  }
+  const md5 = createHash("md5");
+  const written = () => {
+    const digest = md5.digest("hex");
+    const isRight = !/^[0-9a-f]{32}$/i.test(etag) || digest === etag.toLowerCase();
+    if (!isRight && isEtagMd5(headers)) throw wrongAnswer("the received bytes do not match the ETag", "CORRUPT");
+    return { ...kept, ...added, etag: isRight ? etag || digest : inOnePart(etag) };
+  };
+  const modifiedAtMs = facts.modifiedAtMs ?? (Date.parse(headers.get("last-modified") ?? "") || undefined);
+  const options = { ...facts, modifiedAtMs, by, sizeHintBytes: object.sizeBytes, headers: written };
+  await client.put(path, hashed(body, md5), options);
+}

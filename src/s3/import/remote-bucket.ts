@@ -1,0 +1,177 @@
+/** Reads a bucket of another S3 service. Every method retries, and throws what `Connection.get` throws. */
+import type { IncomingMessage } from "node:http";
+import { codeOf, QdfsError } from "../../base/errors.ts";
+import { taggingIn } from "../gateway/facts.ts";
+import type { XmlNode } from "../parse-xml.ts";
+import { uriEncoded } from "../request.ts";
+import { Connection, type ConnectionOptions, TransientError, wrongAnswer } from "./connection.ts";
+import {
+  brokenListing,
+  groupByKey,
+  type Page,
+  parseEtag,
+  parseObjectsPage,
+  parseVersionsPage,
+  type RemoteObject,
+} from "./listing.ts";
+
+export interface OpenedObject {
+  /** Names in lower case. */
+  readonly headers: ReadonlyMap<string, string>;
+  /** Without quotes. It differs from the listed one if the object has been replaced since. */
+  readonly etag: string;
+  /** Throws unless it has the right size. */
+  readonly body: AsyncIterable<Uint8Array>;
+}
+
+const OBJECTS = { query: "list-type=2", root: "ListBucketResult", parse: parseObjectsPage };
+const VERSIONS = { query: "versions", root: "ListVersionsResult", parse: parseVersionsPage };
+const SETTINGS = {
+  versioning: ["VersioningConfiguration"],
+  "object-lock": ["ObjectLockConfiguration"],
+  lifecycle: ["LifecycleConfiguration", "BucketLifecycleConfiguration"],
+} as const;
+export type SettingName = keyof typeof SETTINGS;
+
+/** S3 answers with empty pages while it passes over delete markers. */
+const IDLE_PAGES_MAX = 10_000;
+const S3_ETAG = /^[0-9a-f]{32}(-\d+)?$/i;
+
+export class RemoteBucket {
+  readonly #bucket: string;
+  readonly #connection: Connection;
+
+  constructor(options: ConnectionOptions & { readonly bucket: string }) {
+    this.#bucket = options.bucket;
+    this.#connection = new Connection(options);
+  }
+
+  /**
+   * For each object whose key begins with `prefix`: its current version, or all its versions and delete markers, oldest first.
+   * The keys come in any order. It ends only after the page that says that it is the last.
+   */
+  list(prefix: string, withVersions: boolean): AsyncIterable<readonly RemoteObject[]> {
+    return groupByKey(this.#pages(prefix, withVersions ? VERSIONS : OBJECTS));
+  }
+
+  async *#pages(prefix: string, { query, root, parse }: typeof OBJECTS): AsyncGenerator<Page> {
+    const asked = new Set<string>();
+    let idlePages = 0;
+    let lastBefore = "";
+    for (let next: string | undefined = ""; next !== undefined; ) {
+      asked.add(next);
+      const path = this.#pathOf("", next, "encoding-type=url", `prefix=${uriEncoded(prefix)}`, query);
+      const page: Page = await this.#connection.retrying(async () => {
+        const parsed = parse(await this.#connection.getXml(path, this.#bucket, [root]), prefix);
+        if (parsed.next !== undefined && asked.has(parsed.next)) throw brokenListing("it goes round in a circle");
+        return parsed;
+      });
+      const last = JSON.stringify(page.objects.at(-1)) ?? lastBefore;
+      idlePages = last === lastBefore ? idlePages + 1 : 0;
+      if (idlePages > IDLE_PAGES_MAX) throw brokenListing(`${IDLE_PAGES_MAX} pages in a row have nothing new`);
+      lastBefore = last;
+      yield page;
+      next = page.next;
+    }
+  }
+
+  /** Undefined: the bucket has no such setting. */
+  async setting(name: SettingName): Promise<XmlNode | undefined> {
+    try {
+      // A service that does not know the setting may list the bucket instead.
+      const found = await this.#xml("", [...SETTINGS[name], OBJECTS.root], name);
+      return found.name === OBJECTS.root ? undefined : found;
+    } catch (error) {
+      if (codeOf(error) === "NOT_FOUND") return undefined;
+      throw error;
+    }
+  }
+
+  /** Whether there is an object of this key, whatever a listing has said. */
+  async has(key: string): Promise<boolean> {
+    try {
+      // Unlike a HEAD, a GET tells a missing object from a missing bucket.
+      const answer = await this.#connection.retrying(() => this.#get({ key }, "bytes=0-0"));
+      answer.destroy();
+      return true;
+    } catch (error) {
+      if (!(error instanceof QdfsError)) throw error;
+      const { status, s3Code } = error.details;
+      if (status === 416) return true; // it is empty
+      if (status === 404 && s3Code !== undefined && s3Code !== "NoSuchBucket") return false;
+      throw error;
+    }
+  }
+
+  /** Passes the object to `work`, and again if that throws a TransientError. */
+  async read(object: RemoteObject, work: (opened: OpenedObject) => Promise<void>): Promise<void> {
+    await this.#connection.retrying(async () => {
+      const answer = await this.#get(object);
+      try {
+        const headers = new Map(
+          Object.entries(answer.headers).map(([name, value]) => [name, Buffer.from(String(value), "latin1").toString()]),
+        );
+        const etag = parseEtag(answer.headers.etag) || object.etag;
+        const isReplaced = etag !== object.etag && object.etag !== "";
+        // A proxy's own page may have an ETag, too.
+        if (isReplaced && !S3_ETAG.test(etag)) throw wrongAnswer("the answer is not the object that was listed");
+        const sizeBytes = isReplaced ? Number(answer.headers["content-length"] ?? object.sizeBytes) : object.sizeBytes;
+        await work({ headers, etag, body: this.#body(object, answer, sizeBytes) });
+      } finally {
+        answer.destroy();
+      }
+    });
+  }
+
+  /** If the connection is cut after some bytes, another one asks for the rest: a large object might never arrive otherwise. */
+  async *#body(object: RemoteObject, first: IncomingMessage, sizeBytes: number): AsyncGenerator<Uint8Array> {
+    const { etag } = first.headers;
+    let passedBytes = 0;
+    for (let answer = first; ; ) {
+      const startBytes = passedBytes;
+      try {
+        for await (const piece of this.#connection.piecesOf(answer)) {
+          passedBytes += piece.length;
+          if (passedBytes > sizeBytes) throw wrongAnswer(`more than the listed ${sizeBytes} bytes arrived`, "CORRUPT");
+          yield piece;
+        }
+        break;
+      } catch (error) {
+        const canResume = etag !== undefined && passedBytes > startBytes && passedBytes < sizeBytes;
+        if (!(error instanceof TransientError) || !canResume) throw error;
+        answer = await this.#connection.retrying(() => this.#get(object, `bytes=${passedBytes}-`));
+        const rest = `bytes ${passedBytes}-${sizeBytes - 1}/${sizeBytes}`;
+        if (answer.headers.etag === etag && answer.headers["content-range"] === rest) continue;
+        answer.destroy();
+        throw error;
+      }
+    }
+    if (passedBytes < sizeBytes) throw wrongAnswer(`only ${passedBytes} of ${sizeBytes} bytes arrived`, "NODE_SILENT");
+  }
+
+  /** The tags, encoded as in the header `x-amz-tagging`. */
+  async tags({ key, versionId }: RemoteObject): Promise<string> {
+    return taggingIn(await this.#xml(key, ["Tagging"], "tagging", versionQuery(versionId)));
+  }
+
+  #xml(key: string, roots: readonly string[], ...query: readonly string[]): Promise<XmlNode> {
+    return this.#connection.retrying(() => this.#connection.getXml(this.#pathOf(key, ...query), this.#nameOf(key), roots));
+  }
+
+  #get({ key, versionId }: Pick<RemoteObject, "key" | "versionId">, range?: string): Promise<IncomingMessage> {
+    return this.#connection.get(this.#pathOf(key, versionQuery(versionId)), this.#nameOf(key), range);
+  }
+
+  #nameOf(key: string): string {
+    return key === "" ? this.#bucket : `${this.#bucket}/${key}`;
+  }
+
+  #pathOf(key: string, ...parameters: readonly string[]): string {
+    const query = parameters.filter((parameter) => parameter !== "").join("&");
+    return `/${uriEncoded(this.#nameOf(key), "/")}${query && `?${query}`}`;
+  }
+}
+
+function versionQuery(versionId: string | undefined): string {
+  return versionId === undefined ? "" : `versionId=${uriEncoded(versionId)}`;
+}
