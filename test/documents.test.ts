@@ -9,7 +9,7 @@ const LINES_MAX: Readonly<Record<string, number>> = { "README.md": 180, "ARCHITE
 
 const read = (file: string) => readFileSync(join(ROOT, file), "utf8");
 const find = (pattern: string) => [...new Bun.Glob(pattern).scanSync({ cwd: ROOT })].sort();
-const DOCUMENTS = ["README.md", "ARCHITECTURE.md", ...find("docs/*.md"), "test/power/README.md"];
+const DOCUMENTS = ["README.md", "ARCHITECTURE.md", ...find("docs/**/*.md"), "test/power/README.md"];
 
 /** Every match of the pattern's group, in any document, for which `isWrong` is true. */
 function wrong(pattern: RegExp, isWrong: (found: string, document: string) => boolean): string[] {

@@ -85,7 +85,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   "verify/sim": [...PURE, "verify/check", "supernode", "datanode", "client", ...ADAPTERS],
   cli: [...PURE, "tool-limits.ts", "doctor", "views", "s3", "console", ...VERIFY, ...ROLES, ...ADAPTERS],
   "main.ts": ["base", "cli"],
-  tools: ["base", "limits.ts", "cluster", "views", "cli", "client", "console", "runtime"],
+  tools: ["base", "limits.ts", "tool-limits.ts", "s3", "cluster", "views", "cli", "client", "console", "runtime"],
 };
 
 /** Files that connect the logic of a role to real adapters. */

@@ -2,6 +2,20 @@
 
 const COLUMNS_MAX = 130;
 
+/** The lines of a heading, a paragraph, a list or a table, without line ends. */
+export type Block = readonly string[];
+
+export function joinBlocks(blocks: readonly Block[]): string {
+  return `${blocks.map((lines) => lines.join("\n")).join("\n\n")}\n`;
+}
+
+export const code = (text: string): string => `\`${text}\``;
+
+/** Makes text for a terminal read the same in Markdown. What is between backticks stays code. */
+export function escapeText(text: string): string {
+  return text.replaceAll(/`[^`]*`|[\\*<[]/g, (found) => (found.length === 1 ? `\\${found}` : found));
+}
+
 /** The lines of a paragraph, or of a list item if it begins with `* `. Any white space in the text counts as one space. */
 export function wrap(text: string): readonly string[] {
   const indent = text.startsWith("* ") ? "  " : "";
@@ -16,9 +30,10 @@ export function wrap(text: string): readonly string[] {
   return [...lines, line];
 }
 
-/** Lines without line ends. */
 export function markdownTable(titles: readonly string[], rows: readonly (readonly string[])[]): readonly string[] {
-  return [titles, titles.map(() => "---"), ...rows].map((cells) => `| ${cells.join(" | ")} |`);
+  return [titles, titles.map(() => "---"), ...rows].map(
+    (cells) => `| ${cells.map((cell) => cell.replaceAll("|", "\\|")).join(" | ")} |`,
+  );
 }
 
 /** Replaces what is between `<!-- NAME -->` and `<!-- end of NAME -->`. @throws Error if the document has no such part */

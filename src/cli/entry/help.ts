@@ -1,21 +1,28 @@
 /** The help of commands, and the layout of all texts of `qdfs help`. */
-import { Cli } from "clipanion";
+import { Cli, type CommandClass } from "clipanion";
 import type { Verb } from "./verbs.ts";
 
 const WIDTH = 100;
 const TERM_WIDTH_MAX = 28;
 
-/** The help of one command: usage, details, flags and examples, all from its class. */
-export async function commandHelp(verb: Verb): Promise<string> {
-  const command = await verb.load();
+/** How a command is called, and its flags. */
+export function syntaxOf(verb: Verb, command: CommandClass): { readonly usage: string; readonly flags: readonly Term[] } {
   const cli = new Cli({ binaryName: "qdfs" });
   cli.register(command);
   const [definition] = cli.definitions();
-  const usage = (verb.args === undefined ? definition?.usage : undefined) ?? `qdfs ${verb.name} ${verb.args ?? ""}`.trim();
+  return {
+    usage: (verb.args === undefined ? definition?.usage : undefined) ?? `qdfs ${verb.name} ${verb.args ?? ""}`.trim(),
+    flags: (definition?.options ?? []).map((option) => flagLine(option.definition, option.description ?? "")),
+  };
+}
+
+/** The help of one command: usage, details, flags and examples, all from its class. */
+export async function commandHelp(verb: Verb): Promise<string> {
+  const command = await verb.load();
+  const { usage, flags } = syntaxOf(verb, command);
   const lines = [`qdfs ${verb.name}: ${verb.summary}`, "", `  ${usage} [FLAGS]`];
   const { details = "", examples = [] } = command.usage ?? {};
   if (details !== "") lines.push("", ...paragraphs(details));
-  const flags = (definition?.options ?? []).map((option) => flagLine(option.definition, option.description ?? ""));
   lines.push("", "Flags", ...termList(flags));
   if (examples.length > 0) lines.push("", "Examples");
   for (const [what, how] of examples) lines.push(`  # ${what}`, `  ${how.replaceAll("$0", "qdfs")}`);

@@ -1,6 +1,6 @@
 /** docs/performance.md and the figures of the README, from one run. No sentence here may assume a result. */
 import { formatRoundSize } from "../../base/units.ts";
-import { markdownTable, wrap } from "../markdown.ts";
+import { type Block, joinBlocks, markdownTable, wrap } from "../markdown.ts";
 import { AGAIN_MS, FAULTS, type Fault, median } from "./load.ts";
 import type { Machine } from "./machine.ts";
 import { type CommandTime, findLoad, type Kind, type LoadResult, type Settings, type StoreResult } from "./measure.ts";
@@ -120,7 +120,7 @@ function formatFailures({ stores }: Run): string {
 export function formatPage(run: Run): string {
   const { machine, settings, stores, commands } = run;
   const better = othersBetter(run);
-  const blocks: readonly (readonly string[])[] = [
+  const blocks: readonly Block[] = [
     ["# Performance", "", "<!-- `npm run bench` writes this page. Its text is in src/tools/bench/page.ts. -->"],
     wrap(`All figures are from one run of \`npm run bench\` on one Linux machine with ${machine.cores} cores (${machine.processor}) and
       ${formatRoundSize(machine.memoryBytes)} of memory. Its disk has ${machine.fileSystem}, and flushes 4 KiB in
@@ -170,7 +170,7 @@ export function formatPage(run: Run): string {
     ["## What limits qdfs"],
     LIMITS.flatMap(wrap),
   ];
-  return `${blocks.map((lines) => lines.join("\n")).join("\n\n")}\n`;
+  return joinBlocks(blocks);
 }
 
 const LIMITS = [

@@ -1,0 +1,76 @@
+/** All commands and their flags, from their classes. */
+import { SERVERS, settingsOf } from "../../cli/config/settings.ts";
+import { syntaxOf, type Term } from "../../cli/entry/help.ts";
+import { TOPICS } from "../../cli/entry/topics.ts";
+import { CATEGORIES, VERBS, type Verb } from "../../cli/entry/verbs.ts";
+import { type Block, code, escapeText, markdownTable, wrap } from "../markdown.ts";
+
+interface Command {
+  readonly verb: Verb;
+  readonly usage: string;
+  readonly flags: readonly Term[];
+  /** Only for servers: the variable of each flag that has one, by its long name. */
+  readonly variables: ReadonlyMap<string, string> | undefined;
+}
+
+export async function commandsPage(): Promise<readonly Block[]> {
+  const commands = await Promise.all(VERBS.map(describe));
+  const countOf = (flag: Term) => commands.filter(({ flags }) => includes(flags, flag)).length;
+  const first = commands[0]?.flags ?? [];
+  const ofAll = first.filter((flag) => countOf(flag) === commands.length);
+  const ofClients = first.filter((flag) => !includes(ofAll, flag) && countOf(flag) > commands.length / 2);
+  const inCategories = CATEGORIES.map((name) => ({ name, members: commands.filter(({ verb }) => verb.category === name) }));
+  return [
+    ["# Commands and flags"],
+    wrap(`\`qdfs help COMMAND\` adds details and examples. \`qdfs help\` also has these topics:
+      ${TOPICS.map(({ name }) => code(name)).join(", ")}. A server takes its flags from
+      [variables and a file](../configuration.md), too.`),
+    markdownTable(
+      ["for", "commands"],
+      inCategories.map(({ name, members }) => [name, members.map(({ verb }) => `[${verb.name}](#qdfs-${verb.name})`).join(", ")]),
+    ),
+    ["## Flags of all commands"],
+    flagTable(ofAll, undefined),
+    ["## Flags of clients"],
+    flagTable(ofClients, undefined),
+    ...inCategories.flatMap(({ name, members }) => [
+      [`## ${name}`],
+      ...members.flatMap((command) => section(command, ofAll, ofClients)),
+    ]),
+  ];
+}
+
+async function describe(verb: Verb): Promise<Command> {
+  const command = await verb.load();
+  const settings = SERVERS.includes(verb.name) ? settingsOf(command).filter(({ isOneStart }) => !isOneStart) : undefined;
+  const variables = settings && new Map(settings.map(({ flag, variable }) => [flag, variable]));
+  return { verb, ...syntaxOf(verb, command), variables };
+}
+
+function includes(flags: readonly Term[], { name, text }: Term): boolean {
+  return flags.some((flag) => flag.name === name && flag.text === text);
+}
+
+function section(
+  { verb, usage, flags, variables }: Command,
+  ofAll: readonly Term[],
+  ofClients: readonly Term[],
+): readonly Block[] {
+  const isClient = ofClients.every((flag) => includes(flags, flag));
+  const own = flags.filter((flag) => !includes(ofAll, flag) && !(isClient && includes(ofClients, flag)));
+  const more = isClient ? " It takes the [flags of clients](#flags-of-clients)." : "";
+  return [
+    [`### qdfs ${verb.name}`],
+    wrap(`\`${usage}\`: ${escapeText(verb.summary)}.${more}`),
+    ...(own.length === 0 ? [] : [flagTable(own, variables)]),
+  ];
+}
+
+function flagTable(flags: readonly Term[], variables: Command["variables"]): Block {
+  const rows = flags.map(({ name, text }) => {
+    const row = [code(name.replaceAll(",-", ", -")), escapeText(text)];
+    const variable = variables?.get(/--[\w-]+/.exec(name)?.[0] ?? "");
+    return variables === undefined ? row : [...row, variable === undefined ? "" : code(variable)];
+  });
+  return markdownTable(["flag", "meaning", ...(variables === undefined ? [] : ["variable"])], rows);
+}

@@ -1,0 +1,58 @@
+/** Environment variables other than those of flags. test/reference.test.ts checks this list against the source. */
+import { type Block, code, markdownTable, wrap } from "../markdown.ts";
+
+/** Names, separated by spaces, and what they mean. */
+type Variables = Readonly<Record<string, string>>;
+
+const GROUPS: Readonly<Record<string, Variables>> = {
+  "Commands and servers": {
+    QDFS_SUPERNODE: "the cluster: addresses or a token, as for `--supernode`. The library reads it, too",
+    QDFS_SUPERNODE_FILE: "a file that holds the same",
+    QDFS_DEBUG: "`1` prints the stack of an error, and makes servers log more",
+    "XDG_CONFIG_HOME XDG_CACHE_HOME HOME": "where a client keeps [its files](../formats.md#files-of-a-client)",
+    "USER LOGNAME": "the author of the versions that a command writes to an open cluster",
+    TERM: "`dumb` turns off progress bars and full screens",
+    "HTTP_PROXY HTTPS_PROXY NO_PROXY": "a proxy for other services. The servers of the cluster are always reached directly",
+  },
+  S3: {
+    "QDFS_S3_ACCESS_KEY QDFS_S3_SECRET_KEY":
+      "the key that S3 clients use. `qdfs token create --s3 --access-key` reads the secret, too",
+    "QDFS_WEBHOOK_TOKEN_NAME QDFS_WEBHOOK_TOKEN_NAME_FILE":
+      "the token that a gateway sends to the webhook `NAME`, or a file with it",
+  },
+  "Importing from another service": {
+    "AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY AWS_SESSION_TOKEN": "the keys with which `qdfs import` signs its requests",
+    "AWS_REGION AWS_DEFAULT_REGION": "the region of the other service",
+    "AWS_ENDPOINT_URL_S3 AWS_ENDPOINT_URL": "where `s3://BUCKET` is, if not at Amazon",
+    "AWS_PROFILE AWS_CONFIG_FILE AWS_SHARED_CREDENTIALS_FILE": "the profile that has what the variables lack, and its files",
+  },
+  Traces: {
+    "OTEL_EXPORTER_OTLP_ENDPOINT OTEL_EXPORTER_OTLP_TRACES_ENDPOINT":
+      "the collector of [traces](../tracing.md). `/v1/traces` is added to the first; the second is the whole URL",
+    "OTEL_EXPORTER_OTLP_HEADERS OTEL_EXPORTER_OTLP_TRACES_HEADERS": "headers for the collector, as in `x-api-key=SECRET`",
+    "OTEL_EXPORTER_OTLP_PROTOCOL OTEL_EXPORTER_OTLP_TRACES_PROTOCOL": "`grpc` gets a warning, because traces are sent over HTTP",
+    "OTEL_TRACES_SAMPLER OTEL_TRACES_SAMPLER_ARG": "which traces to record",
+    "OTEL_SERVICE_NAME OTEL_RESOURCE_ATTRIBUTES": "what the process calls itself",
+    "OTEL_SDK_DISABLED OTEL_TRACES_EXPORTER": "`true` in the first, or `none` in the second, turns traces off",
+    TRACEPARENT: "the trace that a command is part of",
+  },
+};
+
+export const DESCRIBED_VARIABLES: readonly string[] = Object.values(GROUPS)
+  .flatMap(Object.keys)
+  .flatMap((names) => names.split(" "));
+
+export function environmentPage(): readonly Block[] {
+  return [
+    ["# Environment variables"],
+    wrap(`Most flags of a server have a variable, such as \`QDFS_HTTP_PORT\` for \`--http-port\`. The tables of the
+      [servers](commands.md#servers) list them, and [configuration.md](../configuration.md) has the rules. These are the others.`),
+    ...Object.entries(GROUPS).flatMap(([title, variables]) => [
+      [`## ${title}`],
+      markdownTable(
+        ["variable", "meaning"],
+        Object.entries(variables).map(([names, meaning]) => [names.split(" ").map(code).join(", "), meaning]),
+      ),
+    ]),
+  ];
+}

@@ -1,0 +1,89 @@
+/** The limits that users meet, with the values of the source. Most others only bound queues and caches. */
+import { formatCount, formatDuration, formatRoundSize } from "../../base/units.ts";
+import {
+  ACCOUNTS_MAX,
+  CHUNK_BYTES_DEFAULT,
+  CHUNK_BYTES_MAX,
+  CHUNKS_MAX,
+  EVENTS_KEPT_MAX,
+  FILE_QUEUE_MAX,
+  FREE_BYTES_MIN,
+  HEADERS_BYTES_MAX,
+  INLINE_BYTES_MAX,
+  KEEP_VERSIONS_DEFAULT,
+  MESSAGE_BYTES_MAX,
+  METADATA_BYTES_MAX,
+  NODE_WEIGHT_MAX,
+  OPERATION_BUDGET_MS,
+  ORPHAN_AGE_DEFAULT_MS,
+  PARTITIONS,
+  PARTS_MAX,
+  PATH_BYTES_MAX,
+  REPLACE_AFTER_MS,
+  REPLICAS_MAX,
+  SCRUB_PERIOD_MS,
+  TOMBSTONE_GRACE_DEFAULT_MS,
+  UPLOAD_BYTES_MAX,
+  UPLOAD_KEPT_MS,
+  ZONE_CHARS_MAX,
+} from "../../limits.ts";
+import { S3_IDLE_MS, S3_PRESIGNED_SEC_MAX, S3_SILENT_MS, S3_SKEW_MS_MAX } from "../../tool-limits.ts";
+import { type Block, markdownTable, wrap } from "../markdown.ts";
+
+const [count, size] = [formatCount, formatRoundSize];
+const time = (ms: number): string => formatDuration(ms).replace(".0 ", " ");
+
+const GROUPS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  Files: {
+    "a path, in UTF-8": `${count(PATH_BYTES_MAX)} bytes`,
+    "a file whose size is known when its put begins": size(CHUNKS_MAX * CHUNK_BYTES_MAX),
+    "a file from a pipe, with the default size of chunks": size(CHUNKS_MAX * CHUNK_BYTES_DEFAULT),
+    "a file that is stored without chunks": size(INLINE_BYTES_MAX),
+    "the metadata of a version, keys and values together": size(METADATA_BYTES_MAX),
+    "its HTTP headers and tags together": size(HEADERS_BYTES_MAX),
+    "changes that wait for one file; more are refused with `OVERLOADED`": count(FILE_QUEUE_MAX),
+    "how long an unfinished upload is kept": time(UPLOAD_KEPT_MS),
+  },
+  S3: {
+    "parts of a multipart upload": count(PARTS_MAX),
+    "how long a presigned URL is valid": time(S3_PRESIGNED_SEC_MAX * 1000),
+    "the difference between the clocks of client and gateway": time(S3_SKEW_MS_MAX),
+    "how long an upload may send nothing": time(S3_SILENT_MS),
+    "how long a connection may be idle": time(S3_IDLE_MS),
+    "the memory that all uploads of a gateway share; more wait": size(UPLOAD_BYTES_MAX),
+  },
+  Clusters: {
+    "copies of a file (N)": count(REPLICAS_MAX),
+    "partitions, always": count(PARTITIONS),
+    "tokens, access keys and revoked keys together": count(ACCOUNTS_MAX),
+    "the weight of a DataNode": count(NODE_WEIGHT_MAX),
+    "the name of a zone": `${count(ZONE_CHARS_MAX)} characters`,
+    "a message to a server": size(MESSAGE_BYTES_MAX),
+    "events that the SuperNode keeps": count(EVENTS_KEPT_MAX),
+    "the free space below which a DataNode refuses new data": size(FREE_BYTES_MIN),
+  },
+};
+
+const DEFAULTS: Readonly<Record<string, string>> = {
+  "earlier versions that a file keeps": count(KEEP_VERSIONS_DEFAULT),
+  "how long a deleted file stays in the trash": time(TOMBSTONE_GRACE_DEFAULT_MS),
+  "how long chunks stay that no version names": time(ORPHAN_AGE_DEFAULT_MS),
+  "how long a DataNode is down before others take over its share": time(REPLACE_AFTER_MS),
+  "the time in which every stored byte is read and verified": time(SCRUB_PERIOD_MS),
+  "the time limit of an operation": time(OPERATION_BUDGET_MS),
+};
+
+export function limitsPage(): readonly Block[] {
+  return [
+    ["# Limits"],
+    wrap(`These are the sizes, counts and times. See also [what qdfs does not do](../../README.md#what-it-does-not-do), and the
+      [known limits of a cluster](../operating.md#known-limits).`),
+    ...Object.entries(GROUPS).flatMap(([title, limits]) => [
+      [`## ${title}`],
+      markdownTable(["what", "limit"], Object.entries(limits)),
+    ]),
+    ["## Defaults"],
+    ["[Flags](commands.md) change them."],
+    markdownTable(["what", "default"], Object.entries(DEFAULTS)),
+  ];
+}

@@ -1,0 +1,50 @@
+/** All metrics. They are found in the source, where each name is followed by its help text. */
+import { type Block, code, escapeText, markdownTable, wrap } from "../markdown.ts";
+import { productSources, type Source } from "./sources.ts";
+
+/** The help text is a literal, or the constant `help` before it. */
+const METRIC = /(?:(\w+)\(\s*)?"((?:qdfs|process)_[a-z\d_]+)",\s*(?:"((?:[^"\\]|\\.)*)"|help\b)/g;
+const HELP = /const help =\s*"((?:[^"\\]|\\.)*)"/g;
+const HISTOGRAMS = ["durations", "amounts"];
+
+const SERVERS = [
+  { title: "SuperNode", folder: "src/supernode/" },
+  { title: "DataNode", folder: "src/datanode/" },
+  { title: "S3 gateway", folder: "src/s3/" },
+];
+
+interface Metric {
+  readonly file: string;
+  readonly name: string;
+  readonly type: "counter" | "gauge" | "histogram";
+  readonly help: string;
+}
+
+export function metricsIn({ file, text }: Source): readonly Metric[] {
+  return [...text.matchAll(METRIC)].map(({ 1: call = "", 2: name = "", 3: literal, index }) => ({
+    file,
+    name,
+    type: HISTOGRAMS.includes(call) ? "histogram" : name.endsWith("_total") ? "counter" : "gauge",
+    help: (literal ?? [...text.slice(0, index).matchAll(HELP)].at(-1)?.[1] ?? "").replaceAll('\\"', '"'),
+  }));
+}
+
+export function metricsPage(): readonly Block[] {
+  const metrics = productSources().flatMap(metricsIn);
+  const table = (folder: string | undefined) =>
+    markdownTable(
+      ["metric", "type", "meaning"],
+      metrics
+        .filter(({ file }) => SERVERS.find((server) => file.startsWith(server.folder))?.folder === folder)
+        .map(({ name, type, help }) => [code(name), type, escapeText(help)]),
+    );
+  return [
+    ["# Metrics"],
+    wrap(`A SuperNode and a DataNode serve them for Prometheus at \`/metrics\` on their HTTP port, a gateway at \`/.metrics\`.
+      [operating.md](../operating.md) says how to collect them. There are [alert rules](../monitoring/alerts.yml) and a
+      [dashboard](../monitoring/grafana.json).`),
+    ...SERVERS.flatMap(({ title, folder }) => [[`## ${title}`], table(folder)]),
+    ["## Every server"],
+    table(undefined),
+  ];
+}

@@ -1,0 +1,52 @@
+/** The pages under docs/reference are generated from the source. */
+import { expect, test } from "bun:test";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { DESCRIBED_VARIABLES } from "../src/tools/reference/environment.ts";
+import { metricsIn } from "../src/tools/reference/metrics.ts";
+import { referencePages } from "../src/tools/reference/pages.ts";
+import { productSources } from "../src/tools/reference/sources.ts";
+import { ROOT } from "../src/tools/repository.ts";
+
+const read = (file: string) => readFileSync(join(ROOT, file), "utf8");
+const pages = await referencePages();
+const sources = productSources();
+const found = (pattern: RegExp) => [...new Set(sources.flatMap(({ text }) => text.match(pattern) ?? []))];
+
+test("the reference is current", () => {
+  for (const [file, text] of pages) expect(read(file), `${file} is outdated: run \`npm run docs\``).toBe(text);
+});
+
+test("the reference has the flags of a command, and the variables of a server", () => {
+  const page = pages.get("docs/reference/commands.md");
+  expect(page).toMatch(/### qdfs put\n[^#]*#flags-of-clients[^#]*\| `--if-absent` \|/);
+  expect(page).toMatch(/^\| `--http-port \w+` \|.*\| `QDFS_HTTP_PORT` \|$/m);
+  expect(page).not.toContain("QDFS_RESTORED");
+});
+
+test("every metric that the source, an alert or the dashboard names is in the reference, with its help", () => {
+  const metrics = sources.flatMap(metricsIn);
+  const monitoring = read("docs/monitoring/alerts.yml") + read("docs/monitoring/grafana.json");
+  const named = [...found(/(?<=")qdfs_[a-z\d_]+(?=")/g), ...(monitoring.match(/\bqdfs_\w+/g) ?? [])];
+  const known = metrics.flatMap(({ name, type }) =>
+    type === "histogram" ? ["", "_bucket", "_sum", "_count"].map((suffix) => name + suffix) : name,
+  );
+  expect(named.filter((name) => !known.includes(name))).toEqual([]);
+  expect(metrics.filter(({ help }) => help === "")).toEqual([]);
+});
+
+/** qdfs sets them for its own processes, writes them into a file of secrets, or they are constants of the source. */
+const NOT_FOR_USERS = `QDFS_PARENT QDFS_CHAOS_MOVED QDFS_CHILD_OF_BENCH PATH BUN_TMPDIR QDFS_BUCKETS QDFS_COMMIT QDFS_TEXTS
+  QDFS_ADMIN_TOKEN QDFS_JOIN_TOKEN QDFS_RECOVERY_KEY`.split(/\s+/);
+
+test("every variable that the source names is in the reference", () => {
+  const reference = [...pages.values()].join("\n");
+  const names = found(/\b(?:QDFS|MINIO|AWS|OTEL)_[A-Z\d_]*[A-Z\d]\b|(?<=\benv(?:ironment)?\.)[A-Z][A-Z\d_]+\b/g);
+  const missing = names.filter((name) => !NOT_FOR_USERS.includes(name) && !reference.includes(`\`${name}\``));
+  expect(missing, "describe them in src/tools/reference/environment.ts").toEqual([]);
+});
+
+test("the reference has no variable that the source does not name", () => {
+  const stems = DESCRIBED_VARIABLES.map((name) => name.replace(/_FILE$/, "").replace(/(?<=TOKEN_)NAME$/, ""));
+  expect(stems.filter((stem) => !sources.some(({ text }) => text.includes(stem)))).toEqual([]);
+});
