@@ -1,4 +1,5 @@
 /** Tables for people, with aligned columns. `src/views` has the columns that the command line and a web page share. */
+import { oneLine } from "./words.ts";
 
 export interface Column<Row> {
   readonly title: string;
@@ -11,7 +12,7 @@ export interface Column<Row> {
 
 /** The lines of the table, titles first, without line ends and trailing blanks. */
 export function tableLines<Row>(rows: readonly Row[], columns: readonly Column<Row>[]): readonly string[] {
-  const cells = [columns.map((column) => column.title), ...rows.map((row) => columns.map((column) => column.cell(row)))];
+  const cells = [columns.map((column) => column.title), ...rows.map((row) => columns.map((column) => oneLine(column.cell(row))))];
   const widths = columns.map((_, index) => Math.max(...cells.map((line) => Bun.stringWidth(line[index] ?? ""))));
   return cells.map((line) =>
     line
@@ -23,7 +24,7 @@ export function tableLines<Row>(rows: readonly Row[], columns: readonly Column<R
 
 /** One line of a table that is printed as it grows, without titles. */
 export function lineOf<Row>(row: Row, columns: readonly Column<Row>[]): string {
-  return columns.map(({ cell, width, right }) => padded(cell(row), width, right)).join("  ");
+  return columns.map(({ cell, width, right }) => padded(oneLine(cell(row)), width, right)).join("  ");
 }
 
 function padded(text: string, width = 0, right = false): string {

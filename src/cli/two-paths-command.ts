@@ -1,9 +1,11 @@
 /** The base class of `cp` and `mv`: a file or a directory from A to B, where B may be a directory. */
+
 import { Option } from "clipanion";
 import { codeOf, type Exit, QdfsError } from "../base/errors.ts";
 import type { Path } from "../base/ids.ts";
 import { baseName, parseDirectoryPath, parseFilePath, parseVersionedPath, ROOT, typedName } from "../base/path.ts";
 import { isMarker, markerOf, unmarked } from "../base/register-name.ts";
+import { shellCommand } from "../base/shell.ts";
 import { formatFiles } from "../base/units.ts";
 import type { Client } from "../client/connect.ts";
 import { author, ClientCommand } from "./base-command.ts";
@@ -97,7 +99,7 @@ export abstract class TwoPathsCommand extends ClientCommand {
     const found = named(pairs(source.items(failed), target, failed), target);
     // Without -T, the rest of A would go into a directory inside the new B.
     const cluster = this.cluster === undefined ? [] : ["-c", this.cluster];
-    adviseIfInterrupted(`\`qdfs ${[...this.path, "-rT", ...cluster, typedName(from), typedName(to)].join(" ")}\` finishes it`);
+    adviseIfInterrupted(`\`${shellCommand`qdfs ${this.path} -rT ${cluster} ${typedName(from)} ${typedName(to)}`}\` finishes it`);
     try {
       await manyAtOnce(output, to, found, async ({ path, target }) => {
         if (isMarker(path)) return await report.attemptDirectory(path, () => this.#carryMarker(client, path, target, by));

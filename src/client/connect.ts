@@ -1,7 +1,9 @@
 /** Connects the client's logic to the network, the disk and the real clock. */
+
 import { credentialsOf, speakingFor } from "../access/credentials.ts";
 import { keyFromSeed } from "../access/keys.ts";
 import { tokenIn } from "../access/token.ts";
+import { parseAddresses } from "../base/units.ts";
 import { VERSION } from "../base/version.ts";
 import type { Credentials, Runtime } from "../ports.ts";
 import { realRuntime } from "../runtime/runtime.ts";
@@ -77,8 +79,6 @@ function collectGarbage(): void {
   if (typeof Bun !== "undefined") Bun.gc(true);
 }
 
-function environmentAddresses(text: string | undefined): readonly string[] {
-  const addresses = (text ?? "").split(",").map((address) => address.trim());
-  const given = addresses.filter((address) => address !== "");
-  return given.length > 0 ? given : [DEFAULT_ADDRESS];
+function environmentAddresses(text = ""): readonly string[] {
+  return /^[\s,]*$/.test(text) ? [DEFAULT_ADDRESS] : parseAddresses(text);
 }

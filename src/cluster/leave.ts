@@ -3,8 +3,10 @@
  * Refuses steps that are not safe, and says why with the numbers. Pure. Steps are decided one at a time on the newest
  * map, so two operators who each take one node away never leave fewer than n together.
  */
+
 import { assert, QdfsError } from "../base/errors.ts";
 import { type NodeNumber, nodeName } from "../base/ids.ts";
+import { shellCommand } from "../base/shell.ts";
 import { formatCopies, formatMany } from "../base/units.ts";
 import { LeaveStep } from "../wire/leave-messages.ts";
 import { type ClusterMap, type Node, NodeState, Standing } from "../wire/messages.ts";
@@ -98,8 +100,8 @@ function removePlan(map: ClusterMap, node: Node): LeavePlan {
   if (standingOf(node) === Standing.DEAD) throw deadAlready(node);
   if (held > 0) {
     const draining = standingOf(node) === Standing.DRAINING;
-    const advice = draining ? "wait until it is drained" : `drain it first (qdfs drain ${name})`;
-    const dead = `, or, if it will never come back, qdfs remove --dead ${name}`;
+    const advice = draining ? "wait until it is drained" : `drain it first (${shellCommand`qdfs drain ${name}`})`;
+    const dead = `, or, if it will never come back, ${shellCommand`qdfs remove --dead ${name}`}`;
     throw new QdfsError("WRONG_STATE", `${name} still holds ${formatMany(held, "partition")}: ${advice}${dead}`, {
       partitions: held,
     });
@@ -114,7 +116,7 @@ function deadPlan(map: ClusterMap, node: Node): LeavePlan {
     if (node.state !== NodeState.DOWN)
       throw new QdfsError(
         "WRONG_STATE",
-        `${name} is ${node.state === NodeState.UP ? "up" : "suspect"}, not down: only a DataNode that is down can be declared dead. Drain it instead (qdfs drain ${name}), or stop it first`,
+        `${name} is ${node.state === NodeState.UP ? "up" : "suspect"}, not down: only a DataNode that is down can be declared dead. Drain it instead (${shellCommand`qdfs drain ${name}`}), or stop it first`,
       );
     requireEnough(map, node);
   }

@@ -1,5 +1,5 @@
 /** Findings about the tokens of a secure cluster: those that expire soon or have expired, and those that nobody uses. */
-import { quoted } from "../base/shell.ts";
+import { shellCommand } from "../base/shell.ts";
 import { formatDuration, formatMany } from "../base/units.ts";
 import { DOCTOR_TOKEN_ENDS_MS, DOCTOR_TOKEN_UNUSED_MS } from "../tool-limits.ts";
 import type { Facts, KnownAccount } from "./facts.ts";
@@ -26,9 +26,11 @@ function endsSoon({ leftMs, untilMs, madeAtMs }: KnownAccount): boolean {
 }
 
 function endingFinding({ name, role, prefixes, s3, leftMs = 0 }: KnownAccount): Finding {
-  const scope = role === "admin" ? "" : prefixes.map((prefix) => ` --prefix ${quoted(prefix)}`).join("");
+  const scope = role === "admin" ? [] : prefixes.flatMap((prefix) => ["--prefix", prefix]);
   return finding("token-ends", "warning", `the token ${name} expires in ${formatDuration(leftMs)}`, {
-    fix: [`qdfs token create${s3 ? " --s3" : ""} --role ${role}${scope}   # then replace the old one where it is used`],
+    fix: [
+      shellCommand`qdfs token create ${s3 ? "--s3" : []} --role ${role} ${scope}   # then replace the old one where it is used`,
+    ],
   });
 }
 
@@ -39,7 +41,7 @@ function revocable(kind: string, tokens: readonly KnownAccount[], what: string):
   return [
     finding(kind, "note", `${formatMany(tokens.length, "token")}: ${what}`, {
       examples: names,
-      fix: fix.map((name) => `qdfs token revoke ${quoted(name)}`),
+      fix: fix.map((name) => shellCommand`qdfs token revoke ${name}`),
     }),
   ];
 }

@@ -2,7 +2,7 @@
 
 import { type NodeNumber, nodeName } from "../base/ids.ts";
 import { typedName } from "../base/path.ts";
-import { quoted } from "../base/shell.ts";
+import { shellCommand } from "../base/shell.ts";
 import { formatCopies, formatCount, formatFiles, formatMany, isLoopback, parseAddress } from "../base/units.ts";
 import { isReplica } from "../cluster/map.ts";
 import { placeable } from "../cluster/standing.ts";
@@ -95,7 +95,7 @@ function awayCopies(facts: Facts, live: ReadonlySet<NodeNumber>, away: readonly 
         ...startHints(facts, away),
         // Only a SuperNode can list them.
         ...(facts.status === undefined ? [] : away).map(
-          (node) => `qdfs ls -r --node ${nodeName(node)}   # names the files that should have a copy there`,
+          (node) => shellCommand`qdfs ls -r --node ${nodeName(node)}   # names the files that should have a copy there`,
         ),
       ],
     }),
@@ -112,13 +112,13 @@ function lostFiles({ files }: Facts): readonly Finding[] {
   const lost = files?.thin.filter(({ lostVersion }) => lostVersion !== undefined) ?? [];
   const [first] = lost;
   if (first === undefined) return [];
-  const name = quoted(typedName(first.path));
+  const name = typedName(first.path);
   return [
     finding("lost-chunks", "critical", `${formatFiles(lost.length)} cannot be read: some chunks are lost on all DataNodes`, {
       count: lost.length,
       examples: lost.map(({ path, lostVersion }) => `${typedName(path)}@${lostVersion}`),
       fix: [
-        `qdfs rm --discard ${first.lostVersion} ${name}   # only if a get fails, too. It deletes this version for good`,
+        shellCommand`qdfs rm --discard ${String(first.lostVersion)} ${name}   # only if a get fails, too. It deletes this version for good`,
         "qdfs repair   # ends the alarms",
       ],
     }),
@@ -133,8 +133,8 @@ function thinFiles({ files }: Facts): readonly Finding[] {
   const [first] = thin;
   const fix =
     thin.length <= 3
-      ? thin.map(({ path }) => `qdfs repair ${quoted(typedName(path))}`)
-      : [`qdfs repair ${quoted(typedName(first?.path ?? ""))}`, "qdfs repair"];
+      ? thin.map(({ path }) => shellCommand`qdfs repair ${typedName(path)}`)
+      : [shellCommand`qdfs repair ${typedName(first?.path ?? "")}`, "qdfs repair"];
   const severity = thin.some(({ copies }) => copies === 0) ? "critical" : "warning";
   return [finding("thin-files", severity, what, { count: thin.length, examples: thin.map(thinWords), fix })];
 }
@@ -148,7 +148,7 @@ function sameNames({ files }: Facts): readonly Finding[] {
     finding("same-name", "note", what, {
       examples: [first, ...more].map(typedName),
       count: 1 + more.length,
-      fix: [`qdfs mv -T ${quoted(typedName(first))} ${quoted(typedName(`${first}.file`))}`],
+      fix: [shellCommand`qdfs mv -T ${typedName(first)} ${typedName(`${first}.file`)}`],
     }),
   ];
 }
@@ -180,7 +180,7 @@ function exposed(facts: Facts, live: ReadonlySet<NodeNumber>, away: readonly Nod
       return [finding("exposed", "note", what, { examples, fix: ["qdfs status   # shows their progress"] })];
     }
     const what = `this quorum (n=${n}, w=${w}, r=${r}) does not tolerate the loss of a DataNode, even when all of them are up`;
-    return [finding("exposed", "note", what, { examples, fix: [`qdfs quorum set majority,n=${Math.max(3, n)}`] })];
+    return [finding("exposed", "note", what, { examples, fix: [shellCommand`qdfs quorum set majority,n=${Math.max(3, n)}`] })];
   }
   const last = bad.some(({ exposure }) => exposure.lost.length > 0);
   const fix = [...startHints(facts, away), ...giveUpHints(facts, away), ...(full.length === 0 ? [] : roomHints(facts))];

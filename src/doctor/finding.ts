@@ -1,6 +1,6 @@
 /** What the doctor reports: what is wrong, how bad it is, and how to fix it. */
 import { type NodeNumber, nodeName } from "../base/ids.ts";
-import { quoted } from "../base/shell.ts";
+import { shellCommand } from "../base/shell.ts";
 import { isLoopback, parseAddress } from "../base/units.ts";
 import { andList } from "../base/words.ts";
 import { isOpen } from "../cluster/accounts.ts";
@@ -49,21 +49,21 @@ export function nodeList(nodes: Iterable<NodeNumber>): string {
 export function addition({ supernodes, security }: ClusterMap, remark?: string): string {
   if (!isOpen({ security }))
     return `qdfs token create --node   # prints the command for another DataNode${remark ? `, ${remark}` : ""}`;
-  return `qdfs datanode --port 0 --data DIR --supernode ${supernodes.join(",")}${remark ? `   # ${remark}` : ""}`;
+  return shellCommand`qdfs datanode --port 0 --data DIR --supernode ${supernodes.join(",")}` + (remark ? `   # ${remark}` : "");
 }
 
 /** The command that replaces a SuperNode whose data directory is lost. */
 export function recovery({ nodes, supernodes, security }: ClusterMap): string {
   const [last = NO_ADDRESS] = supernodes;
-  const place = isLoopback(parseAddress(last).host) ? listeningAt(last) : " --host HOST";
-  const key = security ? " --recovery-key KEY" : "";
+  const place = isLoopback(parseAddress(last).host) ? listeningAt(last) : ["--host", "HOST"];
+  const key = security ? ["--recovery-key", "KEY"] : [];
   const from = nodes.flatMap(({ grpc }) => (grpc === NO_ADDRESS ? [] : [grpc]));
-  return `qdfs supernode${place} --recover-from ${from.join(",")} --data EMPTY_DIR${key}`;
+  return shellCommand`qdfs supernode ${place} --recover-from ${from.join(",")} --data EMPTY_DIR ${key}`;
 }
 
 /** The command that starts the SuperNode of this address again. Only its operator knows the data directory. */
 export function superNodeStart(address: string): string {
-  return `qdfs supernode${listeningAt(address)} --data DIR`;
+  return shellCommand`qdfs supernode ${listeningAt(address)} --data DIR`;
 }
 
 /**
@@ -72,11 +72,11 @@ export function superNodeStart(address: string): string {
  */
 export function nodeStart(map: ClusterMap, number: NodeNumber, to = map.supernodes): string {
   const { grpc, zone, weight } = nodeOf(map, number);
-  const place = `${zone === "" ? "" : ` --zone ${quoted(zone)}`}${weight === 1 ? "" : ` --weight ${weight}`}`;
-  return `qdfs datanode${listeningAt(grpc)} --data DIR --existing${place} --supernode ${to.join(",")}`;
+  const place = [...(zone === "" ? [] : ["--zone", zone]), ...(weight === 1 ? [] : ["--weight", weight])];
+  return shellCommand`qdfs datanode ${listeningAt(grpc)} --data DIR --existing ${place} --supernode ${to.join(",")}`;
 }
 
-function listeningAt(address: string): string {
+function listeningAt(address: string): readonly string[] {
   const { host, port } = address === NO_ADDRESS ? { host: "HOST", port: 0 } : parseAddress(address);
-  return `${isLoopback(host) ? "" : ` --host ${host}`} --port ${port}`; // without --host, no other machine could reach the server
+  return [...(isLoopback(host) ? [] : ["--host", host]), "--port", String(port)]; // without --host, no other machine reaches it
 }

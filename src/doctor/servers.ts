@@ -1,5 +1,7 @@
 /** Findings about processes: servers that do not answer or keep failing, and clocks or versions that differ. */
+
 import { type NodeNumber, nodeName } from "../base/ids.ts";
+import { shellCommand } from "../base/shell.ts";
 import { formatDuration, formatPhi } from "../base/units.ts";
 import { insecureWords } from "../cluster/accounts.ts";
 import { alarmAbout, alarmWords } from "../cluster/alarm.ts";
@@ -71,7 +73,7 @@ function nodeFindings(facts: Facts, number: NodeNumber, server: ServerFacts, sta
   const refused = alarmAbout(facts.status, number, "refused");
   if (refused !== undefined) {
     const what = `${name} has ended, because its disk was refused`;
-    const fix = [replacement(facts.map, name), `qdfs remove --dead ${name}   # after that`];
+    const fix = [replacement(facts.map, name), shellCommand`qdfs remove --dead ${name}   # after that`];
     return [finding("disk-refused", "warning", what, { examples: alarmWords(refused), fix })];
   }
   const again = nodeStart(facts.map, number);
@@ -94,20 +96,24 @@ function nodeFindings(facts: Facts, number: NodeNumber, server: ServerFacts, sta
   } else if (state === NodeState.DOWN || state === NodeState.SUSPECT) {
     const what = `${name} answers, but the SuperNode receives no heartbeats from it (phi ${formatPhi(status?.suspicion ?? 0)}): the network between them is down, or ${name} was suspended`;
     found.push(
-      finding("node-unheard", "warning", what, { fix: [`qdfs status   # should show ${name} up within a second`, again] }),
+      finding("node-unheard", "warning", what, {
+        fix: [shellCommand`qdfs status   # should show ${name} up within a second`, again],
+      }),
     );
   }
   if (status !== undefined && status.heldForMs > 0) {
     const what = `${name} is flapping: it failed and returned ${status.flaps} times recently. Other DataNodes are preferred until it stays up for ${formatDuration(status.heldForMs)}`;
     const fix =
-      standing === Standing.DRAINING ? ["qdfs status   # it is being drained"] : [`qdfs drain ${name}   # if it does not stop`];
+      standing === Standing.DRAINING
+        ? ["qdfs status   # it is being drained"]
+        : [shellCommand`qdfs drain ${name}   # if it does not stop`];
     found.push(finding("node-flapping", "warning", what, { fix }));
   }
   if (standing === Standing.DRAINING && partitionsOf(facts.map, number).length === 0) {
     const what = `${name} is drained: it holds no data, but is still a member of the cluster`;
     found.push(
       finding("node-drained", "note", what, {
-        fix: [`qdfs remove ${name}`, `qdfs drain --cancel ${name}   # to use it again`],
+        fix: [shellCommand`qdfs remove ${name}`, shellCommand`qdfs drain --cancel ${name}   # to use it again`],
       }),
     );
   }
@@ -199,7 +205,7 @@ function returnHint({ map, status }: Facts, number: NodeNumber): string {
 }
 
 function admission(name: string): string {
-  return `qdfs admit ${name}   # if its old process will never run again`;
+  return shellCommand`qdfs admit ${name}   # if its old process will never run again`;
 }
 
 function replacement(map: ClusterMap, name: string): string {
@@ -215,6 +221,6 @@ export function giveUpHints({ map, status }: Facts, away: readonly NodeNumber[])
   const others = placeable(map).filter(({ number, state }) => state !== NodeState.DOWN && !lost.includes(number));
   return [
     ...(others.length < map.policy.n ? [addition(map, "first add a DataNode, or the removal is refused")] : []),
-    ...lost.map((number) => `qdfs remove --dead ${nodeName(number)}   # only if it never comes back`),
+    ...lost.map((number) => shellCommand`qdfs remove --dead ${nodeName(number)}   # only if it never comes back`),
   ];
 }

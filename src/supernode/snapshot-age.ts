@@ -1,5 +1,7 @@
 /** Logs how old the data is after a snapshot was restored (cluster/snapshot.ts). */
+
 import { type NodeNumber, nodeName } from "../base/ids.ts";
+import { shellCommand } from "../base/shell.ts";
 import { andList } from "../base/words.ts";
 import { isUntouched } from "../cluster/snapshot.ts";
 import { DATE_MS_MAX } from "../limits.ts";
@@ -41,7 +43,7 @@ export class SnapshotAge {
 export function missingWords(map: ClusterMap): readonly string[] {
   const names = map.nodes.filter((node) => isUntouched(map, node)).map(({ number }) => nodeName(number));
   if (names.length === 0) return [];
-  const lost = `add DataNodes, and run: qdfs remove --dead ${names[0]} --accept-loss`;
+  const lost = `add DataNodes, and run: ${shellCommand`qdfs remove --dead ${names.slice(0, 1)} --accept-loss`}`;
   return [
     `after --restored, files cannot be used until ${andList(names)} ${names.length === 1 ? "is" : "are"} back, too. If a disk is lost, ${lost}`,
   ];

@@ -9,8 +9,8 @@ function tokenOf(cluster: number, person = 1): Token {
 
 test("a login replaces the token of the same cluster, and of no other", () => {
   const [first, second] = [1, 2].map((cluster) => formatToken(tokenOf(cluster)));
-  const clusters = { main: first ?? "", "main-2": second ?? "" };
-  expect(nameFor(tokenOf(1), {})).toBe("main");
+  const clusters = new Map(Object.entries({ main: first ?? "", "main-2": second ?? "" }));
+  expect(nameFor(tokenOf(1), new Map())).toBe("main");
   expect([1, 2, 3].map((cluster) => nameFor(tokenOf(cluster, 7), clusters))).toEqual(["main", "main-2", "main-3"]);
-  expect(nameFor(tokenOf(1), { main: "10.0.0.9:7000" })).toBe("main-2"); // an open cluster
+  expect(nameFor(tokenOf(1), new Map([["main", "10.0.0.9:7000"]]))).toBe("main-2"); // an open cluster
 });

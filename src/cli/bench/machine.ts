@@ -1,13 +1,13 @@
 /** The version, command and machine of a measurement, which are part of every result. */
 import { availableParallelism, cpus, release, totalmem, type } from "node:os";
-import { quoted } from "../../base/shell.ts";
+import { shellCommand } from "../../base/shell.ts";
 import { VERSION } from "../../base/version.ts";
 import type { Origin } from "../../verify/bench/result.ts";
 
 export function originOf(args: readonly string[]): Origin {
   return {
     version: VERSION,
-    command: ["qdfs", ...args.map(quoted)].join(" "),
+    command: shellCommand`qdfs ${args}`,
     machine: {
       cores: availableParallelism(),
       cpu: cpus()[0]?.model.trim() || "unknown processor",

@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Command, Option } from "clipanion";
 import { Exit, QdfsError } from "../../base/errors.ts";
+import { shellCommand } from "../../base/shell.ts";
 import { FAULTS } from "../../verify/chaos/faults.ts";
 import { type ChaosPlan, chaosPlanOf, PLAN_DEFAULTS } from "../../verify/chaos/plan.ts";
 import { reportOf } from "../../verify/chaos/report.ts";
@@ -121,8 +122,8 @@ function sayKept(output: Output, dir: string, { seed }: ChaosPlan): void {
   output.notice(
     [
       `kept: ${dir} (data, servers.log, history.ndjson)`,
-      `  to check the history again: qdfs check ${join(dir, "history.ndjson")}`,
-      `  for the same faults again:  qdfs chaos --seed ${seed}, with the other flags as before`,
+      `  to check the history again: ${shellCommand`qdfs check ${join(dir, "history.ndjson")}`}`,
+      `  for the same faults again:  ${shellCommand`qdfs chaos --seed ${seed}`}, with the other flags as before`,
     ].join("\n"),
   );
 }

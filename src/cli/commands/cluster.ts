@@ -4,7 +4,7 @@ import { Exit, QdfsError } from "../../base/errors.ts";
 import { parseAddresses } from "../../base/units.ts";
 import { QdfsCommand } from "../base-command.ts";
 import { type Output, table } from "../output/output.ts";
-import { type Clusters, readClusters, writeClusters } from "../places/clusters.ts";
+import { addressesOf, type Clusters, readClusters, writeClusters } from "../places/clusters.ts";
 
 export class ClusterCommand extends QdfsCommand {
   static override paths = [["cluster"]];
@@ -31,11 +31,12 @@ export class ClusterCommand extends QdfsCommand {
     const clusters = readClusters();
     if (action === "ls" && cluster === undefined) return list(output, clusters);
     if (action === "add" && cluster !== undefined && addresses !== undefined) {
-      parseAddresses(addresses);
-      writeClusters({ ...clusters, [cluster]: addresses });
+      const parsed = parseAddresses(addresses);
+      tokenIn(parsed); // refuses a damaged one
+      writeClusters(new Map(clusters).set(cluster, parsed.join(",")));
     } else if (action === "rm" && cluster !== undefined && addresses === undefined) {
-      const { [cluster]: removed, ...others } = clusters;
-      if (removed === undefined) throw new QdfsError("NOT_FOUND", `there is no cluster called ${cluster}`);
+      const others = new Map(clusters);
+      if (!others.delete(cluster)) throw new QdfsError("NOT_FOUND", `there is no cluster called ${cluster}`);
       writeClusters(others);
     } else {
       throw new QdfsError("BAD_USAGE", "cluster takes ls, add NAME HOST:PORT, or rm NAME");
@@ -45,8 +46,8 @@ export class ClusterCommand extends QdfsCommand {
 }
 
 function list(output: Output, clusters: Clusters): Exit {
-  const rows = Object.entries(clusters).map(([name, addresses]) => {
-    const parsed = parseAddresses(addresses);
+  const rows = [...clusters.keys()].map((name) => {
+    const parsed = addressesOf(name, clusters) ?? [];
     const token = tokenIn(parsed); // must not be shown
     return { name, addresses: token?.addresses ?? parsed, secure: token !== undefined };
   });

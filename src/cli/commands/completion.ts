@@ -27,15 +27,16 @@ complete -o default -F _qdfs qdfs`,
   zsh: `#compdef qdfs
 _qdfs() {
   local -a found
-  found=("\${(@f)$(qdfs completion words -- "\${(@)words[2,CURRENT]}" 2>/dev/null)}")
+  found=("\${(@f)$(qdfs completion words -- "\${(@Q)words[2,CURRENT-1]}" "\${(Q)PREFIX}" 2>/dev/null)}")
   [[ -z $found ]] && { _files; return }
   compadd -S '' -- \${(M)found:#*/}
   compadd -- \${found:#*/}
 }
 compdef _qdfs qdfs`,
   fish: `function __qdfs_words
-  set -l typed (commandline -opc) (commandline -ct)
-  qdfs completion words -- $typed[2..-1] 2>/dev/null
+  set -l typed (commandline -opc)
+  set -l word (commandline -ct | string unescape)
+  qdfs completion words -- $typed[2..-1] "$word" 2>/dev/null
 end
 complete -c qdfs -a '(__qdfs_words)'`,
 };
@@ -78,7 +79,7 @@ export class CompletionCommand extends ClientCommand {
     const [name, ...words] = before;
     const starting = (found: readonly string[]) => found.filter((one) => one.startsWith(word));
     const flag = before.at(-1) ?? "";
-    if (CLUSTER_FLAGS.includes(flag)) return starting(Object.keys(readClusters()));
+    if (CLUSTER_FLAGS.includes(flag)) return starting([...readClusters().keys()]);
     if (name === undefined || name.startsWith("-")) return starting(VERBS.map((verb) => verb.name));
     if (name === "help") return starting([...VERBS, ...TOPICS].map((one) => one.name));
     const verb = findVerb(name);

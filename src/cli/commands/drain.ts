@@ -1,6 +1,7 @@
 import { Command, Option } from "clipanion";
 import { Exit, QdfsError } from "../../base/errors.ts";
 import { nodeName, nodeNamed } from "../../base/ids.ts";
+import { shellCommand } from "../../base/shell.ts";
 import { LeaveStep } from "../../wire/leave-messages.ts";
 import { Standing } from "../../wire/messages.ts";
 import { ClientCommand } from "../base-command.ts";
@@ -52,7 +53,7 @@ export class DrainCommand extends ClientCommand {
       const { mapVersion } = await untilEmpty(client, output, number, Standing.DRAINING);
       output.row(
         { ...row, state: "drained", mapVersion },
-        `${name} holds nothing any more; remove it with "qdfs remove ${name}"`,
+        `${name} holds nothing any more; remove it with "${shellCommand`qdfs remove ${name}`}"`,
       );
       return Exit.DONE;
     });

@@ -39,8 +39,8 @@ export class LoginCommand extends QdfsCommand {
     await client.close();
     const clusters = readClusters();
     const name = this.name ?? nameFor(token, clusters);
-    const { [name]: _, ...others } = clusters;
-    writeClusters({ [name]: addresses.join(","), ...others }); // the first one is used if a command names none
+    const others = [...clusters].filter(([other]) => other !== name);
+    writeClusters(new Map([[name, addresses.join(",")], ...others])); // the first one is used if a command names none
     const then = process.env.QDFS_SUPERNODE
       ? "Commands use it once you have unset QDFS_SUPERNODE"
       : "All commands use it from now on";
@@ -53,7 +53,7 @@ export class LoginCommand extends QdfsCommand {
 export function nameFor({ fingerprint }: Token, clusters: Clusters): string {
   for (let number = 1; ; number += 1) {
     const name = number === 1 ? MAIN : `${MAIN}-${number}`;
-    const known = clusters[name];
+    const known = clusters.get(name);
     if (known === undefined) return name;
     const itsToken = tokenIn(parseAddresses(known));
     if (itsToken !== undefined && Buffer.compare(itsToken.fingerprint, fingerprint) === 0) return name;

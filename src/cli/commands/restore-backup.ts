@@ -1,6 +1,7 @@
 import { resolve } from "node:path";
 import { Command, Option } from "clipanion";
 import { Exit, QdfsError } from "../../base/errors.ts";
+import { shellCommand } from "../../base/shell.ts";
 import { formatMany, isLoopback, parseAddress } from "../../base/units.ts";
 import { QdfsCommand } from "../base-command.ts";
 import { encryptionOptions, keyFilesOf } from "../flags/encryption-flags.ts";
@@ -46,11 +47,12 @@ export class RestoreBackupCommand extends QdfsCommand {
     const keyFiles = keyFilesOf(this);
     const map = restoreBackup(file, dataDir, realRuntime("warn").random, keyFiles);
     const { clusterId, generation, version: mapVersion, nodes } = map;
-    const host = map.supernodes.every((address) => isLoopback(parseAddress(address).host)) ? "" : " --host HOST";
-    const flags = `${keyFiles ? ` --encrypt --key-file ${keyFiles.current}` : ""}${map.security ? " --recovery-key KEY" : ""}`;
+    const host = map.supernodes.every((address) => isLoopback(parseAddress(address).host)) ? [] : ["--host", "HOST"];
+    const encryption = keyFiles ? ["--encrypt", "--key-file", keyFiles.current] : [];
+    const start = shellCommand`qdfs supernode ${host} --data ${dataDir} ${encryption} ${map.security ? ["--recovery-key", "KEY"] : []}`;
     output.row(
       { dataDir, clusterId, generation, mapVersion, nodes: nodes.length },
-      `restored map ${generation}.${mapVersion} of cluster ${clusterId}, ${formatMany(nodes.length, "DataNode")}. Now start the SuperNode; it gets the rest from the DataNodes:\n  qdfs supernode${host} --data ${dataDir}${flags}`,
+      `restored map ${generation}.${mapVersion} of cluster ${clusterId}, ${formatMany(nodes.length, "DataNode")}. Now start the SuperNode; it gets the rest from the DataNodes:\n  ${start}`,
     );
     return Exit.DONE;
   }

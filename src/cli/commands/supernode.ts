@@ -4,6 +4,7 @@ import { Command, Option } from "clipanion";
 import type { Founded } from "../../access/founding.ts";
 import { addressesIn } from "../../access/token.ts";
 import { type Exit, QdfsError } from "../../base/errors.ts";
+import { shellCommand } from "../../base/shell.ts";
 import { isLoopback, parseAddresses, parseCount, parseDuration, parseSeconds } from "../../base/units.ts";
 import { SecurityMode } from "../../wire/access-messages.ts";
 import { secretOfFlag } from "../config/small-file.ts";
@@ -28,9 +29,9 @@ function foundedWords({ security: { mode, former }, admin, join, recoveryKey }: 
   const state = isMixed ? "This cluster can become secure now" : `This cluster ${former ? "has new keys" : "is secure"}`;
   return [
     `${state}. The following is shown only once:`,
-    `  qdfs login ${admin}`,
+    shellCommand`  qdfs login ${admin}`,
     "    makes you its administrator",
-    `  qdfs datanode --data DIR --host HOST --supernode ${join}`,
+    shellCommand`  qdfs datanode --data DIR --host HOST --supernode ${join}`,
     `    ${isMixed || former ? "gives keys to a DataNode when you restart it" : "adds a DataNode"}, within an hour. Later: qdfs token create --node`,
     `  ${recoveryKey}`,
     "    replaces this SuperNode if its disk is lost. Keep it elsewhere",
@@ -182,7 +183,8 @@ export class SuperNodeCommand extends ServerCommand {
       const words = `  its tokens and its recovery key are in ${secretsFile}. Move the recovery key to another machine`;
       return await this.serve(output, "supernode", server, dataDir, words);
     }
-    const words = founded === undefined ? (isSecure ? SECURE_WORDS : `  export QDFS_SUPERNODE=${grpc}`) : foundedWords(founded);
+    const words =
+      founded === undefined ? (isSecure ? SECURE_WORDS : shellCommand`  export QDFS_SUPERNODE=${grpc}`) : foundedWords(founded);
     return await this.serve(output, "supernode", server, dataDir, words, founded);
   }
 

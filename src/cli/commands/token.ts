@@ -3,6 +3,7 @@ import { Command, Option } from "clipanion";
 import { s3KeyFlaw } from "../../access/s3-keys.ts";
 import { Exit, QdfsError } from "../../base/errors.ts";
 import { parseDirectoryPath } from "../../base/path.ts";
+import { shellCommand } from "../../base/shell.ts";
 import { isoTime, parseDuration } from "../../base/units.ts";
 import type { KnownAccount } from "../../doctor/facts.ts";
 import type { Account } from "../../wire/access-messages.ts";
@@ -89,7 +90,7 @@ export class TokenCommand extends ClientCommand {
     await this.#requireUnused();
     if (this.s3) {
       const { account, accessKey, secretKey } = await this.withClient((client) => newS3Key(client, wanted, pair));
-      const use = `export AWS_ACCESS_KEY_ID=${accessKey} AWS_SECRET_ACCESS_KEY=${secretKey}`;
+      const use = shellCommand`export AWS_ACCESS_KEY_ID=${accessKey} AWS_SECRET_ACCESS_KEY=${secretKey}`;
       output.row({ ...shown(account), accessKey, secretKey }, use);
       return Exit.DONE;
     }
@@ -106,7 +107,7 @@ export class TokenCommand extends ClientCommand {
     if (known === undefined || known.role === "datanode" || isExpired(known)) return;
     throw new QdfsError(
       "ALREADY_EXISTS",
-      `there is a token called ${name}. Choose another --name, or revoke that one first: qdfs token revoke ${name}`,
+      `there is a token called ${name}. Choose another --name, or revoke that one first: ${shellCommand`qdfs token revoke ${name}`}`,
     );
   }
 
@@ -145,7 +146,7 @@ function isExpired({ untilMs }: Account): boolean {
 }
 
 function joinCommand(token: string): string {
-  return `qdfs datanode --data DIR --host HOST --supernode ${token}`;
+  return shellCommand`qdfs datanode --data DIR --host HOST --supernode ${token}`;
 }
 
 function shown({ name, role, prefixes, untilMs, former }: Account) {
@@ -155,7 +156,7 @@ function shown({ name, role, prefixes, untilMs, former }: Account) {
 /** Tells the owner how to use a token. All users of a machine can see the command lines of servers, but not their environment. */
 function useOf({ role }: Account, token: string): string {
   if (role === "newcomer") return joinCommand(token);
-  return role === "gateway" ? `QDFS_SUPERNODE=${token} qdfs s3 --host HOST` : `qdfs login ${token}`;
+  return role === "gateway" ? shellCommand`QDFS_SUPERNODE=${token} qdfs s3 --host HOST` : shellCommand`qdfs login ${token}`;
 }
 
 function list(output: Output, accounts: readonly KnownAccount[]): void {

@@ -1,6 +1,8 @@
 /** Says in one line what is wrong with the arguments of a command. clipanion would also list all flags. */
+
 import type { Definition } from "clipanion";
 import { messageOf, QdfsError } from "../../base/errors.ts";
+import { shellCommand } from "../../base/shell.ts";
 import { OTHER_FLAGS, OTHER_MEANINGS } from "./other-names.ts";
 
 /** The hint for a missing target. */
@@ -21,7 +23,9 @@ export function asUsageError(error: unknown, name: string, typed: readonly strin
   if (!(error instanceof Error) || !("clipanion" in error)) return error;
   const [first = ""] = messageOf(error).split("\n");
   const refused = (message: string, ...hints: readonly (string | undefined)[]): QdfsError => {
-    const hint = [`see \`qdfs help ${name}\``, ...hints, OTHER_MEANINGS[name]].filter((one) => one !== undefined).join("; ");
+    const hint = [`see \`${shellCommand`qdfs help ${name}`}\``, ...hints, OTHER_MEANINGS[name]]
+      .filter((one) => one !== undefined)
+      .join("; ");
     return new QdfsError("BAD_USAGE", message, { hint });
   };
   const flags = typed.map((word) => word.replace(/=.*/s, ""));

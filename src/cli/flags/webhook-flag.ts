@@ -28,7 +28,10 @@ export function webhooksOf(typed: readonly string[]): readonly WebhookOptions[] 
     const variable = `QDFS_WEBHOOK_TOKEN_${name.toUpperCase()}`;
     if (parsed.username !== "" || parsed.password !== "")
       throw new QdfsError("BAD_USAGE", `others can see the password in --webhook. Put a token into ${variable} instead`);
-    return { name, url, token: secretOfVariable(variable) };
+    const token = secretOfVariable(variable)?.trim();
+    // Otherwise `fetch` would refuse every request, with the token in its message.
+    if (/[^\t -~]/.test(token ?? "")) throw new QdfsError("BAD_USAGE", `${variable} must be one line of ASCII characters`);
+    return { name, url, token };
   });
   // Names that differ only in case would share a token.
   if (new Set(webhooks.map(({ name }) => name.toUpperCase())).size === webhooks.length) return webhooks;

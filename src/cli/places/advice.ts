@@ -1,7 +1,9 @@
 /** What the user probably meant, when a command does not find what it was given. */
+
 import { existsSync } from "node:fs";
 import { type ErrorCode, QdfsError } from "../../base/errors.ts";
 import { isExact } from "../../base/path.ts";
+import { shellCommand } from "../../base/shell.ts";
 import { OTHER_MEANINGS } from "../entry/other-names.ts";
 import { NAMED, parsePlace, readClusters, TAKE_PLACES } from "./clusters.ts";
 
@@ -21,10 +23,10 @@ function adviceOn(verb: string, places: readonly string[]): string | undefined {
     return "`qdfs find --name '*.txt'` finds files by their names";
   for (const place of places.filter((one) => !one.startsWith("/") && !isExact(one))) {
     const [name = "", ...below] = place.split("/");
-    if (Object.hasOwn(readClusters(), name)) return `if you mean the cluster ${name}, write ${name}:/${below.join("/")}`;
+    if (readClusters().has(name)) return `if you mean the cluster ${name}, write ${name}:/${below.join("/")}`;
     const [, unknown] = NAMED.exec(place) ?? [];
     if (unknown !== undefined && parsePlace(place) === undefined && !existsSync(place))
-      return `if ${unknown} is a cluster, \`qdfs cluster add ${unknown} HOST:PORT\` makes it known`;
+      return `if ${unknown} is a cluster, \`${shellCommand`qdfs cluster add ${unknown} HOST:PORT`}\` makes it known`;
   }
   return inCluster(verb, places).some(isLocal) ? "/ is the top directory of the cluster, and there is no current one" : undefined;
 }

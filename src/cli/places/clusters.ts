@@ -3,20 +3,26 @@
  * `{"home": "10.0.0.9:7000"}`. The first one is used if a command names none.
  */
 
-import { mkdirSync, readFileSync } from "node:fs";
+import { mkdirSync } from "node:fs";
 import { homedir } from "node:os";
 import { dirname, join } from "node:path";
-import { QdfsError } from "../../base/errors.ts";
+import { messageOf, QdfsError } from "../../base/errors.ts";
 import { isExact } from "../../base/path.ts";
-import { parseAddresses } from "../../base/units.ts";
+import { redacted } from "../../base/redact.ts";
+import { decodeText, readUpTo } from "../../base/saved-file.ts";
+import { shellCommand } from "../../base/shell.ts";
+import { formatRoundSize, parseAddresses } from "../../base/units.ts";
 import { asLocalFailure, localFailure, systemCodeOf } from "../local/local-failure.ts";
 import { writeDurably } from "../local/replace-file.ts";
+import { parseJson } from "../output/failure.ts";
 
-export type Clusters = Readonly<Record<string, string>>;
+/** In the order of the file. */
+export type Clusters = ReadonlyMap<string, string>;
 
 /** In arguments: the cluster that is used if none is named. */
 const USUAL = "qdfs";
 const NAME = /^[a-z0-9][a-z0-9_.-]*$/i;
+const FILE_BYTES_MAX = 2 ** 20;
 
 function clustersFile(): string {
   return join(process.env.XDG_CONFIG_HOME || join(process.env.HOME || homedir(), ".config"), "qdfs", "clusters.json");
@@ -25,43 +31,91 @@ function clustersFile(): string {
 /** @throws QdfsError LOCAL_FILE */
 export function readClusters(): Clusters {
   const file = clustersFile();
+  let bytes: Buffer | undefined;
   try {
-    const clusters: unknown = JSON.parse(readFileSync(file, "utf8"));
-    if (isClusters(clusters)) return clusters;
+    bytes = readUpTo(file, FILE_BYTES_MAX);
   } catch (error) {
-    if (systemCodeOf(error) === "ENOENT") return {};
-    if (systemCodeOf(error) !== undefined) throw asLocalFailure(error, file);
+    if (systemCodeOf(error) === "ENOENT") return new Map();
+    throw asLocalFailure(error, file);
   }
-  throw localFailure(file, 'it should look like {"home": "10.0.0.9:7000"}', "correct it, or delete it");
+  if (bytes === undefined) throw localFailure(file, `it has more than ${formatRoundSize(FILE_BYTES_MAX)}`);
+  return parseClusters(decodeText(bytes), file);
 }
 
-function isClusters(value: unknown): value is Clusters {
-  return typeof value === "object" && value !== null && Object.values(value).every((addresses) => typeof addresses === "string");
+/**
+ * Not by JSON.parse, which names no line, quotes tokens in its errors, drops the first of two equal names, and puts names that
+ * are numbers first. A comma after the last entry does no harm.
+ * @throws QdfsError LOCAL_FILE
+ */
+export function parseClusters(text: string, file: string): Clusters {
+  const words = [...text.matchAll(/"(?:[^"\\\n]|\\.)*"?|\S/g)];
+  let next = 0;
+  const mistake = (what: string, word = words[next] ?? words.at(-1)): QdfsError => {
+    const line = text.slice(0, word?.index).split("\n").length;
+    return localFailure(file, `line ${line}: ${what}`, 'correct it; it should look like {"home": "10.0.0.9:7000"}');
+  };
+  const expected = (what: string) => mistake(/^[/#]/.test(words[next]?.[0] ?? "") ? "JSON has no comments" : `expected ${what}`);
+  const skip = (sign: string): boolean => {
+    const isThere = words[next]?.[0] === sign;
+    if (isThere) next += 1;
+    return isThere;
+  };
+  const string = (what: string): string => {
+    const value = parseJson(words[next]?.[0] ?? "");
+    if (typeof value !== "string") throw expected(`${what} in straight double quotes`);
+    next += 1;
+    return value;
+  };
+  const clusters = new Map<string, string>();
+  if (words.length === 0) return clusters;
+  if (!skip("{")) throw expected("{");
+  while (!skip("}")) {
+    const name = string("} or a name");
+    if (clusters.has(name)) throw mistake(`${JSON.stringify(name)} is there twice`, words[next - 1]);
+    if (!skip(":")) throw expected("a colon");
+    clusters.set(name, string("the addresses or the token"));
+    if (!skip(",") && words[next]?.[0] !== "}") throw expected("a comma or } before this");
+  }
+  if (next < words.length) throw expected("nothing after }");
+  return clusters;
 }
 
 /** @throws QdfsError BAD_USAGE: the name cannot be used; LOCAL_FILE */
 export function writeClusters(clusters: Clusters): void {
-  const bad = Object.keys(clusters).find((name) => !NAME.test(name) || name === USUAL || isExact(`${name}:`));
+  const bad = [...clusters.keys()].find(
+    (name) => !NAME.test(name) || name === USUAL || isExact(`${name}:`) || redacted(name) !== name,
+  );
   if (bad !== undefined)
     throw new QdfsError("BAD_USAGE", `a cluster cannot be called ${JSON.stringify(bad)}`, {
       hint: "use letters and digits, as in home",
     });
   const file = clustersFile();
-  mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
-  writeDurably(file, Buffer.from(`${JSON.stringify(clusters, null, 2)}\n`));
+  const entries = [...clusters].map(([name, addresses]) => `\n  ${JSON.stringify(name)}: ${JSON.stringify(addresses)}`);
+  const bytes = Buffer.from(`{${entries.join(",")}\n}\n`);
+  if (bytes.length > FILE_BYTES_MAX) throw localFailure(file, `it would have more than ${formatRoundSize(FILE_BYTES_MAX)}`);
+  try {
+    mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
+  } catch (error) {
+    throw asLocalFailure(error, dirname(file));
+  }
+  writeDurably(file, bytes);
 }
 
 /** The addresses of the named cluster or, without a name, of the default one. @throws QdfsError BAD_USAGE, LOCAL_FILE */
-export function addressesOf(name: string | undefined): readonly string[] | undefined {
-  const clusters = readClusters();
-  if (name === undefined || name === USUAL) {
-    const [first] = Object.values(clusters);
-    return first === undefined ? undefined : parseAddresses(first);
+export function addressesOf(name: string | undefined, clusters = readClusters()): readonly string[] | undefined {
+  const meant = name === undefined || name === USUAL ? [...clusters.keys()][0] : name;
+  if (meant === undefined) return undefined;
+  const addresses = clusters.get(meant);
+  const add = `\`${shellCommand`qdfs cluster add ${meant} HOST:PORT`}\``;
+  if (addresses === undefined)
+    throw new QdfsError("BAD_USAGE", `there is no cluster called ${meant}`, {
+      hint: `${add} adds it; \`qdfs cluster ls\` lists those that exist`,
+    });
+  try {
+    return parseAddresses(addresses);
+  } catch (error) {
+    throw new QdfsError("BAD_USAGE", `${clustersFile()}, cluster ${meant}: ${messageOf(error)}`, { hint: `${add} corrects it` });
   }
-  const addresses = clusters[name];
-  if (addresses !== undefined) return parseAddresses(addresses);
-  const hint = `\`qdfs cluster add ${name} HOST:PORT\` adds it; \`qdfs cluster ls\` lists those that exist`;
-  throw new QdfsError("BAD_USAGE", `there is no cluster called ${name}`, { hint });
 }
 
 export interface Place {
@@ -84,6 +138,6 @@ export function parsePlace(text: string): Place | undefined {
   const [, name, path] = NAMED.exec(text) ?? [];
   if (name === undefined || path === undefined || isExact(text)) return undefined;
   const isUsual = name === USUAL;
-  if (!path.startsWith("/") && !isUsual && !Object.hasOwn(readClusters(), name)) return undefined;
+  if (!path.startsWith("/") && !isUsual && !readClusters().has(name)) return undefined;
   return { cluster: isUsual ? undefined : name, path: path.startsWith("/") || isExact(path) ? path : `/${path}` };
 }

@@ -3,6 +3,7 @@
 import { codeOf, QdfsError } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
 import { typedName } from "../../base/path.ts";
+import { shellCommand } from "../../base/shell.ts";
 import type { Client } from "../../client/connect.ts";
 import { isDirectory } from "./existence.ts";
 
@@ -14,7 +15,7 @@ export async function onFile<Result>(
   client: Client,
   path: Path,
   work: () => Promise<Result>,
-  instead = `\`qdfs ls ${typedName(path)}\` shows what is in it`,
+  instead = `\`${shellCommand`qdfs ls ${typedName(path)}`}\` shows what is in it`,
 ): Promise<Result> {
   try {
     return await work();

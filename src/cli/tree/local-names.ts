@@ -1,7 +1,9 @@
 /** In a cluster, files can have names that a local directory cannot hold, either at all or next to the other names. */
+
 import { QdfsError } from "../../base/errors.ts";
 import { typedName } from "../../base/path.ts";
 import { markerOf } from "../../base/register-name.ts";
+import { shellCommand } from "../../base/shell.ts";
 import { isLocalName } from "../local/local-tree.ts";
 import { keyOf, type OnFailure, type TreeItem } from "./side.ts";
 
@@ -25,7 +27,10 @@ export async function* withLocalNames(
   const freeName = (name: string): string => (taken.has(name) ? freeName(name + RENAMED) : name);
   for await (const item of items) {
     if (!isLocalName(item.name)) {
-      leaveOut(item, `no local file can have this name; \`qdfs get ${typedName(item.place)} FILE\` gives it another`);
+      leaveOut(
+        item,
+        `no local file can have this name; \`${shellCommand`qdfs get ${typedName(item.place)} FILE`}\` gives it another`,
+      );
       continue;
     }
     if (item.name.endsWith(RENAMED)) taken.add(item.name);

@@ -2,6 +2,7 @@
  * Carries out one change. It is sent to a coordinator and, after a failure or silence, to the next one. All attempts have the
  * same operation id, so the change is applied at most once (P12, P13). If the outcome is unknown, the client says so.
  */
+
 import { backoffMs } from "../../base/backoff.ts";
 import {
   assert,
@@ -16,6 +17,7 @@ import {
 } from "../../base/errors.ts";
 import { type NodeNumber, nodeName, type Path } from "../../base/ids.ts";
 import { typedName } from "../../base/path.ts";
+import { shellCommand } from "../../base/shell.ts";
 import { formatDuration } from "../../base/units.ts";
 import { nodeOf, replicasOf } from "../../cluster/map.ts";
 import {
@@ -307,7 +309,7 @@ class Mutating {
     const id = this.#operation.random;
     return new QdfsError(
       "OUTCOME_UNKNOWN",
-      `cannot tell whether ${path} was changed: ${why} (${causes.join("; ")}). Check with "qdfs stat ${typedName(path)}": it was changed if a version was created by operation ${id}`,
+      `cannot tell whether ${path} was changed: ${why} (${causes.join("; ")}). Check with "${shellCommand`qdfs stat ${typedName(path)}`}": it was changed if a version was created by operation ${id}`,
       { attempts: this.#attempts.sent, causes },
     );
   }

@@ -2,6 +2,7 @@ import { codeOf, QdfsError } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
 import { typedName } from "../../base/path.ts";
 import { archivedName } from "../../base/register-name.ts";
+import { shellCommand } from "../../base/shell.ts";
 import { OPERATION_BUDGET_MS } from "../../limits.ts";
 import type { Version } from "../../wire/messages.ts";
 import type { ChangeOptions, ChangeResult, RemoveOptions, RestoreResult } from "../types.ts";
@@ -39,7 +40,7 @@ export async function restore(
   const { head } = await readStrong(ports, { path, version: 0, want: "head", budgetMs });
   if (head === undefined || head.current.version === 0) throw new QdfsError("NOT_FOUND", `${path} does not exist`, { path });
   if (!head.current.tombstone) {
-    const hint = `\`qdfs versions ${typedName(path)}\` lists the versions`;
+    const hint = `\`${shellCommand`qdfs versions ${typedName(path)}`}\` lists the versions`;
     throw new QdfsError("BAD_USAGE", `${path} is not deleted: write ${path}@V for an earlier version`, { hint });
   }
   const isContent = ({ tombstone }: Version) => !tombstone;

@@ -1,4 +1,4 @@
-import { quoted } from "../../base/shell.ts";
+import { shellCommand } from "../../base/shell.ts";
 import { formatDuration, formatSize } from "../../base/units.ts";
 import type { ExplainedRead } from "../model.ts";
 import { Command } from "./parts.tsx";
@@ -43,7 +43,7 @@ export function Explain({ path }: { readonly path: string }) {
       )}
       <section>
         <h2>The same in a terminal</h2>
-        <Command>{`qdfs explain get ${quoted(path)}`}</Command>
+        <Command>{shellCommand`qdfs explain get ${path}`}</Command>
       </section>
     </>
   );

@@ -1,6 +1,7 @@
 /** A directory, and beside it the file that was chosen. */
+
 import { useState } from "preact/hooks";
-import { quoted } from "../../base/shell.ts";
+import { shellCommand } from "../../base/shell.ts";
 import { formatSize } from "../../base/units.ts";
 import type { CopiesByPath, Entry, FileCopies, Folder } from "../model.ts";
 import { OneFile } from "./file.tsx";
@@ -116,7 +117,7 @@ function Empty({ directory }: { readonly directory: string }) {
     <div class="empty">
       <h2>No files yet</h2>
       <p class="soft">Drop files here, or store a folder from a terminal:</p>
-      <Command>{`qdfs put -r photos ${quoted(`${directory === "/" ? "" : directory}/photos`)}`}</Command>
+      <Command>{shellCommand`qdfs put -r photos ${`${directory === "/" ? "" : directory}/photos`}`}</Command>
     </div>
   );
 }

@@ -1,3 +1,4 @@
+import { shellCommand } from "../../base/shell.ts";
 import { formatCount, formatDuration, formatMany } from "../../base/units.ts";
 import type { Node, ResponseTimes, Status } from "../model.ts";
 import { behindWords } from "./overview.tsx";
@@ -167,7 +168,7 @@ function Leaving({ node: { id, partitions } }: { readonly node: Node }) {
         Its {formatMany(partitions, "partition")} move to the other nodes first, and stay readable and writable meanwhile. See
         what it would take:
       </p>
-      <Command>{`qdfs drain ${id} --dry-run`}</Command>
+      <Command>{shellCommand`qdfs drain ${id} --dry-run`}</Command>
     </section>
   );
 }

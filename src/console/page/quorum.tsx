@@ -1,4 +1,5 @@
 import { useState } from "preact/hooks";
+import { shellCommand } from "../../base/shell.ts";
 import { formatCopies, formatDuration, formatFiles, formatMany, formatSize } from "../../base/units.ts";
 import { REPLICAS_MAX } from "../../limits.ts";
 import type { Quorum, QuorumPlan, QuorumTimes, Status } from "../model.ts";
@@ -225,7 +226,7 @@ function Plan({ quorum: { n, w, r } }: { readonly quorum: Quorum }) {
         </p>
       )}
       {failure !== undefined && <p class="banner warning">{failure}</p>}
-      <Command>{`qdfs quorum set n=${n},w=${w},r=${r}`}</Command>
+      <Command>{shellCommand`qdfs quorum set n=${n},w=${w},r=${r}`}</Command>
     </section>
   );
 }

@@ -5,10 +5,12 @@
  *
  * A DataNode that has moved catches up in the same way before its first vote (`enter`, P35).
  */
+
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName, type Path } from "../../base/ids.ts";
 import { several } from "../../base/parallel.ts";
 import { isRegisterName } from "../../base/register-name.ts";
+import { shellCommand } from "../../base/shell.ts";
 import { sleep } from "../../base/sleep.ts";
 import { isReplica, nodeOf, partitionOf } from "../../cluster/map.ts";
 import { distinctSets } from "../../cluster/replica-sets.ts";
@@ -138,7 +140,7 @@ export class CatchUp {
     const { map, self } = this.#maps;
     const left = map.nodes.flatMap(({ number }) => (followed.has(number) ? [] : [nodeName(number)])).join(", ");
     const name = nodeName(self);
-    return `${name} has moved. Before it serves, it copies what the others hold (still to do: ${left}). If this does not finish, make sure that the old process of ${name} has ended for good, then run: qdfs admit ${name}`;
+    return `${name} has moved. Before it serves, it copies what the others hold (still to do: ${left}). If this does not finish, make sure that the old process of ${name} has ended for good, then run: ${shellCommand`qdfs admit ${name}`}`;
   }
 
   /** Whether R others were followed. `followed` contains this node, whose old votes do not help (P35), so one more is needed. */

@@ -6,12 +6,14 @@
  * without a proof, or with an old one, may do what they could do before. But they may not decide who gets in later. So everything
  * here needs a proof, and all changes need a new one.
  */
+
 import { isMemberKey, isSigned, keyIdOf, textForTlsKey } from "../../access/keys.ts";
 import { type S3Secrets, s3KeyFlaw } from "../../access/s3-keys.ts";
 import { certifiedName } from "../../access/server-names.ts";
 import { QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName, parseNodeName } from "../../base/ids.ts";
 import { checkedDirectory } from "../../base/register-name.ts";
+import { shellCommand } from "../../base/shell.ts";
 import { andList } from "../../base/words.ts";
 import {
   accountsIn,
@@ -221,7 +223,7 @@ function numberFor(map: ClusterMap, diskId: string, key: Uint8Array): NodeNumber
   if (accountsIn(map).every((account) => account.name !== name || account.former)) return member.number;
   throw new QdfsError(
     "DISK_REFUSED",
-    `${name} has keys already. If they are lost, or somebody else has them: qdfs token revoke ${name}`,
+    `${name} has keys already. If they are lost, or somebody else has them: ${shellCommand`qdfs token revoke ${name}`}`,
   );
 }
 
@@ -263,7 +265,7 @@ function requireOthers(map: ClusterMap, name: string): void {
   if (before === undefined) return;
   throw new QdfsError(
     "WRONG_STATE",
-    `${before} has had no keys since they were revoked. Start it with new ones first, or run: qdfs remove --dead ${before}`,
+    `${before} has had no keys since they were revoked. Start it with new ones first, or run: ${shellCommand`qdfs remove --dead ${before}`}`,
   );
 }
 

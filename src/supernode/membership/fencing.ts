@@ -4,8 +4,10 @@
  * new configuration numbers, and enough other replicas refuse the old ones. Then the DataNode fetches what the others
  * hold (CatchUp.enter), and votes.
  */
+
 import { QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName } from "../../base/ids.ts";
+import { shellCommand } from "../../base/shell.ts";
 import { andList } from "../../base/words.ts";
 import { isReplica } from "../../cluster/map.ts";
 import { renumbered } from "../../cluster/moves.ts";
@@ -49,7 +51,7 @@ export function requireFence(node: Node, fence: Fence): void {
 function waitingWords({ number, grpc }: Node, { waitsFor, isPossible }: Fence): string {
   const name = nodeName(number);
   const moved = `${name} is at ${grpc} now, and its old process may still run elsewhere`;
-  const vouch = `make sure that the old process will never run again, then run: qdfs admit ${name}`;
+  const vouch = `make sure that the old process will never run again, then run: ${shellCommand`qdfs admit ${name}`}`;
   if (!isPossible) return `${moved}. With R=1 or R=N the other DataNodes cannot exclude it. So ${vouch}`;
   const [who, know] = [andList(waitsFor.map(nodeName)), waitsFor.length === 1 ? "knows" : "know"];
   return `${moved}. It serves as soon as ${who} ${know} of the move. If that takes more than a few seconds, or they have moved too, ${vouch}`;

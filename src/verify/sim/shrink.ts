@@ -1,4 +1,5 @@
 /** Reduces a failing run to fewer operations, faults, clients and nodes, as long as it still breaks the same promise. */
+import { shellCommand } from "../../base/shell.ts";
 import type { Plan, PlanOptions } from "./plan.ts";
 import { planOf } from "./plan.ts";
 import type { RunResult } from "./run.ts";
@@ -67,11 +68,13 @@ function others({ options }: Shrunk, clients: number, without: number): readonly
 
 /** The command that repeats this run. */
 export function replayCommand({ seed, recipe, nodes, operations, faults, clients }: PlanOptions): string {
-  const words = ["qdfs sim", `--seed ${seed}`];
-  if (recipe !== undefined) words.push(`--recipe ${recipe}`);
-  if (nodes !== undefined) words.push(`--nodes ${nodes}`);
-  if (operations !== undefined) words.push(`--ops ${operations}`);
-  if (faults !== undefined) words.push(`--faults ${faults.length === 0 ? "none" : faults.join(",")}`);
-  if (clients !== undefined) words.push(`--clients ${clients.join(",")}`);
-  return words.join(" ");
+  const flags = {
+    seed,
+    recipe,
+    nodes,
+    ops: operations,
+    faults: faults && (faults.join(",") || "none"),
+    clients: clients?.join(","),
+  };
+  return shellCommand`qdfs sim ${Object.entries(flags).flatMap(([name, value]) => (value === undefined ? [] : [`--${name}`, value]))}`;
 }
