@@ -1,0 +1,22 @@
+/** A program written against a release keeps working: nothing in released/ may disappear. Additions are free. */
+import { beforeAll, expect, test } from "bun:test";
+import { resolve } from "node:path";
+import { BINARY, PATIENCE_MS } from "../e2e/harness.ts";
+import { changed, KINDS, lostIn, released, type Surface } from "./surface.ts";
+import { survey } from "./survey.ts";
+
+let today: Surface;
+
+beforeAll(async () => {
+  today = await survey({ binary: BINARY, root: resolve(import.meta.dir, "../..") });
+}, PATIENCE_MS);
+
+test.each(KINDS)("every line of released/%s.txt still holds", (kind) => {
+  expect(released(kind).length).toBeGreaterThan(20);
+  expect(lostIn(today, kind)).toEqual([]);
+});
+
+test("changed.txt only excuses lines that were released and do not hold", () => {
+  const lost = KINDS.flatMap((kind) => released(kind).filter((line) => !today[kind].has(line)));
+  expect(changed().filter((line) => !lost.includes(line))).toEqual([]);
+});
