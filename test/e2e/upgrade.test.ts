@@ -1,21 +1,29 @@
-/** A cluster of an earlier release is upgraded, one server after the other, while clients read and write. */
+/** A cluster of each release is upgraded, one server after the other, while old and new clients read and write. */
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { Exit } from "../../src/base/errors.ts";
 import { connect } from "../../src/client/connect.ts";
 import { FORMAT_LEVEL, levelOf } from "../../src/cluster/format-level.ts";
 import { endWithThisProcess } from "../../src/tools/children.ts";
 import type { LocalCluster } from "../../src/tools/local-cluster.ts";
+import { runCommand } from "../../src/tools/run-command.ts";
 import type { ServerProcess } from "../../src/tools/server-process.ts";
 import type { BenchResult } from "../../src/verify/bench/result.ts";
 import { LONG } from "../long.ts";
 import { until } from "../patience.ts";
 import { BINARY, bytesOf, startCluster } from "./harness.ts";
-import { releaseOf } from "./old-release.ts";
+import { FIRST_RELEASE, releaseOf, SECOND_RELEASE } from "./old-release.ts";
+import { S3Gateway } from "./s3-gateway.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
-/** The program that is upgraded. It knows format level 1 only. */
-const OLD = "a6c85b6";
+const STARTS = [
+  { ...FIRST_RELEASE, kind: "an open", flags: [], hasS3: false },
+  { ...SECOND_RELEASE, kind: "an open", flags: [], hasS3: true },
+  { ...SECOND_RELEASE, kind: "a secure", flags: ["--secure"], hasS3: true },
+];
+/** The first release's bench knows only mixes of puts, gets and listings. */
+const OLD_LOAD = ["--mix", "balanced"];
+const NEW_LOAD = ["--operations", "get=5,put=3,rm,create,replace,restore,ls"];
 /** Inline and in one, two and three chunks. */
 const SIZES = [0, 3000, 100_000, 5 * 2 ** 20, 9 * 2 ** 20];
 const FILES = [...SIZES.keys()];
@@ -35,13 +43,14 @@ async function levelIn(cluster: LocalCluster): Promise<number> {
   }
 }
 
-/** Starts a load of all kinds of operations. The result has the verdict on all answers. */
-function startLoad(cluster: LocalCluster) {
-  const operations = ["--operations", "get=5,put=3,rm,create,replace,restore,ls", "--files", "20", "--size", "100-200KiB"];
-  const args = [BINARY, "bench", ...operations, "--rate", "50", "--duration", "1h", "--check", "--json"];
+/** Starts a load. The result has the verdict on all answers. */
+function startLoad(cluster: LocalCluster, binary: string, operations: readonly string[]) {
+  const files = ["--files", "20", "--size", "100-200KiB"];
+  const args = [binary, "bench", ...operations, ...files, "--rate", "25", "--duration", "1h", "--check", "--json"];
   const load = Bun.spawn(args, { env: cluster.env, stdout: "pipe", stderr: "inherit" });
   endWithThisProcess(load);
   return {
+    [Symbol.dispose]: () => load.kill("SIGKILL"),
     end: async (): Promise<BenchResult> => {
       load.kill("SIGINT");
       const [text, exit] = await Promise.all([load.stdout.text(), load.exited]);
@@ -58,36 +67,96 @@ async function upgrade(cluster: LocalCluster, server: ServerProcess): Promise<vo
   await cluster.waitFor(({ state, nodes }) => state === "ok" && nodes.every((node) => node.state === "up"));
 }
 
-test.if(LONG)("an upgrade of one server after the other loses nothing, and then the new formats are in force", async () => {
-  const old = releaseOf(OLD);
-  await using cluster = await startCluster({ binary: old, superFlags: SOON });
-  for (let version = 1; version <= VERSIONS; version += 1)
-    for (const file of FILES) await cluster.ok(["put", "-", pathOf(file)], { stdin: contentOf(file, version) });
-  await cluster.ok(["repair"]); // a put returns when two of three replicas have the file
-
-  cluster.binary = BINARY;
-  const load = startLoad(cluster);
-  for (const server of [cluster.supernode, ...cluster.nodes]) {
-    expect(await levelIn(cluster)).toBe(1);
-    await upgrade(cluster, server);
-  }
-  expect(await levelIn(cluster)).toBe(FORMAT_LEVEL);
-  await cluster.waitFor(({ garbage }) => (garbage?.collectedChunks ?? 0) > 0);
-  const { check, operations } = await load.end();
-  expect(check).toMatchObject({ verdict: "ok", violations: [] });
-  for (const kind of ["get", "put", "rm", "ls"] as const) expect(operations[kind].count).toBeGreaterThan(0);
-
-  for (const file of FILES) {
-    const copies = await cluster.rows<{ state: string }>(["repair", pathOf(file)]);
-    expect(copies.map(({ state }) => state)).toEqual(["whole", "whole", "whole"]);
-    for (let version = 1; version <= VERSIONS; version += 1) {
-      const { stdout } = await cluster.ok(["cat", `${pathOf(file)}@${version}`]);
-      expect([file, version, stdout.equals(contentOf(file, version))]).toEqual([file, version, true]);
+/** Each of the two clients reads what the other has written, inline and in chunks, and finds it in a listing. */
+async function exchange(cluster: LocalCluster, old: string, directory: string): Promise<void> {
+  const run = async (binary: string, args: readonly string[], stdin?: Buffer) => {
+    const { exit, stdout, stderr } = await runCommand(binary, args, { env: cluster.env, stdin });
+    expect([binary, args, exit === Exit.DONE ? "done" : stderr]).toEqual([binary, args, "done"]);
+    return stdout;
+  };
+  for (const [writer, reader, seed] of [
+    [old, BINARY, 1],
+    [BINARY, old, 2],
+  ] as const)
+    for (const sizeBytes of [3000, 5 * 2 ** 20]) {
+      const [path, content] = [`${directory}/${sizeBytes}`, bytesOf(sizeBytes, seed)];
+      await run(writer, ["put", "-", path], content);
+      expect((await run(reader, ["cat", path])).equals(content)).toBe(true);
+      expect((await run(reader, ["ls", directory, "--json"])).toString()).toContain(path);
     }
-  }
-  await until(async () => (await cluster.run(["doctor"])).exit === Exit.DONE);
+  await run(old, ["status"]);
+}
 
-  const late = cluster.addNode();
-  late.binary = old;
-  await expect(late.start()).rejects.toThrow("Install a newer version of qdfs");
-});
+/** A gateway of the cluster's present executable. In a secure cluster, it needs a token and an access key of its own. */
+async function startGateway(cluster: LocalCluster, isSecure: boolean): Promise<S3Gateway> {
+  if (!isSecure) return await S3Gateway.start(cluster);
+  const [{ token }] = await cluster.rows(["token", "create", "--role", "gateway"]);
+  const [key] = await cluster.rows(["token", "create", "--s3", "--role", "admin"]);
+  return (await S3Gateway.start(cluster, { QDFS_SUPERNODE: token })).as(key);
+}
+
+/** Puts two versions of an object into a bucket that keeps them, and returns the id of the first. */
+async function putVersions(gateway: S3Gateway): Promise<string> {
+  await gateway.send("PUT", "/bucket");
+  const body = "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>";
+  expect((await gateway.send("PUT", "/bucket?versioning", { body })).status).toBe(200);
+  const first = await gateway.send("PUT", "/bucket/key", { body: "first", headers: { "x-amz-meta-colour": "red" } });
+  await gateway.send("PUT", "/bucket/key", { body: "second" });
+  return first.headers.get("x-amz-version-id") ?? "";
+}
+
+async function expectVersions(gateway: S3Gateway, firstId: string): Promise<void> {
+  const first = await gateway.send("GET", `/bucket/key?versionId=${firstId}`);
+  expect([await first.text(), first.headers.get("x-amz-meta-colour")]).toEqual(["first", "red"]);
+  expect(await (await gateway.send("GET", "/bucket/key")).text()).toBe("second");
+}
+
+for (const { commit, level, kind, flags, hasS3 } of STARTS)
+  test.if(LONG)(`${kind} cluster of ${commit} is upgraded server by server, loses nothing, and serves old clients`, async () => {
+    const old = releaseOf(commit);
+    const isSecure = flags.includes("--secure");
+    await using cluster = await startCluster({ binary: old, superFlags: [...SOON, ...flags] });
+    for (let version = 1; version <= VERSIONS; version += 1)
+      for (const file of FILES) await cluster.ok(["put", "-", pathOf(file)], { stdin: contentOf(file, version) });
+    await cluster.ok(["repair"]); // a put returns when two of three replicas have the file
+    await using oldGateway = hasS3 ? await startGateway(cluster, isSecure) : undefined;
+    const firstId = oldGateway && (await putVersions(oldGateway));
+
+    cluster.binary = BINARY;
+    using oldLoad = startLoad(cluster, old, OLD_LOAD);
+    using newLoad = startLoad(cluster, BINARY, NEW_LOAD);
+    for (const [step, server] of [cluster.supernode, ...cluster.nodes].entries()) {
+      expect(await levelIn(cluster)).toBe(level);
+      await upgrade(cluster, server);
+      await exchange(cluster, old, `/during/${step}`);
+    }
+    expect(await levelIn(cluster)).toBe(FORMAT_LEVEL);
+    await cluster.waitFor(({ garbage }) => (garbage?.collectedChunks ?? 0) > 0);
+    for (const [load, kinds] of [
+      [oldLoad, ["get", "put"]],
+      [newLoad, ["get", "put", "rm", "ls"]],
+    ] as const) {
+      const { check, operations } = await load.end();
+      expect(check).toMatchObject({ verdict: "ok", violations: [] });
+      for (const name of kinds) expect(operations[name].count).toBeGreaterThan(0);
+    }
+
+    for (const file of FILES) {
+      const copies = await cluster.rows<{ state: string }>(["repair", pathOf(file)]);
+      expect(copies.map(({ state }) => state)).toEqual(["whole", "whole", "whole"]);
+      for (let version = 1; version <= VERSIONS; version += 1) {
+        const { stdout } = await cluster.ok(["cat", `${pathOf(file)}@${version}`]);
+        expect([file, version, stdout.equals(contentOf(file, version))]).toEqual([file, version, true]);
+      }
+    }
+    if (oldGateway !== undefined) {
+      await using newGateway = await startGateway(cluster, isSecure);
+      for (const gateway of [oldGateway, newGateway]) await expectVersions(gateway, firstId);
+    }
+    await until(async () => (await cluster.run(["doctor"])).exit === Exit.DONE);
+
+    if (level === FORMAT_LEVEL) return;
+    const late = cluster.addNode();
+    late.binary = old;
+    await expect(late.start()).rejects.toThrow("Install a newer version of qdfs");
+  });
