@@ -81,9 +81,10 @@ export interface TlsOptions {
   readonly rejectUnauthorized: boolean;
 }
 
-/** As fetch, also with TLS options on Node.js. Does not follow redirects. */
+/** As fetch, with TLS options also on Node.js. Follows no redirects, and ignores the proxy of the environment. */
 export async function fetchFrom(url: string, asked: Asked, tls?: TlsOptions): Promise<Response> {
-  if (tls === undefined || typeof Bun !== "undefined") return await fetch(url, { ...asked, tls, redirect: "error" });
+  if (tls === undefined || typeof Bun !== "undefined")
+    return await fetch(url, { ...asked, tls, redirect: "error", proxy: false });
   const { fetchOnNode } = await import("./node-fetch.ts");
   return await fetchOnNode(url, asked, tls);
 }
@@ -135,14 +136,4 @@ export function unlessAborted<T>(making: Promise<T>, signal: AbortSignal, letGo:
       .catch(reject)
       .finally(() => signal.removeEventListener("abort", abort));
   });
-}
-
-/** Bun's fetch uses the proxy of the environment unless NO_PROXY lists the host. That proxy is not meant for our servers. */
-export function bypassProxies(http: string): void {
-  const { HTTP_PROXY, http_proxy, HTTPS_PROXY, https_proxy } = process.env;
-  if ((HTTP_PROXY ?? http_proxy ?? HTTPS_PROXY ?? https_proxy) === undefined) return;
-  for (const name of process.env.no_proxy === undefined ? ["NO_PROXY"] : ["NO_PROXY", "no_proxy"]) {
-    const listed = process.env[name] ?? "";
-    if (!listed.split(",").includes(http)) process.env[name] = listed === "" ? http : `${listed},${http}`;
-  }
 }

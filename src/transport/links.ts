@@ -12,7 +12,7 @@ import { partsOf, tlsNameOf } from "../access/server-names.ts";
 import { LOGIN_ADVICE } from "../access/table.ts";
 import { QdfsError } from "../base/errors.ts";
 import type { Credentials } from "../ports.ts";
-import { type Asked, bypassProxies, fetchFrom, type TlsOptions } from "./http-requests.ts";
+import { type Asked, fetchFrom, type TlsOptions } from "./http-requests.ts";
 import { findHttpPort } from "./server-hints.ts";
 
 export interface Link {
@@ -50,7 +50,6 @@ export async function findLink(address: string, signal: AbortSignal, credentials
 }
 
 export function openLink(http: string): Link {
-  bypassProxies(http);
   return { http, origin: `http://${http}`, headers: {} };
 }
 
@@ -59,7 +58,6 @@ export function secureLink(http: string, certified: string, credentials: Credent
   const server = partsOf(certified)?.server;
   if (server === undefined || credentials.isRevoked(certified))
     throw Object.assign(new Error("a certificate is refused"), { code: server === undefined ? "CERT_INVALID" : "CERT_REVOKED" });
-  bypassProxies(http);
   const tls = { ca: credentials.caOf(certified), serverName: tlsNameOf(certified), rejectUnauthorized: true } as const;
   return { http, origin: `https://${http}`, headers: { authorization: credentials.proofFor(certified) }, server, tls };
 }

@@ -6,7 +6,7 @@
  * gRPC port redirects HTTP requests to it (grpc-port.ts). Then nobody has to load a gRPC library or remember a second address.
  */
 import { HTTP_FAILURE_BYTES_MAX, HTTP_HEAD_BYTES_MAX } from "../limits.ts";
-import { bypassProxies, fetchFrom, unlessAborted } from "./http-requests.ts";
+import { fetchFrom, unlessAborted } from "./http-requests.ts";
 import { connectTcp } from "./tcp.ts";
 
 /** A server with keys names itself in this header, where it answers in plain text. */
@@ -46,7 +46,6 @@ export async function findHttpPort(address: string, signal: AbortSignal): Promis
 
 /** What the server with this HTTP port says at INTRODUCTION_TARGET. Rejects like fetch. */
 export async function introductionOf(http: string, signal: AbortSignal): Promise<Readonly<Record<string, unknown>>> {
-  bypassProxies(http);
   const url = `https://${http}${INTRODUCTION_TARGET}`;
   const response = await fetchFrom(url, { method: "GET", signal }, { rejectUnauthorized: false });
   const sizeBytes = Number(response.headers.get("content-length") ?? Number.POSITIVE_INFINITY);

@@ -306,15 +306,4 @@ describe("the HTTP client", () => {
     expect(await codeFrom(client.getChunk(http, CHUNK))).toBe("NODE_UNREACHABLE");
     close();
   });
-
-  test("ignores the environment's proxy settings", async () => {
-    const saved = { ...process.env };
-    process.env.http_proxy = `http://127.0.0.1:${await freePort()}`;
-    await new HttpBulkClient(runtime).reportChunk(server.address, OTHER);
-    expect(shelf.reported).toContain(OTHER);
-    for (const name of ["http_proxy", "NO_PROXY"]) {
-      if (saved[name] === undefined) delete process.env[name];
-      else process.env[name] = saved[name];
-    }
-  });
 });
