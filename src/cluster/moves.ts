@@ -5,7 +5,7 @@
  */
 import { assert } from "../base/errors.ts";
 import type { NodeNumber } from "../base/ids.ts";
-import type { ClusterMap, Configuration, Node, ReplicaSet } from "../wire/messages.ts";
+import { type ClusterMap, type Configuration, type Node, NodeState, type ReplicaSet } from "../wire/messages.ts";
 import { isReplica, joinedWith } from "./map.ts";
 import { type PlacementNode, replicasFor } from "./placement.ts";
 import { deadOf, isGone, placeable, survivorsOf } from "./standing.ts";
@@ -68,15 +68,17 @@ export function redirectsOf(map: ClusterMap): readonly Redirect[] {
 }
 
 /**
- * Nodes on which a partition may be placed. Normally nothing is moved to a node that keeps vanishing and returning. But a
- * partition that has lost a replica for good does not wait for such a node: it might wait for ever, and with W = N it
- * takes no writes meanwhile. If there are enough other nodes, they take its place, and hand the share on when the node is
- * steady. A node that is merely down is waited for: it soon returns or is replaced.
+ * Nodes on which a partition may be placed. Normally a move waits for a node that is down, or keeps vanishing and returning. But
+ * a partition that has lost a replica for good does not wait for such a node: it may have died with the same machine, and with
+ * W = N the partition takes no writes meanwhile. If there are enough other nodes, they take its place, and hand the share on
+ * when the node is steady.
  */
 function placesFor(map: ClusterMap, nodes: readonly Node[], { nodes: replicas }: ReplicaSet): readonly Node[] {
   const staying = new Set(map.nodes.filter((node) => !isGone(node)).map(({ number }) => number));
   if (replicas.every((node) => staying.has(node))) return nodes;
-  const steady = nodes.filter(({ number, held = false }) => !held || replicas.includes(number));
+  const steady = nodes.filter(
+    ({ number, state, held = false }) => (!held && state !== NodeState.DOWN) || replicas.includes(number),
+  );
   return steady.length < map.policy.n ? nodes : steady;
 }
 

@@ -12,8 +12,10 @@
  *
  * For this, the SuperNode need not know who has adopted which configuration: the scan takes care of its own barrier.
  */
+
 import { codeOf, messageOf } from "../../base/errors.ts";
 import { type NodeNumber, nodeName } from "../../base/ids.ts";
+import { andList } from "../../base/words.ts";
 import { replicasOf } from "../../cluster/map.ts";
 import { begun, finished, joiningIn, type Move, movesOf, type Redirect, redirectsOf } from "../../cluster/moves.ts";
 import { deadOf, placeable } from "../../cluster/standing.ts";
@@ -261,7 +263,10 @@ export class Rebalancer {
     }
     const needs = [readNeed, writeNeed, barrierNeed];
     const live = (set: ReplicaSet): boolean => needs.every((need) => reachesIn(set, need, up));
-    return next.sets.every(live) ? undefined : "too few replicas are up";
+    if (next.sets.every(live)) return undefined;
+    const away = replicasOf(next).filter((node) => !up.has(node));
+    const names = andList(away.sort((a, b) => a - b).map(nodeName));
+    return `too few replicas are up without ${names}. Start what is down, or use \`qdfs remove --dead\` for what will never return`;
   }
 
   /** Assigns each changing partition to a DataNode that copies it, and collects the progress. */
