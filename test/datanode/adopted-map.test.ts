@@ -2,6 +2,7 @@ import { expect, test } from "bun:test";
 import { codeOf } from "../../src/base/errors.ts";
 import { AdoptedMap, type MapDisk } from "../../src/datanode/membership/adopted-map.ts";
 import { PARTITIONS } from "../../src/limits.ts";
+import { withLife } from "../../src/supernode/membership/lives.ts";
 import { type ClusterMap, NodeState } from "../../src/wire/messages.ts";
 import { quickMapDisk } from "../client/fakes.ts";
 import { codeFrom, refusalOf } from "../refusal.ts";
@@ -144,4 +145,21 @@ test("a map that lists another disk under this node's number is not adopted, and
   expect(maps.map).toBe(FORMING);
   await maps.adopt({ ...FORMING, version: 3, partitions, nodes: [{ ...node, diskId: "d1" }] });
   expect(refusalOfNumber(maps, 1)).toBeUndefined();
+});
+
+test("a node that has missed more starts of the SuperNode than a map lists goes on taking maps, also after a restart", async () => {
+  let map = withLife({ ...FORMING, partitions, supernodes: ["super:1"] }, "first");
+  const stored = { generation: 1, life: "first", supernode: "super:1" };
+  const disk: MapDisk = { ...QUICK, follow: async (claim) => void Object.assign(stored, claim) };
+  const maps = new AdoptedMap(1, map, disk, { ...stored });
+  for (let start = 1; start <= 70; start += 1) map = withLife(map, `life${start}`);
+  await maps.adopt(map);
+  expect([maps.map.version, maps.life]).toEqual([map.version, "life70"]);
+  for (const node of [maps, new AdoptedMap(1, map, disk, stored)]) {
+    await node.adopt({ ...map, version: map.version + 1 });
+    expect(node.map.version).toBe(map.version + 1);
+  }
+  const next = withLife(maps.map, "next");
+  await maps.follow({ ...stored, life: "next" }, next.lives);
+  expect(await codeFrom(maps.follow({ ...stored, life: "rival" }, withLife(map, "rival").lives))).toBe("SUPERSEDED");
 });

@@ -178,12 +178,25 @@ export class AdoptedMap {
       const [now, then] = [this.#map.partitions.length, map.partitions.length];
       if (now !== 0 && then !== now) throw new QdfsError("BAD_REQUEST", `the new map has ${then} partitions instead of ${now}`);
       this.#refuseOther(map);
+      await this.#followOn(map);
       const before = this.#map;
       await this.#disk.adopt(map, this.#joinedBy(map), () => {
         this.#map = map;
       });
       for (const run of this.#watchers) run(map, before);
     });
+  }
+
+  /**
+   * A map lists only the latest lives. If it no longer lists the one that this node has promised to follow, that promise would
+   * look like one to a rival of the map (`isAhead`). So it passes to the life that has issued the map.
+   */
+  async #followOn(map: ClusterMap): Promise<void> {
+    const followed = this.#followed;
+    if (followed?.generation !== map.generation || !isAnotherLife(map, followed.life)) return;
+    const claim = { ...followed, life: lifeOf(map, undefined), supernode: map.supernodes[0] ?? followed.supernode };
+    await this.#disk.follow(claim);
+    this.#followed = claim;
   }
 
   /** `run` is called when another disk, or another run of this one, has taken this node's place in the cluster. */
