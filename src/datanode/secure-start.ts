@@ -45,7 +45,8 @@ export async function keysOf(
 
 /** Enrolls a DataNode of a secure cluster, and stores its keys. A node that has keys does not wait for a SuperNode. */
 async function newKeys(runtime: Runtime, token: Token, dataDir: DataDir, known: ServerKeys | undefined): Promise<ServerKeys> {
-  const ca = await askCertificate(runtime, token);
+  const askCa = (): Promise<string> => askCertificate(runtime, token);
+  const ca = await (known === undefined ? patiently(runtime, askCa) : askCa());
   const control = new HttpControlDialer(runtime, credentialsOf(ca, keyFromSeed(token.seed)));
   const supernodes = new SuperNodes(control, token.addresses, []);
   try {
@@ -92,7 +93,7 @@ export class Trust {
  * @throws QdfsError DISK_REFUSED
  */
 export async function requireOlder(stored: ClusterMap, runtime: Runtime, supernodes: SuperNodes, path: string): Promise<void> {
-  const { map } = await patiently(runtime, supernodes, (supernode) => supernode.getMap());
+  const { map } = await patiently(runtime, () => supernodes.call((supernode) => supernode.getMap()));
   const end = { run: lifeOf(stored, undefined), commits: stored.version };
   const isOlder = isNewerMap(map, stored) && (map.generation > stored.generation || flawOf(end, map.lives ?? []) === undefined);
   if (isOlder) return;

@@ -1,6 +1,5 @@
 /** Runs a DataNode with real sockets and a real disk. */
 
-import { statfsSync } from "node:fs";
 import type { AuditOptions } from "../access/audit-log.ts";
 import { countKeyOf } from "../access/signed-count.ts";
 import { tokenIn } from "../access/token.ts";
@@ -18,6 +17,7 @@ import { type DataDir, openDataDir, requireIdentity } from "../storage/data-dir.
 import { DiskChunkFiles } from "../storage/datanode/chunk-files.ts";
 import { SqliteNodeStore } from "../storage/datanode/node-store.ts";
 import { openAuditLog } from "../storage/files/audit-files.ts";
+import { diskSpace } from "../storage/files/disk-space.ts";
 import type { KeyFiles } from "../storage/files/key-file.ts";
 import { GrpcServer } from "../transport/grpc-server.ts";
 import { HttpBulkClient } from "../transport/http-bulk-client.ts";
@@ -146,7 +146,7 @@ export async function serveDataNode(options: DataNodeOptions): Promise<ServedDat
       checkMap: credentials?.checkMap,
       countKey: keys && countKeyOf(keys.key),
       version: VERSION,
-      capacityBytes: options.capacityBytes || diskSize(dataDir.path),
+      capacityBytes: options.capacityBytes || diskSpace(dataDir.path).sizeBytes,
       scrubPeriodMs: options.scrubPeriodMs,
       audit,
       callers: gate?.callers,
@@ -218,9 +218,4 @@ function joinRequestOf(
 function newestFileMs(store: NodeStore): number {
   const last = store.changesAfter(Math.max(0, store.sequence - NEWEST_AMONG), NEWEST_AMONG);
   return Math.max(0, ...last.map(({ erased, head }) => (erased ? 0 : headCodec.decode(head).current.writtenAtMs)));
-}
-
-function diskSize(path: string): number {
-  const { blocks, bsize } = statfsSync(path);
-  return blocks * bsize;
 }

@@ -63,8 +63,13 @@ const HOW_TO_ENCRYPT: Readonly<Record<Role, string>> = {
   supernode: "run `qdfs backup`, then `qdfs restore-backup` with --encrypt and an empty directory",
 };
 const LOCK = "lock.db";
-/** Files that an interrupted first start leaves, and those that file systems create in their root. */
-const NOBODYS = new Set([LOCK, PLACE, TEMPORARY_IDENTITY, "lost+found"]);
+/** What file systems, file servers and desktops put into an empty volume, and what keeps an empty directory in git. */
+const OF_THE_VOLUME = [
+  ...["lost+found", ".snapshot", ".snapshots", ".zfs", "@eaDir", "#recycle", "System Volume Information", "$RECYCLE.BIN"],
+  ...[".DS_Store", ".fseventsd", ".Spotlight-V100", ".Trashes", "aquota.user", "aquota.group", ".gitkeep", ".keep"],
+];
+/** These, and the files that an interrupted first start leaves. */
+const NOBODYS = new Set([LOCK, PLACE, TEMPORARY_IDENTITY, ...OF_THE_VOLUME]);
 
 /**
  * Opens a server's data directory. Creates it if it is missing or empty. `keyFiles`: it is encrypted, or will be if it is new.

@@ -63,6 +63,7 @@ export function statusReply(facts: StatusFacts, { partitions, peers }: Wanted = 
     ...insecureWords(facts.insecure),
     ...facts.own.map((one) => `SuperNode: ${one}`),
     ...words,
+    ...map.nodes.flatMap((node) => storeLevelAlarms(node, facts)),
   ];
   if (incomplete !== "") alarms.push(`listings may be incomplete: ${incomplete}`);
   return {
@@ -92,6 +93,13 @@ export function statusReply(facts: StatusFacts, { partitions, peers }: Wanted = 
 
 const EXPOSED =
   "this cluster is open: everybody on the network who reaches its servers can read, change and delete everything (`qdfs help supernode`)";
+
+/** A recovery has lost the map that raised the store level, and the level cannot rise again yet (P45). */
+function storeLevelAlarms({ number }: Node, { map, liveness }: StatusFacts): readonly string[] {
+  const level = liveness(number)?.heartbeat?.mapStoreLevel ?? 0;
+  if (level <= storeLevelOf(map)) return [];
+  return [`${nodeName(number)}: its map has store level ${level}, and it takes no other until all servers are upgraded to that`];
+}
 
 /** Returns nothing if the node is away, because its last report may be stale. */
 function timesSeenBy({ number, state }: Node, { liveness }: StatusFacts): NodeStatus["peers"] {
@@ -150,7 +158,7 @@ function nodeStatuses({ map, totals, liveness }: StatusFacts): NodeStatus[] {
 }
 
 function nodeAlarms(node: Node, facts: StatusFacts): Alarm[] {
-  const { map, liveness, nowMs, logAlarm, elsewhere, waitingWords, refusalWords } = facts;
+  const { liveness, nowMs, logAlarm, elsewhere, waitingWords, refusalWords } = facts;
   const known = liveness(node.number);
   const alarms: Alarm[] = [];
   const add = (kind: AlarmKind, words: string): void => void alarms.push({ kind, count: 1, words: [words] });
@@ -164,9 +172,6 @@ function nodeAlarms(node: Node, facts: StatusFacts): Alarm[] {
     alarms.push(...(known?.heartbeat?.alarms ?? []));
     const freeBytes = known?.heartbeat?.freeBytes ?? LOW_SPACE_BYTES;
     if (freeBytes < LOW_SPACE_BYTES) add("low-space", `low disk space: ${formatSize(freeBytes)} left`);
-    const level = known?.heartbeat?.mapStoreLevel ?? 0;
-    if (level > storeLevelOf(map))
-      add("elsewhere", `its map has store level ${level}: it takes no other until all servers know that level`);
   }
   const { flaps = 0, heldForMs = 0 } = known ?? {};
   if (heldForMs > 0) {

@@ -345,6 +345,8 @@ export interface Node {
   readonly held?: boolean;
   /** Its disk is full: it serves reads and deletes, but refuses new data. So others are preferred for writes. */
   readonly full?: boolean;
+  /** It is not up, and its disk was refused (P33, P34). Only for display. */
+  readonly refused?: boolean;
   /** The latest run of its disk that is known (P33). A later one may have begun. None: no run was reported yet. */
   readonly run?: Run | null;
   /** The node moved in the map of this version and does not vote yet (P35). Undefined or 0: it votes. */

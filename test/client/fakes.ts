@@ -49,6 +49,7 @@ export function testNode(number: NodeNumber, state: Node["state"] = 0): Node {
     standing: 0,
     held: false,
     full: false,
+    refused: false,
     hostId: "",
     run: null,
     entering: 0,

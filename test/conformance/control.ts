@@ -45,6 +45,7 @@ const NODE = {
   full: true,
   hostId: "i",
   format: 1,
+  refused: false,
   storeLevel: 1,
 };
 export const MAP: ClusterMap = {

@@ -30,6 +30,7 @@ export const MAP: ClusterMap = {
       standing: 0,
       held: false,
       full: false,
+      refused: false,
       run: { id: "r", from: 3, moved: false },
       hostId: "i",
       entering: 0,

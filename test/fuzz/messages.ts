@@ -242,6 +242,7 @@ export const clusterMap: fc.Arbitrary<ClusterMap> = fc
         standing: 0 as const,
         held: false,
         full: false,
+        refused: false,
         run: null,
         entering: 0,
         format: 0,

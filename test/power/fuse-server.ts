@@ -8,7 +8,7 @@ import { constants } from "node:os";
 import { systemCode } from "../../src/storage/files/file-failure.ts";
 import { Directory, type Entry, PAGE_BYTES, StoredFile } from "./disk-tree.ts";
 
-const { ENOENT, EEXIST, EIO, EINVAL, ENOTEMPTY, ENOSYS } = constants.errno;
+const { EDQUOT, ENOENT, EEXIST, EIO, EINVAL, ENOTEMPTY, ENOSYS } = constants.errno;
 
 const Op = {
   LOOKUP: 1,
@@ -56,6 +56,8 @@ export interface Hooks {
   readonly moment: () => void;
   /** Makes an entry durable. False: an I/O error. */
   readonly flush: (entry: Entry) => boolean;
+  /** Whether a quota refuses writes to the entry. */
+  readonly isOverQuota: (entry: Entry) => boolean;
   /** Whether the bytes of the entry change without a write, and must not be cached. */
   readonly isLive: (entry: Entry) => boolean;
 }
@@ -165,6 +167,7 @@ export class FuseServer {
     [Op.READ]: () => this.#read(this.#number(BODY + 8), this.#request.readUInt32LE(BODY + 16)),
     [Op.WRITE]: () => {
       const bytes = this.#request.subarray(BODY + 40, BODY + 40 + this.#request.readUInt32LE(BODY + 16));
+      if (this.#hooks.isOverQuota(this.#file())) throw new Refusal(EDQUOT);
       this.#hooks.moment();
       this.#file().write(bytes, this.#number(BODY + 8));
       this.#put32(bytes.length, 0);
@@ -317,7 +320,8 @@ export class FuseServer {
 
   #putSpace(): void {
     this.#put64(DISK_PAGES, DISK_PAGES, DISK_PAGES, 0, 0);
-    this.#put32(PAGE_BYTES, 255, PAGE_BYTES, 0, ...zeros(6));
+    // As on virtiofs, the best size of a transfer is not the size in which blocks are counted.
+    this.#put32(256 * PAGE_BYTES, 255, PAGE_BYTES, 0, ...zeros(6));
   }
 }
 

@@ -48,6 +48,11 @@ export class PowerDisks implements AsyncDisposable {
     this.#order({ do: "flush-rule", path: path.source, flush });
   }
 
+  /** Writes to files whose path matches fail as with a quota that is used up. Null: no more. */
+  useUpQuota(path: RegExp | null): void {
+    this.#order({ do: "quota", path: path?.source ?? null });
+  }
+
   /**
    * Keeps what a power loss would leave at many moments, while `work` goes on undisturbed. `work` notes what was acknowledged so
    * far. Then `judge` gets each copy of the disk with the note of its moment. `chance`: how likely a write, a rename or a flush

@@ -23,6 +23,7 @@ class Disks {
   #watched: { readonly disk: string; readonly chance: number; readonly random: Random } | undefined;
   #moments: Moment[] = [];
   #note = "";
+  overQuota: RegExp | undefined;
 
   flush(entry: Entry): boolean {
     const rule = this.#flushRules.findLast(({ path }) => path.test(entry.path))?.flush ?? "works";
@@ -54,6 +55,9 @@ class Disks {
         return "";
       case "flush-rule":
         this.#flushRules.push({ path: new RegExp(order.path), flush: order.flush });
+        return "";
+      case "quota":
+        this.overQuota = order.path === null ? undefined : new RegExp(order.path);
         return "";
       case "watch":
         this.#watched = { disk: order.disk, chance: order.chance, random: seededRandom(order.seed) };
@@ -106,5 +110,6 @@ disks.root.set("control", control);
 new FuseServer(DEVICE, disks.root, {
   moment: () => disks.moment(),
   flush: (entry) => disks.flush(entry),
+  isOverQuota: (entry) => disks.overQuota?.test(entry.path) ?? false,
   isLive: (entry) => entry === control,
 }).run();

@@ -149,3 +149,47 @@ describe("a node that is down for long", () => {
     expect([standing(cluster, 3), held(cluster, 3)]).toEqual([Standing.MEMBER, 1024]);
   });
 });
+
+describe("of two DataNodes that have died together", () => {
+  async function withTwoDown(hosts: readonly string[]): Promise<ScriptedCluster> {
+    const cluster = new ScriptedCluster();
+    for (const hostId of hosts) await cluster.join(cluster.addNode(), { hostId });
+    cluster.runtime.advance(MOVED_MS);
+    for (const number of [1, 2]) cluster.node(number).reach = "unreachable";
+    cluster.runtime.advance(DOWN_AFTER_MS_MAX);
+    return cluster;
+  }
+
+  test("the first is removed without waiting for the second", async () => {
+    const cluster = await withTwoDown(["a", "a", "b", "c", "d"]);
+    await leave(cluster, 1, LeaveStep.REMOVE_DEAD);
+    cluster.runtime.advance(REPLACE_AFTER_MS / 4);
+    expect([standing(cluster, 1), standing(cluster, 2)]).toEqual([undefined, Standing.MEMBER]);
+  });
+
+  test("the second is named if the removal of the first needs its copies", async () => {
+    const cluster = await withTwoDown(["a", "b", "c", "d", "e"]);
+    await leave(cluster, 1, LeaveStep.REMOVE_DEAD);
+    cluster.runtime.advance(REPLACE_AFTER_MS / 4);
+    const { rebalance } = await cluster.until(cluster.superNode.status({ eventual: true }));
+    expect(rebalance?.waitsFor).toContainEqual(expect.stringMatching(/too few replicas are up without dn-2.*remove --dead/));
+  });
+});
+
+test("a refused disk is still shown after a restart of the SuperNode, until its DataNode is up again", async () => {
+  const cluster = await ScriptedCluster.of(3);
+  const kinds = async () =>
+    (await cluster.until(cluster.superNode.status({ eventual: true }))).raised.map(({ alarm }) => alarm.kind);
+  cluster.node(2).reach = "unreachable";
+  const alarms = [{ kind: "refused", count: 1, words: ["it is a copy"] }];
+  await cluster.until(cluster.superNode.heartbeat(heartbeat(2, { alarms, leaving: true })));
+  for (let restarts = 0; restarts < 2; restarts += 1) {
+    cluster.restart();
+    cluster.runtime.advance(DOWN_AFTER_MS_MAX);
+    expect(await kinds()).toEqual(["down", "refused"]);
+  }
+  cluster.node(2).reach = "up";
+  await cluster.join(cluster.node(2));
+  expect(cluster.superNode.map.nodes.filter(({ refused }) => refused)).toEqual([]);
+  expect(await kinds()).not.toContain("refused");
+});

@@ -21,7 +21,7 @@ export async function enroll(
   const proof = signatureOf(textForTlsKey(tlsKey), own);
   const request: EnrollRequest = { key: publicPartOf(own), tlsKey, diskId, clusterId, proof };
   const ask = (supernode: SuperNodeApi): Promise<EnrollReply> => supernode.enroll(request);
-  const { server, certificate } = await (isPatient ? patiently(runtime, supernodes, ask) : supernodes.call(ask));
+  const { server, certificate } = await (isPatient ? patiently(runtime, () => supernodes.call(ask)) : supernodes.call(ask));
   return { server, certificate, tlsKey: pemOf(tls), key: pemOf(own) };
 }
 

@@ -22,7 +22,7 @@ export async function join(
     // This node may follow a SuperNode that is newer than the one of that map.
     if (found !== undefined && found.generation >= request.mapGeneration) supernodes.know(found.supernodes);
   };
-  return await patiently(runtime, supernodes, (supernode) => supernode.join(request), search);
+  return await patiently(runtime, () => supernodes.call((supernode) => supernode.join(request)), search);
 }
 
 export interface Admission {
@@ -72,7 +72,7 @@ async function firstMap(runtime: Runtime, supernodes: SuperNodes, admission: Adm
     // A start at another address may have changed the map, and ended before it could store it.
     if (error instanceof QdfsError && error.details.moved) return (await join(runtime, supernodes, request, known)).map;
     runtime.log.warn("no SuperNode answers; serving with the stored cluster map");
-    void patiently(runtime, supernodes, joinTentatively).catch(admission.onFatal);
+    void patiently(runtime, () => supernodes.call(joinTentatively)).catch(admission.onFatal);
     return known;
   }
 }

@@ -132,14 +132,13 @@ export function isAway(error: unknown): boolean {
  */
 export async function patiently<T>(
   runtime: Runtime,
-  supernodes: SuperNodes,
-  call: (supernode: SuperNodeApi) => Promise<T>,
+  call: () => Promise<T>,
   search: () => Promise<unknown> = async () => undefined,
 ): Promise<T> {
   let toldAtMs = Number.NEGATIVE_INFINITY;
   for (let delayMs = RECONNECT_BASE_MS; ; delayMs = Math.min(RECONNECT_MAX_MS, delayMs * 2)) {
     try {
-      return await supernodes.call(call);
+      return await call();
     } catch (error) {
       if (!isAway(error)) throw error;
       const nowMs = runtime.clock.monotonicMs();

@@ -9,7 +9,8 @@
  * A bad copy moves to `quarantine/<id>` (or `<id>.1`, `<id>.2`, …) for people to look at. For a missing copy, an empty file is
  * created there. So the names in `quarantine` that have no file in `chunks` show after a restart which copies must be replaced.
  */
-import { existsSync, mkdirSync, readdirSync, rmSync, statfsSync, statSync } from "node:fs";
+
+import { existsSync, mkdirSync, readdirSync, rmSync, statSync } from "node:fs";
 import { readFile, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { checksumOf, type StreamingChecksum, streamingChecksum } from "../../base/checksum.ts";
@@ -17,6 +18,7 @@ import { QdfsError } from "../../base/errors.ts";
 import type { ChunkFiles } from "../../datanode-ports.ts";
 import type { ChunkId, SealedBlob } from "../../ports.ts";
 import { DirectorySync, syncDirectoryNow } from "../files/directory-sync.ts";
+import { diskSpace } from "../files/disk-space.ts";
 import { fileFailure, systemCode } from "../files/file-failure.ts";
 import { NewFile } from "../files/new-file.ts";
 import { appendSealed, readSealed } from "../files/sealed-file.ts";
@@ -144,8 +146,7 @@ export class DiskChunkFiles implements ChunkFiles {
   }
 
   freeBytes(): number {
-    const { bavail, bsize } = statfsSync(this.#chunks);
-    return bavail * bsize;
+    return diskSpace(this.#chunks).freeBytes;
   }
 
   #pathOf(chunk: ChunkId): string {

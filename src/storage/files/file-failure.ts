@@ -15,6 +15,11 @@ const OURS: Readonly<Record<string, ErrorCode>> = {
   ENFILE: "OVERLOADED",
 };
 
+/** Whether the disk is full, or a quota is used up. */
+export function isOutOfSpace(error: unknown): boolean {
+  return ["ENOSPC", "EDQUOT"].includes(systemCode(error));
+}
+
 /** Only failures of system calls become QdfsErrors. Other errors are returned unchanged. */
 export function fileFailure(error: unknown, path: string): unknown {
   const code = systemCode(error);

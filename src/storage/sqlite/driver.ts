@@ -3,8 +3,10 @@
  * are two builds of SQLite. So within a process, a file must always be opened with the same driver. Otherwise each would drop the
  * other's locks.
  */
+
 import type BetterSqlite3 from "better-sqlite3";
-import { QdfsError } from "../../base/errors.ts";
+import { messageOf, QdfsError } from "../../base/errors.ts";
+import { systemCode } from "../files/file-failure.ts";
 import type { SealingKey } from "../files/sealing-key.ts";
 
 export type Connection = BetterSqlite3.Database;
@@ -41,8 +43,24 @@ const UsualDriver = usualDriver();
 /** Says that a raw key follows, not a password. */
 const RAW = Buffer.from("raw:");
 
-/** `source`: the path of a database, or the content of one. With `key`, the database is encrypted, and so is its log. */
+/**
+ * `source`: the path of a database, or the content of one. With `key`, the database is encrypted, and so is its log.
+ * @throws QdfsError LOCAL_FILE: this system cannot load SQLite; or what the driver throws
+ */
 export function openConnection(source: string | Buffer, options: Options, key: SealingKey | undefined): Connection {
+  try {
+    return connect(source, options, key);
+  } catch (error) {
+    if (systemCode(error) !== "ERR_DLOPEN_FAILED") throw error;
+    const needs =
+      process.platform === "linux"
+        ? "It needs glibc 2.34, and libstdc++ of GCC 11 or later (the package libstdc++6 or libstdc++). "
+        : "";
+    throw new QdfsError("LOCAL_FILE", `this system cannot load SQLite: ${messageOf(error)}. ${needs}The data is not affected`);
+  }
+}
+
+function connect(source: string | Buffer, options: Options, key: SealingKey | undefined): Connection {
   if (key === undefined) return new UsualDriver(source, options);
   const EncryptingDriver = encryptingDriver();
   const connection = new EncryptingDriver(source, options);

@@ -13,7 +13,8 @@ import { Histogram } from "../../base/histogram.ts";
 import { STORE_LEVEL } from "../../cluster/store-level.ts";
 import { PAGE_CACHE_BYTES, WAL_BYTES_MAX, WAL_CHECKPOINT_BYTES } from "../../limits.ts";
 import { syncDirectoryNow } from "../files/directory-sync.ts";
-import { systemCode } from "../files/file-failure.ts";
+import { refusesBytes } from "../files/disk-space.ts";
+import { isOutOfSpace } from "../files/file-failure.ts";
 import type { SealingKey } from "../files/sealing-key.ts";
 import { type Connection, type DriverStatement, openConnection } from "./driver.ts";
 
@@ -58,6 +59,8 @@ const WITHOUT_LOG = 1;
 
 /** SQLite's result codes for a full disk. A write that fails with ENOSPC gives `SQLITE_FULL`. */
 const FULL_CODES = new Set(["SQLITE_FULL", "SQLITE_IOERR_SHMSIZE"]);
+/** What it gives for EDQUOT, but also for a broken disk. The driver does not say which it was. */
+const MAYBE_FULL_CODES = new Set(["SQLITE_IOERR_WRITE", "SQLITE_CANTOPEN"]);
 
 /** Translates a failure of the driver. Other errors are returned unchanged. */
 function storageFailure(error: unknown, path: string): unknown {
@@ -65,6 +68,8 @@ function storageFailure(error: unknown, path: string): unknown {
   const as = (ours: ErrorCode, text: string) =>
     new QdfsError(ours, `${text}: ${path} (${messageOf(error)})`, { path, sqlite: code });
   if (FULL_CODES.has(code)) return as("STORAGE_FULL", "the disk of the database is full");
+  if (MAYBE_FULL_CODES.has(code) && refusesBytes(`${path}-probe`))
+    return as("STORAGE_FULL", "the disk quota of the database is used up");
   if (code.startsWith("SQLITE_CORRUPT") || code === "SQLITE_NOTADB") return as("DATA_DIR_UNUSABLE", "the database is damaged");
   if (code.startsWith("SQLITE_BUSY") || code.startsWith("SQLITE_LOCKED"))
     return as("DATA_DIR_LOCKED", "another process uses the database");
@@ -357,7 +362,7 @@ function markOpen(path: string): void {
   try {
     closeSync(openSync(openMark(path), "a"));
   } catch (error) {
-    if (systemCode(error) !== "ENOSPC") throw error; // without the mark, a lost log would not be noticed this time
+    if (!isOutOfSpace(error)) throw error; // without the mark, a lost log would not be noticed this time
   }
 }
 

@@ -27,6 +27,10 @@ import { LivenessWatch, type NodeLiveness } from "./node-liveness.ts";
 
 const STANDING_WORDS = ["a member", "being drained", "being replaced while it is away", "dead for ever"] as const;
 
+/** The map says only that a disk was refused. */
+const REFUSED_EARLIER =
+  "its data directory was refused: it is a copy, or lacks changes. Its log says more, and so does `qdfs help recovery`";
+
 export class Membership {
   readonly #runtime: Runtime;
   readonly #maps: MapInForce;
@@ -46,6 +50,7 @@ export class Membership {
     this.#maps = maps;
     this.#tickedMs = runtime.clock.monotonicMs();
     for (const node of maps.map.nodes) this.#watch(node);
+    for (const { number, refused } of maps.map.nodes) if (refused) this.#refusals.set(number, REFUSED_EARLIER);
   }
 
   liveness(number: NodeNumber): NodeLiveness | undefined {
@@ -192,8 +197,8 @@ export class Membership {
     const nowMs = this.#runtime.clock.monotonicMs();
     for (const node of nodes) this.#watch(node).look(nowMs);
     const isShown = (node: Node): boolean => {
-      const { state, standing, held, full, format, storeLevel } = this.#seen(node);
-      if (storeLevelOf(node) !== storeLevelOf({ storeLevel })) return false;
+      const { state, standing, held, full, format, storeLevel, refused } = this.#seen(node);
+      if (storeLevelOf(node) !== storeLevelOf({ storeLevel }) || (node.refused ?? false) !== refused) return false;
       if (levelOf(node) !== levelOf({ format }) || isFull(node) !== full) return false;
       return node.state === state && standingOf(node) === standing && isHeld(node) === held;
     };
@@ -208,7 +213,8 @@ export class Membership {
   #seen(node: Node): Node {
     const { state, isHeld: held, isFull: full, format, storeLevel } = this.#watch(node);
     const standing = state === NodeState.UP ? standingOfReturned(node) : standingOf(node);
-    return { ...node, state, held, full, format, storeLevel, standing };
+    const refused = state !== NodeState.UP && this.refusalWords(node.number) !== "";
+    return { ...node, state, held, full, format, storeLevel, standing, refused };
   }
 
   /** This process was stalled, and has not checked yet whether another SuperNode has replaced it (P36). */
@@ -264,6 +270,7 @@ export class Membership {
     for (const { number } of before.nodes) {
       if (after.nodes.some((node) => node.number === number)) continue;
       this.#watches.delete(number);
+      this.#refusals.delete(number);
       events.record("node-removed", number, `${nodeName(number)} was removed`, { mapVersion });
     }
     if (before.partitions.length < after.partitions.length) log.info("partitions assigned", { mapVersion });

@@ -1452,7 +1452,7 @@ function readRemembered(r: StrictReader, outer: number): Message {
 }
 function writeRemembered(_w: DirectWriter, _m: Message): void {}
 function readNode(r: StrictReader, outer: number): Message {
-  const m: Message = { number: 0, grpc: "", http: "", zone: "", weight: 0, state: 0, diskId: "", standing: 0, run: null, entering: 0, held: false, full: false, format: 0, storeLevel: 0, hostId: "" };
+  const m: Message = { number: 0, grpc: "", http: "", zone: "", weight: 0, state: 0, diskId: "", standing: 0, run: null, entering: 0, held: false, full: false, format: 0, storeLevel: 0, refused: false, hostId: "" };
   while (r.pos < r.len) {
     const tag = r.uint32();
     switch (tag) {
@@ -1470,6 +1470,7 @@ function readNode(r: StrictReader, outer: number): Message {
       case 176: m.full = r.bool(); break;
       case 88: m.format = r.uint32(); break;
       case 96: m.storeLevel = r.uint32(); break;
+      case 104: m.refused = r.bool(); break;
       case 170: m.hostId = r.string(); break;
       default: r.skip(tag);
     }
@@ -1490,6 +1491,7 @@ function writeNode(w: DirectWriter, m: Message): void {
   if (m.entering != null) w.uint32(80).uint64(m.entering);
   if (m.format != null) w.uint32(88).uint32(m.format);
   if (m.storeLevel != null) w.uint32(96).uint32(m.storeLevel);
+  if (m.refused != null) w.uint32(104).bool(m.refused);
   if (m.held != null) w.uint32(160).bool(m.held);
   if (m.hostId != null) w.uint32(170).string(m.hostId);
   if (m.full != null) w.uint32(176).bool(m.full);

@@ -1,0 +1,36 @@
+/** How much room the disk of a directory has. */
+import { randomBytes } from "node:crypto";
+import { rmSync, statfsSync, writeFileSync } from "node:fs";
+import { isOutOfSpace } from "./file-failure.ts";
+
+export interface DiskSpace {
+  readonly sizeBytes: number;
+  /** What a user without privileges can still write. Quotas of users and groups do not show here. */
+  readonly freeBytes: number;
+}
+
+/** More than a database writes at once. */
+const PROBE_BYTES = 2 ** 20;
+
+export function diskSpace(path: string): DiskSpace {
+  // Blocks are counted in frsize. bsize is the best size of a transfer: 256 times as much on virtiofs and some NFS mounts.
+  const stats: ReturnType<typeof statfsSync> & { readonly frsize?: number } = statfsSync(path);
+  const blockBytes = Number(stats.frsize || stats.bsize);
+  return { sizeBytes: Number(stats.blocks) * blockBytes, freeBytes: Number(stats.bavail) * blockBytes };
+}
+
+/** Whether the disk or a quota refuses new bytes now. Tries it with a file of this name, which is removed again. */
+export function refusesBytes(probe: string): boolean {
+  try {
+    writeFileSync(probe, randomBytes(PROBE_BYTES)); // zeros take no room where data is compressed
+    return false;
+  } catch (error) {
+    return isOutOfSpace(error);
+  } finally {
+    try {
+      rmSync(probe, { force: true });
+    } catch {
+      // The disk fails, which the caller reports.
+    }
+  }
+}

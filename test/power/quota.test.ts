@@ -1,0 +1,36 @@
+/** Servers on disks that count their room in an odd way: with a quota, and with blocks of two sizes. */
+import { expect, setDefaultTimeout, test } from "bun:test";
+import { join } from "node:path";
+import { Exit } from "../../src/base/errors.ts";
+import { diskSpace } from "../../src/storage/files/disk-space.ts";
+import { bytesOf, fails, putText, startCluster, textOf } from "../e2e/harness.ts";
+import { canLosePower, PowerDisks } from "./power-disks.ts";
+
+setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
+
+test.if(canLosePower)("the size of a disk and its free space are those that df shows", async () => {
+  await using disks = new PowerDisks();
+  const path = disks.add("disk");
+  const { stdout } = Bun.spawnSync(["df", "--block-size=1", "--output=size,avail", path]);
+  const [sizeBytes, freeBytes] =
+    stdout
+      .toString()
+      .match(/\d+(?=\s)/g)
+      ?.map(Number) ?? [];
+  expect(diskSpace(path)).toEqual({ sizeBytes, freeBytes });
+});
+
+test.if(canLosePower)("a quota that is used up refuses new data and ends no server", async () => {
+  await using disks = new PowerDisks();
+  const [superDataDir, dataDir] = ["super", "dn1"].map((disk) => join(disks.add(disk), "data"));
+  await using cluster = await startCluster({ nodes: 1, quorum: "n=1,w=1,r=1", superDataDir, dataDirs: [dataDir] });
+  await putText(cluster, "/a", "before");
+  disks.useUpQuota(/data/);
+  for (const stdin of ["small", bytesOf(2 ** 20)]) await fails(cluster, Exit.FULL, ["put", "-", "/b"], { stdin });
+  await fails(cluster, Exit.FULL, ["backup", join(cluster.dir, "backup")]);
+  expect(await textOf(cluster, "/a")).toBe("before");
+  disks.useUpQuota(null);
+  await putText(cluster, "/b", "after");
+  expect(await cluster.rows(["ls", "/"])).toMatchObject([{ path: "/a" }, { path: "/b" }]);
+  expect([cluster.supernode.running, cluster.node(0).running]).toEqual([true, true]);
+});
