@@ -36,9 +36,8 @@ export function isLocked(headers: Headers, nowMs: number, bypass: boolean): bool
   return retainedUntilMs(headers) > nowMs && !(bypass && headers[LOCK.MODE] === "GOVERNANCE");
 }
 
-/** Whether a lock may change like this. Anyone may lock a version for longer. A legal hold does not limit that. */
+/** Whether a lock may change like this. Anyone may lock a version for longer, but not in another mode. */
 export function mayRelock(before: Headers, after: Headers, nowMs: number, bypass: boolean): boolean {
   if (retainedUntilMs(before) <= nowMs || (bypass && before[LOCK.MODE] === "GOVERNANCE")) return true;
-  const isStricter = after[LOCK.MODE] === before[LOCK.MODE] || after[LOCK.MODE] === "COMPLIANCE";
-  return isStricter && retainedUntilMs(after) >= retainedUntilMs(before);
+  return after[LOCK.MODE] === before[LOCK.MODE] && retainedUntilMs(after) >= retainedUntilMs(before);
 }
