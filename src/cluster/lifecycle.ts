@@ -2,6 +2,7 @@
  * Lifecycle rules of a bucket: what is deleted automatically, and when. The bucket's settings hold them as JSON. The home
  * of a file applies them (datanode/garbage/lifecycle-collector.ts). Pure.
  */
+import { deflateRawSync, inflateRawSync } from "node:zlib";
 import type { Path } from "../base/ids.ts";
 import type { Version } from "../wire/messages.ts";
 
@@ -36,11 +37,29 @@ export interface LifecycleRule {
 
 const NUMBERS = ["aboveBytes", "belowBytes", "expireAfterMs", "expireFromMs", "discardAfterMs", "keepOld", "abortAfterMs"];
 
-/** The rules in a bucket's decoded settings. */
+/** 1,000 rules with the longest ids, prefixes and tags have less. */
+const UNPACKED_BYTES_MAX = 16 * 1024 * 1024;
+
+/**
+ * One rule that holds many, compressed, because the settings of a bucket must be small. It is turned off. So older programs do
+ * not apply it, keep it when they change another setting, and replace it when they change the rules. It needs store level 1.
+ */
+export function packRules(rules: readonly LifecycleRule[]): LifecycleRule & { readonly packed: string } {
+  return { id: "packed", isOff: true, prefix: "", tags: {}, packed: deflateRawSync(JSON.stringify(rules)).toString("base64") };
+}
+
+function unpackRules(rule: LifecycleRule): readonly LifecycleRule[] {
+  if (!("packed" in rule) || typeof rule.packed !== "string") return [rule];
+  const bytes = inflateRawSync(Buffer.from(rule.packed, "base64"), { maxOutputLength: UNPACKED_BYTES_MAX });
+  const rules: unknown = JSON.parse(bytes.toString());
+  return Array.isArray(rules) ? rules.filter(isRule) : [];
+}
+
+/** The rules in a bucket's decoded settings. Throws if packed rules are damaged. */
 export function rulesIn(settings: unknown): readonly LifecycleRule[] {
   if (typeof settings !== "object" || settings === null || !("lifecycle" in settings)) return [];
   const rules: unknown = settings.lifecycle;
-  return Array.isArray(rules) ? rules.filter(isRule) : [];
+  return Array.isArray(rules) ? rules.filter(isRule).flatMap(unpackRules) : [];
 }
 
 function isRule(value: unknown): value is LifecycleRule {
@@ -60,14 +79,20 @@ export function concerns(rule: LifecycleRule, key: Path, { sizeBytes, headers }:
   return Object.entries(tags).every(([name, value]) => own.get(name) === value);
 }
 
+/** Whether the time of a rule has passed. As in S3, a number of days ends at the next midnight, UTC. */
+export function hasPassed(afterMs: number, sinceMs: number, nowMs: number): boolean {
+  const isDays = afterMs > 0 && afterMs % DAY_MS === 0;
+  return nowMs >= (isDays ? Math.ceil((sinceMs + afterMs) / DAY_MS) * DAY_MS : sinceMs + afterMs);
+}
+
 /** Whether the file is to be deleted now. `current`: its current version, which is not a deletion. */
 export function isExpired({ expireAfterMs, expireFromMs }: LifecycleRule, current: Version, nowMs: number): boolean {
   if (expireFromMs !== undefined && nowMs >= expireFromMs) return true;
-  return expireAfterMs !== undefined && nowMs - current.writtenAtMs >= expireAfterMs;
+  return expireAfterMs !== undefined && hasPassed(expireAfterMs, current.writtenAtMs, nowMs);
 }
 
 /** Whether an old version is to be discarded now. `newerOld`: how many old versions are newer. */
 export function isOutlived(rule: LifecycleRule, replacedAtMs: number, newerOld: number, nowMs: number): boolean {
   const { discardAfterMs, keepOld = 0 } = rule;
-  return discardAfterMs !== undefined && newerOld >= keepOld && nowMs - replacedAtMs >= discardAfterMs;
+  return discardAfterMs !== undefined && newerOld >= keepOld && hasPassed(discardAfterMs, replacedAtMs, nowMs);
 }

@@ -1,8 +1,10 @@
-/** The five checksum algorithms of S3, for streams and for multipart uploads. As text, checksums are base64. */
-import { createHash, type Hash } from "node:crypto";
+/** The checksum algorithms of S3, for streams and for multipart uploads. As text, checksums are base64. */
+
+import { createHash } from "node:crypto";
 import { crc32 } from "node:zlib";
-import { createCRC32, createCRC64, type IHasher } from "hash-wasm";
+import { createCRC32, createCRC64, createXXHash3, createXXHash64, createXXHash128, type IHasher } from "hash-wasm";
 import { Crc } from "./crc.ts";
+import { S3Error } from "./s3-error.ts";
 
 /** Computes the checksum of a stream. */
 export interface Checksum {
@@ -12,8 +14,9 @@ export interface Checksum {
 }
 
 interface Row {
-  readonly sizeBytes: number;
   readonly create: () => Checksum | Promise<Checksum>;
+  /** The checksum of no bytes. */
+  readonly ofNothing: string;
   /** Absent: the checksum of an object cannot be computed from those of its parts. */
   readonly crc?: Crc;
 }
@@ -22,15 +25,53 @@ interface Row {
 const CRC32C = 0x82f63b78;
 const CRC64NVME = "9a6c9329ac4bc9b5";
 
-export type Algorithm = "CRC32" | "CRC32C" | "CRC64NVME" | "SHA1" | "SHA256";
+const ALGORITHMS = {
+  CRC32: { create: crc32Stream, ofNothing: "AAAAAA==", crc: new Crc(32, 0xedb88320n) },
+  CRC32C: { create: reused(() => createCRC32(CRC32C)), ofNothing: "AAAAAA==", crc: new Crc(32, BigInt(CRC32C)) },
+  CRC64NVME: {
+    create: reused(() => createCRC64(CRC64NVME)),
+    ofNothing: "AAAAAAAAAAA=",
+    crc: new Crc(64, BigInt(`0x${CRC64NVME}`)),
+  },
+  MD5: digestRow("md5"),
+  SHA1: digestRow("sha1"),
+  SHA256: digestRow("sha256"),
+  SHA512: digestRow("sha512"),
+  XXHASH3: { create: reused(() => createXXHash3()), ofNothing: "LQaABTjTlMI=" },
+  XXHASH64: { create: reused(() => createXXHash64()), ofNothing: "70bbN1HY6Zk=" },
+  XXHASH128: { create: reused(() => createXXHash128()), ofNothing: "maoG0wFHmNhgAcMkRo1Jfw==" },
+} as const satisfies Readonly<Record<string, Row>>;
 
-const ALGORITHMS: Readonly<Record<Algorithm, Row>> = {
-  CRC32: { sizeBytes: 4, create: crc32Stream, crc: new Crc(32, 0xedb88320n) },
-  CRC32C: { sizeBytes: 4, create: reused(() => createCRC32(CRC32C)), crc: new Crc(32, BigInt(CRC32C)) },
-  CRC64NVME: { sizeBytes: 8, create: reused(() => createCRC64(CRC64NVME)), crc: new Crc(64, BigInt(`0x${CRC64NVME}`)) },
-  SHA1: { sizeBytes: 20, create: () => createHash("sha1") },
-  SHA256: { sizeBytes: 32, create: () => createHash("sha256") },
-};
+export type Algorithm = keyof typeof ALGORITHMS;
+
+export const CHECKSUM_ALGORITHMS: readonly Algorithm[] = Object.keys(ALGORITHMS).filter(isAlgorithm);
+export const CHECKSUM_HEADERS: readonly string[] = CHECKSUM_ALGORITHMS.map(headerOf);
+export const CHECKSUM_ELEMENTS: readonly string[] = CHECKSUM_ALGORITHMS.map((algorithm) => `Checksum${algorithm}`);
+
+function digestRow(name: string): Row {
+  return { create: () => createHash(name), ofNothing: createHash(name).digest("base64") };
+}
+
+function sizeOf(algorithm: Algorithm): number {
+  return Buffer.byteLength(ALGORITHMS[algorithm].ofNothing, "base64");
+}
+
+export function isChecksumOfNothing(header: string, value: string): boolean {
+  const algorithm = algorithmOf(header);
+  return algorithm !== undefined && ALGORITHMS[algorithm].ofNothing === value;
+}
+
+/** Whether the checksum of an object can be computed from those of its parts. */
+export function isJoinable(algorithm: Algorithm): boolean {
+  return "crc" in ALGORITHMS[algorithm];
+}
+
+/** The algorithm that a header such as `x-amz-checksum-algorithm` names. @throws S3Error InvalidRequest */
+export function parseAlgorithm(text: string | undefined): Algorithm | undefined {
+  const name = text?.toUpperCase();
+  if (name === undefined || isAlgorithm(name)) return name;
+  throw new S3Error("InvalidRequest", "Checksum algorithm provided is unsupported.", { ArgumentValue: name });
+}
 
 /** The name of the header or trailer field with the checksum, such as `x-amz-checksum-crc32`. */
 export function headerOf(algorithm: Algorithm): string {
@@ -54,7 +95,7 @@ export async function checksumStream(algorithm: Algorithm): Promise<Checksum> {
 
 /** True for base64 of the right length. */
 export function isChecksum(algorithm: Algorithm, text: string): boolean {
-  return isBase64(text, ALGORITHMS[algorithm].sizeBytes);
+  return isBase64(text, sizeOf(algorithm));
 }
 
 export function isBase64(text: string, sizeBytes: number): boolean {
@@ -67,12 +108,12 @@ export interface PartChecksum {
   readonly sizeBytes: number;
 }
 
-/** The checksum of an object, computed from those of its parts (type FULL_OBJECT). Undefined for SHA1 and SHA256. */
+/** The checksum of an object, computed from those of its parts (type FULL_OBJECT). Undefined unless `isJoinable`. */
 export function fullObjectChecksum(algorithm: Algorithm, parts: readonly PartChecksum[]): string | undefined {
-  const { crc, sizeBytes } = ALGORITHMS[algorithm];
+  const { crc }: Row = ALGORITHMS[algorithm];
   const texts = parts.map((part) => ({ crc: numberOf(part.checksum), sizeBytes: part.sizeBytes }));
   const joined = crc?.joined(texts).toString(16);
-  return joined && Buffer.from(joined.padStart(2 * sizeBytes, "0"), "hex").toString("base64");
+  return joined && Buffer.from(joined.padStart(2 * sizeOf(algorithm), "0"), "hex").toString("base64");
 }
 
 /** The checksum of the parts' checksums, followed by the number of parts: `7MjNSQ==-2` (type COMPOSITE). */
@@ -90,9 +131,9 @@ export function multipartEtag(md5s: readonly string[]): string {
 }
 
 /** Hashes the pieces while they pass through. */
-export async function* hashed(body: AsyncIterable<Uint8Array>, hash: Hash): AsyncGenerator<Uint8Array> {
+export async function* hashed(body: AsyncIterable<Uint8Array>, ...hashes: readonly Checksum[]): AsyncGenerator<Uint8Array> {
   for await (const piece of body) {
-    hash.update(piece);
+    for (const hash of hashes) hash.update(piece);
     yield piece;
   }
 }

@@ -47,9 +47,10 @@ const TOKEN = new RegExp(
 );
 const ENTITIES = new Map(Object.entries({ amp: "&", lt: "<", gt: ">", quot: '"', apos: "'" }));
 
-/** The root element of a request's body. @throws S3Error MalformedXML, or an error of the payload */
-export async function readXml(payload: Payload): Promise<XmlNode> {
+/** The root element of a request's body, or `ifEmpty`. @throws S3Error MalformedXML, or an error of the payload */
+export async function readXml(payload: Payload, ifEmpty?: XmlNode): Promise<XmlNode> {
   const bytes = await gathered(payload.body, XML_BYTES_MAX);
+  if (bytes.length === 0 && ifEmpty !== undefined) return ifEmpty;
   // Decoding would replace invalid bytes, and so change the name of an object.
   if (!isUtf8(bytes)) throw malformed("it is not UTF-8");
   return parseXml(bytes.toString());

@@ -4,18 +4,27 @@
  */
 import { assert } from "../base/errors.ts";
 import { type ChunkedFormat, decodeChunks } from "./aws-chunked.ts";
-import { type Algorithm, algorithmOf, type Checksum, checksumStream, headerOf, isBase64, isChecksum } from "./checksums.ts";
+import {
+  type Algorithm,
+  algorithmOf,
+  type Checksum,
+  checksumStream,
+  headerOf,
+  isBase64,
+  isChecksum,
+  parseAlgorithm,
+} from "./checksums.ts";
 import { bodyHash } from "./hash-thread.ts";
 import { PieceReader } from "./piece-reader.ts";
 import { namesIn, type S3Request } from "./request.ts";
-import { S3Error } from "./s3-error.ts";
+import { refused, S3Error } from "./s3-error.ts";
 import { contentSha256, type Signed } from "./signature.ts";
 
 export interface PayloadFacts {
   readonly sizeBytes: number;
   /** In hex, as in an ETag. */
   readonly md5: string;
-  /** The checksums that the client sent, as in `{ "x-amz-checksum-crc32": "y/Q5Jg==" }`. */
+  /** The checksums that the client sent or asked for, as in `{ "x-amz-checksum-crc32": "y/Q5Jg==" }`. */
   readonly checksums: Readonly<Record<string, string>>;
 }
 
@@ -29,10 +38,16 @@ export interface Payload {
 }
 
 /**
- * `source`: the encoded body. It is closed when the iteration ends or fails.
+ * `source`: the encoded body. It is closed when the iteration ends or fails. `wanted`: a checksum to compute, even if none is
+ * sent.
  * @throws S3Error if the headers are wrong. If the body is wrong, the iteration throws
  */
-export function payloadOf(request: S3Request, signed: Signed | undefined, source: AsyncIterable<Uint8Array>): Payload {
+export function payloadOf(
+  request: S3Request,
+  signed: Signed | undefined,
+  source: AsyncIterable<Uint8Array>,
+  wanted?: Algorithm,
+): Payload {
   const { headers } = request;
   const sha256 = contentSha256(request);
   const format = formatOf(sha256, signed);
@@ -44,7 +59,8 @@ export function payloadOf(request: S3Request, signed: Signed | undefined, source
   if (md5 !== undefined && !isBase64(md5, 16)) throw new S3Error("InvalidDigest", "The Content-MD5 you specified is not valid.");
   // A request that completes a multipart upload has the checksums of the object, not those of its own body.
   const isOfObject = request.method === "POST" && request.query.has("uploadId");
-  const algorithms = isOfObject ? new Set<Algorithm>() : algorithmsOf(headers);
+  const algorithms = isOfObject ? new Set<Algorithm>() : algorithmsOf(headers, wanted);
+  const announced = namesIn(headers.get("x-amz-trailer"));
   let facts: PayloadFacts | undefined;
 
   async function* verified(): AsyncGenerator<Uint8Array, void> {
@@ -79,11 +95,14 @@ export function payloadOf(request: S3Request, signed: Signed | undefined, source
     const checksums: Record<string, string> = {};
     for (const [algorithm, stream] of streams) {
       const name = headerOf(algorithm);
-      const expected = headers.get(name) ?? trailer.get(name);
-      if (expected === undefined) throw new S3Error("MalformedTrailerError", `The trailer ${name} is missing.`);
-      checksums[name] = Buffer.from(stream.digest()).toString("base64");
-      if (expected !== checksums[name]) throw badDigest(algorithm);
+      if (announced.includes(name) && !trailer.has(name) && !headers.has(name))
+        throw new S3Error("MalformedTrailerError", `The trailer ${name} is missing.`);
+      const own = Buffer.from(stream.digest()).toString("base64");
+      if ([headers.get(name), trailer.get(name)].some((sent) => sent !== undefined && sent !== own)) throw badDigest(algorithm);
+      checksums[name] = own;
     }
+    const unchecked = isOfObject ? undefined : [...trailer.keys()].find((name) => checksums[name] === undefined);
+    if (unchecked !== undefined) throw new S3Error("MalformedTrailerError", `x-amz-trailer does not announce ${unchecked}.`);
     facts = { sizeBytes: passedBytes, md5: ownMd5, checksums };
   }
 
@@ -116,11 +135,14 @@ function sizeOf(length: string | undefined): number | undefined {
   return Number(length);
 }
 
-/** The algorithms of all checksums in the headers and in the announced trailer. */
-function algorithmsOf(headers: ReadonlyMap<string, string>): ReadonlySet<Algorithm> {
-  const algorithms = new Set<Algorithm>();
-  for (const name of [...headers.keys(), ...namesIn(headers.get("x-amz-trailer"))]) {
+/** The algorithms of all checksums in the headers and in the announced trailer, and those that are only named. */
+function algorithmsOf(headers: ReadonlyMap<string, string>, wanted: Algorithm | undefined): ReadonlySet<Algorithm> {
+  const named = ["x-amz-sdk-checksum-algorithm", "x-amz-checksum-algorithm"].map((name) => parseAlgorithm(headers.get(name)));
+  const algorithms = new Set([...named, wanted].filter((algorithm) => algorithm !== undefined));
+  const announced = namesIn(headers.get("x-amz-trailer")).filter((name) => name !== "");
+  for (const name of [...headers.keys(), ...announced]) {
     const algorithm = algorithmOf(name);
+    if (algorithm === undefined && announced.includes(name)) throw refused(`the trailer ${name}`);
     if (algorithm !== undefined) algorithms.add(algorithm);
     const value = headers.get(name);
     if (algorithm !== undefined && value !== undefined && !isChecksum(algorithm, value)) {

@@ -6,7 +6,7 @@ import { type Payload, payloadOf } from "./payload.ts";
 import { gathered, PieceReader } from "./piece-reader.ts";
 import { checkPolicy, type SizeRange } from "./post-policy.ts";
 import { type S3Request, uriEncoded } from "./request.ts";
-import { S3Error } from "./s3-error.ts";
+import { refused, S3Error } from "./s3-error.ts";
 import { checkSignature, type Secrets, secretOf } from "./secrets.ts";
 import { ALGORITHM, signerOf } from "./signature.ts";
 import { signOld } from "./signature-v2.ts";
@@ -46,13 +46,16 @@ export async function parsePostForm(
   const key = fields.get("key") ?? "";
   if (key === "") throw new S3Error("InvalidArgument", "The form needs a field named key, before the file.");
   // The signature does not cover the query, which could select another operation. So it is dropped.
-  const put = { ...request, method: "PUT", key, query: new Map<string, string>(), headers: fields };
+  const put = { ...request, method: "PUT", key, query: new Map<string, string>(), repeated: [], headers: fields };
   const policy = fields.get("policy");
   const accessKey = policy === undefined ? undefined : checkSigned(policy, fields, secrets, region);
   const range = policy === undefined ? undefined : checkPolicy(policy, fields, request.bucket, nowMs);
   // In a form, tags are XML. The policy applies to the field as it was sent.
   const tagging = fields.get("tagging");
   if (tagging !== undefined) fields.set(TAGGING, taggingIn(parseXml(tagging)));
+  const acl = fields.get("acl");
+  if (acl !== undefined) fields.set("x-amz-acl", acl);
+  if (fields.has("x-amz-copy-source")) throw refused("x-amz-copy-source in a form");
   return { request: put, accessKey, payload: payloadOf(put, undefined, fileOf(reader, mark, range)) };
 }
 

@@ -1,4 +1,5 @@
 /** Parses HTTP requests into buckets, keys, queries and headers. */
+import { isChecksumOfNothing } from "./checksums.ts";
 import { S3Error } from "./s3-error.ts";
 
 export interface S3Request {
@@ -11,6 +12,8 @@ export interface S3Request {
   readonly key: string;
   /** Decoded. A name without "=" has the value "". If a name is repeated, the first value counts. */
   readonly query: ReadonlyMap<string, string>;
+  /** The later values of repeated names. The signature covers them, too. */
+  readonly repeated: readonly (readonly [name: string, value: string])[];
   /** Names in lower case. Repeated values are joined with ",". */
   readonly headers: ReadonlyMap<string, string>;
 }
@@ -30,26 +33,30 @@ export function parseRequest(method: string, target: string, rawHeaders: readonl
     headers.set(name, before === undefined ? value : `${before},${value}`);
   }
   const [path = "", ...behind] = target.split("?");
-  const query = queryOf(behind.join("?"));
+  const { query, repeated } = queryOf(behind.join("?"));
   const host = (headers.get("host") ?? "").replace(/:\d+$/, "").toLowerCase();
   if (domain !== undefined && host.endsWith(`.${domain}`)) {
     const bucket = host.slice(0, -domain.length - 1);
-    return { method, path, bucket, key: uriDecoded(path.slice(1)), query, headers };
+    return { method, path, bucket, key: uriDecoded(path.slice(1)), query, repeated, headers };
   }
   const end = path.indexOf("/", 1);
   const bucket = uriDecoded(path.slice(1, end === -1 ? undefined : end));
   // A signature for the object /a/b is also valid for /a%2Fb, and must not open a bucket of that name.
   if (bucket.includes("/")) throw new S3Error("InvalidBucketName", "The name of a bucket has no slash.", { BucketName: bucket });
-  return { method, path, bucket, key: end === -1 ? "" : uriDecoded(path.slice(end + 1)), query, headers };
+  if (bucket === "" && /[^/]/.test(path))
+    throw new S3Error("InvalidBucketName", "The path must begin with the name of a bucket.");
+  return { method, path, bucket, key: end === -1 ? "" : uriDecoded(path.slice(end + 1)), query, repeated, headers };
 }
 
-function queryOf(text: string): ReadonlyMap<string, string> {
+function queryOf(text: string): Pick<S3Request, "query" | "repeated"> {
   const query = new Map<string, string>();
+  const repeated: [string, string][] = [];
   for (const pair of text.split("&").filter((each) => each !== "")) {
     const [name = "", ...value] = pair.replaceAll("+", " ").split("=").map(uriDecoded);
-    if (!query.has(name)) query.set(name, value.join("="));
+    if (query.has(name)) repeated.push([name, value.join("=")]);
+    else query.set(name, value.join("="));
   }
-  return query;
+  return { query, repeated };
 }
 
 /** @throws S3Error InvalidURI, including when the bytes are not UTF-8 */
@@ -73,13 +80,23 @@ export function namesIn(list = ""): readonly string[] {
   return list.split(",").map((name) => name.trim().toLowerCase());
 }
 
+const HEADER_IN_URL =
+  /^(?:x-amz-(?!expires$|signedheaders$).+|cache-control|content-(?:type|md5|disposition|encoding|language))$/;
+
 /**
- * A presigned URL may have headers in its query, such as `x-amz-meta-a`. Checksums there are ignored: the JavaScript SDK
- * computes them for an empty body, because it does not know the real one.
+ * Moves the headers that a presigned URL has in its query, such as `x-amz-meta-a`, to the others. The checksum of an empty body
+ * is dropped: the JavaScript SDK puts it into every URL, because it does not know the real body.
  */
 export function withHeadersOfUrl(request: S3Request): S3Request {
-  const ofUrl = [...request.query].filter(([name]) => /^x-amz-(?!checksum-|sdk-)/.test(name));
-  return { ...request, headers: new Map([...ofUrl, ...request.headers]) };
+  if (request.query.size === 0) return request;
+  const headers = new Map(request.headers);
+  const query = new Map<string, string>();
+  for (const [spelled, value] of request.query) {
+    const name = spelled.toLowerCase();
+    if (!HEADER_IN_URL.test(name)) query.set(spelled, value);
+    else if (!headers.has(name) && !isChecksumOfNothing(name, value)) headers.set(name, value);
+  }
+  return { ...request, query, headers };
 }
 
 /** Node decodes headers as Latin-1, but most clients send UTF-8. */

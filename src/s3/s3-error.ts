@@ -28,6 +28,7 @@ const STATUS = {
   InvalidRange: 416,
   InvalidRequest: 400,
   InvalidRetentionPeriod: 400,
+  InvalidStorageClass: 400,
   InvalidTag: 400,
   InvalidURI: 400,
   KeyTooLongError: 400,
@@ -94,7 +95,12 @@ export class S3Error extends Error {
 
 /** The error for a header or parameter that has an invalid value. */
 export function invalidValue(name: string, value: string): S3Error {
-  return new S3Error("InvalidArgument", "The value is not valid.", { ArgumentName: name, ArgumentValue: value });
+  return new S3Error("InvalidArgument", `The value of ${name} is not valid.`, { ArgumentName: name, ArgumentValue: value });
+}
+
+/** Most clients show only the message, so it says what is not supported. */
+export function refused(what: string, hint = ""): S3Error {
+  return new S3Error("NotImplemented", `qdfs does not support ${what}.${hint}`);
 }
 
 /** ServiceUnavailable and SlowDown mean that nothing was done. After InternalError, the outcome is unknown. */

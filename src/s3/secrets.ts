@@ -21,10 +21,10 @@ export function noSuchKey(accessKey: string): S3Error {
 
 /** @throws S3Error SignatureDoesNotMatch, with these details */
 export function checkSignature(expected: string, given: string, details: S3Details = {}): void {
-  if (isSameSecret(given, expected)) return;
-  throw new S3Error(
-    "SignatureDoesNotMatch",
-    "The signature does not match. Check the secret key and how the client signs.",
-    details,
-  );
+  if (!isSameSecret(given, expected)) throw wrongSignature(details);
+}
+
+export function wrongSignature(details?: S3Details): S3Error {
+  const message = "The signature does not match. Check the secret key and how the client signs.";
+  return new S3Error("SignatureDoesNotMatch", message, details);
 }

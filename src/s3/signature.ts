@@ -8,10 +8,16 @@ import { isSameSecret } from "../base/same-secret.ts";
 import { S3_PRESIGNED_SEC_MAX, S3_SKEW_MS_MAX } from "../tool-limits.ts";
 import { type S3Request, uriDecoded, uriEncoded } from "./request.ts";
 import { type S3Code, S3Error } from "./s3-error.ts";
-import { checkSignature, type Secret, type Secrets, secretOf } from "./secrets.ts";
+import { type Secret, type Secrets, secretOf, wrongSignature } from "./secrets.ts";
 import { verifyOldUrl } from "./signature-v2.ts";
 
 export const ALGORITHM = "AWS4-HMAC-SHA256";
+
+/**
+ * What a signature takes as one space in a header. Some clients count all of Unicode's, such as U+202F in names of screenshots.
+ */
+const SPACES = /[ \t]+/g;
+const UNICODE_SPACES = /\s+/g;
 
 /** Signs the chunks of a body, and their trailer. */
 export interface ChunkSigner {
@@ -67,14 +73,13 @@ export function verifySignature(request: S3Request, secrets: Secrets, nowMs: num
   checkSignedHeaders(headers, claim.signedHeaders);
 
   const textOf = (kind: string, lines: readonly string[]) => [kind, claim.date, signer.scope, ...lines].join("\n");
-  const signs = (path: string) => {
-    const canonical = canonicalRequest(request, path, claim.signedHeaders);
+  let usual: Readonly<Record<string, string>> | undefined;
+  const isRight = canonicalRequests(request, claim.signedHeaders).some((canonical) => {
     const text = textOf(ALGORITHM, [sha256Hex(canonical)]);
-    return { expected: signer.sign(text), details: { StringToSign: text, CanonicalRequest: canonical } };
-  };
-  // Clients encode different characters, but most sign the path in its canonical encoding. A few sign it as they send it.
-  const { expected, details } = signs(uriEncoded(uriDecoded(request.path), "/"));
-  if (!isSameSecret(claim.signature, expected)) checkSignature(signs(request.path).expected, claim.signature, details);
+    usual ??= { StringToSign: text, CanonicalRequest: canonical };
+    return isSameSecret(claim.signature, signer.sign(text));
+  });
+  if (!isRight) throw wrongSignature(usual);
   return {
     accessKey: signer.accessKey,
     chunkSigner: { first: claim.signature, sign: (kind, ...lines) => signer.sign(textOf(`${ALGORITHM}-${kind}`, lines)) },
@@ -141,8 +146,10 @@ interface RequestClaim extends Claim {
 function claimOfHeaders(headers: ReadonlyMap<string, string>): RequestClaim {
   const [algorithm, fields = ""] = (headers.get("authorization") ?? "").split(/\s(.*)/s);
   if (algorithm !== ALGORITHM) throw new S3Error("InvalidArgument", `The header Authorization must begin with ${ALGORITHM}.`);
-  const date = headers.get("x-amz-date");
-  if (date === undefined) throw new S3Error("AccessDenied", "A signed request needs the header x-amz-date.");
+  const sent = headers.get("x-amz-date") ?? headers.get("date");
+  if (sent === undefined) throw new S3Error("AccessDenied", "A signed request needs the header x-amz-date or Date.");
+  const httpDateMs = /^\w{3}, /.test(sent) ? Date.parse(sent) : Number.NaN;
+  const date = Number.isNaN(httpDateMs) ? sent : new Date(httpDateMs).toISOString().replace(/[-:]|\.\d+/g, "");
   const field = (name: string) => new RegExp(`(?:^|[,\\s])${name}=([^,\\s]+)`).exec(fields)?.[1];
   return claimOf(field, date, "AuthorizationHeaderMalformed");
 }
@@ -198,13 +205,35 @@ function checkSignedHeaders(headers: ReadonlyMap<string, string>, signed: readon
   throw new S3Error("AccessDenied", "There were headers present in the request which were not signed", { HeadersNotSigned });
 }
 
-function canonicalRequest(request: S3Request, path: string, signedHeaders: readonly string[]): string {
+/**
+ * Headers that concern only one connection, with the one value that they can have. A client may sign them, and nginx remove them.
+ */
+const REMOVED_BY_PROXIES: ReadonlyMap<string, string> = new Map([
+  ["expect", "100-continue"],
+  ["transfer-encoding", "chunked"],
+]);
+
+/** The forms of a request that clients sign, the usual one first. All mean the same. */
+function* canonicalRequests(request: S3Request, signedHeaders: readonly string[]): Generator<string, undefined> {
+  // Most sign the path in its canonical encoding, a few as they send it. Some sign only the first value of a parameter.
+  for (const path of new Set([uriEncoded(uriDecoded(request.path), "/"), request.path])) {
+    for (const spaces of [SPACES, UNICODE_SPACES]) {
+      yield canonicalRequest(request, path, signedHeaders, spaces);
+      if (request.repeated.length > 0) yield canonicalRequest({ ...request, repeated: [] }, path, signedHeaders, spaces);
+    }
+  }
+}
+
+function canonicalRequest(request: S3Request, path: string, signedHeaders: readonly string[], spaces: RegExp): string {
   // This sorts by name, then by value, because a space sorts before every character of an encoded name.
-  const query = [...request.query]
+  const query = [...request.query, ...request.repeated]
     .filter(([name]) => name !== "X-Amz-Signature")
     .map(([name, value]) => `${uriEncoded(name)} ${uriEncoded(value)}`)
     .sort()
     .map((pair) => pair.replace(" ", "="));
-  const headers = signedHeaders.map((name) => `${name}:${(request.headers.get(name) ?? "").trim().replace(/\s+/g, " ")}`);
+  const headers = signedHeaders.map((name) => {
+    const value = request.headers.get(name) ?? REMOVED_BY_PROXIES.get(name) ?? "";
+    return `${name}:${value.replace(spaces, " ").replace(/^ | $/g, "")}`;
+  });
   return [request.method, path, query.join("&"), ...headers, "", signedHeaders.join(";"), contentSha256(request)].join("\n");
 }

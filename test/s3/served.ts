@@ -20,13 +20,22 @@ interface Answer {
 }
 
 export class ServedS3 {
+  /** The directory with the data of the servers. */
+  readonly root: string;
   readonly client: Client;
   gateway: S3Server;
   /** Starts another gateway like the first one. */
   readonly serve: () => Promise<S3Server>;
   readonly #close: () => Promise<void>;
 
-  private constructor(client: Client, gateway: S3Server, serve: () => Promise<S3Server>, close: () => Promise<void>) {
+  private constructor(
+    root: string,
+    client: Client,
+    gateway: S3Server,
+    serve: () => Promise<S3Server>,
+    close: () => Promise<void>,
+  ) {
+    this.root = root;
     this.client = client;
     this.gateway = gateway;
     this.serve = serve;
@@ -54,7 +63,7 @@ export class ServedS3 {
     const client = await connect({ addresses, cacheDir: null });
     const options = { host: "127.0.0.1", port: 0, addresses, region: "us-east-1", runtime, ...more };
     const start = async () => await (serve?.(admin) ?? serveS3(options));
-    return new ServedS3(client, await start(), start, async () => {
+    return new ServedS3(root, client, await start(), start, async () => {
       await client.close();
       await node.drain();
       await superNode.drain();

@@ -1,5 +1,7 @@
 /** Signatures that others make: Bun's S3 client, and the package aws4. */
+
 import { describe, expect, test } from "bun:test";
+import { createHash, createHmac } from "node:crypto";
 import { createServer } from "node:http";
 import { sign } from "aws4";
 import { payloadOf } from "../../src/s3/payload.ts";
@@ -220,4 +222,35 @@ test("the requests of Bun's S3 client are accepted", async () => {
     server.close();
   }
   expect(seen).toEqual(["PUT photos a b/ü+  hello", "DELETE photos a b/ü+  ", "GET photos  a b/ "]);
+});
+
+describe("a signature that follows the specification to the letter", () => {
+  function byHand(headers: Record<string, string>, query = "", unsent = "") {
+    const all = { host: HOST, "x-amz-content-sha256": "UNSIGNED-PAYLOAD", ...headers };
+    const names = Object.keys(all).sort();
+    const lines = names.map((name) => `${name}:${all[name]}`);
+    const canonical = ["PUT", "/photos/a", query, ...lines, "", names.join(";"), "UNSIGNED-PAYLOAD"].join("\n");
+    const scope = `${at(NOW_MS).slice(0, 8)}/eu-1/s3/aws4_request`;
+    const text = ["AWS4-HMAC-SHA256", at(NOW_MS), scope, createHash("sha256").update(canonical).digest("hex")].join("\n");
+    const hmac = (key, part) => createHmac("sha256", key).update(part).digest();
+    const signature = [...scope.split("/"), text].reduce(hmac, `AWS4${KEY.secretAccessKey}`).toString("hex");
+    const authorization = `AWS4-HMAC-SHA256 Credential=AKEY/${scope}, SignedHeaders=${names.join(";")}, Signature=${signature}`;
+    const sent = Object.entries({ ...all, authorization }).filter(([name]) => name !== unsent);
+    return parseRequest(
+      "PUT",
+      `/photos/a?${query}`,
+      sent.flat().map((part) => Buffer.from(part).toString("latin1")),
+    );
+  }
+  const dated = { "x-amz-date": at(NOW_MS) };
+
+  test.each([
+    ["a narrow space in a header", byHand({ ...dated, "content-disposition": "9.15\u202fAM.png" })],
+    ["Date instead of x-amz-date", byHand({ date: at(NOW_MS) })],
+    ["a Date as in HTTP", byHand({ date: new Date(NOW_MS).toUTCString() })],
+    ["an Expect that a proxy has removed", byHand({ ...dated, expect: "100-continue" }, "", "expect")],
+    ["a repeated parameter", byHand(dated, "a=1&a=2")],
+  ])("is accepted with %s", (_, request) => {
+    expect(verify(request)?.accessKey).toBe("AKEY");
+  });
 });

@@ -119,7 +119,7 @@ test("only the buckets and objects that a client means are listed and deleted", 
   expect(xml?.first("Buckets")?.children.map((bucket) => bucket.textOf("Name"))).toEqual(["tmp-1", "tmp-2"]);
   await s3.send("PUT", "/keep/a", "text");
   const some = "<Delete><Object><Key>a</Key><Size>9</Size></Object></Delete>";
-  expect((await s3.send("POST", "/keep?delete", some)).xml?.first("Error")?.textOf("Code")).toBe("NotImplemented");
+  expect((await s3.send("POST", "/keep?delete", some)).xml?.textOf("Code")).toBe("NotImplemented");
   expect((await s3.send("GET", "/keep/a")).text).toBe("text");
 });
 
@@ -133,11 +133,12 @@ test("programs can go on with the region that they used with another service", a
 
 test("an error says what is not supported, because clients show only its message", async () => {
   const message = async (...request: Parameters<ServedS3["send"]>) => (await s3.send(...request)).xml?.textOf("Message");
+  await s3.send("PUT", "/any");
   expect(await message("PUT", "/any/a", "", { "x-amz-acl": "public-read" })).toBe(
     "qdfs does not support x-amz-acl: public-read. `qdfs bucket set NAME --public read` lets everybody read a bucket.",
   );
   expect(await message("PUT", "/any/a", "", { "x-amz-server-side-encryption": "AES256" })).toBe(
-    "qdfs does not support x-amz-server-side-encryption.",
+    "qdfs does not support x-amz-server-side-encryption in this request.",
   );
   expect(await message("PUT", "/any?website")).toBe("qdfs does not support PUT /bucket?website.");
 });

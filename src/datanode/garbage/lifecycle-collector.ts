@@ -7,7 +7,7 @@ import { codeOf, messageOf } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
 import { fileOf, isMultipart } from "../../base/register-name.ts";
 import { levelOf, VERSIONS_LEVEL } from "../../cluster/format-level.ts";
-import { concerns, DAY_MS, isExpired, isOutlived, type LifecycleRule } from "../../cluster/lifecycle.ts";
+import { concerns, DAY_MS, hasPassed, isExpired, isOutlived, type LifecycleRule } from "../../cluster/lifecycle.ts";
 import { isLocked } from "../../cluster/locks.ts";
 import type { NodeStore } from "../../datanode-ports.ts";
 import { GARBAGE_OWNERS_PER_SEC, OPERATION_BUDGET_MS, SCAN_PAGE_MAX } from "../../limits.ts";
@@ -94,7 +94,7 @@ export class LifecycleCollector {
 
   async #abort(upload: Path, key: string, current: Version, { prefix, abortAfterMs }: LifecycleRule): Promise<void> {
     if (current.tombstone || abortAfterMs === undefined || !key.startsWith(prefix)) return;
-    if (this.#parts.runtime.clock.wallMs() - current.writtenAtMs < abortAfterMs) return;
+    if (!hasPassed(abortAfterMs, current.writtenAtMs, this.#parts.runtime.clock.wallMs())) return;
     await this.#pace.spend(1);
     await this.#parts.coordinator.remove(upload, OPERATION_BUDGET_MS, current);
   }

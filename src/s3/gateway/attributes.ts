@@ -3,7 +3,7 @@ import { invalidValue } from "../s3-error.ts";
 import { xml } from "../xml.ts";
 import { type Call, header, type S3Response, targetOf } from "./call.ts";
 import { checkConditions } from "./conditions.ts";
-import { checksumElements, etagOf, PARTS, partSizes } from "./facts.ts";
+import { checksumElements, checksumHeaders, etagOf, PARTS, partSizes, STORAGE_CLASS } from "./facts.ts";
 import { versionHeaders } from "./versioning.ts";
 import { requiredVersion } from "./versions.ts";
 
@@ -16,12 +16,12 @@ export async function getObjectAttributes(call: Call): Promise<S3Response> {
   if (unknown !== undefined) throw invalidValue("x-amz-object-attributes", unknown);
   const version = await requiredVersion(call, targetOf(call));
   checkConditions(call, version);
-  const checksum = checksumElements(version.headers);
+  const checksum = checksumElements(checksumHeaders(version.headers));
   const values = {
     ETag: etagOf(version),
     Checksum: Object.keys(checksum).length > 0 ? checksum : undefined,
     ObjectParts: version.headers[PARTS] === undefined ? undefined : partsOf(call, partSizes(version)),
-    StorageClass: "STANDARD",
+    StorageClass: version.headers[STORAGE_CLASS] ?? "STANDARD",
     ObjectSize: version.sizeBytes,
   };
   return {

@@ -22,7 +22,14 @@ import type { NameEntry } from "../../wire/name-messages.ts";
 import { S3Error } from "../s3-error.ts";
 import { BucketSizes } from "./bucket-sizes.ts";
 import { Recent } from "./recent.ts";
-import { type BucketSettings, decodeSettings, defaultSettings, encodeSettings, type ObjectLock } from "./settings.ts";
+import {
+  type BucketSettings,
+  decodeSettings,
+  defaultSettings,
+  encodeSettings,
+  needsPacking,
+  type ObjectLock,
+} from "./settings.ts";
 import { lostRace, unchanged } from "./unchanged.ts";
 import { hasBegun, statusOf, switched } from "./versioning.ts";
 import { currentVersion } from "./versions.ts";
@@ -92,7 +99,9 @@ export class Buckets {
 
   /** Stores settings in place of `before`. Fails if another client has changed them since (lostRace). */
   async #store(name: string, settings: BucketSettings, before: Stored | undefined, by: string): Promise<void> {
-    await this.#client.put(bucketName(`/${name}`), encodeSettings(settings), { ...unchanged(before?.version), by });
+    const bytes = encodeSettings(settings);
+    if (needsPacking(settings)) await this.#client.requireStoreLevel(1, "a bucket can have so many rules");
+    await this.#client.put(bucketName(`/${name}`), bytes, { ...unchanged(before?.version), by });
     this.#settings.forget(name);
   }
 
@@ -134,20 +143,25 @@ export class Buckets {
   }
 
   /**
-   * Refuses a write that would take the bucket over its quota. If its size is not available now, the write proceeds.
-   * @throws S3Error QuotaExceeded, NoSuchBucket
+   * A check that refuses an object which would take the bucket over its quota. An object that is replaced makes room, unless it
+   * is kept as a version. If the size of the bucket is not available now, everything passes. Undefined: there is no quota.
+   * @throws S3Error NoSuchBucket. The check throws QuotaExceeded
    */
-  async requireRoom(name: string, addedBytes: number): Promise<void> {
+  async quotaCheck(name: string, key: string): Promise<((sizeBytes: number) => void) | undefined> {
     const { quotaBytes, versioned } = await this.require(name);
-    if (quotaBytes === undefined) return;
+    if (quotaBytes === undefined) return undefined;
     const usedBytes = (await this.#sizes.of(name, versioned.length > 0)) ?? 0;
-    if (usedBytes + addedBytes <= quotaBytes) return;
-    const details = { BucketName: name, QuotaBytes: quotaBytes, UsedBytes: usedBytes };
-    throw new S3Error("QuotaExceeded", "The bucket has no room for this object.", details);
+    const replaced = versioned.length > 0 ? undefined : await currentVersion({ client: this.#client }, `/${name}/${key}`);
+    const roomBytes = Math.max(0, quotaBytes - usedBytes) + (replaced?.sizeBytes ?? 0);
+    return (sizeBytes) => {
+      if (sizeBytes <= roomBytes) return;
+      const details = { BucketName: name, QuotaBytes: quotaBytes, UsedBytes: usedBytes };
+      throw new S3Error("QuotaExceeded", "The bucket has no room for this object.", details);
+    };
   }
 
   /** @throws S3Error InvalidBucketName, BucketAlreadyOwnedByYou; with object lock also as `changeEverywhere` */
-  async create(name: string, by: string, hasLock = false): Promise<void> {
+  async create(name: string, by: string, hasLock = false, more: Partial<BucketSettings> = {}): Promise<void> {
     if (!NAME.test(name))
       throw new S3Error("InvalidBucketName", "The name of a bucket has 3 to 63 lower-case letters, digits, hyphens and dots.", {
         BucketName: name,
@@ -159,7 +173,7 @@ export class Buckets {
     try {
       // The directory comes first, so that a crash in between leaves a bucket that is listed.
       await this.#client.makeDirectory(`/${name}`, { by });
-      await this.#store(name, settings, left, by);
+      await this.#store(name, { ...settings, ...more }, left, by);
     } catch (error) {
       // Another client created it at the same time, or the directory has only just become visible.
       throw lostRace(error) ? alreadyOwned(name) : error;

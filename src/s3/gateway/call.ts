@@ -1,7 +1,10 @@
 /** The input and output of the handlers. */
+
 import type { Path } from "../../base/ids.ts";
 import type { Client } from "../../client/client.ts";
 import { PARTS_MAX, PATH_BYTES_MAX } from "../../limits.ts";
+import type { Algorithm } from "../checksums.ts";
+import type { XmlNode } from "../parse-xml.ts";
 import type { Payload } from "../payload.ts";
 import type { S3Request } from "../request.ts";
 import { invalidValue, S3Error } from "../s3-error.ts";
@@ -23,8 +26,10 @@ export interface Call {
   readonly webhooks: ReadonlySet<string>;
   /** The object comes from an HTML form. */
   readonly isForm?: boolean;
-  /** The body, which is verified while it is read. Can be called once. */
-  payload(): Payload;
+  /** The body, which is verified while it is read. Can be called once. `wanted`: a checksum to compute, even if none is sent. */
+  payload(wanted?: Algorithm): Payload;
+  /** The body as XML, with only the elements that the operation understands. `ifEmpty`: for a body that is optional. */
+  document(ifEmpty?: XmlNode): Promise<XmlNode>;
 }
 
 export interface S3Response {
@@ -64,6 +69,36 @@ export function header({ request }: Pick<Call, "request">, name: string): string
 export function partNumber({ request }: Call): number {
   const text = request.query.get("partNumber") ?? "";
   const number = Number(text);
-  if (Number.isInteger(number) && number >= 1 && number <= PARTS_MAX) return number;
+  if (/^\d+$/.test(text) && number >= 1 && number <= PARTS_MAX) return number;
   throw invalidValue("partNumber", text);
+}
+
+/**
+ * One of the choices, however the client writes upper and lower case. Undefined: it sent none.
+ * @throws S3Error InvalidArgument
+ */
+export function oneOf<Choice extends string>(
+  name: string,
+  text: string | undefined,
+  choices: readonly Choice[],
+): Choice | undefined {
+  if (text === undefined || text === "") return undefined;
+  const choice = choices.find((one) => one.toLowerCase() === text.trim().toLowerCase());
+  if (choice === undefined) throw invalidValue(name, text);
+  return choice;
+}
+
+/** False if the client sent nothing. @throws S3Error InvalidArgument */
+export function isTrue(name: string, text: string | undefined): boolean {
+  return oneOf(name, text, ["true", "false"]) === "true";
+}
+
+/** A time in ISO 8601, which is UTC unless it says otherwise, or as in HTTP. @throws S3Error InvalidArgument */
+export function parseTime(name: string, text: string): number {
+  const [, day, time = "T00:00", zone = "Z"] = /^(\d{4}-\d\d-\d\d)(T[\d:.]+)?(Z|[+-]\d\d:?\d\d)?$/.exec(text.trim()) ?? [];
+  const ms = Date.parse(day === undefined ? text : `${day}${time}${zone}`);
+  // Date.parse takes 30 February for 2 March.
+  const exists = day === undefined ? /^\w{3}, .* GMT$/.test(text) : new Date(day).toJSON()?.startsWith(day);
+  if (Number.isNaN(ms) || !exists) throw invalidValue(name, text);
+  return ms;
 }

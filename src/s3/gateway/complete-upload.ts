@@ -1,17 +1,27 @@
 /** Completes a multipart upload: the parts become one object. */
+
 import type { Part } from "../../client/files/multipart.ts";
 import type { FileVersion } from "../../client/types.ts";
 import { PARTS_MAX } from "../../limits.ts";
 import type { Version } from "../../wire/messages.ts";
-import { compositeChecksum, fullObjectChecksum, headerOf, isAlgorithm, multipartEtag } from "../checksums.ts";
-import { readXml, type XmlNode } from "../parse-xml.ts";
+import {
+  type Algorithm,
+  CHECKSUM_ALGORITHMS,
+  compositeChecksum,
+  fullObjectChecksum,
+  headerOf,
+  multipartEtag,
+  parseAlgorithm,
+} from "../checksums.ts";
+import type { XmlNode } from "../parse-xml.ts";
 import { S3Error } from "../s3-error.ts";
 import { xml } from "../xml.ts";
-import { type Call, nameOf, type S3Response } from "./call.ts";
+import { type Call, header, nameOf, oneOf, type S3Response } from "./call.ts";
 import { conditionally } from "./conditions.ts";
 import { CHECKSUM_TYPE, checksumElements, etagOf, modifiedBefore, PARTS, partsHeader, UPLOAD } from "./facts.ts";
-import { ALGORITHM, inUpload, uploadId } from "./multipart.ts";
+import { ALGORITHM, CONDITION, inUpload, uploadId, usualType } from "./multipart.ts";
 import { doneHeaders } from "./objects.ts";
+import { requireRoom } from "./quota.ts";
 import { unchanged, untilUnchanged } from "./unchanged.ts";
 import { storedId, writtenHeaders } from "./versioning.ts";
 import { recentVersions } from "./versions.ts";
@@ -20,13 +30,13 @@ const PART_BYTES_MIN = 5 * 1024 * 1024;
 
 interface Named {
   readonly number: number;
-  readonly etag: string;
+  readonly element: XmlNode;
 }
 
 function namedParts(sent: XmlNode): readonly Named[] {
-  const named = sent
-    .all("Part")
-    .map((part) => ({ number: Number(part.textOf("PartNumber")), etag: (part.textOf("ETag") ?? "").replaceAll('"', "") }));
+  const named = sent.all("Part").map((element) => ({ number: Number(element.textOf("PartNumber")), element }));
+  if (named.some(({ number }) => !Number.isInteger(number) || number < 1 || number > PARTS_MAX))
+    throw new S3Error("InvalidPart", `Each part needs a PartNumber from 1 to ${PARTS_MAX}.`);
   if (named.length === 0 || named.length > PARTS_MAX)
     throw new S3Error("MalformedXML", `The request must name 1 to ${PARTS_MAX} parts.`);
   if (named.some(({ number }, at) => at > 0 && number <= (named[at - 1]?.number ?? 0)))
@@ -36,10 +46,17 @@ function namedParts(sent: XmlNode): readonly Named[] {
 
 /** @throws S3Error InvalidPart, EntityTooSmall */
 function chosenParts(named: readonly Named[], stored: readonly (Part | undefined)[]): readonly Part[] {
-  const parts = named.map(({ number, etag }, at) => {
+  const parts = named.map(({ number, element }, at) => {
     const part = stored[at];
-    if (part !== undefined && etagOf(part.version) === etag) return part;
-    throw new S3Error("InvalidPart", "A part was not uploaded, or has a different ETag.", { PartNumber: number, ETag: etag });
+    const etag = (element.textOf("ETag") ?? "").replaceAll('"', "");
+    if (part === undefined || etagOf(part.version) !== etag)
+      throw new S3Error("InvalidPart", "A part was not uploaded, or has a different ETag.", { PartNumber: number, ETag: etag });
+    const own: Record<string, string> = { Size: String(part.version.sizeBytes), ...checksumElements(part.version.headers) };
+    const differing = element.children.find(
+      ({ name, text }) => /^(?:Size|Checksum)/.test(name) && text !== "" && text !== own[name],
+    );
+    if (differing === undefined) return part;
+    throw new S3Error("InvalidPart", `A part was not uploaded with this ${differing.name}.`, { PartNumber: number });
   });
   const small = parts.slice(0, -1).find(({ version }) => version.sizeBytes < PART_BYTES_MIN);
   if (small === undefined) return parts;
@@ -52,7 +69,7 @@ function chosenParts(named: readonly Named[], stored: readonly (Part | undefined
  * create a version, so the file must not change after its versions were read. After a failure, they are read again.
  */
 export async function completeMultipartUpload(call: Call): Promise<S3Response> {
-  const named = namedParts(await readXml(call.payload()));
+  const named = namedParts(await call.document());
   const id = uploadId(call);
   return await untilUnchanged(async () => {
     const { current, answer } = await look(call, id);
@@ -85,12 +102,15 @@ async function complete(call: Call, named: readonly Named[], before: FileVersion
     const numbers = named.map(({ number }) => number);
     const parts = chosenParts(named, await client.uploads.parts(upload, numbers));
     const { contentType, metadata, headers: all } = begun;
-    const { [ALGORITHM]: algorithm, [CHECKSUM_TYPE]: type, ...kept } = all;
+    const { [ALGORITHM]: algorithm, [CHECKSUM_TYPE]: type, ...rest } = all;
+    const kept = Object.fromEntries(Object.entries(rest).filter(([name]) => !name.startsWith(CONDITION)));
     const versions = parts.map(({ version }) => version);
-    const checksums = await checksumOfParts(versions, algorithm, type);
+    const checksums = await checksumOfObject(call, versions, parseAlgorithm(algorithm), type);
     const sizeBytes = versions.reduce((sum, part) => sum + part.sizeBytes, 0);
-    checkWhole(call, sizeBytes, checksums);
-    await call.buckets.requireRoom(request.bucket, sizeBytes);
+    const said = header(call, "x-amz-mp-object-size") ?? String(sizeBytes);
+    if (said !== String(sizeBytes))
+      throw new S3Error("InvalidRequest", `The parts have ${sizeBytes} bytes, but x-amz-mp-object-size says ${said}.`);
+    await requireRoom(call, sizeBytes);
     const headers = {
       ...kept,
       ...checksums,
@@ -99,24 +119,21 @@ async function complete(call: Call, named: readonly Named[], before: FileVersion
       [UPLOAD]: upload.id,
     };
     const facts = { contentType, metadata, modifiedAtMs: modifiedBefore(begun), headers };
-    const done = await conditionally(call, path, (condition = unchanged(before)) =>
+    const done = await conditionally(withConditionsOf(begun, call), path, (condition = unchanged(before)) =>
       client.uploads.complete(upload, parts, facts, { ...condition, by }),
     );
     return completed(call, headers, doneHeaders(await call.buckets.versioned(request.bucket), done));
   });
 }
 
-/** Checks the size and the checksums that the client sent for the whole object. @throws S3Error BadDigest, InvalidRequest */
-function checkWhole({ request }: Call, sizeBytes: number, checksums: Readonly<Record<string, string>>): void {
-  const said = request.headers.get("x-amz-mp-object-size") ?? String(sizeBytes);
-  if (said !== String(sizeBytes))
-    throw new S3Error("InvalidRequest", `The parts have ${sizeBytes} bytes, but x-amz-mp-object-size says ${said}.`);
-  for (const [name, checksum] of Object.entries(checksums)) {
-    // Some clients omit "-" and the number of parts.
-    const expected = request.headers.get(name) ?? checksum;
-    if (name !== CHECKSUM_TYPE && expected !== checksum && expected !== checksum.split("-")[0])
-      throw new S3Error("BadDigest", `The ${name} you specified did not match the parts.`);
-  }
+/** Adds the conditions with which the upload began to those of the request. */
+function withConditionsOf({ headers: stored }: Version, call: Call): Call {
+  const begun = Object.entries(stored).filter(([name]) => name.startsWith(CONDITION));
+  const headers = new Map([
+    ...begun.map(([name, value]) => [name.slice(CONDITION.length), value] as const),
+    ...call.request.headers,
+  ]);
+  return { ...call, request: { ...call.request, headers } };
 }
 
 function completed(
@@ -137,22 +154,45 @@ function completed(
   };
 }
 
-/** The checksum of the object, of the algorithm and type that the client chose when it began the upload. */
-async function checksumOfParts(
+/**
+ * The checksum of the object, as headers. It is of the algorithm and type with which the upload began, or else of those that the
+ * request has. Every checksum in the request is verified.
+ * @throws S3Error BadDigest; InvalidRequest: the checksums of the parts cannot verify one
+ */
+async function checksumOfObject(
+  call: Call,
   parts: readonly Version[],
-  asked = "",
-  type = "COMPOSITE",
+  begun: Algorithm | undefined,
+  begunType: string | undefined,
 ): Promise<Readonly<Record<string, string>>> {
-  if (!isAlgorithm(asked)) return {};
-  const name = headerOf(asked);
-  const checksums = parts.map(({ headers }) => headers[name]);
-  const known = checksums.filter((checksum) => checksum !== undefined);
-  if (known.length < parts.length) return {};
-  if (type !== "FULL_OBJECT" && asked !== "CRC64NVME")
-    return { [name]: await compositeChecksum(asked, known), [CHECKSUM_TYPE]: "COMPOSITE" };
-  const whole = fullObjectChecksum(
-    asked,
-    parts.map(({ sizeBytes }, at) => ({ checksum: known[at] ?? "", sizeBytes })),
+  const saidType = oneOf(CHECKSUM_TYPE, header(call, CHECKSUM_TYPE), ["COMPOSITE", "FULL_OBJECT"]);
+  const type = begunType ?? saidType;
+  if ((saidType ?? type) !== type) throw new S3Error("BadDigest", `The upload began with the checksum type ${type}.`);
+  let verified: Readonly<Record<string, string>> | undefined;
+  for (const algorithm of CHECKSUM_ALGORITHMS) {
+    const name = headerOf(algorithm);
+    const said = header(call, name);
+    if (said === undefined) continue;
+    const types = type === undefined ? ["COMPOSITE", "FULL_OBJECT"] : [type];
+    const possible = await Promise.all(types.map((one) => checksumOfParts(parts, algorithm, one)));
+    if (possible.every((one) => one[name] === undefined))
+      throw new S3Error("InvalidRequest", `${name} cannot be verified. Begin the upload with ${ALGORITHM}: ${algorithm}.`);
+    // Some clients omit "-" and the number of parts.
+    verified = possible.find((one) => one[name] === said || one[name]?.split("-")[0] === said);
+    if (verified === undefined) throw new S3Error("BadDigest", `The ${name} you specified did not match the parts.`);
+  }
+  if (begun === undefined) return verified ?? {};
+  return await checksumOfParts(parts, begun, type ?? usualType(begun));
+}
+
+/** Empty: some part has no checksum of this algorithm, or there is no such type of it. */
+async function checksumOfParts(parts: readonly Version[], algorithm: Algorithm, type: string): Promise<Record<string, string>> {
+  const name = headerOf(algorithm);
+  const known = parts.flatMap(({ headers, sizeBytes }) =>
+    headers[name] === undefined ? [] : [{ checksum: headers[name], sizeBytes }],
   );
-  return whole === undefined ? {} : { [name]: whole, [CHECKSUM_TYPE]: "FULL_OBJECT" };
+  if (known.length < parts.length) return {};
+  const checksums = known.map(({ checksum }) => checksum);
+  const checksum = type === "COMPOSITE" ? await compositeChecksum(algorithm, checksums) : fullObjectChecksum(algorithm, known);
+  return checksum === undefined ? {} : { [name]: checksum, [CHECKSUM_TYPE]: type };
 }

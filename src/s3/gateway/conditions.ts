@@ -2,10 +2,9 @@
 import { codeOf } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
 import type { FileVersion } from "../../client/types.ts";
-import { S3Error } from "../s3-error.ts";
+import { invalidValue, refused, S3Error } from "../s3-error.ts";
 import { type Call, header } from "./call.ts";
-import { refused } from "./demands.ts";
-import { etagOf } from "./facts.ts";
+import { etagOf, validatorsOf } from "./facts.ts";
 import { type Condition, unchanged } from "./unchanged.ts";
 import { currentVersion } from "./versions.ts";
 
@@ -35,17 +34,22 @@ export function checkConditions(call: Call, version: FileVersion, prefix: "" | "
   const etag = etagOf(version);
   const writtenAt = Math.floor(version.writtenAtMs / 1_000);
   const [match, noneMatch] = [of("if-match"), of("if-none-match")];
-  const unmodified = seconds(of("if-unmodified-since") ?? "");
+  const secondsIn = (name: string): number => {
+    const text = of(name);
+    const time = seconds(text ?? "");
+    // HTTP has a read pass over what is not a date. A copy would write without its condition.
+    if (prefix !== "" && text !== undefined && Number.isNaN(time)) throw invalidValue(`${prefix}${name}`, text);
+    return time;
+  };
+  const [unmodified, modified] = [secondsIn("if-unmodified-since"), secondsIn("if-modified-since")];
   if (match !== undefined ? !names(match, etag) : writtenAt > unmodified)
     throw new S3Error("PreconditionFailed", "The object does not meet the conditions of the request.");
-  const modified = seconds(of("if-modified-since") ?? "");
   if (noneMatch !== undefined ? names(noneMatch, etag) : writtenAt <= modified)
-    // The ETag tells a cache which version is still valid.
     throw new S3Error(
       prefix === "" ? "NotModified" : "PreconditionFailed",
       "The object has not changed.",
       {},
-      { headers: { etag: `"${etag}"` } },
+      { headers: validatorsOf(call, version) },
     );
 }
 
@@ -55,6 +59,14 @@ export function fitsIfRange(call: Call, version: FileVersion): boolean {
   if (expected === undefined) return true;
   if (/^".*"$/.test(expected)) return expected === `"${etagOf(version)}"`;
   return Math.floor(version.writtenAtMs / 1_000) === seconds(expected);
+}
+
+/** The conditions of a request that changes an object. @throws S3Error NotImplemented */
+export function writeConditions(call: Call): Readonly<Partial<Record<"if-match" | "if-none-match", string>>> {
+  const [match, noneMatch] = [header(call, "if-match"), header(call, "if-none-match")];
+  if (noneMatch === undefined) return match === undefined ? {} : { "if-match": match };
+  if (noneMatch.trim() !== "*" || match !== undefined) throw refused("If-None-Match");
+  return { "if-none-match": noneMatch };
 }
 
 /**
@@ -67,9 +79,7 @@ export async function conditionally<Result>(
   path: Path,
   work: (condition?: Condition) => Promise<Result>,
 ): Promise<Result> {
-  const [match, noneMatch] = [header(call, "if-match"), header(call, "if-none-match")];
-  if (noneMatch !== undefined && (noneMatch.trim() !== "*" || match !== undefined)) throw refused("If-None-Match");
-  if (header(call, "if-unmodified-since") !== undefined) throw refused("If-Unmodified-Since");
+  const { "if-match": match, "if-none-match": noneMatch } = writeConditions(call);
   const expected = match === undefined ? undefined : await matching(call, path, match);
   try {
     return await work(match === undefined && noneMatch === undefined ? undefined : unchanged(expected));

@@ -1,13 +1,29 @@
 /** Copies objects within the cluster, without moving their bytes. */
+import type { Path } from "../../base/ids.ts";
 import type { FileVersion } from "../../client/types.ts";
 import { unlocked } from "../../cluster/locks.ts";
+import { checksumStream, headerOf, parseAlgorithm } from "../checksums.ts";
 import { invalidValue, S3Error } from "../s3-error.ts";
 import { xml } from "../xml.ts";
-import { type Call, header, nameOf, type S3Response, type Target } from "./call.ts";
+import { requireOwnerOnly } from "./acl.ts";
+import { type Call, header, nameOf, oneOf, type S3Response, type Target } from "./call.ts";
 import { checkConditions, conditionally } from "./conditions.ts";
-import { etagOf, factsIn, MADE_BY, modifiedBefore, PARTS, TAGGING } from "./facts.ts";
+import {
+  CHECKSUM_TYPE,
+  checksumElements,
+  checksumHeaders,
+  etagOf,
+  factsIn,
+  MADE_BY,
+  modifiedBefore,
+  PARTS,
+  REDIRECT,
+  STORAGE_CLASS,
+  TAGGING,
+} from "./facts.ts";
 import { lockOf } from "./locks.ts";
 import { doneHeaders } from "./objects.ts";
+import { requireRoom } from "./quota.ts";
 import { unchanged, untilUnchanged } from "./unchanged.ts";
 import { idOf, NULL } from "./versioning.ts";
 import { requiredVersion } from "./versions.ts";
@@ -15,7 +31,7 @@ import { requiredVersion } from "./versions.ts";
 /** @throws S3Error InvalidArgument */
 export function copySource(call: Call): Target {
   const text = header(call, "x-amz-copy-source") ?? "";
-  const [name = "", query = ""] = text.split("?", 2);
+  const [name = "", query = ""] = text.split(/\?(.*)/s);
   const [, versionId] = /^versionId=(.*)$/.exec(query) ?? [];
   try {
     const [, bucket = "", key = ""] = /^\/?([^/]+)\/(.+)$/s.exec(decodeURIComponent(name)) ?? [];
@@ -49,24 +65,34 @@ export async function copyObject(call: Call): Promise<S3Response> {
 async function copyOnce(call: Call): Promise<S3Response> {
   const { request, client, buckets, by } = call;
   const settings = await buckets.require(request.bucket);
+  requireOwnerOnly(call);
   const source = copySource(call);
   const [from, to] = [nameOf(source), nameOf(request)];
   const { version, headers: ofSource } = await sourceVersion(call, source);
-  const replaces = (name: string) => header(call, name)?.toUpperCase() === "REPLACE";
+  const replaces = (name: string) => oneOf(name, header(call, name), ["COPY", "REPLACE"]) === "REPLACE";
   const [newFacts, newTags] = [replaces("x-amz-metadata-directive"), replaces("x-amz-tagging-directive")];
   // Copying an earlier version to the object itself restores it.
   const isSame = from === to && source.versionId === undefined;
-  if (isSame && !newFacts && !newTags)
+  const changesMore = [STORAGE_CLASS, REDIRECT, "x-amz-checksum-algorithm"].some((name) => header(call, name) !== undefined);
+  if (isSame && !newFacts && !newTags && !changesMore)
     throw new S3Error("InvalidRequest", "A copy of an object to itself must change its metadata or tags.", {
       Reason: "a copy of an object to itself must change its metadata or tags",
     });
   const facts = factsIn(call);
   const tagging = newTags ? facts.headers?.[TAGGING] : version.headers[TAGGING];
-  const { [TAGGING]: _, ...others } = newFacts ? { ...ofContent(version.headers), ...facts.headers } : unlocked(version.headers);
+  // As in S3, the storage class and the redirect are always those of the request.
+  const isOwn = ([name]: readonly [string, string]) => newFacts || name === STORAGE_CLASS || name === REDIRECT;
+  const others = Object.fromEntries(
+    [
+      ...Object.entries(unlocked(version.headers)).filter((entry) => !isOwn(entry) && !isOfContent(entry[0])),
+      ...Object.entries(facts.headers ?? {}).filter(isOwn),
+      ...Object.entries(await contentHeaders(call, from, version)),
+    ].filter(([name]) => name !== TAGGING),
+  );
   const { contentType, metadata, modifiedAtMs } = newFacts ? facts : { ...version, modifiedAtMs: modifiedBefore(version) };
   const tags = tagging !== undefined && { [TAGGING]: tagging };
   const headers = { ...others, ...tags, [MADE_BY]: "Copy", ...lockOf(call, settings) };
-  if (!isSame) await buckets.requireRoom(request.bucket, version.sizeBytes);
+  if (!isSame) await requireRoom(call, version.sizeBytes);
   // Clients copy an object to itself to change its metadata. This must not undo a concurrent write.
   const done = await conditionally(call, to, (condition = isSame ? unchanged(version) : undefined) =>
     client.copy(from, to, {
@@ -78,12 +104,26 @@ async function copyOnce(call: Call): Promise<S3Response> {
   );
   // The ETag of a file that was not written through S3 contains the version.
   const etag = etagOf({ ...version, version: done.version });
-  const result = { LastModified: new Date(call.nowMs).toISOString(), ETag: `"${etag}"` };
+  const result = {
+    LastModified: new Date(call.nowMs).toISOString(),
+    ETag: `"${etag}"`,
+    ...checksumElements(checksumHeaders(headers)),
+  };
   return { headers: { ...ofSource, ...doneHeaders(settings.versioned, done) }, body: xml("CopyObjectResult", result) };
 }
 
-/** The headers that describe the bytes. A copy keeps them even if it replaces the metadata. */
-function ofContent(headers: FileVersion["headers"]): FileVersion["headers"] {
-  const isOfContent = (name: string) => name === "etag" || name === PARTS || name.startsWith("x-amz-checksum-");
-  return Object.fromEntries(Object.entries(headers).filter(([name]) => isOfContent(name)));
+function isOfContent(name: string): boolean {
+  return name === "etag" || name === PARTS || name.startsWith("x-amz-checksum-");
+}
+
+/** The headers that describe the bytes, which every copy keeps. Only a request for another kind of checksum reads the bytes. */
+async function contentHeaders(call: Call, from: Path, { headers, version }: FileVersion): Promise<FileVersion["headers"]> {
+  const kept = Object.entries(headers).filter(([name]) => isOfContent(name));
+  const algorithm = parseAlgorithm(header(call, "x-amz-checksum-algorithm"));
+  if (algorithm === undefined || (headers[headerOf(algorithm)] !== undefined && headers[CHECKSUM_TYPE] !== "COMPOSITE"))
+    return Object.fromEntries(kept);
+  const checksum = await checksumStream(algorithm);
+  for await (const piece of (await call.client.get(from, { version })).passingBody) checksum.update(piece);
+  const others = kept.filter(([name]) => !name.startsWith("x-amz-checksum-"));
+  return { ...Object.fromEntries(others), [headerOf(algorithm)]: Buffer.from(checksum.digest()).toString("base64") };
 }

@@ -1,5 +1,5 @@
 /** Cross-origin resource sharing (CORS): the rules that say which web pages may use a bucket. */
-import { readXml, type XmlNode } from "../parse-xml.ts";
+import type { XmlNode } from "../parse-xml.ts";
 import { namesIn, type S3Request } from "../request.ts";
 import { S3Error } from "../s3-error.ts";
 import { xml } from "../xml.ts";
@@ -77,12 +77,15 @@ function ruleIn(node: XmlNode): CorsRule {
     ...(maxAge !== undefined && { maxAgeSec: Number(maxAge) }),
   };
   const isWhole = rule.origins.length > 0 && rule.methods.length > 0 && rule.methods.every((method) => METHODS.includes(method));
-  if (isWhole && (rule.maxAgeSec === undefined || Number.isSafeInteger(rule.maxAgeSec))) return rule;
+  const wild = [...rule.origins, ...rule.headers].find((pattern) => pattern.split("*").length > 2);
+  if (wild !== undefined) throw new S3Error("InvalidRequest", `${wild} has more than one wildcard.`);
+  if (!/^-?\d{1,10}$/.test(maxAge?.trim() ?? "0")) throw new S3Error("MalformedXML", "MaxAgeSeconds must be a whole number.");
+  if (isWhole) return rule;
   throw new S3Error("MalformedXML", "A CORS rule needs an origin and a method: GET, PUT, HEAD, POST or DELETE.");
 }
 
-export async function putCors({ buckets, request, by, payload }: Call): Promise<S3Response> {
-  const cors = (await readXml(payload())).all("CORSRule").map(ruleIn);
+export async function putCors({ buckets, request, by, document }: Call): Promise<S3Response> {
+  const cors = (await document()).all("CORSRule").map(ruleIn);
   if (cors.length === 0 || cors.length > RULES_MAX)
     throw new S3Error("MalformedXML", `A CORS configuration needs 1 to ${RULES_MAX} rules.`);
   await buckets.change(request.bucket, () => ({ cors }), by);

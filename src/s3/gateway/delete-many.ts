@@ -1,10 +1,9 @@
 /** Deletes up to 1,000 objects or versions with one request. */
 import { inParallel } from "../../base/parallel.ts";
-import { readXml, type XmlNode } from "../parse-xml.ts";
+import type { XmlNode } from "../parse-xml.ts";
 import { asS3Error, S3Error } from "../s3-error.ts";
 import { type XmlElements, xml } from "../xml.ts";
-import type { Call, S3Response } from "./call.ts";
-import { checkDemands, refused } from "./demands.ts";
+import { type Call, header, isTrue, type S3Response } from "./call.ts";
 import { BYPASS, deleteObject } from "./objects.ts";
 
 const KEYS_MAX = 1_000;
@@ -13,16 +12,17 @@ const BOUNDS = { count: 32, weight: Number.POSITIVE_INFINITY };
 export async function deleteObjects(call: Call): Promise<S3Response> {
   const { request, buckets } = call;
   await buckets.require(request.bucket);
-  const sent = await readXml(call.payload());
+  const sent = await call.document();
   const objects = sent.all("Object");
   if (objects.length === 0 || objects.length > KEYS_MAX)
     throw new S3Error("MalformedXML", `The request must name 1 to ${KEYS_MAX} objects.`);
+  const isQuiet = isTrue("Quiet", sent.textOf("Quiet"));
+  isTrue(BYPASS, header(call, BYPASS));
   const results: XmlElements[] = new Array(objects.length);
   const work = async ([at, object]: [number, XmlNode]) => {
     results[at] = await remove(call, object);
   };
   await inParallel(objects.entries(), BOUNDS, () => 1, work);
-  const isQuiet = sent.textOf("Quiet") === "true";
   return { body: xml("DeleteResult", ...results.filter(({ Error: failed }) => failed !== undefined || !isQuiet)) };
 }
 
@@ -35,9 +35,6 @@ async function remove(call: Call, object: XmlNode): Promise<XmlElements> {
   const request = { ...call.request, method: "DELETE", key: Key, headers, query };
   try {
     if (Key === "") throw new S3Error("InvalidArgument", "The key of an object is missing.");
-    const condition = ["LastModifiedTime", "Size"].find((name) => object.first(name) !== undefined);
-    if (condition !== undefined) throw refused(condition);
-    checkDemands(request);
     const { headers: done = {} } = await deleteObject({ ...call, request });
     const isMarker = done["x-amz-delete-marker"] !== undefined;
     const marker = isMarker ? { DeleteMarker: true, DeleteMarkerVersionId: done["x-amz-version-id"] } : {};

@@ -1,25 +1,98 @@
 /**
- * Refuses headers that qdfs does not support. If it ignored them, it could store an object without the requested protection.
+ * Refuses a request that asks for more than its operation understands (operations.ts). If the gateway passed over that part, it
+ * would do something else than the client wants, and report success: an append would replace the object.
  */
 import type { S3Request } from "../request.ts";
-import { S3Error } from "../s3-error.ts";
+import { refused, S3Error } from "../s3-error.ts";
+import { OWNER } from "./listing.ts";
 
-const UNKNOWN = /^x-amz-(?:server-side-encryption|copy-source-server-side-encryption|grant-|if-match-)/;
-/** With these, only the owner has access. An object always has the same owner as its bucket. */
-const ACLS = ["private", "bucket-owner-full-control", "bucket-owner-read"];
-
-/** A hint for people who want to make a bucket public. */
-export const HOW_TO_OPEN = " `qdfs bucket set NAME --public read` lets everybody read a bucket.";
-
-/** @throws S3Error NotImplemented */
-export function checkDemands({ headers }: Pick<S3Request, "headers">): void {
-  const acl = headers.get("x-amz-acl") ?? "private";
-  if (!ACLS.includes(acl)) throw refused(`x-amz-acl: ${acl}`, HOW_TO_OPEN);
-  const unknown = [...headers.keys()].find((name) => UNKNOWN.test(name));
-  if (unknown !== undefined) throw refused(unknown);
+/** What an operation understands, besides its route. */
+export interface Understood {
+  readonly query: ReadonlySet<string>;
+  /** Names in lower case. */
+  readonly headers: ReadonlySet<string>;
 }
 
-/** Most clients show only the message, so it says what is not supported. */
-export function refused(what: string, hint = ""): S3Error {
-  return new S3Error("NotImplemented", `qdfs does not support ${what}.${hint}`);
+/** The gateway reads these for every operation: to verify the request and its body, and below. */
+export const COMMON_HEADERS: readonly string[] = [
+  "content-length",
+  "content-md5",
+  "x-amz-algorithm",
+  "x-amz-content-sha256",
+  "x-amz-credential",
+  "x-amz-date",
+  "x-amz-decoded-content-length",
+  "x-amz-expected-bucket-owner",
+  "x-amz-sdk-checksum-algorithm",
+  "x-amz-signature",
+  "x-amz-source-expected-bucket-owner",
+  "x-amz-trailer",
+];
+
+/** Headers that an operation may pass over, and why that is safe. `*` stands for any end of a name. */
+export const HARMLESS_HEADERS: Readonly<Record<string, readonly string[]>> = {
+  "it describes the client or its way here": ["x-amz-user-agent", "x-amz-api-version", "x-amz-cf-id", "x-amz-bucket-region"],
+  "the signature alone shows who is asking": ["x-amz-security-token"],
+  "nobody pays for requests": ["x-amz-request-payer"],
+  "it offers something that the answer need not use": ["x-amz-te", "x-amz-checksum-mode", "x-amz-object-attributes"],
+  "no object is being restored from an archive, so none has that attribute": ["x-amz-optional-object-attributes"],
+  "no object has annotations": ["x-amz-object-annotation-directive"],
+  "it concerns transitions, which are refused": ["x-amz-transition-default-minimum-object-size"],
+  "no test notification is sent anyway": ["x-amz-skip-destination-validation"],
+  "object lock can be turned on without a token": ["x-amz-bucket-object-lock-token"],
+  "it permits something that the operation does not need": ["x-amz-bypass-governance-retention"],
+  "it describes a new object, and clients repeat it in requests that make none, where S3 passes over it, too": [
+    "x-amz-meta-*",
+    "x-amz-acl",
+    "x-amz-tagging",
+    "x-amz-storage-class",
+    "x-amz-metadata-directive",
+    "x-amz-tagging-directive",
+    "x-amz-checksum-algorithm",
+    "x-amz-checksum-type",
+  ],
+  "it is from an answer, which clients send back when they copy an object": [
+    "x-amz-id-2",
+    "x-amz-missing-meta",
+    "x-amz-mp-parts-count",
+    "x-amz-request-id",
+    "x-amz-tagging-count",
+    "x-amz-version-id",
+  ],
+};
+
+const PASSING = new Set([...COMMON_HEADERS, ...Object.values(HARMLESS_HEADERS).flat()]);
+/** Headers with which S3 and MinIO are told what to do. */
+const INSTRUCTION = /^x-(?:amz|minio)-/;
+/** Headers of HTTP that limit a request. A read may pass over the others of their kind, and answer in full. */
+const LIMITS_READ = ["if-match", "if-unmodified-since"];
+const LIMITS_WRITE = [...LIMITS_READ, "if-none-match", "content-range", "range"];
+/** Parameters of signatures, and names beginning with `x-`, which S3 leaves to clients: SDKs send `x-id`. */
+const OWN_PARAMETER = /^(?:x-.*|AWSAccessKeyId|Expires|Signature)$/i;
+
+/**
+ * `isKnown`: whether a parameter would mean something if it were spelled or placed otherwise.
+ * @throws S3Error NotImplemented, InvalidArgument; AccessDenied: the client expects another owner
+ */
+export function checkDemands(request: S3Request, understood: Understood, isKnown: (name: string) => boolean): void {
+  const { method, key, query, repeated, headers } = request;
+  const isRead = method === "GET" || method === "HEAD";
+  for (const name of headers.keys()) {
+    if (understood.headers.has(name) || PASSING.has(name) || name.startsWith("x-amz-meta-")) continue;
+    if (INSTRUCTION.test(name) || (isRead ? LIMITS_READ : LIMITS_WRITE).includes(name)) throw refused(`${name} in this request`);
+  }
+  for (const [name, value] of query) {
+    if (understood.query.has(name) || OWN_PARAMETER.test(name)) continue;
+    // Web pages add parameters to get past caches. On a bucket, a name without a value is an operation that came after this
+    // table.
+    if (!isRead || isKnown(name) || (key === "" && value === "")) throw refused(`the parameter ${name} in this request`);
+  }
+  const differing = isRead
+    ? undefined
+    : repeated.find(([name, value]) => understood.query.has(name) && query.get(name) !== value);
+  if (differing !== undefined) throw new S3Error("InvalidArgument", `The parameter ${differing[0]} has several values.`);
+  for (const name of ["x-amz-expected-bucket-owner", "x-amz-source-expected-bucket-owner"]) {
+    if ((headers.get(name) ?? OWNER.ID) !== OWNER.ID)
+      throw new S3Error("AccessDenied", `The owner of every bucket is ${OWNER.ID}, but ${name} names another.`);
+  }
 }

@@ -4,12 +4,12 @@
  */
 import type { ObjectFacts } from "../../client/objects.ts";
 import type { FileVersion } from "../../client/types.ts";
-import { DATE_MS_MAX, PARTS_MAX } from "../../limits.ts";
+import { DATE_MS_MAX, HEADERS_BYTES_MAX, PARTS_MAX } from "../../limits.ts";
 import { algorithmOf } from "../checksums.ts";
 import type { XmlNode } from "../parse-xml.ts";
 import type { S3Request } from "../request.ts";
-import { S3Error } from "../s3-error.ts";
-import { type Call, header } from "./call.ts";
+import { invalidValue, S3Error } from "../s3-error.ts";
+import { type Call, header, oneOf } from "./call.ts";
 
 const META = "x-amz-meta-";
 const CHECKSUM = "x-amz-checksum-";
@@ -19,6 +19,15 @@ const KEPT = ["cache-control", "content-disposition", "content-language", "expir
 /** The content type of S3 objects without one. */
 const TYPE_DEFAULT = "binary/octet-stream";
 const TAGS_MAX = 10;
+/** The tags share the headers of a version with its checksums, its lock and the like. */
+const TAGS_BYTES_MAX = HEADERS_BYTES_MAX - 512;
+
+export const STORAGE_CLASS = "x-amz-storage-class";
+/** Amazon's classes whose objects can be read at once. All objects are stored alike, so the class is only their label. */
+const CLASSES = ["REDUCED_REDUNDANCY", "STANDARD_IA", "ONEZONE_IA", "INTELLIGENT_TIERING", "GLACIER_IR", "EXPRESS_ONEZONE"];
+/** Clients do not read an object with the label of an archive. These objects can be read, so they are STANDARD. */
+const UNLABELLED = ["", "STANDARD", "GLACIER", "DEEP_ARCHIVE"];
+export const REDIRECT = "x-amz-website-redirect-location";
 
 export const TAGGING = "x-amz-tagging";
 /** The sizes of the parts of a multipart upload, in order, as in `5242880*3,77`. */
@@ -35,7 +44,10 @@ export function etagOf({ headers, checksum, version }: Pick<FileVersion, "header
   return headers.etag ?? `${checksum.replace("xxh3:", "")}-${version}`;
 }
 
-/** The metadata and headers of the object that the request creates. @throws S3Error InvalidTag, InvalidArgument */
+/**
+ * The metadata and headers of the object that the request creates.
+ * @throws S3Error InvalidTag, InvalidStorageClass, InvalidArgument
+ */
 export function factsIn({ request: { headers: all } }: { readonly request: Pick<S3Request, "headers"> }): ObjectFacts {
   const headers: Record<string, string> = {};
   for (const name of KEPT) {
@@ -46,7 +58,14 @@ export function factsIn({ request: { headers: all } }: { readonly request: Pick<
   const kept = encoding.filter((one) => one !== "" && one !== "aws-chunked").join(",");
   if (kept !== "") headers["content-encoding"] = kept;
   const tagging = all.get(TAGGING);
-  if (tagging !== undefined && tagging !== "") headers[TAGGING] = checkedTags(tagsOf(tagging));
+  if (tagging !== undefined && tagging !== "") headers[TAGGING] = checkedTags([...new URLSearchParams(tagging)]);
+  const storageClass = (all.get(STORAGE_CLASS) ?? "").toUpperCase();
+  if (CLASSES.includes(storageClass)) headers[STORAGE_CLASS] = storageClass;
+  else if (!UNLABELLED.includes(storageClass))
+    throw new S3Error("InvalidStorageClass", `There is no storage class ${storageClass}. Use STANDARD.`);
+  const redirect = all.get(REDIRECT) ?? "";
+  if (/^(?:\/|https?:\/\/)/.test(redirect)) headers[REDIRECT] = redirect;
+  else if (redirect !== "") throw invalidValue(REDIRECT, redirect);
   const metadata: Record<string, string> = {};
   for (const [name, value] of all) if (name.startsWith(META)) metadata[name.slice(META.length)] = value;
   return { contentType: all.get("content-type") ?? TYPE_DEFAULT, metadata, headers, ...modifiedAt(metadata.mtime) };
@@ -70,23 +89,39 @@ export function tagsOf(encoded: string): ReadonlyMap<string, string> {
   return new Map(new URLSearchParams(encoded));
 }
 
+export type Tags = readonly (readonly [name: string, value: string])[];
+
+/** The tags in an element such as TagSet. */
+export function tagsIn(set: XmlNode | undefined): Tags {
+  return (set?.all("Tag") ?? []).map((tag) => [tag.textOf("Key") ?? "", tag.textOf("Value") ?? ""]);
+}
+
 /** The tags of an XML document, encoded as in the header `x-amz-tagging`. */
 export function taggingIn(sent: XmlNode): string {
-  const tags = new URLSearchParams();
-  for (const tag of sent.first("TagSet")?.all("Tag") ?? []) tags.append(tag.textOf("Key") ?? "", tag.textOf("Value") ?? "");
-  return tags.toString();
+  return encodeTags(tagsIn(sent.first("TagSet")));
+}
+
+/** Like a query, but letters outside ASCII stay as they are, which takes a third of the space. */
+function encodeTags(tags: Tags): string {
+  const encode = (text: string) =>
+    text.replace(/[ -~\p{Cc}]+/gu, (ascii) => new URLSearchParams({ "": ascii }).toString().slice(1));
+  return tags.map(([name, value]) => `${encode(name)}=${encode(value)}`).join("&");
+}
+
+/** The tags of an object, as they are stored. @throws S3Error InvalidTag */
+export function checkedTags(tags: Tags): string {
+  validateTags(tags, TAGS_MAX);
+  const encoded = encodeTags(tags);
+  if (Buffer.byteLength(encoded) <= TAGS_BYTES_MAX) return encoded;
+  throw new S3Error("InvalidTag", `The tags of an object have at most ${TAGS_BYTES_MAX} bytes together.`);
 }
 
 /** @throws S3Error InvalidTag */
-export function checkedTags(tags: ReadonlyMap<string, string>): string {
-  const fits = [...tags].every(([name, value]) => name !== "" && [...name].length <= 128 && [...value].length <= 256);
-  if (tags.size > TAGS_MAX || !fits) throw invalidTags();
-  return new URLSearchParams([...tags]).toString();
-}
-
-export function invalidTags(): S3Error {
-  const message = "An object has at most 10 tags with different names. A name has 1 to 128 characters, a value up to 256.";
-  return new S3Error("InvalidTag", message);
+export function validateTags(tags: Tags, countMax: number): void {
+  const fits = tags.every(([name, value]) => name !== "" && [...name].length <= 128 && [...value].length <= 256);
+  if (tags.length <= countMax && fits && new Map(tags).size === tags.length) return;
+  const message = `At most ${countMax} tags with different names are allowed. A name has 1 to 128 characters, a value up to 256.`;
+  throw new S3Error("InvalidTag", message);
 }
 
 export function partsHeader(sizes: readonly number[]): string {
@@ -109,7 +144,14 @@ export function partSizes({ headers, sizeBytes }: Pick<FileVersion, "headers" | 
   return sizes;
 }
 
-/** The stored checksums as XML elements, such as `ChecksumCRC32`, and their type. */
+/** The checksums among the stored headers, and their type. That of an object which came in one piece is not stored. */
+export function checksumHeaders(headers: FileVersion["headers"]): Record<string, string> {
+  const checksums = Object.entries(headers).filter(([name]) => algorithmOf(name) !== undefined);
+  if (checksums.length === 0) return {};
+  return { ...Object.fromEntries(checksums), [CHECKSUM_TYPE]: headers[CHECKSUM_TYPE] ?? "FULL_OBJECT" };
+}
+
+/** Checksums as XML elements, such as `ChecksumCRC32`. */
 export function checksumElements(headers: FileVersion["headers"]): Record<string, string> {
   const elements: Record<string, string> = {};
   for (const [name, value] of Object.entries(headers)) {
@@ -127,12 +169,13 @@ export function headersOf(call: Call, version: FileVersion, isWhole: boolean): R
     etag: `"${etagOf(version)}"`,
     "last-modified": new Date(writtenAtMs).toUTCString(),
     "accept-ranges": "bytes",
-    "content-type": contentType === "" ? TYPE_DEFAULT : contentType,
+    "content-type": contentType === "" ? typeOfName(call.request.key) : contentType,
   };
-  const wantsChecksum = isWhole && header(call, "x-amz-checksum-mode")?.toUpperCase() === "ENABLED";
   for (const [name, value] of Object.entries(headers)) {
-    if (!HIDDEN.includes(name) && (wantsChecksum || !name.startsWith(CHECKSUM))) shown[name] = value;
+    if (!HIDDEN.includes(name) && !name.startsWith(CHECKSUM)) shown[name] = value;
   }
+  const mode = oneOf("x-amz-checksum-mode", header(call, "x-amz-checksum-mode"), ["ENABLED", "DISABLED"]);
+  if (mode === "ENABLED" && isWhole) Object.assign(shown, checksumHeaders(headers));
   for (const [name, value] of Object.entries(metadata)) shown[`${META}${name}`] = value;
   // Files that were not written through S3 have no stored ETag. rclone and s3fs look for their time in the metadata.
   const modifiedAtMs = headers.etag === undefined ? modifiedBefore(version) : undefined;
@@ -144,4 +187,16 @@ export function headersOf(call: Call, version: FileVersion, isWhole: boolean): R
     if (wanted !== undefined && wanted !== "") shown[name] = wanted;
   }
   return shown;
+}
+
+/** The headers of a 304. They tell a cache which version is still valid, and for how long. */
+export function validatorsOf(call: Call, version: FileVersion): Record<string, string> {
+  const all = Object.entries(headersOf(call, version, false));
+  return Object.fromEntries(all.filter(([name]) => ["etag", "last-modified", "cache-control", "expires"].includes(name)));
+}
+
+/** `qdfs put` stores no content type, and a browser shows no page without one. Bun knows the types, and opens no file for it. */
+function typeOfName(key: string): string {
+  const type = Bun.file(`name${/\.\w{1,16}$/.exec(key)?.[0].toLowerCase() ?? ""}`).type;
+  return type === "application/octet-stream" ? TYPE_DEFAULT : type;
 }

@@ -1,9 +1,11 @@
 /** Authenticates S3 requests, carries them out, and turns failures into S3 errors. The HTTP server is in serve.ts. */
+
 import { QdfsError } from "../../base/errors.ts";
 import { LineLimit } from "../../base/line-limit.ts";
 import { parseTraceContext } from "../../base/trace-context.ts";
 import type { Client } from "../../client/client.ts";
 import type { Runtime } from "../../ports.ts";
+import type { Algorithm } from "../checksums.ts";
 import { payloadOf } from "../payload.ts";
 import { formAnswer, parsePostForm } from "../post-form.ts";
 import { parseRequest, type S3Request, withHeadersOfUrl } from "../request.ts";
@@ -75,7 +77,8 @@ export class Gateway {
     }
     const { status = 200, headers, body: content } = answer;
     const type = typeof content === "string" ? { "content-type": "application/xml" } : undefined;
-    return { ...answer, status, headers: { "x-amz-request-id": requestId, ...type, ...cors, ...headers } };
+    // A cache must not give an answer without CORS headers to a web page that needs them.
+    return { ...answer, status, headers: { "x-amz-request-id": requestId, vary: "Origin", ...type, ...cors, ...headers } };
   }
 
   #refusal(thrown: unknown, method: string, target: string, requestId: string): S3Response {
@@ -112,8 +115,9 @@ export class Gateway {
     const common = { nowMs, region, webhooks, origin: originOf(request, isSecure) };
     const signedBy = (by: string) => ({ ...this.#owners.storeFor(by), by, ...common });
     if (signed !== undefined) {
-      const payload = () => payloadOf(request, signed, source);
-      return await carryOut({ ...signedBy(signed.accessKey), request: withHeadersOfUrl(request), payload });
+      const whole = withHeadersOfUrl(request);
+      const payload = (wanted?: Algorithm) => payloadOf(whole, signed, source, wanted);
+      return await carryOut({ ...signedBy(signed.accessKey), request: whole, payload });
     }
     if (await this.#isPublic(request)) {
       const payload = () => payloadOf(request, undefined, source);

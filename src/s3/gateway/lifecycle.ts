@@ -1,13 +1,21 @@
 /** Lifecycle rules in the XML of S3. cluster/lifecycle.ts explains the rules, which the DataNodes apply. */
+
 import { DAY_MS, type LifecycleRule } from "../../cluster/lifecycle.ts";
-import { readXml, type XmlNode } from "../parse-xml.ts";
+import type { XmlNode } from "../parse-xml.ts";
 import { invalidValue, S3Error } from "../s3-error.ts";
 import { type XmlElements, xml } from "../xml.ts";
-import type { Call, S3Response } from "./call.ts";
-import { invalidTags } from "./facts.ts";
+import { validateXml, type XmlShape, xmlShape } from "../xml-shape.ts";
+import { type Call, isTrue, parseTime, type S3Response } from "./call.ts";
+import { tagsIn, validateTags } from "./facts.ts";
 
 const RULES_MAX = 1_000;
 const ID_MAX = 255;
+const TAGS_MAX = 10;
+const CONDITIONS = "Prefix Tag*(Key Value) ObjectSizeGreaterThan ObjectSizeLessThan";
+export const LIFECYCLE: XmlShape =
+  xmlShape(`LifecycleConfiguration(Rule*(ID Status Prefix Filter(${CONDITIONS} And(${CONDITIONS}))
+  Expiration(Days Date ExpiredObjectDeleteMarker) NoncurrentVersionExpiration(NoncurrentDays NewerNoncurrentVersions)
+  AbortIncompleteMultipartUpload(DaysAfterInitiation)))`);
 /** Terraform waits until S3 sends this header. It concerns transitions, which no rule here has. */
 const HEADERS = { "x-amz-transition-default-minimum-object-size": "all_storage_classes_128K" };
 
@@ -17,8 +25,8 @@ export async function getLifecycle({ buckets, request }: Call): Promise<S3Respon
   return { headers: HEADERS, body: xmlOf(lifecycle) };
 }
 
-export async function putLifecycle({ buckets, request, by, payload }: Call): Promise<S3Response> {
-  const lifecycle = rulesIn(await readXml(payload()));
+export async function putLifecycle({ buckets, request, by, document }: Call): Promise<S3Response> {
+  const lifecycle = rulesIn(await document());
   await buckets.changeEverywhere(request.bucket, () => ({ lifecycle }), by);
   return { headers: HEADERS };
 }
@@ -30,7 +38,7 @@ export async function deleteLifecycle({ buckets, request, by }: Call): Promise<S
 
 /** @throws S3Error MalformedXML, InvalidArgument, InvalidRequest; NotImplemented: qdfs does not support a part of a rule */
 export function rulesIn(sent: XmlNode): readonly LifecycleRule[] {
-  requireKnown(sent, ["Rule"]);
+  validateXml(sent, LIFECYCLE);
   const rules = sent.children.map(ruleIn);
   if (rules.length === 0 || rules.length > RULES_MAX)
     throw new S3Error("MalformedXML", `A lifecycle configuration needs 1 to ${RULES_MAX} rules.`);
@@ -41,7 +49,6 @@ export function rulesIn(sent: XmlNode): readonly LifecycleRule[] {
 
 function ruleIn(node: XmlNode, at: number): LifecycleRule {
   const actions = ["Expiration", "NoncurrentVersionExpiration", "AbortIncompleteMultipartUpload"];
-  requireKnown(node, ["ID", "Status", "Prefix", "Filter", ...actions]);
   const [id = "", status = ""] = ["ID", "Status"].map((name) => node.textOf(name));
   if (status !== "Enabled" && status !== "Disabled") throw new S3Error("MalformedXML", "Status must be Enabled or Disabled.");
   if (id.length > ID_MAX) throw new S3Error("InvalidArgument", `The ID of a rule has at most ${ID_MAX} characters.`);
@@ -66,14 +73,12 @@ function ruleIn(node: XmlNode, at: number): LifecycleRule {
 function filterIn(node: XmlNode): Pick<LifecycleRule, "isOldForm" | "prefix" | "tags" | "aboveBytes" | "belowBytes"> {
   const filter = node.first("Filter") ?? node;
   const conditions = filter.first("And") ?? filter;
-  if (filter !== node) {
-    const names = ["Prefix", "Tag", "ObjectSizeGreaterThan", "ObjectSizeLessThan"];
-    requireKnown(filter, conditions === filter ? names : ["And"]);
-    requireKnown(conditions, names);
-    if (node.first("Prefix") !== undefined) throw new S3Error("MalformedXML", "A rule has either a Filter or a Prefix.");
-  }
-  const tags = conditions.all("Tag").map((tag) => [tag.textOf("Key") ?? "", tag.textOf("Value") ?? ""] as const);
-  if (new Set(tags.map(([name]) => name)).size < tags.length) throw invalidTags();
+  if (conditions !== filter && filter.children.length > 1)
+    throw new S3Error("MalformedXML", "A Filter with And has nothing else.");
+  if (filter !== node && node.first("Prefix") !== undefined)
+    throw new S3Error("MalformedXML", "A rule has either a Filter or a Prefix.");
+  const tags = tagsIn(conditions);
+  validateTags(tags, TAGS_MAX);
   return {
     ...(filter === node && node.first("Prefix") !== undefined && { isOldForm: true }),
     prefix: conditions.textOf("Prefix") ?? "",
@@ -85,23 +90,18 @@ function filterIn(node: XmlNode): Pick<LifecycleRule, "isOldForm" | "prefix" | "
 
 function expirationIn(node: XmlNode | undefined): Partial<LifecycleRule> {
   if (node === undefined) return {};
-  requireKnown(node, ["Days", "Date", "ExpiredObjectDeleteMarker"]);
   const [days, date, markers] = [countIn(node, "Days"), node.textOf("Date"), node.textOf("ExpiredObjectDeleteMarker")];
   if (node.children.length === 0 || (days !== undefined && date !== undefined))
     throw new S3Error("MalformedXML", "Expiration needs either Days or Date, or ExpiredObjectDeleteMarker.");
-  const expireFromMs = date === undefined ? undefined : Date.parse(date);
-  if ((date !== undefined && !/^\d{4}-\d\d-\d\d(T|$)/.test(date)) || Number.isNaN(expireFromMs))
-    throw invalidValue("Date", date ?? "");
   return {
     expireAfterMs: days && days * DAY_MS,
-    expireFromMs,
-    expireMarkers: markers === undefined ? undefined : markers === "true",
+    expireFromMs: date === undefined ? undefined : parseTime("Date", date),
+    expireMarkers: markers === undefined ? undefined : isTrue("ExpiredObjectDeleteMarker", markers),
   };
 }
 
 function noncurrentIn(node: XmlNode | undefined): Partial<LifecycleRule> {
   if (node === undefined) return {};
-  requireKnown(node, ["NoncurrentDays", "NewerNoncurrentVersions"]);
   if (node.children.length === 0) throw new S3Error("MalformedXML", "NoncurrentVersionExpiration needs NoncurrentDays.");
   // MinIO's clients may give just the number of old versions to keep.
   const days = countIn(node, "NoncurrentDays") ?? 0;
@@ -110,7 +110,6 @@ function noncurrentIn(node: XmlNode | undefined): Partial<LifecycleRule> {
 
 function abortIn(node: XmlNode | undefined): Partial<LifecycleRule> {
   if (node === undefined) return {};
-  requireKnown(node, ["DaysAfterInitiation"]);
   const days = countIn(node, "DaysAfterInitiation");
   if (days === undefined) throw new S3Error("MalformedXML", "AbortIncompleteMultipartUpload needs DaysAfterInitiation.");
   return { abortAfterMs: days * DAY_MS };
@@ -122,14 +121,6 @@ function countIn(node: XmlNode, name: string, min = 1): number | undefined {
   if (text === undefined) return undefined;
   if (/^\d{1,15}$/.test(text) && Number(text) >= min) return Number(text);
   throw invalidValue(name, text);
-}
-
-/** If a part of a rule were ignored, the rule could delete too much. @throws S3Error NotImplemented */
-function requireKnown(node: XmlNode, names: readonly string[]): void {
-  const unknown = node.children.find(({ name }) => !names.includes(name))?.name;
-  if (unknown === undefined) return;
-  const why = unknown.endsWith("Transition") ? ": there is only one storage class" : "";
-  throw new S3Error("NotImplemented", `qdfs does not support ${unknown} in lifecycle rules${why}.`);
 }
 
 export function xmlOf(rules: readonly LifecycleRule[]): string {

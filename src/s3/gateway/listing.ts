@@ -1,9 +1,10 @@
-/** Lists objects and buckets. S3 cannot mark a listing as incomplete, so an incomplete one is an error. */
+/** Lists objects. S3 cannot mark a listing as incomplete, so an incomplete one is an error. */
+import { isUtf8 } from "node:buffer";
 import type { NameEntry } from "../../wire/name-messages.ts";
 import { invalidValue } from "../s3-error.ts";
 import { xml } from "../xml.ts";
 import { requireComplete } from "./buckets.ts";
-import type { Call, S3Response } from "./call.ts";
+import { type Call, isTrue, oneOf, type S3Response } from "./call.ts";
 import { etagOf } from "./facts.ts";
 
 /** The largest number of names on a page. */
@@ -31,10 +32,25 @@ export async function pageOf(call: Call, after: string, limit: number, deleted =
   return { entries: own, next: more ? own.at(-1)?.name : undefined };
 }
 
-export function limitIn(call: Call, name: string): number {
-  const text = call.request.query.get(name) ?? String(NAMES_MAX);
+export function limitIn(call: Call, name: string, most: number = NAMES_MAX): number {
+  const text = call.request.query.get(name) ?? String(most);
   if (!/^\d{1,10}$/.test(text)) throw invalidValue(name, text);
-  return Math.min(Number(text), NAMES_MAX);
+  return Math.min(Number(text), most);
+}
+
+/** The continuation token for the page after this name. */
+export function tokenOf(name: string): string {
+  return Buffer.from(name).toString("base64url");
+}
+
+/** Undefined: the request has no token. @throws S3Error InvalidArgument: no page of this listing can end with that name */
+export function nameInToken({ request: { query } }: Call): string | undefined {
+  const token = query.get("continuation-token") ?? "";
+  if (token === "") return undefined;
+  const bytes = Buffer.from(token, "base64url");
+  const name = bytes.toString();
+  if (isUtf8(bytes) && tokenOf(name) === token && name.startsWith(query.get("prefix") ?? "")) return name;
+  throw invalidValue("continuation-token", token);
 }
 
 /** Encodes keys if the client asked for it. */
@@ -47,15 +63,15 @@ export function encoder(call: Call): (key: string) => string {
 
 export async function listObjects(call: Call): Promise<S3Response> {
   const { query, bucket } = call.request;
-  const isNew = query.get("list-type") === "2";
+  const isNew = oneOf("list-type", query.get("list-type"), ["1", "2"]) === "2";
   const encoded = encoder(call);
   const limit = limitIn(call, "max-keys");
   const token = query.get("continuation-token");
   const start = query.get(isNew ? "start-after" : "marker") ?? "";
-  const after = token === undefined ? start : Buffer.from(token, "base64url").toString();
+  const after = (isNew ? nameInToken(call) : undefined) ?? start;
   const { entries, next } = await pageOf(call, after, limit);
   const delimiter = query.get("delimiter");
-  const withOwner = !isNew || query.get("fetch-owner") === "true";
+  const withOwner = !isNew || isTrue("fetch-owner", query.get("fetch-owner"));
   const contents = entries
     .filter(({ group }) => !group)
     .map((entry) => ({
@@ -71,7 +87,7 @@ export async function listObjects(call: Call): Promise<S3Response> {
         KeyCount: entries.length,
         ContinuationToken: token,
         StartAfter: start === "" ? undefined : encoded(start),
-        NextContinuationToken: next === undefined ? undefined : Buffer.from(next).toString("base64url"),
+        NextContinuationToken: next === undefined ? undefined : tokenOf(next),
       }
     : { Marker: encoded(start), NextMarker: next === undefined || delimiter === undefined ? undefined : encoded(next) };
   return {
@@ -93,11 +109,4 @@ export const OWNER = { ID: "qdfs", DisplayName: "qdfs" };
 
 export function etagIn({ etag, checksum, version }: NameEntry): string {
   return etagOf({ headers: etag === "" ? {} : { etag }, checksum, version });
-}
-
-export async function listBuckets(call: Call): Promise<S3Response> {
-  const prefix = call.request.query.get("prefix");
-  const found = (await call.buckets.list()).filter(({ name }) => name.startsWith(prefix ?? ""));
-  const buckets = found.map(({ name, createdAtMs }) => ({ Name: name, CreationDate: new Date(createdAtMs).toISOString() }));
-  return { body: xml("ListAllMyBucketsResult", { Owner: OWNER, Buckets: { Bucket: buckets }, Prefix: prefix }) };
 }

@@ -4,7 +4,7 @@ import type { FileVersion } from "../../client/types.ts";
 import { DAY_MS } from "../../cluster/lifecycle.ts";
 import { LOCK } from "../../cluster/locks.ts";
 import { invalidValue, S3Error } from "../s3-error.ts";
-import { type Call, header } from "./call.ts";
+import { type Call, header, parseTime } from "./call.ts";
 import type { BucketSettings, ObjectLock } from "./settings.ts";
 
 export const MODES: readonly string[] = ["GOVERNANCE", "COMPLIANCE"];
@@ -27,7 +27,7 @@ export function lockOf(call: Call, { objectLock }: BucketSettings): Headers {
 /** @throws S3Error InvalidArgument */
 export function retentionOf(mode = "", until = "", nowMs: number): Headers {
   if (!MODES.includes(mode)) throw invalidValue(LOCK.MODE, mode);
-  const untilMs = Date.parse(until);
+  const untilMs = parseTime(LOCK.UNTIL, until);
   if (untilMs > nowMs) return { [LOCK.MODE]: mode, [LOCK.UNTIL]: new Date(untilMs).toISOString() };
   throw new S3Error("InvalidArgument", "A version can only be retained until a time in the future.", { ArgumentValue: until });
 }

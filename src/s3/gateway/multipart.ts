@@ -1,19 +1,26 @@
 /** Multipart uploads, except their completion (complete-upload.ts). client/files/multipart.ts explains how they work. */
+
 import { createHash } from "node:crypto";
 import { codeOf } from "../../base/errors.ts";
 import type { ByteRange } from "../../client/chunks/download.ts";
-import type { MultipartUpload } from "../../client/files/multipart.ts";
-import { hashed, isAlgorithm } from "../checksums.ts";
+import type { MultipartUpload, OpenUpload } from "../../client/files/multipart.ts";
+import { PARTS_MAX } from "../../limits.ts";
+import { type Algorithm, checksumStream, hashed, headerOf, isJoinable, parseAlgorithm } from "../checksums.ts";
 import { invalidValue, S3Error } from "../s3-error.ts";
 import { xml } from "../xml.ts";
+import { requireOwnerOnly } from "./acl.ts";
 import { requireComplete } from "./buckets.ts";
-import { type Call, header, nameOf, partNumber, type S3Response } from "./call.ts";
+import { type Call, header, nameOf, oneOf, partNumber, type S3Response } from "./call.ts";
+import { writeConditions } from "./conditions.ts";
 import { copySource, sourceVersion } from "./copies.ts";
-import { CHECKSUM_TYPE, etagOf, factsIn } from "./facts.ts";
-import { encoder, limitIn, OWNER } from "./listing.ts";
+import { CHECKSUM_TYPE, checksumElements, etagOf, factsIn, STORAGE_CLASS } from "./facts.ts";
+import { encoder, limitIn, NAMES_MAX, OWNER } from "./listing.ts";
 import { lockOf } from "./locks.ts";
+import { requireRoom, withinQuota } from "./quota.ts";
 
 export const ALGORITHM = "x-amz-checksum-algorithm";
+/** Before the name of a condition that came with the beginning of an upload, and holds for its completion. */
+export const CONDITION = "x-qdfs-upload-";
 
 export function uploadId(call: Call): string {
   const id = call.request.query.get("uploadId") ?? "";
@@ -40,31 +47,48 @@ export async function createMultipartUpload(call: Call): Promise<S3Response> {
   const settings = await buckets.require(request.bucket);
   const facts = factsIn(call);
   const lock = lockOf(call, settings);
-  const algorithm = header(call, ALGORITHM)?.toUpperCase();
-  if (algorithm !== undefined && !isAlgorithm(algorithm))
-    throw new S3Error("InvalidRequest", "Checksum algorithm provided is unsupported.", { ArgumentValue: algorithm });
-  const asked = [ALGORITHM, CHECKSUM_TYPE].flatMap((name) => {
-    const value = header(call, name);
-    return value === undefined ? [] : [[name, value.toUpperCase()] as const];
-  });
-  const headers = Object.fromEntries(asked);
+  requireOwnerOnly(call);
+  const headers = checksumChoice(call);
+  const conditions = Object.fromEntries(
+    Object.entries(writeConditions(call)).map(([name, value]) => [`${CONDITION}${name}`, value]),
+  );
   const { id } = await client.uploads.begin(
     nameOf(request),
-    { ...facts, headers: { ...facts.headers, ...lock, ...headers } },
+    { ...facts, headers: { ...facts.headers, ...lock, ...headers, ...conditions } },
     by,
   );
   const result = { Bucket: request.bucket, Key: request.key, UploadId: id };
   return { headers, body: xml("InitiateMultipartUploadResult", result) };
 }
 
+/** The headers with the algorithm and the type of the object's checksum. @throws S3Error InvalidRequest, InvalidArgument */
+function checksumChoice(call: Call): Record<string, string> {
+  const algorithm = parseAlgorithm(header(call, ALGORITHM));
+  const type = oneOf(CHECKSUM_TYPE, header(call, CHECKSUM_TYPE), ["COMPOSITE", "FULL_OBJECT"]);
+  if (algorithm === undefined && type === undefined) return {};
+  if (algorithm === undefined) throw new S3Error("InvalidRequest", `${CHECKSUM_TYPE} needs ${ALGORITHM}.`);
+  if (type === "FULL_OBJECT" ? !isJoinable(algorithm) : type === "COMPOSITE" && algorithm === "CRC64NVME")
+    throw new S3Error("InvalidRequest", `A checksum of the type ${type} cannot be made with ${algorithm}.`);
+  return { [ALGORITHM]: algorithm, [CHECKSUM_TYPE]: type ?? usualType(algorithm) };
+}
+
+export function usualType(algorithm: Algorithm): string {
+  return algorithm === "CRC64NVME" ? "FULL_OBJECT" : "COMPOSITE";
+}
+
+/** Every part gets a checksum of the algorithm that the upload began with, whether its client sends one or not. */
+async function algorithmOfUpload({ client }: Call, upload: MultipartUpload): Promise<Algorithm | undefined> {
+  return parseAlgorithm((await client.uploads.facts(upload)).headers[ALGORITHM]);
+}
+
 export async function uploadPart(call: Call): Promise<S3Response> {
   const number = partNumber(call);
   return await inUpload(call, async (upload) => {
-    const payload = call.payload();
-    await call.buckets.requireRoom(call.request.bucket, payload.sizeBytes ?? 0);
+    const payload = call.payload(await algorithmOfUpload(call, upload));
+    const body = await withinQuota(call, payload);
     const written = () => ({ ...payload.facts().checksums, etag: payload.facts().md5 });
     const options = { sizeHintBytes: payload.sizeBytes, headers: written };
-    const { version } = await call.client.uploads.put(upload, number, payload.body, options);
+    const { version } = await call.client.uploads.put(upload, number, body, options);
     return { headers: { ...payload.facts().checksums, etag: `"${etagOf(version)}"` } };
   });
 }
@@ -76,13 +100,24 @@ export async function uploadPartCopy(call: Call): Promise<S3Response> {
   const { version, headers } = await sourceVersion(call, source);
   const { sizeBytes } = version;
   const range = copiedRange(call, sizeBytes);
+  const sizeHintBytes = range === undefined ? sizeBytes : range.end - range.start + 1;
+  await requireRoom(call, sizeHintBytes);
   const { body } = await client.get(nameOf(source), { version: version.version, range });
   return await inUpload(call, async (upload) => {
     const md5 = createHash("md5");
-    const sizeHintBytes = range === undefined ? sizeBytes : range.end - range.start + 1;
-    const written = () => ({ etag: md5.digest("hex") });
-    const part = await client.uploads.put(upload, number, hashed(body, md5), { sizeHintBytes, headers: written });
-    const result = { LastModified: new Date(call.nowMs).toISOString(), ETag: `"${etagOf(part.version)}"` };
+    const algorithm = await algorithmOfUpload(call, upload);
+    const checksum = algorithm && (await checksumStream(algorithm));
+    const written = () => ({
+      etag: md5.digest("hex"),
+      ...(algorithm && checksum && { [headerOf(algorithm)]: Buffer.from(checksum.digest()).toString("base64") }),
+    });
+    const content = checksum === undefined ? hashed(body, md5) : hashed(body, md5, checksum);
+    const { version: part } = await client.uploads.put(upload, number, content, { sizeHintBytes, headers: written });
+    const result = {
+      LastModified: new Date(call.nowMs).toISOString(),
+      ETag: `"${etagOf(part)}"`,
+      ...checksumElements(part.headers),
+    };
     return { headers, body: xml("CopyPartResult", result) };
   });
 }
@@ -106,9 +141,9 @@ export async function abortMultipartUpload(call: Call): Promise<S3Response> {
 export async function listParts(call: Call): Promise<S3Response> {
   const { request, client } = call;
   return await inUpload(call, async (upload) => {
-    await client.uploads.facts(upload);
+    const { headers } = await client.uploads.facts(upload);
     const limit = limitIn(call, "max-parts");
-    const after = Number(request.query.get("part-number-marker") ?? 0);
+    const after = request.query.get("part-number-marker") ? limitIn(call, "part-number-marker", PARTS_MAX) : 0;
     const { numbers, more, incomplete } = await client.uploads.numbers(upload, after, limit);
     requireComplete(incomplete);
     const stored = (await client.uploads.parts(upload, numbers)).flatMap((part) => part ?? []);
@@ -123,49 +158,83 @@ export async function listParts(call: Call): Promise<S3Response> {
         IsTruncated: more,
         Initiator: OWNER,
         Owner: OWNER,
-        StorageClass: "STANDARD",
+        StorageClass: headers[STORAGE_CLASS] ?? "STANDARD",
+        ChecksumAlgorithm: headers[ALGORITHM],
+        ChecksumType: headers[CHECKSUM_TYPE],
         Part: stored.map(({ number, version }) => ({
           PartNumber: number,
           LastModified: new Date(version.writtenAtMs).toISOString(),
           ETag: `"${etagOf(version)}"`,
           Size: version.sizeBytes,
+          ...checksumElements(version.headers),
         })),
       }),
     };
   });
 }
 
+/** An upload, or the common prefix of several. */
+interface Listed {
+  readonly key: string;
+  readonly upload?: OpenUpload;
+}
+
+/** The uploads after the markers, in order. Those that have the delimiter after the prefix become one entry. */
+async function* uploadsAfter({ client, request }: Call, keyMarker: string, id: string): AsyncGenerator<Listed, undefined> {
+  const bucket = `/${request.bucket}/`;
+  const [prefix = "", delimiter = ""] = ["prefix", "delimiter"].map((name) => request.query.get(name));
+  let shown = keyMarker;
+  for (let after = { path: keyMarker === "" ? "" : `${bucket}${keyMarker}`, id }, more = true; more; ) {
+    const page = await client.uploads.open(`${bucket}${prefix}`, after, NAMES_MAX);
+    requireComplete(page.incomplete);
+    for (const upload of page.uploads) {
+      const key = upload.path.slice(bucket.length);
+      const at = delimiter === "" ? -1 : key.indexOf(delimiter, prefix.length);
+      const common = key.slice(0, at + delimiter.length);
+      if (at === -1) yield { key, upload };
+      else if (common !== shown) yield { key: common };
+      if (at !== -1) shown = common;
+      after = upload;
+    }
+    more = page.more;
+  }
+}
+
 export async function listMultipartUploads(call: Call): Promise<S3Response> {
-  const { request, client, buckets } = call;
-  await buckets.require(request.bucket);
+  const { query, bucket } = call.request;
+  await call.buckets.require(bucket);
   const encoded = encoder(call);
   const limit = limitIn(call, "max-uploads");
-  const { query, bucket } = request;
   const [keyMarker, idMarker] = [query.get("key-marker") ?? "", query.get("upload-id-marker") ?? ""];
-  const prefix = query.get("prefix") ?? "";
-  const after = { path: keyMarker === "" ? "" : `/${bucket}/${keyMarker}`, id: idMarker };
-  const { uploads, more, incomplete } = await client.uploads.open(`/${bucket}/${prefix}`, after, limit);
-  requireComplete(incomplete);
-  const key = (path: string) => path.slice(bucket.length + 2);
-  const last = uploads.at(-1);
+  const delimiter = query.get("delimiter");
+  const found: Listed[] = [];
+  // One entry more than asked for shows that there is another page.
+  for await (const listed of uploadsAfter(call, keyMarker, idMarker)) if (found.push(listed) > limit) break;
+  const page = found.slice(0, limit);
+  const last = found.length > limit ? page.at(-1) : undefined;
   return {
     body: xml("ListMultipartUploadsResult", {
       Bucket: bucket,
       KeyMarker: encoded(keyMarker),
       UploadIdMarker: idMarker,
-      ...(more && last && { NextKeyMarker: encoded(key(last.path)), NextUploadIdMarker: last.id }),
-      Prefix: encoded(prefix),
+      ...(last && { NextKeyMarker: encoded(last.key), NextUploadIdMarker: last.upload?.id ?? "" }),
+      Prefix: encoded(query.get("prefix") ?? ""),
+      Delimiter: delimiter && encoded(delimiter),
       MaxUploads: limit,
       EncodingType: query.get("encoding-type"),
-      IsTruncated: more,
-      Upload: uploads.map(({ path, id, beganAtMs }) => ({
-        Key: encoded(key(path)),
-        UploadId: id,
-        Initiator: OWNER,
-        Owner: OWNER,
-        StorageClass: "STANDARD",
-        Initiated: new Date(beganAtMs).toISOString(),
-      })),
+      IsTruncated: last !== undefined,
+      Upload: page.map(
+        ({ key, upload }) =>
+          upload && {
+            Key: encoded(key),
+            UploadId: upload.id,
+            Initiator: OWNER,
+            Owner: OWNER,
+            StorageClass: "STANDARD",
+            Initiated: new Date(upload.beganAtMs).toISOString(),
+          },
+      ),
+      CommonPrefixes: page.filter(({ upload }) => upload === undefined).map(({ key }) => ({ Prefix: encoded(key) })),
     }),
   };
 }

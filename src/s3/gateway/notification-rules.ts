@@ -1,12 +1,11 @@
 /** The rules in a bucket's settings that say which webhooks are notified. s3/webhooks notifies them. */
 import { assert } from "../../base/errors.ts";
 import type { Client } from "../../client/client.ts";
-import { readXml, type XmlNode } from "../parse-xml.ts";
-import { invalidValue, S3Error } from "../s3-error.ts";
+import type { XmlNode } from "../parse-xml.ts";
+import { invalidValue, refused, S3Error } from "../s3-error.ts";
 import { arnOf, EVENTS, rulesFor, webhookIn } from "../webhooks/rules.ts";
 import { xml } from "../xml.ts";
 import type { Call, S3Response } from "./call.ts";
-import { refused } from "./demands.ts";
 import type { NotificationRule } from "./settings.ts";
 
 const RULES_MAX = 100;
@@ -24,8 +23,8 @@ export async function getNotification({ buckets, request }: Call): Promise<S3Res
 }
 
 /** Resolves when all gateways know the rules. So they apply to everything that is written from then on. */
-export async function putNotification({ client, buckets, request, by, payload, webhooks }: Call): Promise<S3Response> {
-  const rules = rulesIn(await readXml(payload()), webhooks);
+export async function putNotification({ client, buckets, request, by, document, webhooks }: Call): Promise<S3Response> {
+  const rules = rulesIn(await document(), webhooks);
   const now = rules.length === 0 ? "" : await presentPosition(client, `/${request.bucket}`);
   // A webhook that is also in the old rules keeps its position.
   const sinceOf = (arn: string, before: readonly NotificationRule[]) => rulesFor(webhookIn(arn) ?? "", before)[0]?.since ?? now;
@@ -48,10 +47,8 @@ async function presentPosition(client: Client, directory: string): Promise<strin
   return found;
 }
 
-/** @throws S3Error MalformedXML, InvalidArgument; NotImplemented: only webhooks can be notified */
+/** @throws S3Error MalformedXML, InvalidArgument, NotImplemented */
 function rulesIn(sent: XmlNode, webhooks: ReadonlySet<string>): readonly NewRule[] {
-  const other = sent.children.find(({ name }) => name !== "QueueConfiguration");
-  if (other !== undefined) throw refused(other.name, ` Use a QueueConfiguration with the ARN of a webhook: ${arnOf("NAME")}`);
   const ids = sent.children.map((node) => node.textOf("Id") ?? "");
   const rules = sent.children.map((node, at) => ruleIn(node, ids[at] || unusedId(ids), webhooks));
   if (rules.length > RULES_MAX) throw new S3Error("InvalidArgument", `A bucket has at most ${RULES_MAX} notification rules.`);

@@ -1,8 +1,10 @@
 /** Shows and changes the object lock of buckets, and the locks of their versions. */
+
 import { LOCK } from "../../cluster/locks.ts";
-import { readXml, type XmlNode } from "../parse-xml.ts";
+import type { XmlNode } from "../parse-xml.ts";
 import { S3Error } from "../s3-error.ts";
 import { xml } from "../xml.ts";
+import { validateXml, type XmlShape, xmlShape } from "../xml-shape.ts";
 import { type Call, type S3Response, targetOf } from "./call.ts";
 import { holdOf, MODES, retentionOf, withoutLock } from "./locks.ts";
 import { amendObject } from "./objects.ts";
@@ -11,6 +13,9 @@ import { versionHeaders } from "./versioning.ts";
 import { requiredVersion } from "./versions.ts";
 
 const YEARS_MAX = 100;
+export const OBJECT_LOCK: XmlShape = xmlShape(
+  "ObjectLockConfiguration(ObjectLockEnabled Rule(DefaultRetention(Mode Days Years)))",
+);
 
 export async function getObjectLock({ buckets, request }: Call): Promise<S3Response> {
   const { objectLock } = await buckets.require(request.bucket);
@@ -21,14 +26,15 @@ export async function getObjectLock({ buckets, request }: Call): Promise<S3Respo
 }
 
 /** Every later put must get the new default. */
-export async function putObjectLock({ buckets, request, by, payload }: Call): Promise<S3Response> {
-  const objectLock = objectLockIn(await readXml(payload()));
+export async function putObjectLock({ buckets, request, by, document }: Call): Promise<S3Response> {
+  const objectLock = objectLockIn(await document());
   await buckets.setObjectLock(request.bucket, () => objectLock, by);
   return {};
 }
 
-/** @throws S3Error MalformedXML, InvalidRetentionPeriod */
+/** @throws S3Error MalformedXML, InvalidRetentionPeriod, NotImplemented */
 export function objectLockIn(sent: XmlNode): ObjectLock {
+  validateXml(sent, OBJECT_LOCK);
   if (sent.textOf("ObjectLockEnabled") !== "Enabled") throw new S3Error("MalformedXML", "ObjectLockEnabled must be Enabled.");
   const retention = sent.first("Rule")?.first("DefaultRetention");
   if (retention === undefined) return {};
@@ -58,7 +64,7 @@ export async function getRetention(call: Call): Promise<S3Response> {
 /** An empty element removes the retention. */
 export async function putRetention(call: Call): Promise<S3Response> {
   await requireLock(call);
-  const sent = await readXml(call.payload());
+  const sent = await call.document();
   const isEmpty = sent.children.length === 0;
   const headers = isEmpty
     ? { [LOCK.MODE]: "", [LOCK.UNTIL]: "" }
@@ -75,7 +81,7 @@ export async function getLegalHold(call: Call): Promise<S3Response> {
 
 export async function putLegalHold(call: Call): Promise<S3Response> {
   await requireLock(call);
-  const status = (await readXml(call.payload())).textOf("Status") ?? "";
+  const status = (await call.document()).textOf("Status") ?? "";
   if (status !== "ON" && status !== "OFF") throw new S3Error("MalformedXML", "Status must be ON or OFF.");
   return { headers: await amendObject(call, holdOf(status)) };
 }

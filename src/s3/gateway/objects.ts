@@ -3,11 +3,12 @@ import { codeOf } from "../../base/errors.ts";
 import type { LockOptions } from "../../client/objects.ts";
 import type { FileVersion, PutResult } from "../../client/types.ts";
 import type { Periods } from "../../cluster/versioning.ts";
-import { type Call, header, nameOf, type S3Response, targetOf } from "./call.ts";
+import { requireOwnerOnly } from "./acl.ts";
+import { type Call, header, isTrue, nameOf, type S3Response, targetOf } from "./call.ts";
 import { checkConditions, conditionally } from "./conditions.ts";
-import { refused } from "./demands.ts";
-import { etagOf, factsIn, MADE_BY, UPLOAD } from "./facts.ts";
+import { checksumHeaders, etagOf, factsIn, MADE_BY, UPLOAD } from "./facts.ts";
 import { lockOf } from "./locks.ts";
+import { withinQuota } from "./quota.ts";
 import { untilUnchanged } from "./unchanged.ts";
 import { deletedHeaders, NULL, storedId, versionHeaders, writtenHeaders } from "./versioning.ts";
 import { recentVersions, requiredVersion, storedAs } from "./versions.ts";
@@ -16,7 +17,7 @@ import { recentVersions, requiredVersion, storedAs } from "./versions.ts";
 export const BYPASS = "x-amz-bypass-governance-retention";
 
 function lockOptions(call: Call): LockOptions {
-  return { by: call.by, bypass: header(call, BYPASS)?.toLowerCase() === "true" };
+  return { by: call.by, bypass: isTrue(BYPASS, header(call, BYPASS)) };
 }
 
 /** The headers of an answer to a completed write. */
@@ -29,6 +30,7 @@ export async function putObject(call: Call): Promise<S3Response> {
   const { bucket } = call.request;
   const settings = await buckets.require(bucket);
   const { versioned } = settings;
+  requireOwnerOnly(call);
   const { headers = {}, ...facts } = factsIn(call);
   const lock = lockOf(call, settings);
   const payload = call.payload();
@@ -40,12 +42,12 @@ export async function putObject(call: Call): Promise<S3Response> {
   };
   const path = nameOf(call.request);
   try {
-    await buckets.requireRoom(bucket, payload.sizeBytes ?? 0);
+    const body = await withinQuota(call, payload);
     const done = await conditionally(call, path, (condition) =>
-      client.put(path, payload.body, { ...facts, ...condition, by, sizeHintBytes: payload.sizeBytes, headers: written }),
+      client.put(path, body, { ...facts, ...condition, by, sizeHintBytes: payload.sizeBytes, headers: written }),
     );
     const { md5, checksums } = payload.facts();
-    return { headers: { etag: `"${md5}"`, ...checksums, ...doneHeaders(versioned, done) } };
+    return { headers: { etag: `"${md5}"`, ...checksumHeaders(checksums), ...doneHeaders(versioned, done) } };
   } catch (error) {
     const kept = invocation === undefined ? [] : await recentVersions(call, path);
     const made = kept.find((version) => version.headers[UPLOAD] === invocation);
@@ -79,12 +81,12 @@ export async function amendObject(call: Call, headers: FileVersion["headers"]): 
 }
 
 export async function deleteObject(call: Call): Promise<S3Response> {
-  if (header(call, "if-none-match") !== undefined) throw refused("If-None-Match");
   const { bucket, versionId: id } = targetOf(call);
+  const options = lockOptions(call);
   const { versioned } = await call.buckets.require(bucket);
   // Without versioning, S3 knows only one version.
   if (id === undefined || (id === NULL && versioned.length === 0)) return await deleteCurrent(call, versioned);
-  return await deleteVersion(call, versioned, id);
+  return await deleteVersion(call, versioned, id, options);
 }
 
 async function deleteCurrent(call: Call, periods: Periods): Promise<S3Response> {
@@ -103,7 +105,7 @@ async function deleteCurrent(call: Call, periods: Periods): Promise<S3Response> 
 }
 
 /** Deletes a version or a delete marker for good. If there is none, an earlier attempt may have deleted it. */
-async function deleteVersion(call: Call, periods: Periods, id: string): Promise<S3Response> {
+async function deleteVersion(call: Call, periods: Periods, id: string, options: LockOptions): Promise<S3Response> {
   const { request, client } = call;
   const path = nameOf(request);
   const stored = await Array.fromAsync(storedAs(call, path, periods, id));
@@ -112,7 +114,7 @@ async function deleteVersion(call: Call, periods: Periods, id: string): Promise<
   // The newest one goes last, or an older one would appear in its place.
   for (const version of stored.toReversed()) {
     try {
-      await client.removeVersion(path, storedId(version), lockOptions(call));
+      await client.removeVersion(path, storedId(version), options);
     } catch (error) {
       if (codeOf(error) !== "NOT_FOUND") throw error;
     }

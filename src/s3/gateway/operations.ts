@@ -1,18 +1,26 @@
-/** Selects the handler of each request. */
-import type { Guarantee } from "../../client/types.ts";
+/**
+ * The operations of S3: for each its route, its handler, and the parameters, headers and XML elements that it understands.
+ * demands.ts refuses everything else that could change the meaning of a request. test/s3/model.test.ts holds this table against
+ * Amazon's model of S3.
+ */
+import { LOCK } from "../../cluster/locks.ts";
+import { CHECKSUM_ELEMENTS, CHECKSUM_HEADERS } from "../checksums.ts";
+import { readXml } from "../parse-xml.ts";
 import type { S3Request } from "../request.ts";
-import { type S3Code, S3Error } from "../s3-error.ts";
-import { xml } from "../xml.ts";
+import { refused, S3Error } from "../s3-error.ts";
+import { validateXml, type XmlShape, xmlShape } from "../xml-shape.ts";
+import { getBucketAcl, getObjectAcl, HOW_TO_OPEN, putBucketAcl, putObjectAcl } from "./acl.ts";
 import { getObjectAttributes } from "./attributes.ts";
+import { always, createBucket, deleteBucket, getLocation, headBucket, listBuckets, unset } from "./bucket-operations.ts";
 import type { Call, Handler, S3Response } from "./call.ts";
 import { completeMultipartUpload } from "./complete-upload.ts";
 import { copyObject } from "./copies.ts";
 import { deleteCors, getCors, putCors } from "./cors.ts";
 import { deleteObjects } from "./delete-many.ts";
-import { checkDemands, HOW_TO_OPEN, refused } from "./demands.ts";
-import { deleteLifecycle, getLifecycle, putLifecycle } from "./lifecycle.ts";
+import { checkDemands, type Understood } from "./demands.ts";
+import { deleteLifecycle, getLifecycle, LIFECYCLE, putLifecycle } from "./lifecycle.ts";
 import { listObjectVersions } from "./list-versions.ts";
-import { listBuckets, listObjects, OWNER } from "./listing.ts";
+import { listObjects } from "./listing.ts";
 import {
   abortMultipartUpload,
   createMultipartUpload,
@@ -22,173 +30,259 @@ import {
   uploadPartCopy,
 } from "./multipart.ts";
 import { getNotification, putNotification } from "./notification-rules.ts";
-import { getLegalHold, getObjectLock, getRetention, putLegalHold, putObjectLock, putRetention } from "./object-lock.ts";
-import { deleteObject, putObject } from "./objects.ts";
+import {
+  getLegalHold,
+  getObjectLock,
+  getRetention,
+  OBJECT_LOCK,
+  putLegalHold,
+  putObjectLock,
+  putRetention,
+} from "./object-lock.ts";
+import { BYPASS, deleteObject, putObject } from "./objects.ts";
 import { getObject } from "./read-object.ts";
-import { deleteTagging, getTagging, putTagging } from "./tags.ts";
+import { deleteBucketTagging, deleteTagging, getBucketTagging, getTagging, putBucketTagging, putTagging } from "./tags.ts";
 import { getVersioning, putVersioning } from "./versioning.ts";
 
-/** Query parameters that select an operation. */
-const SUBRESOURCES = [
-  "accelerate",
-  "acl",
-  "attributes",
-  "cors",
-  "delete",
-  "encryption",
-  "events",
-  "legal-hold",
-  "lifecycle",
-  "location",
-  "logging",
-  "notification",
-  "object-lock",
-  "ownershipControls",
-  "policy",
-  "policyStatus",
-  "publicAccessBlock",
-  "replication",
-  "requestPayment",
-  "restore",
-  "retention",
-  "select",
-  "tagging",
-  "torrent",
-  "uploadId",
-  "uploads",
-  "versioning",
-  "versions",
-  "website",
-];
-/** Query parameters that select a version, a part or the names of a listing. */
-const SELECTORS = ["versionId", "partNumber", "list-type", "prefix", "delimiter", "marker", "max-keys", "encoding-type"];
-
-const createBucket: Handler = async ({ buckets, request: { bucket, headers }, by }) => {
-  await buckets.create(bucket, by, headers.get("x-amz-bucket-object-lock-enabled")?.toLowerCase() === "true");
-  return { headers: { location: `/${bucket}` } };
-};
-
-const headBucket: Handler = async ({ buckets, region, request: { bucket } }) => {
-  await buckets.require(bucket);
-  return { headers: { "x-amz-bucket-region": region } };
-};
-
-/** S3 returns an empty name for us-east-1. */
-const getLocation: Handler = async (call) => {
-  await headBucket(call);
-  return { body: xml("LocationConstraint", call.region === "us-east-1" ? "" : call.region) };
-};
-
-const deleteBucket: Handler = async ({ buckets, request: { bucket }, by }) => {
-  await buckets.remove(bucket, by);
-  return { status: 204 };
-};
-
-/** Gives the same answer for every bucket. */
-const always =
-  (name: string, content: Parameters<typeof xml>[1]): Handler =>
-  async (call) => {
-    await headBucket(call);
-    return { body: xml(name, content) };
-  };
-
-/** For settings that no bucket has. */
-const unset =
-  (code: S3Code): Handler =>
-  async (call) => {
-    await headBucket(call);
-    throw new S3Error(code, "The bucket has no such setting.");
-  };
-
-const GRANT = { Grantee: { ID: OWNER.ID, DisplayName: OWNER.DisplayName }, Permission: "FULL_CONTROL" };
-const ACL = { Owner: OWNER, AccessControlList: { Grant: [GRANT] } };
-
-const OPERATIONS: Readonly<Record<string, Handler>> = {
-  "GET /": listBuckets,
-  "PUT /bucket": createBucket,
-  "HEAD /bucket": headBucket,
-  "DELETE /bucket": deleteBucket,
-  "GET /bucket": listObjects,
-  "POST /bucket?delete": deleteObjects,
-  "GET /bucket?uploads": listMultipartUploads,
-  "GET /bucket?location": getLocation,
-  "GET /bucket?versioning": getVersioning,
-  "PUT /bucket?versioning": putVersioning,
-  "GET /bucket?versions": listObjectVersions,
-  "GET /bucket?acl": always("AccessControlPolicy", ACL),
-  "GET /bucket?logging": always("BucketLoggingStatus", {}),
-  "GET /bucket?notification": getNotification,
-  "PUT /bucket?notification": putNotification,
-  "GET /bucket?accelerate": always("AccelerateConfiguration", {}),
-  "GET /bucket?requestPayment": always("RequestPaymentConfiguration", { Payer: "BucketOwner" }),
-  "GET /bucket?cors": getCors,
-  "PUT /bucket?cors": putCors,
-  "DELETE /bucket?cors": deleteCors,
-  "GET /bucket?lifecycle": getLifecycle,
-  "PUT /bucket?lifecycle": putLifecycle,
-  "DELETE /bucket?lifecycle": deleteLifecycle,
-  "GET /bucket?object-lock": getObjectLock,
-  "PUT /bucket?object-lock": putObjectLock,
-  "GET /bucket?encryption": unset("ServerSideEncryptionConfigurationNotFoundError"),
-  "GET /bucket?ownershipControls": unset("OwnershipControlsNotFoundError"),
-  "GET /bucket?policy": unset("NoSuchBucketPolicy"),
-  "GET /bucket?publicAccessBlock": unset("NoSuchPublicAccessBlockConfiguration"),
-  "GET /bucket?replication": unset("ReplicationConfigurationNotFoundError"),
-  "GET /bucket?tagging": unset("NoSuchTagSet"),
-  "GET /bucket?website": unset("NoSuchWebsiteConfiguration"),
-  "GET /bucket/key": getObject,
-  "HEAD /bucket/key": getObject,
-  "PUT /bucket/key": putObject,
-  "PUT /bucket/key from": copyObject,
-  "DELETE /bucket/key": deleteObject,
-  "GET /bucket/key?acl": always("AccessControlPolicy", ACL),
-  "GET /bucket/key?attributes": getObjectAttributes,
-  "GET /bucket/key?tagging": getTagging,
-  "PUT /bucket/key?tagging": putTagging,
-  "DELETE /bucket/key?tagging": deleteTagging,
-  "GET /bucket/key?retention": getRetention,
-  "PUT /bucket/key?retention": putRetention,
-  "GET /bucket/key?legal-hold": getLegalHold,
-  "PUT /bucket/key?legal-hold": putLegalHold,
-  "POST /bucket/key?uploads": createMultipartUpload,
-  "PUT /bucket/key?uploadId": uploadPart,
-  "PUT /bucket/key?uploadId from": uploadPartCopy,
-  "GET /bucket/key?uploadId": listParts,
-  "POST /bucket/key?uploadId": completeMultipartUpload,
-  "DELETE /bucket/key?uploadId": abortMultipartUpload,
-};
-
-/** Bucket operations whose answers are read afresh each time. Gateways cache a bucket's settings for a second. */
-const LISTINGS = ["GET /bucket", "GET /bucket?uploads", "GET /bucket?versions"];
-
-interface Operation {
+interface Row {
+  /** The method, what the path names, and the parameter that selects the operation. ` from`: with `x-amz-copy-source`. */
+  readonly route: string;
   readonly handler: Handler;
-  /** What the answer promises unless the handler says something else. */
-  readonly guarantee: Guarantee;
+  readonly query?: readonly string[];
+  readonly headers?: readonly string[];
+  readonly xml?: XmlShape;
+  /** It reads a bucket's settings, which a gateway caches for a second. */
+  readonly isCached?: true;
 }
 
-/** @throws S3Error NotImplemented, MethodNotAllowed */
-function operationOf({ method, bucket, key, query, headers }: S3Request): Operation {
+const VERSION = ["versionId"];
+const LISTING = ["prefix", "delimiter", "encoding-type"];
+const CONTENT = ["cache-control", "content-disposition", "content-encoding", "content-language", "content-type", "expires"];
+const NEW_OBJECT = [
+  ...CONTENT,
+  ...Object.values(LOCK),
+  "x-amz-acl",
+  "x-amz-checksum-algorithm",
+  "x-amz-meta-",
+  "x-amz-storage-class",
+  "x-amz-tagging",
+  "x-amz-website-redirect-location",
+];
+const WRITE_CONDITIONS = ["if-match", "if-none-match"];
+const READ_CONDITIONS = [...WRITE_CONDITIONS, "if-modified-since", "if-unmodified-since"];
+const SOURCE = ["x-amz-copy-source", ...READ_CONDITIONS.map((name) => `x-amz-copy-source-${name}`)];
+const READ = {
+  handler: getObject,
+  query: [...VERSION, "partNumber", ...CONTENT.map((name) => `response-${name}`)],
+  headers: [...READ_CONDITIONS, "range", "if-range", "x-amz-checksum-mode"],
+};
+const TAG = "Tag*(Key Value)";
+const TAGGING = xmlShape(`Tagging(TagSet(${TAG}))`);
+const ACL = {
+  headers: ["x-amz-acl"],
+  xml: xmlShape("AccessControlPolicy(Owner(ID DisplayName) AccessControlList(Grant*(Grantee(ID DisplayName) Permission)))"),
+};
+
+const setting = (name: string, handler: Handler): Row => ({ route: `GET /bucket?${name}`, handler, isCached: true });
+
+/** By their names in Amazon's model. */
+export const OPERATIONS: Readonly<Record<string, Row>> = {
+  ListBuckets: { route: "GET /", handler: listBuckets, query: ["prefix", "max-buckets", "continuation-token", "bucket-region"] },
+  CreateBucket: {
+    route: "PUT /bucket",
+    handler: createBucket,
+    headers: ["x-amz-acl", "x-amz-bucket-object-lock-enabled", "x-amz-object-ownership"],
+    xml: xmlShape(`CreateBucketConfiguration(LocationConstraint Tags(${TAG}))`),
+  },
+  HeadBucket: { route: "HEAD /bucket", handler: headBucket, isCached: true },
+  // MinIO's client sends its header after it has emptied the bucket. One that is not empty is refused.
+  DeleteBucket: { route: "DELETE /bucket", handler: deleteBucket, headers: ["x-minio-force-delete"] },
+  ListObjects: { route: "GET /bucket", handler: listObjects, query: [...LISTING, "max-keys", "marker"] },
+  ListObjectsV2: {
+    route: "GET /bucket?list-type",
+    handler: listObjects,
+    query: [...LISTING, "max-keys", "continuation-token", "start-after", "fetch-owner"],
+  },
+  ListObjectVersions: {
+    route: "GET /bucket?versions",
+    handler: listObjectVersions,
+    query: [...LISTING, "max-keys", "key-marker", "version-id-marker"],
+  },
+  ListMultipartUploads: {
+    route: "GET /bucket?uploads",
+    handler: listMultipartUploads,
+    query: [...LISTING, "max-uploads", "key-marker", "upload-id-marker"],
+  },
+  DeleteObjects: {
+    route: "POST /bucket?delete",
+    handler: deleteObjects,
+    headers: [BYPASS],
+    xml: xmlShape("Delete(Object*(Key VersionId ETag) Quiet)"),
+  },
+
+  GetBucketLocation: setting("location", getLocation),
+  GetBucketVersioning: setting("versioning", getVersioning),
+  PutBucketVersioning: {
+    route: "PUT /bucket?versioning",
+    handler: putVersioning,
+    // MinIO's libraries send the last two, also when they are off.
+    xml: xmlShape("VersioningConfiguration(Status MfaDelete MFADelete ExcludeFolders)"),
+  },
+  GetBucketAcl: setting("acl", getBucketAcl),
+  PutBucketAcl: { route: "PUT /bucket?acl", handler: putBucketAcl, ...ACL },
+  GetBucketTagging: setting("tagging", getBucketTagging),
+  PutBucketTagging: { route: "PUT /bucket?tagging", handler: putBucketTagging, xml: TAGGING },
+  DeleteBucketTagging: { route: "DELETE /bucket?tagging", handler: deleteBucketTagging },
+  GetBucketNotificationConfiguration: setting("notification", getNotification),
+  PutBucketNotificationConfiguration: {
+    route: "PUT /bucket?notification",
+    handler: putNotification,
+    xml: xmlShape("NotificationConfiguration(QueueConfiguration*(Id Queue Event* Filter(S3Key(FilterRule*(Name Value)))))"),
+  },
+  GetBucketCors: setting("cors", getCors),
+  PutBucketCors: {
+    route: "PUT /bucket?cors",
+    handler: putCors,
+    xml: xmlShape("CORSConfiguration(CORSRule*(ID AllowedOrigin* AllowedMethod* AllowedHeader* ExposeHeader* MaxAgeSeconds))"),
+  },
+  DeleteBucketCors: { route: "DELETE /bucket?cors", handler: deleteCors },
+  GetBucketLifecycleConfiguration: setting("lifecycle", getLifecycle),
+  PutBucketLifecycleConfiguration: { route: "PUT /bucket?lifecycle", handler: putLifecycle, xml: LIFECYCLE },
+  DeleteBucketLifecycle: { route: "DELETE /bucket?lifecycle", handler: deleteLifecycle },
+  GetObjectLockConfiguration: setting("object-lock", getObjectLock),
+  PutObjectLockConfiguration: { route: "PUT /bucket?object-lock", handler: putObjectLock, xml: OBJECT_LOCK },
+  GetBucketAccelerateConfiguration: setting("accelerate", always("AccelerateConfiguration", {})),
+  GetBucketLogging: setting("logging", always("BucketLoggingStatus", {})),
+  GetBucketRequestPayment: setting("requestPayment", always("RequestPaymentConfiguration", { Payer: "BucketOwner" })),
+  GetBucketEncryption: setting("encryption", unset("ServerSideEncryptionConfigurationNotFoundError")),
+  GetBucketOwnershipControls: setting("ownershipControls", unset("OwnershipControlsNotFoundError")),
+  GetBucketPolicy: setting("policy", unset("NoSuchBucketPolicy")),
+  GetPublicAccessBlock: setting("publicAccessBlock", unset("NoSuchPublicAccessBlockConfiguration")),
+  GetBucketReplication: setting("replication", unset("ReplicationConfigurationNotFoundError")),
+  GetBucketWebsite: setting("website", unset("NoSuchWebsiteConfiguration")),
+
+  GetObject: { route: "GET /bucket/key", ...READ },
+  HeadObject: { route: "HEAD /bucket/key", ...READ },
+  PutObject: { route: "PUT /bucket/key", handler: putObject, headers: [...NEW_OBJECT, ...WRITE_CONDITIONS, ...CHECKSUM_HEADERS] },
+  CopyObject: {
+    route: "PUT /bucket/key from",
+    handler: copyObject,
+    headers: [...NEW_OBJECT, ...WRITE_CONDITIONS, ...SOURCE, "x-amz-metadata-directive", "x-amz-tagging-directive"],
+  },
+  DeleteObject: { route: "DELETE /bucket/key", handler: deleteObject, query: VERSION, headers: ["if-match", BYPASS] },
+  GetObjectAttributes: {
+    route: "GET /bucket/key?attributes",
+    handler: getObjectAttributes,
+    query: VERSION,
+    headers: [...READ_CONDITIONS, "x-amz-object-attributes", "x-amz-max-parts", "x-amz-part-number-marker"],
+  },
+  GetObjectAcl: { route: "GET /bucket/key?acl", handler: getObjectAcl, query: VERSION },
+  PutObjectAcl: { route: "PUT /bucket/key?acl", handler: putObjectAcl, query: VERSION, ...ACL },
+  GetObjectTagging: { route: "GET /bucket/key?tagging", handler: getTagging, query: VERSION },
+  PutObjectTagging: { route: "PUT /bucket/key?tagging", handler: putTagging, query: VERSION, xml: TAGGING },
+  DeleteObjectTagging: { route: "DELETE /bucket/key?tagging", handler: deleteTagging, query: VERSION },
+  GetObjectRetention: { route: "GET /bucket/key?retention", handler: getRetention, query: VERSION },
+  PutObjectRetention: {
+    route: "PUT /bucket/key?retention",
+    handler: putRetention,
+    query: VERSION,
+    headers: [BYPASS],
+    xml: xmlShape("Retention(Mode RetainUntilDate)"),
+  },
+  GetObjectLegalHold: { route: "GET /bucket/key?legal-hold", handler: getLegalHold, query: VERSION },
+  PutObjectLegalHold: {
+    route: "PUT /bucket/key?legal-hold",
+    handler: putLegalHold,
+    query: VERSION,
+    xml: xmlShape("LegalHold(Status)"),
+  },
+
+  // MinIO's libraries send the conditions of an upload when they begin it.
+  CreateMultipartUpload: {
+    route: "POST /bucket/key?uploads",
+    handler: createMultipartUpload,
+    headers: [...NEW_OBJECT, ...WRITE_CONDITIONS, "x-amz-checksum-type"],
+  },
+  UploadPart: { route: "PUT /bucket/key?uploadId", handler: uploadPart, query: ["partNumber"], headers: CHECKSUM_HEADERS },
+  UploadPartCopy: {
+    route: "PUT /bucket/key?uploadId from",
+    handler: uploadPartCopy,
+    query: ["partNumber"],
+    headers: [...SOURCE, "x-amz-copy-source-range"],
+  },
+  ListParts: { route: "GET /bucket/key?uploadId", handler: listParts, query: ["max-parts", "part-number-marker"] },
+  CompleteMultipartUpload: {
+    route: "POST /bucket/key?uploadId",
+    handler: completeMultipartUpload,
+    headers: [...WRITE_CONDITIONS, ...CHECKSUM_HEADERS, "x-amz-checksum-type", "x-amz-mp-object-size"],
+    // Some clients send each part as ListParts showed it. Its ETag says more than its time.
+    xml: xmlShape(`CompleteMultipartUpload(Part*(PartNumber ETag Size LastModified ${CHECKSUM_ELEMENTS.join(" ")}))`),
+  },
+  AbortMultipartUpload: { route: "DELETE /bucket/key?uploadId", handler: abortMultipartUpload },
+};
+
+/**
+ * Parameters that select an operation of S3 or MinIO which is not served. A write with any unknown parameter is refused, but a
+ * read needs this list: it would be answered with the object or the listing.
+ */
+const NOT_SERVED = [
+  ...["abac", "analytics", "annotation", "default-storage-class", "events", "intelligent-tiering", "inventory", "lambdaArn"],
+  ...["max-directory-buckets", "metadataConfiguration", "metadataTable", "metrics", "part", "policyStatus", "restore", "select"],
+  ...["session", "torrent"],
+];
+
+export interface Operation extends Omit<Row, keyof Understood>, Understood {
+  readonly name: string;
+}
+
+const selectorOf = (route: string): string | undefined => /\?([\w-]+)/.exec(route)?.[1];
+
+const BY_ROUTE: ReadonlyMap<string, Operation> = new Map(
+  Object.entries(OPERATIONS).map(([name, row]) => {
+    const query = new Set([...(row.query ?? []), selectorOf(row.route) ?? ""]);
+    // A document is verified like an object.
+    const headers = new Set([...(row.headers ?? []), ...(row.xml === undefined ? [] : CHECKSUM_HEADERS)]);
+    return [row.route, { ...row, name, query, headers }];
+  }),
+);
+/** What is not served comes first: `GET ?part&uploadId` is not ListParts. The kind of a listing comes last. */
+const SELECTORS = [...new Set([...NOT_SERVED, ...[...BY_ROUTE.keys()].flatMap((route) => selectorOf(route) ?? [])])].sort(
+  (a, b) => Number(a === "list-type") - Number(b === "list-type"),
+);
+const SELECTORS_IN_LOWER_CASE = new Set(SELECTORS.filter((name) => name !== "list-type").map((name) => name.toLowerCase()));
+
+/** The operation of a request, if it can be carried out in full. @throws S3Error MethodNotAllowed, and as checkDemands */
+export function operationOf(request: S3Request): Operation {
+  const { method, bucket, key, query, headers } = request;
   const place = bucket === "" ? "/" : key === "" ? "/bucket" : "/bucket/key";
-  const subresource = SUBRESOURCES.find((name) => query.has(name));
-  const copies = method === "PUT" && headers.has("x-amz-copy-source") ? " from" : "";
-  const name = `${method} ${place}${subresource === undefined ? "" : `?${subresource}`}${copies}`;
-  const handler = OPERATIONS[name];
-  const isSetting = place === "/bucket" && (method === "GET" || method === "HEAD") && !LISTINGS.includes(name);
-  if (handler !== undefined) return { handler, guarantee: isSetting ? "eventual" : "linearizable" };
-  if (subresource === undefined) throw new S3Error("MethodNotAllowed", `There is no such operation: ${name}`);
-  throw refused(name, subresource === "policy" || subresource === "acl" ? HOW_TO_OPEN : "");
+  const selector = query.size === 0 ? undefined : SELECTORS.find((name) => query.has(name));
+  const plain = `${method} ${place}${selector === undefined ? "" : `?${selector}`}`;
+  const route = method === "PUT" && headers.has("x-amz-copy-source") ? `${plain} from` : plain;
+  const operation = BY_ROUTE.get(route);
+  if (operation === undefined) {
+    if (query.size === 0 && route === plain) throw new S3Error("MethodNotAllowed", `There is no such operation: ${route}`);
+    throw refused(selector === undefined ? `${route} with these parameters` : route, selector === "policy" ? HOW_TO_OPEN : "");
+  }
+  const isKnown = (name: string): boolean =>
+    SELECTORS_IN_LOWER_CASE.has(name.toLowerCase()) ||
+    [...operation.query].some((own) => own.toLowerCase() === name.toLowerCase());
+  checkDemands(request, operation, isKnown);
+  return operation;
 }
 
-export async function carryOut(call: Call): Promise<S3Response> {
-  checkDemands(call.request);
-  const { handler, guarantee } = operationOf(call.request);
-  const answer = await handler(call);
-  return { ...answer, headers: { "x-qdfs-guarantee": guarantee, ...answer.headers } };
+export async function carryOut(call: Omit<Call, "document">): Promise<S3Response> {
+  const { handler, xml, isCached } = operationOf(call.request);
+  const document: Call["document"] = async (ifEmpty) => {
+    const sent = await readXml(call.payload(), ifEmpty);
+    if (xml !== undefined && sent !== ifEmpty) validateXml(sent, xml);
+    return sent;
+  };
+  const answer = await handler({ ...call, document });
+  return { ...answer, headers: { "x-qdfs-guarantee": isCached ? "eventual" : "linearizable", ...answer.headers } };
 }
 
 /** Whether the query changes the answer. S3 ignores other parameters, like the `?v=2` of a web page. */
 export function isSelective({ query }: Pick<S3Request, "query">): boolean {
-  const names = [...SUBRESOURCES, ...SELECTORS];
-  return [...query.keys()].some((name) => names.includes(name) || name.startsWith("response-"));
+  const names = [...SELECTORS, ...LISTING, ...READ.query, "marker", "max-keys"];
+  return query.size > 0 && names.some((name) => query.has(name));
 }

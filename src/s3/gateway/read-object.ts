@@ -21,7 +21,9 @@ export async function getObject(call: Call): Promise<S3Response> {
   const { query } = call.request;
   const target = targetOf(call);
   const part = query.has("partNumber") ? partNumber(call) : undefined;
-  const wanted = part === undefined ? wantedRange(header(call, "range")) : undefined;
+  const wanted = wantedRange(header(call, "range"));
+  if (part !== undefined && wanted !== undefined)
+    throw new S3Error("InvalidRequest", "A request has a Range or a partNumber, not both.");
   // Most ranges can be read at once. Suffix ranges and If-Range need the version first.
   const early = wanted !== undefined && "start" in wanted && header(call, "if-range") === undefined ? wanted : undefined;
   try {
@@ -30,11 +32,24 @@ export async function getObject(call: Call): Promise<S3Response> {
     const [periods, { found, range }] = await Promise.all([call.buckets.versioned(target.bucket), find(call, options, early)]);
     checkConditions(call, found.version);
     const answer = part === undefined ? await ranged(call, found, range, wanted) : await onePart(call, found, part);
-    return { ...answer, headers: { ...answer.headers, ...versionHeaders(periods, found.version) } };
+    const headers = { ...answer.headers, ...versionHeaders(periods, found.version) };
+    return { ...answer, headers, ...(typeof answer.body === "object" && { body: await begun(answer.body) }) };
   } catch (error) {
     if (codeOf(error) === "NOT_FOUND") throw await missing(call, target);
     throw error;
   }
+}
+
+/** Reads the first piece now. If that fails, the client can still get an error, instead of a status of 200 and nothing else. */
+async function begun(body: AsyncIterable<Uint8Array>): Promise<AsyncIterable<Uint8Array>> {
+  const pieces = body[Symbol.asyncIterator]();
+  let first: IteratorResult<Uint8Array> | undefined = await pieces.next();
+  const next = async (): Promise<IteratorResult<Uint8Array>> => {
+    const piece = first ?? (await pieces.next());
+    first = undefined;
+    return piece;
+  };
+  return { [Symbol.asyncIterator]: () => ({ next, return: pieces.return?.bind(pieces) }) };
 }
 
 interface Found {

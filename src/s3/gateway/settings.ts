@@ -1,6 +1,6 @@
 /** The settings of a bucket, which are stored as JSON in a register. */
 import { QdfsError } from "../../base/errors.ts";
-import { type LifecycleRule, rulesIn } from "../../cluster/lifecycle.ts";
+import { type LifecycleRule, packRules, rulesIn } from "../../cluster/lifecycle.ts";
 import { type Periods, periodsIn } from "../../cluster/versioning.ts";
 import { INLINE_BYTES_MAX } from "../../limits.ts";
 import { S3Error } from "../s3-error.ts";
@@ -53,15 +53,22 @@ export interface BucketSettings {
   readonly objectLock?: ObjectLock;
   /** Undefined: the bucket may grow without limit. */
   readonly quotaBytes?: number;
+  readonly tags?: readonly (readonly [name: string, value: string])[];
 }
 
 export function defaultSettings(createdAtMs: number): BucketSettings {
   return { createdAtMs, publicRead: false, cors: [], versioned: [], lifecycle: [], notifications: [] };
 }
 
+/** Whether the lifecycle rules have to be stored compressed. */
+export function needsPacking(settings: BucketSettings): boolean {
+  return Buffer.byteLength(JSON.stringify(settings)) > INLINE_BYTES_MAX;
+}
+
 /** @throws S3Error InvalidRequest: DataNodes read only the inline bytes of the register */
 export function encodeSettings(settings: BucketSettings): Uint8Array {
-  const bytes = new TextEncoder().encode(JSON.stringify(settings));
+  const stored = needsPacking(settings) ? { ...settings, lifecycle: [packRules(settings.lifecycle)] } : settings;
+  const bytes = new TextEncoder().encode(JSON.stringify(stored));
   if (bytes.length <= INLINE_BYTES_MAX) return bytes;
   throw new S3Error("InvalidRequest", "The bucket would have too many rules.", { MaxSizeAllowed: INLINE_BYTES_MAX });
 }

@@ -5,11 +5,9 @@
 import type { VersionId } from "../../client/objects.ts";
 import type { FileVersion } from "../../client/types.ts";
 import { isKept, type Periods } from "../../cluster/versioning.ts";
-import { readXml } from "../parse-xml.ts";
-import { invalidValue, S3Error } from "../s3-error.ts";
+import { invalidValue, refused, S3Error } from "../s3-error.ts";
 import { xml } from "../xml.ts";
 import type { Call, S3Response } from "./call.ts";
-import { refused } from "./demands.ts";
 
 export const NULL = "null";
 
@@ -84,15 +82,13 @@ export async function getVersioning({ buckets, request }: Call): Promise<S3Respo
   return { body: xml("VersioningConfiguration", { Status: statusOf(versioned) }) };
 }
 
-export async function putVersioning({ buckets, request, by, payload }: Call): Promise<S3Response> {
-  const sent = await readXml(payload());
+export async function putVersioning({ buckets, request, by, document }: Call): Promise<S3Response> {
+  const sent = await document();
   const status = sent.textOf("Status");
   if (status === undefined) throw new S3Error("IllegalVersioningConfigurationException", "The Status element is missing.");
   if (status !== "Enabled" && status !== "Suspended") throw new S3Error("MalformedXML", "Status must be Enabled or Suspended.");
-  if (sent.textOf("MfaDelete") === "Enabled") throw refused("MfaDelete");
-  // MinIO can leave some names out.
-  const exclusion = sent.children.find(({ name, text }) => name.startsWith("Exclude") && text !== "false");
-  if (exclusion !== undefined) throw refused(exclusion.name);
+  const wanted = sent.children.find(({ name, text }) => name !== "Status" && !["", "Disabled", "false"].includes(text));
+  if (wanted !== undefined) throw refused(wanted.name);
   await buckets.setVersioning(request.bucket, status === "Enabled", by);
   return {};
 }

@@ -1,0 +1,81 @@
+/** Creates, lists and deletes buckets. */
+import { compareUtf8 } from "../../base/utf8-order.ts";
+import { XmlNode } from "../parse-xml.ts";
+import { invalidValue, type S3Code, S3Error } from "../s3-error.ts";
+import { xml } from "../xml.ts";
+import { requireOwnerOnly } from "./acl.ts";
+import { type Call, type Handler, header, isTrue, oneOf, type S3Response } from "./call.ts";
+import { limitIn, nameInToken, OWNER, tokenOf } from "./listing.ts";
+import { bucketTagsIn } from "./tags.ts";
+
+const BUCKETS_LISTED_MAX = 10_000;
+
+/** Any location will do, as any region does: a cluster has only one. */
+export async function createBucket(call: Call): Promise<S3Response> {
+  const { buckets, request, by } = call;
+  const { bucket } = request;
+  requireOwnerOnly(call);
+  // Everything has the same owner, so these mean the same.
+  oneOf("x-amz-object-ownership", header(call, "x-amz-object-ownership"), [
+    "BucketOwnerEnforced",
+    "BucketOwnerPreferred",
+    "ObjectWriter",
+  ]);
+  const hasLock = isTrue("x-amz-bucket-object-lock-enabled", header(call, "x-amz-bucket-object-lock-enabled"));
+  const tags = (await call.document(new XmlNode(""))).first("Tags");
+  await buckets.create(bucket, by, hasLock, tags && { tags: bucketTagsIn(tags) });
+  return { headers: { location: `/${bucket}` } };
+}
+
+export async function headBucket({ buckets, region, request: { bucket } }: Call): Promise<S3Response> {
+  await buckets.require(bucket);
+  return { headers: { "x-amz-bucket-region": region } };
+}
+
+/** S3 returns an empty name for us-east-1. */
+export async function getLocation(call: Call): Promise<S3Response> {
+  await headBucket(call);
+  return { body: xml("LocationConstraint", call.region === "us-east-1" ? "" : call.region) };
+}
+
+export async function deleteBucket({ buckets, request: { bucket }, by }: Call): Promise<S3Response> {
+  await buckets.remove(bucket, by);
+  return { status: 204 };
+}
+
+export async function listBuckets(call: Call): Promise<S3Response> {
+  const { query } = call.request;
+  const prefix = query.get("prefix");
+  const limit = query.has("max-buckets") ? limitIn(call, "max-buckets", BUCKETS_LISTED_MAX) : Number.POSITIVE_INFINITY;
+  if (limit === 0) throw invalidValue("max-buckets", "0");
+  const after = nameInToken(call) ?? "";
+  const all = (query.get("bucket-region") ?? call.region) === call.region ? await call.buckets.list() : [];
+  const found = all
+    .filter(({ name }) => name.startsWith(prefix ?? "") && compareUtf8(name, after) > 0)
+    .sort((a, b) => compareUtf8(a.name, b.name));
+  const page = found.slice(0, limit);
+  const last = found.length > limit ? page.at(-1) : undefined;
+  const Bucket = page.map(({ name, createdAtMs }) => ({
+    Name: name,
+    CreationDate: new Date(createdAtMs).toISOString(),
+    BucketRegion: call.region,
+  }));
+  const result = { Owner: OWNER, Buckets: { Bucket }, Prefix: prefix, ContinuationToken: last && tokenOf(last.name) };
+  return { body: xml("ListAllMyBucketsResult", result) };
+}
+
+/** Gives the same answer for every bucket. */
+export function always(name: string, content: Parameters<typeof xml>[1]): Handler {
+  return async (call) => {
+    await headBucket(call);
+    return { body: xml(name, content) };
+  };
+}
+
+/** For settings that no bucket has. */
+export function unset(code: S3Code): Handler {
+  return async (call) => {
+    await headBucket(call);
+    throw new S3Error(code, "The bucket has no such setting.");
+  };
+}

@@ -1,0 +1,24 @@
+/** Holds writes to the quota of their bucket. */
+import type { Payload } from "../payload.ts";
+import type { Call } from "./call.ts";
+
+/** @throws S3Error QuotaExceeded, NoSuchBucket */
+export async function requireRoom({ buckets, request }: Call, sizeBytes: number): Promise<void> {
+  (await buckets.quotaCheck(request.bucket, request.key))?.(sizeBytes);
+}
+
+/** The body. If its length is not known, it throws once it has grown too large. @throws S3Error QuotaExceeded, NoSuchBucket */
+export async function withinQuota({ buckets, request }: Call, { body, sizeBytes }: Payload): Promise<Payload["body"]> {
+  const check = await buckets.quotaCheck(request.bucket, request.key);
+  check?.(sizeBytes ?? 0);
+  return check === undefined || sizeBytes !== undefined ? body : counted(body, check);
+}
+
+async function* counted(body: Payload["body"], check: (sizeBytes: number) => void): AsyncGenerator<Uint8Array> {
+  let sizeBytes = 0;
+  for await (const piece of body) {
+    sizeBytes += piece.length;
+    check(sizeBytes);
+    yield piece;
+  }
+}

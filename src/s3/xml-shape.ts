@@ -1,0 +1,53 @@
+/** The elements that an XML document of a request may have. An element that nobody reads would be a request that is ignored. */
+import { assert } from "../base/errors.ts";
+import type { XmlNode } from "./parse-xml.ts";
+import { refused, S3Error } from "./s3-error.ts";
+
+export interface XmlShape {
+  readonly name: string;
+  readonly mayRepeat: boolean;
+  /** Empty: the element has only text. */
+  readonly children: readonly XmlShape[];
+}
+
+/** Reads a notation such as `Delete(Object*(Key VersionId) Quiet)`, where `*` marks an element that may be repeated. */
+export function xmlShape(notation: string): XmlShape {
+  const open: XmlShape[][] = [[]];
+  for (const [token, name, star, opens] of notation.matchAll(/([\w-]+)(\*?)(\(?)|\)/g)) {
+    const children: XmlShape[] = [];
+    if (name !== undefined) open.at(-1)?.push({ name, mayRepeat: star === "*", children });
+    if (opens === "(") open.push(children);
+    if (token === ")") open.pop();
+  }
+  const root = open[0]?.[0];
+  assert(root !== undefined && open.length === 1, "the brackets of a shape match");
+  return root;
+}
+
+/**
+ * Clients have different names for a root element. So its name counts only if it is empty, and nothing else shows what it is.
+ * @throws S3Error MalformedXML; NotImplemented: the shape has no such element
+ */
+export function validateXml(root: XmlNode, shape: XmlShape): void {
+  if (root.children.length === 0 && !root.name.endsWith(shape.name))
+    throw new S3Error("MalformedXML", `The XML must be a ${shape.name}, but it is a ${root.name}.`);
+  validateElement(root, shape);
+}
+
+function validateElement(node: XmlNode, { name, children }: XmlShape): void {
+  if (children.length > 0 && node.text.trim() !== "") throw new S3Error("MalformedXML", `${name} has elements, not text.`);
+  const seen = new Set<string>();
+  for (const child of node.children) {
+    const shape = children.find((one) => one.name === child.name);
+    if (shape === undefined) throw refused(`${child.name} in ${name}`, hintFor(child.name));
+    if (seen.has(child.name) && !shape.mayRepeat) throw new S3Error("MalformedXML", `${name} has at most one ${child.name}.`);
+    seen.add(child.name);
+    validateElement(child, shape);
+  }
+}
+
+function hintFor(element: string): string {
+  if (element.endsWith("Transition")) return " There is only one kind of storage.";
+  const isTarget = /^(?:Topic|CloudFunction|EventBridge)Configuration$/.test(element);
+  return isTarget ? " Use a QueueConfiguration with the ARN of a webhook: arn:minio:sqs::NAME:webhook" : "";
+}
