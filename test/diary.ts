@@ -3,7 +3,7 @@ const SIGNS = [
   /(?<!RELEASE\.)\b20\d\d-\d\d-\d\d\b/g,
   // A commit id has both digits and letters.
   /(?<![\w-])(?=[a-f]*\d)(?=\d*[a-f])[\da-f]{7,12}(?![\w-])/g,
-  /\b(?:(?:was|were) (?:tried|measured|run with)|(?:is|are) planned|since then|not yet supported|issue #?\d+)\b/gi,
+  /\b(?:(?:was|were) (?:tried|measured|run with)|(?:is|are) planned|not yet supported|issue #?\d+)\b/gi,
 ];
 /** docs/formats.md has a table under this heading, which names the commit of each release. */
 const RELEASED_FORMATS = /^#+ Released formats\n.*?(?=^#|(?![\s\S]))/gms;

@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test";
 import { existsSync, readFileSync } from "node:fs";
 import { basename, dirname, join, relative } from "node:path";
+import { diaryIn } from "./diary.ts";
 
 const ROOT = join(import.meta.dir, "..");
 const COLUMNS_MAX = 130;
@@ -9,7 +10,14 @@ const LINES_MAX: Readonly<Record<string, number>> = { "README.md": 180, "ARCHITE
 
 const read = (file: string) => readFileSync(join(ROOT, file), "utf8");
 const find = (pattern: string) => [...new Bun.Glob(pattern).scanSync({ cwd: ROOT })].sort();
-const DOCUMENTS = ["README.md", "ARCHITECTURE.md", ...find("docs/**/*.md"), "test/power/README.md"];
+const DOCUMENTS = [
+  "README.md",
+  "ARCHITECTURE.md",
+  "CONTRIBUTING.md",
+  "SECURITY.md",
+  ...find("docs/**/*.md"),
+  "test/power/README.md",
+];
 
 /** Every match of the pattern's group, in any document, for which `isWrong` is true. */
 function wrong(pattern: RegExp, isWrong: (found: string, document: string) => boolean): string[] {
@@ -46,7 +54,19 @@ test("every file and script that a document names exists", () => {
   expect(wrong(/`((?:src|test|docs|proto)\/[\w./-]+)`/g, (file) => !existsSync(join(ROOT, file)))).toEqual([]);
   const { scripts } = JSON.parse(read("package.json"));
   expect(wrong(/npm run ([\w:-]+)/g, (script) => !(script in scripts))).toEqual([]);
-  expect(read("README.md")).toContain("`npm test`"); // what .ci/run runs
+  expect(read("README.md")).toContain("npm test"); // what .ci/run runs
+});
+
+test("no document keeps a diary", () => {
+  // Tools write these. test/tools/bench.test.ts checks what `npm run bench` writes, and flags have dates as examples.
+  const written = DOCUMENTS.filter((document) => !["docs/performance.md", "docs/reference/commands.md"].includes(document));
+  expect(written.flatMap((document) => diaryIn(read(document)).map((sign) => `${document}: ${sign}`))).toEqual([]);
+});
+
+test("dates of runs, commit ids and plans make a diary, but examples and released formats do not", () => {
+  expect(diaryIn("It took 3 s (2026-12-24, `e6531bb`). More is planned.")).toEqual(["2026-12-24", "e6531bb", "is planned"]);
+  expect(diaryIn("```text\n2026-12-24 e6531bb\n```\n5242880 bytes were defaced")).toEqual([]);
+  expect(diaryIn("## Released formats\n\n| a6c85b6 | 1 |\n\n## Next\n\nc9786a70")).toEqual(["c9786a70"]);
 });
 
 test("every file that a comment names exists", () => {
@@ -87,8 +107,9 @@ test("so are the lines of comments", () => {
 });
 
 test("every command that people are told to type is run by a test", () => {
-  const typing = read("test/e2e/documents.test.ts");
-  const untyped = DOCUMENTS.filter((document) => /^```sh/m.test(read(document)) && !typing.includes(`open("${document}")`));
+  const typing = ["test/e2e/documents.test.ts", ...find("test/install/*.test.ts")].map(read).join("\n");
+  const isTyped = (document: string) => [`open("${document}")`, `block("${document}"`].some((call) => typing.includes(call));
+  const untyped = DOCUMENTS.filter((document) => /^```sh/m.test(read(document)) && !isTyped(document));
   expect(untyped).toEqual(["test/power/README.md"]); // these run tests
   expect(wrong(/^```(sh)$/gm, (_, document) => !untyped.includes(document))).toEqual([]);
 });

@@ -2,6 +2,8 @@
 import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { syntaxOf } from "../src/cli/entry/help.ts";
+import { VERBS } from "../src/cli/entry/verbs.ts";
 import { DESCRIBED_VARIABLES } from "../src/tools/reference/environment.ts";
 import { metricsIn } from "../src/tools/reference/metrics.ts";
 import { referencePages } from "../src/tools/reference/pages.ts";
@@ -49,4 +51,26 @@ test("every variable that the source names is in the reference", () => {
 test("the reference has no variable that the source does not name", () => {
   const stems = DESCRIBED_VARIABLES.map((name) => name.replace(/_FILE$/, "").replace(/(?<=TOKEN_)NAME$/, ""));
   expect(stems.filter((stem) => !sources.some(({ text }) => text.includes(stem)))).toEqual([]);
+});
+
+test("every command that a document shows exists, and has the flags that it is given there", async () => {
+  const flagsOf = new Map<string, string[]>();
+  for (const verb of VERBS) {
+    const names = syntaxOf(verb, await verb.load()).flags.flatMap(({ name }) => name.match(/--[\w-]+/g) ?? []);
+    flagsOf.set(verb.name, [...names, "--help"]);
+  }
+  const documents = ["{README,ARCHITECTURE,CONTRIBUTING,SECURITY}.md", "docs/*.md"].flatMap((pattern) => [
+    ...new Bun.Glob(pattern).scanSync({ cwd: ROOT }),
+  ]);
+  const shown = documents.flatMap((file) =>
+    [...read(file).matchAll(/`qdfs ([a-z][\w-]*)([^`|;]*)`/g)].map(([, verb = "", rest = ""]) => ({ file, verb, rest })),
+  );
+  expect(shown.length).toBeGreaterThan(100);
+  // formats.md has the texts with which files begin.
+  const wrong = shown
+    .filter(({ file }) => file !== "docs/formats.md")
+    .filter(
+      ({ verb, rest }) => !flagsOf.has(verb) || rest.match(/--[\w-]+/g)?.some((flag) => !flagsOf.get(verb)?.includes(flag)),
+    );
+  expect(wrong).toEqual([]);
 });
