@@ -45,6 +45,7 @@ import type {
   UsageRequest,
 } from "./wire/messages.ts";
 import type { NamePage, NamesRequest } from "./wire/name-messages.ts";
+import type { PurgeReply, PurgeRequest } from "./wire/purge-messages.ts";
 import type { StatusReply, StatusRequest } from "./wire/status-messages.ts";
 import type { WatchReply, WatchRequest } from "./wire/watch-messages.ts";
 
@@ -366,6 +367,8 @@ export interface MaintenanceApi {
   scrub(request: ScrubRequest): Promise<ScrubReport>;
   /** Compares this node's data of the given files with their heads and with the other replicas, and repairs it. */
   repair(request: RepairRequest): Promise<RepairReply>;
+  /** Begins a step of a purge, or reports its progress. */
+  purge(request: PurgeRequest): Promise<PurgeReply>;
 }
 
 /** All control calls of a DataNode. */

@@ -40,6 +40,7 @@ const REQUESTS = {
   compare: DATANODES,
   erase: DATANODES,
   remember: DATANODES,
+  release: DATANODES,
 } as const satisfies Readonly<Record<Kind | Special, readonly Role[]>>;
 
 type Kind = Exclude<keyof RequestBody, "trace">;
@@ -53,6 +54,7 @@ const CALLS: Readonly<Record<string, readonly Role[]>> = {
   "Member/Follow": SUPERNODES,
   "Maintenance/Scrub": ADMINS,
   "Maintenance/Repair": ADMINS,
+  "Maintenance/Purge": ADMINS,
   "SuperNode/Join": DATANODES,
   "SuperNode/Heartbeat": DATANODES,
   "SuperNode/List": READERS,

@@ -44,6 +44,11 @@ export function multipartIdOf(name: Path): string {
   return name.slice(-16);
 }
 
+/** The register of the multipart upload to which a part belongs. */
+export function uploadOfPart(part: Path): Path {
+  return multipartName(fileOf(part), multipartIdOf(part.slice(0, -6)));
+}
+
 export function partNumberOf(name: Path): number {
   return Number(name.slice(-5));
 }

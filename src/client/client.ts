@@ -21,6 +21,7 @@ import { type Clocks, clocks, examine } from "./admin/examine.ts";
 import { type Explanation, explain } from "./admin/explain.ts";
 import { chunkCopies } from "./admin/file-health.ts";
 import { type NodeRepair, type NodeScrub, repairAt, repairFile, scrubNode } from "./admin/maintenance.ts";
+import { type Purged, type PurgeOptions, purge } from "./admin/purge.ts";
 import { checkedOptions } from "./check-options.ts";
 import type { SuperNodes } from "./cluster/super-node.ts";
 import { amend } from "./files/amend.ts";
@@ -348,6 +349,14 @@ export class Client implements FileClient {
   /** Like `repair`, but for one node's copies of many files. */
   async repairAt(node: NodeNumber, paths: readonly string[]): Promise<NodeRepair> {
     return await repairAt(this.#ports, requireMember(this.map, node).number, paths.map(checkedName));
+  }
+
+  /**
+   * Deletes for good what is kept of a file, or below a directory: the trash, old versions or unfinished uploads.
+   * Only for admins. The result says what could not be done.
+   */
+  async purge(path: string, options: PurgeOptions): Promise<Purged> {
+    return await purge(this.#ports, path === ROOT ? ROOT : checkedName(path), options);
   }
 
   /** The present time by the clocks of the DataNodes. */

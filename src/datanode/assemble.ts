@@ -136,10 +136,11 @@ function withUpkeep(below: ReturnType<typeof withRegisters>) {
   const health = { alarms, copyFaults: new CopyFaults(alarms), load: new LoadMeter(below.runtime.clock) };
   const node = { ...below, ...health, chunks: new ChunkStore({ ...below, ...health }) };
   const isBusy = (): boolean => node.load.perSec() > QUIET_OPERATIONS_PER_SEC;
+  const repairs = new Repairs({ ...node, periodMs: node.scrubPeriodMs, isBusy });
   return {
     ...node,
-    repairs: new Repairs({ ...node, periodMs: node.scrubPeriodMs, isBusy }),
-    garbage: new GarbageCollector(node),
+    repairs,
+    garbage: new GarbageCollector(node, () => repairs.catchUp.all()),
     unownedData: new UnownedDataSweep(node),
     migration: new PartitionMigration(node),
   };

@@ -19,6 +19,7 @@ import {
 import type { Caller } from "../ports.ts";
 import type { Take } from "../wire/change-messages.ts";
 import { extentsFlaw } from "../wire/extents.ts";
+import type { Release } from "../wire/garbage-messages.ts";
 import { operationsNamed } from "../wire/head-summary.ts";
 import type { FollowRequest } from "../wire/membership-messages.ts";
 import type { Accept, ClusterMap, Confirm, Policy, Request, Version } from "../wire/messages.ts";
@@ -86,6 +87,13 @@ export function checkTake({ chunks }: Take): void {
     if (!CHECKSUM.test(checksum)) throw bad("a checksum must be xxh3: and 16 hex digits");
     checkedName(owner);
   }
+}
+
+/** @throws QdfsError BAD_PATH, BAD_REQUEST */
+export function checkRelease({ path, uploads }: Release): void {
+  checkedName(path);
+  if (uploads.length > CHUNKS_MAX) throw bad(`${uploads.length} uploads to release, but at most ${CHUNKS_MAX} are allowed`);
+  if (!uploads.every((upload) => /^[0-9a-f]{16}$/.test(upload))) throw bad("the id of an upload must have 16 hex digits");
 }
 
 /** One word of limited length. */

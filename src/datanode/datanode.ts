@@ -2,6 +2,7 @@
  * A DataNode: replica, coordinator, chunks, change log and membership (assemble.ts). It uses ports. serve.ts passes in real
  * sockets and disks, the simulator passes in simulated ones.
  */
+
 import { assert, codeOf, QdfsError } from "../base/errors.ts";
 import { sleep } from "../base/sleep.ts";
 import { isReplica } from "../cluster/map.ts";
@@ -12,6 +13,7 @@ import type { BallotCounter } from "../register/counter.ts";
 import type { RepairReply, RepairRequest, ScrubReport, ScrubRequest } from "../wire/maintenance-messages.ts";
 import type { FollowReply, FollowRequest } from "../wire/membership-messages.ts";
 import type { Chosen, ClusterMap, Hello, MapReply, Request } from "../wire/messages.ts";
+import type { PurgeReply, PurgeRequest } from "../wire/purge-messages.ts";
 import { type Assembled, assemble, type DataNodeParts } from "./assemble.ts";
 import { checkFollow } from "./check-request.ts";
 import type { ChunkStore } from "./chunks/chunk-store.ts";
@@ -139,6 +141,14 @@ export class DataNode implements SessionHandler, DataNodeApi {
 
   repair(request: RepairRequest): Promise<RepairReply> {
     return this.#parts.maintenance.repair(request);
+  }
+
+  purge(request: PurgeRequest): Promise<PurgeReply> {
+    return this.#parts.garbage.purges.answer(request);
+  }
+
+  isPurging(request: PurgeRequest): boolean {
+    return this.#parts.garbage.purges.isPastBegin(request);
   }
 
   metrics(): string {

@@ -9,19 +9,21 @@ import type { Caller, Runtime } from "../ports.ts";
 import type { BallotCounter } from "../register/counter.ts";
 import { failureAnswer } from "../wire/failure.ts";
 import type { HeardDisk } from "../wire/lineage-messages.ts";
-import { type Request, type RequestBody, Want } from "../wire/messages.ts";
+import { type Accept, type Request, type RequestBody, Want } from "../wire/messages.ts";
 import {
   authored,
   ballotFlaw,
   checkAccept,
   checkConfirm,
   checkMutate,
+  checkRelease,
   checkTake,
   olderCallerError,
   outsiderFlaw,
 } from "./check-request.ts";
 import type { ChunkStore } from "./chunks/chunk-store.ts";
 import type { Coordinator } from "./coordinator/coordinator.ts";
+import type { GarbageCollector } from "./garbage/garbage-collector.ts";
 import type { Alarms } from "./health/alarms.ts";
 import type { LoadMeter } from "./health/load-meter.ts";
 import { OperationMeter } from "./health/operation-meter.ts";
@@ -52,6 +54,7 @@ export interface DispatcherParts {
   readonly migration: PartitionMigration;
   readonly mapRefresh: MapRefresh;
   readonly repairs: Repairs;
+  readonly garbage: GarbageCollector;
   readonly load: LoadMeter;
   readonly alarms: Alarms;
   readonly onFatal: (error: unknown) => void;
@@ -187,8 +190,7 @@ export class Dispatcher {
     const proposal = prepare ?? accept;
     // P5: only ballots of the adopted configuration are allowed, also from our own coordinator.
     if (proposal) this.#parts.maps.check(proposal.path, proposal.ballot.configuration);
-    // While the disk is full, only accepts without inline content are allowed: deletes, and settles of files with chunks.
-    if (accept?.inline || accept?.combined?.length) this.#parts.alarms.requireRoom();
+    if (accept && this.#parts.alarms.databaseFull && this.#addsBytes(accept)) this.#parts.alarms.requireRoom();
     if (this.#parts.replica.submit(body, reply)) return;
     if (confirm?.from)
       this.#answerLater(this.#parts.chunks.share(confirm), (missing) => reply({ confirmed: { missing } }), reply);
@@ -208,7 +210,19 @@ export class Dispatcher {
     else if (body.suspect) {
       this.#parts.repairs.files.suspect(checkedName(body.suspect.path));
       reply({ noted: {} });
+    } else if (body.release) {
+      checkRelease(body.release);
+      this.#parts.garbage.release.receive(body.release);
+      reply({ noted: {} });
     } else throw new QdfsError("BAD_REQUEST", "this version does not know the type of the request");
+  }
+
+  /**
+   * A full disk takes every accept that brings no new inline bytes. So files can still be deleted, lose their old versions, and
+   * be settled, which collecting their chunks needs (P22).
+   */
+  #addsBytes({ path, random, inline, combined = [] }: Accept): boolean {
+    return combined.length > 0 || (inline && this.#parts.replica.content(path, random) === undefined);
   }
 
   #answerLater<T>(work: Promise<T>, done: (result: T) => void, answer: Reply): void {

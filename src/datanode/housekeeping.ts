@@ -9,6 +9,7 @@ import {
   CATCH_UP_EVERY_MS,
   FREE_BYTES_MIN,
   HOUSEKEEPING_MS,
+  LOW_SPACE_BYTES,
   QUIET_OPERATIONS_PER_SEC,
 } from "../limits.ts";
 import type { Cancel, Runtime, SessionState } from "../ports.ts";
@@ -18,6 +19,9 @@ import type { AdoptedMap } from "./membership/adopted-map.ts";
 import type { Peers } from "./membership/peers.ts";
 import type { Repairs } from "./repair/repairs.ts";
 import type { Replica } from "./replica/replica.ts";
+
+/** With less free space inside the database, a full disk takes no small files either. */
+const REUSABLE_BYTES_MIN = FREE_BYTES_MIN / 8;
 
 export interface HousekeepingParts {
   readonly runtime: Runtime;
@@ -87,7 +91,9 @@ export class Housekeeping {
   #checkDisk(): void {
     const { store, files, replica, repairs, alarms, audit } = this.#parts;
     this.#freeBytes = files.freeBytes();
-    alarms.setDiskFull(this.#freeBytes < FREE_BYTES_MIN || replica.full);
+    if (this.#freeBytes < LOW_SPACE_BYTES) store.shrink(this.#freeBytes);
+    const isFull = this.#freeBytes < FREE_BYTES_MIN || replica.full;
+    alarms.setDiskFull(isFull, isFull && !replica.full && store.reusableBytes() >= REUSABLE_BYTES_MIN);
     alarms.set("audit", audit?.trouble ?? "");
     repairs.scrub.look();
     replica.full = false; // the next commit shows whether there is room again

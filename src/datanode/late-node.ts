@@ -2,14 +2,17 @@
  * Stands in for the node until it exists. The servers must listen first, because their addresses are part of the request to join.
  * Until then, calls are refused.
  */
+
 import { type AuditLog, pageOf } from "../access/audit-log.ts";
 import { noting } from "../access/deeds.ts";
+import { pathFlaw } from "../access/table.ts";
 import { QdfsError } from "../base/errors.ts";
 import { HeapCollector } from "../base/heap-collector.ts";
-import type { BulkHandler, DiskWitness, LamportCounter, Runtime, SessionHandler } from "../ports.ts";
+import type { BulkHandler, Caller, DiskWitness, LamportCounter, Runtime, SessionHandler } from "../ports.ts";
 import { endProcess } from "../runtime/runtime.ts";
 import type { HttpServerOptions } from "../transport/http-server.ts";
 import { SessionBudget } from "../transport/session-budget.ts";
+import { type PurgeReply, type PurgeRequest, PurgeStep } from "../wire/purge-messages.ts";
 import type { DataNode } from "./datanode.ts";
 
 export class LateNode implements SessionHandler, LamportCounter, DiskWitness {
@@ -38,9 +41,21 @@ export class LateNode implements SessionHandler, LamportCounter, DiskWitness {
           noting(caller, request.start ? { what: "scrub" } : undefined, async () => await this.served().scrub(request)),
         repair: (request, caller) =>
           noting(caller, request.since === 0 ? { what: "repair" } : undefined, async () => await this.served().repair(request)),
+        purge: (request, caller) => this.#purge(request, caller),
         audit: (request, caller) => pageOf(audit, request, caller),
       },
     };
+  }
+
+  /** An admin may be limited to some directories. The audit log gets each purge once, and every refusal. */
+  #purge(request: PurgeRequest, caller: Caller): Promise<PurgeReply> {
+    const { prefix: path, step, dryRun } = request;
+    const denied = caller.grant && pathFlaw(caller.grant, path);
+    const isNoted = denied !== undefined || (!dryRun && step !== PurgeStep.BEGIN && !this.served().isPurging(request));
+    return noting(caller, isNoted ? { what: "purge", path } : undefined, async () => {
+      if (denied !== undefined) throw new QdfsError("ACCESS_DENIED", denied);
+      return await this.served().purge(request);
+    });
   }
 
   serve(node: DataNode): void {

@@ -18,7 +18,7 @@ export interface MaintenanceParts {
   readonly onFatal: (error: unknown) => void;
 }
 
-export class Maintenance implements MaintenanceApi {
+export class Maintenance implements Omit<MaintenanceApi, "purge"> {
   readonly #parts: MaintenanceParts;
   /** Repairs under way, and the results of finished ones until they are reported. */
   readonly #repairs = new Map<Path, { repaired: boolean | undefined }>();

@@ -22,8 +22,9 @@ export function storageFindings(facts: Facts): readonly Finding[] {
 /** How to make room on disks that are full or nearly so. */
 export function roomHints({ map }: Facts): readonly string[] {
   return [
-    addition(map, "on another disk; data moves there by itself"),
     "qdfs du --reclaimable",
+    "qdfs purge / --dry-run   # deleted files and old versions still take space; without --dry-run, they go for good",
+    addition(map, "on another disk; data moves there by itself"),
     "qdfs drain NODE   # moves all its data to others",
   ];
 }

@@ -41,6 +41,7 @@ import type {
   UsageRequest,
 } from "../wire/messages.ts";
 import type { NamePage, NamesRequest } from "../wire/name-messages.ts";
+import type { PurgeReply, PurgeRequest } from "../wire/purge-messages.ts";
 import type { StatusReply, StatusRequest } from "../wire/status-messages.ts";
 import type { WatchReply, WatchRequest } from "../wire/watch-messages.ts";
 
@@ -97,6 +98,7 @@ const BACKUP = method<Record<string, never>, BackupReply>("SuperNode/Backup", "B
 
 const SCRUB = method<ScrubRequest, ScrubReport>("Maintenance/Scrub", "ScrubRequest", "ScrubReport");
 const REPAIR = method<RepairRequest, RepairReply>("Maintenance/Repair", "RepairRequest", "RepairReply");
+const PURGE = method<PurgeRequest, PurgeReply>("Maintenance/Purge", "PurgeRequest", "PurgeReply");
 
 /** The calls of an API as a server handles them: each also gets its caller. */
 export type Handled<Api> = {
@@ -154,6 +156,7 @@ export function servedMethods(api: ControlApi): readonly ServedMethod[] {
       served(FOLLOW, (request, caller) => api.follow(request, caller)),
       served(SCRUB, (request, caller) => api.scrub(request, caller)),
       served(REPAIR, (request, caller) => api.repair(request, caller)),
+      served(PURGE, (request, caller) => api.purge(request, caller)),
     ];
   if (!("join" in api)) return cluster;
   return [
@@ -224,6 +227,7 @@ export function calledApi(
     raiseStoreLevel: caller(RAISE_STORE_LEVEL),
     scrub: caller(SCRUB),
     repair: caller(REPAIR),
+    purge: caller(PURGE),
     leave: caller(LEAVE),
     setQuorum: caller(SET_QUORUM),
   };

@@ -18,6 +18,14 @@ export interface Erased {
   readonly ready: boolean;
 }
 
+/** A hint that the file may not need the chunks of these uploads any more. */
+export interface Release {
+  readonly path: Path;
+  readonly uploads: readonly string[];
+  /** Readers get this long. */
+  readonly afterMs: number;
+}
+
 export interface Remember {
   readonly of: Moving;
   readonly forgotten: number;

@@ -4,12 +4,13 @@
  * if it belongs to a oneof. A message to be encoded may leave out the optional fields. These types are written by hand: change
  * them together with the .proto files.
  */
+
 import type { NodeNumber, Path } from "../base/ids.ts";
 import type { Grant } from "../ports.ts";
 import type { Account, LastSeen, MapSignature, Security } from "./access-messages.ts";
 import type { Complete, Completed, MapAsk, MapAt, Rescan, Rescanned, Scan, Scanned, Take, Taken } from "./change-messages.ts";
 import type { Compare, Compared } from "./entropy-messages.ts";
-import type { Erase, Erased, Reclaimable, Remember, Remembered } from "./garbage-messages.ts";
+import type { Erase, Erased, Reclaimable, Release, Remember, Remembered } from "./garbage-messages.ts";
 import type { HeardDisk, Run } from "./lineage-messages.ts";
 import type { Mutate } from "./mutate-messages.ts";
 
@@ -176,6 +177,7 @@ export interface RequestBody {
   readonly compare?: Compare | null;
   readonly erase?: Erase | null;
   readonly remember?: Remember | null;
+  readonly release?: Release | null;
   /** Only with traced operations: a `traceparent` (base/trace-context.ts). Callers may send anything. */
   readonly trace?: string | undefined;
 }

@@ -257,6 +257,7 @@ export class ScriptedControl implements ControlDialer {
       raiseStoreLevel: refuse,
       scrub: refuse,
       repair: refuse,
+      purge: refuse,
       leave: refuse,
       setQuorum: refuse,
       ...(this.maps.has(address) ? this.others : {}),

@@ -111,7 +111,7 @@ export class SimulatedFleet implements Disposable {
         counter: new HeardCounter(),
         budget: new SessionBudget(),
       },
-      control: { getMap, follow: refuse, scrub: refuse, repair: refuse },
+      control: { getMap, follow: refuse, scrub: refuse, repair: refuse, purge: refuse },
     });
     this.#servers.push(server);
     const { address } = server;

@@ -68,7 +68,7 @@ test.if(LONG)("docs/operating.md works for an operator, from the first server to
   for (const name of ["doctor", "watch", "grow", "drain"]) await manual.type(name);
   await manual.kill("/disk4/qdfs");
   await manual.run('until qdfs nodes | grep -q "dn-4  down"; do sleep 1; done');
-  for (const name of ["dead", "quorum", "kept", "scrub", "backup"]) await manual.type(name);
+  for (const name of ["dead", "quorum", "kept", "purge", "scrub", "backup"]) await manual.type(name);
   await manual.kill("/var/lib/qdfs/super");
   await manual.type("recover");
   await manual.kill("/var/lib/qdfs/super-2");

@@ -57,6 +57,7 @@ export async function startImpostor({ dataDir, grpc, http }: ServedDataNode, map
       follow: async () => ({ map, number: 1, diskId: "" }),
       scrub: () => Promise.reject(REFUSAL),
       repair: () => Promise.reject(REFUSAL),
+      purge: () => Promise.reject(REFUSAL),
     },
   };
   const { host, port } = parseAddress(http);

@@ -155,6 +155,10 @@ export function calls(who: Intruder, supernode: string, dataNode: string, { path
     follow: member.follow({ clusterId, generation: generation + 1, life: "evil", supernode: "127.0.0.1:9" }),
     scrub: member.scrub({ start: true }),
     repair: member.repair({ paths: [path], since: 0 }),
+    purge: member.purge({
+      ...{ id: "0".repeat(16), step: 1, prefix: "/", beforeMs: Date.now(), absent: [] },
+      ...{ trash: true, versions: true, uploads: true, versioned: [], dryRun: false },
+    }),
     quorum: control.setQuorum({ n: 3, w: 3, r: 1, name: "", dryRun: false }),
     drain: leave(LeaveStep.DRAIN),
     remove: leave(LeaveStep.REMOVE_DEAD),

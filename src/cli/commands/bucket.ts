@@ -1,10 +1,13 @@
 import { Command, Option } from "clipanion";
-import { Exit, QdfsError } from "../../base/errors.ts";
+import { codeOf, Exit, QdfsError } from "../../base/errors.ts";
 import { parseDirectoryPath } from "../../base/path.ts";
+import { markerOf } from "../../base/register-name.ts";
 import { formatSize, isoTime, parseSize } from "../../base/units.ts";
+import type { Client } from "../../client/connect.ts";
 import type { Bucket } from "../../s3/gateway/buckets.ts";
 import { author, ClientCommand } from "../base-command.ts";
 import { type Output, table } from "../output/output.ts";
+import { formatPurged } from "../output/purged.ts";
 
 export class BucketCommand extends ClientCommand {
   static override paths = [["bucket"]];
@@ -19,6 +22,9 @@ export class BucketCommand extends ClientCommand {
       With --versions on, the bucket keeps every new version until somebody deletes exactly that version, for example with
       \`qdfs rm --discard\`. With --versions off, it keeps new versions as any other directory does.
 
+      With --trash off, the bucket keeps neither deleted files nor old versions, as in S3, so their space is freed soon. What it
+      keeps of them now is purged. This cannot be combined with versioning, object lock or notifications.
+
       With --quota 500GiB, gateways refuse to write an object that would take the bucket over this size. What
       \`qdfs put\` and \`qdfs import\` write is not limited.
     `,
@@ -26,6 +32,7 @@ export class BucketCommand extends ClientCommand {
       ["List the buckets", "$0 bucket ls"],
       ["Let everybody read the objects of one", "$0 bucket set photos --public read"],
       ["Keep all their versions", "$0 bucket set photos --versions on"],
+      ["Keep nothing that is deleted or replaced", "$0 bucket set cache --trash off"],
       ["Limit its size", "$0 bucket set photos --quota 500GiB"],
     ],
   });
@@ -34,6 +41,9 @@ export class BucketCommand extends ClientCommand {
   readonly bucket = Option.String({ name: "NAME", required: false });
   readonly public = Option.String("--public", { description: "read|none what is allowed without an access key" });
   readonly versions = Option.String("--versions", { description: "on|off whether to keep every version" });
+  readonly trash = Option.String("--trash", {
+    description: "on|off whether deleted files and old versions are kept for a while",
+  });
   readonly quota = Option.String("--quota", { description: "SIZE|off how large the bucket may become" });
 
   protected override readonly mutates = true;
@@ -43,13 +53,16 @@ export class BucketCommand extends ClientCommand {
     const bucket = this.bucket === undefined ? undefined : parseDirectoryPath(this.bucket).slice(1);
     const publicRead = choice("--public", this.public, "read", "none");
     const isVersioned = choice("--versions", this.versions, "on", "off");
+    const hasTrash = choice("--trash", this.trash, "on", "off");
+    if (hasTrash === false && isVersioned !== undefined)
+      throw new QdfsError("BAD_USAGE", "--trash off cannot be combined with --versions");
     const quotaBytes = this.quota === undefined || this.quota === "off" ? undefined : parseSize(this.quota);
-    const changes = [this.public, this.versions, this.quota].some((option) => option !== undefined);
+    const changes = [this.public, this.versions, this.trash, this.quota].some((option) => option !== undefined);
     const isList = action === "ls" && bucket === undefined && !changes;
     if (!isList && (action !== "set" || bucket === undefined || !changes))
       throw new QdfsError(
         "BAD_USAGE",
-        "bucket takes ls, or set NAME with --public read|none, --versions on|off or --quota SIZE|off",
+        "bucket takes ls, or set NAME with --public read|none, --versions on|off, --trash on|off or --quota SIZE|off",
       );
     if (bucket === "" || bucket?.includes("/"))
       throw new QdfsError("BAD_USAGE", `${this.bucket} is not a bucket: only top directories are, such as /photos`);
@@ -59,11 +72,12 @@ export class BucketCommand extends ClientCommand {
       import("../../s3/s3-error.ts"),
       import("../../runtime/runtime.ts"),
     ]);
-    const rowOf = ({ name, createdAtMs, publicRead, versioned, quotaBytes }: Bucket): Row => ({
+    const rowOf = ({ name, createdAtMs, publicRead, versioned, hasNoTrash, quotaBytes }: Bucket): Row => ({
       name,
       createdAt: isoTime(createdAtMs),
       public: publicRead ? "read" : "none",
       versions: statusOf(versioned) === "Enabled" ? "on" : "off",
+      trash: hasNoTrash ? "off" : "on",
       quotaBytes: quotaBytes ?? null,
     });
     return await this.withClient(async (client) => {
@@ -71,9 +85,13 @@ export class BucketCommand extends ClientCommand {
       try {
         if (bucket === undefined) list(output, (await buckets.list()).map(rowOf));
         else {
+          // What can be refused comes first, so that nothing else has changed then.
+          if (hasTrash !== undefined)
+            await buckets.changeEverywhere(bucket, () => ({ hasNoTrash: hasTrash ? undefined : true }), author());
+          if (isVersioned !== undefined) await buckets.setVersioning(bucket, isVersioned, author());
           if (publicRead !== undefined) await buckets.change(bucket, () => ({ publicRead }), author());
           if (this.quota !== undefined) await buckets.change(bucket, () => ({ quotaBytes }), author());
-          if (isVersioned !== undefined) await buckets.setVersioning(bucket, isVersioned, author());
+          if (hasTrash === false) await emptyTrash(client, output, bucket);
         }
       } catch (error) {
         if (error instanceof S3Error)
@@ -82,6 +100,20 @@ export class BucketCommand extends ClientCommand {
       }
       return Exit.DONE;
     });
+  }
+}
+
+/** The DataNodes would do this by themselves, but only when they next read the settings. */
+async function emptyTrash(client: Client, output: Output, bucket: string): Promise<void> {
+  const kinds = { trash: true, versions: true, uploads: false };
+  try {
+    const purged = await client.purge(markerOf(`/${bucket}`), kinds);
+    if (purged.trashFiles + purged.oldVersions > 0) output.notice(formatPurged(purged, kinds, false));
+    for (const { node, why } of purged.absent)
+      output.warning(`the setting is stored, but ${node} does not apply it yet: ${why}`, { node });
+  } catch (error) {
+    if (codeOf(error) !== "ACCESS_DENIED") throw error;
+    output.notice("the DataNodes purge what the bucket has kept within ten minutes");
   }
 }
 
@@ -96,6 +128,7 @@ interface Row {
   readonly createdAt: string | null;
   readonly public: string;
   readonly versions: string;
+  readonly trash: string;
   /** Null: the bucket may grow. */
   readonly quotaBytes: number | null;
 }
@@ -107,6 +140,7 @@ function list(output: Output, rows: readonly Row[]): void {
       { title: "name", cell: (row: Row) => row.name },
       { title: "public", cell: (row: Row) => row.public },
       { title: "versions", cell: (row: Row) => row.versions },
+      { title: "trash", cell: (row: Row) => row.trash },
       { title: "quota", cell: (row: Row) => (row.quotaBytes === null ? "off" : formatSize(row.quotaBytes)) },
       { title: "created", cell: (row: Row) => row.createdAt ?? "" },
     ];

@@ -22,7 +22,7 @@ export class DuCommand extends ClientCommand {
       --reclaimable also shows what will be deleted, and when: old versions and the trash. For /, it adds the chunks of
       unfinished uploads, and chunks that belong to no version. DataNodes count those two in the background, so the figures can
       be a few minutes old. An unfinished upload keeps its chunks for 7 days, so that the same put can resume it. Files can
-      share chunks, so less space may be freed than the sizes say.
+      share chunks, so less space may be freed than the sizes say. \`qdfs purge\` frees it now.
     `,
     examples: [
       ["Everything", "$0 du"],

@@ -135,6 +135,12 @@ export const VERBS: readonly Verb[] = [
     load: async () => (await import("../commands/trash.ts")).TrashCommand,
   },
   {
+    name: "purge",
+    category: "Files",
+    summary: "free space now: empty the trash, and drop old versions",
+    load: async () => (await import("../commands/purge.ts")).PurgeCommand,
+  },
+  {
     name: "status",
     category: "Cluster",
     summary: "show the state of the cluster",

@@ -45,6 +45,7 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
   /** Rows that are marked for deletion, by name (P22). They are not confirmed to anyone. */
   readonly #doomed: Map<string, OwnedChunk>;
   #onArrival: (row: OwnedChunk) => void = () => undefined;
+  #onConfirm: (confirm: Confirm) => void = () => undefined;
 
   constructor(parts: ChunkStoreParts) {
     this.#parts = parts;
@@ -55,6 +56,11 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
   /** `run` is called when a chunk is put here. */
   onArrival(run: (row: OwnedChunk) => void): void {
     this.#onArrival = run;
+  }
+
+  /** `run` is called when somebody asks which chunks of an upload are here. */
+  onConfirm(run: (confirm: Confirm) => void): void {
+    this.#onConfirm = run;
   }
 
   // ----------------------------------------------------------------------------------------------- clients and peers
@@ -182,8 +188,10 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
    * count in an older configuration, and the scan for a newer one might miss it (P16).
    * @throws QdfsError CONFIGURATION_STALE
    */
-  missing({ path, upload, indexes, configurations }: Confirm): number[] {
+  missing(confirm: Confirm): number[] {
     const { maps } = this.#parts;
+    const { path, upload, indexes, configurations } = confirm;
+    this.#onConfirm(confirm);
     return indexes.filter((index, at) => {
       const row = { chunk: chunkId(upload, index), owner: path };
       maps.checkPartition(chunkPartitionOf(maps.map, row.chunk), configurations[at] ?? 0);

@@ -1,7 +1,7 @@
 /**
- * What DataNodes need from a bucket's settings: when it had versioning (cluster/versioning.ts), and its lifecycle rules. A
- * coordinator reads them before a head drops a version, and then caches them briefly. Whoever changes the settings waits that
- * long before answering.
+ * What DataNodes need from a bucket's settings: when it had versioning (cluster/versioning.ts), whether it has a trash, and its
+ * lifecycle rules. A coordinator reads them before a head drops a version, and then caches them briefly. Whoever changes the
+ * settings waits that long before answering.
  */
 import { NO_BYTES } from "../../base/bytes.ts";
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
@@ -10,6 +10,7 @@ import { bucketName } from "../../base/register-name.ts";
 import { sleep } from "../../base/sleep.ts";
 import { type LifecycleRule, rulesIn } from "../../cluster/lifecycle.ts";
 import { configurationOf, partitionOf } from "../../cluster/map.ts";
+import { hasNoTrashIn } from "../../cluster/retention.ts";
 import { type Periods, periodsIn } from "../../cluster/versioning.ts";
 import { QUORUM_PATIENCE_MS, SETTINGS_KNOWN_MS } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
@@ -20,13 +21,17 @@ import { type Settlers, settledHead } from "./settled-head.ts";
 const BUCKETS_KNOWN_MAX = 10_000;
 /** A change does not wait longer than this for the settings. */
 const PATIENCE_MS = 250;
+/** If changes keep versions without having read the settings, these are read this much later. */
+const CHECK_MS = 10_000;
 
 interface Settings {
   readonly periods: Periods;
   readonly rules: readonly LifecycleRule[];
+  /** It keeps neither deleted files nor old versions. */
+  readonly hasNoTrash: boolean;
 }
 
-const NONE: Settings = { periods: [], rules: [] };
+const NONE: Settings = { periods: [], rules: [], hasNoTrash: false };
 
 interface Known {
   /** Undefined: they cannot be read now. */
@@ -40,6 +45,12 @@ export class BucketSettings {
   readonly #runtime: Runtime;
   readonly #known = new Map<Path, Known>();
   readonly #reading = new Map<Path, Promise<void>>();
+  /** Buckets that had no trash when their settings were last read. */
+  readonly #withoutTrash = new Set<Path>();
+  /** Buckets whose settings are about to be checked. */
+  readonly #unchecked = new Set<Path>();
+  #onUnchecked: (delayMs: number, check: () => Promise<void>) => void = () => undefined;
+  #onNoTrash: (bucket: Path) => void = () => undefined;
 
   constructor(settlers: Settlers, contents: ContentSource, runtime: Runtime) {
     this.#settlers = settlers;
@@ -51,6 +62,30 @@ export class BucketSettings {
   known(path: Path): Settings | undefined {
     const bucket = bucketOf(path);
     return bucket === undefined ? NONE : this.#fresh(bucket)?.settings;
+  }
+
+  /** `later` runs a check in the background. `onNoTrash` is called when a bucket turns out to have no trash. */
+  watch(later: (delayMs: number, check: () => Promise<void>) => void, onNoTrash: (bucket: Path) => void): void {
+    this.#onUnchecked = later;
+    this.#onNoTrash = onNoTrash;
+  }
+
+  /**
+   * Whether a change may keep a version without reading the settings. That would cost every bucket a round trip. If the guess is
+   * wrong, this node finds out soon, and what was kept is purged.
+   */
+  probablyHasTrash(path: Path): boolean {
+    const bucket = bucketOf(path);
+    if (bucket === undefined) return true;
+    if (this.#withoutTrash.has(bucket)) return false;
+    if (this.#unchecked.has(bucket)) return true;
+    if (this.#unchecked.size >= BUCKETS_KNOWN_MAX) this.#unchecked.clear();
+    this.#unchecked.add(bucket);
+    this.#onUnchecked(CHECK_MS, async () => {
+      this.#unchecked.delete(bucket);
+      await this.of(path);
+    });
+    return true;
   }
 
   /** Undefined if the settings cannot be read now. Then every version may have to be kept. */
@@ -86,6 +121,11 @@ export class BucketSettings {
     }
     if (this.#known.size >= BUCKETS_KNOWN_MAX) this.#known.clear();
     this.#known.set(bucket, { settings, untilMs: sinceMs + SETTINGS_KNOWN_MS });
+    if (settings?.hasNoTrash === false) this.#withoutTrash.delete(bucket);
+    if (settings?.hasNoTrash !== true || this.#withoutTrash.has(bucket)) return;
+    if (this.#withoutTrash.size >= BUCKETS_KNOWN_MAX) this.#withoutTrash.clear();
+    this.#withoutTrash.add(bucket);
+    this.#onNoTrash(bucket);
   }
 
   async #read(register: Path): Promise<Settings> {
@@ -97,7 +137,8 @@ export class BucketSettings {
     const bytes = isInline(current) ? await this.#contents.inlineBytes(register, configuration, current) : NO_BYTES;
     try {
       const settings: unknown = JSON.parse(new TextDecoder().decode(bytes));
-      return { periods: periodsIn(settings), rules: rulesIn(settings).filter(({ isOff }) => !isOff) };
+      const rules = rulesIn(settings).filter(({ isOff }) => !isOff);
+      return { periods: periodsIn(settings), rules, hasNoTrash: hasNoTrashIn(settings) };
     } catch {
       throw new QdfsError("CORRUPT", `the settings in ${register} are damaged`);
     }

@@ -8,10 +8,10 @@ import { replicasOf } from "../../cluster/map.ts";
 import type { Runtime } from "../../ports.ts";
 import { newestArchived } from "../../register/archived.ts";
 import type { BallotCounter } from "../../register/counter.ts";
-import { mustStay, sameOperation } from "../../register/head.ts";
+import { isInline, keptVersion, mustStay } from "../../register/head.ts";
 import type { NextPromise } from "../../register/next-promise.ts";
 import { headCodec } from "../../wire/codec.ts";
-import type { Head, Mutated, OperationId, Settled, Version } from "../../wire/messages.ts";
+import type { Head, Mutated, Settled, Version } from "../../wire/messages.ts";
 import type { Copy, Mutate, Precondition } from "../../wire/mutate-messages.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
@@ -23,6 +23,7 @@ import { ChunkConfirmer } from "./chunk-confirmer.ts";
 import type { WaitingChange } from "./combined-changes.ts";
 import { ContentSource } from "./content-source.ts";
 import { copiedVersion } from "./copied-version.ts";
+import type { Dropped } from "./decider.ts";
 import { FileChange, type FileChangeParts } from "./file-change.ts";
 import { FileQueues } from "./file-queue.ts";
 import { encodeValue, Rounds } from "./rounds.ts";
@@ -35,6 +36,7 @@ export class Coordinator {
   readonly #queues = new FileQueues<NextPromise, WaitingChange>();
   /** The settle of each file that has not begun yet. Readers of the file share it (P11). */
   readonly #settles = new Map<Path, Promise<Settled>>();
+  #onDropped: (path: Path, dropped: Dropped) => void = () => undefined;
 
   constructor(runtime: Runtime, maps: AdoptedMap, counter: BallotCounter, replica: Replica, peers: Peers) {
     const contents = new ContentSource(replica, peers);
@@ -50,7 +52,13 @@ export class Coordinator {
       chunks: new ChunkConfirmer(maps, peers),
       buckets: this.buckets,
       archive: this.archive,
+      dropped: (path, dropped) => this.#onDropped(path, dropped),
     };
+  }
+
+  /** `run` is called when a change has deleted versions for good, because a client or a bucket asks for that. */
+  onDropped(run: (path: Path, dropped: Dropped) => void): void {
+    this.#onDropped = run;
   }
 
   /** Operations queued or running. */
@@ -145,38 +153,48 @@ export class Coordinator {
   }
 
   /**
-   * Drops the kept versions of a deleted file: proposes the same tombstone without a history. `operation` made the tombstone.
-   * Resolves when the new head is chosen, or when the file holds something else.
+   * Proposes the file's head without the earlier versions that `choose` picks from it. Resolves with them when the new head is
+   * chosen, or when there is nothing to drop. @throws as settle
    */
-  emptyTrash(path: Path, operation: OperationId, budgetMs: number): Promise<void> {
+  dropVersions(path: Path, choose: (head: Head) => readonly Version[], budgetMs: number): Promise<readonly Version[]> {
     const attempt = new Attempt(this.#parts.runtime, path, budgetMs);
+    // A proposal that seemed to fail may have been settled since.
+    let proposedBefore: readonly Version[] = [];
     return this.#queues.run(path, async () => {
-      await this.#rounds.untilDone(attempt, async (at) => {
+      return await this.#rounds.untilDone(attempt, async (at) => {
         const prepared = await this.#rounds.prepare(attempt, at);
         if (prepared === "retry") return "retry";
         const head = this.#rounds.headFound(path, prepared.accepted, prepared);
-        if (!head.current.tombstone || !sameOperation(head.current.operation, operation) || head.history.length === 0)
-          return "done";
+        const dropped = choose(head);
+        if (dropped.length === 0) return proposedBefore.filter(({ version }) => keptVersion(head, version) === undefined);
         if (!prepared.knownChosen) {
           await this.#rounds.settle(attempt, at, prepared);
           return "retry"; // the new head follows at the next ballot (P6)
         }
-        const proposed = await this.#rounds.propose(attempt, at, encodeValue({ ...head, history: [] }, []), () => undefined);
-        return proposed.kind === "chosen" ? "done" : await this.#rounds.failed(attempt, proposed);
+        const history = head.history.filter((version) => !dropped.includes(version));
+        const contents = isInline(head.current) ? [await this.inlineBytes(path, head.current)] : [];
+        proposedBefore = dropped;
+        const proposed = await this.#rounds.propose(attempt, at, encodeValue({ ...head, history }, contents), () => undefined);
+        return proposed.kind === "chosen" ? dropped : await this.#rounds.failed(attempt, proposed);
       });
     });
   }
 
-  /** Deletes a register without a client's request. `expected`: only if this is its current version. @throws as mutate */
-  async remove(path: Path, budgetMs: number, expected?: Version): Promise<void> {
+  /**
+   * Deletes a register without a client's request. `expected`: only if this is its current version. False if that was refused.
+   * @throws as mutate
+   */
+  async remove(path: Path, budgetMs: number, expected?: Version): Promise<boolean> {
     const remove = { writtenAtMs: this.#parts.runtime.clock.wallMs(), by: "" };
-    await this.mutate({ ...this.#ownOperation(path, budgetMs), remove, precondition: expected && isCurrent(expected) });
+    const precondition = expected && isCurrent(expected);
+    return (await this.mutate({ ...this.#ownOperation(path, budgetMs), remove, precondition })).outcome.refusal === "";
   }
 
-  /** Deletes a version for good, without a client's request, if `expected` is the current one. @throws as mutate */
-  async discard(path: Path, { version, operation }: Version, budgetMs: number, expected: Version): Promise<void> {
+  /** Deletes a version for good, without a client's request, if `expected` is the current one. Otherwise as `remove`. */
+  async discard(path: Path, { version, operation }: Version, budgetMs: number, expected: Version): Promise<boolean> {
     const discard = { version, random: operation.random };
-    await this.mutate({ ...this.#ownOperation(path, budgetMs), discard, precondition: isCurrent(expected) });
+    const precondition = isCurrent(expected);
+    return (await this.mutate({ ...this.#ownOperation(path, budgetMs), discard, precondition })).outcome.refusal === "";
   }
 
   #ownOperation(path: Path, budgetMs: number): Mutate {

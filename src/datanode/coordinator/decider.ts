@@ -11,8 +11,9 @@ import { HEAD_BYTES_MAX } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import { fromArchive } from "../../register/archived.ts";
 import { archiving, type Besides, type Decision, decide, keptVersion, outgrown } from "../../register/head.ts";
+import { versionsOf } from "../../register/holdings.ts";
 import { headCodec } from "../../wire/codec.ts";
-import type { Head } from "../../wire/messages.ts";
+import type { Head, Version } from "../../wire/messages.ts";
 import type { Discard, Mutate } from "../../wire/mutate-messages.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Archive, Archived } from "./archive.ts";
@@ -23,6 +24,14 @@ export interface DeciderParts {
   readonly maps: AdoptedMap;
   readonly buckets: BucketSettings;
   readonly archive: Archive;
+}
+
+/** Versions that a change deletes for good: it discards them, or replaces them in a bucket without a trash. */
+export interface Dropped {
+  readonly versions: readonly Version[];
+  readonly reason: "discarded" | "replaced";
+  /** The file is deleted, and its tombstone need not wait for the grace time. */
+  readonly isErasable: boolean;
 }
 
 /** Used while the settings of the bucket cannot be read. */
@@ -37,6 +46,8 @@ export class Decider {
   readonly #writtenAtMs: number;
   /** The archived version that becomes current again, if the last one in the head is discarded. */
   recalled: Archived | undefined;
+  /** By the latest decision. */
+  dropped: Dropped | undefined;
 
   constructor(parts: DeciderParts, mutate: Mutate) {
     this.#parts = parts;
@@ -56,11 +67,14 @@ export class Decider {
     const { map } = maps;
     if (levelOf(map) < VERSIONS_LEVEL) return this.#with(base, {});
     if (this.#mutate.discard && !this.#isArchive) return undefined;
-    const periods = buckets.known(this.#path)?.periods;
-    const decision = this.#with(base, { periods });
+    const { periods, hasNoTrash } = buckets.known(this.#path) ?? {};
+    const decision = this.#with(base, { periods }, hasNoTrash);
     if (decision.kind !== "changed") return decision;
-    const dropsNothing = decision.head.history.length > base.history.length || base.current.version === 0;
-    if (periods === undefined) return dropsNothing ? decision : undefined;
+    if (periods === undefined) {
+      if (base.current.version === 0) return decision;
+      const dropsNothing = decision.head.history.length > base.history.length;
+      return dropsNothing && buckets.probablyHasTrash(this.#path) ? decision : undefined;
+    }
     return outgrown(base, map.policy.keepVersions, periods).length === 0 ? decision : undefined;
   }
 
@@ -72,8 +86,8 @@ export class Decider {
   async withLookUp(base: Head, counter: number, changes: () => void): Promise<Decision | "retry"> {
     const { archive, buckets, maps } = this.#parts;
     if (this.#mutate.discard) return await this.#discard(base, this.#mutate.discard, counter, changes);
-    const periods = (await buckets.of(this.#path))?.periods;
-    const decision = this.#with(base, { periods: periods ?? ALWAYS });
+    const { periods, hasNoTrash } = (await buckets.of(this.#path)) ?? {};
+    const decision = this.#with(base, { periods: periods ?? ALWAYS }, hasNoTrash);
     if (decision.kind !== "changed") return decision;
     if (periods === undefined) {
       if (headCodec.encode(decision.head).length <= HEAD_BYTES_MAX) return decision;
@@ -100,14 +114,23 @@ export class Decider {
     return (await archive.remove(this.#path, discard, stored, counter, isLeftover)) ? decision : "retry";
   }
 
-  #with(base: Head, besides: Besides): Decision {
+  #with(base: Head, besides: Besides, hasNoTrash = false): Decision {
     const { maps, runtime } = this.#parts;
     const { policy } = maps.map;
     const terms = {
-      keepVersions: this.#isArchive ? 0 : policy.keepVersions,
+      keepVersions: this.#isArchive || hasNoTrash ? 0 : policy.keepVersions,
       keepSinceMs: keptSinceMs(policy, runtime.clock.wallMs),
       nowMs: this.#writtenAtMs,
     };
-    return decide(base, this.#mutate, terms, besides);
+    const decision = decide(base, this.#mutate, terms, besides);
+    this.dropped = undefined;
+    if (decision.kind === "changed" && hasNoTrash) this.dropped = droppedBy(base, decision.head, "replaced");
+    if (decision.kind === "revised" && this.#mutate.discard) this.dropped = droppedBy(base, decision.head, "discarded");
+    return decision;
   }
+}
+
+function droppedBy(base: Head, head: Head, reason: Dropped["reason"]): Dropped {
+  const versions = versionsOf(base).filter(({ version }) => keptVersion(head, version) === undefined);
+  return { versions, reason, isErasable: reason === "replaced" && head.current.tombstone };
 }

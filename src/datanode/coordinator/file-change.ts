@@ -24,7 +24,7 @@ import type { Attempt } from "./attempt.ts";
 import type { ChunkConfirmer } from "./chunk-confirmer.ts";
 import { type Change, CombinedChanges, type NewVersion, type WaitingChange } from "./combined-changes.ts";
 import type { ContentSource } from "./content-source.ts";
-import { Decider, type DeciderParts } from "./decider.ts";
+import { Decider, type DeciderParts, type Dropped } from "./decider.ts";
 import type { FileQueues } from "./file-queue.ts";
 import { encodeValue, type Promises, type Rounds, type Try } from "./rounds.ts";
 
@@ -41,6 +41,7 @@ export interface FileChangeParts extends DeciderParts {
   readonly contents: ContentSource;
   readonly queues: FileQueues<NextPromise, WaitingChange>;
   readonly rounds: Rounds;
+  readonly dropped: (path: Path, dropped: Dropped) => void;
 }
 
 export class FileChange implements WaitingChange {
@@ -225,6 +226,12 @@ export class FileChange implements WaitingChange {
   taken({ outcome, version }: NewVersion, acks: number): void {
     this.#isDone = true;
     this.#answer({ outcome, version, acks, chosen: true });
+    this.#reportDropped();
+  }
+
+  #reportDropped(): void {
+    const { dropped } = this.#decider;
+    if (dropped !== undefined) this.#parts.dropped(this.attempt.path, dropped);
   }
 
   /** Proposes the decided head, together with the changes that follow it. */
@@ -253,6 +260,7 @@ export class FileChange implements WaitingChange {
       if (next !== undefined) queues.hand(path, { ballot: { ...at.ballot, counter: next }, head: changes.head });
       rounds.heads.set(path, at.ballot, changes.proposedHead, value.head.length);
       changes.chosen(proposed.acks);
+      this.#reportDropped();
       return "done";
     }
     changes.notChosen(proposed);

@@ -27,9 +27,10 @@
  * to a put whose chunks are older than the policy's time.
  *
  * If a doomed row is put again, its mark is removed on disk before the put is answered. The deletion checks the mark once more
- * when it is executed.
+ * when it is executed. The chunks of an upload are collected by one caller at a time. Otherwise a second caller could doom a row
+ * again after a put had spared it, and the first would delete it on the strength of its earlier settle.
  */
-import { codeOf, messageOf } from "../../base/errors.ts";
+import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
 import { isUpload } from "../../base/register-name.ts";
 import { chunkPartitionOf } from "../../cluster/map.ts";
@@ -39,6 +40,7 @@ import { GARBAGE_OWNERS_PER_SEC, ORPHANS_WATCHED_MAX, SCAN_PAGE_MAX } from "../.
 import type { Runtime } from "../../ports.ts";
 import { ownedIn } from "../../register/holdings.ts";
 import { partsOfId } from "../../wire/extents.ts";
+import type { Head } from "../../wire/messages.ts";
 import { rowName } from "../../wire/owned-chunk.ts";
 import type { ChunkStore } from "../chunks/chunk-store.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
@@ -48,6 +50,7 @@ import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
 import type { Replica } from "../replica/replica.ts";
 import { GarbageRounds } from "./garbage-rounds.ts";
+import { RecentPuts } from "./recent-puts.ts";
 
 export interface ChunkCollectorParts {
   readonly runtime: Runtime;
@@ -61,7 +64,7 @@ export interface ChunkCollectorParts {
 }
 
 /** Rows of one upload and one owner. */
-interface Group {
+export interface Group {
   readonly key: string;
   readonly owner: Path;
   readonly rows: ChunkRow[];
@@ -83,6 +86,9 @@ export class ChunkCollector {
   readonly #orphans = new Map<string, Orphan>();
   /** The keys of the orphans that were seen in the current round. */
   readonly #met = new Set<string>();
+  /** For each upload whose chunks are being collected, those who wait for their turn. */
+  readonly #collecting = new Map<string, (() => void)[]>();
+  readonly recentPuts: RecentPuts;
   /** What unfinished uploads own: as found in the last round, and so far in the current one. */
   unfinished = { chunks: 0, sizeBytes: 0 };
   #unfinishedSoFar = { chunks: 0, sizeBytes: 0 };
@@ -97,7 +103,12 @@ export class ChunkCollector {
       leftAloneMs: () => orphanAgeMs(parts.maps.map.policy),
       round: () => this.#round(),
     });
-    parts.chunks.onArrival((row) => this.#orphans.delete(keyOf(row))); // its upload is alive
+    this.recentPuts = new RecentPuts(parts.runtime.clock);
+    parts.chunks.onArrival((row) => {
+      this.#orphans.delete(keyOf(row)); // its upload is alive
+      this.recentPuts.note(keyOf(row), false);
+    });
+    parts.chunks.onConfirm(({ upload, path }) => this.recentPuts.note(keyFor(upload, path), true));
   }
 
   /** Chunks that none of their owners named when they were last checked. */
@@ -108,6 +119,40 @@ export class ChunkCollector {
       sizeBytes += orphan.sizeBytes;
     }
     return { chunks, sizeBytes };
+  }
+
+  /** The rows here of one upload, or of all if it is "", whose owner is wanted. An upload with many rows has several groups. */
+  async *groups(upload: string, isWanted: (owner: Path) => boolean): AsyncGenerator<Group, undefined> {
+    const { store, replica, maps } = this.#parts;
+    const pageRows = upload === "" ? SCAN_PAGE_MAX : UPLOAD_PAGE_ROWS;
+    const groups = new Map<string, Group>();
+    let [current, size] = ["", 0];
+    for (let after: string | undefined = upload; after !== undefined && !this.rounds.isStopped; ) {
+      const from: string = after;
+      const page: readonly ChunkRow[] = await replica.lookThrough(() => store.chunksAfter(from, pageRows));
+      const rows = page.filter(({ chunk }) => chunk.startsWith(upload));
+      for (const row of rows) {
+        if (!isWanted(row.owner) || maps.numberOfPartition(chunkPartitionOf(maps.map, row.chunk)) === undefined) continue;
+        if (uploadOf(row) !== current || size >= GROUPED_ROWS_MAX) {
+          yield* groups.values();
+          groups.clear();
+          [current, size] = [uploadOf(row), 0];
+        }
+        size += 1;
+        addTo(groups, row);
+      }
+      const last = rows.length < page.length ? undefined : rows.at(-1);
+      after = last && rowName(last);
+    }
+    yield* groups.values();
+  }
+
+  /** The owner's head at any replica, and the rows that it does not name. @throws QdfsError QUORUM_UNAVAILABLE */
+  async unnamedIn({ owner, rows }: Group): Promise<{ readonly head: Head; readonly rows: ChunkRow[] }> {
+    const head = await anyHead(this.#parts, owner);
+    if (head === undefined) throw new QdfsError("QUORUM_UNAVAILABLE", "none of its replicas answers");
+    const isOwned = ownedIn(owner, head);
+    return { head, rows: rows.filter(({ chunk }) => !isOwned(chunk)) };
   }
 
   /** Goes through the chunk index once. The rows of one upload are adjacent, with their owners interleaved. */
@@ -126,10 +171,7 @@ export class ChunkCollector {
           [upload, size] = [uploadOf(row), 0];
         }
         size += 1;
-        const key = keyOf(row);
-        const group = groups.get(key);
-        if (group === undefined) groups.set(key, { key, owner: row.owner, rows: [row] });
-        else group.rows.push(row);
+        addTo(groups, row);
       }
       const last = page.at(-1);
       after = last && rowName(last);
@@ -178,7 +220,7 @@ export class ChunkCollector {
       }
       await chunks.spare(owned);
       if (orphans.length === 0) this.#orphans.delete(key);
-      else if (this.#isDue(key, orphans)) await this.#collect({ key, owner, rows: orphans });
+      else if (this.#isDue(key, orphans)) await this.collect({ key, owner, rows: orphans });
     } catch (error) {
       if (codeOf(error) === undefined) throw error;
       runtime.log.debug("orphaned chunks are not collected yet", { owner, why: messageOf(error) });
@@ -196,24 +238,47 @@ export class ChunkCollector {
     return nowMs - orphan.sinceMs >= orphanAgeMs(maps.map.policy) || rows.every((row) => chunks.isDoomed(row));
   }
 
-  async #collect({ key, owner, rows }: Group): Promise<void> {
-    const { chunks } = this.#parts;
-    await chunks.doom(rows);
-    const isOwned = ownedIn(owner, await settledHead(this.#parts, owner, "settleAnew"));
-    await chunks.spare(rows.filter(({ chunk }) => isOwned(chunk)));
-    for (const { chunk, sizeBytes } of await chunks.dropDoomed(rows.filter((row) => !isOwned(row.chunk)))) {
-      if (chunks.held(chunk).length > 0) continue; // another owner keeps its bytes
-      this.collectedCount += 1;
-      this.collectedBytes += sizeBytes;
+  /** P22 for these rows, now. @throws QdfsError if the owner cannot be settled; the rows stay doomed then */
+  async collect({ key, owner, rows: suspected }: Group): Promise<void> {
+    const { chunks, store } = this.#parts;
+    if (suspected[0] === undefined) return;
+    const upload = uploadOf(suspected[0]);
+    const waiting = this.#collecting.get(upload);
+    if (waiting === undefined) this.#collecting.set(upload, []);
+    else await new Promise<void>((go) => waiting.push(go));
+    try {
+      const rows = suspected.filter(({ chunk }) => store.rowsOfChunk(chunk).some((row) => row.owner === owner));
+      if (rows.length === 0) return;
+      await chunks.doom(rows);
+      const isOwned = ownedIn(owner, await settledHead(this.#parts, owner, "settleAnew"));
+      await chunks.spare(rows.filter(({ chunk }) => isOwned(chunk)));
+      for (const { chunk, sizeBytes } of await chunks.dropDoomed(rows.filter((row) => !isOwned(row.chunk)))) {
+        if (chunks.held(chunk).length > 0) continue; // another owner keeps its bytes
+        this.collectedCount += 1;
+        this.collectedBytes += sizeBytes;
+      }
+      this.#orphans.delete(key);
+    } finally {
+      const next = this.#collecting.get(upload)?.shift();
+      if (next === undefined) this.#collecting.delete(upload);
+      else next();
     }
-    this.#orphans.delete(key);
   }
 }
 
 /** Rows of one upload that are looked at together. A chunk can have many owners. */
 const GROUPED_ROWS_MAX = 100_000;
+/** Most uploads have few chunks. */
+const UPLOAD_PAGE_ROWS = 32;
 
-function bytesIn(rows: readonly ChunkRow[]): number {
+function addTo(groups: Map<string, Group>, row: ChunkRow): void {
+  const key = keyOf(row);
+  const group = groups.get(key);
+  if (group === undefined) groups.set(key, { key, owner: row.owner, rows: [row] });
+  else group.rows.push(row);
+}
+
+export function bytesIn(rows: readonly ChunkRow[]): number {
   return rows.reduce((sum, row) => sum + row.sizeBytes, 0);
 }
 
@@ -222,5 +287,9 @@ function uploadOf({ chunk }: OwnedChunk): string {
 }
 
 function keyOf(row: OwnedChunk): string {
-  return `${uploadOf(row)} ${row.owner}`;
+  return keyFor(uploadOf(row), row.owner);
+}
+
+function keyFor(upload: string, owner: Path): string {
+  return `${upload} ${owner}`;
 }

@@ -1,11 +1,16 @@
 /**
  * Garbage collection on a DataNode, in the background: tombstones (tombstone-collector.ts), chunks (chunk-collector.ts), and
- * what a bucket's lifecycle rules delete (lifecycle-collector.ts).
+ * what a bucket's lifecycle rules delete (lifecycle-collector.ts). Some garbage does not wait for these: what is purged
+ * (purge.ts), discarded (chunk-release.ts), or in a bucket without a trash (no-trash-collector.ts).
  */
 import type { Garbage } from "../../wire/garbage-messages.ts";
 import type { ChunkStore } from "../chunks/chunk-store.ts";
+import { Backlog } from "./backlog.ts";
 import { ChunkCollector, type ChunkCollectorParts } from "./chunk-collector.ts";
+import { ChunkRelease } from "./chunk-release.ts";
 import { LifecycleCollector } from "./lifecycle-collector.ts";
+import { NoTrashCollector } from "./no-trash-collector.ts";
+import { PurgeService } from "./purge-service.ts";
 import { TombstoneCollector } from "./tombstone-collector.ts";
 
 export class GarbageCollector {
@@ -13,12 +18,27 @@ export class GarbageCollector {
   readonly #orphans: ChunkCollector;
   readonly #lifecycle: LifecycleCollector;
   readonly #chunks: ChunkStore;
+  readonly #backlog: Backlog;
+  readonly #noTrash: NoTrashCollector;
+  readonly release: ChunkRelease;
+  readonly purges: PurgeService;
 
-  constructor(parts: ChunkCollectorParts) {
+  /** `catchUp` fetches the changes that this node has missed. */
+  constructor(parts: ChunkCollectorParts, catchUp: () => Promise<void>) {
     this.#tombstones = new TombstoneCollector(parts);
     this.#orphans = new ChunkCollector(parts);
-    this.#lifecycle = new LifecycleCollector(parts);
     this.#chunks = parts.chunks;
+    const backlog = new Backlog(parts);
+    this.#backlog = backlog;
+    this.release = new ChunkRelease(parts, this.#orphans, backlog);
+    const purging = { ...parts, orphans: this.#orphans, tombstones: this.#tombstones, release: this.release };
+    this.purges = new PurgeService({ ...purging, backlog, catchUp });
+    this.#noTrash = new NoTrashCollector(purging);
+    this.#lifecycle = new LifecycleCollector({ ...parts, onNoTrash: (bucket) => this.#noTrash.sweep(bucket) });
+    parts.coordinator.onDropped((path, { versions, reason, isErasable }) => {
+      this.release.announce(path, versions, reason);
+      if (isErasable) this.#noTrash.deleted(path);
+    });
   }
 
   start(): void {
@@ -32,10 +52,14 @@ export class GarbageCollector {
     this.#tombstones.rounds.stop();
     this.#orphans.rounds.stop();
     this.#lifecycle.rounds.stop();
+    this.#backlog.stop();
+    this.#noTrash.stop();
+    this.purges.stop();
   }
 
   async idle(): Promise<void> {
-    await Promise.all([this.#tombstones, this.#orphans, this.#lifecycle].map(({ rounds }) => rounds.idle()));
+    const rounds = [this.#tombstones, this.#orphans, this.#lifecycle].map((collector) => collector.rounds);
+    await Promise.all([...rounds, this.#backlog, this.#noTrash, this.purges].map((work) => work.idle()));
   }
 
   report(): Garbage {

@@ -28,6 +28,8 @@ export interface LifecycleCollectorParts {
   readonly maps: AdoptedMap;
   readonly replica: Replica;
   readonly coordinator: Coordinator;
+  /** Called in each round for each bucket without a trash that has files here. */
+  readonly onNoTrash: (bucket: Path) => void;
   readonly onFatal: (error: unknown) => void;
 }
 
@@ -40,6 +42,8 @@ export class LifecycleCollector {
   readonly #parts: LifecycleCollectorParts;
   readonly rounds: GarbageRounds;
   readonly #pace: Pace;
+  /** The bucket of the previous file in this round. */
+  #reported: Path | undefined;
 
   constructor(parts: LifecycleCollectorParts) {
     this.#parts = parts;
@@ -51,6 +55,7 @@ export class LifecycleCollector {
   async round(): Promise<void> {
     const { maps } = this.#parts;
     if (levelOf(maps.map) < VERSIONS_LEVEL) return;
+    this.#reported = undefined;
     for (const from of ["/", "multipart /", "part /"]) {
       for (let after: Path | undefined = from; after !== undefined && !this.rounds.isStopped; )
         after = await this.#page(from, after);
@@ -65,7 +70,9 @@ export class LifecycleCollector {
     for (const path of paths) {
       if (this.rounds.isStopped) return undefined;
       const bucket = bucketOf(fileOf(path));
-      const rules = (await coordinator.buckets.of(fileOf(path)))?.rules ?? [];
+      const { rules = [], hasNoTrash = false } = (await coordinator.buckets.of(fileOf(path))) ?? {};
+      if (bucket !== undefined && hasNoTrash && from === "/" && bucket !== this.#reported) this.#parts.onNoTrash(bucket);
+      this.#reported = bucket;
       if (bucket !== undefined && rules.length === 0) return `${from.slice(0, -1)}${bucket}${AFTER_SLASH}`;
       if (bucket !== undefined) await this.#apply(path, fileOf(path).slice(bucket.length + 1), rules);
     }

@@ -37,11 +37,11 @@ import {
   UPLOAD_KEPT_MS,
 } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
-import { sameBallot } from "../../register/ballot.ts";
-import { newestStamp } from "../../register/head.ts";
+import { isAbsent, sameBallot } from "../../register/ballot.ts";
+import { newestStamp, sameOperation } from "../../register/head.ts";
 import { headCodec } from "../../wire/codec.ts";
 import { operationsNamed, summarizeHead } from "../../wire/head-summary.ts";
-import type { Ballot, Configuration } from "../../wire/messages.ts";
+import type { Ballot, Configuration, Head } from "../../wire/messages.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
 import { Pace } from "../health/pace.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
@@ -186,16 +186,38 @@ export class TombstoneCollector {
       this.#watched.delete(path); // its newer change is in the log, or will be soon
       return undefined;
     }
-    const configuration = maps.configurationOf(path);
     const head = headCodec.decode(accepted.head);
     if (levelOf(maps.map) >= VERSIONS_LEVEL && (await coordinator.keeps(path, head))) {
       this.#watched.delete(path); // the log will show when its last version is discarded
       return undefined;
     }
     if (head.history.length > 0) {
-      await coordinator.emptyTrash(path, head.current.operation, OPERATION_BUDGET_MS);
+      const isSame = ({ current }: Head): boolean =>
+        current.tombstone && sameOperation(current.operation, head.current.operation);
+      await coordinator.dropVersions(path, (newest) => (isSame(newest) ? newest.history : []), OPERATION_BUDGET_MS);
       return undefined; // the next round finds the tombstone without them
     }
+    return await this.#eraseEverywhere(path, ballot, head);
+  }
+
+  /**
+   * Erases the tombstone that this node holds without waiting for the grace time, if `isDue` says so. Its versions go first, in
+   * a call of their own. Returns what the erase waits for; undefined: nothing is left to do.
+   */
+  async eraseNow(path: Path, isDue: (head: Head) => boolean): Promise<string | undefined> {
+    const { maps, replica, coordinator } = this.#parts;
+    if (maps.numberOf(path) === undefined) return undefined;
+    const { ballot, head: bytes } = replica.accepted(path);
+    const head = isAbsent(ballot) ? undefined : headCodec.decode(bytes);
+    if (head === undefined || !head.current.tombstone || !isDue(head)) return undefined;
+    if (head.history.length === 0) return await this.#eraseEverywhere(path, ballot, head);
+    await coordinator.dropVersions(path, (newest) => (isDue(newest) ? newest.history : []), OPERATION_BUDGET_MS);
+    return `${fileOf(path)}: it still had versions`;
+  }
+
+  async #eraseEverywhere(path: Path, ballot: Ballot, head: Head): Promise<string | undefined> {
+    const { maps } = this.#parts;
+    const configuration = maps.configurationOf(path);
     const forgotten = newestStamp(head);
     const replicas = replicasOf(configuration);
     const late = await this.#allBut(replicas, (node) =>

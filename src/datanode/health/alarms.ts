@@ -15,6 +15,7 @@ export class Alarms {
   readonly #log: Log;
   readonly #raised = new Map<AlarmKind, Map<string, string>>();
   readonly #found = new Map<AlarmKind, number>();
+  #hasRoomInDatabase = false;
 
   constructor(log: Log) {
     this.#log = log;
@@ -62,12 +63,18 @@ export class Alarms {
     return this.isRaised("disk-full", "");
   }
 
+  /** Whether small files are refused, too. They are stored in the database, which may have room on a full disk. */
+  get databaseFull(): boolean {
+    return this.diskFull && !this.#hasRoomInDatabase;
+  }
+
   /** @throws QdfsError STORAGE_FULL while new data is refused */
   requireRoom(): void {
     if (this.diskFull) throw new QdfsError("STORAGE_FULL", `no room on this DataNode: ${RESERVE_WORDS}`);
   }
 
-  setDiskFull(full: boolean): void {
+  setDiskFull(full: boolean, hasRoomInDatabase = false): void {
+    this.#hasRoomInDatabase = hasRoomInDatabase;
     this.set("disk-full", full ? `the disk is full: ${RESERVE_WORDS}` : "");
   }
 

@@ -9,12 +9,14 @@
  */
 import { codeOf } from "../../base/errors.ts";
 import { ROOT } from "../../base/path.ts";
-import { bucketName, markerOf } from "../../base/register-name.ts";
+import { bucketName, fileOf, markerOf, multipartIdOf } from "../../base/register-name.ts";
+import { shellCommand } from "../../base/shell.ts";
 import { sleep } from "../../base/sleep.ts";
 import type { Client } from "../../client/client.ts";
 import type { NamesOptions } from "../../client/objects.ts";
 import type { FileVersion } from "../../client/types.ts";
 import { VERSIONS_LEVEL } from "../../cluster/format-level.ts";
+import { trashNeededBy } from "../../cluster/retention.ts";
 import type { Periods } from "../../cluster/versioning.ts";
 import { SETTINGS_KNOWN_MS } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
@@ -244,8 +246,10 @@ export class Buckets {
     for (;;) {
       const before = await this.#stored(name);
       const settings = before?.settings ?? (await this.require(name));
+      const after = { ...settings, ...changed(settings) };
+      requireTrashIfNeeded(name, settings, after);
       try {
-        await this.#store(name, { ...settings, ...changed(settings) }, before, by);
+        await this.#store(name, after, before, by);
         return;
       } catch (error) {
         if (!lostRace(error)) throw error;
@@ -259,6 +263,7 @@ export class Buckets {
     const marker = markerOf(`/${name}`);
     if (await this.hasVersions(versioned, marker, marker))
       throw new S3Error("BucketNotEmpty", "The bucket still has objects or versions.", { BucketName: name });
+    await this.#abortUploads(marker);
     for (const register of [bucketName(`/${name}`), marker]) {
       try {
         await this.#client.remove(register, { by });
@@ -268,6 +273,17 @@ export class Buckets {
     }
     this.#settings.forget(name);
     this.#directories.forget(name);
+  }
+
+  /** Otherwise they would keep their space, and be part of the next bucket of this name. @throws S3Error ServiceUnavailable */
+  async #abortUploads(marker: string): Promise<void> {
+    for await (const { name } of this.#names(`multipart ${marker}`, {})) {
+      try {
+        await this.#client.uploads.abort({ path: fileOf(name), id: multipartIdOf(name) });
+      } catch (error) {
+        if (codeOf(error) !== "NOT_FOUND") throw error;
+      }
+    }
   }
 
   /** Whether there is any version or delete marker of an object whose name begins with `prefix` and comes after `after`. */
@@ -302,6 +318,17 @@ export class Buckets {
       after = page.entries.at(-1)?.name ?? after;
     }
   }
+}
+
+/** @throws S3Error InvalidBucketState: the bucket would have no trash, and a setting that needs one */
+function requireTrashIfNeeded(name: string, before: BucketSettings, after: BucketSettings): void {
+  const needing = after.hasNoTrash ? trashNeededBy(after) : undefined;
+  if (needing === undefined) return;
+  const turnOn = shellCommand`qdfs bucket set ${name} --trash on`;
+  const message = before.hasNoTrash
+    ? `A bucket that keeps no old versions cannot have ${needing}. To change that: ${turnOn}`
+    : `A bucket that ${needing === "versioning" ? "has or had" : "has"} ${needing} must keep its trash and old versions.`;
+  throw new S3Error("InvalidBucketState", message, { BucketName: name });
 }
 
 function alreadyOwned(name: string): S3Error {

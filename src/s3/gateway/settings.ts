@@ -1,6 +1,7 @@
 /** The settings of a bucket, which are stored as JSON in a register. */
 import { QdfsError } from "../../base/errors.ts";
 import { type LifecycleRule, packRules, rulesIn } from "../../cluster/lifecycle.ts";
+import { hasNoTrashIn } from "../../cluster/retention.ts";
 import { type Periods, periodsIn } from "../../cluster/versioning.ts";
 import { INLINE_BYTES_MAX } from "../../limits.ts";
 import { S3Error } from "../s3-error.ts";
@@ -49,6 +50,8 @@ export interface BucketSettings {
   /** The DataNodes read these, too, and apply them. */
   readonly lifecycle: readonly LifecycleRule[];
   readonly notifications: readonly NotificationRule[];
+  /** The DataNodes keep neither deleted objects nor old versions. */
+  readonly hasNoTrash?: boolean;
   /** Undefined: versions of the bucket cannot be locked. */
   readonly objectLock?: ObjectLock;
   /** Undefined: the bucket may grow without limit. */
@@ -92,6 +95,7 @@ export function decodeSettings(bytes: Uint8Array): BucketSettings {
     cors: cors.filter(isCorsRule),
     versioned: periodsIn(stored),
     lifecycle: rulesIn(stored),
+    hasNoTrash: hasNoTrashIn(stored) || undefined,
     notifications: notifications.filter(isNotificationRule),
   };
   const quotaBytes = "quotaBytes" in stored && typeof stored.quotaBytes === "number" ? stored.quotaBytes : undefined;

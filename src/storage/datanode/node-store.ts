@@ -44,6 +44,10 @@ export interface NodeStoreOptions {
 /** Up to this many accepts, a commit is flushed on this thread. Using another thread would cost more than the flush. */
 const FLUSH_HERE_ACCEPTS = 2;
 
+const SHRINK_GAIN_BYTES_MIN = 4 * 2 ** 20;
+/** Shrinking copies all rows through memory and the log, and the DataNode answers nothing meanwhile. */
+const SHRINK_USED_BYTES_MAX = 64 * 2 ** 20;
+
 export class SqliteNodeStore implements NodeStore {
   readonly #database: Database;
   readonly #sql: NodeStatements;
@@ -333,6 +337,18 @@ export class SqliteNodeStore implements NodeStore {
 
   usage(): { readonly files: number; readonly bytes: number } {
     return { files: this.#totals.files, bytes: this.#database.usedBytes() + this.#totals.chunkBytes };
+  }
+
+  reusableBytes(): number {
+    return this.#database.freePagesBytes();
+  }
+
+  shrink(freeBytes: number): void {
+    if (this.#committing !== undefined || this.#checkpointing !== undefined) return;
+    this.#deleteTrimmed();
+    const usedBytes = this.#database.usedBytes();
+    const isWorthIt = this.reusableBytes() >= Math.max(usedBytes, SHRINK_GAIN_BYTES_MIN);
+    if (isWorthIt && usedBytes <= Math.min(freeBytes / 2, SHRINK_USED_BYTES_MAX)) this.#database.vacuum();
   }
 
   maintain(): void {

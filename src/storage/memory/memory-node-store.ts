@@ -252,6 +252,12 @@ export class MemoryNodeStore implements NodeStore {
     return { files: paths.length, bytes };
   }
 
+  reusableBytes(): number {
+    return 0;
+  }
+
+  shrink(): void {}
+
   maintain(): void {
     this.rows.saveMarks();
   }

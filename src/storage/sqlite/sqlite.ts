@@ -321,8 +321,21 @@ export class Database {
   /** The size of the database without free pages. */
   usedBytes(): number {
     const pages = Number(this.#driver.pragma("page_count", { simple: true }));
-    const free = Number(this.#driver.pragma("freelist_count", { simple: true }));
-    return (pages - free) * this.pageBytes;
+    return pages * this.pageBytes - this.freePagesBytes();
+  }
+
+  freePagesBytes(): number {
+    return Number(this.#driver.pragma("freelist_count", { simple: true })) * this.pageBytes;
+  }
+
+  /** Rewrites the database without its free pages, in one transaction, and empties the log. A full disk leaves it as it was. */
+  vacuum(): void {
+    try {
+      this.reading(() => this.#driver.exec("VACUUM"));
+    } catch (error) {
+      if (!(error instanceof QdfsError) || error.code !== "STORAGE_FULL") throw error;
+    }
+    this.settleLog();
   }
 
   /** Further calls throw. A second close does nothing. */

@@ -105,6 +105,8 @@ export function storeOf({ store }: Disk, proc: SimProcess): NodeStore {
     chunksAfter: (after, limit) => store.chunksAfter(after, limit),
     flushTimes: store.flushTimes,
     usage: () => store.usage(),
+    reusableBytes: () => store.reusableBytes(),
+    shrink: () => store.shrink(),
     maintain: () => {
       if (!proc.over) store.maintain();
     },

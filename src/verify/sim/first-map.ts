@@ -29,6 +29,8 @@ export interface ClusterShape {
   readonly upgrades?: boolean | undefined;
   /** The files are in a bucket with versioning. */
   readonly versioned?: boolean | undefined;
+  /** A client purges while the others work. */
+  readonly purges?: boolean | undefined;
 }
 
 /** The initial disk of a member of the first map. */

@@ -216,6 +216,7 @@ function shapeOf({ seed, nodes: wanted }: PlanOptions, recipe: Recipe): ClusterS
     ...(recipe.garbage && { garbage: garbageOf(stream(seed, "garbage")) }),
     upgrades: recipe.upgrades,
     versioned: recipe.versioned,
+    purges: recipe.purges,
     replaceAfterMs: recipe.weights.away === undefined ? null : between(stream(seed, "replace"), 100, 3_000),
   };
 }

@@ -86,6 +86,8 @@ export interface Recipe {
   readonly upgrades?: boolean;
   /** The files are in a bucket with versioning. So all versions are kept, except for those that clients discard. */
   readonly versioned?: boolean;
+  /** A client purges the trash, old versions and uploads while the others work. */
+  readonly purges?: boolean;
   /** Minimum and maximum number of DataNodes beyond n. If left out, the seed decides. */
   readonly spare?: readonly [number, number];
   /** N, W and R at the start. If left out, the seed decides. */
@@ -424,6 +426,17 @@ export const RECIPES: readonly Recipe[] = [
     filesMax: 2,
     garbage: true,
     versioned: true,
+  },
+  {
+    ...BASE,
+    name: "purge",
+    summary: "a client purges everything again and again, with crashes, cuts, dying clients and joining DataNodes",
+    weights: { ...DEATHS, ...NETWORK, "client-death": 4, freeze: 2, join: 2, drain: 1, "supernode-crash": 1 },
+    faults: [0, 8],
+    pacesMs: [20, 50, 100],
+    chunkedShare: 0.5,
+    garbage: true,
+    purges: true,
   },
 ];
 

@@ -59,6 +59,8 @@ const CONVERGED: readonly Look[] = [
   ["the replicas differ", disagreement],
   ["data that heads name is missing", notWhole],
 ];
+const PURGE_PAUSE_MS = 50;
+
 const COLLECTED: Look = ["there is garbage left", uncollected];
 const LEFT_BEHIND: Look = ["something was left behind", leftovers];
 /** Longer than any attempt takes, with its budget and the timeout of a call. */
@@ -167,6 +169,7 @@ class Run {
     });
     if (this.#plan.shape.versioned) this.#enableVersioning();
     workload.begin();
+    if (this.#plan.shape.purges) this.#purgeDuring(workload);
     this.#faults.begin();
     runtime.advanceUntil(() => workload.done, WORK_MS_MAX);
     this.#faults.end();
@@ -178,6 +181,20 @@ class Run {
       return;
     }
     this.#converge();
+  }
+
+  /** The invariants of garbage (I7, I9) and the history of the other clients show whether purges delete too much. */
+  #purgeDuring(workload: Workload): void {
+    const purgeAgain = async (client: Client): Promise<void> => {
+      for (let round = 0; !workload.done; round += 1) {
+        await client.purge("/", { trash: true, versions: true, uploads: round % 4 === 3 });
+        await sleep(this.#runtime.timers, PURGE_PAUSE_MS);
+      }
+    };
+    this.#cluster.startClient("client-purge", (client) => {
+      if (client === undefined) return;
+      purgeAgain(client).catch((error: unknown) => this.#violations.found("bug", `a purge ended with ${messageOf(error)}`));
+    });
   }
 
   #enableVersioning(): void {

@@ -292,6 +292,7 @@ function readRequest(r: StrictReader, outer: number): Message {
       case 242: m.compare = readCompare(r, r.enter()); body += 1; break;
       case 250: m.erase = readErase(r, r.enter()); body += 1; break;
       case 258: m.remember = readRemember(r, r.enter()); body += 1; break;
+      case 322: m.release = readRelease(r, r.enter()); body += 1; break;
       case 266: m.trace = r.string(); break;
       default: r.skip(tag);
     }
@@ -322,6 +323,7 @@ function writeRequest(w: DirectWriter, m: Message): void {
   if (m.erase != null) { w.uint32(250).fork(); writeErase(w, m.erase); w.ldelim(); }
   if (m.remember != null) { w.uint32(258).fork(); writeRemember(w, m.remember); w.ldelim(); }
   if (m.trace != null) w.uint32(266).string(m.trace);
+  if (m.release != null) { w.uint32(322).fork(); writeRelease(w, m.release); w.ldelim(); }
 }
 function readPrepare(r: StrictReader, outer: number): Message {
   const m: Message = { path: "", ballot: null };
@@ -839,6 +841,25 @@ function writeErase(w: DirectWriter, m: Message): void {
   { w.uint32(18).fork(); writeBallot(w, m.ballot); w.ldelim(); }
   if (m.forgotten != null) w.uint32(24).uint64(m.forgotten);
   if (m.remove != null) w.uint32(32).bool(m.remove);
+}
+function readRelease(r: StrictReader, outer: number): Message {
+  const m: Message = { path: "", uploads: [], afterMs: 0 };
+  while (r.pos < r.len) {
+    const tag = r.uint32();
+    switch (tag) {
+      case 10: m.path = r.string(); break;
+      case 18: m.uploads.push(r.string()); break;
+      case 24: m.afterMs = r.uint32(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeRelease(w: DirectWriter, m: Message): void {
+  if (m.path != null) w.uint32(10).string(m.path);
+  if (m.uploads != null) for (const value of m.uploads) w.uint32(18).string(value);
+  if (m.afterMs != null) w.uint32(24).uint32(m.afterMs);
 }
 function readMoving(r: StrictReader, outer: number): Message {
   const m: Message = { partition: 0, number: 0 };
@@ -3314,6 +3335,78 @@ function writeRepairReply(w: DirectWriter, m: Message): void {
   if (m.unrepaired != null) for (const value of m.unrepaired) w.uint32(26).string(value);
   if (m.since != null) w.uint32(32).uint64(m.since);
 }
+function readPurgeRequest(r: StrictReader, outer: number): Message {
+  const m: Message = { id: "", step: 0, prefix: "", beforeMs: 0, trash: false, versions: false, uploads: false, versioned: [], dryRun: false, absent: [] };
+  while (r.pos < r.len) {
+    const tag = r.uint32();
+    switch (tag) {
+      case 10: m.id = r.string(); break;
+      case 16: m.step = r.int32(); break;
+      case 26: m.prefix = r.string(); break;
+      case 32: m.beforeMs = r.int64(); break;
+      case 40: m.trash = r.bool(); break;
+      case 48: m.versions = r.bool(); break;
+      case 56: m.uploads = r.bool(); break;
+      case 66: m.versioned.push(r.string()); break;
+      case 72: m.dryRun = r.bool(); break;
+      case 82: case 80: r.uint32s(tag, m.absent); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writePurgeRequest(w: DirectWriter, m: Message): void {
+  if (m.id != null) w.uint32(10).string(m.id);
+  if (m.step != null) w.uint32(16).int32(m.step);
+  if (m.prefix != null) w.uint32(26).string(m.prefix);
+  if (m.beforeMs != null) w.uint32(32).int64(m.beforeMs);
+  if (m.trash != null) w.uint32(40).bool(m.trash);
+  if (m.versions != null) w.uint32(48).bool(m.versions);
+  if (m.uploads != null) w.uint32(56).bool(m.uploads);
+  if (m.versioned != null) for (const value of m.versioned) w.uint32(66).string(value);
+  if (m.dryRun != null) w.uint32(72).bool(m.dryRun);
+  if (m.absent?.length > 0) { w.uint32(82).fork(); for (const value of m.absent) w.uint32(value); w.ldelim(); }
+}
+function readPurgeReply(r: StrictReader, outer: number): Message {
+  const m: Message = { done: false, trashFiles: 0, trashBytes: 0, oldVersions: 0, oldVersionBytes: 0, abortedUploads: 0, lockedVersions: 0, freedBytes: 0, unfinishedBytes: 0, waitingTombstones: 0, failures: 0, skipped: [], causes: [] };
+  while (r.pos < r.len) {
+    const tag = r.uint32();
+    switch (tag) {
+      case 8: m.done = r.bool(); break;
+      case 16: m.trashFiles = r.uint64(); break;
+      case 24: m.trashBytes = r.uint64(); break;
+      case 32: m.oldVersions = r.uint64(); break;
+      case 40: m.oldVersionBytes = r.uint64(); break;
+      case 48: m.abortedUploads = r.uint64(); break;
+      case 56: m.lockedVersions = r.uint64(); break;
+      case 64: m.freedBytes = r.uint64(); break;
+      case 72: m.unfinishedBytes = r.uint64(); break;
+      case 80: m.waitingTombstones = r.uint64(); break;
+      case 88: m.failures = r.uint64(); break;
+      case 98: m.skipped.push(r.string()); break;
+      case 106: m.causes.push(r.string()); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writePurgeReply(w: DirectWriter, m: Message): void {
+  if (m.done != null) w.uint32(8).bool(m.done);
+  if (m.trashFiles != null) w.uint32(16).uint64(m.trashFiles);
+  if (m.trashBytes != null) w.uint32(24).uint64(m.trashBytes);
+  if (m.oldVersions != null) w.uint32(32).uint64(m.oldVersions);
+  if (m.oldVersionBytes != null) w.uint32(40).uint64(m.oldVersionBytes);
+  if (m.abortedUploads != null) w.uint32(48).uint64(m.abortedUploads);
+  if (m.lockedVersions != null) w.uint32(56).uint64(m.lockedVersions);
+  if (m.freedBytes != null) w.uint32(64).uint64(m.freedBytes);
+  if (m.unfinishedBytes != null) w.uint32(72).uint64(m.unfinishedBytes);
+  if (m.waitingTombstones != null) w.uint32(80).uint64(m.waitingTombstones);
+  if (m.failures != null) w.uint32(88).uint64(m.failures);
+  if (m.skipped != null) for (const value of m.skipped) w.uint32(98).string(value);
+  if (m.causes != null) for (const value of m.causes) w.uint32(106).string(value);
+}
 const Configuration = interned({ read: readConfiguration, write: writeConfiguration });
 
 const ClusterMap = asReceived({ read: readClusterMap, write: writeClusterMap });
@@ -3356,6 +3449,7 @@ export const MESSAGES = {
   Rescan: { read: readRescan, write: writeRescan },
   Remember: { read: readRemember, write: writeRemember },
   Erase: { read: readErase, write: writeErase },
+  Release: { read: readRelease, write: writeRelease },
   Moving: { read: readMoving, write: writeMoving },
   ChunkAt: { read: readChunkAt, write: writeChunkAt },
   Compare: { read: readCompare, write: writeCompare },
@@ -3464,4 +3558,6 @@ export const MESSAGES = {
   ScrubReport: { read: readScrubReport, write: writeScrubReport },
   RepairRequest: { read: readRepairRequest, write: writeRepairRequest },
   RepairReply: { read: readRepairReply, write: writeRepairReply },
+  PurgeRequest: { read: readPurgeRequest, write: writePurgeRequest },
+  PurgeReply: { read: readPurgeReply, write: writePurgeReply },
 } satisfies Record<string, MessageType>;

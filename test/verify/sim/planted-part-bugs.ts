@@ -20,6 +20,18 @@ export const PART_BUGS: readonly PartBug[] = [
     test: "test/datanode/replica.test.ts",
   },
   {
+    name: "collected-twice-at-once",
+    wrong: "two callers collect the same chunks, so one deletes a row by the mark of the other (P22); runs are rarely that busy",
+    edits: [
+      {
+        file: "src/datanode/garbage/chunk-collector.ts",
+        find: "else await new Promise<void>((go) => waiting.push(go));",
+        replace: "",
+      },
+    ],
+    test: "test/datanode/purge.test.ts",
+  },
+  {
     name: "leap-promised",
     wrong: "a counter far above the replica's own is promised (P4); no simulated node sends one",
     edits: [

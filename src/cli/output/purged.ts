@@ -1,0 +1,28 @@
+/** The result of a purge, for people. */
+import { QdfsError } from "../../base/errors.ts";
+import { formatMany, formatSize } from "../../base/units.ts";
+import type { Purged } from "../../client/admin/purge.ts";
+import type { PurgeScope } from "../../wire/purge-messages.ts";
+
+export function formatPurged(purged: Purged, kinds: Pick<PurgeScope, "trash" | "versions" | "uploads">, dryRun: boolean): string {
+  const parts = [
+    ...(kinds.trash ? [`${formatMany(purged.trashFiles, "deleted file")} (${formatSize(purged.trashBytes)})`] : []),
+    ...(kinds.versions ? [`${formatMany(purged.oldVersions, "old version")} (${formatSize(purged.oldVersionBytes)})`] : []),
+    ...(kinds.uploads ? [formatMany(purged.abortedUploads, "unfinished upload")] : []),
+  ].join(", ");
+  if (dryRun) return `would purge ${parts}`;
+  return `purged ${parts}${purged.freedBytes === 0 ? "" : `; ${formatSize(purged.freedBytes)} of chunks freed on all disks`}`;
+}
+
+/** @throws QdfsError NODE_UNREACHABLE, QUORUM_UNAVAILABLE: the purge is not complete. The message says who holds it up */
+export function requirePurged({ absent, waitingTombstones, failures, causes }: Purged): void {
+  if (absent.length + waitingTombstones + failures === 0) return;
+  const reasons = absent.map(({ node, why }) => `${node} did not take part, and keeps its copies: ${why}`);
+  if (waitingTombstones > 0)
+    reasons.push(`the trash lists ${formatMany(waitingTombstones, "purged file")} until all replicas can erase it`);
+  if (failures > 0) reasons.push(`${formatMany(failures, "file")} could not be purged`);
+  const hint = "run `qdfs purge` again when all DataNodes are up; `qdfs doctor` says what to do about one that stays away";
+  const code = absent.length > 0 ? "NODE_UNREACHABLE" : "QUORUM_UNAVAILABLE";
+  const message = `the purge is not complete: ${[...reasons, ...causes].join("; ")}`;
+  throw new QdfsError(code, message, { nodes: absent.map(({ node }) => node), hint });
+}

@@ -1,0 +1,107 @@
+/** Leads all DataNodes through the steps of a purge (datanode/garbage/purge.ts), and adds up what they report. */
+import { codeOf, messageOf } from "../../base/errors.ts";
+import { type NodeNumber, nodeName, type Path } from "../../base/ids.ts";
+import { sleep } from "../../base/sleep.ts";
+import { nodeOf, replicasOf } from "../../cluster/map.ts";
+import { RETRY_MAX_MS } from "../../limits.ts";
+import { type PurgeCounts, type PurgeReply, type PurgeRequest, type PurgeScope, PurgeStep } from "../../wire/purge-messages.ts";
+import type { ReadPorts } from "../files/read.ts";
+import { clocks } from "./examine.ts";
+
+/** A DataNode that is done with a step is asked this often, so that it does not give the purge up while the others work. */
+const KEEP_ALIVE_MS = 2_000;
+const TRIES_MAX = 3;
+
+export interface PurgeOptions extends Partial<Omit<PurgeScope, "prefix" | "beforeMs">> {
+  /** Only what was deleted, replaced or begun at least this long ago. */
+  readonly olderMs?: number | undefined;
+  readonly onProgress?: (counts: PurgeCounts) => void;
+}
+
+export interface Purged extends PurgeCounts {
+  /** Directories of buckets that were left alone, because they have versioning. */
+  readonly skipped: readonly Path[];
+  /** DataNodes that did not take part to the end. */
+  readonly absent: readonly { readonly node: string; readonly why: string }[];
+  /** Why some tombstones wait, and why some files could not be purged. */
+  readonly causes: readonly string[];
+}
+
+/** Throws ACCESS_DENIED. Other failures are in the result. */
+export async function purge(ports: ReadPorts, prefix: Path, options: PurgeOptions): Promise<Purged> {
+  const { holder, runtime } = ports;
+  const { olderMs = 0, trash = false, versions = false, uploads = false, versioned = [], dryRun = false } = options;
+  await holder.refresh();
+  // DataNodes write the time of their own clock on each version. With an age, no clock may make a version seem older.
+  const { slowestMs, fastestMs } = await clocks(ports);
+  const beforeMs = Math.max(0, olderMs === 0 ? fastestMs : slowestMs - olderMs);
+  const scope = { id: runtime.random.hex(16), prefix, beforeMs, trash, versions, uploads, versioned, dryRun };
+  const nodes = [...new Set(holder.map.partitions.flatMap(replicasOf))].sort((a, b) => a - b);
+  const replies = new Map<NodeNumber, PurgeReply>();
+  const absent = new Map<NodeNumber, string>();
+  for (const step of Object.values(PurgeStep)) {
+    const request = { ...scope, step, absent: [...absent.keys()] };
+    const working = new Set(nodes.filter((node) => !absent.has(node)));
+    const { promise: allDone, resolve } = withResolver();
+    const follow = async (node: NodeNumber): Promise<void> => {
+      do {
+        const reply = await ask(ports, node, request);
+        if (typeof reply === "string") absent.set(node, reply);
+        else replies.set(node, reply);
+        options.onProgress?.(sumOf([...replies.values()]));
+        if (typeof reply === "string" || reply.done) working.delete(node);
+        if (working.size === 0) resolve();
+        if (absent.has(node) || (step === PurgeStep.TOMBSTONES && !working.has(node))) return;
+        if (!working.has(node)) await Promise.race([allDone, sleep(runtime.timers, KEEP_ALIVE_MS)]);
+      } while (working.size > 0);
+    };
+    await Promise.all([...working].map(follow));
+  }
+  const all = [...replies.values()];
+  return {
+    ...sumOf(all),
+    skipped: [...new Set(all.flatMap(({ skipped }) => skipped))].sort(),
+    absent: [...absent].map(([node, why]) => ({ node: nodeName(node), why })),
+    causes: [...new Set(all.flatMap(({ causes }) => causes))],
+  };
+}
+
+function withResolver(): { readonly promise: Promise<void>; readonly resolve: () => void } {
+  let resolve = (): void => undefined;
+  const promise = new Promise<void>((done) => {
+    resolve = done;
+  });
+  return { promise, resolve };
+}
+
+/** The reply, or why there is none. */
+async function ask({ holder, runtime }: ReadPorts, node: NodeNumber, request: PurgeRequest): Promise<PurgeReply | string> {
+  // The others wait at the beginning, and a DataNode that is down should not hold them up.
+  for (let tries = request.step === PurgeStep.BEGIN ? TRIES_MAX : 1; ; tries += 1) {
+    try {
+      return await holder.server(nodeOf(holder.map, node).grpc).purge(request);
+    } catch (error) {
+      const code = codeOf(error);
+      if (code === undefined || code === "ACCESS_DENIED") throw error;
+      if (code === "NOT_ALLOWED") return "its version of qdfs cannot purge, and has to be upgraded";
+      if (code !== "CLUSTER_UNREACHABLE" || tries >= TRIES_MAX) return messageOf(error);
+      await sleep(runtime.timers, RETRY_MAX_MS);
+    }
+  }
+}
+
+function sumOf(replies: readonly PurgeCounts[]): PurgeCounts {
+  const sum = (name: keyof PurgeCounts): number => replies.reduce((total, reply) => total + reply[name], 0);
+  return {
+    trashFiles: sum("trashFiles"),
+    trashBytes: sum("trashBytes"),
+    oldVersions: sum("oldVersions"),
+    oldVersionBytes: sum("oldVersionBytes"),
+    abortedUploads: sum("abortedUploads"),
+    lockedVersions: sum("lockedVersions"),
+    freedBytes: sum("freedBytes"),
+    unfinishedBytes: sum("unfinishedBytes"),
+    waitingTombstones: sum("waitingTombstones"),
+    failures: sum("failures"),
+  };
+}

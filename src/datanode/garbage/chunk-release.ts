@@ -1,0 +1,70 @@
+/**
+ * Frees the chunks of versions that were deleted on purpose, without waiting for the orphan age. The coordinator that has dropped
+ * the versions tells the stores of their chunks. That is only a hint: each store collects them by P22, so a wrong hint deletes
+ * nothing, and a lost one leaves the chunks to the regular rounds (chunk-collector.ts).
+ */
+import { codeOf } from "../../base/errors.ts";
+import type { NodeNumber, Path } from "../../base/ids.ts";
+import { fileOf } from "../../base/register-name.ts";
+import { orphanAgeMs } from "../../cluster/retention.ts";
+import { QUORUM_PATIENCE_MS } from "../../limits.ts";
+import { confirmsOf } from "../../register/holdings.ts";
+import type { Release } from "../../wire/garbage-messages.ts";
+import type { Version } from "../../wire/messages.ts";
+import type { Backlog } from "./backlog.ts";
+import type { ChunkCollector, ChunkCollectorParts } from "./chunk-collector.ts";
+
+/** A version that somebody has named and discarded stays this long for those who are reading it. */
+const DISCARDED_MS = 10_000;
+/** A version that was replaced or deleted stays this long, plus the time in which a slow reader gets all of it. */
+const REPLACED_MS = 30_000;
+const SLOW_READER_BYTES_PER_SEC = 2 ** 20;
+/** Each store has the owner settled. They take turns, so that they do not compete for ballots. */
+const TURN_MS = 50;
+
+export type DropReason = "purged" | "discarded" | "replaced";
+
+export class ChunkRelease {
+  readonly #parts: ChunkCollectorParts;
+  readonly #collector: ChunkCollector;
+  readonly #backlog: Backlog;
+
+  constructor(parts: ChunkCollectorParts, collector: ChunkCollector, backlog: Backlog) {
+    this.#parts = parts;
+    this.#collector = collector;
+    this.#backlog = backlog;
+  }
+
+  /** A chosen head has dropped these versions. */
+  announce(register: Path, versions: readonly Version[], reason: DropReason): void {
+    const { maps, peers, onFatal } = this.#parts;
+    const delayMs = delayOf(versions, reason);
+    if (delayMs >= orphanAgeMs(maps.map.policy)) return; // the regular rounds are as quick
+    const byStore = new Map<NodeNumber, Set<string>>();
+    for (const { node, confirm } of versions.flatMap((version) => confirmsOf(maps.map, register, version)))
+      byStore.set(node, (byStore.get(node) ?? new Set<string>()).add(confirm.upload));
+    for (const [turn, [node, uploads]] of [...byStore].entries()) {
+      const release = { path: fileOf(register), uploads: [...uploads], afterMs: delayMs + turn * TURN_MS };
+      peers.call(node, 0, { release }, QUORUM_PATIENCE_MS).catch((error: unknown) => {
+        if (codeOf(error) === undefined) onFatal(error);
+      });
+    }
+  }
+
+  /** Collects the rows that the file, its uploads and its archive have of these chunks and no longer need. */
+  receive({ path, uploads, afterMs }: Release): void {
+    const delayMs = Math.min(afterMs, orphanAgeMs(this.#parts.maps.map.policy));
+    for (const upload of uploads) {
+      this.#backlog.add(delayMs, async () => {
+        for await (const group of this.#collector.groups(upload, (owner) => fileOf(owner) === path))
+          await this.#collector.collect({ ...group, rows: (await this.#collector.unnamedIn(group)).rows });
+      });
+    }
+  }
+}
+
+function delayOf(versions: readonly Version[], reason: DropReason): number {
+  if (reason !== "replaced") return reason === "purged" ? 0 : DISCARDED_MS;
+  const largestBytes = Math.max(0, ...versions.map(({ sizeBytes }) => sizeBytes));
+  return REPLACED_MS + Math.ceil((1_000 * largestBytes) / SLOW_READER_BYTES_PER_SEC);
+}

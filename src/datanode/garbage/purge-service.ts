@@ -1,0 +1,142 @@
+/** Answers the requests of `qdfs purge`. A step goes on between the requests, and ends when nobody asks any more. */
+import { codeOf, QdfsError } from "../../base/errors.ts";
+import { checkedName, isOwn, markerOf } from "../../base/register-name.ts";
+import { Pauses } from "../../base/sleep.ts";
+import { type PurgeReply, type PurgeRequest, PurgeStep } from "../../wire/purge-messages.ts";
+import type { Backlog } from "./backlog.ts";
+import { Purge, type PurgeParts } from "./purge.ts";
+
+/** A request is answered with the progress after this long, well within CONTROL_CALL_MS. */
+const ANSWER_MS = 1_000;
+/** A purge ends when its client has not asked for this long. */
+const ABANDONED_MS = 10_000;
+const PURGES_MAX = 16;
+
+export interface PurgeServiceParts extends PurgeParts {
+  readonly backlog: Backlog;
+  /** Fetches the changes that this node has missed. */
+  readonly catchUp: () => Promise<void>;
+}
+
+interface Job {
+  readonly purge: Purge;
+  /** ChunkCollector.collectedBytes when the purge began. */
+  readonly collectedBytes: number;
+  readonly answers: Pauses;
+  /** Monotonic. */
+  askedAtMs: number;
+  isAbandoned: boolean;
+  step: PurgeStep | undefined;
+  running: Promise<void> | undefined;
+  failure: unknown;
+}
+
+export class PurgeService {
+  readonly #parts: PurgeServiceParts;
+  readonly #jobs = new Map<string, Job>();
+  #stopped = false;
+
+  constructor(parts: PurgeServiceParts) {
+    this.#parts = parts;
+  }
+
+  /**
+   * Begins the step, unless it has begun, and reports the progress. A purge that this node has given up or forgotten begins again
+   * with this step.
+   * @throws QdfsError BAD_PATH, BAD_REQUEST, OVERLOADED, SHUTTING_DOWN
+   */
+  async answer(request: PurgeRequest): Promise<PurgeReply> {
+    const { orphans, runtime } = this.#parts;
+    this.#requireRunning();
+    if (!Object.values(PurgeStep).includes(request.step)) throw new QdfsError("BAD_REQUEST", "a purge has no such step");
+    for (const [id, job] of this.#jobs) if (this.#hasEnded(job) && job.running === undefined) this.#jobs.delete(id);
+    const job = this.#jobs.get(keyOf(request)) ?? this.#begin(request);
+    job.askedAtMs = runtime.clock.monotonicMs();
+    if (job.running === undefined && job.step !== request.step) this.#start(job, request);
+    if (job.running !== undefined) await job.answers.for(ANSWER_MS);
+    this.#requireRunning();
+    if (job.failure !== undefined) throw job.failure;
+    const { counts, skipped, causes } = job.purge;
+    const done = job.running === undefined && job.step === request.step && !job.isAbandoned;
+    if (done && request.step === PurgeStep.TOMBSTONES) this.#jobs.delete(keyOf(request));
+    const freedBytes = request.dryRun ? 0 : orphans.collectedBytes - job.collectedBytes;
+    return { ...counts, freedBytes, done, skipped: [...skipped], causes };
+  }
+
+  /** Whether a step of this purge that deletes something has begun here. */
+  isPastBegin(request: PurgeRequest): boolean {
+    return (this.#jobs.get(keyOf(request))?.step ?? PurgeStep.BEGIN) !== PurgeStep.BEGIN;
+  }
+
+  #requireRunning(): void {
+    if (this.#stopped) throw new QdfsError("SHUTTING_DOWN", "this DataNode is stopping");
+  }
+
+  #begin(request: PurgeRequest): Job {
+    const { orphans, runtime } = this.#parts;
+    if (!/^[0-9a-f]{16}$/.test(request.id)) throw new QdfsError("BAD_REQUEST", "the id of a purge must have 16 hex digits");
+    if (request.prefix !== "/" && isOwn(checkedName(request.prefix))) throw new QdfsError("BAD_PATH", 'a path begins with "/"');
+    if (this.#jobs.size >= PURGES_MAX) throw new QdfsError("OVERLOADED", `${PURGES_MAX} purges are running already`);
+    const job: Job = {
+      purge: new Purge(this.#parts, request, () => this.#hasEnded(job)),
+      collectedBytes: orphans.collectedBytes,
+      answers: new Pauses(runtime.timers),
+      askedAtMs: 0,
+      isAbandoned: false,
+      step: undefined,
+      running: undefined,
+      failure: undefined,
+    };
+    this.#jobs.set(keyOf(request), job);
+    return job;
+  }
+
+  #hasEnded(job: Job): boolean {
+    job.isAbandoned ||= this.#stopped || this.#parts.runtime.clock.monotonicMs() - job.askedAtMs > ABANDONED_MS;
+    return job.isAbandoned;
+  }
+
+  #start(job: Job, request: PurgeRequest): void {
+    job.step = request.step;
+    job.running = this.#run(job.purge, request)
+      .catch((error: unknown) => {
+        if (codeOf(error) === undefined) this.#parts.onFatal(error);
+        job.failure = error;
+      })
+      .finally(() => {
+        job.running = undefined;
+        job.answers.end();
+      });
+  }
+
+  async #run(purge: Purge, { step, absent, prefix }: PurgeRequest): Promise<void> {
+    const { backlog, catchUp, coordinator } = this.#parts;
+    switch (step) {
+      case PurgeStep.BEGIN:
+        await catchUp(); // the next steps go by what this node holds
+        await coordinator.buckets.of(markerOf(prefix)); // `qdfs bucket set --trash off` relies on this
+        return;
+      case PurgeStep.HEADS:
+        return await purge.heads(absent);
+      case PurgeStep.CHUNKS:
+        await backlog.idle();
+        await purge.chunks();
+        return await backlog.idle();
+      case PurgeStep.TOMBSTONES:
+        return await purge.tombstones(absent);
+    }
+  }
+
+  stop(): void {
+    this.#stopped = true;
+  }
+
+  async idle(): Promise<void> {
+    await Promise.all([...this.#jobs.values()].map(({ running }) => running));
+  }
+}
+
+/** Rights are checked for each request. So a request must not go on with a purge that has another scope. */
+function keyOf({ id, prefix, beforeMs, trash, versions, uploads, versioned, dryRun }: PurgeRequest): string {
+  return JSON.stringify([id, prefix, beforeMs, trash, versions, uploads, versioned, dryRun]);
+}

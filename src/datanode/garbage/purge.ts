@@ -1,0 +1,298 @@
+/**
+ * One purge on one DataNode: it deletes now what retention would delete later. It brings no rule of its own. Heads lose versions
+ * like in any other change, chunks go by P22 and tombstones by P14. Every step can be interrupted and repeated.
+ *
+ * 1. HEADS: the home of each file drops its old versions, or all versions if it is deleted, and aborts its uploads.
+ * 2. CHUNKS: each store collects the chunks that no version names. Most have gone by then (chunk-release.ts).
+ * 3. TOMBSTONES: the home erases them. This comes last, because collecting a chunk settles its owner, even an erased one.
+ */
+import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
+import type { NodeNumber, Path } from "../../base/ids.ts";
+import { inParallel } from "../../base/parallel.ts";
+import { fileOf, isAtOrBelow, isMarker, isOwn, isUpload, markerOf, uploadOfPart } from "../../base/register-name.ts";
+import { sleep } from "../../base/sleep.ts";
+import { isLocked } from "../../cluster/locks.ts";
+import { replicasOf } from "../../cluster/map.ts";
+import { orphanAgeMs } from "../../cluster/retention.ts";
+import { OPERATION_BUDGET_MS, SCAN_PAGE_MAX, SETTINGS_KNOWN_MS } from "../../limits.ts";
+import { archivedAt, archivedCount, newestArchived } from "../../register/archived.ts";
+import { isLive } from "../../register/head.ts";
+import { readableHead } from "../../wire/codec.ts";
+import type { Head, Version } from "../../wire/messages.ts";
+import { NOTHING_PURGED, type PurgeCounts, type PurgeScope } from "../../wire/purge-messages.ts";
+import { bucketOf } from "../coordinator/bucket-settings.ts";
+import { settledHead } from "../coordinator/settled-head.ts";
+import { bytesIn, type ChunkCollector, type ChunkCollectorParts, type Group } from "./chunk-collector.ts";
+import type { ChunkRelease } from "./chunk-release.ts";
+import type { TombstoneCollector } from "./tombstone-collector.ts";
+
+export interface PurgeParts extends ChunkCollectorParts {
+  readonly orphans: ChunkCollector;
+  readonly release: ChunkRelease;
+  readonly tombstones: TombstoneCollector;
+}
+
+const FILES_AT_ONCE = 16;
+const CAUSES_MAX = 5;
+const SKIPPED_MAX = 1_000;
+/** The accept of a put follows the confirmation of its chunks within this time, or they are confirmed again. */
+const ACCEPT_MS = 3_000;
+/** Waits before a tombstone is offered again to replicas that were behind. */
+const ERASE_PAUSES_MS = [50, 250, 1_000];
+
+export class Purge {
+  readonly #parts: PurgeParts;
+  readonly #scope: PurgeScope;
+  /** The purge is that of a bucket without a trash. Nobody has asked for it, so it stops if the bucket gets one. */
+  readonly #isAutomatic: boolean;
+  readonly #isStopped: () => boolean;
+  readonly counts: { -readonly [Name in keyof PurgeCounts]: number } = { ...NOTHING_PURGED };
+  readonly skipped = new Set<Path>();
+  readonly causes: string[] = [];
+
+  constructor(parts: PurgeParts, scope: PurgeScope, isStopped: () => boolean, { isAutomatic = false } = {}) {
+    this.#parts = parts;
+    this.#scope = scope;
+    this.#isAutomatic = isAutomatic;
+    this.#isStopped = isStopped;
+  }
+
+  // ------------------------------------------------------------------------------------------------------------ heads
+
+  /** `absent`: see PurgeRequest. */
+  async heads(absent: readonly NodeNumber[]): Promise<void> {
+    const { trash, versions, uploads } = this.#scope;
+    if (trash || versions) await this.#eachHead(this.#files(), absent, (path, head) => this.#file(path, head));
+    if (uploads) await this.#eachHead(this.#internal(["upload", "multipart"]), absent, (name, head) => this.#abort(name, head));
+    if (uploads) await this.#eachHead(this.#internal(["part"]), absent, (name, head) => this.#removePart(name, head));
+    await this.#parts.replica.flush(); // the inline bytes of dropped versions go with the next commit (P23)
+  }
+
+  async #file(path: Path, head: Head): Promise<void> {
+    const { coordinator, release } = this.#parts;
+    const { counts } = this;
+    if (!this.#covers(head) || (await this.#skips(path, head))) return;
+    let locked = 0;
+    const count = (dropped: readonly Version[]): void => {
+      const sizeBytes = dropped.reduce((sum, version) => sum + version.sizeBytes, 0);
+      if (isLive(head)) counts.oldVersions += dropped.length;
+      counts[isLive(head) ? "oldVersionBytes" : "trashBytes"] += sizeBytes;
+    };
+    for await (const version of this.#dueInArchive(path, head)) {
+      if (this.#isLocked(version)) locked += 1;
+      else if (this.#scope.dryRun || (await coordinator.discard(path, version, OPERATION_BUDGET_MS, head.current)))
+        count([version]);
+    }
+    // The coordinator asks again with the newest head, in which a version may be locked, or current again.
+    const choose = (newest: Head) => this.#dueIn(newest).filter((version) => !this.#isLocked(version));
+    let dropped: readonly Version[] = choose(head);
+    locked += this.#dueIn(head).length - dropped.length;
+    if (dropped.length > 0 && !this.#scope.dryRun) {
+      dropped = await coordinator.dropVersions(path, choose, OPERATION_BUDGET_MS);
+      release.announce(path, dropped, this.#isAutomatic ? "replaced" : "purged");
+    }
+    count(dropped);
+    counts.lockedVersions += locked;
+    if (!isLive(head) && locked === 0 && !isMarker(path)) counts.trashFiles += 1;
+  }
+
+  /** Whether the purge is about this file. */
+  #covers(head: Head): boolean {
+    const { trash, versions, beforeMs } = this.#scope;
+    if (!head.current.tombstone) return versions && (head.history.length > 0 || newestArchived(head) > 0);
+    return trash && head.current.version > 0 && head.current.writtenAtMs <= beforeMs;
+  }
+
+  /** The old versions in the head that were replaced in time. */
+  #dueIn(head: Head): readonly Version[] {
+    const { current, history } = head;
+    if (!this.#covers(head)) return [];
+    return history.filter((_, at) => (history[at - 1] ?? current).writtenAtMs <= this.#scope.beforeMs);
+  }
+
+  /** As `#dueIn`, the oldest first. Versions were replaced in order, so the search ends at the first that is too young. */
+  async *#dueInArchive(path: Path, head: Head): AsyncGenerator<Version, undefined> {
+    let older: Version | undefined;
+    for (let index = archivedCount(head) - 1; index >= -1 && !this.#isStopped(); index -= 1) {
+      const version =
+        index < 0
+          ? (head.history.at(-1) ?? head.current)
+          : await this.#parts.coordinator.archive.factsOf(path, archivedAt(head, index) ?? 0);
+      if (version === undefined) continue;
+      if (version.writtenAtMs > this.#scope.beforeMs) return;
+      if (older !== undefined) yield older;
+      older = version;
+    }
+  }
+
+  #isLocked({ headers }: Version): boolean {
+    return isLocked(headers, this.#parts.runtime.clock.wallMs(), false);
+  }
+
+  /** Whether the file is in a bucket with versioning that the purge does not name. @throws QdfsError QUORUM_UNAVAILABLE */
+  async #skips(path: Path, head: Head): Promise<boolean> {
+    const { coordinator, runtime } = this.#parts;
+    const bucket = bucketOf(path);
+    if (bucket === undefined || this.#scope.versioned.includes(bucket)) return false;
+    const settings =
+      (await coordinator.buckets.of(path)) ??
+      (await sleep(runtime.timers, SETTINGS_KNOWN_MS).then(() => coordinator.buckets.of(path)));
+    if (settings === undefined) throw new QdfsError("QUORUM_UNAVAILABLE", "the settings of its bucket cannot be read");
+    if (this.#isAutomatic && !settings.hasNoTrash) return true;
+    if (settings.periods.length === 0 && newestArchived(head) === 0) return false;
+    if (this.skipped.size < SKIPPED_MAX) this.skipped.add(bucket);
+    return true;
+  }
+
+  async #abort(upload: Path, head: Head): Promise<void> {
+    if (!this.#aborts(head)) return;
+    if (this.#scope.dryRun || (await this.#parts.coordinator.remove(upload, OPERATION_BUDGET_MS, head.current)))
+      this.counts.abortedUploads += 1;
+  }
+
+  #aborts(upload: Head): boolean {
+    return this.#scope.uploads && isLive(upload) && upload.current.writtenAtMs <= this.#scope.beforeMs;
+  }
+
+  /** A part stays as long as its upload does. */
+  async #removePart(part: Path, head: Head): Promise<void> {
+    if (this.#scope.dryRun || !isLive(head) || isLive(await settledHead(this.#parts, uploadOfPart(part), "settle"))) return;
+    await this.#parts.coordinator.remove(part, OPERATION_BUDGET_MS, head.current);
+  }
+
+  // ----------------------------------------------------------------------------------------------------------- chunks
+
+  async chunks(): Promise<void> {
+    const groups = this.#parts.orphans.groups("", (owner) => isAtOrBelow(fileOf(owner), this.#scope.prefix));
+    await this.#each(
+      groups,
+      ({ owner }) => owner,
+      (group) => this.#collect(group),
+    );
+  }
+
+  async #collect(group: Group, mayWait = true): Promise<void> {
+    const { orphans, maps, runtime } = this.#parts;
+    const { uploads, beforeMs, dryRun } = this.#scope;
+    const { head, rows } = await orphans.unnamedIn(group);
+    if (isUpload(group.owner) && isLive(head) && !(dryRun && this.#aborts(head)))
+      this.counts.unfinishedBytes += bytesIn(group.rows);
+    if (rows.length === 0) return;
+    const put = isUpload(group.owner) ? undefined : orphans.recentPuts.of(group.key);
+    if (put?.isConfirmed === false && put.quietMs < orphanAgeMs(maps.map.policy)) {
+      const isAborted = uploads && runtime.clock.wallMs() - put.quietMs <= beforeMs;
+      if (!isAborted) this.counts.unfinishedBytes += bytesIn(rows);
+      if (!isAborted) return;
+    }
+    if (dryRun) return;
+    if (put?.isConfirmed !== true || put.quietMs >= ACCEPT_MS) await orphans.collect({ ...group, rows });
+    else if (mayWait) await sleep(runtime.timers, ACCEPT_MS + 1 - put.quietMs).then(() => this.#collect(group, false));
+  }
+
+  // ------------------------------------------------------------------------------------------------------- tombstones
+
+  async tombstones(absent: readonly NodeNumber[]): Promise<void> {
+    if (this.#scope.dryRun) return;
+    const erase = (name: Path, head: Head) => this.#erase(name, head, absent);
+    await this.#eachHead(this.#files(), absent, erase);
+    await this.#eachHead(this.#internal(["upload", "multipart", "part", "version"]), absent, erase);
+  }
+
+  async #erase(name: Path, seen: Head, absent: readonly NodeNumber[]): Promise<void> {
+    const { maps, runtime, tombstones } = this.#parts;
+    // Nobody can restore an internal register, or a file that never had a version.
+    const isFile = (head: Head): boolean => !isOwn(name) && head.current.version > 0;
+    const isDue = (head: Head): boolean =>
+      head.current.tombstone &&
+      (!isFile(head) || (this.#covers(head) && head.history.length === 0 && newestArchived(head) === 0));
+    if (!isDue(seen) || (isFile(seen) && (await this.#skips(name, seen)))) return;
+    if (replicasOf(maps.configurationOf(name)).some((node) => absent.includes(node))) {
+      if (isFile(seen)) this.counts.waitingTombstones += 1;
+      return;
+    }
+    let waitsFor = await tombstones.eraseNow(name, isDue);
+    for (const pauseMs of ERASE_PAUSES_MS) {
+      if (waitsFor === undefined) return;
+      await sleep(runtime.timers, pauseMs);
+      waitsFor = await tombstones.eraseNow(name, isDue);
+    }
+    if (waitsFor === undefined || !isFile(seen)) return;
+    this.counts.waitingTombstones += 1;
+    this.#explain(waitsFor);
+  }
+
+  // ------------------------------------------------------------------------------------------------------------ scans
+
+  async *#files(): AsyncGenerator<Path, undefined> {
+    const { prefix } = this.#scope;
+    if (prefix !== "/") yield* new Set([prefix, markerOf(prefix)]);
+    yield* this.#namesAfter(markerOf(prefix));
+  }
+
+  /** The registers of these kinds that belong to the files (base/register-name.ts). */
+  async *#internal(kinds: readonly string[]): AsyncGenerator<Path, undefined> {
+    const { prefix } = this.#scope;
+    for (const kind of kinds) {
+      for await (const name of this.#namesAfter(kind === "upload" ? "upload " : `${kind} ${prefix}`))
+        if (isAtOrBelow(fileOf(name), prefix)) yield name;
+    }
+  }
+
+  /** The registers here whose names begin with `start`, and are longer. */
+  async *#namesAfter(start: string): AsyncGenerator<Path, undefined> {
+    const { replica, store } = this.#parts;
+    for (let after: string | undefined = start; after !== undefined && !this.#isStopped(); ) {
+      const from: string = after;
+      const page: readonly Path[] = await replica.lookThrough(() => store.pathsAfter(from, SCAN_PAGE_MAX));
+      const names = page.filter((name) => name.startsWith(start));
+      yield* names;
+      after = names.length < page.length ? undefined : names.at(-1);
+    }
+  }
+
+  /** Works on the registers for which this node is the first replica that takes part, with the head that it holds. */
+  async #eachHead(
+    names: AsyncIterable<Path>,
+    absent: readonly NodeNumber[],
+    work: (name: Path, head: Head) => Promise<void>,
+  ): Promise<void> {
+    const { maps, store } = this.#parts;
+    const withHead = async (name: Path): Promise<void> => {
+      if (maps.numberOf(name) === undefined) return;
+      if (replicasOf(maps.configurationOf(name)).find((node) => !absent.includes(node)) !== maps.self) return;
+      const stored = store.register(name);
+      if (stored === undefined) return;
+      await work(name, readableHead(stored.head) ?? (await settledHead(this.#parts, name, "settle")));
+    };
+    await this.#each(names, (name) => name, withHead);
+  }
+
+  /** A failure is counted, and does not stop the rest. */
+  async #each<Item>(
+    items: AsyncIterable<Item>,
+    nameOf: (item: Item) => Path,
+    work: (item: Item) => Promise<void>,
+  ): Promise<void> {
+    const attempt = async (item: Item): Promise<void> => {
+      try {
+        await work(item);
+      } catch (error) {
+        if (codeOf(error) === undefined) throw error;
+        this.counts.failures += 1;
+        this.#explain(`${fileOf(nameOf(item))}: ${messageOf(error)}`);
+      }
+    };
+    await inParallel(this.#untilStopped(items), { count: FILES_AT_ONCE, weight: 0 }, () => 0, attempt);
+  }
+
+  async *#untilStopped<Item>(items: AsyncIterable<Item>): AsyncGenerator<Item, undefined> {
+    for await (const item of items) {
+      if (this.#isStopped()) return;
+      yield item;
+    }
+  }
+
+  #explain(cause: string): void {
+    if (this.causes.length < CAUSES_MAX) this.causes.push(cause);
+  }
+}
