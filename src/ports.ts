@@ -190,6 +190,20 @@ export interface SessionDialer {
   close(): void;
 }
 
+/** The IP addresses between which a connection would run. */
+export interface Route {
+  readonly from: string;
+  readonly to: string;
+}
+
+/** The IP addresses of this machine. */
+export interface OwnHosts {
+  /** Those that other machines may reach: no loopback or link-local ones. */
+  all(): readonly string[];
+  /** `address`: HOST:PORT. Sends nothing to it. @throws QdfsError CLUSTER_UNREACHABLE: unknown name, or no route */
+  routeTo(address: string): Promise<Route>;
+}
+
 /** Who sent a request. */
 export interface Caller {
   /** The address from which the request came. Its port means nothing. */

@@ -19,6 +19,7 @@ export const ALARM_KINDS = {
   /** Raised by the SuperNode about a DataNode. */
   suspect: "heartbeats are late",
   down: "no heartbeats arrive",
+  unreachable: "its heartbeats arrive, but it cannot be reached at its address",
   flapping: "the DataNode comes and goes, and is held back",
   "low-space": "little disk space is left",
   log: "a problem with its change log",

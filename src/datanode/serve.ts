@@ -4,6 +4,7 @@ import type { AuditOptions } from "../access/audit-log.ts";
 import { countKeyOf } from "../access/signed-count.ts";
 import { tokenIn } from "../access/token.ts";
 import { nodeName } from "../base/ids.ts";
+import { formatAddress, parseAddress } from "../base/units.ts";
 import { VERSION } from "../base/version.ts";
 import { FORMAT_LEVEL } from "../cluster/format-level.ts";
 import { firstSets } from "../cluster/snapshot.ts";
@@ -23,6 +24,7 @@ import { GrpcServer } from "../transport/grpc-server.ts";
 import { HttpBulkClient } from "../transport/http-bulk-client.ts";
 import { HttpControlDialer } from "../transport/http-control.ts";
 import { type PageHandler, portOf, startHttpServer } from "../transport/http-server.ts";
+import { ownHosts } from "../transport/own-hosts.ts";
 import { WebSocketSessionDialer } from "../transport/web-socket-session.ts";
 import { headCodec } from "../wire/codec.ts";
 import type { JoinRequest } from "../wire/membership-messages.ts";
@@ -31,6 +33,7 @@ import { LateNode } from "./late-node.ts";
 import { generationOf, lifeOf } from "./membership/adopted-map.ts";
 import { advised } from "./membership/enrollment.ts";
 import { admit } from "./membership/joining.ts";
+import { reachableHost, refuseHidden } from "./membership/own-address.ts";
 import { knownSuperNodes, SuperNodes } from "./membership/supernodes.ts";
 import { beginRun } from "./replica/witness.ts";
 import { keysOf, requireOlder, Trust } from "./secure-start.ts";
@@ -45,7 +48,7 @@ export interface DataNodeOptions {
   /** For both ports, 0 picks a free one. */
   readonly port: number;
   readonly httpPort: number;
-  /** HOST:PORT at which other nodes reach this one. Undefined: the address on which it listens. */
+  /** HOST:PORT at which other nodes reach this one. Undefined: where it listens (own-address.ts). */
   readonly advertise?: string | undefined;
   readonly advertiseHttp?: string | undefined;
   readonly dataDir: string;
@@ -100,6 +103,11 @@ export async function serveDataNode(options: DataNodeOptions): Promise<ServedDat
     const files = DiskChunkFiles.open(dataDir.path, key);
 
     const token = tokenIn(options.supernodes);
+    const known = knownSuperNodes(store);
+    const asked = options.isGuess && known.length > 0 ? [] : (token?.addresses ?? options.supernodes);
+    const member = store.facts.map?.nodes.find(({ number }) => number === dataDir.identity.node)?.grpc;
+    const whereabouts = { ...options, supernodes: [...asked, ...known], member, alone: dataDir.isAlone };
+    await refuseHidden(ownHosts, whereabouts);
     const keys = await keysOf(runtime, token, dataDir, store.facts.map);
     const audit = openAuditLog(runtime, dataDir, keys?.server, options.audit);
     undo.push(() => audit?.close());
@@ -120,11 +128,11 @@ export async function serveDataNode(options: DataNodeOptions): Promise<ServedDat
     const grpcAddress = await grpc.start();
     undo.push(() => grpc.stop());
 
-    const known = knownSuperNodes(store);
-    const asked = options.isGuess && known.length > 0 ? [] : (token?.addresses ?? options.supernodes);
     const supernodes = new SuperNodes(new HttpControlDialer(runtime, credentials), asked, known);
     if (doubted !== undefined) await requireOlder(doubted, runtime, supernodes, dataDir.path);
-    const addresses = { grpc: options.advertise ?? grpcAddress, http: options.advertiseHttp ?? http.address };
+    const reachable = await reachableHost(runtime, ownHosts, whereabouts);
+    const at = (listening: string): string => formatAddress(reachable, parseAddress(listening).port);
+    const addresses = { grpc: options.advertise ?? at(grpcAddress), http: options.advertiseHttp ?? at(http.address) };
     const joined = { ...joinRequestOf(options, dataDir, store), ...addresses, runs };
     const admission = await admit(runtime, supernodes, {
       request: joined,

@@ -1,6 +1,8 @@
 /** The first thing that people read about a cluster, in one sentence. Every view of the cluster gets it from here. */
+
 import type { NodeNumber } from "../base/ids.ts";
 import { formatCount, formatFiles, formatMany } from "../base/units.ts";
+import { alarmAbout } from "../cluster/alarm.ts";
 import { deadOf } from "../cluster/standing.ts";
 import type { ClusterMap } from "../wire/messages.ts";
 import type { StatusReply } from "../wire/status-messages.ts";
@@ -15,10 +17,10 @@ export interface Headline {
   readonly sentence: string;
 }
 
-/** `live`: the DataNodes that answer. `status`: undefined if no SuperNode answers. `files`: if they were compared. */
+/** `up`: the DataNodes that seem to answer. `status`: undefined if no SuperNode answers. `files`: if they were compared. */
 export function headline(
   map: ClusterMap,
-  live: ReadonlySet<NodeNumber>,
+  up: ReadonlySet<NodeNumber>,
   status: StatusReply | undefined,
   files?: FileFacts,
 ): Headline {
@@ -26,6 +28,7 @@ export function headline(
     const sentence = `This cluster is ${map.waitingFor || "starting"}.`; // as in "waiting for 2 more DataNodes"
     return { severity: "warning", short: "Not ready", sentence };
   }
+  const live = new Set([...up].filter((number) => !alarmAbout(status, number, "unreachable")));
   const dead = [...deadOf(map)].filter((number) => !live.has(number));
   const away = awayIn(map, live).filter((number) => !dead.includes(number));
   const full = map.nodes.filter((node) => node.full && live.has(node.number)).map(({ number }) => number);

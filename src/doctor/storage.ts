@@ -72,6 +72,7 @@ const FIXES: Readonly<Record<Exclude<AlarmKind, (typeof TOLD_ELSEWHERE)[number]>
   "scrub-late": { severity: "warning", fix: (node) => [`qdfs scrub --node ${node}`] },
   audit: { severity: "warning", fix: (node) => [`df -h   # on the machine of ${node}: make room on the disk`] },
   forged: { severity: "critical", fix: () => ["qdfs token revoke NODE   # it ends, and its keys are worthless"] },
+  unreachable: { severity: "warning", fix: () => ["qdfs nodes   # shows the addresses at which DataNodes must be reached"] },
   log: { severity: "warning", fix: () => ["qdfs status"] },
 };
 

@@ -1,7 +1,10 @@
 /** Whether the address of a SuperNode suits its cluster. */
+
 import { QdfsError } from "../base/errors.ts";
 import { isLoopback, parseAddress } from "../base/units.ts";
+import { candidatesFor, hostOf, isWildcard } from "../cluster/hosts.ts";
 import { NO_ADDRESS } from "../cluster/map.ts";
+import type { OwnHosts } from "../ports.ts";
 import type { ClusterMap } from "../wire/messages.ts";
 
 export interface OwnAddress {
@@ -10,17 +13,26 @@ export interface OwnAddress {
   readonly advertise?: string | undefined;
 }
 
-/** Addresses that mean "listen on all interfaces". Other hosts cannot connect to them. */
-const EVERYWHERE: ReadonlySet<string> = new Set(["0.0.0.0", "::"]);
+/**
+ * The host under which others reach a SuperNode without --advertise. On a wildcard, that is the host in its stored map while the
+ * machine has it, or else the only address of the machine. Of several, none is chosen.
+ */
+export function reachableHost(host: string, own: OwnHosts, stored: ClusterMap | undefined): string {
+  if (!isWildcard(host)) return host;
+  const candidates = candidatesFor(host, own.all());
+  const known = hostOf(stored?.supernodes[0] ?? NO_ADDRESS);
+  if (candidates.includes(known)) return known;
+  return candidates.length > 1 ? host : (candidates[0] ?? "127.0.0.1");
+}
 
 /**
  * DataNodes store the address of a recovered SuperNode, and tokens contain the address of a new one. @throws QdfsError BAD_USAGE
  */
 export function checkReachable({ host, advertise }: OwnAddress): void {
-  if (advertise !== undefined || !EVERYWHERE.has(host)) return;
+  if (advertise !== undefined || !isWildcard(host)) return;
   throw new QdfsError(
     "BAD_USAGE",
-    `other machines need the address of this SuperNode, and cannot connect to ${host}. Give a reachable one with --advertise HOST:PORT`,
+    `other machines cannot connect to ${host}, and this machine has several addresses. Say with --advertise HOST:PORT where they reach this SuperNode`,
   );
 }
 

@@ -1,11 +1,12 @@
 /** Runs a SuperNode with real sockets and a real disk. */
+
 import { AuditAnchor } from "../access/audit-anchor.ts";
 import type { AuditLog, AuditOptions } from "../access/audit-log.ts";
 import { serverCredentials } from "../access/credentials.ts";
 import type { Founded } from "../access/founding.ts";
 import { Gatekeeper } from "../access/gatekeeper.ts";
 import { QdfsError } from "../base/errors.ts";
-import { isLoopback } from "../base/units.ts";
+import { formatAddress, isLoopback, parseAddress } from "../base/units.ts";
 import { VERSION } from "../base/version.ts";
 import type { QuorumSpec } from "../cluster/quorum-spec.ts";
 import type { Retention } from "../cluster/retention.ts";
@@ -26,13 +27,14 @@ import { senderTo } from "../transport/anchor-place.ts";
 import { GrpcServer } from "../transport/grpc-server.ts";
 import { HttpControlDialer } from "../transport/http-control.ts";
 import { type PageHandler, portOf, startHttpServer } from "../transport/http-server.ts";
+import { ownHosts } from "../transport/own-hosts.ts";
 import { WebSocketSessionDialer } from "../transport/web-socket-session.ts";
 import { SecurityMode } from "../wire/access-messages.ts";
 import type { ClusterMap } from "../wire/messages.ts";
 import { SuperNodeFront } from "./front.ts";
 import { otherQuorum } from "./membership/first-map.ts";
 import { LastSeenAccounts } from "./membership/last-seen.ts";
-import type { OwnAddress } from "./own-address.ts";
+import { type OwnAddress, reachableHost } from "./own-address.ts";
 import type { AdaptivePace } from "./rebalancing/quorum-controller.ts";
 import { beginMap } from "./recovery/begin.ts";
 import { accessOf, clusterKeyHolder, foundedBy, type KeyOptions, keysAtStart, SUPERNODE_ID, signerOf } from "./secure-start.ts";
@@ -102,7 +104,8 @@ export async function serveSuperNode(options: SuperNodeOptions): Promise<ServedS
     undo.push(() => maps.close());
     const stored = maps.load();
     checkOwn(dataDir, stored);
-    const keysNow = await keysAtStart(options, dataDir, maps, stored);
+    const reachable = reachableHost(host, ownHosts, stored);
+    const keysNow = await keysAtStart({ ...options, host: reachable }, dataDir, maps, stored);
     const { keys, kept, former, before } = keysNow;
     const audit = openAuditLog(runtime, dataDir, keys?.server, options.audit);
     undo.push(() => audit?.close());
@@ -129,7 +132,7 @@ export async function serveSuperNode(options: SuperNodeOptions): Promise<ServedS
     grpc.setServing(false);
     const address = await grpc.start();
     undo.push(() => grpc.stop());
-    const at = options.advertise ?? address;
+    const at = options.advertise ?? formatAddress(reachable, parseAddress(address).port);
     const control = new HttpControlDialer(runtime, credentials);
     const begun = await beginMap({
       runtime,

@@ -5,6 +5,7 @@ import { formatDuration, formatPhi, formatSize } from "../base/units.ts";
 import { VERSION } from "../base/version.ts";
 import { insecureWords } from "../cluster/accounts.ts";
 import { type AlarmKind, alarmWords } from "../cluster/alarm.ts";
+import { hostOf, isLocalOnly } from "../cluster/hosts.ts";
 import { replicasOf } from "../cluster/map.ts";
 import { FULL_RANK, mapRank, writeRank } from "../cluster/map-rank.ts";
 import { quorumShares } from "../cluster/quorum-in-force.ts";
@@ -17,6 +18,7 @@ import type { Rebalance } from "../wire/change-messages.ts";
 import type { Alarm } from "../wire/membership-messages.ts";
 import { type ClusterMap, type Node, NodeState } from "../wire/messages.ts";
 import type { AdaptiveStatus, NodeStatus, StatusReply, StatusRequest } from "../wire/status-messages.ts";
+import type { Unreached } from "./catalogue/log-follower.ts";
 import { sumOfGarbage } from "./catalogue/reclaimable.ts";
 import type { NodeLiveness } from "./membership/node-liveness.ts";
 
@@ -32,6 +34,7 @@ export interface StatusFacts {
   readonly logAlarm: (number: NodeNumber) => string;
   /** Set if the node follows another SuperNode, as text. */
   readonly elsewhere: (number: NodeNumber) => string;
+  readonly unreached: (number: NodeNumber) => Unreached | undefined;
   readonly waitingWords: (number: NodeNumber) => string;
   readonly refusalWords: (number: NodeNumber) => string;
   readonly adaptive: AdaptiveStatus | null;
@@ -70,7 +73,7 @@ export function statusReply(facts: StatusFacts, { partitions, peers }: Wanted = 
     clusterId: map.clusterId,
     mapVersion: map.version,
     policy: map.policy,
-    state: stateOf(map),
+    state: stateOf(map, new Set(raised.flatMap(({ node, alarm }) => (alarm.kind === "unreachable" ? [node] : [])))),
     files: sum.files,
     bytes: sum.sizeBytes,
     nodes,
@@ -106,11 +109,12 @@ function timesSeenBy({ number, state }: Node, { liveness }: StatusFacts): NodeSt
   return (state === NodeState.UP && liveness(number)?.heartbeat?.peers) || [];
 }
 
-/** Unavailable: some files cannot be read or written. Degraded: some replicas are away or full. */
-function stateOf(map: ClusterMap): "ok" | "degraded" | "unavailable" {
-  const { short, unwritable, unreadable } = partitionStates(map);
+/** Unavailable: some files cannot be read or written. Degraded: some replicas are away, out of reach or full. */
+function stateOf(map: ClusterMap, unreachable: ReadonlySet<NodeNumber>): "ok" | "degraded" | "unavailable" {
+  const nodes = map.nodes.map((node) => (unreachable.has(node.number) ? { ...node, state: NodeState.DOWN } : node));
+  const { short, unwritable, unreadable } = partitionStates(unreachable.size === 0 ? map : { ...map, nodes });
   if (map.partitions.length === 0 || unwritable + unreadable > 0) return "unavailable";
-  return short > 0 ? "degraded" : "ok";
+  return short > 0 || unreachable.size > 0 ? "degraded" : "ok";
 }
 
 /**
@@ -183,6 +187,7 @@ function nodeAlarms(node: Node, facts: StatusFacts): Alarm[] {
   }
   const others = {
     refused: node.state === NodeState.UP ? () => "" : refusalWords,
+    unreachable: () => whyUnreachable(node, facts),
     log: logAlarm,
     elsewhere,
     "not-admitted": waitingWords,
@@ -192,4 +197,19 @@ function nodeAlarms(node: Node, facts: StatusFacts): Alarm[] {
     if (words !== "") add(kind as keyof typeof others, words);
   }
   return alarms;
+}
+
+/** A DataNode that sends heartbeats for this long while it cannot be reached is not just starting or ending. */
+const UNREACHED_MS = 5_000;
+
+/** Why a DataNode that is up cannot be reached at its address; empty: nothing says so. */
+function whyUnreachable({ number, grpc, state, hostId }: Node, { map, liveness, unreached }: StatusFacts): string {
+  if (state !== NodeState.UP) return "";
+  const advice = "Check its --host and --advertise, and that a firewall lets both of its ports through";
+  const failing = unreached(number);
+  if (failing !== undefined && (liveness(number)?.heardMs ?? 0) - failing.sinceMs >= UNREACHED_MS)
+    return `its heartbeats arrive, but the SuperNode cannot reach it at ${grpc} (${failing.why}). ${advice}`;
+  if (!hostId || !isLocalOnly(hostOf(grpc))) return "";
+  const far = map.nodes.find((other) => other.hostId && other.hostId !== hostId && !isLocalOnly(hostOf(other.grpc)));
+  return far === undefined ? "" : `${nodeName(far.number)} is on another machine, and cannot reach it at ${grpc}. ${advice}`;
 }

@@ -207,6 +207,7 @@ export class SuperNode implements SuperNodeApi {
       rebalance: this.#parts.rebalancer.progress(),
       logAlarm: (number) => this.#parts.followers.alarm(number),
       elsewhere: (number) => this.#parts.followers.elsewhere(number),
+      unreached: (number) => this.#parts.followers.unreached(number),
       waitingWords: (number) => this.#parts.membership.waitingWords(number),
       refusalWords: (number) => this.#parts.membership.refusalWords(number),
       adaptive: this.#parts.quorumController.status(),

@@ -113,7 +113,6 @@ test("an impossible recovery is refused, and once it is possible a SuperNode tha
     "WRONG_CLUSTER",
   );
   expect((await fails(cluster, Exit.USAGE, recover("nonsense", "c"))).stderr).toContain("HOST:PORT");
-  expect((await fails(cluster, Exit.USAGE, [...recover(one, "c"), "--host", "0.0.0.0"])).stderr).toContain("--advertise");
   expect((await fails(cluster, Exit.LOCAL, recover(one, "super"))).stderr).toContain(`not empty: it holds the map of cluster`);
   await cluster.node(1).stop("SIGKILL");
   await cluster.node(2).stop("SIGKILL");

@@ -1,10 +1,12 @@
 /** The flags shared by `supernode` and `datanode`. */
+
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { Option } from "clipanion";
 import type { Founded } from "../../access/founding.ts";
 import { type Exit, QdfsError } from "../../base/errors.ts";
 import { formatAddress, parseAddress, parseCount } from "../../base/units.ts";
+import { isWildcard } from "../../cluster/hosts.ts";
 import type { Runtime } from "../../ports.ts";
 import { auditOptions } from "../flags/audit-flags.ts";
 import { encryptionOptions } from "../flags/encryption-flags.ts";
@@ -116,6 +118,7 @@ export function parseDataDir(text: string | undefined): string {
 function parseAdvertised(text: string | undefined): string | undefined {
   if (text === undefined) return undefined;
   const { host, port } = parseAddress(text);
+  if (isWildcard(host)) throw new QdfsError("BAD_USAGE", `nobody can connect to ${host}. Advertise an address that others reach`);
   return formatAddress(host, port);
 }
 

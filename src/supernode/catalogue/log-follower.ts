@@ -21,6 +21,14 @@ import type { Node } from "../../wire/messages.ts";
 import type { Nodes } from "../membership/nodes.ts";
 import type { Catalogue } from "./catalogue.ts";
 
+/** Nobody answers at the address, or another server does. */
+const NOT_REACHED: ReadonlySet<string> = new Set(["NODE_UNREACHABLE", "NODE_SILENT", "WRONG_CLUSTER", "ACCESS_DENIED"]);
+
+export interface Unreached {
+  readonly sinceMs: number;
+  readonly why: string;
+}
+
 export class LogFollower {
   readonly #number: NodeNumber;
   readonly #runtime: Runtime;
@@ -39,6 +47,8 @@ export class LogFollower {
   #untaken = "";
   /** Set if the node follows another SuperNode that has not replaced this one (generation-guard.ts), as text. */
   elsewhere = "";
+  /** Since when requests fail although the node is up (monotonic), and why the last one did. */
+  unreached: Unreached | undefined;
   readonly #pauses: Pauses;
 
   /** `heard` is called with the generation and life that the node follows. */
@@ -70,6 +80,7 @@ export class LogFollower {
       try {
         const next = await this.#poll();
         this.#failures = 0;
+        this.unreached = undefined;
         if (next === "later" || (next === "new" && !this.#hurried())) await this.#pause(FOLLOW_PAUSE_MS);
       } catch (error) {
         if (codeOf(error) === undefined) throw error;
@@ -148,6 +159,9 @@ export class LogFollower {
     const code = codeOf(error);
     if (code === "STORAGE_FULL" || code === "DATA_DIR_UNUSABLE")
       this.#untaken = `its changes could not be listed: ${messageOf(error)}`;
+    const isUnreached = this.#nodes.isUp(this.#number) && NOT_REACHED.has(code ?? "");
+    const sinceMs = this.unreached?.sinceMs ?? this.#runtime.clock.monotonicMs();
+    this.unreached = isUnreached ? { sinceMs, why: messageOf(error) } : undefined;
     if (this.#inTouch) {
       this.#runtime.log.info(`could not read the change log of ${nodeName(this.#number)}`, { error: messageOf(error) });
     }

@@ -6,7 +6,7 @@ import type { Nodes } from "../membership/nodes.ts";
 import type { GenerationGuard } from "../recovery/generation-guard.ts";
 import type { Catalogue } from "./catalogue.ts";
 import type { ListingWait } from "./listing-wait.ts";
-import { LogFollower } from "./log-follower.ts";
+import { LogFollower, type Unreached } from "./log-follower.ts";
 
 export interface LogFollowersParts {
   readonly runtime: Runtime;
@@ -70,6 +70,10 @@ export class LogFollowers {
   /** The same, if the node follows another SuperNode. */
   elsewhere(number: NodeNumber): string {
     return this.#followers.get(number)?.elsewhere ?? "";
+  }
+
+  unreached(number: NodeNumber): Unreached | undefined {
+    return this.#followers.get(number)?.unreached;
   }
 
   stop(): void {

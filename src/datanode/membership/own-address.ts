@@ -1,0 +1,67 @@
+/** The host under which a DataNode is a member. Other servers and all clients must reach it there. */
+import { codeOf, QdfsError } from "../../base/errors.ts";
+import { isLoopback } from "../../base/units.ts";
+import { candidatesFor, hostOf, isLocalOnly, isWildcard } from "../../cluster/hosts.ts";
+import { NO_ADDRESS } from "../../cluster/map.ts";
+import type { OwnHosts, Route, Runtime } from "../../ports.ts";
+import { patiently } from "./supernodes.ts";
+
+export interface Whereabouts {
+  /** Where it listens. */
+  readonly host: string;
+  /** HOST:PORT, from the operator. */
+  readonly advertise?: string | undefined;
+  /** HOST:PORT of the SuperNodes. */
+  readonly supernodes: readonly string[];
+  /** HOST:PORT in its stored map. Undefined: it is new. */
+  readonly member: string | undefined;
+  /** Its previous process has certainly ended, so another address needs no fence (P35). */
+  readonly alone: boolean;
+}
+
+/**
+ * On a wildcard, a member keeps its host while the machine has it. Otherwise it takes the one from which it reaches the
+ * SuperNode, and waits until there is a route.
+ * @throws QdfsError BAD_USAGE
+ */
+export async function reachableHost(runtime: Runtime, own: OwnHosts, whereabouts: Whereabouts): Promise<string> {
+  const { host, advertise, supernodes, member = NO_ADDRESS, alone } = whereabouts;
+  if (!isWildcard(host)) return host;
+  if (advertise !== undefined) return hostOf(advertise);
+  const listensOn = (address: string): boolean => host === "::" || !address.includes(":");
+  const known = hostOf(member);
+  if (own.all().includes(known) && listensOn(known)) return known;
+  // A release admitted DataNodes under the wildcard. If all of them moved at once, none would be left to fence the others.
+  if (member !== NO_ADDRESS && isWildcard(known) && !alone) return known;
+  const { from } = await patiently(runtime, () => firstRoute(own, supernodes));
+  if (!isLoopback(from) && listensOn(from)) return from;
+  const [only = "127.0.0.1", ...others] = candidatesFor(host, own.all());
+  if (others.length === 0) return only;
+  if (isLoopback(from)) return "127.0.0.1";
+  throw new QdfsError(
+    "BAD_USAGE",
+    `this machine has several addresses. Say with --host or --advertise where this DataNode is reached`,
+  );
+}
+
+/** Refuses a new DataNode that only its own machine could reach, if the SuperNode is on another. @throws QdfsError BAD_USAGE */
+export async function refuseHidden(own: OwnHosts, { host, advertise, supernodes, member }: Whereabouts): Promise<void> {
+  if (member !== undefined || advertise !== undefined || !isLoopback(host)) return;
+  if (supernodes.some((address) => isLocalOnly(hostOf(address)))) return;
+  const route = await firstRoute(own, supernodes).catch((error) => {
+    if (codeOf(error) === undefined) throw error; // if the name is known later, the SuperNode reports what it cannot reach
+  });
+  if (route === undefined || route.from === route.to || isLoopback(route.to) || own.all().includes(route.to)) return;
+  const why = `the SuperNode is on another machine (${route.to}), and cannot connect to ${host}`;
+  throw new QdfsError("BAD_USAGE", `${why}. Start this DataNode with --host ${route.from}, or behind a proxy with --advertise`);
+}
+
+/** @throws QdfsError CLUSTER_UNREACHABLE */
+async function firstRoute(own: OwnHosts, [first = "", ...others]: readonly string[]): Promise<Route> {
+  try {
+    return await own.routeTo(first);
+  } catch (error) {
+    if (others.length === 0) throw error;
+    return await firstRoute(own, others);
+  }
+}
