@@ -15,12 +15,12 @@ const PAST_DAYS = 7;
 /** So gateways can go on for a day without a SuperNode. */
 const FUTURE_DAYS = 1;
 
-const ACCESS_KEY = /^[\w.+-]{3,128}$/;
+const ACCESS_KEY = /^[\w.+@-]{3,128}$/;
 const SECRET = /^[\x21-\x7e]{8,128}$/;
 
 /** Why the access key or its secret is invalid. Undefined if both are valid. */
 export function s3KeyFlaw(accessKey: string, secretKey: string): string | undefined {
-  if (!ACCESS_KEY.test(accessKey)) return "an access key has 3 to 128 letters, digits and - _ . +";
+  if (!ACCESS_KEY.test(accessKey)) return "an access key has 3 to 128 letters, digits and - _ . + @";
   return SECRET.test(secretKey) ? undefined : "a secret key has 8 to 128 characters, without spaces";
 }
 

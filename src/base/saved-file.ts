@@ -2,12 +2,13 @@
 import { closeSync, openSync, readSync } from "node:fs";
 
 /**
- * All bytes of a small file or a pipe. Undefined: there are more than `bytesMax`, as in /dev/zero.
+ * All bytes of a small file or a pipe, by path or descriptor.
+ * Undefined: there are more than `bytesMax`, as in /dev/zero.
  * @throws the errors of node:fs
  */
-export function readUpTo(path: string, bytesMax: number): Buffer | undefined {
+export function readUpTo(file: string | number, bytesMax: number): Buffer | undefined {
   const bytes = Buffer.allocUnsafe(bytesMax + 1);
-  const descriptor = openSync(path, "r");
+  const descriptor = typeof file === "number" ? file : openSync(file, "r");
   try {
     for (let filled = 0; filled <= bytesMax; ) {
       const count = readSync(descriptor, bytes, filled, bytes.length - filled, null);
@@ -16,7 +17,7 @@ export function readUpTo(path: string, bytesMax: number): Buffer | undefined {
     }
     return undefined;
   } finally {
-    closeSync(descriptor);
+    if (descriptor !== file) closeSync(descriptor);
   }
 }
 

@@ -16,6 +16,7 @@ import type { Attributes } from "../wire/mutate-messages.ts";
 import type { NamePage } from "../wire/name-messages.ts";
 import type { StatusReply, StatusRequest } from "../wire/status-messages.ts";
 import { accounts } from "./admin/accounts.ts";
+import { type IsEnough, untilAnswering } from "./admin/answering.ts";
 import { auditEntries, type CheckedLog, checkedLogs, type OnMissing } from "./admin/audit.ts";
 import { type Clocks, clocks, examine } from "./admin/examine.ts";
 import { type Explanation, explain } from "./admin/explain.ts";
@@ -362,6 +363,11 @@ export class Client implements FileClient {
   /** The present time by the clocks of the DataNodes. */
   async clocks(): Promise<Clocks> {
     return await clocks(this.#ports);
+  }
+
+  /** Asks all DataNodes whether they serve. True as soon as those that have answered are enough. */
+  async untilAnswering(isEnough: IsEnough): Promise<boolean> {
+    return await untilAnswering(this.#ports, isEnough);
   }
 
   /** Collects facts about the cluster's health. Compares the replicas of at most `filesMax` files. Changes nothing. */

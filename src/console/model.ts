@@ -11,6 +11,8 @@ export type Severity = "note" | "warning" | "critical";
 
 /** The answer to `GET /api/status`. */
 export interface Status {
+  /** The access key with which the browser has signed in. */
+  readonly user?: string;
   /** HOST:PORT of the SuperNode. */
   readonly address: string;
   readonly version: string;

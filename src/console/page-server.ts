@@ -9,7 +9,6 @@ import { checkHost, checkOrigin, methodOf } from "./access.ts";
 import { CALLS } from "./calls.ts";
 import type { Status } from "./model.ts";
 import { type PageFile, pageFiles } from "./page-files.ts";
-import type { SignIn } from "./sign-in.ts";
 import { statusOf } from "./status.ts";
 
 /**
@@ -23,6 +22,16 @@ const CALLS_PREFIX = "/api/";
 /** Shorter answers are not compressed. */
 const PACKED_BYTES_MIN = 1_024;
 
+/** Decides which browsers are answered: sign-in.ts or key-sign-in.ts. */
+export interface Entrance {
+  /** @throws QdfsError ACCESS_DENIED */
+  check(request: Request): void;
+  /** Answers a link that signs a browser in. */
+  enter?(request: Request): Response | undefined;
+  /** Who is signed in, if they can sign out. */
+  readonly user?: string;
+}
+
 export interface PageServerOptions {
   readonly runtime: Runtime;
   /** Called when the first page asks. The page server closes the client. */
@@ -31,22 +40,22 @@ export interface PageServerOptions {
   readonly receive: (request: Request, caller: Caller) => AsyncIterable<Uint8Array>;
   /** Who makes the changes, if not the caller. */
   readonly by?: string;
-  /** Only this browser is answered. Undefined: everybody is. */
-  readonly signIn?: SignIn;
-  /** Names of this server, besides `localhost` and its IP addresses. */
-  readonly names: readonly string[];
+  /** Undefined: everybody is answered. */
+  readonly signIn?: Entrance;
+  /** Names of this server, besides `localhost` and its IP addresses. With a sign-in, any name is safe: it has its own cookies. */
+  readonly names: readonly string[] | "any";
 }
 
 export class PageServer {
   readonly #options: PageServerOptions;
-  readonly #names: ReadonlySet<string>;
+  readonly #names: ReadonlySet<string> | undefined;
   #files: Promise<ReadonlyMap<string, PageFile>> | undefined;
   #client: Promise<Client> | undefined;
   #look: { readonly status: Promise<Status>; untilMs: number } | undefined;
 
   constructor(options: PageServerOptions) {
     this.#options = options;
-    this.#names = new Set(options.names);
+    this.#names = options.names === "any" ? undefined : new Set(options.names);
   }
 
   /** Undefined: this is not for the page. @throws QdfsError, even after a bug, which must not end the page's server */
@@ -64,11 +73,11 @@ export class PageServer {
     const { pathname, searchParams: query } = new URL(request.url);
     const method = methodOf(request);
     if (pathname.startsWith(CALLS_PREFIX)) {
-      checkHost(request, this.#names);
+      if (this.#names) checkHost(request, this.#names);
       checkOrigin(request);
       this.#options.signIn?.check(request);
       const name = `${method} ${pathname.slice(CALLS_PREFIX.length)}`;
-      if (name === "GET status") return jsonAnswer(request, await this.#status());
+      if (name === "GET status") return jsonAnswer(request, { ...(await this.#status()), user: this.#options.signIn?.user });
       const call = CALLS.get(name);
       if (call === undefined) return undefined;
       const { receive, by = `browser@${caller.address}` } = this.#options;
@@ -80,8 +89,8 @@ export class PageServer {
     this.#files ??= pageFiles();
     const file = (await this.#files).get(pathname);
     if (file === undefined) return undefined;
-    checkHost(request, this.#names);
-    const entered = this.#options.signIn?.enter(request);
+    if (this.#names) checkHost(request, this.#names);
+    const entered = this.#options.signIn?.enter?.(request);
     if (entered !== undefined) return entered;
     // The page will ask this as soon as it has loaded. If it fails, the page gets the same failure.
     if (pathname === "/" && request.method === "GET") this.#status().catch(() => undefined);

@@ -1,9 +1,17 @@
 /** Connects the page to the cluster and to the network. */
+
+import { QdfsError } from "../base/errors.ts";
+import { formatAddress } from "../base/units.ts";
 import { connect } from "../client/connect.ts";
+import { CHUNK_BYTES_MAX, HTTP_IDLE_MS } from "../limits.ts";
 import type { Runtime } from "../ports.ts";
-import { receivedPieces } from "../transport/http-bodies.ts";
+import { type Certificate, type CertificateFiles, readCertificate, watchCertificate } from "../transport/certificate-files.ts";
+import { receivedBytes, receivedPieces } from "../transport/http-bodies.ts";
+import { errorResponse } from "../transport/http-errors.ts";
 import { startHttpServer } from "../transport/http-server.ts";
-import { PageServer } from "./page-server.ts";
+import { listenFailure } from "../transport/listen-failure.ts";
+import { type KeyPair, KeySignIn } from "./key-sign-in.ts";
+import { type Entrance, PageServer, type PageServerOptions } from "./page-server.ts";
 import { SignIn } from "./sign-in.ts";
 
 interface PageOptions {
@@ -11,9 +19,9 @@ interface PageOptions {
   /** Servers of the cluster, or a token. */
   readonly addresses: readonly string[];
   /** See PageServerOptions. */
-  readonly names?: readonly string[];
+  readonly names?: PageServerOptions["names"];
   readonly by?: string;
-  readonly signIn?: SignIn;
+  readonly signIn?: Entrance;
 }
 
 export function openPageServer({ runtime, addresses, names = [], by, signIn }: PageOptions): PageServer {
@@ -23,7 +31,7 @@ export function openPageServer({ runtime, addresses, names = [], by, signIn }: P
 }
 
 export interface ServedConsole {
-  /** For one browser on this machine. */
+  /** What to open in a browser. */
   readonly link: string;
   drain(): Promise<void>;
 }
@@ -40,4 +48,62 @@ export function serveConsole(options: PageOptions & { readonly port: number }): 
     await http.drain();
   };
   return { link: `http://${http.address}/?key=${signIn.key}`, drain };
+}
+
+interface SharedPageOptions extends Pick<PageOptions, "runtime" | "addresses"> {
+  readonly host: string;
+  readonly port: number;
+  readonly key: KeyPair;
+  readonly tls?: CertificateFiles | undefined;
+}
+
+const SIGN_IN_BYTES_MAX = 4_096;
+
+/**
+ * Serves the page, and nothing else, to everybody who signs in with the key.
+ * @throws QdfsError ADDRESS_IN_USE, BAD_USAGE, LOCAL_FILE
+ */
+export function serveSharedPage({ runtime, addresses, host, port, key, tls }: SharedPageOptions): ServedConsole {
+  const signIn = new KeySignIn(key, runtime.random, runtime.clock);
+  const page = openPageServer({ runtime, addresses, names: "any", by: key.accessKey, signIn });
+  const answer = async (request: Request, address: string): Promise<Response> => {
+    if (!URL.canParse(request.url)) throw new QdfsError("BAD_REQUEST", "the Host header of the request is malformed");
+    const caller = { address, node: 0 };
+    const body = () => receivedBytes(request, caller, SIGN_IN_BYTES_MAX);
+    const answered = (await signIn.answer(request, body)) ?? (await page.answer(request, caller));
+    if (answered === undefined) throw new QdfsError("NOT_FOUND", "this port serves only the page. S3 has a port of its own");
+    return answered;
+  };
+  const listen = (at: number, certificate: Certificate | undefined): Bun.Server<undefined> => {
+    try {
+      return Bun.serve({
+        hostname: host,
+        port: at,
+        tls: certificate,
+        development: false,
+        reusePort: false,
+        maxRequestBodySize: CHUNK_BYTES_MAX,
+        idleTimeout: HTTP_IDLE_MS / 1_000,
+        fetch: (request, self) => answer(request, self.requestIP(request)?.address ?? ""),
+        error: (error) => errorResponse(error instanceof QdfsError ? error : new QdfsError("BUG", error.message)),
+      });
+    } catch (error) {
+      throw listenFailure(error, host, at, "the page's port");
+    }
+  };
+  const certificate = tls && readCertificate(tls);
+  let server = listen(port, certificate);
+  const own = server.port ?? port;
+  // A server of Bun keeps its certificate, so a new one takes its place.
+  const renew = (renewed: Certificate): void => {
+    void server.stop(false);
+    server = listen(own, renewed);
+  };
+  const stopWatching = tls && certificate && watchCertificate(runtime, tls, certificate, renew);
+  const drain = async (): Promise<void> => {
+    stopWatching?.();
+    await server.stop(true);
+    await page.close();
+  };
+  return { link: `${tls ? "https" : "http"}://${formatAddress(host, own)}`, drain };
 }

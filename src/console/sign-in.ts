@@ -6,8 +6,8 @@ import { QdfsError } from "../base/errors.ts";
 import { isSameSecret } from "../base/same-secret.ts";
 import type { Clock, Random } from "../ports.ts";
 
-const SECRET_DIGITS = 32;
-const SIGNED_IN_MS = 12 * 3_600_000;
+export const SECRET_DIGITS = 32;
+export const SIGNED_IN_MS = 12 * 3_600_000;
 const HELP = "Run qdfs console again, and open the link that it prints. A link works once, and for twelve hours";
 
 export class SignIn {
@@ -38,7 +38,7 @@ export class SignIn {
     if (this.#untilMs !== undefined || !isSameSecret(key, this.key))
       return new Response(`This link was used before. ${HELP}.\n`, { status: 401 });
     this.#untilMs = this.#clock.monotonicMs() + SIGNED_IN_MS;
-    const cookie = `${cookieName(url)}=${this.#session}; Max-Age=${SIGNED_IN_MS / 1_000}; Path=/; HttpOnly; SameSite=Strict`;
+    const cookie = sessionCookie(request, this.#session, SIGNED_IN_MS);
     return new Response(undefined, { status: 303, headers: { ...headers, "set-cookie": cookie } });
   }
 
@@ -48,11 +48,22 @@ export class SignIn {
   }
 
   #isSignedIn(request: Request): boolean {
-    const name = cookieName(new URL(request.url));
-    const cookies = (request.headers.get("cookie") ?? "").split(/; */).map((cookie) => cookie.split("="));
-    const session = cookies.find(([one]) => one === name)?.[1] ?? "";
-    return isSameSecret(session, this.#session) && this.#clock.monotonicMs() < (this.#untilMs ?? 0);
+    return isSameSecret(sessionOf(request), this.#session) && this.#clock.monotonicMs() < (this.#untilMs ?? 0);
   }
+}
+
+/** The value of Set-Cookie that begins a session, or ends it if `lastsMs` is 0. */
+export function sessionCookie(request: Request, session: string, lastsMs: number): string {
+  const url = new URL(request.url);
+  const isHttps = url.protocol === "https:" || request.headers.get("origin")?.startsWith("https:");
+  return `${cookieName(url)}=${session}; Max-Age=${lastsMs / 1_000}; Path=/; HttpOnly; SameSite=Strict${isHttps ? "; Secure" : ""}`;
+}
+
+/** The session in a request's cookie; "": none. */
+export function sessionOf(request: Request): string {
+  const name = cookieName(new URL(request.url));
+  const cookies = (request.headers.get("cookie") ?? "").split(/; */).map((cookie) => cookie.split("="));
+  return cookies.find(([one]) => one === name)?.[1] ?? "";
 }
 
 /** All ports of a host share their cookies. */

@@ -16,7 +16,8 @@ import { EventLoopWatch, processMetrics } from "../transport/process-metrics.ts"
 import { keysOfAccounts } from "./gateway/access-keys.ts";
 import { Buckets } from "./gateway/buckets.ts";
 import { Gateway } from "./gateway/gateway.ts";
-import { type AccessKey, openKeys } from "./gateway/open-keys.ts";
+import { type AccessKey, type KeyUse, openKeys } from "./gateway/open-keys.ts";
+import { Health } from "./health.ts";
 import { RequestMeter } from "./request-meter.ts";
 import { respond } from "./respond.ts";
 import { currentTraceparent } from "./tracing.ts";
@@ -37,6 +38,12 @@ export interface S3Options {
   readonly domain?: string | undefined;
   /** An access key that clients already use. Only for an open cluster. */
   readonly key?: AccessKey | undefined;
+  /** What `key` is to the cluster. The default is "added". */
+  readonly keyUse?: KeyUse;
+  /** Web pages from these origins may use buckets that have no CORS rules. */
+  readonly corsOrigins?: readonly string[];
+  /** The cluster ends with this gateway. */
+  readonly isWholeCluster?: boolean;
   /** If set, the endpoint speaks HTTPS. When the files change, new connections get the new certificate. */
   readonly tls?: CertificateFiles | undefined;
   /** The webhooks that buckets may notify. All gateways of a cluster need the same ones. */
@@ -55,7 +62,6 @@ export interface S3Server extends AccessKey {
 
 /** No bucket has such a name. */
 const METRICS_TARGET = "/.metrics";
-const HEALTH_TARGET = "/.healthz";
 
 /**
  * @throws QdfsError ADDRESS_IN_USE, BAD_USAGE, CLUSTER_UNREACHABLE; WRONG_STATE: some DataNodes do not support objects yet;
@@ -70,15 +76,22 @@ export async function serveS3(options: S3Options): Promise<S3Server> {
     if (isSecure && key !== undefined) throw foreignKey();
     const { keys, newest } = isSecure
       ? { keys: await keysOfAccounts(client, runtime.clock), newest: { accessKey: "", secretKey: "" } }
-      : await openKeys(client, runtime, key);
+      : await openKeys(client, runtime, key, options.keyUse);
     const names = new Set(webhooks.map(({ name }) => name));
     const common = { client, runtime, region };
-    const gateway = new Gateway({ ...common, keys, requiredRegion, domain, isSecure: tls !== undefined, webhooks: names });
+    const web = { domain, corsOrigins: options.corsOrigins, isSecure: tls !== undefined };
+    const gateway = new Gateway({ ...common, ...web, keys, requiredRegion, webhooks: names });
+    const health = new Health(client, runtime.clock, options.isWholeCluster ?? false);
     const meter = new RequestMeter();
     const answer = (request: IncomingMessage, response: ServerResponse, begin: () => void) => {
       const { url, headers, socket } = request;
-      if (url === HEALTH_TARGET) {
-        response.end("ok\n");
+      const checked = health.answer(request.method ?? "", url ?? "", headers.authorization);
+      if (checked !== undefined) {
+        void checked.then(({ status, text }) => {
+          const length = text.length + 1;
+          response.writeHead(status, { "content-type": "text/plain", "content-length": length, "cache-control": "no-store" });
+          response.end(`${text}\n`);
+        });
         return;
       }
       const isOwn = isLoopback(socket.remoteAddress ?? "") || socket.remoteAddress === host;

@@ -50,7 +50,11 @@ test("every flag of every server has a variable and a key, unless it is for one 
 test("a list comes whole from one source, and a switch can be turned off again", async () => {
   const toml = 'encrypt = true\ndata = ["/a", "/b,c"]';
   expect(await wordsOf("datanode", toml)).toEqual(["--data=/a", "--data=/b,c", "--encrypt"]);
-  expect(await wordsOf("datanode", toml, { QDFS_DATA: "/x, /y,", QDFS_ENCRYPT: "Off" })).toEqual(["--data=/x", "--data=/y"]);
+  expect(await wordsOf("datanode", toml, { QDFS_DATA: "/x, /y,", QDFS_ENCRYPT: "Off" })).toEqual([
+    "--data=/x",
+    "--data=/y",
+    "--no-encrypt",
+  ]);
   expect(await wordsOf("s3", toml)).toEqual([]);
   await expect(wordsOf("datanode", toml, { QDFS_ENCRYPT: "perhaps" })).rejects.toThrow("QDFS_ENCRYPT takes true or false");
 });

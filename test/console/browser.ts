@@ -36,6 +36,8 @@ export interface Look {
   readonly colours?: "light" | "dark";
   /** The part of the address behind `?`. */
   readonly search?: string;
+  /** The element that shows that the page has loaded. */
+  readonly shows?: string;
 }
 
 /** Opens pages, and notes everything that browsers complain about. */
@@ -53,7 +55,11 @@ export class TestBrowser implements AsyncDisposable {
   }
 
   /** `http`: the address of a server. `place`: the part of the address behind `#/`. */
-  async open(http: string, place = "", { width = 1280, colours = "light", search = "" }: Look = {}): Promise<Page> {
+  async open(
+    http: string,
+    place = "",
+    { width = 1280, colours = "light", search = "", shows = "nav" }: Look = {},
+  ): Promise<Page> {
     const context = await this.#browser.newContext({ viewport: { width, height: 800 }, colorScheme: colours });
     const page = await context.newPage();
     const complain = (what: string): void => void this.complaints.push(`#/${place}: ${what}`);
@@ -62,7 +68,7 @@ export class TestBrowser implements AsyncDisposable {
       if (["error", "warning"].includes(message.type())) complain(message.text());
     });
     await page.goto(`http://${http}/${search}#/${place}`);
-    await page.locator("nav").first().waitFor();
+    await page.locator(shows).first().waitFor();
     return page;
   }
 

@@ -228,7 +228,7 @@ describe("the configuration of a bucket", () => {
 
 test("works in a secure cluster, where the gateway writes nothing else in its own name", async () => {
   await using secure = await ServedS3.start({}, (admin) =>
-    serveUpS3(realRuntime("warn"), admin, 0, [{ name: "index", url: receiver.url }]),
+    serveUpS3(realRuntime("warn"), admin, 0, { webhooks: [{ name: "index", url: receiver.url }] }),
   );
   await secure.send("PUT", "/photos");
   expect((await secure.send("PUT", "/photos?notification", configuration({}))).status).toBe(200);

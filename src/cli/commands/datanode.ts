@@ -8,16 +8,15 @@ import { flagsFor } from "../entry/arguments.ts";
 import { stopSignal } from "../entry/signals.ts";
 import { auditOf } from "../flags/audit-flags.ts";
 import { keyFilesOf } from "../flags/encryption-flags.ts";
+import { DATANODE_PORT } from "../flags/options.ts";
 import { parseScrubPeriod, scrubPeriodOption } from "../flags/scrub-period-flag.ts";
 import { givenSupernode, supernodeFileOption } from "../flags/supernode-flags.ts";
 import type { Output } from "../output/output.ts";
 import { type Disk, DiskServers } from "../serve/disk-servers.ts";
-import { nthAddress, nthPort, parseDataDir, READY_ROUTE, readyWords, ServerCommand } from "../serve/server-command.ts";
+import { nthAddress, nthPort, parseDataDir, readyWords, ServerCommand } from "../serve/server-command.ts";
 import { serverRuntime } from "../serve/server-runtime.ts";
-import { NOT_FOR_CHILDREN } from "../serve/service-command.ts";
+import { NOT_FOR_CHILDREN, READY_ROUTE } from "../serve/service-command.ts";
 import { endWithParent } from "../serve/serving.ts";
-
-const PORT_DEFAULT = 7101;
 
 export class DataNodeCommand extends ServerCommand {
   static override paths = [["datanode"]];
@@ -94,7 +93,7 @@ export class DataNodeCommand extends ServerCommand {
     const capacityBytes = this.capacity === undefined ? 0 : parseSize(this.capacity);
     const audit = auditOf(this);
     const keyFiles = keyFilesOf(this);
-    const listening = this.listening(PORT_DEFAULT);
+    const listening = this.listening(DATANODE_PORT);
     const scrubPeriodMs = this.scrubPeriod === undefined ? SCRUB_PERIOD_MS : parseScrubPeriod(this.scrubPeriod);
     const dataDirs = (this.data ?? [""]).map(parseDataDir);
     const [dataDir = "", ...more] = dataDirs;

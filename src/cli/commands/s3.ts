@@ -1,20 +1,20 @@
 import { Command, Option } from "clipanion";
-import { type Exit, QdfsError } from "../../base/errors.ts";
+import type { Exit } from "../../base/errors.ts";
 import { parseAddresses, parseCount } from "../../base/units.ts";
 import { DEFAULT_SUPERNODE } from "../base-command.ts";
 import { PORT_MAX } from "../flags/options.ts";
 import { givenSupernode, supernodeFileOption } from "../flags/supernode-flags.ts";
-import { webhookOption, webhooksOf } from "../flags/webhook-flag.ts";
 import type { Output } from "../output/output.ts";
 import { addressesOf } from "../places/clusters.ts";
-import { accessWords, givenKey, REGION_DEFAULT } from "../serve/s3-access.ts";
+import { GatewayCommand, gatewaySettingsOf } from "../serve/gateway-command.ts";
+import { accessWords, givenKey } from "../serve/s3-access.ts";
 import { serverRuntime } from "../serve/server-runtime.ts";
-import { ServiceCommand } from "../serve/service-command.ts";
+import { CLUSTER_HEALTH_ROUTE } from "../serve/service-command.ts";
 import { type GatewayReady, serveUntilStopped } from "../serve/serving.ts";
 
 const PORT_DEFAULT = "9000";
 
-export class S3Command extends ServiceCommand {
+export class S3Command extends GatewayCommand {
   static override paths = [["s3"]];
   static override usage = Command.Usage({
     details: `
@@ -47,37 +47,18 @@ export class S3Command extends ServiceCommand {
     description: `HOST:PORT[,…] addresses of SuperNodes or DataNodes (default: QDFS_SUPERNODE, then the cluster of \`qdfs login\`, then ${DEFAULT_SUPERNODE})`,
   });
   readonly supernodeFile = supernodeFileOption();
-  readonly region = Option.String("--region", { description: "NAME region that clients must use (default: any)" });
-  readonly tlsCert = Option.String("--tls-cert", {
-    description: "FILE speak HTTPS with this certificate, in PEM; it is read again when it changes",
-  });
-  readonly tlsKey = Option.String("--tls-key", { description: "FILE the key of the certificate" });
-  readonly domain = Option.String("--domain", { description: "NAME also accept requests to the host BUCKET.NAME" });
-
-  readonly webhook = webhookOption();
 
   override async run(output: Output): Promise<Exit> {
     const port = parseCount(this.port, "--port", 0, PORT_MAX);
-    const webhooks = webhooksOf(this.webhook);
+    const settings = gatewaySettingsOf(this);
     const given = givenSupernode(this);
     const addresses = given === undefined ? (addressesOf(undefined) ?? [DEFAULT_SUPERNODE]) : parseAddresses(given);
-    const key = givenKey();
-    const tls = this.#certificateFiles();
+    const key = givenKey(this);
     const [{ serveS3 }, runtime] = await Promise.all([import("../../s3/serve.ts"), serverRuntime(this, "s3")]);
-    const { host, region: requiredRegion, domain } = this;
-    const region = requiredRegion ?? REGION_DEFAULT;
-    const options = { host, port, addresses, region, requiredRegion, domain, key, tls, webhooks, runtime };
-    const { drain, ...access } = await serveS3(options);
+    const { drain, ...access } = await serveS3({ ...settings, host: this.host, port, addresses, key, runtime });
     const ready: GatewayReady = { event: "ready", role: "s3", ...access, pid: process.pid };
-    const words = [`qdfs s3 is running on ${access.endpoint} (pid ${process.pid})`, ...accessWords(access)].join("\n");
-    return await serveUntilStopped(output, ready, words, drain);
-  }
-
-  /** @throws QdfsError BAD_USAGE */
-  #certificateFiles() {
-    const { tlsCert: cert, tlsKey: key } = this;
-    if (cert === undefined && key === undefined) return undefined;
-    if (cert !== undefined && key !== undefined) return { cert, key };
-    throw new QdfsError("BAD_USAGE", "--tls-cert and --tls-key must be used together");
+    const words = [`qdfs s3 is running on ${access.endpoint} (pid ${process.pid})`, ...accessWords(access, key === undefined)];
+    this.noteHealth(output, access.endpoint, CLUSTER_HEALTH_ROUTE);
+    return await serveUntilStopped(output, ready, words.join("\n"), drain);
   }
 }

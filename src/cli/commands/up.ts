@@ -1,38 +1,38 @@
-import { mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { Command, Option } from "clipanion";
-import { tokenIn } from "../../access/token.ts";
-import { codeOf, Exit, QdfsError } from "../../base/errors.ts";
+import { addressesIn, tokenIn } from "../../access/token.ts";
+import { Exit, QdfsError } from "../../base/errors.ts";
 import { formatMany, parseCount } from "../../base/units.ts";
-import type { S3Server } from "../../s3/serve.ts";
 import { flagsFor } from "../entry/arguments.ts";
 import { stopSignal } from "../entry/signals.ts";
 import { auditOf, auditOptions } from "../flags/audit-flags.ts";
+import { bucketOption } from "../flags/bucket-flag.ts";
 import { encryptionOptions, keyFilesOf } from "../flags/encryption-flags.ts";
 import { quorumFor } from "../flags/quorum-flag.ts";
 import { retentionOf, retentionOptions } from "../flags/retention-flags.ts";
 import { parseScrubPeriod, scrubPeriodOption } from "../flags/scrub-period-flag.ts";
-import { webhookOption, webhooksOf } from "../flags/webhook-flag.ts";
 import { asLocalFailure } from "../local/local-failure.ts";
 import type { Output } from "../output/output.ts";
+import { GatewayCommand } from "../serve/gateway-command.ts";
 import { accessOf, accessWords } from "../serve/s3-access.ts";
+import { requireWritable, secretsFileOption, writeSecrets } from "../serve/secrets-file.ts";
 import { serverRuntime } from "../serve/server-runtime.ts";
-import { NOT_FOR_CHILDREN, ServiceCommand } from "../serve/service-command.ts";
+import { CLUSTER_HEALTH_ROUTE, localUrl, NOT_FOR_CHILDREN, READY_ROUTE } from "../serve/service-command.ts";
 import type { Ready } from "../serve/serving.ts";
 import { UpCluster } from "../serve/up-cluster.ts";
-import { serveUpS3 } from "../serve/up-s3.ts";
+import { type Front, type FrontFlags, frontOf, serveFront } from "../serve/up-front.ts";
 import { DataNodeCommand } from "./datanode.ts";
 import { SuperNodeCommand } from "./supernode.ts";
 
+const DATA_DEFAULT = "qdfs-data";
 const NODES_DEFAULT = 3;
 const NODES_MAX = 32;
 /** The other servers listen on the ports after it. */
 const PORT_MAX = 65_000;
-/** With the default --port, S3 clients find the cluster at port 9000. */
-const S3_PORT_OFFSET = 2_000;
 
-export class UpCommand extends ServiceCommand {
+export class UpCommand extends GatewayCommand {
   static override paths = [["up"]];
   static override usage = Command.Usage({
     details: `
@@ -42,15 +42,25 @@ export class UpCommand extends ServiceCommand {
       A server that is killed stays down, so that you can try out failures. --restart-nodes restarts it.
 
       S3 clients can use the cluster, too. The lines that are printed at the start say how.
+
+      With --host, other machines can use S3 and the page, which then asks for the access key and its secret. The servers of the
+      cluster stay on 127.0.0.1, and are restarted if they die. The key comes from QDFS_S3_ACCESS_KEY and QDFS_S3_SECRET_KEY, or
+      from MINIO_ROOT_USER and MINIO_ROOT_PASSWORD, and replaces the former one. Without them, one is generated. See
+      docs/one-machine.md.
     `,
     examples: [
       ["A temporary cluster to try things out", "$0 up --temp"],
       ["A cluster that keeps its data", "$0 up --data ./my-cluster"],
+      ["S3 for other machines", "$0 up --host 0.0.0.0 --nodes 1 --data /var/lib/qdfs --bucket photos --bucket site:public"],
       ["Verify all stored data every day", "$0 up --data ./my-cluster --scrub-period 24h"],
       ["Five DataNodes on free ports", "$0 up --temp --nodes 5 --port 0 --quorum majority,n=5"],
     ],
   });
 
+  readonly host = Option.String("--host", {
+    description: "HOST address on which S3 and the page serve others; 0.0.0.0: all (default: only this machine)",
+  });
+  readonly bucket = bucketOption();
   readonly nodes = Option.String("--nodes", { description: `K number of DataNodes (default: ${NODES_DEFAULT})` });
   readonly port = Option.String("--port", "7000", {
     description: "PORT port of the SuperNode; 0: free ports for all (default: 7000)",
@@ -66,10 +76,14 @@ export class UpCommand extends ServiceCommand {
   readonly adaptiveCalm = Option.String("--adaptive-calm", { description: "DURATION see `qdfs help supernode`" });
   readonly adaptiveDwell = Option.String("--adaptive-dwell", { description: "DURATION see `qdfs help supernode`" });
   readonly s3Port = Option.String("--s3-port", {
-    description: `PORT port for S3 clients; 0: any free port (default: --port + ${S3_PORT_OFFSET})`,
+    description: "PORT port for S3 clients; 0: any free port (default: --port + 2000)",
   });
   readonly noS3 = Option.Boolean("--no-s3", false, { description: "do not run a gateway for S3 clients" });
-  readonly webhook = webhookOption();
+  readonly consolePort = Option.String("--console-port", {
+    description: "PORT with --host, the port of the page; 0: any free port (default: the one after that of S3)",
+  });
+  readonly noConsole = Option.Boolean("--no-console", false, { description: "with --host, do not serve the page" });
+  readonly secretsFile = secretsFileOption();
   readonly secure = Option.Boolean("--secure", false, {
     description: "make the cluster secure: other users of this machine need a token (see `qdfs help token`)",
   });
@@ -81,7 +95,9 @@ export class UpCommand extends ServiceCommand {
   readonly restored = Option.Boolean("--restored", false, {
     description: "the data directory was restored from a snapshot (see `qdfs help recovery`)",
   });
-  readonly restartNodes = Option.Boolean("--restart-nodes", false, { description: "restart servers that die" });
+  readonly restartNodes = Option.Boolean("--restart-nodes", {
+    description: "restart servers that die (default: only with --host)",
+  });
 
   readonly tombstoneGrace = retentionOptions.tombstoneGrace();
   readonly orphanAge = retentionOptions.orphanAge();
@@ -89,94 +105,126 @@ export class UpCommand extends ServiceCommand {
   readonly keepFor = retentionOptions.keepFor();
 
   override async run(output: Output): Promise<Exit> {
+    return await this.up(output, this);
+  }
+
+  /** `notices` are shown once the flags have proved valid. */
+  protected async up(output: Output, flags: UpFlags, notices: readonly string[] = []): Promise<Exit> {
     const nodes = this.nodes === undefined ? NODES_DEFAULT : parseCount(this.nodes, "--nodes", 1, NODES_MAX);
     const port = parseCount(this.port, "--port", 0, PORT_MAX);
     const quorum = quorumFor(this.quorum, nodes);
     if (this.scrubPeriod !== undefined) parseScrubPeriod(this.scrubPeriod); // fail now, not in each child
     retentionOf(this); // fail before anything is started
     auditOf(this);
-    webhooksOf(this.webhook);
+    const wanted = frontOf(flags, port);
     const keyFiles = keyFilesOf(this);
-    if (this.temp && this.data !== undefined) throw new QdfsError("BAD_USAGE", "--temp cannot be combined with --data");
+    if (this.temp && flags.data !== undefined) throw new QdfsError("BAD_USAGE", "--temp cannot be combined with --data");
+    if (this.secretsFile !== undefined) requireWritable(this.secretsFile, resolve(flags.data ?? DATA_DEFAULT));
     const stopped = stopSignal(() => cluster.kill());
-    const dataDir = this.#makeDataDir();
+    const dataDir = makeDataDir(flags.data, this.temp);
     // The servers get all flags that they know. UpCluster chooses their directories and ports, and who gets --restored.
-    const passedOn = { ...this, ...NOT_FOR_CHILDREN, data: undefined, port: undefined, restored: undefined, quorum };
+    const passedOn = {
+      ...this,
+      ...NOT_FOR_CHILDREN,
+      host: undefined,
+      data: undefined,
+      port: undefined,
+      restored: undefined,
+      quorum,
+    };
     const cluster = new UpCluster({
       nodes,
       port,
       dataDir,
       temporary: this.temp,
-      restart: this.restartNodes,
+      restart: this.restartNodes ?? flags.host !== undefined,
       restored: this.restored,
       nodeFlags: flagsFor(DataNodeCommand, passedOn),
       superFlags: flagsFor(SuperNodeCommand, passedOn),
       keyFiles,
+      // At once, because they are shown only once, and the rest of the start may fail.
+      onSuperNode: (ready) => this.secretsFile !== undefined && writeSecrets(this.secretsFile, ready),
       say: (text, server) => output.notice(text, server),
     });
-    let gateway: S3Server | undefined;
+    let front: Front | undefined;
+    for (const notice of notices) output.notice(notice);
     output.notice(`starting a SuperNode and ${formatMany(nodes, "DataNode")} …`);
     try {
       const started = await Promise.race([cluster.start(), stopped]);
       if (started !== undefined) {
-        gateway = await this.#serveS3(output, port, cluster.address);
-        printReady(output, started, cluster.address, dataDir, gateway);
+        front = wanted && (await serveFront(wanted, await serverRuntime(this, "s3"), cluster.address, output));
+        if (front === undefined) this.noteHealth(output, started[0]?.http ?? "", READY_ROUTE);
+        else this.noteHealth(output, front.s3.endpoint, CLUSTER_HEALTH_ROUTE);
+        if (this.secretsFile !== undefined && front?.isKeyGenerated) writeSecrets(this.secretsFile, front.s3);
+        printReady(output, { processes: started, address: cluster.address, dataDir, front }, this.secretsFile);
         await output.flush();
         await stopped;
       }
     } finally {
-      await gateway?.drain();
+      await front?.drain();
       await cluster.stop();
       if (this.temp) await removeUnused(output, dataDir);
     }
     return Exit.DONE;
   }
+}
 
-  /** Undefined: not wanted, or another program has the usual port. */
-  async #serveS3(output: Output, port: number, supernode: string): Promise<S3Server | undefined> {
-    if (this.noS3) return undefined;
-    const usual = port === 0 || port > PORT_MAX - S3_PORT_OFFSET ? 0 : port + S3_PORT_OFFSET;
-    const own = this.s3Port === undefined ? usual : parseCount(this.s3Port, "--s3-port", 0, PORT_MAX);
-    try {
-      return await serveUpS3(await serverRuntime(this, "s3"), supernode, own, webhooksOf(this.webhook));
-    } catch (error) {
-      if (codeOf(error) !== "ADDRESS_IN_USE" || this.s3Port !== undefined) throw error;
-      output.notice(`S3 clients cannot use this cluster, because port ${own} is in use: choose another one with --s3-port`);
-      return undefined;
-    }
+/** The flags that `qdfs server` derives from its own. */
+interface UpFlags extends FrontFlags {
+  readonly data: string | undefined;
+}
+
+/** @throws QdfsError LOCAL_FILE; DATA_DIR_UNUSABLE: it is MinIO's */
+function makeDataDir(data: string | undefined, isTemporary: boolean): string {
+  const wanted = resolve(data ?? DATA_DEFAULT);
+  if (!isTemporary && existsSync(join(wanted, ".minio.sys"))) {
+    const hint = "give qdfs an empty directory, keep MinIO running beside it, and copy each bucket with `qdfs import`";
+    throw new QdfsError("DATA_DIR_UNUSABLE", `${wanted} holds MinIO's data, which qdfs cannot read. Nothing was changed`, {
+      hint,
+    });
   }
-
-  #makeDataDir(): string {
-    const wanted = resolve(this.data ?? "qdfs-data");
-    try {
-      if (this.temp) return mkdtempSync(join(tmpdir(), "qdfs-up-"));
-      mkdirSync(wanted, { recursive: true });
-      return wanted;
-    } catch (error) {
-      throw asLocalFailure(error, this.temp ? tmpdir() : wanted);
-    }
+  try {
+    if (isTemporary) return mkdtempSync(join(tmpdir(), "qdfs-up-"));
+    mkdirSync(wanted, { recursive: true });
+    return wanted;
+  } catch (error) {
+    throw asLocalFailure(error, isTemporary ? tmpdir() : wanted);
   }
 }
 
-function printReady(
-  output: Output,
-  processes: readonly Ready[],
-  address: string,
-  dataDir: string,
-  gateway: S3Server | undefined,
-): void {
+interface Running {
+  readonly processes: readonly Ready[];
+  /** With the administrator's token, if the cluster is secure. */
+  readonly address: string;
+  readonly dataDir: string;
+  readonly front: Front | undefined;
+}
+
+/** With a file for them, no secrets are printed. */
+function printReady(output: Output, { processes, address, dataDir, front }: Running, secretsFile: string | undefined): void {
+  const isShown = secretsFile === undefined;
+  const supernode = isShown ? address : addressesIn([address]).join(",");
+  const ownPage = tokenIn([address]) === undefined ? `http://${processes[0]?.http}` : "qdfs console";
   const words = [
     `A cluster of 1 SuperNode and ${formatMany(processes.length - 1, "DataNode")} is running; its data is in ${dataDir}. Press Ctrl-C to stop it.`,
     ...processes.map(
       ({ id, role, grpc, http, pid }) =>
         `  ${(role === "supernode" ? role : id).padEnd(10)} ${grpc.padEnd(22)} http ${http.padEnd(22)} pid ${pid}`,
     ),
-    `  export QDFS_SUPERNODE=${address}`,
-    `To see it in your browser: ${tokenIn([address]) === undefined ? `http://${processes[0]?.http}` : "qdfs console"}`,
-    ...(gateway === undefined ? [] : accessWords(gateway)),
+    ...(supernode === address ? [`  export QDFS_SUPERNODE=${address}`] : []),
+    ...(!isShown && existsSync(secretsFile) ? [`  its secrets are in ${secretsFile}`] : []),
+    `To see it in your browser: ${front?.page === undefined ? ownPage : `${localUrl(front.page)} (sign in with the access key)`}`,
+    ...(front === undefined ? [] : accessWords(front.s3, isShown && front.isKeyGenerated)),
   ];
-  const s3 = gateway && accessOf(gateway);
-  output.row({ event: "ready", role: "cluster", supernode: address, processes, s3 }, words.join("\n"));
+  const ready = {
+    event: "ready",
+    role: "cluster",
+    supernode,
+    processes: isShown ? processes : processes.map(({ admin: _, join: __, recoveryKey: ___, ...rest }) => rest),
+    s3: front && { ...accessOf(front.s3), ...(!isShown && { secretKey: undefined }) },
+    console: front?.page,
+  };
+  output.row(ready, words.join("\n"));
 }
 
 /** Removes the data, unless a manually started server still uses part of it. */

@@ -1,5 +1,6 @@
 /** Completes the command line of a server with the settings from its environment and from its configuration file. */
 import { assert, Exit, QdfsError } from "../../base/errors.ts";
+import { unquoted } from "../../base/words.ts";
 import { findVerb, nearestOf } from "../entry/verbs.ts";
 import { SERVERS, type Setting, settingsOf } from "./settings.ts";
 import type { Environment } from "./small-file.ts";
@@ -35,7 +36,8 @@ export async function configure(server: string, typed: readonly string[], env: E
 }
 
 export function asWords({ flag, value }: Configured): readonly string[] {
-  if (typeof value === "boolean") return value ? [flag] : [];
+  if (value === true) return [flag];
+  if (value === false) return flag.startsWith("--no-") ? [] : [flag.replace("--", "--no-")];
   return value.map((one) => `${flag}=${one}`);
 }
 
@@ -65,7 +67,7 @@ async function settingsFor(server: string): Promise<readonly Setting[]> {
 function fromEnvironment(settings: readonly Setting[], env: Environment): readonly Configured[] {
   return settings.flatMap((setting) => {
     const { flag, kind, variable } = setting;
-    const text = env[variable]?.trim() ?? "";
+    const text = unquoted(env[variable] ?? "");
     // For a Service called qdfs, Kubernetes sets QDFS_PORT=tcp://10.96.0.7:9000 in every pod.
     if (text === "" || (variable.endsWith("_PORT") && text.startsWith("tcp://"))) return [];
     if (setting.isOneStart) throw oneStartOnly(variable, setting);

@@ -5,7 +5,7 @@
 import { Cli, type CommandClass } from "clipanion";
 
 /** The commands that take settings from the environment and from a file. Each has a table in the file. */
-export const SERVERS: readonly string[] = ["up", "supernode", "datanode", "s3"];
+export const SERVERS: readonly string[] = ["up", "server", "supernode", "datanode", "s3"];
 
 /** In a file or in the environment, these flags would apply to every later start, too. */
 const ONE_START: readonly string[] = [

@@ -1,34 +1,25 @@
 /** Reads the files that configure a program: settings, tokens and keys. */
-import { closeSync, openSync, readSync } from "node:fs";
+
 import { QdfsError } from "../../base/errors.ts";
+import { decodeText, readUpTo } from "../../base/saved-file.ts";
 import { asLocalFailure, localFailure } from "../local/local-failure.ts";
 
 const SIZE_BYTES_MAX = 64 * 1024;
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
-/** The text of a file or a pipe, without a byte order mark. @throws QdfsError LOCAL_FILE */
+/** The text of a file or a pipe. "-" is standard input. @throws QdfsError LOCAL_FILE */
 export function readSmallFile(file: string): string {
-  const bytes = Buffer.alloc(SIZE_BYTES_MAX + 1);
-  let sizeBytes = 0;
   try {
-    const descriptor = file === "-" ? 0 : openSync(file, "r");
-    try {
-      for (let read = 1; read > 0 && sizeBytes < bytes.length; sizeBytes += read)
-        read = readSync(descriptor, bytes, sizeBytes, bytes.length - sizeBytes, null);
-    } finally {
-      if (descriptor !== 0) closeSync(descriptor);
-    }
+    const bytes = readUpTo(file === "-" ? 0 : file, SIZE_BYTES_MAX);
+    if (bytes === undefined) throw localFailure(file, "it is larger than 64 KiB");
+    return decodeText(bytes);
   } catch (error) {
     throw asLocalFailure(error, file);
   }
-  if (sizeBytes > SIZE_BYTES_MAX) throw localFailure(file, "it is larger than 64 KiB");
-  // Some programs on Windows write UTF-16.
-  const encoding = bytes[0] === 0xff && bytes[1] === 0xfe ? "utf-16" : "utf-8";
-  return new TextDecoder(encoding).decode(bytes.subarray(0, sizeBytes));
 }
 
-/** The one line of a file, without the white space around it. "-" is standard input. @throws QdfsError LOCAL_FILE */
+/** The one line of a file, without the white space around it. @throws QdfsError LOCAL_FILE */
 export function readSecretFile(file: string): string {
   const secret = readSmallFile(file).trim();
   if (secret === "") throw localFailure(file, "it is empty");

@@ -285,6 +285,13 @@ export const VERBS: readonly Verb[] = [
     load: async () => (await import("../commands/up.ts")).UpCommand,
   },
   {
+    name: "server",
+    category: "Servers",
+    summary: "the same, with the arguments and variables of `minio server`",
+    args: "[DIR]",
+    load: async () => (await import("../commands/server.ts")).MinioServerCommand,
+  },
+  {
     name: "supernode",
     category: "Servers",
     summary: "run a SuperNode",
@@ -295,6 +302,12 @@ export const VERBS: readonly Verb[] = [
     category: "Servers",
     summary: "run a DataNode",
     load: async () => (await import("../commands/datanode.ts")).DataNodeCommand,
+  },
+  {
+    name: "health",
+    category: "Servers",
+    summary: "check whether a server serves, as a container's health check",
+    load: async () => (await import("../commands/health.ts")).HealthCommand,
   },
   {
     name: "bench",

@@ -1,33 +1,75 @@
 /** What people need to use an S3 endpoint: the access key, and a first command for each tool. */
+import { existsSync } from "node:fs";
+import { resolve } from "node:path";
 import { s3KeyFlaw } from "../../access/s3-keys.ts";
 import { QdfsError } from "../../base/errors.ts";
+import { quoted } from "../../base/shell.ts";
+import { type Environment, readSecretFile, secretOfVariable } from "../config/small-file.ts";
+import type { S3KeyPair } from "../places/new-token.ts";
+import { localUrl } from "./service-command.ts";
 import type { S3Access } from "./serving.ts";
 
 export const REGION_DEFAULT = "us-east-1";
 const KEY_ENV = "QDFS_S3_ACCESS_KEY";
 export const SECRET_ENV = "QDFS_S3_SECRET_KEY";
+export const MINIO_KEY_VARIABLES = [
+  ["MINIO_ROOT_USER", "MINIO_ROOT_PASSWORD"],
+  ["MINIO_ACCESS_KEY", "MINIO_SECRET_KEY"],
+] as const;
+/** Where Docker puts secrets. MinIO looks for its files there. */
+const DOCKER_SECRETS = "/run/secrets";
 
-/** The access key from the environment. In an argument, other users of the machine could see it. @throws QdfsError BAD_USAGE */
-export function givenKey() {
-  const [accessKey, secretKey] = [process.env[KEY_ENV] ?? "", process.env[SECRET_ENV] ?? ""];
+interface KeyFlags {
+  readonly s3AccessKeyFile: string | undefined;
+  readonly s3SecretKeyFile: string | undefined;
+}
+
+/**
+ * The access key from files or the environment. In an argument, other users of the machine could see it.
+ * @throws QdfsError BAD_USAGE, LOCAL_FILE
+ */
+export function givenKey({ s3AccessKeyFile, s3SecretKeyFile }: KeyFlags, env: Environment = process.env): S3KeyPair | undefined {
+  const read = (variable: string, file: string | undefined) =>
+    file === undefined || file === env[`${variable}_FILE`] ? secretOfVariable(variable, env) : readSecretFile(file);
+  return validKey([KEY_ENV, SECRET_ENV], read(KEY_ENV, s3AccessKeyFile), read(SECRET_ENV, s3SecretKeyFile));
+}
+
+/** The access key in MinIO's variables. @throws QdfsError BAD_USAGE, LOCAL_FILE */
+export function minioKey(env: Environment = process.env): S3KeyPair | undefined {
+  const read = (variable: string) => {
+    const file = env[`${variable}_FILE`];
+    const found = file && !existsSync(file) ? resolve(DOCKER_SECRETS, file) : file;
+    return secretOfVariable(variable, { ...env, [`${variable}_FILE`]: found });
+  };
+  for (const names of MINIO_KEY_VARIABLES) {
+    const key = validKey(names, read(names[0]), read(names[1]));
+    if (key !== undefined) return key;
+  }
+  return undefined;
+}
+
+function validKey(names: readonly [string, string], accessKey = "", secretKey = ""): S3KeyPair | undefined {
   if (accessKey === "" && secretKey === "") return undefined;
   const flaw = s3KeyFlaw(accessKey, secretKey);
   if (flaw === undefined) return { accessKey, secretKey };
-  throw new QdfsError("BAD_USAGE", `${KEY_ENV} and ${SECRET_ENV} are not an access key and its secret: ${flaw}`);
+  throw new QdfsError("BAD_USAGE", `${names.join(" and ")} are not an access key and its secret: ${flaw}`);
 }
 
 export function accessOf({ endpoint, accessKey, secretKey, region }: S3Access): S3Access {
   return { endpoint, accessKey, secretKey, region };
 }
 
-export function accessWords({ endpoint, accessKey, secretKey, region }: S3Access): readonly string[] {
+/** `isSecretShown`: false if its owner has it elsewhere. The output of a server often ends up in a log. */
+export function accessWords({ endpoint, accessKey, secretKey, region }: S3Access, isSecretShown: boolean): readonly string[] {
+  const local = localUrl(endpoint);
+  const secret = isSecretShown ? quoted(secretKey) : "…";
   return [
     `For S3 clients, at ${endpoint}:`,
     accessKey === ""
       ? `  qdfs token create --s3 --role writer    # prints an access key; the region is ${region}`
-      : `  export AWS_ACCESS_KEY_ID=${accessKey} AWS_SECRET_ACCESS_KEY=${secretKey} AWS_REGION=${region}`,
-    `  aws --endpoint-url ${endpoint} s3 mb s3://photos`,
-    `  rclone copy . ':s3,provider=Other,env_auth,endpoint="${endpoint}":photos'`,
-    `  restic -r s3:${endpoint}/backup init`,
+      : `  export AWS_ACCESS_KEY_ID=${accessKey} AWS_SECRET_ACCESS_KEY=${secret} AWS_REGION=${region}`,
+    `  aws --endpoint-url ${local} s3 mb s3://photos`,
+    `  rclone copy . ':s3,provider=Other,env_auth,endpoint="${local}":photos'`,
+    `  restic -r s3:${local}/backup init`,
   ];
 }

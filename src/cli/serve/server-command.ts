@@ -13,14 +13,11 @@ import { encryptionOptions } from "../flags/encryption-flags.ts";
 import { PORT_MAX } from "../flags/options.ts";
 import type { Output } from "../output/output.ts";
 import { ServedPage } from "./served-page.ts";
-import { ServiceCommand } from "./service-command.ts";
+import { READY_ROUTE, ServiceCommand } from "./service-command.ts";
 import { type Ready, serveUntilStopped } from "./serving.ts";
 
 /** A server's HTTP port is this much above its gRPC port, unless --http-port says otherwise. */
 const HTTP_PORT_OFFSET = 80;
-
-/** Answers 200 while a SuperNode or DataNode serves. */
-export const READY_ROUTE = "/readyz";
 
 interface Server {
   readonly id: string;

@@ -1,13 +1,15 @@
 /** The flags of every command that runs as a service. */
 import { writeFileSync } from "node:fs";
 import { Option } from "clipanion";
-import { formatAddress, parseAddress } from "../../base/units.ts";
 import { QdfsCommand } from "../base-command.ts";
 import { logFormatOption } from "../flags/log-format-flag.ts";
 import { asLocalFailure } from "../local/local-failure.ts";
 import type { Output } from "../output/output.ts";
 
-const LOOPBACK_OF: Readonly<Record<string, string>> = { "0.0.0.0": "127.0.0.1", "::": "127.0.0.1" };
+/** Answers 200 while a SuperNode or DataNode serves. */
+export const READY_ROUTE = "/readyz";
+/** A gateway answers 200 while every file can be written. */
+export const CLUSTER_HEALTH_ROUTE = "/minio/health/cluster";
 
 export abstract class ServiceCommand extends QdfsCommand {
   /** entry/run.ts reads the file. */
@@ -19,21 +21,20 @@ export abstract class ServiceCommand extends QdfsCommand {
   });
   override readonly logFormat = logFormatOption();
 
-  /** Tells `qdfs health` what to ask. The server can do without, so a failure is only reported. `address`: HOST:PORT */
+  /** Tells `qdfs health` what to ask. The server can do without, so a failure is only reported. */
   protected noteHealth(output: Output, address: string, route: string): void {
     if (this.healthFile === undefined) return;
     try {
-      writeFileSync(this.healthFile, `${localAddress(address)}${route}\n`);
+      writeFileSync(this.healthFile, `${localUrl(address)}${route}\n`);
     } catch (error) {
       output.notice(`\`qdfs health\` will not find this server: ${asLocalFailure(error, this.healthFile).message}`);
     }
   }
 }
 
-/** Where this machine reaches a server that listens on `address`. */
-export function localAddress(address: string): string {
-  const { host, port } = parseAddress(address);
-  return formatAddress(LOOPBACK_OF[host] ?? host, port);
+/** Where this machine reaches a server that may listen on all addresses. The scheme may be missing. */
+export function localUrl(url: string): string {
+  return url.replace(/(?<=^|\/\/)(0\.0\.0\.0|\[::\])(?=:)/, "127.0.0.1");
 }
 
 /** Fields of a command that its child processes must not get as flags. */

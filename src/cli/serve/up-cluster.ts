@@ -14,9 +14,16 @@ import type { Ready } from "./serving.ts";
 /** The first DataNode's port is this much above the SuperNode's. */
 const NODE_PORT_OFFSET = 101;
 const POLL_MS = 50;
+/** The pause before a restart. It doubles with each start that fails, up to the maximum. */
 const RESTART_PAUSE_MS = 500;
+const RESTART_PAUSE_MS_MAX = 30_000;
 /** The SuperNode's directory. */
 const SUPER = "super";
+
+/** Whether a directory of this name, in the data directory of the cluster, is that of a server. */
+export function isServerDirectory(name: string): boolean {
+  return name === SUPER || /^dn\d+$/.test(name);
+}
 
 function lostSuperNode(dataDir: string, member: string): QdfsError {
   const lost = join(dataDir, SUPER);
@@ -51,6 +58,8 @@ export interface UpClusterOptions {
   readonly nodeFlags: readonly string[];
   /** Passed on to the SuperNode. */
   readonly superFlags: readonly string[];
+  /** Called when the SuperNode serves for the first time. */
+  readonly onSuperNode?: (ready: Ready) => void;
   /** Shows a text. `server`: the child that wrote this line on stderr. */
   readonly say: (text: string, server?: string) => void;
 }
@@ -102,6 +111,7 @@ export class UpCluster {
     const early = isRebuilt ? names.filter((name) => !isNew(name)) : [];
     this.#nodes = early.map((name) => dataNode(name, `127.0.0.1:${port}`));
     const [supernode, ...served] = await Promise.all([starting, ...this.#nodes.map((node) => node.start())]);
+    this.#options.onSuperNode?.(supernode);
     this.#address = await addressOf(supernode, keyFiles);
     const joining = await this.#joining(supernode, names.some(isNew));
     const members = names.filter((name) => !isNew(name) && !early.includes(name)).map((name) => dataNode(name, joining.members));
@@ -175,21 +185,21 @@ export class UpCluster {
     });
   }
 
-  #died(child: ChildServer, how: string): void {
+  #died(child: ChildServer, how: string, pauseMs = RESTART_PAUSE_MS): void {
     if (this.#stopping) return;
     this.#options.say(
       `${child.name} ended (${how})${this.#options.restart ? "; restarting it" : "; it stays down (--restart-nodes restarts servers)"}`,
     );
-    if (this.#options.restart) setTimeout(() => void this.#bringBack(child), RESTART_PAUSE_MS);
+    if (this.#options.restart) setTimeout(() => void this.#bringBack(child, pauseMs), pauseMs);
   }
 
-  async #bringBack(child: ChildServer): Promise<void> {
+  async #bringBack(child: ChildServer, pauseMs: number): Promise<void> {
     if (this.#stopping) return;
     try {
       const ready = await child.start();
       this.#options.say(`${child.name} is running again (pid ${ready.pid})`);
     } catch (error) {
-      this.#died(child, messageOf(error));
+      this.#died(child, messageOf(error), Math.min(RESTART_PAUSE_MS_MAX, 2 * pauseMs));
     }
   }
 

@@ -3,6 +3,7 @@ import type { ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { Status } from "../model.ts";
 import { State } from "./parts.tsx";
+import { SignOut } from "./sign-in.tsx";
 
 interface View {
   /** The first part of its address. */
@@ -27,7 +28,7 @@ interface FrameProps {
   readonly children: ComponentChildren;
 }
 
-export function Frame({ status: { address, version, headline, nodes }, view, children }: FrameProps) {
+export function Frame({ status: { address, version, headline, nodes, user }, view, children }: FrameProps) {
   const keys = useRef<HTMLDialogElement>(null);
   useKeys(() => keys.current?.showModal());
   const away = nodes.filter(({ severity }) => severity !== "note").length;
@@ -38,6 +39,7 @@ export function Frame({ status: { address, version, headline, nodes }, view, chi
         <div class="cluster">
           <strong>{address}</strong>
           <State severity={headline.severity}>{headline.short}</State>
+          {user !== undefined && <SignOut user={user} />}
         </div>
         <nav aria-label="Views">
           <ul>

@@ -11,18 +11,20 @@ import { Overview } from "./overview.tsx";
 import { directoryOf } from "./places.ts";
 import { QuorumView } from "./quorum.tsx";
 import { ask, useAnswer } from "./server.ts";
+import { SignInForm } from "./sign-in.tsx";
 import { Trash } from "./trash.tsx";
 import { timeOfDay } from "./words.ts";
 
 const AGAIN_MS = 1_000;
 
 function Page() {
-  const { answer: status, failure, atMs } = useAnswer("status", () => ask<Status>("status"), AGAIN_MS);
+  const { answer: status, failure, needsKey, atMs, again } = useAnswer("status", () => ask<Status>("status"), AGAIN_MS);
   const [view = "", ...rest] = usePlace();
   const sentence = status?.headline.sentence;
   useEffect(() => {
     document.title = sentence ?? "qdfs";
   }, [sentence]);
+  if (needsKey) return <SignInForm onSignedIn={again} />;
   if (status === undefined)
     return (
       <main class="view">

@@ -4,6 +4,9 @@ import { useEffect, useState } from "preact/hooks";
 /** The server refused, or the cluster could not do it. The message is for people. */
 export class Refusal extends Error {}
 
+/** The page must ask for the access key first. */
+class NeedsKey extends Refusal {}
+
 export type Query = Readonly<Record<string, string | number>> | readonly (readonly [name: string, value: string])[];
 
 /** The address of a call. */
@@ -16,7 +19,7 @@ export function addressOf(call: string, query: Query = {}): string {
 export async function ask<Answer>(call: string, query?: Query, options: RequestInit = {}): Promise<Answer> {
   const response = await fetch(addressOf(call, query), options);
   const answer = await response.json();
-  if (!response.ok) throw new Refusal(answer.message);
+  if (!response.ok) throw new (answer.details?.needsKey ? NeedsKey : Refusal)(answer.message);
   return answer;
 }
 
@@ -30,6 +33,7 @@ export interface Asked<Answer> {
   readonly answer: Answer | undefined;
   /** Why there is no newer one. */
   readonly failure: string | undefined;
+  readonly needsKey: boolean;
   /** When the answer came, ms since 1970. */
   readonly atMs: number;
   /** Asks again now. */
@@ -40,6 +44,7 @@ interface Told<Answer> {
   readonly key: string;
   readonly answer?: Answer;
   readonly failure?: string;
+  readonly needsKey?: boolean;
   readonly atMs: number;
 }
 
@@ -61,7 +66,12 @@ export function useAnswer<Answer>(key: string, question: () => Promise<Answer>, 
       .then(
         (answer) => isWanted && tell({ key, answer, atMs: Date.now() }),
         (error: unknown) =>
-          isWanted && tell((before) => ({ ...(before.key === key ? before : { key, atMs: 0 }), failure: reasonOf(error) })),
+          isWanted &&
+          tell((before) => ({
+            ...(before.key === key ? before : { key, atMs: 0 }),
+            failure: reasonOf(error),
+            needsKey: error instanceof NeedsKey,
+          })),
       )
       .finally(wait);
     return () => {
@@ -69,6 +79,6 @@ export function useAnswer<Answer>(key: string, question: () => Promise<Answer>, 
       clearTimeout(timer);
     };
   }, [key, times]);
-  const { answer, failure, atMs } = told.key === key ? told : { atMs: 0 };
-  return { answer, failure, atMs, again };
+  const { answer, failure, needsKey = false, atMs } = told.key === key ? told : { atMs: 0 };
+  return { answer, failure, needsKey, atMs, again };
 }

@@ -10,6 +10,14 @@ import type { CorsRule } from "./settings.ts";
 const RULES_MAX = 100;
 const METHODS = ["GET", "PUT", "HEAD", "POST", "DELETE"];
 
+/** What S3 clients in a browser read. The "*" counts only for requests without credentials. */
+const EXPOSED = ["ETag", "Accept-Ranges", "Content-Range", "Location", "x-amz-request-id", "x-amz-version-id", "*"];
+
+/** The rules of a bucket or, if it has none, one that allows the gateway's `origins` everything. */
+function rulesOr(own: readonly CorsRule[], origins: readonly string[]): readonly CorsRule[] {
+  return own.length > 0 ? own : [{ origins, methods: METHODS, headers: ["*"], exposed: EXPOSED }];
+}
+
 /** "*" in a pattern matches any text. */
 function matches(pattern: string, text: string): boolean {
   const [before = "", after] = pattern.split("*", 2);
@@ -38,22 +46,31 @@ function grant({ origins, exposed }: CorsRule, origin: string): Record<string, s
 }
 
 /** The CORS headers of an answer. Without them, the browser hides the answer from the web page. */
-export async function corsHeaders(buckets: Buckets, { method, bucket, headers }: S3Request): Promise<Record<string, string>> {
+export async function corsHeaders(
+  buckets: Buckets,
+  { method, bucket, headers }: S3Request,
+  origins: readonly string[] = [],
+): Promise<Record<string, string>> {
   const origin = headers.get("origin");
-  if (origin === undefined || bucket === "") return {};
+  if (origin === undefined) return {};
   // The request may be about to create the bucket.
-  const { cors = [] } = (await buckets.settings(bucket)) ?? {};
-  const rule = ruleFor(cors, origin, method, []);
+  const { cors = [] } = (bucket === "" ? undefined : await buckets.settings(bucket)) ?? {};
+  const rule = ruleFor(rulesOr(cors, origins), origin, method, []);
   return rule === undefined ? {} : grant(rule, origin);
 }
 
 /** Answers a preflight request, which browsers never sign. @throws S3Error AccessDenied */
-export async function preflight(buckets: Buckets, { bucket, headers }: S3Request): Promise<S3Response> {
+export async function preflight(
+  buckets: Buckets,
+  { bucket, headers }: S3Request,
+  origins: readonly string[] = [],
+): Promise<S3Response> {
   const origin = headers.get("origin") ?? "";
   const method = headers.get("access-control-request-method") ?? "";
   const wanted = namesIn(headers.get("access-control-request-headers")).filter((name) => name !== "");
-  const { cors } = bucket === "" ? { cors: [] } : await buckets.require(bucket);
-  const rule = ruleFor(cors, origin, method, wanted);
+  // With the gateway's origins, a page may also create a bucket, or learn that it is missing.
+  const settings = bucket === "" ? undefined : await (origins.length > 0 ? buckets.settings(bucket) : buckets.require(bucket));
+  const rule = ruleFor(rulesOr(settings?.cors ?? [], origins), origin, method, wanted);
   if (rule === undefined) throw new S3Error("AccessDenied", "No CORS rule of the bucket allows this request.");
   return {
     headers: {

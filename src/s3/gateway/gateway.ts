@@ -29,6 +29,8 @@ export interface GatewayParts {
   readonly webhooks: ReadonlySet<string>;
   /** The host may also name the bucket, as in `photos.DOMAIN`. */
   readonly domain?: string | undefined;
+  /** Web pages from these origins may use buckets that have no CORS rules. */
+  readonly corsOrigins?: readonly string[] | undefined;
   /** The gateway speaks HTTPS. */
   readonly isSecure?: boolean;
 }
@@ -70,7 +72,7 @@ export class Gateway {
     try {
       const request = parseRequest(method, target, rawHeaders, this.#parts.domain);
       // Errors need the CORS headers, too, or a web page cannot read them. Afterwards, the bucket may be gone.
-      if (method !== "OPTIONS") cors = await corsHeaders(this.#owners.nobody.buckets, request);
+      if (method !== "OPTIONS") cors = await corsHeaders(this.#owners.nobody.buckets, request, this.#parts.corsOrigins);
       answer = await this.#carryOut(request, body).catch(refuse);
     } catch (error) {
       answer = refuse(error);
@@ -107,7 +109,7 @@ export class Gateway {
   async #carryOut(request: S3Request, source: AsyncIterable<Uint8Array>): Promise<S3Response> {
     const { runtime, keys, region, requiredRegion, webhooks, isSecure = false } = this.#parts;
     const { nobody } = this.#owners;
-    if (request.method === "OPTIONS") return await preflight(nobody.buckets, request);
+    if (request.method === "OPTIONS") return await preflight(nobody.buckets, request, this.#parts.corsOrigins);
     const nowMs = runtime.clock.wallMs();
     await keys.refresh();
     const secrets = (accessKey: string) => keys.get(accessKey)?.secret;

@@ -13,29 +13,48 @@ export interface AccessKey {
 
 export interface OpenKeys {
   readonly keys: AccessKeys;
-  /** The newest key, which is shown to the user. */
+  /** The given key, or else the newest. It is shown to the user. */
   readonly newest: AccessKey;
 }
 
-/** `added`: an access key that clients already use. It is stored with the others. */
-export async function openKeys(client: Client, { clock, random }: Runtime, added: AccessKey | undefined): Promise<OpenKeys> {
+/**
+ * * added: a separate gateway adds the key to the others. It never ends.
+ * * own: the command that runs the cluster adds it.
+ * * replacing: as own, and the generated key and the former own ones end.
+ */
+export type KeyUse = "added" | "own" | "replacing";
+
+type StoredKey = AccessKey & { readonly isAdded?: boolean };
+
+/** `given`: an access key that clients already use. */
+export async function openKeys(
+  client: Client,
+  { clock, random }: Runtime,
+  given: AccessKey | undefined,
+  use: KeyUse = "added",
+): Promise<OpenKeys> {
   for (;;) {
     const stored = await read(client);
-    const isKnown = added === undefined || stored?.keys.some((key) => same(key, added));
-    if (stored !== undefined && isKnown) {
-      const newest = stored.keys.at(-1);
-      assert(newest !== undefined, "the first gateway has generated an access key");
-      const again = async (timeoutMs: number) => known((await read(client, timeoutMs))?.keys ?? stored.keys);
-      return { keys: new AccessKeys(again, known(stored.keys), clock), newest };
+    const keys = given === undefined ? (stored?.keys ?? [drawn(random)]) : withKey(stored?.keys ?? [], given, use);
+    if (stored !== undefined && JSON.stringify(keys) === JSON.stringify(stored.keys)) {
+      const shown = given ?? keys.at(-1);
+      assert(shown !== undefined, "the first gateway has generated an access key");
+      const again = async (timeoutMs: number) => known((await read(client, timeoutMs))?.keys ?? keys);
+      const newest = { accessKey: shown.accessKey, secretKey: shown.secretKey };
+      return { keys: new AccessKeys(again, known(keys), clock), newest };
     }
-    const others = (stored?.keys ?? []).filter((key) => key.accessKey !== added?.accessKey);
-    const keys = [...others, added ?? drawn(random)];
     try {
       await client.put(ACCESS_KEYS, new TextEncoder().encode(JSON.stringify({ keys })), unchanged(stored?.version));
     } catch (error) {
       if (!lostRace(error)) throw error; // another gateway started at the same time
     }
   }
+}
+
+function withKey(keys: readonly StoredKey[], given: AccessKey, use: KeyUse): readonly StoredKey[] {
+  const others = keys.filter((key) => key.accessKey !== given.accessKey);
+  if (use === "replacing") return [...others.filter(({ isAdded }) => isAdded), given];
+  return keys.some((key) => same(key, given)) ? keys : [...others, { ...given, isAdded: use === "added" }];
 }
 
 function known(keys: readonly AccessKey[]): ReadonlyMap<string, KnownKey> {
@@ -60,7 +79,7 @@ async function read(client: Client, timeoutMs?: number) {
   }
 }
 
-function parseKeys(text: string): readonly AccessKey[] {
+function parseKeys(text: string): readonly StoredKey[] {
   const parsed: unknown = JSON.parse(text);
   if (typeof parsed === "object" && parsed !== null && "keys" in parsed && Array.isArray(parsed.keys)) {
     const keys: readonly unknown[] = parsed.keys;

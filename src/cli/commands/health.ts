@@ -1,0 +1,72 @@
+import { existsSync } from "node:fs";
+import { Command, Option } from "clipanion";
+import { Exit, messageOf, QdfsError } from "../../base/errors.ts";
+import { QdfsCommand } from "../base-command.ts";
+import { readSmallFile } from "../config/small-file.ts";
+import type { Output } from "../output/output.ts";
+import { CLUSTER_HEALTH_ROUTE } from "../serve/service-command.ts";
+
+const ADDRESS_DEFAULT = "127.0.0.1:9000";
+const ANSWER_MS = 4_000;
+
+export class HealthCommand extends QdfsCommand {
+  static override paths = [["health"]];
+  static override usage = Command.Usage({
+    details: `
+      Asks one server whether it serves, for the health check of a container. The exit code is 0 if it does, and 5 if not. It
+      needs no token, uses no proxy, and does not verify certificates.
+
+      Without a path, the URL is that of an S3 gateway, which is healthy if every file can be written. Without a scheme, both
+      HTTP and HTTPS are tried. Without a URL, it asks the server that was started with the same QDFS_HEALTH_FILE, or else
+      ${ADDRESS_DEFAULT}.
+    `,
+    examples: [
+      ["The gateway on this machine", "$0 health"],
+      ["A DataNode", "$0 health 10.0.0.2:7181/readyz"],
+    ],
+  });
+
+  readonly url = Option.String({ name: "URL", required: false });
+
+  override async run(output: Output): Promise<Exit> {
+    const typed = this.url ?? notedAddress() ?? ADDRESS_DEFAULT;
+    const urls = (typed.includes("://") ? [typed] : [`http://${typed}`, `https://${typed}`]).map(parseUrl);
+    const signal = AbortSignal.timeout(ANSWER_MS);
+    let silence: string | undefined;
+    for (const url of urls) {
+      const status = await statusAt(url, signal);
+      if (status === 200) {
+        output.row({ url: url.href, healthy: true }, `${url.href} is healthy`);
+        return Exit.DONE;
+      }
+      if (typeof status === "number") throw new QdfsError("CLUSTER_WAITING", `${url.href} is not healthy: HTTP status ${status}`);
+      silence ??= `${url.href} does not answer: ${signal.aborted ? `${ANSWER_MS / 1_000} s have passed` : status}`;
+    }
+    throw new QdfsError("NODE_UNREACHABLE", silence ?? typed);
+  }
+}
+
+/** What a server has written into its --health-file. @throws QdfsError LOCAL_FILE */
+function notedAddress(): string | undefined {
+  const file = process.env.QDFS_HEALTH_FILE;
+  return file && existsSync(file) ? readSmallFile(file).trim() || undefined : undefined;
+}
+
+/** @throws QdfsError BAD_USAGE */
+function parseUrl(text: string): URL {
+  const url = URL.parse(text);
+  if (url === null || !["http:", "https:"].includes(url.protocol))
+    throw new QdfsError("BAD_USAGE", `health takes a URL, as in http://${ADDRESS_DEFAULT}, not ${JSON.stringify(text)}`);
+  return url.pathname === "/" ? new URL(CLUSTER_HEALTH_ROUTE, url) : url;
+}
+
+/** The HTTP status, or why there is none. An agent of its own keeps the request away from the proxies in the environment. */
+async function statusAt(url: URL, signal: AbortSignal): Promise<number | string> {
+  const { get, Agent } = url.protocol === "https:" ? await import("node:https") : await import("node:http");
+  return await new Promise((resolve) => {
+    get(url, { agent: new Agent(), rejectUnauthorized: false, signal }, (response) => {
+      response.destroy();
+      resolve(response.statusCode ?? 0);
+    }).on("error", (error) => resolve(messageOf(error)));
+  });
+}

@@ -1,0 +1,32 @@
+/** `--bucket` of `qdfs up`: buckets that exist before the first client comes. */
+import { Option } from "clipanion";
+import { QdfsError } from "../../base/errors.ts";
+import { isBucketName } from "../../s3/bucket-name.ts";
+
+export interface WantedBucket {
+  readonly name: string;
+  /** Undefined: a new bucket is private, and one that exists stays as it is. */
+  readonly publicRead: boolean | undefined;
+}
+
+const ACCESS: ReadonlyMap<string, boolean | undefined> = new Map([
+  ["", undefined],
+  [":public", true],
+  [":private", false],
+]);
+
+export function bucketOption() {
+  return Option.Array("--bucket", [], {
+    description:
+      "NAME[:public|:private] create this bucket if it is missing; public: anybody may read its objects; may be repeated",
+  });
+}
+
+/** `source`: what errors call the place where `text` was written. @throws QdfsError BAD_USAGE */
+export function parseBucket(text: string, source = "--bucket"): WantedBucket {
+  const [, name = "", access = ""] = /^([^:]*)(.*)$/s.exec(text) ?? [];
+  const refusal = (why: string) => new QdfsError("BAD_USAGE", `${source} cannot take ${JSON.stringify(text)}: ${why}`);
+  if (!isBucketName(name)) throw refusal("the name of a bucket has 3 to 63 lower-case letters, digits, hyphens and dots");
+  if (!ACCESS.has(access)) throw refusal("only :public or :private may follow the name");
+  return { name, publicRead: ACCESS.get(access) };
+}

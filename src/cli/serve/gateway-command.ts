@@ -1,0 +1,55 @@
+/** The flags of the commands that run an S3 gateway. */
+import { Option } from "clipanion";
+import { QdfsError } from "../../base/errors.ts";
+import type { S3Options } from "../../s3/serve.ts";
+import { webhookOption, webhooksOf } from "../flags/webhook-flag.ts";
+import { REGION_DEFAULT } from "./s3-access.ts";
+import { ServiceCommand } from "./service-command.ts";
+
+export abstract class GatewayCommand extends ServiceCommand {
+  readonly region = Option.String("--region", { description: "NAME region that clients must use (default: any)" });
+  readonly domain = Option.String("--domain", { description: "NAME also accept requests to the host BUCKET.NAME" });
+  readonly tlsCert = Option.String("--tls-cert", {
+    description: "FILE speak HTTPS with this certificate, in PEM; it is read again when it changes",
+  });
+  readonly tlsKey = Option.String("--tls-key", { description: "FILE the key of the certificate" });
+  readonly corsOrigin = Option.Array("--cors-origin", {
+    description: "ORIGIN web pages from here may use buckets that have no CORS rules; * matches any text; may be repeated",
+  });
+  readonly s3AccessKeyFile = Option.String("--s3-access-key-file", {
+    description: "FILE read the access key from this file, instead of QDFS_S3_ACCESS_KEY",
+  });
+  readonly s3SecretKeyFile = Option.String("--s3-secret-key-file", {
+    description: "FILE read its secret from this file, instead of QDFS_S3_SECRET_KEY",
+  });
+  readonly webhook = webhookOption();
+}
+
+export type GatewayFlags = Omit<GatewayCommand, keyof ServiceCommand>;
+export type GatewaySettings = Pick<S3Options, "region" | "requiredRegion" | "domain" | "tls" | "corsOrigins" | "webhooks">;
+
+/** @throws QdfsError BAD_USAGE */
+export function gatewaySettingsOf({ region, domain, tlsCert, tlsKey, corsOrigin = [], webhook }: GatewayFlags): GatewaySettings {
+  if ((tlsCert === undefined) !== (tlsKey === undefined))
+    throw new QdfsError("BAD_USAGE", "--tls-cert and --tls-key must be used together");
+  return {
+    region: region ?? REGION_DEFAULT,
+    requiredRegion: region,
+    domain,
+    tls: tlsCert === undefined || tlsKey === undefined ? undefined : { cert: tlsCert, key: tlsKey },
+    corsOrigins: corsOrigin.flatMap((text) => text.split(",")).map(parseOrigin),
+    webhooks: webhooksOf(webhook),
+  };
+}
+
+/** As browsers send it: in lower case, without a slash and without the usual port. @throws QdfsError BAD_USAGE */
+function parseOrigin(text: string): string {
+  const origin = text
+    .trim()
+    .toLowerCase()
+    .replace(/\/$/, "")
+    .replace(/^(http:.*):80$|^(https:.*):443$/, "$1$2");
+  if (origin === "*" || (/^[a-z][a-z\d+.-]*:\/\/[\w.:*[\]-]+$/.test(origin) && origin.split("*").length <= 2)) return origin;
+  const forms = "*, or an origin with at most one *, as in https://app.example.com or http://localhost:*";
+  throw new QdfsError("BAD_USAGE", `--cors-origin takes ${forms}, not ${JSON.stringify(text)}`);
+}

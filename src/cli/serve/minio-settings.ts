@@ -1,0 +1,137 @@
+/** What `qdfs server` makes of MinIO's arguments, variables and directories. */
+import { existsSync, readdirSync } from "node:fs";
+import { homedir } from "node:os";
+import { join } from "node:path";
+import { QdfsError } from "../../base/errors.ts";
+import { unquoted } from "../../base/words.ts";
+import { isBucketName } from "../../s3/bucket-name.ts";
+import type { Environment } from "../config/small-file.ts";
+import { parseBucket } from "../flags/bucket-flag.ts";
+import { PORT_MAX } from "../flags/options.ts";
+import { asLocalFailure, isMissing, localFailure } from "../local/local-failure.ts";
+import { MINIO_KEY_VARIABLES } from "./s3-access.ts";
+import { isServerDirectory } from "./up-cluster.ts";
+
+/** To start without these would leave data unprotected, or programs waiting. */
+const REFUSED: readonly (readonly [RegExp, string])[] = [
+  [/^MINIO_(KMS|SSE)_/, "qdfs has no key service. --encrypt encrypts its data directory (see docs/encryption.md)"],
+  [/^MINIO_IDENTITY_|^MINIO_POLICY_/, "qdfs has access keys, but no identity providers or policies (see docs/security.md)"],
+  [/^MINIO_NOTIFY_/, "qdfs notifies only webhooks, which QDFS_WEBHOOK names (see docs/s3.md)"],
+  [/^MINIO_AUDIT_/, "qdfs keeps an audit log of its own, in a secure cluster (see docs/audit.md)"],
+  [/^MINIO_(DISTRIBUTED|ETCD)_/, "this command runs one machine. docs/one-machine.md says how it becomes three"],
+  [/^MINIO_(CONFIG_ENV_FILE|CONFIG)$/, "qdfs does not read MinIO's files. Set the variables themselves, or use QDFS_CONFIG"],
+];
+
+/** Kubernetes sets these for a Service whose name begins with minio. */
+const SERVICE_LINK = /_SERVICE_(HOST|PORT)|_PORT(_\d+_TCP.*)?$/;
+
+/** Bitnami's policies, and the endings of --bucket. */
+const POLICIES: ReadonlyMap<string, string> = new Map([
+  ["download", "public"],
+  ["none", "private"],
+]);
+
+/** Flags of `qdfs up`, as people type them. */
+export interface MinioSettings {
+  readonly data: string | undefined;
+  readonly address: string | undefined;
+  readonly consoleAddress: string | undefined;
+  readonly noConsole: boolean;
+  readonly region: string | undefined;
+  readonly domain: string | undefined;
+  readonly corsOrigin: string;
+  readonly buckets: readonly string[];
+  /** What has another effect here, or none. */
+  readonly notices: readonly string[];
+}
+
+/** @throws QdfsError BAD_USAGE: a variable asks for something that qdfs cannot do */
+export function minioSettingsOf(env: Environment): MinioSettings {
+  const unread = new Set(Object.keys(env).filter((name) => name.startsWith("MINIO_") && env[name] && !SERVICE_LINK.test(name)));
+  const read = (...names: readonly string[]): string | undefined => {
+    for (const name of names) unread.delete(name);
+    return names.map((name) => unquoted(env[name] ?? "")).find(Boolean);
+  };
+  for (const name of unread) {
+    const why = isOff(env[name]) ? undefined : REFUSED.find(([names]) => names.test(name))?.[1];
+    if (why !== undefined) throw new QdfsError("BAD_USAGE", `${name} cannot be honoured: ${why}. Unset it to start without`);
+  }
+  read(...MINIO_KEY_VARIABLES.flat().flatMap((name) => [name, `${name}_FILE`]));
+  const address = (name: string, portName: string) => {
+    const port = read(portName);
+    return read(name) ?? (port && `:${port}`);
+  };
+  const domain = read("MINIO_DOMAIN");
+  if (domain?.includes(",")) throw new QdfsError("BAD_USAGE", "MINIO_DOMAIN cannot be honoured: qdfs takes only one domain");
+  const buckets = (read("MINIO_DEFAULT_BUCKETS") ?? "").split(/[\s,;]+/).filter(Boolean);
+  const settings = {
+    data: read("MINIO_VOLUMES", "MINIO_DATA_DIR"),
+    address: address("MINIO_ADDRESS", "MINIO_API_PORT_NUMBER"),
+    consoleAddress: address("MINIO_CONSOLE_ADDRESS", "MINIO_CONSOLE_PORT_NUMBER"),
+    noConsole: isOff(read("MINIO_BROWSER")),
+    region: read("MINIO_SITE_REGION", "MINIO_REGION", "MINIO_REGION_NAME"),
+    domain,
+    corsOrigin: read("MINIO_API_CORS_ALLOW_ORIGIN") ?? "*",
+    buckets: buckets.map(asBucketFlag),
+  };
+  const notices = [
+    ...(unread.size > 0 ? [`these variables have no effect on qdfs: ${[...unread].sort().join(", ")}`] : []),
+    ...buckets
+      .filter((bucket) => bucket.endsWith(":public"))
+      .map((bucket) => `MINIO_DEFAULT_BUCKETS has ${bucket}: anybody may read its objects, but listing and writing need the key`),
+  ];
+  return { ...settings, notices };
+}
+
+function isOff(text: string | undefined): boolean {
+  return /^(off|false|no|0)$/i.test(text ?? "");
+}
+
+/** @throws QdfsError BAD_USAGE */
+function asBucketFlag(text: string): string {
+  const flag = text.replace(/(?<=:).*/, (policy) => POLICIES.get(policy) ?? policy);
+  parseBucket(flag, "MINIO_DEFAULT_BUCKETS");
+  return flag;
+}
+
+/** `[HOST]:PORT`. The host may be missing. @throws QdfsError BAD_USAGE */
+export function parseListenAddress(text: string | undefined, flag: string): { host?: string | undefined; port?: string } {
+  if (text === undefined) return {};
+  const [, bracketed, plain, port] = /^(?:\[([\da-f:.]+)\]|([\w.-]*)):(\d{1,5})$/i.exec(unquoted(text)) ?? [];
+  if (port !== undefined && Number(port) <= PORT_MAX) return { host: bracketed ?? (plain || undefined), port };
+  throw new QdfsError("BAD_USAGE", `${flag} takes :PORT or HOST:PORT, as in :9000, not ${JSON.stringify(text)}`);
+}
+
+/** @throws QdfsError BAD_USAGE: they name several disks or machines */
+export function onlyDirectory(directories: readonly string[]): string | undefined {
+  const [first, ...more] = directories;
+  if (more.length === 0 && !/\{\w+\.{2,3}\w+\}|^https?:\/\//.test(first ?? "")) return first;
+  const hint = "`qdfs datanode` takes several disks, and docs/one-machine.md says how one machine becomes three";
+  throw new QdfsError("BAD_USAGE", `qdfs server takes one directory, not ${directories.join(" ")}`, { hint });
+}
+
+/** MinIO speaks HTTPS if it finds these files. @throws QdfsError LOCAL_FILE: only one of them is there */
+export function certificateIn(directory = join(homedir(), ".minio", "certs")): { tlsCert?: string; tlsKey?: string } {
+  const files = { tlsCert: join(directory, "public.crt"), tlsKey: join(directory, "private.key") };
+  const missing = Object.values(files).filter((file) => !existsSync(file));
+  if (missing.length === 1) throw localFailure(missing.join(), "it is missing, and HTTPS needs both public.crt and private.key");
+  return missing.length === 0 ? files : {};
+}
+
+/**
+ * People make MinIO's buckets with mkdir before it starts. `empty`: such directories. `filled`: those with files, which qdfs does
+ * not serve.
+ * @throws QdfsError LOCAL_FILE
+ */
+export function bucketDirectories(dataDir: string): Record<"empty" | "filled", readonly string[]> {
+  try {
+    const names = readdirSync(dataDir, { withFileTypes: true })
+      .filter((entry) => entry.isDirectory() && isBucketName(entry.name) && !isServerDirectory(entry.name))
+      .map(({ name }) => name);
+    const empty = names.filter((name) => readdirSync(join(dataDir, name)).length === 0);
+    return { empty, filled: names.filter((name) => !empty.includes(name)) };
+  } catch (error) {
+    if (isMissing(error)) return { empty: [], filled: [] };
+    throw asLocalFailure(error, dataDir);
+  }
+}

@@ -1,0 +1,120 @@
+/** What `qdfs up` puts in front of its cluster: the S3 gateway and, for other machines, the page. */
+import { codeOf, QdfsError } from "../../base/errors.ts";
+import { parseCount } from "../../base/units.ts";
+import type { Runtime } from "../../ports.ts";
+import type { S3Server } from "../../s3/serve.ts";
+import { parseBucket } from "../flags/bucket-flag.ts";
+import { PORT_MAX } from "../flags/options.ts";
+import type { Output } from "../output/output.ts";
+import { type GatewayFlags, gatewaySettingsOf } from "./gateway-command.ts";
+import { givenKey, minioKey } from "./s3-access.ts";
+import type { S3Access } from "./serving.ts";
+import { serveUpS3, type UpS3Options } from "./up-s3.ts";
+
+/** With the default --port, S3 clients find the cluster at port 9000. */
+const S3_PORT_OFFSET = 2_000;
+
+export interface FrontFlags extends GatewayFlags {
+  readonly host: string | undefined;
+  readonly bucket: readonly string[];
+  readonly s3Port: string | undefined;
+  readonly noS3: boolean;
+  /** Undefined: as `host`. */
+  readonly consoleHost?: string | undefined;
+  readonly consolePort: string | undefined;
+  readonly noConsole: boolean;
+}
+
+interface Port {
+  readonly number: number;
+  /** False: nobody has asked for it, so the cluster runs without if another program has it. */
+  readonly isRequired: boolean;
+}
+
+export interface WantedFront {
+  readonly s3: UpS3Options;
+  readonly s3Port: Port;
+  readonly page: { readonly host: string; readonly port: Port } | undefined;
+}
+
+export interface Front {
+  readonly s3: S3Access;
+  readonly isKeyGenerated: boolean;
+  /** The URL of the page that has a sign-in. */
+  readonly page: string | undefined;
+  drain(): Promise<void>;
+}
+
+/** `port`: that of the SuperNode. Undefined: there is no gateway. @throws QdfsError BAD_USAGE, LOCAL_FILE */
+export function frontOf(flags: FrontFlags, port: number): WantedFront | undefined {
+  const { host, consolePort } = flags;
+  if (host === "") throw new QdfsError("BAD_USAGE", "--host takes an address or a name");
+  if (host === undefined && consolePort !== undefined) throw new QdfsError("BAD_USAGE", "--console-port needs --host");
+  const settings = gatewaySettingsOf(flags);
+  const buckets = flags.bucket.map((text) => parseBucket(text));
+  if (flags.noS3) {
+    if (host === undefined && buckets.length === 0) return undefined;
+    throw new QdfsError("BAD_USAGE", `--no-s3 cannot be combined with ${host === undefined ? "--bucket" : "--host"}`);
+  }
+  const above = (first: number, offset: number) => (first === 0 || first + offset > PORT_MAX ? 0 : first + offset);
+  const s3Port = flags.s3Port === undefined ? above(port, S3_PORT_OFFSET) : parseCount(flags.s3Port, "--s3-port", 0, PORT_MAX);
+  const pagePort = consolePort === undefined ? above(s3Port, 1) : parseCount(consolePort, "--console-port", 0, PORT_MAX);
+  const hasPage = host !== undefined && !flags.noConsole;
+  if (hasPage && pagePort === s3Port && s3Port !== 0)
+    throw new QdfsError("BAD_USAGE", `S3 and the page cannot both have port ${s3Port}`);
+  const key = givenKey(flags) ?? minioKey();
+  return {
+    s3: { ...settings, host: host ?? "127.0.0.1", buckets, key, keyUse: host === undefined ? "own" : "replacing" },
+    s3Port: { number: s3Port, isRequired: flags.s3Port !== undefined || host !== undefined || buckets.length > 0 },
+    page: hasPage
+      ? { host: flags.consoleHost ?? host, port: { number: pagePort, isRequired: consolePort !== undefined } }
+      : undefined,
+  };
+}
+
+/**
+ * `address`: the cluster's address, or its administrator's token. Undefined: another program has the usual port.
+ * @throws QdfsError as serveS3
+ */
+export async function serveFront(
+  wanted: WantedFront,
+  runtime: Runtime,
+  address: string,
+  output: Output,
+): Promise<Front | undefined> {
+  const onPort = async <Server>(port: Port, flag: string, loss: string, serve: () => Promise<Server>) => {
+    try {
+      return await serve();
+    } catch (error) {
+      if (codeOf(error) !== "ADDRESS_IN_USE") throw error;
+      const why = `port ${port.number} is in use: choose another one with ${flag}`;
+      if (port.isRequired) throw new QdfsError("ADDRESS_IN_USE", why, { port: port.number });
+      output.notice(`${loss}, because ${why}`);
+      return undefined;
+    }
+  };
+  const { s3, s3Port, page } = wanted;
+  const serveGateway = () => serveUpS3(runtime, address, s3Port.number, s3);
+  const gateway = await onPort<S3Server>(s3Port, "--s3-port", "S3 clients cannot use this cluster", serveGateway);
+  if (gateway === undefined) return undefined;
+  try {
+    const served =
+      page &&
+      (await onPort(page.port, "--console-port", "other machines cannot see the page", async () => {
+        const { serveSharedPage } = await import("../../console/serve.ts");
+        return serveSharedPage({
+          runtime,
+          addresses: [address],
+          host: page.host,
+          port: page.port.number,
+          key: gateway,
+          tls: s3.tls,
+        });
+      }));
+    const drain = async () => void (await Promise.all([gateway.drain(), served?.drain()]));
+    return { s3: gateway, isKeyGenerated: s3.key === undefined, page: served?.link, drain };
+  } catch (error) {
+    await gateway.drain();
+    throw error;
+  }
+}

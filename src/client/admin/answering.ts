@@ -1,0 +1,42 @@
+/** Which DataNodes serve right now. It asks them directly, so it needs no SuperNode. */
+import { codeOf } from "../../base/errors.ts";
+import type { NodeNumber } from "../../base/ids.ts";
+import { isNewerMap } from "../../cluster/map.ts";
+import { DOCTOR_ANSWER_MS } from "../../tool-limits.ts";
+import type { ClusterMap } from "../../wire/messages.ts";
+import { EventQueue } from "../cluster/event-queue.ts";
+import type { ReadPorts } from "../files/read.ts";
+
+export type IsEnough = (map: ClusterMap, answering: ReadonlySet<NodeNumber>) => boolean;
+
+/** True as soon as enough DataNodes have answered, so one that hangs costs no time. False after DOCTOR_ANSWER_MS at most. */
+export async function untilAnswering({ holder, runtime: { clock, timers } }: ReadPorts, isEnough: IsEnough): Promise<boolean> {
+  const { map } = holder;
+  const voters = map.nodes.filter(({ entering }) => !entering);
+  const events = new EventQueue<NodeNumber | "failed">(timers);
+  for (const { number, grpc } of voters) {
+    holder
+      .server(grpc)
+      .getMap()
+      .then(
+        (reply) => {
+          if (reply.map.clusterId !== map.clusterId) return events.push("failed");
+          if (isNewerMap(reply.map, holder.map)) void holder.refresh(grpc);
+          events.push(number);
+        },
+        (error: unknown) => {
+          if (codeOf(error) === undefined) throw error;
+          events.push("failed");
+        },
+      );
+  }
+  const answering = new Set<NodeNumber>();
+  const deadlineMs = clock.monotonicMs() + DOCTOR_ANSWER_MS;
+  for (let left = voters.length; left > 0; left--) {
+    const event = await events.next(Math.max(0, deadlineMs - clock.monotonicMs()));
+    if (event === undefined) break;
+    if (event !== "failed" && isEnough(map, answering.add(event))) return true;
+  }
+  void holder.refresh(); // the DataNodes may have moved
+  return false;
+}

@@ -1,0 +1,69 @@
+/** Lets in browsers that know the S3 access key and its secret. For the page of `qdfs up --host`, which others can reach. */
+import { QdfsError } from "../base/errors.ts";
+import { isSameSecret } from "../base/same-secret.ts";
+import type { Clock, Random } from "../ports.ts";
+import { checkOrigin } from "./access.ts";
+import { SECRET_DIGITS, SIGNED_IN_MS, sessionCookie, sessionOf } from "./sign-in.ts";
+
+/** Beyond this, the oldest session ends. */
+const SESSIONS_MAX = 1_000;
+
+export interface KeyPair {
+  readonly accessKey: string;
+  readonly secretKey: string;
+}
+
+export class KeySignIn {
+  readonly #key: KeyPair;
+  readonly #random: Random;
+  readonly #clock: Clock;
+  /** When each session ends. They end with the process, too, and so with a change of the key. */
+  readonly #sessions = new Map<string, number>();
+
+  constructor(key: KeyPair, random: Random, clock: Clock) {
+    this.#key = key;
+    this.#random = random;
+    this.#clock = clock;
+  }
+
+  /** Whom the page shows as signed in. */
+  get user(): string {
+    return this.#key.accessKey;
+  }
+
+  /**
+   * Answers the calls that sign in and out. Undefined: this is another request.
+   * @throws QdfsError ACCESS_DENIED, and what `body` throws
+   */
+  async answer(request: Request, body: () => Promise<Uint8Array>): Promise<Response | undefined> {
+    const { pathname } = new URL(request.url);
+    if (request.method !== "POST" || !["/api/sign-in", "/api/sign-out"].includes(pathname)) return undefined;
+    checkOrigin(request);
+    const cookie = pathname === "/api/sign-in" ? this.#signIn(request, await body()) : this.#signOut(request);
+    return Response.json({}, { headers: { "set-cookie": cookie, "cache-control": "no-store" } });
+  }
+
+  /** @throws QdfsError ACCESS_DENIED, with the detail that makes the page show its form */
+  check(request: Request): void {
+    if (this.#clock.monotonicMs() < (this.#sessions.get(sessionOf(request)) ?? 0)) return;
+    throw new QdfsError("ACCESS_DENIED", "You are not signed in.", { needsKey: true });
+  }
+
+  #signIn(request: Request, body: Uint8Array): string {
+    const form = new URLSearchParams(new TextDecoder().decode(body));
+    const matches = (["accessKey", "secretKey"] as const).map((name) =>
+      isSameSecret(form.get(name)?.trim() ?? "", this.#key[name]),
+    );
+    if (matches.includes(false)) throw new QdfsError("ACCESS_DENIED", "The access key or the secret key is wrong.");
+    const [oldest] = this.#sessions.keys();
+    if (oldest !== undefined && this.#sessions.size >= SESSIONS_MAX) this.#sessions.delete(oldest);
+    const session = this.#random.hex(SECRET_DIGITS);
+    this.#sessions.set(session, this.#clock.monotonicMs() + SIGNED_IN_MS);
+    return sessionCookie(request, session, SIGNED_IN_MS);
+  }
+
+  #signOut(request: Request): string {
+    this.#sessions.delete(sessionOf(request));
+    return sessionCookie(request, "", 0);
+  }
+}

@@ -1,0 +1,72 @@
+/** The health checks of a gateway. They have MinIO's addresses, because compose files, probes and `mc ready` ask for those. */
+
+import type { NodeNumber } from "../base/ids.ts";
+import type { Client } from "../client/client.ts";
+import type { Clock } from "../ports.ts";
+import type { ClusterMap, ReplicaSet } from "../wire/messages.ts";
+
+/** Anybody may ask, so the DataNodes are not asked again at once. */
+const KNOWN_MS = 250;
+
+type Condition = (map: ClusterMap, answering: ReadonlySet<NodeNumber>) => boolean;
+
+function hasQuorum(needed: (set: ReplicaSet) => number): Condition {
+  return ({ partitions }, answering) =>
+    partitions.length > 0 &&
+    partitions.every(({ sets }) => sets.every((set) => set.nodes.filter((node) => answering.has(node)).length >= needed(set)));
+}
+
+const LIVE: readonly string[] = ["/.healthz", "/minio/health/live"];
+const CLUSTER = "/minio/health/cluster";
+const CONDITIONS: ReadonlyMap<string, { readonly holds: Condition; readonly otherwise: string }> = new Map([
+  ["/minio/health/ready", { holds: (_, answering) => answering.size > 0, otherwise: "no DataNode answers" }],
+  // A change may have to read first.
+  [CLUSTER, { holds: hasQuorum(({ w, r }) => Math.max(w, r)), otherwise: "too few DataNodes answer to write every file" }],
+  [`${CLUSTER}/read`, { holds: hasQuorum(({ r }) => r), otherwise: "too few DataNodes answer to read every file" }],
+]);
+
+export interface HealthAnswer {
+  readonly status: number;
+  readonly text: string;
+}
+
+const OK: HealthAnswer = { status: 200, text: "ok" };
+
+export class Health {
+  readonly #client: Pick<Client, "untilAnswering">;
+  readonly #clock: Clock;
+  readonly #isWholeCluster: boolean;
+  readonly #looks = new Map<Condition, { readonly holds: Promise<boolean>; untilMs: number }>();
+
+  /** `isWholeCluster`: the cluster ends with this gateway. */
+  constructor(client: Pick<Client, "untilAnswering">, clock: Clock, isWholeCluster: boolean) {
+    this.#client = client;
+    this.#clock = clock;
+    this.#isWholeCluster = isWholeCluster;
+  }
+
+  /** Undefined: this is no health check. A signed request is none, so S3 clients can use a bucket called minio. */
+  answer(method: string, target: string, authorization: string | undefined): Promise<HealthAnswer> | undefined {
+    const [typed = "", query] = target.split("?", 2);
+    const path = typed.replace(/\/$/, "");
+    if (path !== LIVE[0] && (!["GET", "HEAD"].includes(method) || authorization?.startsWith("AWS"))) return undefined;
+    const parameters = new URLSearchParams(query);
+    if (parameters.has("X-Amz-Signature") || parameters.has("Signature")) return undefined;
+    if (LIVE.includes(path)) return Promise.resolve(OK);
+    const condition = CONDITIONS.get(path);
+    if (condition === undefined) return undefined;
+    if (path.startsWith(CLUSTER) && this.#isWholeCluster && parameters.get("maintenance") === "true")
+      return Promise.resolve({ status: 412, text: "the whole cluster runs here, so it cannot serve without this server" });
+    return this.#holds(condition.holds).then((holds) => (holds ? OK : { status: 503, text: condition.otherwise }));
+  }
+
+  async #holds(condition: Condition): Promise<boolean> {
+    const known = this.#looks.get(condition);
+    if (known !== undefined && this.#clock.monotonicMs() < known.untilMs) return await known.holds;
+    const look = { holds: this.#client.untilAnswering(condition), untilMs: Number.POSITIVE_INFINITY };
+    this.#looks.set(condition, look);
+    return await look.holds.finally(() => {
+      look.untilMs = this.#clock.monotonicMs() + KNOWN_MS;
+    });
+  }
+}

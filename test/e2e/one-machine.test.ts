@@ -1,0 +1,209 @@
+/** One machine as a service for others: `qdfs up --host` and `qdfs server`, with real processes. */
+import { expect, setDefaultTimeout, test } from "bun:test";
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { connect } from "node:net";
+import { join } from "node:path";
+import type { Ready, S3Access } from "../../src/cli/serve/serving.ts";
+import { endWithThisProcess } from "../../src/tools/children.ts";
+import { runCommand } from "../../src/tools/run-command.ts";
+import { BROWSER, flawsOf, TestBrowser } from "../console/browser.ts";
+import { BINARY, PATIENCE_MS, readLines, scratch, until } from "./harness.ts";
+
+setDefaultTimeout(PATIENCE_MS);
+
+/** On Linux, all of 127/8 is this machine. So this address can play that of the network. */
+const OUTSIDE = process.platform === "linux" ? "127.0.0.2" : "127.0.0.1";
+const FIRST = { accessKey: "first", secretKey: "first-$ecret" };
+const SECOND = { accessKey: "second", secretKey: "second-secret" };
+
+type Key = typeof FIRST;
+type Line = Ready & S3Access & { supernode: string; processes: Ready[]; s3: S3Access; console: string };
+
+async function start(home: string, args: readonly string[], env: Record<string, string> = {}) {
+  const child = Bun.spawn([BINARY, ...args, "--json"], { env: { HOME: home, ...env }, stdout: "pipe", stderr: "pipe" });
+  endWithThisProcess(child);
+  const first = Promise.withResolvers<Line>();
+  let said = "";
+  const out = readLines(child.stdout, (line) => {
+    said += line;
+    first.resolve(JSON.parse(line));
+  });
+  const err = readLines(child.stderr, (line) => {
+    said += line;
+  });
+  void Promise.all([out, err]).then(() => first.reject(new Error(said)));
+  const stop = async () => {
+    child.kill("SIGTERM");
+    await child.exited;
+  };
+  return { ...(await first.promise), said: () => said, [Symbol.asyncDispose]: stop };
+}
+
+const up = (dir: string, flags: readonly string[], env = {}) =>
+  start(dir, ["up", "--host", OUTSIDE, "--port", "0", "--nodes", "1", "--data", join(dir, "data"), ...flags], env);
+const envOf = ({ accessKey, secretKey }: Key) => ({ QDFS_S3_ACCESS_KEY: accessKey, QDFS_S3_SECRET_KEY: secretKey });
+const statusOf = async (url: string, init?: RequestInit) => (await fetch(url, init)).status;
+
+function signed(endpoint: string, path: string, { accessKey, secretKey }: Key, method: "GET" | "PUT" = "GET"): string {
+  const client = new Bun.S3Client({ endpoint, accessKeyId: accessKey, secretAccessKey: secretKey, bucket: path.split("/")[0] });
+  return client.presign(path.slice(path.indexOf("/") + 1), { method });
+}
+
+const put = (endpoint: string, path: string, key: Key) =>
+  statusOf(signed(endpoint, path, key, "PUT"), { method: "PUT", body: "hi" });
+
+function signIn(page: string, key: Key, origin = page) {
+  return fetch(`${page}/api/sign-in`, { method: "POST", headers: { origin }, body: new URLSearchParams(key) });
+}
+
+function listens(host: string, address: string): Promise<boolean> {
+  return new Promise((resolve) => {
+    const socket = connect(Number(address.split(":").at(-1)), host).once("error", () => resolve(false));
+    socket.once("connect", () => resolve(socket.destroy().destroyed));
+  });
+}
+
+test("others reach only S3 and the page, buckets exist at once, and health follows the DataNode", async () => {
+  using dir = scratch();
+  const env = { ...envOf(FIRST), QDFS_BUCKETS: "photos,site:public", QDFS_HEALTH_FILE: join(dir.path, "health") };
+  await using one = await up(dir.path, ["--cors-origin", "https://*.Example.com/"], env);
+  const { endpoint } = one.s3;
+  expect([endpoint, one.console].map((url) => new URL(url).hostname)).toEqual([OUTSIDE, OUTSIDE]);
+  for (const address of one.processes.flatMap(({ grpc, http }) => [grpc, http]))
+    expect([await listens("127.0.0.1", address), await listens(OUTSIDE, address)]).toEqual([true, OUTSIDE === "127.0.0.1"]);
+  for (const { http } of one.processes) expect(await statusOf(`http://${http}/readyz`)).toBe(200);
+
+  expect([await put(endpoint, "photos/a", FIRST), await put(endpoint, "site/a", FIRST)]).toEqual([200, 200]);
+  expect([await statusOf(`${endpoint}/photos/a`), await statusOf(`${endpoint}/site/a`)]).toEqual([403, 200]);
+
+  const preflight = (origin: string, path: string) =>
+    statusOf(endpoint + path, { method: "OPTIONS", headers: { origin, "access-control-request-method": "PUT" } });
+  for (const path of ["/photos/a", "/not-yet", "/"]) expect(await preflight("https://app.example.com", path)).toBe(200);
+  expect(await preflight("https://example.org", "/photos/a")).toBe(403);
+  const { headers } = await fetch(`${endpoint}/site/a`, { headers: { origin: "https://app.example.com" } });
+  expect(headers.get("access-control-expose-headers")).toContain("ETag");
+
+  const routes = ["live", "ready", "cluster", "cluster/read", "cluster?maintenance=true"];
+  const health = () => Promise.all(routes.map((route) => statusOf(`${endpoint}/minio/health/${route}`, { method: "HEAD" })));
+  const check = async () => (await runCommand(BINARY, ["health"], { env: { ...env, HTTP_PROXY: "http://127.0.0.1:1" } })).exit;
+  expect(await check()).toBe(0);
+  expect(await health()).toEqual([200, 200, 200, 200, 412]);
+  const pid = one.processes[1]?.pid ?? Number.NaN;
+  process.kill(pid, "SIGSTOP");
+  try {
+    await until(async () => (await health()).join() === "200,503,503,503,412", "the gateway misses its DataNode");
+    expect(await check()).toBe(5);
+  } finally {
+    process.kill(pid, "SIGKILL");
+  }
+  await until(async () => (await health()).join() === "200,200,200,200,412", "the DataNode is restarted");
+  expect(await statusOf(`${endpoint}/site/a`)).toBe(200);
+});
+
+test.each([[[]], [["--secure"]]])("with %j, a changed key ends the former one, for S3 and for the page", async (flags) => {
+  using dir = scratch();
+  const secrets = join(dir.path, "secrets");
+  const secretOf = (name: string) => new RegExp(`^${name}=(.*)$`, "m").exec(readFileSync(secrets, "utf8"))?.[1] ?? "";
+  let generated: Key;
+  {
+    await using first = await up(dir.path, [...flags, "--bucket", "photos:public", "--secrets-file", secrets]);
+    generated = { accessKey: secretOf("QDFS_S3_ACCESS_KEY"), secretKey: secretOf("QDFS_S3_SECRET_KEY") };
+    expect(await put(first.s3.endpoint, "photos/a", generated)).toBe(200);
+    for (const secret of [generated.secretKey, "qdfs1-", ...flags.map(() => secretOf("QDFS_RECOVERY_KEY"))])
+      expect(first.said()).not.toContain(secret);
+  }
+  writeFileSync(join(dir.path, "password"), `${SECOND.secretKey}\n`);
+  const env = { MINIO_ROOT_USER: SECOND.accessKey, MINIO_ROOT_PASSWORD_FILE: join(dir.path, "password") };
+  await using second = await up(dir.path, [...flags, "--bucket", "photos:private"], env);
+  const { s3, console: page } = second;
+  expect([await put(s3.endpoint, "photos/b", generated), await put(s3.endpoint, "photos/b", SECOND)]).toEqual([403, 200]);
+  expect(await statusOf(`${s3.endpoint}/photos/a`)).toBe(403);
+
+  for (const path of ["/api/status", "/api/content?path=/photos/a"]) expect(await statusOf(page + path)).toBe(401);
+  for (const path of ["/metrics", "/cluster"]) expect(await statusOf(page + path)).toBe(404);
+  for (const wrong of [generated, { ...SECOND, secretKey: "" }]) expect((await signIn(page, wrong)).status).toBe(401);
+  expect((await signIn(page, SECOND, s3.endpoint)).status).toBe(401);
+  const cookie = (await signIn(page, SECOND)).headers.get("set-cookie")?.split(";")[0] ?? "";
+  const content = await fetch(`${page}/api/content?path=/photos/a`, { headers: { cookie } });
+  expect(await content.text()).toBe("hi");
+  await fetch(`${page}/api/sign-out`, { method: "POST", headers: { cookie, origin: page } });
+  expect(await statusOf(`${page}/api/status`, { headers: { cookie } })).toBe(401);
+});
+
+test.if(BROWSER !== undefined)("a browser signs in to the page with the key, and out again", async () => {
+  using dir = scratch();
+  await using one = await up(dir.path, ["--bucket", "photos"], envOf(FIRST));
+  await using browser = await TestBrowser.start();
+  const page = await browser.open(new URL(one.console).host, "files", { shows: "form" });
+  expect(await flawsOf(page)).toEqual([]);
+  await page.getByLabel("Access key").fill(FIRST.accessKey);
+  for (const [secret, shown] of [
+    ["wrong", "is wrong"],
+    [FIRST.secretKey, "photos"],
+  ] as const) {
+    await page.getByLabel("Secret key").fill(secret);
+    await page.keyboard.press("Enter");
+    await page.getByText(shown).first().waitFor();
+  }
+  await page.getByRole("button", { name: "Sign out" }).click();
+  await page.getByLabel("Secret key").waitFor();
+});
+
+test("MinIO's command and variables start a server, and `qdfs s3` finds it through the list of clusters", async () => {
+  using dir = scratch();
+  const data = join(dir.path, "data");
+  mkdirSync(join(data, "by-mkdir"), { recursive: true });
+  mkdirSync(join(data, "lost+found"));
+  const env = { MINIO_ROOT_USER: FIRST.accessKey, MINIO_ROOT_PASSWORD: FIRST.secretKey, MINIO_UPDATE: "off", QDFS_PORT: "0" };
+  const args = ["server", data, "--address", `${OUTSIDE}:0`, "--console-address", "127.0.0.1:0", "--anonymous"];
+  await using server = await start(dir.path, args, { ...env, MINIO_DEFAULT_BUCKETS: "one;two:download" });
+  const { endpoint } = server.s3;
+  expect(server.processes).toHaveLength(2);
+  for (const bucket of ["by-mkdir", "one", "two"]) expect(await put(endpoint, `${bucket}/a`, FIRST)).toBe(200);
+  const { status, headers } = await fetch(`${endpoint}/two/a`, { headers: { origin: "http://localhost:3000" } });
+  expect([status, headers.get("access-control-allow-origin")]).toEqual([200, "*"]);
+  expect(server.said()).toContain("no effect on qdfs: MINIO_UPDATE");
+
+  await runCommand(BINARY, ["cluster", "add", "home", server.supernode], { env: { HOME: dir.path } });
+  await using gateway = await start(dir.path, ["s3", "--port", "0"]);
+  expect(await statusOf(`${gateway.endpoint}/two/a`)).toBe(200);
+  expect(await statusOf(`${gateway.endpoint}/minio/health/cluster?maintenance=true`)).toBe(200);
+});
+
+test("a directory of MinIO is refused, and stays as it is", async () => {
+  using dir = scratch();
+  mkdirSync(join(dir.path, ".minio.sys"));
+  const { exit, stderr } = await runCommand(BINARY, ["server", dir.path, "--address", "127.0.0.1:0"], {
+    env: { HOME: dir.path },
+  });
+  expect([exit, stderr]).toEqual([7, expect.stringContaining("qdfs import")]);
+  expect(readdirSync(dir.path)).toEqual([".minio.sys"]);
+});
+
+test("a secure cluster starts from one file, with no token in an output or a process list", async () => {
+  using dir = scratch();
+  const at = (name: string) => join(dir.path, name);
+  const toml = [
+    "port = 0",
+    "[supernode]",
+    `data = "${at("super")}"\nsecure = true\nquorum = "majority,n=2"\nsecrets-file = "${at("super/secrets")}"`,
+    "[datanode]",
+    `data = ["${at("a")}", "${at("b")}"]\nsupernode-file = "${at("join")}"`,
+  ];
+  writeFileSync(at("qdfs.toml"), toml.join("\n"));
+  const env = { QDFS_CONFIG: at("qdfs.toml"), QDFS_HEALTH_FILE: at("health") };
+  await using supernode = await start(dir.path, ["supernode"], env);
+  for (const name of ["join", "admin"]) {
+    const line = new RegExp(`^QDFS_${name.toUpperCase()}_TOKEN=(.*)$`, "m");
+    writeFileSync(at(name), line.exec(readFileSync(at("super/secrets"), "utf8"))?.[1] ?? "");
+  }
+  await using datanode = await start(dir.path, ["datanode"], env);
+  const run = async (args: string[], more = {}, stdin = "") =>
+    (await runCommand(BINARY, args, { env: { HOME: dir.path, ...more }, stdin })).exit;
+  expect(await run(["put", "-", "/a", "--wait", "5m"], { QDFS_SUPERNODE_FILE: at("admin") })).toBe(0);
+  expect(await run(["login", "-"], {}, readFileSync(at("admin"), "utf8"))).toBe(0);
+  expect([await run(["cat", "/a"]), await run(["health"], env)]).toEqual([0, 0]);
+  const listed = Bun.spawnSync(["ps", "-ww", "-o", "args=", "-p", String(datanode.pid)]).stdout.toString();
+  expect(listed).toContain("datanode");
+  expect(listed + supernode.said() + datanode.said()).not.toContain("qdfs1-");
+});

@@ -1,0 +1,45 @@
+import { expect, test } from "bun:test";
+import type { IsEnough } from "../../src/client/admin/answering.ts";
+import { Health } from "../../src/s3/health.ts";
+
+const clock = { monotonicMs: () => 0, wallMs: () => 0 };
+
+function healthWith(sets: readonly object[], answering: readonly number[], asked = () => {}): Health {
+  const map = { partitions: sets.length === 0 ? [] : [{ sets }] };
+  const untilAnswering = async (isEnough: IsEnough) => {
+    asked();
+    return isEnough(map, new Set(answering));
+  };
+  return new Health({ untilAnswering }, clock, false);
+}
+
+const majority = { nodes: [1, 2, 3], w: 2, r: 2 };
+
+test.each([
+  ["a majority answers", [majority], [1, 3], [200, 200, 200]],
+  ["a minority answers", [majority], [2, 4], [200, 503, 503]],
+  ["nobody answers", [majority], [], [503, 503, 503]],
+  ["writes need all replicas", [{ ...majority, w: 3, r: 1 }], [1, 2], [200, 503, 200]],
+  ["only the old replicas of a move answer", [majority, { ...majority, nodes: [1, 4, 5] }], [1, 2, 3], [200, 503, 503]],
+  ["the cluster waits for its DataNodes", [], [1], [200, 503, 503]],
+])("ready, cluster and cluster/read are true when %s", async (_, sets, answering, statuses) => {
+  const health = healthWith(sets, answering);
+  const answers = ["live", "ready", "cluster", "cluster/read"].map((route) =>
+    health.answer("GET", `/minio/health/${route}`, undefined),
+  );
+  expect((await Promise.all(answers)).map((answer) => answer?.status)).toEqual([200, ...statuses]);
+});
+
+test("many checks at once ask the DataNodes once", async () => {
+  let times = 0;
+  const health = healthWith([majority], [1, 2], () => times++);
+  await Promise.all([1, 2, 3].map(() => health.answer("GET", "/minio/health/cluster", undefined)));
+  expect(times).toBe(1);
+});
+
+test("S3 clients can use a bucket called minio", () => {
+  const health = healthWith([majority], [1, 2]);
+  expect(health.answer("GET", "/minio/health/live", "AWS4-HMAC-SHA256 Credential=…")).toBeUndefined();
+  expect(health.answer("GET", "/minio/health/live?X-Amz-Signature=1", undefined)).toBeUndefined();
+  expect(health.answer("PUT", "/minio/health/live", undefined)).toBeUndefined();
+});
