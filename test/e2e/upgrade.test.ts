@@ -91,7 +91,7 @@ async function exchange(cluster: LocalCluster, old: string, directory: string): 
 async function startGateway(cluster: LocalCluster, isSecure: boolean): Promise<S3Gateway> {
   if (!isSecure) return await S3Gateway.start(cluster);
   const [{ token }] = await cluster.rows(["token", "create", "--role", "gateway"]);
-  const [key] = await cluster.rows(["token", "create", "--s3", "--role", "admin"]);
+  const [key] = await cluster.rows(["token", "create", "--s3", "--role", "writer"]);
   return (await S3Gateway.start(cluster, { QDFS_SUPERNODE: token })).as(key);
 }
 
