@@ -2,9 +2,11 @@
  * Who may ask a server for what. The table holds for all planes, and each server applies it to every request before it does
  * anything. What is not in it is refused. In an open cluster callers prove nothing, so everything is allowed.
  */
+
 import { QdfsError } from "../base/errors.ts";
 import type { Path } from "../base/ids.ts";
 import { ACCESS_KEYS, fileOf, isAtOrBelow, isWebhook } from "../base/register-name.ts";
+import { shellCommand } from "../base/shell.ts";
 import type { Caller, Clock, Grant, Role } from "../ports.ts";
 import type { RequestBody } from "../wire/messages.ts";
 
@@ -139,7 +141,9 @@ function roleFlaw(what: string, allowed: readonly Role[], grant: Grant): string 
   const needed = [...WRITERS, ...ADMINS].find((one) => allowed.includes(one));
   // What only servers may do is no concern of people.
   const way =
-    needed === undefined ? ` (${what})` : `. An administrator makes a token that allows it: qdfs token create --role ${needed}`;
+    needed === undefined
+      ? ` (${what})`
+      : `. An administrator makes a token that allows it: ${shellCommand`qdfs token create --role ${needed}`}`;
   return `${identityOf(grant)}, and may not do this${way}`;
 }
 

@@ -1,5 +1,6 @@
 /** What a shell offers after a tab. */
 import { expect, setDefaultTimeout, test } from "bun:test";
+import { dirname } from "node:path";
 import { PATIENCE_MS, scratch, startCluster } from "./harness.ts";
 
 setDefaultTimeout(PATIENCE_MS);
@@ -50,4 +51,28 @@ test("names of clusters are completed, and paths in the cluster that was named",
   expect(await words("rm", "office", ":", "/at")).toBe("/at-work\n"); // as bash splits it
   expect(await words("sync", "dir", "office", ":")).toBe("/at-work\n");
   expect(await words("sync", "qdfs:/at")).toBe("qdfs:/at-home\n");
+});
+
+const missing = ["zsh", "fish"].filter((shell) => Bun.which(shell) === null);
+if (missing.length > 0) console.warn(`completion is not tested in ${missing.join(" and ")}: not installed`);
+
+test("each shell completes below a name with a space, and bash quotes what it inserts", async () => {
+  await using cluster = await startCluster({ nodes: 1, quorum: "n=1,w=1,r=1" });
+  for (const path of ["/my docs/it's $(x)", "/year=2026/a"]) await cluster.ok(["put", "-", path], { stdin: Buffer.from("x") });
+  await cluster.ok(["ls"]);
+  const offered = async (shell, commands, ...args) => {
+    const { stdout: script } = await cluster.ok(["completion", shell]);
+    const env = { ...cluster.env, PATH: `${dirname(cluster.binary)}:${process.env.PATH}` };
+    const child = Bun.spawn([shell, "-c", `${shell === "zsh" ? "compdef() { }" : ""}\n${script}\n${commands}`, ...args], { env });
+    return (await child.stdout.text()).trim();
+  };
+  const tab = 'COMP_LINE="qdfs cat $0" COMP_POINT=99 COMP_WORDS=(qdfs cat "$0") COMP_CWORD=2; _qdfs qdfs "$1"; echo "$COMPREPLY"';
+  const inBash = (word, replaced) => offered("bash", tab, word, replaced);
+  expect(await inBash("/my\\ docs/", "/my\\ docs/")).toBe("/my\\ docs/it\\'s\\ \\$\\(x\\)");
+  expect(await inBash("'/my docs/", "/my docs/")).toBe("/my docs/it'\\''s $(x)");
+  expect(await inBash('"/my docs/', "/my docs/")).toBe("/my docs/it's \\$(x)");
+  expect(await inBash("/year=2026/", "2026/")).toBe("2026/a");
+  const inZsh = "compadd() { print -r -- $@[-1] }; PREFIX='/my\\ docs/' CURRENT=3; words=(qdfs cat $PREFIX); _qdfs";
+  if (!missing.includes("zsh")) expect(await offered("zsh", inZsh)).toEndWith("/my docs/it's $(x)");
+  if (!missing.includes("fish")) expect(await offered("fish", "complete -C 'qdfs cat /my\\ docs/'")).toBe("/my docs/it's $(x)");
 });

@@ -16,12 +16,28 @@ import { type Place, parsePlace, readClusters, TAKE_PLACES } from "../places/clu
  */
 const SCRIPTS: Readonly<Record<string, string>> = {
   bash: `_qdfs() {
-  local word typed=("\${COMP_WORDS[@]:1:COMP_CWORD}")
+  local word typed kept= last=\${COMP_WORDS[COMP_CWORD]} line=\${COMP_WORDS[*]:0:COMP_CWORD+1}
+  local quote=\${last:0:1}
+  if [[ $quote == [\\'\\"] && \${last:1} != *"$quote"* ]]; then
+    typed=("\${COMP_WORDS[@]:0:COMP_CWORD}" "\${last:1}")
+  else
+    # bash splits words at : and =, and replaces only the last part. The dot keeps an empty last word.
+    [[ -n \${COMP_LINE-} ]] && line=\${COMP_LINE:0:COMP_POINT}
+    IFS=' ' read -a typed <<< "$line."
+    IFS= read word <<< "\${2-$last}"
+    last=\${typed[\${#typed[@]}-1]%.} quote=
+    typed[\${#typed[@]}-1]=$last kept=\${last%"$word"}
+  fi
   COMPREPLY=()
   while IFS= read -r word; do
-    COMPREPLY+=("$(printf %q "$word")")
-  done < <(qdfs completion words -- "\${typed[@]//\\\\/}" 2>/dev/null)
-  [[ \${COMPREPLY[0]} == */ ]] && compopt -o nospace
+    case $quote in
+      \\') word=$(sed "s/'/'\\\\\\\\''/g" <<< "$word") ;;
+      \\") word=$(sed 's/["\\\\$\`]/\\\\&/g; s/!/"\\\\!"/g' <<< "$word") ;;
+      *) printf -v word %q "\${word#"$kept"}" ;;
+    esac
+    COMPREPLY+=("$word")
+  done < <(qdfs completion words -- "\${typed[@]:1}" 2>/dev/null)
+  [[ \${COMPREPLY[0]-} == */ ]] && compopt -o nospace
 }
 complete -o default -F _qdfs qdfs`,
   zsh: `#compdef qdfs
@@ -112,7 +128,7 @@ export class CompletionCommand extends ClientCommand {
   }
 }
 
-/** `home:/docs` is one word in zsh and fish. In bash it is three, of which only the last one is completed. */
+/** `home:/docs` is one word, or three as bash splits it. Then only the last one is completed. */
 function placeAt(before: readonly string[], word: string): { readonly place: Place | undefined; readonly prefix: string } {
   const split = word === ":" ? [...before, word] : before;
   if (split.at(-1) !== ":") return { place: parsePlace(word), prefix: word.slice(0, word.indexOf(":") + 1) };

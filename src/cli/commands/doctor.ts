@@ -1,5 +1,6 @@
 import { Command, Option } from "clipanion";
 import { Exit } from "../../base/errors.ts";
+import { shellCommand } from "../../base/shell.ts";
 import { formatCount, formatFiles, formatMany, parseCount } from "../../base/units.ts";
 import { oneLine } from "../../base/words.ts";
 import { withOldNames } from "../../client/old-names.ts";
@@ -56,11 +57,24 @@ export class DoctorCommand extends ClientCommand {
       const backup = backupAge(facts);
       output.row(
         { clusterId, mapVersion, healthy, findings: withOldNames(findings), nodes, hosts, files, backup: backup ?? null },
-        words(facts, findings, nodes, hosts, backup),
+        words(
+          facts,
+          findings.map((one) => forCluster(one, this.cluster)),
+          nodes,
+          hosts,
+          backup,
+        ),
       );
       return healthy ? Exit.DONE : Exit.VIOLATION;
     });
   }
+}
+
+/** Without its name, a command that mends one cluster would change the default one. Servers have addresses instead. */
+function forCluster(finding: Finding, cluster: string | undefined): Finding {
+  if (cluster === undefined) return finding;
+  const named = () => shellCommand`qdfs -c ${cluster} `;
+  return { ...finding, fix: finding.fix.map((command) => command.replace(/^qdfs (?!supernode|datanode|help)/, named)) };
 }
 
 const MARKS = { critical: "!!", warning: "! ", note: "- " } as const;

@@ -2,7 +2,9 @@
  * What commands of rclone, mc, juicefs and Unix are called here. If somebody types one of them, the error says what does
  * the job. `qdfs help coming-from` lists them all.
  */
+
 import { QdfsError } from "../../base/errors.ts";
+import { shellCommand } from "../../base/shell.ts";
 import { nearestVerb } from "./verbs.ts";
 
 export interface OtherName {
@@ -112,6 +114,6 @@ export function unknownCommand(name: string): QdfsError {
     return new QdfsError("BAD_USAGE", `${missing}${instead(known)}`, { hint: known.note });
   }
   const near = nearestVerb(name);
-  const hint = near === undefined ? "`qdfs help` lists the commands" : `did you mean \`qdfs ${near}\`?`;
+  const hint = near === undefined ? "`qdfs help` lists the commands" : `did you mean \`${shellCommand`qdfs ${near}`}\`?`;
   return new QdfsError("BAD_USAGE", `unknown command ${JSON.stringify(name)}`, { hint });
 }

@@ -17,6 +17,7 @@ import { withoutOldFlags } from "./old-flags.ts";
 import { unknownCommand } from "./other-names.ts";
 import { overview } from "./overview.ts";
 import { watchSignals } from "./signals.ts";
+import { refuseEmpty, refuseGarbledFlags, withHome } from "./slips.ts";
 import { asUsageError } from "./usage-error.ts";
 import { findVerb, type Verb } from "./verbs.ts";
 
@@ -56,7 +57,9 @@ async function dispatch(argv: readonly string[], flags: readonly string[]): Prom
   if (verb === undefined) throw unknownCommand(name);
   const habitual = HABITUAL[name] ?? [];
   if (flags.includes("--help") || (flags.includes("-h") && !habitual.includes("-h"))) return print(await commandHelp(verb));
-  const typed = withoutOldFlags(name, rest).filter((word) => !habitual.includes(word));
+  const current = withoutOldFlags(name, rest);
+  const end = beforeDashes(current).length;
+  const typed = current.filter((word, index) => index >= end || !habitual.includes(word));
   // A child process gets all its flags from its parent.
   return await (SERVERS.includes(verb.name) && process.env[PARENT_ENV] === undefined ? runServer : run)(verb, typed);
 }
@@ -87,12 +90,17 @@ async function run(verb: Verb, typed: readonly string[]): Promise<Exit> {
 async function parse(verb: Verb, rest: readonly string[]): Promise<{ command: QdfsCommand; places: readonly string[] }> {
   const cli = await cliOf(verb);
   const definitions = cli.definitions();
-  const arranged = arrange(rest, valueFlagsOf(definitions));
+  const valueFlags = valueFlagsOf(definitions);
+  const named = beforeDashes(rest).filter((_, index) => !valueFlags.has(rest[index - 1] ?? ""));
+  refuseGarbledFlags(named);
+  const arranged = withHome(arrange(rest, valueFlags), definitions);
+  const places = arranged.slice(beforeDashes(arranged).length + 1);
+  refuseEmpty(verb.name, places);
   const words = TAKE_PLACES.includes(verb.name) ? arranged : withoutClusters(arranged);
   try {
     const command = cli.process([verb.name, ...words], {});
     assert(command instanceof QdfsCommand, "every command is a QdfsCommand");
-    return { command, places: arranged.includes("--") ? arranged.slice(arranged.indexOf("--") + 1) : [] };
+    return { command, places };
   } catch (error) {
     throw asUsageError(error, verb.name, rest, definitions[0]);
   }

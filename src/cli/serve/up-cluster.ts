@@ -1,8 +1,10 @@
 /** The processes of `qdfs up`: starts them in order, waits until all serve, restarts them, stops them in order. */
+
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { formatToken, tokenIn } from "../../access/token.ts";
 import { messageOf, QdfsError } from "../../base/errors.ts";
+import { shellCommand } from "../../base/shell.ts";
 import type { Client } from "../../client/connect.ts";
 import { CLUSTER_START_MS, CONNECT_MS } from "../../limits.ts";
 import type { KeyFiles } from "../../storage/files/key-file.ts";
@@ -28,7 +30,7 @@ export function isServerDirectory(name: string): boolean {
 function lostSuperNode(dataDir: string, member: string): QdfsError {
   const lost = join(dataDir, SUPER);
   const why = `${lost} is missing, but ${join(dataDir, member)} belongs to a cluster`;
-  const hint = `to rebuild it, start the DataNodes with \`qdfs datanode\`, then \`qdfs supernode --data ${lost} --recover-from HOST:PORT\``;
+  const hint = `to rebuild it, start the DataNodes with \`qdfs datanode\`, then \`${shellCommand`qdfs supernode --data ${lost} --recover-from HOST:PORT`}\``;
   return new QdfsError("DATA_DIR_UNUSABLE", why, { hint });
 }
 

@@ -6,6 +6,7 @@
 import { inParallel } from "../../base/parallel.ts";
 import { typedName } from "../../base/path.ts";
 import { directoriesAbove } from "../../base/register-name.ts";
+import { oneLine } from "../../base/words.ts";
 import { CHUNK_BYTES_DEFAULT, FILES_IN_FLIGHT } from "../../limits.ts";
 import { adviseIfInterrupted, RUN_AGAIN } from "../entry/signals.ts";
 import { type Output, sayIncomplete } from "../output/output.ts";
@@ -100,7 +101,7 @@ async function copyFile(job: Job, { item, existing }: Pair): Promise<void> {
   }
   const beganMs = performance.now();
   const row = await writer.copyFile(item);
-  if (row === undefined) output.notice(`${item.place}: deleted since it was listed, skipped`);
+  if (row === undefined) output.notice(`${oneLine(item.place)}: deleted since it was listed, skipped`);
   else report.copied(item, row, performance.now() - beganMs);
 }
 

@@ -12,7 +12,7 @@ import { LocalTree } from "../local/local-tree.ts";
 import { inTurn } from "../output/batch-report.ts";
 import { getRow } from "../output/file-rows.ts";
 import type { Output } from "../output/output.ts";
-import { type Progress, startProgress } from "../output/progress.ts";
+import { type Progress, printAside, startProgress } from "../output/progress.ts";
 import { followed } from "../places/links.ts";
 import { onVersion, type TypedFile, versionThen } from "../places/typed-files.ts";
 import { largeFile, withProgress } from "./large-file.ts";
@@ -46,7 +46,7 @@ export class SingleFiles {
     const { result } = await this.#find(file);
     for await (const piece of result.passingBody) await this.#output.bytes(piece);
     if (!this.#output.options.json) return;
-    process.stderr.write(`${JSON.stringify(getRow(result, performance.now() - beganMs))}\n`);
+    printAside(JSON.stringify(getRow(result, performance.now() - beganMs)));
   }
 
   /** @param isInto `local` is a directory, in which the files keep their names */

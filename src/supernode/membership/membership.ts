@@ -7,6 +7,7 @@
 
 import { QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName } from "../../base/ids.ts";
+import { shellCommand } from "../../base/shell.ts";
 import { formatDuration } from "../../base/units.ts";
 import type { EventKind } from "../../cluster/event.ts";
 import { levelOf } from "../../cluster/format-level.ts";
@@ -146,7 +147,7 @@ export class Membership {
   waitingWords(number: NodeNumber): string {
     const waiting = this.#waiting.get(number);
     if (waiting === undefined) return "";
-    return `waits at ${waiting.grpc} to be admitted. If its old process will never run again, run: qdfs admit ${nodeName(number)}`;
+    return `waits at ${waiting.grpc} to be admitted. If its old process will never run again, run: ${shellCommand`qdfs admit ${nodeName(number)}`}`;
   }
 
   /**

@@ -1,0 +1,53 @@
+/** What happens to a command line on its way from a web page, a script or a unit file. */
+import { existsSync } from "node:fs";
+import { homedir } from "node:os";
+import type { Definition } from "clipanion";
+import { QdfsError } from "../../base/errors.ts";
+
+/** Commands for which an empty argument is the top directory, or a word to complete. They delete nothing. */
+const TAKE_EMPTY: readonly string[] = ["ls", "du", "find", "tree", "trash", "watch", "get", "completion"];
+/** Flags whose DIR is in the cluster. */
+const IN_CLUSTER: readonly string[] = ["--prefix"];
+
+/**
+ * Refuses a flag whose dashes a word processor has replaced. As a file name, it would leave `rm -r /photos —dry-run` to delete.
+ * @param typed the words before `--`
+ * @throws QdfsError BAD_USAGE
+ */
+export function refuseGarbledFlags(typed: readonly string[]): void {
+  for (const word of typed) {
+    const [name = ""] = word.split("=", 1);
+    const [, letters] = /^\s*[\p{Pd}\u2212]{1,2}([a-zA-Z][a-z\d-]*)\s*$/u.exec(name) ?? [];
+    if (letters === undefined || /^[\w-]+$/.test(name)) continue;
+    const meant = `${letters.length > 2 ? "--" : "-"}${letters}`;
+    throw new QdfsError("BAD_USAGE", `${JSON.stringify(name)} has a wrong dash or an invisible character; type ${meant} anew`, {
+      hint: "if this is a file name, write it after --",
+    });
+  }
+}
+
+/** It is what a shell makes of a variable that is not set. @throws QdfsError BAD_PATH */
+export function refuseEmpty(verb: string, places: readonly string[]): void {
+  if (places.includes("") && !TAKE_EMPTY.includes(verb))
+    throw new QdfsError("BAD_PATH", `an argument of ${verb} is empty`, { hint: "is a variable not set?" });
+}
+
+/**
+ * Shells leave the `~` in `--data=~/qdfs` alone, and so does systemd. Here it becomes the home directory, unless there is a
+ * directory called `~`, which may hold a server's data. `words` are those from `arrange`.
+ */
+export function withHome(words: readonly string[], definitions: readonly Definition[]): readonly string[] {
+  const local = definitions
+    .flatMap(({ options }) => options.filter(({ description }) => /^(URL\|)?(DIR|FILE) /.test(description ?? "")))
+    .flatMap(({ definition }) =>
+      definition
+        .replace(/ .*/, "")
+        .split(",")
+        .filter((name) => !IN_CLUSTER.includes(name)),
+    );
+  const end = words.includes("--") ? words.indexOf("--") : words.length;
+  return words.map((word, index) => {
+    const [, flag = "", below = ""] = /^([^=]+)=~(\/.*)?$/s.exec(word) ?? [];
+    return index < end && local.includes(flag) && !existsSync("~") ? `${flag}=${homedir()}${below}` : word;
+  });
+}
