@@ -26,6 +26,15 @@ test("the reference has the flags of a command, and the variables of a server", 
   expect(page).not.toContain("QDFS_RESTORED");
 });
 
+test("the reference says which operations of S3 are served, which have a fixed answer, and which are refused", () => {
+  const [, served, fixed, refused] = pages.get("docs/reference/s3-operations.md")?.split("\n## ") ?? [];
+  expect(served).toMatch(/^\| PutObject \| `PUT \/bucket\/key` \|.*`if-none-match`/m);
+  expect(fixed).toContain("GetBucketLogging");
+  expect(fixed).not.toContain("GetBucketVersioning");
+  expect(refused).toContain("SelectObjectContent");
+  expect(refused).not.toMatch(/\bPutObject\b/);
+});
+
 test("every metric that the source, an alert or the dashboard names is in the reference, with its help", () => {
   const metrics = sources.flatMap(metricsIn);
   const monitoring = read("docs/monitoring/alerts.yml") + read("docs/monitoring/grafana.json");

@@ -14,7 +14,8 @@ setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 test("README.md works for a newcomer, line by line", async () => {
   await using readme = await TypedDocument.open("README.md");
-  await readme.type("start", { "npm run build": "true" }); // the harness has built it
+  // The harness has built it.
+  await readme.type("start", { "npm start": "dist/qdfs up", "npm install": "true", "npm test": "true" });
   const tour = await readme.type("tour");
   for (const shown of ["hello, quorum", "exit code 4", "identical", "early-ack", "eventual"]) expect(tour).toContain(shown);
   const pid = readme.ready("").find(({ id }) => id === "dn-3")?.pid;

@@ -12,7 +12,6 @@ const GROUPS: Readonly<Record<string, Variables>> = {
     "XDG_CONFIG_HOME XDG_CACHE_HOME HOME": "where a client keeps [its files](../formats.md#files-of-a-client)",
     "USER LOGNAME": "the author of the versions that a command writes to an open cluster",
     TERM: "`dumb` turns off progress bars and full screens",
-    "HTTP_PROXY HTTPS_PROXY NO_PROXY": "a proxy for other services. The servers of the cluster are always reached directly",
   },
   S3: {
     "QDFS_S3_ACCESS_KEY QDFS_S3_SECRET_KEY":

@@ -3,6 +3,7 @@ import { commandsPage } from "./commands.ts";
 import { environmentPage } from "./environment.ts";
 import { limitsPage } from "./limits.ts";
 import { metricsPage } from "./metrics.ts";
+import { s3OperationsPage } from "./s3-operations.ts";
 
 /** The text of each page of the reference, by its file. */
 export async function referencePages(): Promise<ReadonlyMap<string, string>> {
@@ -11,6 +12,7 @@ export async function referencePages(): Promise<ReadonlyMap<string, string>> {
     environment: environmentPage(),
     limits: limitsPage(),
     metrics: metricsPage(),
+    "s3-operations": s3OperationsPage(),
   };
   return new Map(
     Object.entries(pages).map(([name, blocks]) => {
