@@ -46,14 +46,15 @@ test("every metric that the source, an alert or the dashboard names is in the re
   expect(metrics.filter(({ help }) => help === "")).toEqual([]);
 });
 
-/** qdfs sets them for its own processes, writes them into a file of secrets, or they are constants of the source. */
-const NOT_FOR_USERS = `QDFS_PARENT QDFS_CHAOS_MOVED QDFS_CHILD_OF_BENCH PATH BUN_TMPDIR QDFS_BUCKETS QDFS_COMMIT QDFS_TEXTS
+/** qdfs sets them for its own processes, or writes them into a file of secrets. */
+const NOT_FOR_USERS = `QDFS_PARENT QDFS_CHAOS_MOVED QDFS_CHILD_OF_BENCH PATH BUN_TMPDIR
   QDFS_ADMIN_TOKEN QDFS_JOIN_TOKEN QDFS_RECOVERY_KEY`.split(/\s+/);
 
 test("every variable that the source names is in the reference", () => {
   const reference = [...pages.values()].join("\n");
   const names = found(/\b(?:QDFS|MINIO|AWS|OTEL)_[A-Z\d_]*[A-Z\d]\b|(?<=\benv(?:ironment)?\.)[A-Z][A-Z\d_]+\b/g);
-  const missing = names.filter((name) => !NOT_FOR_USERS.includes(name) && !reference.includes(`\`${name}\``));
+  const others = [...NOT_FOR_USERS, ...found(/(?<=\bconst )[A-Z][A-Z\d_]+/g)];
+  const missing = names.filter((name) => !others.includes(name) && !reference.includes(`\`${name}\``));
   expect(missing, "describe them in src/tools/reference/environment.ts").toEqual([]);
 });
 

@@ -19,6 +19,18 @@ const GROUPS: Readonly<Record<string, Variables>> = {
     "QDFS_WEBHOOK_TOKEN_NAME QDFS_WEBHOOK_TOKEN_NAME_FILE":
       "the token that a gateway sends to the webhook `NAME`, or a file with it",
   },
+  "MinIO's variables, for `qdfs server`": {
+    "MINIO_ROOT_USER MINIO_ROOT_PASSWORD MINIO_ACCESS_KEY MINIO_SECRET_KEY":
+      "the key that S3 clients use; with `_FILE`, a file that has it. `qdfs up` reads them, too",
+    "MINIO_VOLUMES MINIO_DATA_DIR": "the data directory",
+    "MINIO_ADDRESS MINIO_API_PORT_NUMBER": "the address or port of S3",
+    "MINIO_CONSOLE_ADDRESS MINIO_CONSOLE_PORT_NUMBER": "the address or port of the page",
+    MINIO_BROWSER: "`off` turns the page off",
+    MINIO_DEFAULT_BUCKETS: "buckets to create",
+    "MINIO_SITE_REGION MINIO_REGION MINIO_REGION_NAME": "the region",
+    MINIO_DOMAIN: "as `--domain`",
+    MINIO_API_CORS_ALLOW_ORIGIN: "the web pages that may use S3 (default: all)",
+  },
   "Importing from another service": {
     "AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY AWS_SESSION_TOKEN": "the keys with which `qdfs import` signs its requests",
     "AWS_REGION AWS_DEFAULT_REGION": "the region of the other service",
