@@ -11,9 +11,9 @@ const WITHOUT_FTL: readonly string[] = ["supernode", "datanode", "bench", "chaos
 
 export const ENGINE_ENV = {
   BUN_JSC_useFTLJIT: "0",
-  // Bun loads SQLite from a copy in this directory, which fails where /tmp is mounted noexec. If it cannot write the copy, it
-  // loads it from memory; only Linux can do that.
-  ...(process.platform === "linux" && { BUN_TMPDIR: process.env.BUN_TMPDIR ?? "/dev/null" }),
+  // Bun loads SQLite from a copy in this directory, which fails where /tmp is mounted noexec. On Linux it loads it from memory if
+  // it cannot write there, and programs may run from that file system. The executable's own path is always such a place.
+  ...(process.platform === "linux" && { BUN_TMPDIR: process.env.BUN_TMPDIR ?? process.execPath }),
 } as const;
 
 /** Arguments between the executable and the command: none if compiled, else the engine's flags and the main file. */
