@@ -4,7 +4,7 @@ ARG BUILD_IMAGE=node:20-bookworm
 ARG BASE_IMAGE=debian:bookworm-slim
 
 FROM ${BUILD_IMAGE} AS build
-ARG QDFS_QUICK_BUILD
+ARG QDFS_QUICK_BUILD=0
 WORKDIR /src
 COPY . .
 RUN npm run prepare

@@ -26,14 +26,16 @@ const PARTS: readonly Part[] = [
   { name: "fuzz", minutesMax: 11, tests: ["fuzz"] },
   { name: "clusters", minutesMax: 18, tests: ["e2e"] },
   { name: "simulator", minutesMax: 12, tests: ["verify"] },
-  { name: "s3", minutesMax: 4, tests: ["s3"] },
+  { name: "s3", minutesMax: 3, tests: ["s3"] },
   // Its time varies most, from five to nine minutes. Here it can use what the others have left.
-  { name: "power", minutesMax: 9, tests: ["power"] },
+  { name: "power", minutesMax: 7, tests: ["power"] },
+  // It also needs what the others have left: it compiles qdfs five times, and downloads a Debian.
+  { name: "install", minutesMax: 4, tests: ["install"] },
 ];
 /** Whatever is in no other part, so that no test can be forgotten. */
 const OTHERS: Part = {
   name: "others",
-  minutesMax: 4,
+  minutesMax: 3,
   tests: readdirSync(join(ROOT, "test")).filter((name) => !PARTS.some(({ tests }) => tests.includes(name))),
 };
 

@@ -90,7 +90,7 @@ function convertToOci(layout: string): readonly string[] {
   const manifest = { mediaType, digest: `sha256:${Bun.CryptoHasher.hash("sha256", text, "hex")}`, size: text.length };
   writeFileSync(join(layout, pathOf(manifest)), text);
 
-  const annotations = { "org.opencontainers.image.ref.name": NAME, "io.containerd.image.name": `docker.io/library/${NAME}` };
+  const annotations = { "org.opencontainers.image.ref.name": VERSION, "io.containerd.image.name": `docker.io/library/${NAME}` };
   const files = {
     "oci-layout": { imageLayoutVersion: "1.0.0" },
     "index.json": { schemaVersion: 2, manifests: [{ ...manifest, annotations }] },
@@ -109,7 +109,7 @@ export function buildImage(executable: string, outfile: string, scratch: string)
   bootstrapDebian(join(scratch, "debian.tar"), []);
   const store = new ImageStore(scratch);
   try {
-    store.import(join(scratch, "debian.tar"), "debian");
+    store.import(join(scratch, "debian.tar"), "localhost/debian");
     const labels = [`version=${VERSION}`, `revision=${currentCommit()}`].map(
       (label) => `--label=org.opencontainers.image.${label}`,
     );

@@ -1,0 +1,451 @@
+/**
+ * Goes each way of docs/install.md, outside the checkout, and ends each with a put and a get of real files. Needs root on Debian,
+ * on x64. QDFS_RELEASE=DIR tests the files of an existing release instead of making one.
+ */
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import {
+  chmodSync,
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  renameSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { VERSION } from "../../src/base/version.ts";
+import { bootstrapDebian, ImageStore } from "../../src/tools/release/image.ts";
+import { run } from "../../src/tools/release/run.ts";
+import { LONG } from "../long.ts";
+import { Container, type ContainerOptions, Network } from "./containers.ts";
+import { bash, block, eventually, get, getObjects, put, putObjects, Running } from "./shell.ts";
+import { commitSources, User } from "./user.ts";
+
+const guide = (name: string) => block("docs/install.md", name);
+const KEY = { accessKey: "installer", secretKey: "a-secret-for-tests" };
+const KEY_VARIABLES = { MINIO_ROOT_USER: KEY.accessKey, MINIO_ROOT_PASSWORD: KEY.secretKey };
+
+let scratch: string;
+let sources: string;
+let commit: string;
+let tools: string;
+
+/** For what is slow to make, and is needed by several tests. */
+function once<Made>(make: () => Promise<Made>): () => Promise<Made> {
+  let made: Promise<Made> | undefined;
+  return () => (made ??= make());
+}
+
+const directory = () => mkdtempSync(join(scratch, "dir-"));
+
+/** The value of a variable in lines such as `NAME=value`. */
+function variable(text: string, name: string): string {
+  const value = new RegExp(`\\b${name}='?([^\\s']+)`).exec(text)?.[1];
+  if (value === undefined) throw new Error(`no ${name} in ${text}`);
+  return value;
+}
+
+/** A clone that gets built. The tests of git URLs clone it again, so they start from nothing. */
+const clone = once(async () => {
+  run(["git", "clone", "--quiet", sources, join(scratch, "clone")]);
+  return join(scratch, "clone");
+});
+
+async function userWithClone(): Promise<User> {
+  const user = new User(scratch);
+  symlinkSync(await clone(), join(user.home, "qdfs"));
+  return user;
+}
+
+const release = once(async () => {
+  if (process.env.QDFS_RELEASE !== undefined) return realpathSync(process.env.QDFS_RELEASE);
+  await new Running(bash(guide("release")), { cwd: await clone() }).ok();
+  return join(await clone(), "dist");
+});
+
+/** The root file system of a server with Debian and systemd. It is kept with the tools, for the next run. */
+const debian = once(async () => {
+  const packages = ["systemd-sysv", "git", "curl", "zsh"];
+  const tar = join(tools, `../debian-${packages.join("-")}.tar`);
+  if (!existsSync(tar)) {
+    bootstrapDebian(`${tar}.new.tar`, packages);
+    renameSync(`${tar}.new.tar`, tar);
+  }
+  return tar;
+});
+
+/** Runs a cluster with the installed command, and uses it with the command, with S3, and with a browser's first request. */
+async function expectCommandWorks(user: User, qdfs: string, cwd = "."): Promise<void> {
+  const key = `QDFS_S3_ACCESS_KEY=${KEY.accessKey} QDFS_S3_SECRET_KEY=${KEY.secretKey}`;
+  await using up = user.start(`${key} exec ${qdfs} up --temp --nodes 1 --port 0 --s3-port 0 --json`, cwd);
+  const { supernode, s3, processes } = await up.ready();
+  const bucket = { url: `${s3.endpoint}/real`, ...KEY };
+  const address = `export QDFS_SUPERNODE=${supernode}`;
+  await user.run([address, put(qdfs), getObjects(bucket), putObjects(bucket), get(qdfs)].join("\n"), cwd);
+  expect(await user.run(`curl -sSf --noproxy '*' --compressed http://${processes[0].http}`)).toContain("<title>qdfs");
+  if (existsSync(join(user.home, cwd, "node_modules"))) {
+    const program = `import { connect } from "qdfs";
+      const client = await connect({ addresses: ["${supernode}"] });
+      await client.put("/library", (await client.read("/real/bin/bash")).bytes);
+      await client.close();`;
+    writeFileSync(join(user.home, cwd, "program.mjs"), program);
+    await user.run(`${address}; node program.mjs; ${qdfs} cat /library | cmp - /bin/bash`, cwd);
+  }
+  expect(await up.stop()).toBe(0);
+}
+
+describe.if(LONG)("installation", () => {
+  beforeAll(async () => {
+    tools = (await new Running(["bash", join(import.meta.dir, "tools.sh")]).ok()).trim();
+    scratch = realpathSync(mkdtempSync(join(tmpdir(), "qdfs-install-")));
+    sources = directory();
+    commit = commitSources(sources);
+  });
+  afterAll(() => rmSync(scratch, { recursive: true, force: true }));
+
+  describe("with npm", () => {
+    test("npm start runs a cluster in a fresh clone, keeps its data, and builds only once", async () => {
+      const user = await userWithClone();
+      const start = async (commands: string) => {
+        await using up = user.start(`exec ${guide("clone").trim()} -- --port 0 --s3-port 0 --json`, "qdfs");
+        await user.run(`export QDFS_SUPERNODE=${(await up.ready()).supernode}\n${commands}`);
+        await up.stop();
+        return up.stderr;
+      };
+      expect(await start(put("qdfs/dist/qdfs"))).toContain("build:");
+      await user.run("git -c user.name=test -c user.email=test@example.com commit --quiet --allow-empty -m Nothing", "qdfs");
+      expect(await start(get("qdfs/dist/qdfs"))).not.toContain("build:");
+      expect(await user.run("git reset --quiet HEAD^; git status --porcelain", "qdfs")).toBe("");
+    });
+
+    test("the tarball gives the command globally, and the command and the library in a project", async () => {
+      const user = await userWithClone();
+      expect(await user.run(guide("tarball"))).toEndWith(`${VERSION} (commit ${commit})\n`);
+      await expectCommandWorks(user, "qdfs");
+
+      const programmer = new User(scratch);
+      const install = block("docs/library.md", "install")
+        .replace(/^npm pack .*/, "")
+        .replace("./", `${user.home}/`);
+      await programmer.run(
+        `echo {} > package.json; export npm_config_offline=true npm_config_ignore_scripts=true\n${install}`,
+        "app",
+      );
+      expect(await programmer.run("ls node_modules; npx qdfs --version", "app")).toStartWith(`qdfs\n${VERSION} `);
+      await expectCommandWorks(programmer, "node_modules/.bin/qdfs", "app");
+    });
+
+    test("a git URL gives the command globally", async () => {
+      const user = await userWithClone();
+      expect(await user.run(guide("git"))).toEndWith(`${VERSION} (commit ${commit})\n`);
+      await expectCommandWorks(user, "qdfs");
+    });
+
+    test("a git URL gives the command and the library in a project, also with NODE_ENV=production", async () => {
+      const user = await userWithClone();
+      const commands = guide("git").replace("--global ", "").replace(/^qdfs/m, "npx qdfs");
+      expect(await user.run(`echo {} > package.json; export NODE_ENV=production\n${commands}`, "app")).toContain(commit);
+      await expectCommandWorks(user, "node_modules/.bin/qdfs", "app");
+    });
+  });
+
+  describe("the executables of a release", () => {
+    test("have checksums and licences, and are for the platforms in their names", async () => {
+      const dist = await release();
+      const checked = run(["sha256sum", "--check", "--strict", "SHA256SUMS"], dist).trim().split("\n");
+      const released = readdirSync(dist).filter((name) => /^qdfs[-_]\d|^THIRD/.test(name));
+      expect(checked.sort()).toEqual(released.map((name) => `${name}: OK`).sort());
+      expect(released).toHaveLength(8);
+      const licenses = readFileSync(join(dist, "THIRD-PARTY-LICENSES.txt"), "utf8");
+      for (const name of ["Bun", "better-sqlite3", "@grpc/grpc-js", "preact"]) expect(licenses).toContain(`\n${name} `);
+      for (const text of ["LGPL", "SIL OPEN FONT LICENSE"]) expect(licenses).toContain(text);
+      // Mach-O's magic number and the processor. The executable has one such header, and each of its two SQLites has one.
+      for (const [name, header] of Object.entries({ "macos-x64": "cffaedfe07000001", "macos-arm64": "cffaedfe0c000001" })) {
+        const bytes = readFileSync(join(dist, `qdfs-${VERSION}-${name}`));
+        expect(bytes.toString("hex", 0, 8)).toBe(header);
+        for (const driver of ["better-sqlite3", "better-sqlite3-multiple-ciphers"]) {
+          const addon = join(import.meta.dir, `../../node_modules/${driver}/prebuilds/${name.replace("macos", "darwin")}.node`);
+          expect(bytes.includes(readFileSync(addon))).toBe(true);
+        }
+      }
+    });
+
+    test("that for x64 works", async () => {
+      const user = new User(scratch);
+      for (const name of ["SHA256SUMS", `qdfs-${VERSION}-linux-x64`])
+        symlinkSync(join(await release(), name), join(user.home, name));
+      expect(await user.run(guide("executable"))).toMatch(/ \(commit [0-9a-f]{8}/);
+      await expectCommandWorks(user, "qdfs");
+    });
+
+    test("that for arm64 works under qemu-user, and is the one in its Debian package", async () => {
+      const user = new User(scratch);
+      const executable = join(await release(), `qdfs-${VERSION}-linux-arm64`);
+      run(["dpkg-deb", "--extract", join(await release(), `qdfs_${VERSION}_arm64.deb`), join(user.home, "deb")]);
+      run(["cmp", executable, join(user.home, "deb/usr/bin/qdfs")]);
+      // Under qemu-user a program cannot start another, so no server may replace itself or have children.
+      const qdfs = `env BUN_JSC_useFTLJIT=0 ${Bun.which("qemu-aarch64")} -L /usr/aarch64-linux-gnu ${executable}`;
+      await using supernode = user.start(`exec ${qdfs} supernode --port 0 --data super --quorum n=1,w=1,r=1 --json`);
+      const address = `export QDFS_SUPERNODE=${(await supernode.ready()).grpc}`;
+      writeFileSync(join(user.home, "key"), crypto.getRandomValues(new Uint8Array(32)), { mode: 0o600 });
+      await using datanode = user.start(`${address}; exec ${qdfs} datanode --port 0 --data node --encrypt --key-file key --json`);
+      await datanode.ready();
+      const key = `QDFS_S3_ACCESS_KEY=${KEY.accessKey} QDFS_S3_SECRET_KEY=${KEY.secretKey}`;
+      await using gateway = user.start(`${address}; ${key} exec ${qdfs} s3 --port 0 --json`);
+      const bucket = { url: `${(await gateway.ready()).endpoint}/real`, ...KEY };
+      await user.run([address, put(qdfs), getObjects(bucket), putObjects(bucket), get(qdfs)].join("\n"));
+    });
+  });
+
+  describe("the Debian package", () => {
+    /** Starts a server, on which the package is then installed. /tmp is mounted noexec. */
+    async function boot(network: Network, host: number, rootfs: string): Promise<Container> {
+      const env = ["PATH=/usr/sbin:/usr/bin", "HOME=/root", "container=runc", "DEBIAN_FRONTEND=noninteractive"];
+      const volumes = { "/release": await release() };
+      const own = { rootfs, network: network.pathOf(host), volumes, tmpfs: ["/run", "/tmp"], hasSystemd: true };
+      const server = new Container(scratch, { ...own, args: ["/sbin/init"], env, user: "0:0" });
+      await eventually(() => server.run("systemctl is-active multi-user.target"));
+      return server;
+    }
+
+    async function freshRoot(): Promise<string> {
+      const rootfs = directory();
+      run(["tar", "-xf", await debian(), "-C", rootfs]);
+      // Otherwise all servers would be one machine.
+      writeFileSync(join(rootfs, "etc/machine-id"), "");
+      return rootfs;
+    }
+
+    const install = (server: Container, host: number) =>
+      server.run(guide("package").replace("10.0.0.1", `10.0.0.${host}`), "/release");
+
+    test("serves one machine, through a reboot, an upgrade and a purge", async () => {
+      using network = new Network(1);
+      const rootfs = await freshRoot();
+      let bucket: Parameters<typeof getObjects>[0];
+      {
+        await using server = await boot(network, 1, rootfs);
+        await install(server, 1);
+        expect(await server.run("systemd-analyze verify /usr/lib/systemd/system/qdfs*.service 2>&1")).toBe("");
+        expect(await server.run("systemctl list-units --no-legend 'qdfs*'")).toBe("");
+        const complete = 'COMP_LINE="qdfs doc" COMP_POINT=8 COMP_WORDS=(qdfs doc) COMP_CWORD=1; _qdfs; declare -p COMPREPLY';
+        expect(await server.run(`set +eu; . /usr/share/bash-completion/completions/qdfs; ${complete}`)).toContain("doctor");
+        expect(await server.run("zsh -c 'autoload compinit; compinit; echo $_comps[qdfs]'")).toBe("_qdfs\n");
+
+        await server.run("sed -i 's/^#bucket/bucket/' /etc/qdfs/qdfs.toml");
+        const secrets = await server.run(guide("single"));
+        const [accessKey, secretKey] = [variable(secrets, "QDFS_S3_ACCESS_KEY"), variable(secrets, "QDFS_S3_SECRET_KEY")];
+        bucket = { url: "http://10.0.0.1:9000/photos", accessKey, secretKey };
+        await eventually(() => network.run(putObjects(bucket)));
+        expect(await server.run("journalctl")).not.toContain(secretKey);
+      }
+      await using server = await boot(network, 1, rootfs);
+      await eventually(() => network.run(getObjects(bucket)));
+
+      const main = "/proc/$(systemctl show --value -p MainPID qdfs)";
+      expect(await server.run(`stat -c %U ${main}`)).toBe("qdfs\n");
+      const before = await server.run(`echo ${main}`);
+      await server.run(`dpkg-deb -R /release/qdfs_${VERSION}_amd64.deb /root/next
+        sed -i 's/^Version: .*/&+next/' /root/next/DEBIAN/control
+        dpkg-deb -Znone -b /root/next /root/next.deb
+        dpkg -i /root/next.deb`);
+      expect(await server.run(`echo ${main}`)).not.toBe(before);
+      expect(await server.run("systemctl is-enabled qdfs; systemctl is-active qdfs-s3 || true")).toBe("enabled\ninactive\n");
+      await eventually(() => network.run(getObjects(bucket)));
+
+      expect(await server.run("apt-get purge -y qdfs")).toContain("the data in /var/lib/qdfs is kept");
+      expect(await server.run("systemctl list-units --no-legend 'qdfs*'; find /etc/systemd -name 'qdfs*'")).toBe("");
+      await install(server, 1);
+      await server.run(guide("single"));
+      await eventually(() => network.run(getObjects(bucket)));
+    });
+
+    test("makes a cluster of three servers, which goes on without the first", async () => {
+      using network = new Network(3);
+      await using first = await boot(network, 1, await freshRoot());
+      await using second = await boot(network, 2, await freshRoot());
+      await using third = await boot(network, 3, await freshRoot());
+      const servers = [first, second, third];
+      const onEach = (commands: string) => Promise.all(servers.map((server) => server.run(commands)));
+      await Promise.all(servers.map((server, index) => install(server, index + 1)));
+
+      const secrets = await first.run(guide("supernode"));
+      await first.run("rm /var/lib/qdfs/secrets");
+      await onEach(guide("datanode").replace("JOIN_TOKEN", variable(secrets, "QDFS_JOIN_TOKEN")));
+      const made = await third.run(guide("login").replace("ADMIN_TOKEN", variable(secrets, "QDFS_ADMIN_TOKEN")));
+      await onEach(guide("gateway").replace("GATEWAY_TOKEN", variable(made, "QDFS_SUPERNODE")));
+      const key = { accessKey: variable(made, "AWS_ACCESS_KEY_ID"), secretKey: variable(made, "AWS_SECRET_ACCESS_KEY") };
+      const bucketAt = (host: number) => ({ url: `http://10.0.0.${host}:9000/photos`, ...key });
+      for (const host of [1, 2, 3]) await eventually(() => network.run(putObjects(bucketAt(host))));
+      expect(await first.run("journalctl")).not.toContain(variable(secrets, "QDFS_RECOVERY_KEY"));
+      await first.run("! runuser -u nobody cat /etc/qdfs/gateway-token");
+
+      await first.stop("KILL");
+      await network.run(getObjects(bucketAt(2)));
+      await third.run(`${put("qdfs")}\n${get("qdfs")}`, "/root");
+    });
+  });
+
+  describe("the image", () => {
+    async function unpack(archive: string) {
+      const layout = directory();
+      run(["tar", "-xf", archive], layout);
+      run(["umoci", "raw", "unpack", "--image", `${layout}:${VERSION}`, join(layout, "rootfs")]);
+      const read = (file: string) => JSON.parse(readFileSync(join(layout, file), "utf8"));
+      return { rootfs: join(layout, "rootfs"), config: read(read("manifest.json")[0].Config).config };
+    }
+    const image = once(async () => await unpack(join(await release(), `qdfs-${VERSION}-linux-x64.oci.tar`)));
+
+    interface Service extends Partial<ContainerOptions> {
+      readonly entrypoint?: readonly string[];
+      readonly command?: readonly string[];
+      readonly environment?: Readonly<Record<string, string>>;
+    }
+
+    /** Starts a service of a compose file. */
+    async function start(network: Network, service: Service, from = image): Promise<Container> {
+      const { rootfs, config } = await from();
+      const variables = Object.entries(service.environment ?? { ...KEY_VARIABLES, QDFS_BUCKETS: "uploads" });
+      return new Container(scratch, {
+        rootfs,
+        network: network.pathOf(1),
+        args: [...(service.entrypoint ?? config.Entrypoint), ...(service.command ?? config.Cmd)],
+        env: [...config.Env, ...variables.map(([name, value]) => `${name}=${value}`)],
+        user: config.User,
+        ...service,
+      });
+    }
+
+    /** A directory of the host that did not exist, as Docker makes it. */
+    function hostDirectory(): string {
+      const path = directory();
+      chmodSync(path, 0o755);
+      return path;
+    }
+
+    /** Docker gives a new volume the owner and the mode of the image's directory. */
+    async function namedVolume(): Promise<string> {
+      const path = join(directory(), "volume");
+      run(["cp", "-a", join((await image()).rootfs, "data"), path]);
+      return path;
+    }
+
+    async function healthy(container: Container): Promise<void> {
+      const [kind, ...check] = (await image()).config.Healthcheck.Test;
+      expect(kind).toBe("CMD");
+      let hasEnded = false;
+      void container.process.ended.then(() => (hasEnded = true));
+      await eventually(async () => hasEnded || (await container.exec(check).ok()));
+      if (hasEnded) throw new Error(`the container has ended: ${container.process.stderr}`);
+    }
+
+    const bucket = { url: "http://10.0.0.1:9000/uploads", ...KEY };
+
+    /** The service stores files as a user other than root, ends well on SIGTERM, and has the files in its next container. */
+    async function expectServes(service: Service, from = image): Promise<void> {
+      using network = new Network(1);
+      for (const commands of [putObjects(bucket), getObjects(bucket)]) {
+        await using container = await start(network, service, from);
+        await healthy(container);
+        await network.run(commands);
+        const users = await container.run("for p in /proc/[0-9]*; do if grep -qs ^qdfs $p/comm; then stat -c %u $p; fi; done");
+        expect(new Set(users.trim().split("\n"))).toEqual(new Set([(service.user ?? "1000").split(":")[0]]));
+        expect(await container.stop()).toBe(0);
+      }
+    }
+
+    test("runs the service of deploy/compose.yaml, and answers MinIO's health checks", async () => {
+      const compose = [join(tools, "docker-compose"), "-f", join(sources, "deploy/compose.yaml"), "config", "--format=json"];
+      const { minio } = JSON.parse(await new Running(compose, { env: KEY_VARIABLES }).ok()).services;
+      expect(minio.image).toBe(`qdfs:${VERSION}`);
+      expect(existsSync(join(minio.build.context, minio.build.dockerfile))).toBe(true);
+      const service = { command: minio.command, environment: minio.environment, volumes: { "/data": await namedVolume() } };
+      await expectServes(service);
+
+      using network = new Network(1);
+      await using container = await start(network, service);
+      await eventually(() => container.run("mc ready local"));
+      await container.exec(minio.healthcheck.test.slice(1)).ok();
+      await container.run("mc alias set own http://localhost:9000 key secret && mc ready own");
+      expect(await container.exec(["mc", "mb", "local/photos"]).ended).toBe(2);
+      expect(await network.run("curl -sS -i --noproxy '*' --compressed http://10.0.0.1:9001")).toContain("text/html");
+    });
+
+    test("is not healthy without a server", async () => {
+      using network = new Network(1);
+      await using container = await start(network, { entrypoint: ["sleep"], command: ["infinity"] });
+      await eventually(() => container.run("true"));
+      expect(await container.exec((await image()).config.Healthcheck.Test.slice(1)).ended).toBe(1);
+      expect(await container.exec(["timeout", "3", "mc", "ready", "local"]).ended).toBe(124);
+    });
+
+    test("takes an empty directory of root's, at any path", async () => {
+      const volume = hostDirectory();
+      writeFileSync(join(volume, ".gitkeep"), "");
+      mkdirSync(join(volume, "lost+found"), { mode: 0o700 });
+      await expectServes({ command: ["minio", "server", "/export"], volumes: { "/export": volume } });
+    });
+
+    test("takes an entry point that makes a bucket with mkdir", async () => {
+      const command = ["-c", 'mkdir -p /data/uploads && minio server --address ":9000" --console-address ":9001" /data'];
+      await expectServes({ entrypoint: ["sh"], command, environment: KEY_VARIABLES, volumes: { "/data": hostDirectory() } });
+    });
+
+    test("runs read-only, without privileges, and as any user, with or without a /tmp", async () => {
+      const confined = { isReadOnly: true, isConfined: true };
+      await expectServes({ ...confined, volumes: { "/data": await namedVolume() } });
+      await expectServes({ ...confined, user: "4711:4711", tmpfs: ["/tmp"], volumes: { "/data": await namedVolume() } });
+    });
+
+    test.each([
+      ["MinIO's data", ".minio.sys/format.json", "qdfs import"],
+      ["other files of root's", "notes/todo.txt", "chown -R 1000:1000"],
+    ])("leaves a volume with %s as it is, and says what to do", async (_, file, advice) => {
+      const volume = hostDirectory();
+      mkdirSync(dirname(join(volume, file)));
+      writeFileSync(join(volume, file), "{}");
+      using network = new Network(1);
+      await using container = await start(network, { volumes: { "/data": volume } });
+      expect(await container.process.ended).toBeGreaterThan(0);
+      expect(container.process.stderr).toContain(advice);
+      expect({ owner: statSync(volume).uid, names: readdirSync(volume) }).toEqual({ owner: 0, names: [dirname(file)] });
+    });
+
+    test("is built by the Dockerfile from the sources alone", async () => {
+      // In place of the public image with Node.js: Debian, this machine's Node.js and npm, and its way to npm's registry.
+      const node = directory();
+      run(["tar", "-xf", await debian(), "-C", node]);
+      cpSync(realpathSync(Bun.which("node") ?? ""), join(node, "usr/bin/node"));
+      cpSync(join(realpathSync(Bun.which("npm") ?? ""), "../.."), join(node, "usr/lib/node_modules/npm"), { recursive: true });
+      symlinkSync("../lib/node_modules/npm/bin/npm-cli.js", join(node, "usr/bin/npm"));
+      cpSync("/etc/ssl/certs/ca-certificates.crt", join(node, "etc/npm.crt"));
+      writeFileSync(join(node, "root/.npmrc"), `cafile=/etc/npm.crt\nregistry=${run(["npm", "config", "get", "registry"])}`);
+
+      const store = new ImageStore(directory());
+      store.import(node, "localhost/node");
+      store.import(await debian(), "localhost/debian");
+      const values = [
+        "BUILD_IMAGE=localhost/node",
+        "BASE_IMAGE=localhost/debian",
+        `QDFS_QUICK_BUILD=${process.env.QDFS_QUICK_BUILD}`,
+      ];
+      const archive = join(directory(), "image.tar");
+      store.build(
+        sources,
+        values.map((value) => `--build-arg=${value}`),
+        archive,
+      );
+      store.clear();
+      const built = await unpack(archive);
+      expect(run([join(built.rootfs, "usr/local/bin/qdfs"), "--version"])).toBe(`${VERSION} (commit ${commit})\n`);
+      await expectServes({ volumes: { "/data": hostDirectory() } }, async () => built);
+    });
+  });
+});

@@ -1,0 +1,21 @@
+#!/bin/bash
+# Installs the programs that the tests of installation lack, and prints the directory of those that are not Debian's.
+set -euo pipefail
+home=${XDG_CACHE_HOME:-$HOME/.cache}/qdfs-install-tools
+exec 3>&1 >&2
+
+missing=()
+for tool in buildah curl mmdebstrap runc umoci; do command -v "$tool" || missing+=("$tool"); done
+command -v ip || missing+=(iproute2)
+command -v qemu-aarch64 || missing+=(qemu-user)
+[ -e /usr/aarch64-linux-gnu/lib/libstdc++.so.6 ] || missing+=(libstdc++6-arm64-cross)
+if [ ${#missing[@]} -gt 0 ]; then
+  # Other tests may be installing something, and apt fails rather than waits.
+  flock /var/lib/apt sh -c "apt-get update && apt-get install -y --no-install-recommends ${missing[*]}"
+fi
+
+if [ ! -x "$home/bin/docker-compose" ]; then
+  command -v micromamba || { echo "docker-compose comes from conda-forge: install micromamba first"; exit 1; }
+  micromamba create -y -p "$home" -c conda-forge docker-compose
+fi
+echo "$home/bin" >&3

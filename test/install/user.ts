@@ -1,0 +1,56 @@
+/** Somebody with an empty home directory, on a machine with Node.js, npm and git, but without Bun, Python or a compiler. */
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, symlinkSync } from "node:fs";
+import { join } from "node:path";
+import { run } from "../../src/tools/release/run.ts";
+import { ROOT } from "../../src/tools/repository.ts";
+import { bash, Running } from "./shell.ts";
+
+const ABSENT = /^(bun|qdfs|python|make|g?cc|[gc]\+\+|clang)/;
+/** How this machine reaches npm's registry, and whether builds may be quick. */
+const INHERITED = /^(NODE_EXTRA_CA_CERTS|SSL_CERT_FILE|(https?|no)_proxy|QDFS_QUICK_BUILD)$/i;
+
+/** Makes a repository whose one commit has the files of this checkout as they are now. Returns the commit. */
+export function commitSources(directory: string): string {
+  const files = run(["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"], ROOT).split("\0");
+  for (const file of files) if (file !== "" && existsSync(join(ROOT, file))) cpSync(join(ROOT, file), join(directory, file));
+  const git = (...args: string[]) =>
+    run(["git", "-c", "user.name=test", "-c", "user.email=test@example.com", ...args], directory);
+  git("init", "--quiet");
+  git("add", "--all");
+  git("commit", "--quiet", "--no-gpg-sign", "--message=Sources");
+  return git("rev-parse", "HEAD").slice(0, 8);
+}
+
+export class User {
+  readonly home: string;
+  readonly #env: Record<string, string | undefined>;
+
+  /** Users with the same `scratch` share npm's cache, so that every package is downloaded once. */
+  constructor(scratch: string) {
+    const root = mkdtempSync(join(scratch, "user-"));
+    this.home = join(root, "home");
+    for (const name of ["home", "bin"]) mkdirSync(join(root, name));
+    const programs = new Set([...readdirSync("/usr/bin").filter((name) => !ABSENT.test(name)), "node", "npm", "npx"]);
+    for (const name of programs) symlinkSync(Bun.which(name) ?? join("/usr/bin", name), join(root, "bin", name));
+    this.#env = {
+      ...Object.fromEntries(Object.entries(process.env).filter(([name]) => INHERITED.test(name))),
+      HOME: this.home,
+      PATH: `${this.home}/.local/bin:${root}/bin`,
+      npm_config_prefix: `${this.home}/.local`,
+      npm_config_cache: join(scratch, "npm-cache"),
+      npm_config_registry: run(["npm", "config", "get", "registry"]).trim(),
+      npm_config_audit: "false",
+      npm_config_update_notifier: "false",
+    };
+  }
+
+  start(commands: string, directory = "."): Running {
+    const cwd = join(this.home, directory);
+    mkdirSync(cwd, { recursive: true });
+    return new Running(bash(commands), { cwd, env: this.#env });
+  }
+
+  async run(commands: string, directory = "."): Promise<string> {
+    return await this.start(commands, directory).ok();
+  }
+}
