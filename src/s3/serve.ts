@@ -2,6 +2,7 @@
  * Serves the gateway over HTTP. It uses node:http, because Bun's own server rewrites paths and drops the Content-Length of
  * streamed answers.
  */
+
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import { createServer as createSecureServer } from "node:https";
 import { tokenIn } from "../access/token.ts";
@@ -12,6 +13,7 @@ import { DRAIN_MS, HTTP_HEAD_BYTES_MAX } from "../limits.ts";
 import type { Runtime } from "../ports.ts";
 import { S3_IDLE_MS, S3_STALLED_MS } from "../tool-limits.ts";
 import { type Certificate, type CertificateFiles, readCertificate, watchCertificate } from "../transport/certificate-files.ts";
+import { ConnectionGuard } from "../transport/connection-guard.ts";
 import { EventLoopWatch, processMetrics } from "../transport/process-metrics.ts";
 import { keysOfAccounts } from "./gateway/access-keys.ts";
 import { Buckets } from "./gateway/buckets.ts";
@@ -101,7 +103,9 @@ export async function serveS3(options: S3Options): Promise<S3Server> {
         response.end(meter.metrics() + ofWebhooks + loop.metrics() + processMetrics(runtime.tracer));
         return;
       }
-      respond(gateway, meter, runtime, request, response, begin).catch((error: unknown) => {
+      const { remoteAddress = "", remotePort = 0 } = socket;
+      const noteProof = () => response.statusCode < 400 && guard.proved(remoteAddress, remotePort);
+      respond(gateway, meter, runtime, request, response, begin).then(noteProof, (error: unknown) => {
         // A destroyed response means that the client has disconnected.
         if (!response.destroyed) runtime.log.warn("an answer was not sent completely", { error });
         // The status has been sent, so only a broken connection can report the failure. If it has not, response.destroy() would
@@ -124,11 +128,13 @@ export async function serveS3(options: S3Options): Promise<S3Server> {
     const notifiers = webhooks.map((webhook) => new Notifier({ ...common, buckets, webhook: new Webhook(webhook, runtime) }));
     const address = server.address();
     const own = typeof address === "object" && address !== null ? address.port : port;
+    const guard = new ConnectionGuard(runtime, own);
     const renew = (renewed: Certificate) => secure?.setSecureContext(renewed);
     const stopWatching = tls && certificate && watchCertificate(runtime, tls, certificate, renew);
     const stopReading = keys.keepFresh(runtime.timers);
     const drain = async () => {
       loop.stop();
+      guard.stop();
       stopReading();
       stopWatching?.();
       const late = new Promise<void>((resolve) => runtime.timers.after(DRAIN_MS, resolve));

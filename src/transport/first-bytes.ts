@@ -1,17 +1,22 @@
 /** A port that takes several protocols, and tells them apart by the first bytes of each connection. */
+
 import { createServer, type Server, type Socket } from "node:net";
 import { CONNECT_MS } from "../limits.ts";
+import { descriptorLimit } from "./descriptors.ts";
 import { Slots } from "./slots.ts";
 
 /** The first byte of each TLS connection: a handshake follows (RFC 8446 section 5.1). */
 export const TLS = 0x16;
 
-/** One address can have a quarter of these connections. */
+/** And no more than a quarter of the file descriptors. One address can have a quarter of these connections. */
 const CONNECTIONS_MAX = 8_192;
 
 /** `begin` takes each connection over, with what was already read from it. It must end the time limit of the socket. */
 export function peekingServer(begin: (socket: Socket, first: Buffer) => void): Server {
-  const slots = new Slots("connections", CONNECTIONS_MAX);
+  const slots = new Slots(
+    "connections",
+    Math.min(CONNECTIONS_MAX, Math.floor((descriptorLimit() ?? Number.POSITIVE_INFINITY) / 4)),
+  );
   return createServer({ noDelay: true }, (socket) => {
     socket.on("error", () => {});
     const { remoteAddress: from = "" } = socket;

@@ -2,6 +2,7 @@
  * The HTTP port of a server, which our own programs use: control calls (http-control.ts), /healthz and /readyz for probes,
  * and /metrics for monitoring. DataNodes also serve sessions (web-socket-session.ts) and chunks (http-bulk-server.ts).
  */
+
 import { constants } from "node:crypto";
 import { messageOf, QdfsError } from "../base/errors.ts";
 import { checkedTraceparent } from "../base/trace-context.ts";
@@ -9,6 +10,7 @@ import { formatAddress, isLoopback } from "../base/units.ts";
 import { CHUNK_BYTES_MAX, DRAIN_MS, HTTP_IDLE_MS, MESSAGE_BYTES_MAX } from "../limits.ts";
 import type { BulkHandler, Caller, Gate, Runtime, Tracer } from "../ports.ts";
 import { callerBehind } from "./callers.ts";
+import { ConnectionGuard } from "./connection-guard.ts";
 import type { ControlApi } from "./control-methods.ts";
 import { answerBulk } from "./http-bulk-server.ts";
 import { CONTROL_PREFIX, controlHandler } from "./http-control.ts";
@@ -101,8 +103,13 @@ export function startHttpServer(runtime: Runtime, options: HttpServerOptions): H
         const listening = behind();
         const peer = self.requestIP(request);
         const from = (peer && (listening instanceof HttpDoor ? listening.addressOf(peer) : peer.address)) ?? "";
-        if (hosted && isSession(request) && self.upgrade(request, { data: socketData(request, from, gate) })) return undefined;
-        const answered = answer(request, from, formatAddress(host, listener.port)).catch(failed);
+        const identify = (): Caller => {
+          const caller = callerBehind(gate, request.headers.get("authorization"), from);
+          if (peer) guard.proved(peer.address, peer.port);
+          return caller;
+        };
+        if (hosted && isSession(request) && self.upgrade(request, { data: socketData(request, identify) })) return undefined;
+        const answered = answer(request, from, formatAddress(host, listener.port), identify).catch(failed);
         return listener.isRetired(listening) ? answered.then(closing) : answered;
       },
       websocket: {
@@ -137,8 +144,10 @@ export function startHttpServer(runtime: Runtime, options: HttpServerOptions): H
   };
   const listener = listen(host, port, () => new HttpListener(runtime, port, gate !== undefined, begin));
   const loop = new EventLoopWatch(runtime);
+  const guard = new ConnectionGuard(runtime, listener.port);
   const stop = (): void => {
     loop.stop();
+    guard.stop();
     hosted?.stop();
     void listener.stop(true);
   };
@@ -154,6 +163,7 @@ export function startHttpServer(runtime: Runtime, options: HttpServerOptions): H
       await hosted?.drain();
       await listener.stop(false);
       loop.stop();
+      guard.stop();
       cancel();
     },
     stop,
@@ -168,10 +178,10 @@ function listen<T>(host: string, port: number, start: () => T): T {
   }
 }
 
-function socketData(request: Request, from: string, gate: Gate | undefined): SocketData {
+function socketData(request: Request, identify: () => Caller): SocketData {
   const authorization = request.headers.get("authorization");
   try {
-    return { caller: callerBehind(gate, authorization, from), authorization: authorization ?? undefined };
+    return { caller: identify(), authorization: authorization ?? undefined };
   } catch (error) {
     if (error instanceof QdfsError) return { caller: error, authorization: undefined };
     throw error;
@@ -200,18 +210,19 @@ function wireOver(socket: Socket, caller: Caller): ServerWire {
 /** What people see when they open the address of a secure server. Browsers do not trust its certificate, and send no proof. */
 const SECURE_WORDS = "This is a server of a secure qdfs cluster. To see the cluster in your browser, run: qdfs console\n";
 
-type Answering = (request: Request, from: string, http: string) => Promise<Response>;
+/** `identify` checks the proof of the request, and throws QdfsError ACCESS_DENIED. */
+type Answering = (request: Request, from: string, http: string, identify: () => Caller) => Promise<Response>;
 
 /** Requests that carry a `traceparent` are steps of its trace. */
 function traced(tracer: Tracer | undefined, answer: Answering): Answering {
   if (tracer === undefined) return answer;
-  return async (request, from, http) => {
+  return async (request, from, http, identify) => {
     const parent = checkedTraceparent(request.headers.get("traceparent"));
-    if (parent === undefined) return await answer(request, from, http);
+    if (parent === undefined) return await answer(request, from, http, identify);
     const pathname = URL.parse(request.url)?.pathname ?? "/";
     const facts = { "url.path": pathname, "server.address": http };
     const step = { name: `${request.method} /${pathname.split("/", 2)[1]}`, kind: "server", parent, facts } as const;
-    return await tracer.during(step, () => answer(request, from, http));
+    return await tracer.during(step, () => answer(request, from, http, identify));
   };
 }
 
@@ -219,7 +230,7 @@ function traced(tracer: Tracer | undefined, answer: Answering): Answering {
 function answering(options: HttpServerOptions, unsent: UnsentAnswers): Answering {
   const { host, metrics, bulk, control, clusterId, isServing, page, gate } = options;
   const controlled = control && controlHandler(control, clusterId);
-  return async (request, from, http) => {
+  return async (request, from, http, identify) => {
     const pathname = pathIn(request.url);
     const reading = request.method === "GET" || request.method === "HEAD";
     if (pathname === "/healthz" && reading) return new Response("ok\n");
@@ -235,7 +246,7 @@ function answering(options: HttpServerOptions, unsent: UnsentAnswers): Answering
     const isMetrics = pathname === "/metrics" && reading;
     // If a server listens only on an external address, requests from its own machine come from that address.
     if (isMetrics && (isLoopback(from) || from === host)) return new Response(metrics());
-    const caller = callerBehind(gate, request.headers.get("authorization"), from);
+    const caller = identify();
     if (isMetrics) return new Response(metrics());
     if (controlled && request.method === "POST" && pathname.startsWith(CONTROL_PREFIX) && !isFromWebPage(request))
       return await controlled(pathname, request, caller);

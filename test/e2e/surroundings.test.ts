@@ -1,10 +1,15 @@
 /** Servers and commands on machines that are not as the manual expects them. */
+
 import { expect, setDefaultTimeout, test } from "bun:test";
-import { mkdirSync, writeFileSync } from "node:fs";
+import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
+import { connect } from "node:net";
 import { join } from "node:path";
 import { Exit } from "../../src/base/errors.ts";
+import { parseAddress } from "../../src/base/units.ts";
+import { connect as connectClient } from "../../src/client/connect.ts";
 import { runCommand } from "../../src/tools/run-command.ts";
 import { BINARY, bytesOf, PATIENCE_MS, scratch, startCluster, until } from "./harness.ts";
+import { S3Gateway } from "./s3-gateway.ts";
 
 setDefaultTimeout(PATIENCE_MS);
 
@@ -49,3 +54,57 @@ test.if(process.platform === "linux")(
     ]);
   },
 );
+
+const prlimit = process.platform === "linux" ? Bun.which("prlimit") : null;
+const DESCRIPTORS_MAX = 512;
+
+/** The executable, with few file descriptors. */
+function limitedIn(dir: string): string {
+  const limited = join(dir, "qdfs");
+  writeFileSync(limited, `#!/bin/sh\nexec "${prlimit}" --nofile=${DESCRIPTORS_MAX} "${BINARY}" "$@"\n`, { mode: 0o755 });
+  return limited;
+}
+
+/** Opens more connections than the server has descriptors, and says nothing. Resolves when it has ended most of them. */
+async function crowd(address: string): Promise<Disposable> {
+  const sockets = Array.from({ length: DESCRIPTORS_MAX + 100 }, () =>
+    connect(parseAddress(address))
+      .on("error", () => {})
+      .resume(),
+  );
+  await until(() => sockets.filter(({ destroyed }) => !destroyed).length < DESCRIPTORS_MAX / 2, "most connections have ended");
+  return { [Symbol.dispose]: () => void sockets.map((socket) => socket.destroy()) };
+}
+
+test.if(prlimit !== null)(
+  "silent connections do not keep the descriptors of a server, and cost its clients nothing",
+  async () => {
+    using dir = scratch();
+    await using cluster = await startCluster({
+      binary: limitedIn(dir.path),
+      superFlags: ["--secure"],
+      quorum: "n=1,w=1,r=1",
+      nodes: 1,
+    });
+    const node = cluster.node(0);
+    const client = await connectClient({ addresses: [cluster.address], cacheDir: null });
+    await using _client = { [Symbol.asyncDispose]: () => client.close() };
+    await client.put("/before", bytesOf(200_000));
+    using _http = await crowd(node.ready.http);
+    expect(node.stderr()).toContain("ending connections of strangers");
+    using _grpc = await crowd(node.ready.grpc);
+    expect(readdirSync(`/proc/${node.pid}/fd`).length).toBeLessThan(DESCRIPTORS_MAX * 0.75);
+    await client.put("/after", bytesOf(200_000));
+    expect(await cluster.rows(["ls", "/"])).toMatchObject([{ path: "/after" }, { path: "/before" }]);
+  },
+);
+
+test.if(prlimit !== null)("nor those of a gateway", async () => {
+  using dir = scratch();
+  await using cluster = await startCluster({ quorum: "n=1,w=1,r=1", nodes: 1 });
+  cluster.binary = limitedIn(dir.path);
+  await using gateway = await S3Gateway.start(cluster);
+  const { endpoint } = gateway.ready;
+  using _crowd = await crowd(new URL(endpoint).host);
+  expect((await fetch(`${endpoint}/.healthz`)).status).toBe(200);
+});

@@ -1,0 +1,66 @@
+/**
+ * Keeps strangers from using up the file descriptors of a server with connections to its HTTP port. The runtime accepts every
+ * connection, and shows none before its first request. So when descriptors get scarce, the guard asks the system for the
+ * connections, and ends those on which nobody has proved anything, of the busiest addresses first. It works on Linux only.
+ */
+import { messageOf } from "../base/errors.ts";
+import type { Cancel, Runtime } from "../ports.ts";
+import { type Accepted, acceptedAt, descriptorLimit, lowestFreeDescriptor } from "./descriptors.ts";
+import { Slots } from "./slots.ts";
+
+const LOOK_MS = 250;
+const WARN_MS = 60_000;
+/** Descriptors are scarce from half of the limit on, or from this many: each connection costs memory, too. */
+const SCARCE_MAX = 16_384;
+
+export class ConnectionGuard {
+  readonly #runtime: Runtime;
+  readonly #port: number;
+  /** The address that last proved something, by its port. So the size is bounded, although ends of connections are not seen. */
+  readonly #proved = new Map<number, string>();
+  #warnedMs = Number.NEGATIVE_INFINITY;
+  #cancel: Cancel = () => {};
+
+  constructor(runtime: Runtime, port: number) {
+    this.#runtime = runtime;
+    this.#port = port;
+    const limit = descriptorLimit();
+    if (limit !== undefined) this.#arm(limit);
+  }
+
+  /** The connection from this address and port belongs to a caller who may use the server. It is never ended. */
+  proved(address: string, port: number): void {
+    this.#proved.set(port, address);
+  }
+
+  stop(): void {
+    this.#cancel();
+  }
+
+  #arm(limit: number): void {
+    const scarce = Math.min(Math.floor(limit / 2), SCARCE_MAX);
+    this.#cancel = this.#runtime.timers.after(LOOK_MS, () => {
+      try {
+        if (lowestFreeDescriptor() >= scarce) this.#shed(acceptedAt(this.#port, limit), scarce / 2);
+        this.#arm(limit);
+      } catch (error) {
+        this.#runtime.log.warn("file descriptors are scarce, and connections cannot be limited here", { why: messageOf(error) });
+      }
+    });
+  }
+
+  #shed(accepted: readonly Accepted[], keptMax: number): void {
+    const { clock, log } = this.#runtime;
+    const strangers = accepted.filter(({ address, port }) => this.#proved.get(port) !== address);
+    const byAddress = [...Map.groupBy(strangers, ({ address }) => address).values()].sort((a, b) => a.length - b.length);
+    const slots = new Slots("connections", keptMax);
+    const ended = byAddress.flat().filter(({ address }) => slots.enter(address) !== undefined);
+    for (const connection of ended) connection.end();
+    if (ended.length === 0 || clock.monotonicMs() - this.#warnedMs < WARN_MS) return;
+    this.#warnedMs = clock.monotonicMs();
+    log.warn("file descriptors are scarce: ending connections of strangers", {
+      count: ended.length,
+      from: ended.at(-1)?.address,
+    });
+  }
+}

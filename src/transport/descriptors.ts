@@ -1,0 +1,78 @@
+/** The file descriptors of this process, and the TCP connections behind them. Linux only. */
+import { closeSync, openSync, readdirSync, readFileSync } from "node:fs";
+import { SocketAddress } from "node:net";
+
+export interface Accepted {
+  /** The other end. */
+  readonly address: string;
+  readonly port: number;
+  /** Ends the connection. Its owner then sees the end, and closes the descriptor. Call it before anything else runs. */
+  end(): void;
+}
+
+const [AF_INET, AF_INET6, SHUT_RDWR] = [2, 10, 2];
+/** The size of `struct sockaddr_storage`. */
+const SOCKADDR_BYTES = 128;
+
+/** How many descriptors this process may have; undefined: unknown. The runtime has raised it as far as the system allows. */
+export function descriptorLimit(): number | undefined {
+  try {
+    return Number(/^Max open files +(\d+)/m.exec(readFileSync("/proc/self/limits", "latin1"))?.[1]) || undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+/** At least this many descriptors are in use, because the system always gives out the lowest free one. */
+export function lowestFreeDescriptor(): number {
+  try {
+    const descriptor = openSync("/dev/null", "r");
+    closeSync(descriptor);
+    return descriptor;
+  } catch (error) {
+    return error instanceof Error && "code" in error && error.code === "EMFILE" ? Number.POSITIVE_INFINITY : 0;
+  }
+}
+
+function openDescriptors(limit: number): Iterable<number> {
+  try {
+    return readdirSync("/proc/self/fd").map(Number);
+  } catch {
+    return Array(limit).keys(); // none is left to read the directory
+  }
+}
+
+function loadLibc() {
+  const { dlopen }: typeof import("bun:ffi") = require("bun:ffi");
+  const naming = { args: ["i32", "ptr", "ptr"], returns: "i32" } as const;
+  return dlopen("libc.so.6", { getsockname: naming, getpeername: naming, shutdown: { args: ["i32", "i32"], returns: "i32" } })
+    .symbols;
+}
+
+let libc: ReturnType<typeof loadLibc> | undefined;
+
+/** The connections that others have made to this port. Throws if the C library cannot be called. */
+export function acceptedAt(ownPort: number, limit: number): readonly Accepted[] {
+  libc ??= loadLibc();
+  const { getsockname, getpeername, shutdown } = libc;
+  const [name, size] = [Buffer.alloc(SOCKADDR_BYTES), new Uint32Array(1)];
+  /** Fills `name`, and returns its port. Undefined: this is no socket of the internet, or it has no such end. */
+  const portBy = (call: typeof getsockname, descriptor: number): number | undefined => {
+    size[0] = SOCKADDR_BYTES;
+    const isInternet = call(descriptor, name, size) === 0 && [AF_INET, AF_INET6].includes(name.readUInt16LE(0));
+    return isInternet ? name.readUInt16BE(2) : undefined;
+  };
+  const accepted: Accepted[] = [];
+  for (const descriptor of openDescriptors(limit)) {
+    const port = portBy(getsockname, descriptor) === ownPort ? portBy(getpeername, descriptor) : undefined;
+    if (port !== undefined) accepted.push({ address: addressIn(name), port, end: () => void shutdown(descriptor, SHUT_RDWR) });
+  }
+  return accepted;
+}
+
+/** The address in a `struct sockaddr_in` or `sockaddr_in6`, in its usual form. */
+function addressIn(name: Buffer): string {
+  if (name.readUInt16LE(0) === AF_INET) return name.subarray(4, 8).join(".");
+  const groups = name.toString("hex", 8, 24).match(/.{4}/g) ?? [];
+  return new SocketAddress({ address: groups.join(":"), family: "ipv6" }).address;
+}
