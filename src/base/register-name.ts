@@ -67,6 +67,10 @@ export function bucketName(directory: Path): Path {
   return `bucket ${directory}`;
 }
 
+export function isBucket(name: Path): boolean {
+  return !name.startsWith("/") && BUCKET.test(name);
+}
+
 /** The register in which the gateways record how far they have got in notifying a webhook. `name`: letters, digits and "_". */
 export function webhookName(name: string): Path {
   return `webhook ${name}`;
@@ -83,6 +87,11 @@ export function isUpload(name: Path): boolean {
 /** The register of a multipart upload, or of one of its parts. They are in the catalogue, so that S3 tools can list them. */
 export function isMultipart(name: Path): boolean {
   return isUpload(name) && !name.startsWith("upload ");
+}
+
+/** What the names of all parts of this multipart upload begin with. Undefined for any other register. */
+export function partsPrefixOf(name: Path): Path | undefined {
+  return name.startsWith("multipart ") ? partName(fileOf(name), multipartIdOf(name), 0).slice(0, -5) : undefined;
 }
 
 /** Whether the name is internal, and not that of a user's file. */

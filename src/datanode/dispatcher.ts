@@ -2,7 +2,7 @@
 
 import { AssertionFailed, messageOf, QdfsError } from "../base/errors.ts";
 import { type NodeNumber, nodeName, type Path } from "../base/ids.ts";
-import { checkedName } from "../base/register-name.ts";
+import { checkedName, isBucket } from "../base/register-name.ts";
 import { isBehind } from "../cluster/stale.ts";
 import { MAP_WAIT_MS, OPERATION_BUDGET_MS } from "../limits.ts";
 import type { Caller, Runtime } from "../ports.ts";
@@ -219,9 +219,10 @@ export class Dispatcher {
 
   /**
    * A full disk takes every accept that brings no new inline bytes. So files can still be deleted, lose their old versions, and
-   * be settled, which collecting their chunks needs (P22).
+   * be settled, which collecting their chunks needs (P22). A bucket's settings can still be changed, so that it keeps less.
    */
   #addsBytes({ path, random, inline, combined = [] }: Accept): boolean {
+    if (isBucket(path)) return false;
     return combined.length > 0 || (inline && this.#parts.replica.content(path, random) === undefined);
   }
 

@@ -149,13 +149,14 @@ test("a replica that is down is named: the others free their space, and no tombs
 });
 
 test("a purge works on full disks, also for files whose current version is small", async () => {
-  const { cluster, client, until, put, versions, chunks } = await start();
+  const { cluster, client, until, put, set, versions, chunks } = await start();
   await put("/f", large(1), SMALL);
   await put("/gone", large(2));
   cluster.runtime.advance(100);
   for (const { files } of cluster.members) files.freeBytes = () => 0;
   cluster.runtime.advance(1_000);
   expect(await until(codeFrom(client.put("/new", SMALL)))).toBe("STORAGE_FULL");
+  await set("/b", { hasNoTrash: true });
   await until(client.remove("/gone"));
   expect(await until(client.purge("/", ALL))).toMatchObject({ oldVersions: 1, trashFiles: 1, failures: 0 });
   expect([await versions("/f"), chunks()]).toEqual([[2], 0]);
@@ -203,6 +204,17 @@ test("aborting multipart uploads frees their parts, but not those of a file that
   expect(await until(client.purge("/b", { uploads: true }))).toMatchObject({ abortedUploads: 2, failures: 0 });
   expect([await until(codeFrom(uploads.facts(open))), await bytes("/b/done"), chunks()]).toEqual(["NOT_FOUND", large(2), 6]);
   expect(cluster.member(1).store.pathsAfter("", 100)).toEqual(["/b/done"]);
+});
+
+test("the parts of a multipart upload that its client aborts are freed within seconds, and those of others stay", async () => {
+  const { cluster, client, until, chunks } = await start(5);
+  const { uploads } = client;
+  const [aborted, open] = [await until(uploads.begin("/b/f", {}, "")), await until(uploads.begin("/b/f", {}, ""))];
+  for (const upload of [aborted, open])
+    for (const number of [1, 2]) await until(uploads.put(upload, number, large(number), { headers: () => ({}) }));
+  await until(uploads.abort(aborted));
+  cluster.runtime.advance(15_000);
+  expect([chunks(), cluster.fatal]).toEqual([12, []]);
 });
 
 test("a chunk that is put again while two callers collect it is not lost", async () => {

@@ -36,7 +36,9 @@ test.if(LONG)("disks that are full of small files take large ones again after a 
     await using cluster = await startCluster({ dataDirs });
     using files = scratch();
     for (let index = 0; index < 100; index += 1) writeFileSync(join(files.path, `${index}`), bytesOf(60_000, index + 1));
-    for (let round = 0; (await cluster.run(["put", "-r", files.path, `/small/${round}`])).exit === 0; ) round += 1;
+    let filled = await cluster.run(["put", "-r", files.path, "/small/0"]);
+    for (let round = 1; filled.exit === 0; round += 1) filled = await cluster.run(["put", "-r", files.path, `/small/${round}`]);
+    expect(filled.stderr.toString()).toContain("STORAGE_FULL");
     writeFileSync(join(files.path, "large"), bytesOf(10 * MIB, 1));
     const putLarge = async () => (await cluster.run(["put", join(files.path, "large"), "/large"])).exit;
     await cluster.ok(["rm", "-r", "/small"]);

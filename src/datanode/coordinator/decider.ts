@@ -4,7 +4,7 @@
  */
 import { QdfsError } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
-import { isArchivedName } from "../../base/register-name.ts";
+import { isArchivedName, isMultipart } from "../../base/register-name.ts";
 import { levelOf, VERSIONS_LEVEL } from "../../cluster/format-level.ts";
 import { keptSinceMs } from "../../cluster/retention.ts";
 import { HEAD_BYTES_MAX } from "../../limits.ts";
@@ -26,13 +26,15 @@ export interface DeciderParts {
   readonly archive: Archive;
 }
 
-/** Versions that a change deletes for good: it discards them, or replaces them in a bucket without a trash. */
+/** What a change deletes for good: it discards versions, replaces them in a bucket without a trash, or ends an upload. */
 export interface Dropped {
   readonly versions: readonly Version[];
-  readonly reason: "discarded" | "replaced";
+  readonly reason: "discarded" | "replaced" | "upload-ended";
   /** The file is deleted, and its tombstone need not wait for the grace time. */
   readonly isErasable: boolean;
 }
+
+const UPLOAD_ENDED: Dropped = { versions: [], reason: "upload-ended", isErasable: false };
 
 /** Used while the settings of the bucket cannot be read. */
 const ALWAYS = [{ fromMs: Number.NEGATIVE_INFINITY }];
@@ -125,6 +127,7 @@ export class Decider {
     const decision = decide(base, this.#mutate, terms, besides);
     this.dropped = undefined;
     if (decision.kind === "changed" && hasNoTrash) this.dropped = droppedBy(base, decision.head, "replaced");
+    if (decision.kind === "changed" && this.#mutate.remove && isMultipart(this.#path)) this.dropped = UPLOAD_ENDED;
     if (decision.kind === "revised" && this.#mutate.discard) this.dropped = droppedBy(base, decision.head, "discarded");
     return decision;
   }

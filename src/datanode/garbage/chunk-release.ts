@@ -3,12 +3,14 @@
  * the versions tells the stores of their chunks. That is only a hint: each store collects them by P22, so a wrong hint deletes
  * nothing, and a lost one leaves the chunks to the regular rounds (chunk-collector.ts).
  */
+import { NO_BYTES } from "../../base/bytes.ts";
 import { codeOf } from "../../base/errors.ts";
 import type { NodeNumber, Path } from "../../base/ids.ts";
-import { fileOf } from "../../base/register-name.ts";
+import { fileOf, partsPrefixOf } from "../../base/register-name.ts";
 import { orphanAgeMs } from "../../cluster/retention.ts";
 import { QUORUM_PATIENCE_MS } from "../../limits.ts";
 import { confirmsOf } from "../../register/holdings.ts";
+import { readableHead } from "../../wire/codec.ts";
 import type { Release } from "../../wire/garbage-messages.ts";
 import type { Version } from "../../wire/messages.ts";
 import type { Backlog } from "./backlog.ts";
@@ -21,6 +23,7 @@ const REPLACED_MS = 30_000;
 const SLOW_READER_BYTES_PER_SEC = 2 ** 20;
 /** Each store has the owner settled. They take turns, so that they do not compete for ballots. */
 const TURN_MS = 50;
+const PARTS_PER_PAGE = 64;
 
 export type DropReason = "purged" | "discarded" | "replaced";
 
@@ -49,6 +52,26 @@ export class ChunkRelease {
         if (codeOf(error) === undefined) onFatal(error);
       });
     }
+  }
+
+  /**
+   * A multipart upload has ended. If it was completed, its client removes the parts at once. So those that are left a little
+   * later were aborted. Their registers are in the same partition, and each holds a head that names its chunks.
+   */
+  announceParts(upload: Path): void {
+    const { replica, store } = this.#parts;
+    const prefix = partsPrefixOf(upload);
+    if (prefix === undefined) return;
+    this.#backlog.add(DISCARDED_MS, async () => {
+      for (let after: Path | undefined = prefix; after !== undefined; ) {
+        const from: Path = after;
+        const page: readonly Path[] = await replica.lookThrough(() => store.pathsAfter(from, PARTS_PER_PAGE));
+        const parts = page.filter((name) => name.startsWith(prefix));
+        const versions = parts.flatMap((name) => readableHead(store.current(name)?.content ?? NO_BYTES)?.current ?? []);
+        this.announce(upload, versions, "purged");
+        after = parts.length < page.length ? undefined : parts.at(-1);
+      }
+    });
   }
 
   /** Collects the rows that the file, its uploads and its archive have of these chunks and no longer need. */

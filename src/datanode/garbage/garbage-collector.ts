@@ -36,7 +36,8 @@ export class GarbageCollector {
     this.#noTrash = new NoTrashCollector(purging);
     this.#lifecycle = new LifecycleCollector({ ...parts, onNoTrash: (bucket) => this.#noTrash.sweep(bucket) });
     parts.coordinator.onDropped((path, { versions, reason, isErasable }) => {
-      this.release.announce(path, versions, reason);
+      if (reason === "upload-ended") this.release.announceParts(path);
+      else this.release.announce(path, versions, reason);
       if (isErasable) this.#noTrash.deleted(path);
     });
   }
