@@ -131,6 +131,15 @@ test("a bucket with versioning is skipped unless it is named, and its locked ver
   expect(await until(codeFrom(client.versions("/b/gone")))).toBe("NOT_FOUND");
 });
 
+test("a purge leaves a bucket alone whose settings cannot be read, and says so", async () => {
+  const { client, until, put, versions } = await start();
+  await put("/b/f", SMALL, SMALL);
+  await put(bucketName("/b"), new TextEncoder().encode("{"));
+  const purged = await until(client.purge("/", ALL));
+  expect(purged).toMatchObject({ oldVersions: 0, failures: 1, causes: ["/b/f: the settings in bucket /b are damaged"] });
+  expect(await versions("/b/f")).toEqual([2, 1]);
+});
+
 test("a replica that is down is named: the others free their space, and no tombstone is erased without it", async () => {
   const { cluster, client, until, put, trash, chunks } = await start();
   const paths = ["/a", "/b", "/c", "/d", "/e", "/f"];

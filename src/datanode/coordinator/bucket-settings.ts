@@ -6,13 +6,13 @@
 import { NO_BYTES } from "../../base/bytes.ts";
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
-import { bucketName } from "../../base/register-name.ts";
+import { bucketName, markerOf } from "../../base/register-name.ts";
 import { sleep } from "../../base/sleep.ts";
 import { type LifecycleRule, rulesIn } from "../../cluster/lifecycle.ts";
 import { configurationOf, partitionOf } from "../../cluster/map.ts";
 import { hasNoTrashIn } from "../../cluster/retention.ts";
 import { type Periods, periodsIn } from "../../cluster/versioning.ts";
-import { QUORUM_PATIENCE_MS, SETTINGS_KNOWN_MS } from "../../limits.ts";
+import { OPERATION_BUDGET_MS, QUORUM_PATIENCE_MS, SETTINGS_KNOWN_MS } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import { isInline, isLive } from "../../register/head.ts";
 import type { ContentSource } from "./content-source.ts";
@@ -103,6 +103,11 @@ export class BucketSettings {
     return this.#fresh(bucket)?.settings;
   }
 
+  /** As `of`, for work that can wait for a busy cluster. @throws QdfsError QUORUM_UNAVAILABLE, CORRUPT … */
+  async require(bucket: Path): Promise<Settings> {
+    return (await this.of(markerOf(bucket))) ?? (await this.#read(bucketName(bucket), OPERATION_BUDGET_MS));
+  }
+
   #fresh(bucket: Path): Known | undefined {
     const known = this.#known.get(bucket);
     return known !== undefined && this.#runtime.clock.monotonicMs() < known.untilMs ? known : undefined;
@@ -113,7 +118,7 @@ export class BucketSettings {
     const beganMs = clock.monotonicMs();
     let [settings, sinceMs]: [Settings | undefined, number] = [undefined, beganMs];
     try {
-      settings = await this.#read(bucketName(bucket));
+      settings = await this.#read(bucketName(bucket), QUORUM_PATIENCE_MS);
     } catch (error) {
       if (codeOf(error) === undefined) throw error;
       log.debug("the settings of a bucket cannot be read now", { bucket, why: messageOf(error) });
@@ -128,8 +133,8 @@ export class BucketSettings {
     this.#onNoTrash(bucket);
   }
 
-  async #read(register: Path): Promise<Settings> {
-    const head = await settledHead(this.#settlers, register, "settle", QUORUM_PATIENCE_MS);
+  async #read(register: Path, patienceMs: number): Promise<Settings> {
+    const head = await settledHead(this.#settlers, register, "settle", patienceMs);
     if (!isLive(head)) return NONE;
     const { map } = this.#settlers.maps;
     const configuration = configurationOf(map, partitionOf(map, register));

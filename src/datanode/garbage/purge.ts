@@ -6,7 +6,7 @@
  * 2. CHUNKS: each store collects the chunks that no version names. Most have gone by then (chunk-release.ts).
  * 3. TOMBSTONES: the home erases them. This comes last, because collecting a chunk settles its owner, even an erased one.
  */
-import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
+import { codeOf, messageOf } from "../../base/errors.ts";
 import type { NodeNumber, Path } from "../../base/ids.ts";
 import { inParallel } from "../../base/parallel.ts";
 import { fileOf, isAtOrBelow, isMarker, isOwn, isUpload, markerOf, uploadOfPart } from "../../base/register-name.ts";
@@ -14,7 +14,7 @@ import { sleep } from "../../base/sleep.ts";
 import { isLocked } from "../../cluster/locks.ts";
 import { replicasOf } from "../../cluster/map.ts";
 import { orphanAgeMs } from "../../cluster/retention.ts";
-import { OPERATION_BUDGET_MS, SCAN_PAGE_MAX, SETTINGS_KNOWN_MS } from "../../limits.ts";
+import { OPERATION_BUDGET_MS, SCAN_PAGE_MAX } from "../../limits.ts";
 import { archivedAt, archivedCount, newestArchived } from "../../register/archived.ts";
 import { isLive } from "../../register/head.ts";
 import { readableHead } from "../../wire/codec.ts";
@@ -131,13 +131,9 @@ export class Purge {
 
   /** Whether the file is in a bucket with versioning that the purge does not name. @throws QdfsError QUORUM_UNAVAILABLE */
   async #skips(path: Path, head: Head): Promise<boolean> {
-    const { coordinator, runtime } = this.#parts;
     const bucket = bucketOf(path);
     if (bucket === undefined || this.#scope.versioned.includes(bucket)) return false;
-    const settings =
-      (await coordinator.buckets.of(path)) ??
-      (await sleep(runtime.timers, SETTINGS_KNOWN_MS).then(() => coordinator.buckets.of(path)));
-    if (settings === undefined) throw new QdfsError("QUORUM_UNAVAILABLE", "the settings of its bucket cannot be read");
+    const settings = await this.#parts.coordinator.buckets.require(bucket);
     if (this.#isAutomatic && !settings.hasNoTrash) return true;
     if (settings.periods.length === 0 && newestArchived(head) === 0) return false;
     if (this.skipped.size < SKIPPED_MAX) this.skipped.add(bucket);
