@@ -2,8 +2,8 @@
 
 /** Tokens (access/token.ts) and recovery keys (access/recovery-key.ts), even if they have lost a few characters. */
 const OWN_SECRETS = /(qdfs1-)[\w-]{35,}|(qdfs-recovery-)[\w-]{18,}/g;
-/** The user and the password in a URL. */
-const USER = /(:\/\/)[^\s/"\\]{1,1024}@/g;
+/** The user and the password in a URL. Secret keys of S3 have slashes, but `HOST:9000/a@b` is a path. */
+const USER = /(:\/\/)(?:[\w.+-]{1,128}:(?!\d{1,5}\/)[^\s"\\]{1,1024}|[^\s/"\\]{1,1024})@/g;
 
 /** The text without what is known to be a secret. JSON stays JSON. */
 export function redacted(text: string): string {

@@ -33,7 +33,7 @@ export const DEFAULT_ADDRESS = "127.0.0.1:7000";
 export async function connect(options: ConnectOptions & { readonly runtime?: Runtime } = {}): Promise<Client> {
   const runtime = options.runtime ?? realRuntime();
   const cacheDir = options.cacheDir === undefined ? defaultCacheDir(process.env) : options.cacheDir;
-  const given = options.addresses ?? environmentAddresses(process.env.QDFS_SUPERNODE);
+  const given = options.addresses?.flatMap((one) => parseAddresses(one)) ?? environmentAddresses(process.env.QDFS_SUPERNODE);
   const token = tokenIn(given);
   let client: Client | undefined;
   const credentials =

@@ -1,5 +1,7 @@
 /** Findings about disks: free space, and the alarms that DataNodes raise. */
+
 import { nodeName } from "../base/ids.ts";
+import { shellCommand } from "../base/shell.ts";
 import { formatSize } from "../base/units.ts";
 import { ALARM_KINDS, type AlarmKind, alarmWords } from "../cluster/alarm.ts";
 import { FREE_BYTES_MIN, LOW_SPACE_BYTES } from "../limits.ts";
@@ -63,13 +65,16 @@ interface Told {
 }
 
 const FIXES: Readonly<Record<Exclude<AlarmKind, (typeof TOLD_ELSEWHERE)[number]>, Told>> = {
-  corrupt: { severity: "warning", fix: (node) => [`qdfs repair --node ${node}`, "qdfs scrub"] },
-  divergent: { severity: "warning", fix: (node) => [`qdfs repair --node ${node}`] },
+  corrupt: { severity: "warning", fix: (node) => [shellCommand`qdfs repair --node ${node}`, "qdfs scrub"] },
+  divergent: { severity: "warning", fix: (node) => [shellCommand`qdfs repair --node ${node}`] },
   unreadable: {
     severity: "critical",
-    fix: (node) => [`qdfs drain ${node}`, `qdfs remove --dead ${node}   # if it cannot be drained; stop it first`],
+    fix: (node) => [
+      shellCommand`qdfs drain ${node}`,
+      shellCommand`qdfs remove --dead ${node}   # if it cannot be drained; stop it first`,
+    ],
   },
-  "scrub-late": { severity: "warning", fix: (node) => [`qdfs scrub --node ${node}`] },
+  "scrub-late": { severity: "warning", fix: (node) => [shellCommand`qdfs scrub --node ${node}`] },
   audit: { severity: "warning", fix: (node) => [`df -h   # on the machine of ${node}: make room on the disk`] },
   forged: { severity: "critical", fix: () => ["qdfs token revoke NODE   # it ends, and its keys are worthless"] },
   unreachable: { severity: "warning", fix: () => ["qdfs nodes   # shows the addresses at which DataNodes must be reached"] },

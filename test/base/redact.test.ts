@@ -3,7 +3,7 @@ import { formatRecoveryKey } from "../../src/access/recovery-key.ts";
 import { formatToken } from "../../src/access/token.ts";
 import { QdfsError } from "../../src/base/errors.ts";
 import { logLine } from "../../src/base/log-line.ts";
-import { redactedUrl } from "../../src/base/redact.ts";
+import { redacted, redactedUrl } from "../../src/base/redact.ts";
 import { parseAddresses } from "../../src/base/units.ts";
 import { failureLine, failureText } from "../../src/cli/output/failure.ts";
 
@@ -51,6 +51,7 @@ test("errors and logs show no token, recovery key or password, wherever it was t
     expect(line).toContain("qdfs1-…@db:7000 qdfs-recovery-… https://…@db/x");
     expect(line).not.toContain(secret);
   }
+  expect(["s3://AKIA:a/b+c@db/x", "http://db:9000/a@b"].map(redacted)).toEqual(["s3://…@db/x", "http://db:9000/a@b"]);
   expect(["https://a:b/c@db/x?key=1", "a:b@db"].map(redactedUrl)).toEqual(["https://…@db/x?…", "…@db"]);
 });
 

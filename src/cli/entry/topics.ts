@@ -31,4 +31,9 @@ export const TOPICS: readonly Topic[] = [
     summary: "what to do if a data directory is lost, stolen, copied or restored",
     load: async () => (await import("./topics/recovery.ts")).recovery(),
   },
+  {
+    name: "values",
+    summary: "how to write durations, times, sizes, addresses and odd names",
+    load: async () => (await import("./topics/values.ts")).values(),
+  },
 ];

@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import { s3KeyFlaw } from "../../access/s3-keys.ts";
 import { QdfsError } from "../../base/errors.ts";
-import { quoted } from "../../base/shell.ts";
+import { shellCommand } from "../../base/shell.ts";
 import { type Environment, readSecretFile, secretOfVariable } from "../config/small-file.ts";
 import type { S3KeyPair } from "../places/new-token.ts";
 import { localUrl } from "./service-command.ts";
@@ -62,14 +62,14 @@ export function accessOf({ endpoint, accessKey, secretKey, region }: S3Access): 
 /** `isSecretShown`: false if its owner has it elsewhere. The output of a server often ends up in a log. */
 export function accessWords({ endpoint, accessKey, secretKey, region }: S3Access, isSecretShown: boolean): readonly string[] {
   const local = localUrl(endpoint);
-  const secret = isSecretShown ? quoted(secretKey) : "…";
+  const secret = isSecretShown ? secretKey : "...";
   return [
     `For S3 clients, at ${endpoint}:`,
     accessKey === ""
       ? `  qdfs token create --s3 --role writer    # prints an access key; the region is ${region}`
-      : `  export AWS_ACCESS_KEY_ID=${accessKey} AWS_SECRET_ACCESS_KEY=${secret} AWS_REGION=${region}`,
-    `  aws --endpoint-url ${local} s3 mb s3://photos`,
-    `  rclone copy . ':s3,provider=Other,env_auth,endpoint="${local}":photos'`,
-    `  restic -r s3:${local}/backup init`,
+      : shellCommand`  export AWS_ACCESS_KEY_ID=${accessKey} AWS_SECRET_ACCESS_KEY=${secret} AWS_REGION=${region}`,
+    shellCommand`  aws --endpoint-url ${local} s3 mb s3://photos`,
+    shellCommand`  rclone copy . ${`:s3,provider=Other,env_auth,endpoint="${local}":photos`}`,
+    shellCommand`  restic -r s3:${local}/backup init`,
   ];
 }

@@ -1,0 +1,39 @@
+/** `qdfs help values`: what the values of flags and the files that they name may look like. */
+import { termList } from "../help.ts";
+
+export function values(): string {
+  return termList(VALUES).join("\n");
+}
+
+const VALUES = [
+  {
+    name: "DURATION, AGE",
+    text: `250ms, 30s, 5m, 1h30m, 2 days, 1w, 6mo (of 30 days each) or 1y (365 days). 6M is refused, because it is minutes to some
+      and months to others. A number alone is seconds for how long to wait or run, as in --timeout 30, and is refused for how old
+      something is or how long it is kept.`,
+  },
+  {
+    name: "TIME",
+    text: `an age, as in 2h or 2 days ago; yesterday (24 hours ago); or a date that begins with the year, as in 2026-12-01 or
+      2026-12-01T09:00. It is local time, unless Z or an offset such as +01:00 follows.`,
+  },
+  {
+    name: "SIZE",
+    text: "bytes, or a number with a unit, below 8PiB. 10G, 10Gi and 10GiB count in 1,024s, and 10GB in 1,000s.",
+  },
+  {
+    name: "HOST:PORT",
+    text: `also http://HOST:PORT, or [::1]:7000 for IPv6. Where it names a cluster, the port may be left out if it is 7000, and a
+      secure cluster is named by a token instead.`,
+  },
+  {
+    name: "exact%:/NAME",
+    text: `how \`qdfs ls\` shows a name with control characters, or with characters that change the direction of text. They are
+      encoded as in a URL (%0A is a line break, %25 is %). Every command takes the name in this form.`,
+  },
+  {
+    name: "FILE",
+    text: `text may be in UTF-8 or UTF-16, with any line ends. A certificate and its key are in PEM or DER, of at most 1 MiB. A
+      key file has 32 bytes, or their text in base64 or hex. In a flag, ~/ is the home directory.`,
+  },
+];
