@@ -16,12 +16,12 @@ const PAST_DAYS = 7;
 const FUTURE_DAYS = 1;
 
 const ACCESS_KEY = /^[\w.+@-]{3,128}$/;
-const SECRET = /^[\x21-\x7e]{8,128}$/;
+const SECRET = /^(?!\s)\P{C}{8,128}(?<!\s)$/u;
 
 /** Why the access key or its secret is invalid. Undefined if both are valid. */
 export function s3KeyFlaw(accessKey: string, secretKey: string): string | undefined {
   if (!ACCESS_KEY.test(accessKey)) return "an access key has 3 to 128 letters, digits and - _ . + @";
-  return SECRET.test(secretKey) ? undefined : "a secret key has 8 to 128 characters, without spaces";
+  return SECRET.test(secretKey) ? undefined : "a secret key has 8 to 128 characters, and no space at either end";
 }
 
 /** From this key, S3 clients derive their signing keys for one day, for all regions. `day`: as in "20130524" */

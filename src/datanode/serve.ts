@@ -120,7 +120,7 @@ export async function serveDataNode(options: DataNodeOptions): Promise<ServedDat
     const { host, httpPort, page } = options;
     const metrics = () => late.served().metrics();
     const ownCluster = () => dataDir.identity.clusterId;
-    const served = { ...services, bulk: late.bulk, metrics, clusterId: ownCluster, page, gate };
+    const served = { ...services, bulk: late.bulk, metrics, clusterId: ownCluster, isServing: () => late.isServing, page, gate };
     const http = startHttpServer(runtime, { host, port: httpPort, ...served });
     undo.push(() => http.stop());
     const redirect = options.advertiseHttp ?? portOf(http.address);

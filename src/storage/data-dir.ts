@@ -62,7 +62,7 @@ const HOW_TO_ENCRYPT: Readonly<Record<Role, string>> = {
   datanode: "start a new DataNode with an empty directory, then run `qdfs drain` for the old one",
   supernode: "run `qdfs backup`, then `qdfs restore-backup` with --encrypt and an empty directory",
 };
-const LOCK = "lock.db";
+export const LOCK = "lock.db";
 /** What file systems, file servers and desktops put into an empty volume, and what keeps an empty directory in git. */
 const OF_THE_VOLUME = [
   ...["lost+found", ".snapshot", ".snapshots", ".zfs", "@eaDir", "#recycle", "System Volume Information", "$RECYCLE.BIN"],

@@ -5,6 +5,7 @@ import { connect } from "node:net";
 import { join } from "node:path";
 import type { Ready, S3Access } from "../../src/cli/serve/serving.ts";
 import { endWithThisProcess } from "../../src/tools/children.ts";
+import { freePort } from "../../src/tools/free-port.ts";
 import { runCommand } from "../../src/tools/run-command.ts";
 import { BROWSER, flawsOf, TestBrowser } from "../console/browser.ts";
 import { BINARY, PATIENCE_MS, readLines, scratch, until } from "./harness.ts";
@@ -13,7 +14,7 @@ setDefaultTimeout(PATIENCE_MS);
 
 /** On Linux, all of 127/8 is this machine. So this address can play that of the network. */
 const OUTSIDE = process.platform === "linux" ? "127.0.0.2" : "127.0.0.1";
-const FIRST = { accessKey: "first", secretKey: "first-$ecret" };
+const FIRST = { accessKey: "first", secretKey: "first $écret!@%&?*" };
 const SECOND = { accessKey: "second", secretKey: "second-secret" };
 
 type Key = typeof FIRST;
@@ -206,4 +207,19 @@ test("a secure cluster starts from one file, with no token in an output or a pro
   const listed = Bun.spawnSync(["ps", "-ww", "-o", "args=", "-p", String(datanode.pid)]).stdout.toString();
   expect(listed).toContain("datanode");
   expect(listed + supernode.said() + datanode.said()).not.toContain("qdfs1-");
+});
+
+test("a DataNode that waits to be admitted is alive, but not ready", async () => {
+  using dir = scratch();
+  const port = await freePort();
+  const args = ["datanode", "--data", dir.path, "--port", "0", "--http-port", `${port}`, "--supernode", "127.0.0.1:1"];
+  const child = Bun.spawn([BINARY, ...args], { env: {}, stderr: "ignore" });
+  endWithThisProcess(child);
+  try {
+    await until(() => listens("127.0.0.1", `:${port}`), "it listens");
+    const statuses = ["healthz", "readyz"].map((route) => statusOf(`http://127.0.0.1:${port}/${route}`));
+    expect(await Promise.all(statuses)).toEqual([200, 503]);
+  } finally {
+    child.kill("SIGKILL");
+  }
 });

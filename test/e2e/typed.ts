@@ -113,6 +113,11 @@ export class TypedDocument implements AsyncDisposable {
     await this.#end(dataDir, "SIGKILL");
   }
 
+  /** Stops the server of that directory, as Ctrl-C does. */
+  async stop(dataDir: string): Promise<void> {
+    await this.#end(dataDir, "SIGTERM");
+  }
+
   async #end(name: string, signal: NodeJS.Signals): Promise<void> {
     const { child } = this.#servers.get(name) ?? {};
     child?.kill(signal);

@@ -63,7 +63,8 @@ test("an old copy of a cluster that has moved since does the cluster no harm", a
   await moved.start();
   await moved.run(["put", "-", "/a"], undefined, "new");
   await using copy = clusterIn(elsewhere.path, PORT);
-  await copy.start();
+  // Its DataNodes are refused as soon as they meet a newer one, which may be before `up` is ready.
+  await copy.start().catch((error: unknown) => expect(String(error)).toContain("DISK_REFUSED"));
   await Bun.sleep(3_000); // the servers have still dialed their former addresses until now
   const { nodes } = JSON.parse(await moved.run(["status", "--json"]));
   expect(nodes.map(({ state }: { state: string }) => state)).toEqual(["up", "up", "up"]);

@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { accessSync, constants, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { Command, Option } from "clipanion";
@@ -21,7 +21,7 @@ import { requireWritable, secretsFileOption, writeSecrets } from "../serve/secre
 import { serverRuntime } from "../serve/server-runtime.ts";
 import { CLUSTER_HEALTH_ROUTE, localUrl, NOT_FOR_CHILDREN, READY_ROUTE } from "../serve/service-command.ts";
 import type { Ready } from "../serve/serving.ts";
-import { UpCluster } from "../serve/up-cluster.ts";
+import { asDataDirFailure, isServerDirectory, UpCluster } from "../serve/up-cluster.ts";
 import { type Front, type FrontFlags, frontOf, serveFront } from "../serve/up-front.ts";
 import { DataNodeCommand } from "./datanode.ts";
 import { SuperNodeCommand } from "./supernode.ts";
@@ -186,9 +186,10 @@ function makeDataDir(data: string | undefined, isTemporary: boolean): string {
   try {
     if (isTemporary) return mkdtempSync(join(tmpdir(), "qdfs-up-"));
     mkdirSync(wanted, { recursive: true });
+    if (readdirSync(wanted).every((name) => !isServerDirectory(name))) accessSync(wanted, constants.W_OK);
     return wanted;
   } catch (error) {
-    throw asLocalFailure(error, isTemporary ? tmpdir() : wanted);
+    throw isTemporary ? asLocalFailure(error, tmpdir()) : asDataDirFailure(error, wanted);
   }
 }
 

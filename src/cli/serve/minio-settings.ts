@@ -8,9 +8,9 @@ import { isBucketName } from "../../s3/bucket-name.ts";
 import type { Environment } from "../config/small-file.ts";
 import { parseBucket } from "../flags/bucket-flag.ts";
 import { PORT_MAX } from "../flags/options.ts";
-import { asLocalFailure, isMissing, localFailure } from "../local/local-failure.ts";
+import { isMissing, localFailure } from "../local/local-failure.ts";
 import { MINIO_KEY_VARIABLES } from "./s3-access.ts";
-import { isServerDirectory } from "./up-cluster.ts";
+import { asDataDirFailure, isServerDirectory } from "./up-cluster.ts";
 
 /** To start without these would leave data unprotected, or programs waiting. */
 const REFUSED: readonly (readonly [RegExp, string])[] = [
@@ -132,6 +132,6 @@ export function bucketDirectories(dataDir: string): Record<"empty" | "filled", r
     return { empty, filled: names.filter((name) => !empty.includes(name)) };
   } catch (error) {
     if (isMissing(error)) return { empty: [], filled: [] };
-    throw asLocalFailure(error, dataDir);
+    throw asDataDirFailure(error, dataDir);
   }
 }

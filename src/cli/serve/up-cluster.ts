@@ -3,13 +3,14 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { formatToken, tokenIn } from "../../access/token.ts";
-import { messageOf, QdfsError } from "../../base/errors.ts";
+import { messageOf, QdfsError, withDetails } from "../../base/errors.ts";
 import { shellCommand } from "../../base/shell.ts";
 import type { Client } from "../../client/connect.ts";
 import { CLUSTER_START_MS, CONNECT_MS } from "../../limits.ts";
 import type { KeyFiles } from "../../storage/files/key-file.ts";
 import { SecurityMode } from "../../wire/access-messages.ts";
 import { NodeState } from "../../wire/messages.ts";
+import { asLocalFailure, systemCodeOf } from "../local/local-failure.ts";
 import { type ChildOptions, ChildServer } from "./child-server.ts";
 import type { Ready } from "./serving.ts";
 
@@ -25,6 +26,14 @@ const SUPER = "super";
 /** Whether a directory of this name, in the data directory of the cluster, is that of a server. */
 export function isServerDirectory(name: string): boolean {
   return name === SUPER || /^dn\d+$/.test(name);
+}
+
+/** Docker creates a mounted directory for root, but a container often runs as another user. */
+export function asDataDirFailure(error: unknown, dataDir: string): unknown {
+  const failure = asLocalFailure(error, dataDir);
+  if (systemCodeOf(error) !== "EACCES") return failure;
+  const chown = shellCommand`chown -R ${`${process.getuid?.()}:${process.getgid?.()}`} ${dataDir}`;
+  return withDetails(failure, { hint: `give it to the user of this process: ${chown} (for a container, on its host)` });
 }
 
 function lostSuperNode(dataDir: string, member: string): QdfsError {
@@ -106,11 +115,8 @@ export class UpCluster {
       const own = port === 0 ? 0 : port + NODE_PORT_OFFSET + names.indexOf(name);
       return this.#child("datanode", name, own, name, this.#options.nodeFlags, { supernode: at });
     };
+    const early = member !== undefined && (await this.#needsMembers()) ? names.filter((name) => !isNew(name)) : [];
     const starting = this.#supernode.start();
-    // A SuperNode that was rebuilt from a backup has not served here. It asks the members for what it lacks before it is ready.
-    const { PLACE } = await import("../../storage/files/place.ts");
-    const isRebuilt = !this.#options.restored && member !== undefined && port !== 0 && !existsSync(join(dataDir, SUPER, PLACE));
-    const early = isRebuilt ? names.filter((name) => !isNew(name)) : [];
     this.#nodes = early.map((name) => dataNode(name, `127.0.0.1:${port}`));
     const [supernode, ...served] = await Promise.all([starting, ...this.#nodes.map((node) => node.start())]);
     this.#options.onSuperNode?.(supernode);
@@ -127,6 +133,23 @@ export class UpCluster {
     if (joining.members !== supernode.grpc && members.length > 0)
       this.#options.say("this cluster was open. To refuse everybody who has no token, run: qdfs security secure");
     return ready;
+  }
+
+  /**
+   * Whether the SuperNode will ask the members before it is ready, so that they must start with it. One that was rebuilt from a
+   * backup asks for what it lacks. After a restart of the machine, it waits some seconds to hear of its former process (P36).
+   */
+  async #needsMembers(): Promise<boolean> {
+    const { dataDir, port, restored, superFlags } = this.#options;
+    if (restored || port === 0) return false;
+    const [{ isSamePlace, PLACE }, { LOCK }] = await Promise.all([
+      import("../../storage/files/place.ts"),
+      import("../../storage/data-dir.ts"),
+    ]);
+    const path = join(dataDir, SUPER);
+    if (!existsSync(join(path, PLACE))) return true;
+    // With --secure, the members may need a token, which only the running SuperNode has.
+    return !superFlags.includes("--secure") && existsSync(join(path, LOCK)) && !isSamePlace(path, LOCK);
   }
 
   /** Where DataNodes join: the address of the SuperNode, or a token, with which members of an open cluster get their keys. */
