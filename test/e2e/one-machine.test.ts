@@ -156,7 +156,7 @@ test("MinIO's command and variables start a server, and `qdfs s3` finds it throu
   mkdirSync(join(data, "by-mkdir"), { recursive: true });
   mkdirSync(join(data, "lost+found"));
   const env = { MINIO_ROOT_USER: FIRST.accessKey, MINIO_ROOT_PASSWORD: FIRST.secretKey, MINIO_UPDATE: "off", QDFS_PORT: "0" };
-  const args = ["server", data, "--address", `${OUTSIDE}:0`, "--console-address", "127.0.0.1:0", "--anonymous"];
+  const args = ["minio", "server", data, "--address", `${OUTSIDE}:0`, "--console-address", "127.0.0.1:0", "--anonymous"];
   await using server = await start(dir.path, args, { ...env, MINIO_DEFAULT_BUCKETS: "one;two:download" });
   const { endpoint } = server.s3;
   expect(server.processes).toHaveLength(2);

@@ -105,7 +105,14 @@ const word = fc.oneof(
   changed(fc.constantFrom("127.0.0.1:7000", "n=5,w=3,r=3", "/a/b@3", "3#0123456789abcdef", "10s", "4KiB")),
 );
 /** Flags whose values are names of files to create. */
-const FILES = new Set(["--data", "--history"]);
+const FILES = new Set(["--data", "--history", "--secrets-file", "--health-file"]);
+
+const POSITIONALS: Readonly<Record<string, fc.Arbitrary<string>>> = {
+  get: fc.oneof(local, word),
+  put: fc.oneof(local, word),
+  server: local, // it creates this directory
+  login: word.filter((text) => text !== "-"), // it would wait for the standard input
+};
 
 function argumentsOf(verb: string): fc.Arbitrary<readonly string[]> {
   const { alone, valued } = flagsOf.get(verb) ?? { alone: [], valued: [] };
@@ -117,12 +124,12 @@ function argumentsOf(verb: string): fc.Arbitrary<readonly string[]> {
       value.map((text) => [`${name}=${text}`]),
     );
   });
-  const positional = verb === "get" || verb === "put" ? fc.oneof(local, word) : word;
+  const positional = POSITIONALS[verb] ?? word;
   const part = fc.oneof(
     { weight: 2, arbitrary: flag.map((text) => [text]) },
     { weight: 3, arbitrary: withValue },
     { weight: 3, arbitrary: positional.map((text) => [text]) },
-    { weight: 1, arbitrary: fc.constant(["--"]) },
+    { weight: 1, arbitrary: fc.constant(verb === "server" ? [] : ["--"]) },
   );
   return fc.array(part, { maxLength: 5 }).map((parts) => parts.flat());
 }

@@ -1,6 +1,6 @@
 import { existsSync } from "node:fs";
 import { Command, Option } from "clipanion";
-import { Exit, messageOf, QdfsError } from "../../base/errors.ts";
+import { Exit, QdfsError } from "../../base/errors.ts";
 import { QdfsCommand } from "../base-command.ts";
 import { readSmallFile } from "../config/small-file.ts";
 import type { Output } from "../output/output.ts";
@@ -31,6 +31,7 @@ export class HealthCommand extends QdfsCommand {
   override async run(output: Output): Promise<Exit> {
     const typed = this.url ?? notedAddress() ?? ADDRESS_DEFAULT;
     const urls = (typed.includes("://") ? [typed] : [`http://${typed}`, `https://${typed}`]).map(parseUrl);
+    const { statusAt } = await import("../../transport/health-check.ts");
     const signal = AbortSignal.timeout(ANSWER_MS);
     let silence: string | undefined;
     for (const url of urls) {
@@ -58,15 +59,4 @@ function parseUrl(text: string): URL {
   if (url === null || !["http:", "https:"].includes(url.protocol))
     throw new QdfsError("BAD_USAGE", `health takes a URL, as in http://${ADDRESS_DEFAULT}, not ${JSON.stringify(text)}`);
   return url.pathname === "/" ? new URL(CLUSTER_HEALTH_ROUTE, url) : url;
-}
-
-/** The HTTP status, or why there is none. An agent of its own keeps the request away from the proxies in the environment. */
-async function statusAt(url: URL, signal: AbortSignal): Promise<number | string> {
-  const { get, Agent } = url.protocol === "https:" ? await import("node:https") : await import("node:http");
-  return await new Promise((resolve) => {
-    get(url, { agent: new Agent(), rejectUnauthorized: false, signal }, (response) => {
-      response.destroy();
-      resolve(response.statusCode ?? 0);
-    }).on("error", (error) => resolve(messageOf(error)));
-  });
 }

@@ -3,7 +3,7 @@ import { type Token, tokenIn } from "../../access/token.ts";
 import { Exit, QdfsError } from "../../base/errors.ts";
 import { parseAddresses } from "../../base/units.ts";
 import { QdfsCommand } from "../base-command.ts";
-import { readSecretFile } from "../config/small-file.ts";
+import { readSecretFile, STDIN } from "../config/small-file.ts";
 import type { Output } from "../output/output.ts";
 import { type Clusters, readClusters, writeClusters } from "../places/clusters.ts";
 
@@ -29,7 +29,7 @@ export class LoginCommand extends QdfsCommand {
   readonly name = Option.String({ name: "NAME", required: false });
 
   override async run(output: Output): Promise<Exit> {
-    const addresses = parseAddresses(this.token === "-" ? readSecretFile("-") : this.token);
+    const addresses = parseAddresses(this.token === "-" ? readSecretFile(STDIN) : this.token);
     const token = tokenIn(addresses);
     if (token === undefined)
       throw new QdfsError("BAD_USAGE", "login takes a token, as in qdfs1-…@10.0.0.9:7000. An open cluster needs none");

@@ -1,9 +1,9 @@
-import { accessSync, constants, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join, resolve } from "node:path";
+import { existsSync } from "node:fs";
+import { resolve } from "node:path";
 import { Command, Option } from "clipanion";
 import { addressesIn, tokenIn } from "../../access/token.ts";
 import { Exit, QdfsError } from "../../base/errors.ts";
+import { shellCommand } from "../../base/shell.ts";
 import { formatMany, parseCount } from "../../base/units.ts";
 import { flagsFor } from "../entry/arguments.ts";
 import { stopSignal } from "../entry/signals.ts";
@@ -13,7 +13,6 @@ import { encryptionOptions, keyFilesOf } from "../flags/encryption-flags.ts";
 import { quorumFor } from "../flags/quorum-flag.ts";
 import { retentionOf, retentionOptions } from "../flags/retention-flags.ts";
 import { parseScrubPeriod, scrubPeriodOption } from "../flags/scrub-period-flag.ts";
-import { asLocalFailure } from "../local/local-failure.ts";
 import type { Output } from "../output/output.ts";
 import { GatewayCommand } from "../serve/gateway-command.ts";
 import { accessOf, accessWords } from "../serve/s3-access.ts";
@@ -21,12 +20,12 @@ import { requireWritable, secretsFileOption, writeSecrets } from "../serve/secre
 import { serverRuntime } from "../serve/server-runtime.ts";
 import { CLUSTER_HEALTH_ROUTE, localUrl, NOT_FOR_CHILDREN, READY_ROUTE } from "../serve/service-command.ts";
 import type { Ready } from "../serve/serving.ts";
-import { asDataDirFailure, isServerDirectory, UpCluster } from "../serve/up-cluster.ts";
+import { UpCluster } from "../serve/up-cluster.ts";
+import { DATA_DEFAULT, makeDataDir, removeUnused } from "../serve/up-directory.ts";
 import { type Front, type FrontFlags, frontOf, serveFront } from "../serve/up-front.ts";
 import { DataNodeCommand } from "./datanode.ts";
 import { SuperNodeCommand } from "./supernode.ts";
 
-const DATA_DEFAULT = "qdfs-data";
 const NODES_DEFAULT = 3;
 const NODES_MAX = 32;
 /** The other servers listen on the ports after it. */
@@ -174,25 +173,6 @@ interface UpFlags extends FrontFlags {
   readonly data: string | undefined;
 }
 
-/** @throws QdfsError LOCAL_FILE; DATA_DIR_UNUSABLE: it is MinIO's */
-function makeDataDir(data: string | undefined, isTemporary: boolean): string {
-  const wanted = resolve(data ?? DATA_DEFAULT);
-  if (!isTemporary && existsSync(join(wanted, ".minio.sys"))) {
-    const hint = "give qdfs an empty directory, keep MinIO running beside it, and copy each bucket with `qdfs import`";
-    throw new QdfsError("DATA_DIR_UNUSABLE", `${wanted} holds MinIO's data, which qdfs cannot read. Nothing was changed`, {
-      hint,
-    });
-  }
-  try {
-    if (isTemporary) return mkdtempSync(join(tmpdir(), "qdfs-up-"));
-    mkdirSync(wanted, { recursive: true });
-    if (readdirSync(wanted).every((name) => !isServerDirectory(name))) accessSync(wanted, constants.W_OK);
-    return wanted;
-  } catch (error) {
-    throw isTemporary ? asLocalFailure(error, tmpdir()) : asDataDirFailure(error, wanted);
-  }
-}
-
 interface Running {
   readonly processes: readonly Ready[];
   /** With the administrator's token, if the cluster is secure. */
@@ -212,7 +192,7 @@ function printReady(output: Output, { processes, address, dataDir, front }: Runn
       ({ id, role, grpc, http, pid }) =>
         `  ${(role === "supernode" ? role : id).padEnd(10)} ${grpc.padEnd(22)} http ${http.padEnd(22)} pid ${pid}`,
     ),
-    ...(supernode === address ? [`  export QDFS_SUPERNODE=${address}`] : []),
+    ...(supernode === address ? [shellCommand`  export QDFS_SUPERNODE=${address}`] : []),
     ...(!isShown && existsSync(secretsFile) ? [`  its secrets are in ${secretsFile}`] : []),
     `To see it in your browser: ${front?.page === undefined ? ownPage : `${localUrl(front.page)} (sign in with the access key)`}`,
     ...(front === undefined ? [] : accessWords(front.s3, isShown && front.isKeyGenerated)),
@@ -226,14 +206,4 @@ function printReady(output: Output, { processes, address, dataDir, front }: Runn
     console: front?.page,
   };
   output.row(ready, words.join("\n"));
-}
-
-/** Removes the data, unless a manually started server still uses part of it. */
-async function removeUnused(output: Output, dataDir: string): Promise<void> {
-  const { isInUse } = await import("../../storage/data-dir.ts");
-  const used = readdirSync(dataDir)
-    .map((name) => join(dataDir, name))
-    .find(isInUse);
-  if (used === undefined) rmSync(dataDir, { recursive: true, force: true });
-  else output.notice(`another process uses ${used}, so ${dataDir} stays`);
 }

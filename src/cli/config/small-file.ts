@@ -6,24 +6,26 @@ import { asLocalFailure, localFailure } from "../local/local-failure.ts";
 
 const SIZE_BYTES_MAX = 64 * 1024;
 
+export const STDIN = 0;
+
 export type Environment = Readonly<Record<string, string | undefined>>;
 
-/** The text of a file or a pipe. "-" is standard input. @throws QdfsError LOCAL_FILE */
-export function readSmallFile(file: string): string {
+/** The text of a file or a pipe, by path or descriptor. @throws QdfsError LOCAL_FILE */
+export function readSmallFile(file: string | typeof STDIN): string {
   try {
-    const bytes = readUpTo(file === "-" ? 0 : file, SIZE_BYTES_MAX);
-    if (bytes === undefined) throw localFailure(file, "it is larger than 64 KiB");
+    const bytes = readUpTo(file, SIZE_BYTES_MAX);
+    if (bytes === undefined) throw localFailure(nameOf(file), "it is larger than 64 KiB");
     return decodeText(bytes);
   } catch (error) {
-    throw asLocalFailure(error, file);
+    throw asLocalFailure(error, nameOf(file));
   }
 }
 
 /** The one line of a file, without the white space around it. @throws QdfsError LOCAL_FILE */
-export function readSecretFile(file: string): string {
+export function readSecretFile(file: string | typeof STDIN): string {
   const secret = readSmallFile(file).trim();
-  if (secret === "") throw localFailure(file, "it is empty");
-  if (/[\r\n]/.test(secret)) throw localFailure(file, "it must have a single line, with nothing but the token or key");
+  if (secret === "") throw localFailure(nameOf(file), "it is empty");
+  if (/[\r\n]/.test(secret)) throw localFailure(nameOf(file), "it must have a single line, with nothing but the token or key");
   return secret;
 }
 
@@ -46,4 +48,8 @@ export function secretOfVariable(variable: string, env: Environment = process.en
   if (file === undefined) return value;
   if (value === undefined) return readSecretFile(file);
   throw new QdfsError("BAD_USAGE", `${variable} and ${variable}_FILE are both set. Unset one of them`);
+}
+
+function nameOf(file: string | typeof STDIN): string {
+  return file === STDIN ? "standard input" : file;
 }

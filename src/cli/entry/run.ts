@@ -39,13 +39,18 @@ export async function runCommandLine(argv: readonly string[]): Promise<Exit> {
   flagsInForce = flags;
   watchSignals(currentFailureFormat);
   try {
-    return await dispatch(verbFirst(argv), flags);
+    return await dispatch(verbFirst(withoutMinio(argv)), flags);
   } catch (error) {
     if (error instanceof StdoutClosed) return Exit.DONE;
     return reportFailure(error, currentFailureFormat());
   } finally {
     await endTracing();
   }
+}
+
+/** Compose files often repeat the name of the program: `command: minio server /data`. */
+function withoutMinio(argv: readonly string[]): readonly string[] {
+  return argv[0] === "minio" && argv.includes("server") ? argv.slice(1) : argv;
 }
 
 async function dispatch(argv: readonly string[], flags: readonly string[]): Promise<Exit> {

@@ -10,7 +10,7 @@ import { parseBucket } from "../flags/bucket-flag.ts";
 import { PORT_MAX } from "../flags/options.ts";
 import { isMissing, localFailure } from "../local/local-failure.ts";
 import { MINIO_KEY_VARIABLES } from "./s3-access.ts";
-import { asDataDirFailure, isServerDirectory } from "./up-cluster.ts";
+import { asDataDirFailure, isServerDirectory } from "./up-directory.ts";
 
 /** To start without these would leave data unprotected, or programs waiting. */
 const REFUSED: readonly (readonly [RegExp, string])[] = [

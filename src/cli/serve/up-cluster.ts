@@ -3,16 +3,16 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { formatToken, tokenIn } from "../../access/token.ts";
-import { messageOf, QdfsError, withDetails } from "../../base/errors.ts";
+import { messageOf, QdfsError } from "../../base/errors.ts";
 import { shellCommand } from "../../base/shell.ts";
 import type { Client } from "../../client/connect.ts";
 import { CLUSTER_START_MS, CONNECT_MS } from "../../limits.ts";
 import type { KeyFiles } from "../../storage/files/key-file.ts";
 import { SecurityMode } from "../../wire/access-messages.ts";
 import { NodeState } from "../../wire/messages.ts";
-import { asLocalFailure, systemCodeOf } from "../local/local-failure.ts";
 import { type ChildOptions, ChildServer } from "./child-server.ts";
 import type { Ready } from "./serving.ts";
+import { SUPER } from "./up-directory.ts";
 
 /** The first DataNode's port is this much above the SuperNode's. */
 const NODE_PORT_OFFSET = 101;
@@ -20,22 +20,6 @@ const POLL_MS = 50;
 /** The pause before a restart. It doubles with each start that fails, up to the maximum. */
 const RESTART_PAUSE_MS = 500;
 const RESTART_PAUSE_MS_MAX = 30_000;
-/** The SuperNode's directory. */
-const SUPER = "super";
-
-/** Whether a directory of this name, in the data directory of the cluster, is that of a server. */
-export function isServerDirectory(name: string): boolean {
-  return name === SUPER || /^dn\d+$/.test(name);
-}
-
-/** Docker creates a mounted directory for root, but a container often runs as another user. */
-export function asDataDirFailure(error: unknown, dataDir: string): unknown {
-  const failure = asLocalFailure(error, dataDir);
-  if (systemCodeOf(error) !== "EACCES") return failure;
-  const chown = shellCommand`chown -R ${`${process.getuid?.()}:${process.getgid?.()}`} ${dataDir}`;
-  return withDetails(failure, { hint: `give it to the user of this process: ${chown} (for a container, on its host)` });
-}
-
 function lostSuperNode(dataDir: string, member: string): QdfsError {
   const lost = join(dataDir, SUPER);
   const why = `${lost} is missing, but ${join(dataDir, member)} belongs to a cluster`;

@@ -1,0 +1,54 @@
+/** The data directory of `qdfs up`. It has a directory for each server. */
+import { accessSync, constants, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join, resolve } from "node:path";
+import { QdfsError, withDetails } from "../../base/errors.ts";
+import { shellCommand } from "../../base/shell.ts";
+import { asLocalFailure, systemCodeOf } from "../local/local-failure.ts";
+import type { Output } from "../output/output.ts";
+
+export const DATA_DEFAULT = "qdfs-data";
+/** The SuperNode's directory. */
+export const SUPER = "super";
+
+/** Whether a directory of this name, in the data directory of the cluster, is that of a server. */
+export function isServerDirectory(name: string): boolean {
+  return name === SUPER || /^dn\d+$/.test(name);
+}
+
+/** Docker creates a mounted directory for root, but a container often runs as another user. */
+export function asDataDirFailure(error: unknown, dataDir: string): unknown {
+  const failure = asLocalFailure(error, dataDir);
+  if (systemCodeOf(error) !== "EACCES") return failure;
+  const chown = shellCommand`chown -R ${`${process.getuid?.()}:${process.getgid?.()}`} ${dataDir}`;
+  return withDetails(failure, { hint: `give it to the user of this process: ${chown} (for a container, on its host)` });
+}
+
+/** @throws QdfsError LOCAL_FILE; DATA_DIR_UNUSABLE: it is MinIO's */
+export function makeDataDir(data: string | undefined, isTemporary: boolean): string {
+  const wanted = resolve(data ?? DATA_DEFAULT);
+  if (!isTemporary && existsSync(join(wanted, ".minio.sys"))) {
+    const hint = "give qdfs an empty directory, keep MinIO running beside it, and copy each bucket with `qdfs import`";
+    throw new QdfsError("DATA_DIR_UNUSABLE", `${wanted} holds MinIO's data, which qdfs cannot read. Nothing was changed`, {
+      hint,
+    });
+  }
+  try {
+    if (isTemporary) return mkdtempSync(join(tmpdir(), "qdfs-up-"));
+    mkdirSync(wanted, { recursive: true });
+    if (readdirSync(wanted).every((name) => !isServerDirectory(name))) accessSync(wanted, constants.W_OK);
+    return wanted;
+  } catch (error) {
+    throw isTemporary ? asLocalFailure(error, tmpdir()) : asDataDirFailure(error, wanted);
+  }
+}
+
+/** Removes the data, unless a manually started server still uses part of it. */
+export async function removeUnused(output: Output, dataDir: string): Promise<void> {
+  const { isInUse } = await import("../../storage/data-dir.ts");
+  const used = readdirSync(dataDir)
+    .map((name) => join(dataDir, name))
+    .find(isInUse);
+  if (used === undefined) rmSync(dataDir, { recursive: true, force: true });
+  else output.notice(`another process uses ${used}, so ${dataDir} stays`);
+}
