@@ -10,14 +10,16 @@ export function senderTo(place: string): (line: string) => Promise<void> {
 
 async function post(url: string, body: string): Promise<void> {
   const headers = { "content-type": "application/x-ndjson" };
-  const { ok, status } = await fetch(url, { method: "POST", headers, body, signal: AbortSignal.timeout(SEND_MS) });
+  // After a redirect, the request would go on as a GET without the line, and a login page would answer with 200.
+  const signal = AbortSignal.timeout(SEND_MS);
+  const { ok, status } = await fetch(url, { method: "POST", headers, body, redirect: "manual", signal });
   if (!ok) throw new Error(`the answer was ${status}`);
 }
 
 async function append(path: string, line: string): Promise<void> {
   const file = await open(path, "a");
   try {
-    await file.write(line);
+    await file.appendFile(line);
     await file.datasync();
   } finally {
     await file.close();

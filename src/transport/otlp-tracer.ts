@@ -183,7 +183,8 @@ export class OtlpTracer implements Tracer {
     try {
       const status = await this.#requests.run(ANSWER_MS, async (signal) => {
         const all = { "content-type": "application/json", ...headers };
-        const response = await fetch(url, { method: "POST", headers: all, body, signal });
+        // After a redirect, the request would go on as a GET without the spans, and a login page would answer with 200.
+        const response = await fetch(url, { method: "POST", headers: all, body, redirect: "manual", signal });
         await response.arrayBuffer(); // otherwise the connection cannot be used again
         return response.status;
       });

@@ -51,3 +51,12 @@ test("the last hash of the log arrives in a file or at a URL, every minute and a
     expect(arrived.get(log.sealed.batch)).toBe(log.sealed.hash);
   }
 });
+
+test.each([301, 302, 303, 307, 308])("a hash that is redirected with %d has not arrived", async (status) => {
+  using server = Bun.serve({
+    hostname: "127.0.0.1",
+    port: 0,
+    fetch: ({ url }) => (url.endsWith("/login") ? new Response("Sign in") : Response.redirect("/login", status)),
+  });
+  await expect(senderTo(server.url.href)("line")).rejects.toThrow(`the answer was ${status}`);
+});

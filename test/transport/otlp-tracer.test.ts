@@ -73,6 +73,18 @@ test("a collector that is down costs a bounded queue and one line in the log, an
   expect(new Set(collector.spans.map(({ spanId }) => spanId)).size).toBe(4_096);
 });
 
+test("spans that are redirected to a login page have not arrived", async () => {
+  using proxy = Bun.serve({
+    hostname: "127.0.0.1",
+    port: 0,
+    fetch: ({ url }) => (url.endsWith("/login") ? new Response("Sign in") : Response.redirect("/login", 302)),
+  });
+  const { runtime, tracer } = tracerFor({ OTEL_EXPORTER_OTLP_ENDPOINT: proxy.url.href });
+  tracer.begin(STEP)?.end("OK");
+  await until(runtime, () => runtime.lines.length > 0);
+  expect(runtime.lines).toEqual([expect.stringContaining("status 302")]);
+});
+
 test("the end of a process sends what is left, and waits half a second at most", async () => {
   using collector = new Collector();
   const { tracer } = tracerFor({ OTEL_EXPORTER_OTLP_ENDPOINT: collector.url });
