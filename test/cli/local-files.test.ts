@@ -1,10 +1,14 @@
-import { describe, expect, test } from "bun:test";
+import { describe, expect, spyOn, test } from "bun:test";
+import * as fs from "node:fs";
 import {
   appendFileSync,
   chmodSync,
+  closeSync,
+  constants,
   existsSync,
   lstatSync,
   mkdirSync,
+  openSync,
   readdirSync,
   readFileSync,
   readlinkSync,
@@ -16,12 +20,13 @@ import {
   utimesSync,
   writeFileSync,
 } from "node:fs";
-import { join, resolve } from "node:path";
+import { basename, join, resolve } from "node:path";
 import { checksumOf } from "../../src/base/checksum.ts";
 import { messageOf, QdfsError } from "../../src/base/errors.ts";
 import { factsAt, withLocalFile } from "../../src/cli/local/local-source.ts";
 import { writeLocalFile, writeSmallFile } from "../../src/cli/local/local-target.ts";
 import { LocalTree } from "../../src/cli/local/local-tree.ts";
+import { replaceFileNow, writeDurably } from "../../src/cli/local/replace-file.ts";
 import { pairs } from "../../src/cli/tree/compare.ts";
 import { Irregular } from "../../src/cli/tree/irregular.ts";
 import { LocalSide } from "../../src/cli/tree/local-side.ts";
@@ -461,4 +466,71 @@ describe("a tree", () => {
     expect(await again.prepare("3")).toEqual({ file: join(root, "3"), inNewDirectory: false });
     expect(await again.prepare("c/4")).toEqual({ file: join(root, "c/4"), inNewDirectory: true });
   });
+});
+
+describe.each([
+  ["a backup", async (file: string) => writeDurably(file, Buffer.from("new"))],
+  ["a download", (file: string) => writeLocalFile(file, pieces("new"), undefined)],
+])("%s replaces only regular files", (_, write) => {
+  test("it follows a link, also to a file that does not exist yet", async () => {
+    const dir = temporaryDir();
+    writeFileSync(join(dir, "old"), "old");
+    for (const target of ["old", "missing"]) {
+      symlinkSync(target, join(dir, `to ${target}`));
+      await write(join(dir, `to ${target}`));
+      expect([readlinkSync(join(dir, `to ${target}`)), readFileSync(join(dir, target), "utf8")]).toEqual([target, "new"]);
+    }
+    symlinkSync("circle", join(dir, "circle"));
+    for (const file of [join(dir, "circle"), dir]) expect(await codeFrom(write(file))).toBe("LOCAL_FILE");
+  });
+
+  test("it writes into a pipe", async () => {
+    const pipe = join(temporaryDir(), "pipe");
+    expect(Bun.spawnSync(["mkfifo", pipe]).exitCode).toBe(0);
+    const reader = openSync(pipe, constants.O_RDONLY | constants.O_NONBLOCK);
+    await write(pipe);
+    expect([lstatSync(pipe).isFIFO(), readFileSync(reader, "utf8")]).toEqual([true, "new"]);
+    closeSync(reader);
+  });
+});
+
+test("a file that has changed since it was listed is not deleted", async () => {
+  const root = temporaryDir();
+  writeFileSync(join(root, "a"), "old");
+  const listed = itemAt(join(root, "a"), "a", false);
+  appendFileSync(join(root, "a"), " and new");
+  expect([await codeFrom(new LocalSide(root).remove(listed)), readdirSync(root)]).toEqual(["LOCAL_FILE", ["a"]]);
+});
+
+test("a temporary file can be deleted only if its process has ended", async () => {
+  const root = temporaryDir();
+  let own = "";
+  replaceFileNow(join(root, "a"), (temporary) => {
+    own = basename(temporary);
+    writeFileSync(temporary, "");
+  });
+  const abandoned = own.replace(`-${process.pid}-`, `-${Bun.spawnSync(["true"]).pid}-`);
+  const elsewhere = abandoned.replace(/-\w+-/, "-00000000-");
+  for (const name of [own, abandoned, elsewhere]) writeFileSync(join(root, name), "");
+  const items = await Array.fromAsync(new LocalSide(root, { withAbandoned: true }).items(() => expect.unreachable()));
+  expect(items.map(({ name }) => name)).toEqual(["", abandoned, "a"]);
+});
+
+test("each level of a deep tree costs the same number of questions to the disk", async () => {
+  const asked = spyOn(fs, "lstatSync");
+  const countFor = async (levels: number) => {
+    const side = new LocalSide(temporaryDir());
+    const facts = { modifiedAtMs: 0, modifiedNs: 0, mode: 0o700, sizeBytes: 0 };
+    asked.mockClear();
+    for (let name = "d"; name.length < 2 * levels; name += "/d") {
+      const item = { name, kind: "directory", place: "", ...facts } as const;
+      await side.claim(name, { written: async () => {}, dryRun: false });
+      expect([await side.find(item), side.obstacle(item)]).toEqual([undefined, undefined]);
+      await side.write(item, { facts, content: new Uint8Array() });
+    }
+    return asked.mock.calls.length;
+  };
+  const [shallow, deep] = [await countFor(20), await countFor(200)];
+  asked.mockRestore();
+  expect(deep / shallow).toBeWithin(9, 12);
 });

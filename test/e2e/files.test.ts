@@ -77,6 +77,14 @@ test("of two files with the same name, only one goes into a directory", async ()
   expect(readdirSync(dir.path).sort()).toEqual(["other", "same"]);
 });
 
+test("directories of the same name are merged, unless a file would replace another", async () => {
+  using dir = scratch();
+  for (const path of ["/one/logs/a", "/two/logs/b", "/three/logs/a"]) await putText(cluster, path, path);
+  const { stderr } = await fails(cluster, Exit.LOCAL, ["get", "-r", "/one/logs", "/two/logs", "/three/logs", dir.path]);
+  expect(stderr).toContain("/three/logs/a would replace /one/logs/a");
+  expect(["a", "b"].map((name) => readFileSync(join(dir.path, "logs", name), "utf8"))).toEqual(["/one/logs/a", "/two/logs/b"]);
+});
+
 test("the trash shows the version that restore brings back", async () => {
   for (const text of ["one", "two"]) await putText(cluster, "/trash/a", text);
   await cluster.ok(["rm", "/trash/a"]);
@@ -135,11 +143,19 @@ test("PATH@3 is version 3 of PATH, and only without one the file of that very na
   expect((await fails(cluster, Exit.NOT_FOUND, ["cat", "/report@9"])).stderr).toContain("/report@9 is not kept");
 });
 
-test("a name that looks like a pattern means the file of that very name, if there is one", async () => {
-  await putNames("/likely", "a[1]", "a1", "*", "b");
-  await cluster.ok(["rm", "/likely/a[1]", "/likely/*"]);
-  expect((await cluster.ok(["ls", "/likely"])).stdout.toString()).toBe("/likely/a1\n/likely/b\n");
-  await cluster.ok(["rm", "/likely/*"]);
+test("a name that looks like a pattern means the file of that very name, if there is one, also in the trash", async () => {
+  await putNames("/likely", "a[1]", "a1", "*", "b", "[d]/e/f", "d/e");
+  for (const exit of [Exit.DONE, Exit.NOT_FOUND]) {
+    expect((await cluster.run(["rm", "/likely/a[1]", "/likely/*"])).exit).toBe(exit);
+    expect((await cluster.run(["rm", "-r", "/likely/[d]/e"])).exit).toBe(exit);
+  }
+  await fails(cluster, Exit.NOT_FOUND, ["rm", "--discard", "1", "/likely/?"]);
+  expect((await cluster.rows(["ls", "-r", "/likely"])).map(({ path }) => path)).toEqual([
+    "/likely/a1",
+    "/likely/b",
+    "/likely/d/e",
+  ]);
+  await cluster.ok(["rm", "-r", "/likely/?*"]);
   await fails(cluster, Exit.NOT_FOUND, ["ls", "/likely"]);
 });
 

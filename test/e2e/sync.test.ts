@@ -258,3 +258,14 @@ test("patterns tell upper from lower case, and --checksum notices the mode of a 
   await cluster.ok(["sync", "qdfs:/t", back]);
   expect([readdirSync(join(back, "d")), statSync(join(back, "d")).mode & 0o777]).toEqual([["a.TMP"], 0o700]);
 });
+
+test("a directory that stays is not said to be deleted", async () => {
+  using dir = scratch();
+  await cluster.ok(["put", "-", "/t/without-marker/a"], { stdin: "a" });
+  for (const name of ["without-marker", "kept", "empty"]) mkdirSync(join(dir.path, name));
+  writeFileSync(join(dir.path, "kept/a.js"), "a");
+  const sync = ["sync", "--delete", "--exclude", "*.js", "qdfs:/t", dir.path];
+  expect((await cluster.ok([...sync, "-n"])).stdout.toString()).not.toMatch(/rmdir.*without-marker/);
+  expect((await cluster.ok([...sync, "-v"])).stderr.match(/rmdir.*/g)).toEqual([`rmdir   ${join(dir.path, "empty")}`]);
+  expect(readdirSync(dir.path).sort()).toEqual(["kept", "without-marker"]);
+});

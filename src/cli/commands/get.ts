@@ -1,12 +1,15 @@
 import { Command, Option } from "clipanion";
 import { type Exit, QdfsError } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
-import { baseName, parseDirectoryPath, parseVersionedPath, ROOT } from "../../base/path.ts";
+import { baseName, parseDirectoryPath, parseVersionedPath, ROOT, typedName } from "../../base/path.ts";
 import type { Client } from "../../client/connect.ts";
 import type { GetOptions } from "../../client/types.ts";
 import { ClientCommand } from "../base-command.ts";
 import { atFlag, parseMoment, sayMoment } from "../flags/at-flag.ts";
 import { consistencyFlag, habitualFlag, parseConsistency, parseRange } from "../flags/options.ts";
+import { foldName, TakenNames } from "../local/aliases.ts";
+import { isStandardOutput } from "../local/destination.ts";
+import { localFailure } from "../local/local-failure.ts";
 import { isLocalDirectory } from "../local/local-source.ts";
 import { placeBelow } from "../local/local-tree.ts";
 import { inTurn } from "../output/batch-report.ts";
@@ -31,7 +34,8 @@ export class GetCommand extends ClientCommand {
       the target, in a hidden file whose name ends with .part.
 
       With -r, everything under PATH goes into DIR, the inverse of put -r. If DIR ends with /, it goes into a directory
-      inside DIR that has the name of PATH. Symbolic links stay links.
+      inside DIR that has the name of PATH. Symbolic links stay links. If the disk cannot tell two names apart, such as README and
+      readme, the second is left out, and the command fails.
     `,
     examples: [
       ["A file into the current directory", "$0 get /docs/report.pdf ."],
@@ -80,27 +84,53 @@ export class GetCommand extends ClientCommand {
       const files = await expanded(client, wanted);
       requireInto(files.length);
       if (this.recursive) {
-        const keepsNames = this.local.endsWith("/") || files.length > 1;
-        return await inTurn(output, files, ({ path }) => this.#getTree(client, output, path, keepsNames, { get: options, atMs }));
+        return await this.#getTrees(client, output, files, { get: options, atMs });
       }
       const single = new SingleFiles(client, output, { ...options, atMs, instead: FOR_DIRECTORIES });
-      return this.local === "-"
+      return this.local === "-" || isStandardOutput(this.local)
         ? await inTurn(output, files, (file) => single.print(file))
         : await single.save(files, this.local, isInto);
     });
   }
 
-  async #getTree(
+  /** Directories of the same name are merged. */
+  async #getTrees(
     client: Client,
     output: Output,
-    directory: Path,
-    keepsName: boolean,
+    trees: readonly { readonly path: Path }[],
     options: ClusterSideOptions,
-  ): Promise<void> {
-    const target = keepsName && directory !== ROOT ? placeBelow(this.local, baseName(directory)) : this.local;
-    const source = new ClusterSide(client, directory, options);
-    const renames = this.collisions === "rename";
-    const report = await copyTree({ source, target: new LocalSide(target) }, output, { renames });
-    report.finish();
+  ): Promise<Exit> {
+    const keepsNames = this.local.endsWith("/") || trees.length > 1;
+    const taken = new TakenNames(this.local);
+    const sources = new Map<string, readonly Path[]>();
+    return await inTurn(output, trees, async ({ path }) => {
+      const name = baseName(path);
+      const earlier = (sources.get(name) ?? []).filter((other) => other !== path);
+      const copy = async (): Promise<void> => {
+        sources.set(name, [...earlier, path]);
+        const target = new LocalSide(keepsNames && path !== ROOT ? placeBelow(this.local, name) : this.local);
+        const source = new ClusterSide(client, path, options);
+        (await copyTree({ source, target }, output, { renames: this.collisions === "rename" })).finish();
+      };
+      const sideOf = (directory: Path) => new ClusterSide(client, directory, options);
+      await refuseCommonFiles(sideOf(path), earlier.map(sideOf));
+      await (sources.has(name) ? copy() : taken.take(name, copy));
+    });
+  }
+}
+
+/** @throws QdfsError LOCAL_FILE if a file of the tree could replace one of the others */
+async function refuseCommonFiles(tree: ClusterSide, others: readonly ClusterSide[]): Promise<void> {
+  if (others.length === 0) return;
+  const places = new Map<string, string>();
+  for (const side of [...others, tree]) {
+    // Copying reports what cannot be listed.
+    for await (const { name, kind, place } of side.items(() => {})) {
+      if (kind === "directory") continue;
+      const other = places.get(foldName(name));
+      if (side !== tree) places.set(foldName(name), place);
+      else if (other !== undefined)
+        throw localFailure(tree.placeOf(""), `left out, because ${typedName(place)} would replace ${typedName(other)}`);
+    }
   }
 }

@@ -20,6 +20,8 @@ export class RmCommand extends ClientCommand {
       Deletes a file. Its versions stay in the trash for a while: \`qdfs trash\` lists deleted files, \`qdfs restore PATH\`
       brings one back. --discard deletes a single version for good, for example one with a secret in it. If that was the current
       version, the one before it is current again.
+
+      PATH is no pattern if something has exactly this name, also in the trash. With --discard, it never is.
     `,
     examples: [
       ["A file", "$0 rm /draft.txt"],
@@ -52,7 +54,7 @@ export class RmCommand extends ClientCommand {
       path: this.recursive && text !== "" ? parseDirectoryPath(text) : parseFilePath(text),
     }));
     return await this.withClient(async (client) =>
-      inTurn(output, await expanded(client, wanted), async ({ path }) => {
+      inTurn(output, discarded === undefined ? await expanded(client, wanted) : wanted, async ({ path }) => {
         const removeOne = () =>
           discarded === undefined
             ? this.#removeFile(client, output, path, ifVersion)

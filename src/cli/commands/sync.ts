@@ -12,7 +12,7 @@ import { nameBelow } from "../places/targets.ts";
 import { ClusterSide, type ClusterSideOptions } from "../tree/cluster-side.ts";
 import { copyTree } from "../tree/copy-tree.ts";
 import { type Ignored, ignoredBy } from "../tree/ignored.ts";
-import { LocalSide } from "../tree/local-side.ts";
+import { LocalSide, type LocalSideOptions } from "../tree/local-side.ts";
 import type { TreeSide } from "../tree/side.ts";
 
 export class SyncCommand extends ClientCommand {
@@ -30,6 +30,9 @@ export class SyncCommand extends ClientCommand {
       Each file is replaced atomically, but the directory as a whole is not. After an interruption, run the same command again.
 
       --delete deletes nothing if a file could not be copied, or if there is no file in SOURCE: perhaps a disk is not mounted.
+
+      On a disk that ignores case, a file whose name has changed only in case is renamed. Of two names that differ only in case,
+      the second is left out, and the command fails.
 
       Patterns are those of .gitignore. What they leave out is neither copied nor deleted. With --include alone, only files that
       match take part.
@@ -72,7 +75,7 @@ export class SyncCommand extends ClientCommand {
       const from = sideOf(client, this.source, source, { ignored, refusesFile: true });
       if (source !== undefined && target !== undefined && client.map.clusterId === other.map.clusterId)
         refuseOverlap(parseDirectoryPath(source.path), parseDirectoryPath(target.path), this.deletes, ignored);
-      const to = sideOf(other, this.target, target, { ignored, refusesCollisions: !this.force });
+      const to = sideOf(other, this.target, target, { ignored, refusesCollisions: !this.force, withAbandoned: true });
       const report = await copyTree({ source: from, target: to }, output, {
         same: this.byChecksum ? "content and mode" : "time",
         delete: this.deletes,
@@ -95,7 +98,12 @@ function refuseOverlap(source: Path, target: Path, deletes: boolean, ignored: Ig
   throw new QdfsError("BAD_USAGE", why, { hint: `--exclude /${name} leaves it out` });
 }
 
-function sideOf(client: Client, text: string, place: Place | undefined, options: ClusterSideOptions): TreeSide {
-  if (place === undefined) return new LocalSide(text, { ignored: options.ignored });
+function sideOf(
+  client: Client,
+  text: string,
+  place: Place | undefined,
+  options: ClusterSideOptions & LocalSideOptions,
+): TreeSide {
+  if (place === undefined) return new LocalSide(text, options);
   return new ClusterSide(client, parseDirectoryPath(place.path), options);
 }

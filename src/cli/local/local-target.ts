@@ -12,10 +12,11 @@ import {
   type Stats,
   writeSync,
 } from "node:fs";
-import { chmod, type FileHandle, lstat, lutimes, open, realpath, stat, symlink, utimes } from "node:fs/promises";
+import { chmod, type FileHandle, lutimes, open, symlink, utimes } from "node:fs/promises";
 import { type StreamingChecksum, streamingChecksum } from "../../base/checksum.ts";
 import { NO_PERMISSIONS } from "../../client/check-options.ts";
 import { DATE_MS_MAX } from "../../limits.ts";
+import { type Destination, destinationOf } from "./destination.ts";
 import { asLocalFailure, directoryInTheWay, localFailure, systemCodeOf } from "./local-failure.ts";
 import { type LocalFacts, PERMISSION_BITS, SET_ID_BITS } from "./local-source.ts";
 import { keptBeside, orphansOf, replaceFile, replaceFileNow } from "./replace-file.ts";
@@ -48,8 +49,8 @@ export async function writeLocalFile(
   insideTree = false,
   large?: LargeFile,
 ): Promise<void> {
-  const place = await placeOf(file, insideTree);
-  if (place.stream) {
+  const place = insideTree ? destinationInTree(file) : destinationOf(file);
+  if (place.isStream) {
     const opened = open(place.file, "r+").catch(() => open(place.file, "w"));
     await writeAll(opened, place.file, body);
     return;
@@ -138,27 +139,14 @@ function checkReplaceable(file: string, kind: Stats | undefined): void {
     throw localFailure(file, "it exists and is not a regular file");
 }
 
-interface OutputFile {
-  readonly file: string;
-  /** It is an existing device or pipe: write into it, replace nothing. */
-  readonly stream: boolean;
-  readonly replaced?: Stats;
-}
-
-async function placeOf(file: string, insideTree: boolean): Promise<OutputFile> {
-  let kind: Stats;
+function destinationInTree(file: string): Destination {
   try {
-    kind = insideTree ? await lstat(file) : await stat(file);
+    const replaced = lstatSync(file, { throwIfNoEntry: false });
+    checkReplaceable(file, replaced);
+    return { file, isStream: false, replaced };
   } catch (error) {
-    if (systemCodeOf(error) === "ENOENT") return { file, stream: false };
     throw asLocalFailure(error, file);
   }
-  if (insideTree) {
-    checkReplaceable(file, kind);
-    return { file, stream: false, replaced: kind };
-  }
-  if (kind.isDirectory()) throw localFailure(file, "it is a directory");
-  return kind.isFile() ? { file: await realpath(file), stream: false, replaced: kind } : { file, stream: true };
 }
 
 /** Writes everything into the file that was opened. `file` is named in errors. */

@@ -3,7 +3,6 @@ import { chmodSync, lstatSync, statSync } from "node:fs";
 import { chmod, mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { QdfsError } from "../../base/errors.ts";
-import { directoriesAbove } from "../../base/register-name.ts";
 import { asLocalFailure, fileInTheWay, isMissing, systemCodeOf } from "./local-failure.ts";
 import type { LocalFacts } from "./local-source.ts";
 import { restoreFacts, type TreePlace } from "./local-target.ts";
@@ -12,8 +11,8 @@ const OWNER_WRITES = 0o200;
 
 /** Whether a file can have this name without leading out of its tree, as `../a` would. Empty: the tree's own directory. */
 export function isLocalName(name: string): boolean {
-  if (name === "") return true;
-  return name.split("/").every((segment) => !["", ".", ".."].includes(segment)) && !name.includes("\0");
+  const enclosed = `/${name}/`;
+  return name === "" || !["//", "/./", "/../", "\0"].some((part) => enclosed.includes(part));
 }
 
 /** The place of a name below a local directory. @throws QdfsError BAD_PATH: isLocalName is false */
@@ -22,10 +21,18 @@ export function placeBelow(root: string, name: string): string {
   return join(root, name);
 }
 
+/** The directories above a name that are below the deepest known one, from the top. So depth costs nothing twice. */
+export function directoriesUpTo(name: string, isKnown: (directory: string) => boolean): readonly string[] {
+  const found: string[] = [];
+  for (let end = name.lastIndexOf("/"); end > 0 && !isKnown(name.slice(0, end)); end = name.lastIndexOf("/", end - 1))
+    found.push(name.slice(0, end));
+  return found.reverse();
+}
+
 /** Creates the directories of a tree, each once, and never through a symbolic link. */
 export class LocalTree {
   readonly #root: string;
-  /** For each directory, whether it is new. */
+  /** For the name of each directory, whether it is new. */
   readonly #made = new Map<string, Promise<boolean>>();
   readonly #facts = new Map<string, LocalFacts>();
   /** The names of the directories that `unlockAbove` has seen. */
@@ -44,10 +51,7 @@ export class LocalTree {
    */
   async prepare(name: string): Promise<TreePlace> {
     const file = placeBelow(this.#root, name);
-    let inNewDirectory = await this.#makeRoot();
-    for (let end = name.indexOf("/"); end !== -1; end = name.indexOf("/", end + 1))
-      inNewDirectory = await this.#directory(join(this.#root, name.slice(0, end)));
-    return { file, inNewDirectory };
+    return { file, inNewDirectory: await this.#directory(parentOf(name)) };
   }
 
   /**
@@ -55,8 +59,8 @@ export class LocalTree {
    * the time. Restrictions for other users apply at once: an interruption must not leave a private directory open.
    */
   async addDirectory(name: string, facts: LocalFacts): Promise<void> {
-    const { file } = await this.prepare(name);
-    const isNew = name === "" ? await this.#makeRoot() : await this.#directory(file);
+    const file = placeBelow(this.#root, name);
+    const isNew = await this.#directory(name);
     if (isNew && facts.mode !== 0)
       await chmod(file, (facts.mode & 0o777) | 0o700).catch((error: unknown) => {
         throw asLocalFailure(error, file);
@@ -66,7 +70,7 @@ export class LocalTree {
 
   /** Makes read-only directories above this name writable until `finish`. An earlier copy may have set such modes. */
   unlockAbove(name: string): void {
-    for (const above of name === "" ? [] : ["", ...directoriesAbove(name)]) {
+    for (const above of name === "" ? [] : ["", ...directoriesUpTo(name, (known) => this.#seen.has(known))]) {
       if (this.#seen.has(above)) continue;
       const directory = placeBelow(this.#root, above);
       try {
@@ -79,6 +83,7 @@ export class LocalTree {
       } catch (error) {
         // It is missing, or belongs to somebody else. If that matters, the write says so.
         if (systemCodeOf(error) === undefined) throw error;
+        if (isMissing(error)) return; // and so is everything below it
       }
     }
   }
@@ -101,31 +106,33 @@ export class LocalTree {
     }
   }
 
-  /** The user chose the root, so it may be a symbolic link. */
-  #makeRoot(): Promise<boolean> {
-    return this.#once(this.#root, async () => (await mkdir(this.#root, { recursive: true })) !== undefined);
+  /** Resolves with whether the directory of this name is new. */
+  #directory(name: string): Promise<boolean> {
+    const made =
+      this.#made.get(name) ??
+      this.#make(name).catch((error: unknown) => {
+        throw asLocalFailure(error, join(this.#root, name));
+      });
+    this.#made.set(name, made);
+    return made;
   }
 
-  #directory(directory: string): Promise<boolean> {
-    return this.#once(directory, async () => {
-      try {
-        await mkdir(directory);
-        return true;
-      } catch (error) {
-        if (systemCodeOf(error) !== "EEXIST") throw error;
-        if (!lstatSync(directory).isDirectory()) throw fileInTheWay(directory);
-        return false;
-      }
-    });
+  async #make(name: string): Promise<boolean> {
+    // The user chose the root, so it may be a symbolic link.
+    if (name === "") return (await mkdir(this.#root, { recursive: true })) !== undefined;
+    await this.#directory(parentOf(name));
+    const directory = join(this.#root, name);
+    try {
+      await mkdir(directory);
+      return true;
+    } catch (error) {
+      if (systemCodeOf(error) !== "EEXIST") throw error;
+      if (!lstatSync(directory).isDirectory()) throw fileInTheWay(directory);
+      return false;
+    }
   }
+}
 
-  #once(directory: string, make: () => Promise<boolean>): Promise<boolean> {
-    const made = this.#made.get(directory);
-    if (made !== undefined) return made;
-    const making = make().catch((error: unknown) => {
-      throw asLocalFailure(error, directory);
-    });
-    this.#made.set(directory, making);
-    return making;
-  }
+function parentOf(name: string): string {
+  return name.slice(0, Math.max(0, name.lastIndexOf("/")));
 }

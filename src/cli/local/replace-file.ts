@@ -2,12 +2,13 @@
  * Writes local files atomically: each is written under a temporary name beside its place, and then renamed. So nobody ever sees
  * an incomplete file.
  */
-import { readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { closeSync, fsyncSync, openSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { rename } from "node:fs/promises";
 import { hostname } from "node:os";
 import { basename, dirname, join } from "node:path";
 import { checksumOf } from "../../base/checksum.ts";
 import { codeOf } from "../../base/errors.ts";
+import { destinationOf } from "./destination.ts";
 import { asLocalFailure, systemCodeOf } from "./local-failure.ts";
 
 /**
@@ -49,6 +50,12 @@ function temporaryBeside(file: string, kept?: string): string {
 /** Whether this is the name of a temporary file. A killed process leaves such files behind. */
 export function isTemporary(name: string): boolean {
   return /^\.qdfs-[0-9a-f-]{16,}\.part$/.test(name);
+}
+
+/** Whether this is a temporary file that no transfer can continue, and whose process on this machine has ended. */
+export function isAbandoned(name: string): boolean {
+  const [, host, pid] = /^\.qdfs-([0-9a-f]{8})-(\d+)-[0-9a-f]{8}-\d+\.part$/.exec(name) ?? [];
+  return host === HOST && !isRunning(Number(pid));
 }
 
 /** The name under which an interrupted transfer of this content is kept. `checksum`: 16 hex digits */
@@ -109,7 +116,44 @@ export function replaceFileNow(file: string, fill: (temporary: string) => void):
   }
 }
 
-/** Replaces a file that only its owner may read, and flushes it to stable storage. @throws QdfsError LOCAL_FILE */
-export function writeDurably(file: string, bytes: Uint8Array): void {
-  replaceFileNow(file, (temporary) => writeFileSync(temporary, bytes, { flag: "wx", mode: 0o600, flush: true }));
+/**
+ * Replaces a file with one that only its owner may read, and flushes it to stable storage. A symbolic link is followed, and the
+ * bytes are written into an existing device or pipe.
+ * @throws QdfsError LOCAL_FILE
+ */
+export function writeDurably(named: string, bytes: Uint8Array): void {
+  const { file, isStream } = destinationOf(named);
+  try {
+    if (isStream) writeFileSync(file, bytes);
+    else {
+      replaceFileNow(file, (temporary) => writeAndFlush(temporary, bytes));
+      flushDirectory(dirname(file));
+    }
+  } catch (error) {
+    throw asLocalFailure(error, file);
+  }
+}
+
+function writeAndFlush(file: string, bytes: Uint8Array): void {
+  const descriptor = openSync(file, "wx", 0o600);
+  try {
+    writeFileSync(descriptor, bytes);
+    fsyncSync(descriptor);
+  } finally {
+    closeSync(descriptor);
+  }
+}
+
+/** Makes a rename durable, unless the directory may not be read or its file system has no such call. */
+function flushDirectory(directory: string): void {
+  try {
+    const descriptor = openSync(directory, "r");
+    try {
+      fsyncSync(descriptor);
+    } finally {
+      closeSync(descriptor);
+    }
+  } catch (error) {
+    if (!["EACCES", "EINVAL", "ENOTSUP"].includes(systemCodeOf(error) ?? "")) throw error;
+  }
 }

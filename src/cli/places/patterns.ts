@@ -1,8 +1,9 @@
 /** Patterns such as `/photos/*.jpg`, which mean all files and directories that match. */
 import type { Path } from "../../base/ids.ts";
 import { isExact, ROOT } from "../../base/path.ts";
-import { unmarked } from "../../base/register-name.ts";
+import { isAtOrBelow, unmarked } from "../../base/register-name.ts";
 import type { Client } from "../../client/connect.ts";
+import { ifFound } from "./existence.ts";
 
 const SPECIAL = /[*?[{\\]/;
 
@@ -12,8 +13,9 @@ export function typedItems<Item>(texts: readonly string[], parse: (text: string)
 }
 
 /**
- * Replaces patterns with what matches, in the order of `candidates`. If a file has exactly this name, such as `report[1].pdf`,
- * only that file is meant. A pattern that matches nothing stays.
+ * Replaces patterns with what matches, in the order of `candidates`. If a file or directory has exactly this name, such as
+ * `report[1].pdf`, only that is meant. This also holds while it is in the trash, or a repeated `rm` would delete `report1.pdf`.
+ * A pattern that matches nothing stays.
  * @param candidates what is in a directory, and with `isDeep` also below it; by default, all files and directories that exist
  */
 export async function expanded<Item extends { readonly path: Path; readonly isExact: boolean }>(
@@ -31,13 +33,19 @@ export async function expanded<Item extends { readonly path: Path; readonly isEx
       const glob = new Bun.Glob(item.path);
       const found = new Set<Path>();
       for await (const path of candidates(directory, isDeep, item)) {
-        if (path === item.path) return [item];
+        if (isAtOrBelow(path, item.path)) return [item];
         if (glob.match(path)) found.add(path);
       }
-      return found.size === 0 ? [item] : [...found].map((path) => ({ ...item, path }));
+      return found.size === 0 || (await isKnownName(client, item.path)) ? [item] : [...found].map((path) => ({ ...item, path }));
     }),
   );
   return all.flat();
+}
+
+/** The file's replicas are asked, too, because a listing can be incomplete. */
+async function isKnownName(client: Client, path: Path): Promise<boolean> {
+  if ((await ifFound(client.versions(path, { limit: 1 })))?.length) return true;
+  return (await Array.fromAsync(client.trash(path, { limit: 1 }))).length > 0;
 }
 
 async function* existing(client: Client, directory: Path, isDeep: boolean): AsyncIterable<Path> {

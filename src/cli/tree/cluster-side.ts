@@ -95,6 +95,12 @@ export class ClusterSide implements TreeSide {
     this.#incomplete ||= listing.incomplete;
   }
 
+  isAlias(): boolean {
+    return false;
+  }
+
+  async claim(): Promise<void> {}
+
   obstacle({ name }: TreeItem): Obstacle | undefined {
     const found = name === "" || this.#isUnlisted ? undefined : this.#lookups.collision();
     return found && { name: nameBelow(this.#root, found.path), failure: collision(found.path, found.what, SYNC_REPLACES) };
@@ -164,9 +170,10 @@ export class ClusterSide implements TreeSide {
     await this.#client.touch(place, { version, random }, { modifiedAtMs, modifiedNs, mode });
   }
 
-  async remove({ place, kind, version }: TreeItem): Promise<void> {
+  async remove({ place, kind, version }: TreeItem): Promise<boolean> {
     const ifVersion = version === undefined ? undefined : { version };
     await this.#client.remove(kind === "directory" ? markerOf(place) : place, { ifVersion, by: author() });
+    return true;
   }
 
   async finish(): Promise<void> {}

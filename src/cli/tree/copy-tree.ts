@@ -3,6 +3,7 @@
  * same command resumes after an interruption.
  */
 
+import { QdfsError } from "../../base/errors.ts";
 import { inParallel } from "../../base/parallel.ts";
 import { typedName } from "../../base/path.ts";
 import { directoriesAbove } from "../../base/register-name.ts";
@@ -43,6 +44,8 @@ interface Job extends Sides {
   readonly output: Output;
   readonly progress: Progress;
   readonly report: TreeReport;
+  /** The work on the items in flight. */
+  readonly running: Set<Promise<void>>;
 }
 
 /** A file that fails is reported, and the others go on; nothing is deleted then. The caller finishes the report. */
@@ -50,7 +53,7 @@ export async function copyTree(sides: Sides, output: Output, options: CopyTreeOp
   const report = new TreeReport(sides, output, options.dryRun === true);
   const progress = startProgress(output, sides.target.placeOf(""), "bytes");
   const writer = options.dryRun ? DRY_RUN : writerOf(sides, progress);
-  const job = { ...sides, options, writer, output, progress, report };
+  const job = { ...sides, options, writer, output, progress, report, running: new Set<Promise<void>>() };
   adviseIfInterrupted(RUN_AGAIN);
   try {
     await (options.delete ? mirror(job) : copy(job, pairs(sourceItems(job), job.target, report.onFailure)));
@@ -64,20 +67,38 @@ export async function copyTree(sides: Sides, output: Output, options: CopyTreeOp
 }
 
 /** Everything in the source that the target can have. */
-function sourceItems({ source, target, options, output, progress, report }: Job): AsyncIterable<TreeItem> {
+function sourceItems(job: Job): AsyncIterable<TreeItem> {
+  const { source, target, options, output, progress, report } = job;
   const items = progress.ahead(source.items(report.onFailure), ({ kind, sizeBytes }) => (kind === "directory" ? 0 : sizeBytes));
   if (!target.isLocal) return items;
   const renamed = ({ place }: TreeItem, name: string) =>
     output.notice(`${typedName(place)} becomes ${target.placeOf(name)}, because a directory has the same name`);
-  return withLocalNames(items, report.onFailure, options.renames ? renamed : undefined);
+  return claimed(job, withLocalNames(items, report.onFailure, options.renames ? renamed : undefined));
+}
+
+/** Leaves out the items that would replace an earlier one, because the target takes their names for the same. */
+async function* claimed({ target, options, report, running }: Job, items: AsyncIterable<TreeItem>): AsyncIterable<TreeItem> {
+  const claim = { written: () => Promise.allSettled(running), dryRun: options.dryRun === true };
+  for await (const item of items) {
+    try {
+      await target.claim(item.name, claim);
+      yield item;
+    } catch (error) {
+      if (!(error instanceof QdfsError)) throw error;
+      report.onFailure(item.place, error);
+    }
+  }
 }
 
 async function copy(job: Job, found: AsyncIterable<Pair>): Promise<void> {
   const { batch } = job.report;
   const weigh = ({ item }: Pair) => Math.min(item.sizeBytes, WEIGHT_MAX);
   await inParallel(found, BOUNDS, weigh, async (pair) => {
-    if (pair.item.kind === "directory") await batch.guard(pair.item.place, () => copyDirectory(job, pair));
-    else await batch.attempt(pair.item.place, () => copyFile(job, pair));
+    const { kind, place } = pair.item;
+    const work =
+      kind === "directory" ? batch.guard(place, () => copyDirectory(job, pair)) : batch.attempt(place, () => copyFile(job, pair));
+    job.running.add(work);
+    await work.finally(() => job.running.delete(work));
   });
 }
 
@@ -122,7 +143,7 @@ async function mirror(job: Job): Promise<void> {
   if (deletes) await deleteExtras(job, isSourceEmpty);
   else output.notice("nothing was deleted, because not everything could be copied");
   if (obstacles.size === 0) return;
-  const rest = obstructed(source.items(report.onFailure), obstacles);
+  const rest = claimed(job, obstructed(source.items(report.onFailure), obstacles));
   // After a dry run, the obstacles are still there.
   await copy(job, options.dryRun && deletes ? asNew(rest) : pairs(rest, target, report.onFailure));
 }
@@ -133,8 +154,7 @@ async function deleteExtras(job: Job, wasSourceEmpty: boolean): Promise<void> {
   if (options.dryRun && !(await target.exists())) return; // a real run has created it by now
   const remove = (item: TreeItem) =>
     report.batch.guard(item.place, async () => {
-      await writer.remove(item);
-      report.deleted(item);
+      if (await writer.remove(item)) report.deleted(item);
     });
   const directories: TreeItem[] = [];
   const weigh = () => 1;

@@ -1,12 +1,20 @@
 /** Finds what `sync --delete` deletes: the items of the target that the source certainly does not have. */
 import { QdfsError } from "../../base/errors.ts";
-import type { OnFailure, Sides, TreeItem, TreeSide } from "./side.ts";
+import { markerOf, unmarked } from "../../base/register-name.ts";
+import { foldName } from "../local/aliases.ts";
+import { directoriesUpTo } from "../local/local-tree.ts";
+import { keyOf, type OnFailure, type Sides, type TreeItem, type TreeSide } from "./side.ts";
 
 /**
  * Asks the source again about each item, because it may have appeared since the copy.
  * @throws QdfsError at the first extra item, if the source had no file or its listing is incomplete
  */
 export async function* extras(sides: Sides, wasSourceEmpty: boolean, failed: OnFailure): AsyncIterable<TreeItem> {
+  const lacking = lackingItems(sides, wasSourceEmpty, failed);
+  yield* sides.target.isLocal ? await withoutListed(sides, await Array.fromAsync(lacking), failed) : lacking;
+}
+
+async function* lackingItems(sides: Sides, wasSourceEmpty: boolean, failed: OnFailure): AsyncIterable<TreeItem> {
   const { source, target } = sides;
   for await (const item of target.items(failed)) {
     if (item.name === "" || !(await lacks(source, item, failed))) continue;
@@ -16,10 +24,35 @@ export async function* extras(sides: Sides, wasSourceEmpty: boolean, failed: OnF
   }
 }
 
+/**
+ * Without the local items that stand for something in the source after all: a directory that only exists there because something
+ * is in it, and a file that the disk lists under another name than it was given.
+ */
+async function withoutListed(
+  { source, target }: Sides,
+  items: readonly TreeItem[],
+  failed: OnFailure,
+): Promise<readonly TreeItem[]> {
+  if (items.length === 0) return items;
+  const doomed = Map.groupBy(items, (item) => foldName(keyOf(item)));
+  const spared = new Set<TreeItem>();
+  let before = "";
+  for await (const listed of source.items(failed)) {
+    const above = directoriesUpTo(listed.name, (directory) => before.startsWith(markerOf(directory)));
+    for (const key of [...above.map(markerOf), keyOf(listed)]) {
+      for (const item of doomed.get(foldName(key)) ?? [])
+        if (keyOf(item) === key || target.isAlias(unmarked(key))) spared.add(item);
+    }
+    before = listed.name;
+  }
+  if (source.incomplete !== "") throw new QdfsError("CLUSTER_WAITING", source.incomplete);
+  return items.filter((item) => !spared.has(item));
+}
+
 /** If the source cannot hold this name, the item did not come from there, so it stays. */
 async function lacks(source: TreeSide, item: TreeItem, failed: OnFailure): Promise<boolean> {
   try {
-    return (await source.find(item)) === undefined;
+    return (await source.find(item)) === undefined || source.isAlias(item.name);
   } catch (error) {
     if (!(error instanceof QdfsError) || error.code !== "BAD_PATH") throw error;
     failed(item.place, error);

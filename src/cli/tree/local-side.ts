@@ -1,7 +1,7 @@
 import { lstatSync, statSync } from "node:fs";
 import { readlink, rm, rmdir } from "node:fs/promises";
-import { directoriesAbove } from "../../base/register-name.ts";
 import { INLINE_BYTES_MAX } from "../../limits.ts";
+import { Aliases, aliasFailure, splitName } from "../local/aliases.ts";
 import {
   asLocalFailure,
   directoryInTheWay,
@@ -12,9 +12,10 @@ import {
 } from "../local/local-failure.ts";
 import { type FileFacts, factsAt, joined, withLocalFile } from "../local/local-source.ts";
 import { restoreFacts, writeLink, writeLocalFile, writeSmallFile } from "../local/local-target.ts";
-import { LocalTree, placeBelow } from "../local/local-tree.ts";
+import { directoriesUpTo, isLocalName, LocalTree, placeBelow } from "../local/local-tree.ts";
 import type { Ignored } from "./ignored.ts";
 import { Irregular } from "./irregular.ts";
+import { type ClaimOptions, NameClaims } from "./name-claims.ts";
 import { keyOf, type Obstacle, type OnFailure, type Read, type TreeItem, type TreeSide } from "./side.ts";
 import { itemAt, type Named, walk, walkNamed } from "./walk.ts";
 
@@ -22,6 +23,8 @@ export interface LocalSideOptions {
   /** By default, nothing is ignored. */
   readonly ignored?: Ignored;
   readonly follow?: boolean;
+  /** The temporary files that killed processes have left are items, too, so that `sync --delete` deletes them. */
+  readonly withAbandoned?: boolean;
   /** If given, the tree consists of these items instead of the directory's contents. It is then read-only. */
   readonly named?: Named;
 }
@@ -33,8 +36,10 @@ export class LocalSide implements TreeSide {
   readonly #root: string;
   readonly #options: LocalSideOptions;
   readonly #tree: LocalTree;
+  readonly #aliases: Aliases;
+  readonly #claims: NameClaims;
   readonly #irregular = new Irregular();
-  /** The last directory for which `#obstacleAbove` has found nothing. */
+  /** The last directory for which `#obstacleAbove` has found nothing, with a "/" at its end. */
   #unobstructed = "";
   /** The directory that `items` has listed. */
   #listed: string | undefined;
@@ -43,6 +48,12 @@ export class LocalSide implements TreeSide {
     this.#root = root;
     this.#options = options;
     this.#tree = new LocalTree(root);
+    this.#aliases = new Aliases(root);
+    this.#claims = new NameClaims({
+      aliases: this.#aliases,
+      placeOf: (name) => this.placeOf(name),
+      rename: (name, listed) => this.#rename(name, listed),
+    });
   }
 
   get irregular(): string {
@@ -58,9 +69,10 @@ export class LocalSide implements TreeSide {
   }
 
   items(failed: OnFailure): AsyncIterable<TreeItem> {
-    const { named, follow = false, ignored = () => false } = this.#options;
-    const options = { follow, ignored, irregular: this.#irregular, failed };
+    const { named, withAbandoned, follow = false, ignored = () => false } = this.#options;
+    const options = { follow, ignored, irregular: this.#irregular, withAbandoned, failed };
     if (named !== undefined) return walkNamed(named, options);
+    this.#aliases.forget();
     this.#listed = identityOf(this.#root);
     return walk(this.#root, options);
   }
@@ -87,6 +99,23 @@ export class LocalSide implements TreeSide {
     }
   }
 
+  isAlias(name: string): boolean {
+    return name !== "" && isLocalName(name) && this.#aliases.has(name);
+  }
+
+  async claim(name: string, options: ClaimOptions): Promise<void> {
+    if (name !== "" && isLocalName(name)) await this.#claims.claim(name, options);
+  }
+
+  #rename(name: string, listed: string): void {
+    if (this.#obstacleAbove(name) !== undefined) return; // it is behind a link
+    const [directory] = splitName(name);
+    const kind = this.#isOther(name, "directory") ? "file" : "directory";
+    if (this.#options.ignored?.({ name: directory + listed, kind })) throw aliasFailure(this.placeOf(name), listed);
+    this.#tree.unlockAbove(name);
+    this.#aliases.rename(name, listed);
+  }
+
   obstacle({ name, kind }: TreeItem): Obstacle | undefined {
     const found = this.#obstacleAbove(name) ?? (name !== "" && this.#isOther(name, kind) ? name : undefined);
     if (found === undefined) return undefined;
@@ -96,10 +125,9 @@ export class LocalSide implements TreeSide {
 
   /** The file or link that is in the place of a directory above this name. */
   #obstacleAbove(name: string): string | undefined {
-    const above = directoriesAbove(name);
-    const parent = above.at(-1) ?? "";
-    if (parent === this.#unobstructed) return undefined;
-    const obstacle = above.find((directory) => this.#isOther(directory, "directory"));
+    const [parent] = splitName(name);
+    const unknown = directoriesUpTo(name, (directory) => this.#unobstructed.startsWith(`${directory}/`));
+    const obstacle = unknown.find((directory) => this.#isOther(directory, "directory"));
     if (obstacle === undefined) this.#unobstructed = parent;
     return obstacle;
   }
@@ -141,13 +169,18 @@ export class LocalSide implements TreeSide {
     });
   }
 
-  async remove({ name, place, kind }: TreeItem): Promise<void> {
+  async remove({ name, place, kind, sizeBytes, modifiedAtMs }: TreeItem): Promise<boolean> {
     this.#tree.unlockAbove(name);
     try {
+      const now = itemAt(place, name, false);
+      if (kind !== "directory" && (now.sizeBytes !== sizeBytes || now.modifiedAtMs !== modifiedAtMs))
+        throw localFailure(place, "it has changed since it was listed, and was not deleted");
       await (kind === "directory" ? rmdir(place) : rm(place));
     } catch (error) {
-      if (!isMissing(error) && systemCodeOf(error) !== "ENOTEMPTY") throw asLocalFailure(error, place);
+      if (systemCodeOf(error) === "ENOTEMPTY") return false;
+      if (!isMissing(error)) throw asLocalFailure(error, place);
     }
+    return true;
   }
 
   async finish(failed: OnFailure): Promise<void> {

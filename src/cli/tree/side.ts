@@ -4,6 +4,7 @@ import { markerOf } from "../../base/register-name.ts";
 import type { Content } from "../../client/types.ts";
 import type { FileFacts } from "../local/local-source.ts";
 import type { LargeFile } from "../local/local-target.ts";
+import type { ClaimOptions } from "./name-claims.ts";
 
 export interface TreeItem {
   /** The path relative to the top. Empty for the top itself. In a cluster, it can be any text. */
@@ -58,6 +59,13 @@ export interface TreeSide {
    * quickest in the order of `items`.
    */
   find(item: TreeItem): Promise<TreeItem | undefined>;
+  /** Whether `find` comes upon something that `items` lists under another name (aliases.ts). */
+  isAlias(name: string): boolean;
+  /**
+   * Call it before `find` for each item that is to be written, in order. If the name is an alias, its file is renamed.
+   * @throws QdfsError LOCAL_FILE: it is an alias of an earlier item
+   */
+  claim(name: string, options: ClaimOptions): Promise<void>;
   /** What must be deleted before the item can be written. Call it right after `find` for the same item. */
   obstacle(item: TreeItem): Obstacle | undefined;
   read<Result>(item: TreeItem, work: (read: Read) => Promise<Result>): Promise<Result>;
@@ -65,8 +73,8 @@ export interface TreeSide {
   write(item: TreeItem, read: Read): Promise<object | undefined>;
   /** Gives a file that has the right content the mode and times of the source. */
   touch(existing: TreeItem, facts: FileFacts): Promise<void>;
-  /** Deletes the item if it is still as it was found. A local directory that is not empty stays. */
-  remove(item: TreeItem): Promise<void>;
+  /** Deletes the item if it is still as it was found. False: it is a local directory that is not empty, and stays. */
+  remove(item: TreeItem): Promise<boolean>;
   /** Call it after the last `write`. */
   finish(failed: OnFailure): Promise<void>;
 }

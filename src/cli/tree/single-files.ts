@@ -6,7 +6,7 @@ import type { Client } from "../../client/connect.ts";
 import type { FoundFile } from "../../client/files/get.ts";
 import type { GetOptions, GetResult } from "../../client/types.ts";
 import { adviseIfInterrupted, RUN_AGAIN } from "../entry/signals.ts";
-import { localFailure } from "../local/local-failure.ts";
+import { TakenNames } from "../local/aliases.ts";
 import { writeLocalFile } from "../local/local-target.ts";
 import { LocalTree } from "../local/local-tree.ts";
 import { inTurn } from "../output/batch-report.ts";
@@ -31,8 +31,6 @@ export class SingleFiles {
   readonly #client: Client;
   readonly #output: Output;
   readonly #options: SingleFilesOptions;
-  /** The local files whose transfer has begun. */
-  readonly #begun = new Set<string>();
 
   constructor(client: Client, output: Output, options: SingleFilesOptions) {
     this.#client = client;
@@ -53,27 +51,30 @@ export class SingleFiles {
   async save(files: readonly TypedFile[], local: string, isInto: boolean): Promise<Exit> {
     const [only] = files.length === 1 ? files : [];
     const progress = startProgress(this.#output, only?.path ?? local, "bytes", only && 0);
+    const taken = new TakenNames(local);
+    const save = async (file: TypedFile): Promise<void> => {
+      const beganMs = performance.now();
+      const { name, result } = await this.#find(file);
+      if (isInto)
+        await taken.take(name, async () => this.#write((await new LocalTree(local).prepare(name)).file, result, progress));
+      else await this.#write(local, result, progress);
+      this.#say(result, performance.now() - beganMs);
+    };
     try {
-      return await inTurn(this.#output, files, (file) => this.#save(file, local, isInto, progress), FILES_AT_A_TIME);
+      return await inTurn(this.#output, files, save, FILES_AT_A_TIME);
     } finally {
       adviseIfInterrupted(undefined);
       progress.stop();
     }
   }
 
-  async #save(file: TypedFile, local: string, isInto: boolean, progress: Progress): Promise<void> {
-    const beganMs = performance.now();
-    const { name, result } = await this.#find(file);
-    const target = isInto ? (await new LocalTree(local).prepare(name)).file : local;
-    if (this.#begun.has(target)) throw localFailure(target, "another of these files has the same name");
-    this.#begun.add(target);
+  async #write(target: string, result: FoundFile, progress: Progress): Promise<void> {
     const isWhole = this.#options.range === undefined;
     const large = largeFile(this.#client, result, this.#options);
     if (large !== undefined) adviseIfInterrupted(RUN_AGAIN);
     if (isWhole) progress.expect(result.version.sizeBytes);
     const body = progress.through(result.passingBody);
     await writeLocalFile(target, body, isWhole ? result.version : undefined, false, withProgress(large, progress));
-    this.#say(result, performance.now() - beganMs);
   }
 
   /** Follows symbolic links. `name`: the one that was asked for */

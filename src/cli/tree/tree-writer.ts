@@ -32,6 +32,6 @@ export const DRY_RUN: TreeWriter = {
   copyDirectory: async () => {},
   copyFile: async () => ({}),
   touch: async () => {},
-  remove: async () => {},
+  remove: async () => true,
   finish: async () => {},
 };

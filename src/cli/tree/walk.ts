@@ -6,6 +6,7 @@ import { QdfsError } from "../../base/errors.ts";
 import { compareUtf8 } from "../../base/utf8-order.ts";
 import { asLocalFailure, localFailure } from "../local/local-failure.ts";
 import { factsOf, isLocalDirectory, storedName } from "../local/local-source.ts";
+import { isAbandoned } from "../local/replace-file.ts";
 import type { Ignored } from "./ignored.ts";
 import type { Irregular } from "./irregular.ts";
 import { keyOf, type OnFailure, type TreeItem } from "./side.ts";
@@ -15,6 +16,8 @@ export interface WalkOptions {
   readonly follow: boolean;
   readonly ignored: Ignored;
   readonly irregular: Irregular;
+  /** Also yield the temporary files that killed processes have left. */
+  readonly withAbandoned?: boolean | undefined;
   readonly failed: OnFailure;
 }
 
@@ -100,7 +103,7 @@ async function* walkEntries(
 /** What is directly in the directory, in order. */
 async function entriesOf(
   { place, name }: TreeItem,
-  { follow, ignored, irregular, failed }: WalkOptions,
+  { follow, ignored, irregular, withAbandoned, failed }: WalkOptions,
 ): Promise<readonly TreeItem[]> {
   const found: TreeItem[] = [];
   const entries = await readdir(place, { withFileTypes: true }).catch((error: unknown) => {
@@ -112,7 +115,7 @@ async function entriesOf(
     const isFollowed = follow && entry.isSymbolicLink();
     const isDirectory = entry.isDirectory() || (isFollowed && (await isLocalDirectory(file)));
     if (ignored({ name: below, kind: isDirectory ? "directory" : "file" })) continue;
-    if (irregular.leavesOut(entry, below)) continue;
+    if (!(withAbandoned && isAbandoned(entry.name)) && irregular.leavesOut(entry, below)) continue;
     try {
       found.push(itemAt(file, below, isFollowed));
     } catch (error) {
