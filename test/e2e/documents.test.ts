@@ -226,3 +226,17 @@ test.if(LONG)("the demo shows what it promises", async () => {
   const { exit, stdout } = await runCommand(process.execPath, ["src/tools/demo.ts"], { timeoutMs: 900_000 });
   expect({ exit, stdout: stdout.toString() }).toEqual({ exit: 0, stdout: expect.not.stringContaining("FAILED") });
 });
+
+test.if(LONG)("docs/one-machine.md turns one machine into three, with the same objects and the same key", async () => {
+  await using guide = await TypedDocument.open("docs/one-machine.md");
+  await guide.type("up", { "--nodes 1": "--nodes 1 --s3-port 0" });
+  await guide.run("echo hello | qdfs put - /photos/a.txt");
+  await guide.stop("/var/lib/qdfs");
+  for (const name of ["apart", "secure", "gateway", "three"]) await guide.type(name, { "--port 9000": "--port 0" });
+  await guide.kill("/var/lib/qdfs/dn1");
+  const key = { accessKeyId: "my-key", secretAccessKey: "my-secret" };
+  const photos = new Bun.S3Client({ ...key, endpoint: guide.ready("s3")[0]?.endpoint, bucket: "photos" });
+  expect(await photos.file("a.txt").text()).toBe("hello\n");
+  await photos.write("b.txt", "without the first DataNode");
+  expect(guide.left).toEqual([]);
+});
