@@ -19,6 +19,7 @@ RUN apt-get update \
  && ln -sf bash /bin/sh \
  && useradd --uid 1000 --user-group --create-home qdfs \
  && install -d -o qdfs -g qdfs -m 1777 /data \
+ && chmod 755 /root \
  && ln -s /usr/local/bin/minio /usr/bin/minio \
  && ln -s /usr/local/bin/minio /usr/bin/docker-entrypoint.sh \
  && ln -s /usr/local/bin/mc /usr/bin/mc \

@@ -20,6 +20,7 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
+import { Exit } from "../../src/base/errors.ts";
 import { VERSION } from "../../src/base/version.ts";
 import { bootstrapDebian, ImageStore } from "../../src/tools/release/image.ts";
 import { run } from "../../src/tools/release/run.ts";
@@ -382,7 +383,7 @@ describe.if(LONG)("installation", () => {
       using network = new Network(1);
       await using container = await start(network, { entrypoint: ["sleep"], command: ["infinity"] });
       await eventually(() => container.run("true"));
-      expect(await container.exec((await image()).config.Healthcheck.Test.slice(1)).ended).toBe(1);
+      expect(await container.exec((await image()).config.Healthcheck.Test.slice(1)).ended).toBe(Exit.UNAVAILABLE);
       expect(await container.exec(["timeout", "3", "mc", "ready", "local"]).ended).toBe(124);
     });
 
@@ -396,6 +397,17 @@ describe.if(LONG)("installation", () => {
     test("takes an entry point that makes a bucket with mkdir", async () => {
       const command = ["-c", 'mkdir -p /data/uploads && minio server --address ":9000" --console-address ":9001" /data'];
       await expectServes({ entrypoint: ["sh"], command, environment: KEY_VARIABLES, volumes: { "/data": hostDirectory() } });
+    });
+
+    test("speaks HTTPS with the certificate that is mounted where MinIO looks for it", async () => {
+      const certs = hostDirectory();
+      const made = "-newkey rsa:2048 -nodes -subj /CN=qdfs -addext subjectAltName=IP:10.0.0.1 -keyout private.key -out public.crt";
+      run(bash(`openssl req -x509 ${made}; chmod 644 private.key`), certs);
+      using network = new Network(1);
+      await using container = await start(network, { volumes: { "/data": await namedVolume(), "/root/.minio/certs": certs } });
+      await healthy(container);
+      const secure = { ...bucket, url: bucket.url.replace("http", "https") };
+      await network.run(`export CURL_CA_BUNDLE=${certs}/public.crt\n${putObjects(secure)}\n${getObjects(secure)}`);
     });
 
     test("runs read-only, without privileges, and as any user, with or without a /tmp", async () => {
