@@ -401,7 +401,8 @@ describe.if(LONG)("installation", () => {
 
     test("speaks HTTPS with the certificate that is mounted where MinIO looks for it", async () => {
       const certs = hostDirectory();
-      const made = "-newkey rsa:2048 -nodes -subj /CN=qdfs -addext subjectAltName=IP:10.0.0.1 -keyout private.key -out public.crt";
+      const made =
+        "-newkey rsa:2048 -nodes -subj /CN=qdfs -addext subjectAltName=IP:10.0.0.1 -keyout private.key -out public.crt";
       run(bash(`openssl req -x509 ${made}; chmod 644 private.key`), certs);
       using network = new Network(1);
       await using container = await start(network, { volumes: { "/data": await namedVolume(), "/root/.minio/certs": certs } });
