@@ -13,7 +13,7 @@ test("a cluster is used by its name, and a sync goes from one to another", async
   const env = { XDG_CONFIG_HOME: files.path };
   const qdfs = (...args: string[]) => home.ok(args, { env });
   await qdfs("cluster", "add", "home", home.address);
-  await qdfs("cluster", "add", "office", office.address);
+  await qdfs("cluster", "add", "office", `http://${office.address}/`);
   expect((await qdfs("cluster", "ls")).stdout.toString()).toContain(`office  ${office.address}`);
 
   await home.ok(["put", "-", "/d/a"], { stdin: Buffer.from("from home") });
@@ -23,6 +23,9 @@ test("a cluster is used by its name, and a sync goes from one to another", async
   await qdfs("mv", "office:copy/a", "office:/b");
   const unset = { ...env, QDFS_SUPERNODE: "" };
   expect((await home.ok(["ls", "-r"], { env: unset })).stdout.toString()).toBe("/d/a\n"); // the first one is the usual one
+
+  const examined = (await office.run(["doctor", "-c", "office", "--limit", "0"], { env })).stdout.toString();
+  expect(examined).toContain("> qdfs -c office quorum set");
 
   const { exit, stderr } = await home.run(["mv", "home:/d/a", "office:/a"], { env });
   expect([exit, stderr.includes("qdfs sync")]).toEqual([2, true]);

@@ -21,6 +21,8 @@ import { refuseEmpty, refuseGarbledFlags, withHome } from "./slips.ts";
 import { asUsageError } from "./usage-error.ts";
 import { findVerb, type Verb } from "./verbs.ts";
 
+/** Their `http://db:7000` and `db:7000` are addresses, not places in the clusters `http` and `db`. */
+const TAKE_ADDRESSES: readonly string[] = ["cluster", "login"];
 const ASK_VERSION = new Set(["--version", "-V", "-v", "version"]);
 /** Flags that the parser rejects, but that only ask for the default behaviour: readable sizes, and one name per line. */
 const HABITUAL: Readonly<Record<string, readonly string[]>> = { ls: ["-h", "-1"], du: ["-h"] };
@@ -101,7 +103,7 @@ async function parse(verb: Verb, rest: readonly string[]): Promise<{ command: Qd
   const arranged = withHome(arrange(rest, valueFlags), definitions);
   const places = arranged.slice(beforeDashes(arranged).length + 1);
   refuseEmpty(verb.name, places);
-  const words = TAKE_PLACES.includes(verb.name) ? arranged : withoutClusters(arranged);
+  const words = [...TAKE_PLACES, ...TAKE_ADDRESSES].includes(verb.name) ? arranged : withoutClusters(arranged);
   try {
     const command = cli.process([verb.name, ...words], {});
     assert(command instanceof QdfsCommand, "every command is a QdfsCommand");
