@@ -1,7 +1,10 @@
 import { expect, test } from "bun:test";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import fc from "fast-check";
 import { shellCommand } from "../../src/base/shell.ts";
 import { hasControls } from "../../src/base/words.ts";
+import { VERBS } from "../../src/cli/entry/verbs.ts";
 
 const NASTY = [..."'\"\\$`!*?~#;&|<>(){}[]= \t\n-aé日", "\u001b", "\u0085", "\u202e", "😀"];
 
@@ -17,4 +20,23 @@ test("a shell reads every value of a suggested command as the one word that it i
   const line = shellCommand`printf '%s\\0' ${words}`;
   expect(hasControls(line)).toBe(false);
   expect(Bun.spawnSync(["bash", "-c", line]).stdout.toString().split("\0").slice(0, -1)).toEqual(words);
+});
+
+const VERB = `(?:${VERBS.map(({ name }) => name).join("|")})`;
+/** `qdfs VERB …` or `export NAME=` with a value, before punctuation has ended the command. */
+const WITH_VALUE = new RegExp(`(?:qdfs ${VERB}(?! is )(?: (?:(?![,.;:] )[^\`"#)])*?)?|\\\\\`qdfs |export [A-Z_]+=)\\$\\{`);
+const isUnquoted = (line) => WITH_VALUE.test(line.replace(/shellCommand`[^`]*/g, ""));
+
+test("every suggested command with a value is built by shellCommand", () => {
+  const value = "$".concat("{name}");
+  const wrong = [`qdfs rm -r ${value}`, `see \\\`qdfs ${value}`, `export A=${value}`, `qdfs quorum set n=3,w=${value}`];
+  expect(wrong.filter((line) => !isUnquoted(line))).toEqual([]);
+  const root = join(import.meta.dir, "../..");
+  const files = [...new Bun.Glob("src/**/*.{ts,tsx}").scanSync(root)].filter((file) => !file.startsWith("src/tools/"));
+  const found = files.flatMap((file) =>
+    readFileSync(join(root, file), "utf8")
+      .split("\n")
+      .flatMap((line, index) => (isUnquoted(line) ? [`${file}:${index + 1}: ${line.trim()}`] : [])),
+  );
+  expect(found.sort()).toEqual([]);
 });
