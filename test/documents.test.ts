@@ -69,6 +69,11 @@ test("dates of runs, commit ids and plans make a diary, but examples and release
   expect(diaryIn("## Released formats\n\n| a6c85b6 | 1 |\n\n## Next\n\nc9786a70")).toEqual(["c9786a70"]);
 });
 
+test("the README or ARCHITECTURE.md links to every page", () => {
+  const linking = read("README.md") + read("ARCHITECTURE.md");
+  expect(find("docs/**/*.md").filter((page) => !linking.includes(`](${page}`))).toEqual([]);
+});
+
 test("every file that a comment names exists", () => {
   const names = new Set(["*.*", "{src,test,docs,proto}/**/*.*"].flatMap(find).map((file) => basename(file)));
   const dead = find("src/**/*.ts").flatMap((file) =>
