@@ -326,6 +326,7 @@ describe("the diagnosis", () => {
       elsewhere: () => "",
       waitingWords: () => "",
       refusalWords: () => "",
+      unreached: () => undefined,
       nowMs: 0,
       incomplete: "",
       joint: [],
