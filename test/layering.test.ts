@@ -54,6 +54,8 @@ const ADAPTERS = ["transport", "storage", "runtime"];
 const PORTS = ["ports.ts", "supernode-ports.ts", "datanode-ports.ts"];
 const PURE = ["base", "limits.ts", ...PORTS, "wire", "cluster", "routing", "register", "access"];
 
+const BUCKETS = ["buckets", "buckets/settings"];
+
 /** What each part may import besides itself. */
 const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   base: ["limits.ts"],
@@ -74,16 +76,31 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   storage: PURE,
   transport: PURE,
   supernode: PURE,
-  datanode: PURE,
+  datanode: [...PURE, "buckets/settings"],
+  // What DataNodes need of buckets is pure. The rest uses the client.
+  "buckets/settings": PURE,
+  buckets: [...PURE, "buckets/settings", "client"],
   client: [...PURE, "tool-limits.ts", "doctor"],
-  s3: ["base", "limits.ts", "tool-limits.ts", "ports.ts", "wire", "cluster", "access", "client"],
-  console: ["base", "limits.ts", "tool-limits.ts", "ports.ts", "wire", "cluster", "register", "doctor", "views", "client"],
+  s3: [...BUCKETS, "base", "limits.ts", "tool-limits.ts", "ports.ts", "wire", "cluster", "access", "client"],
+  console: [
+    ...BUCKETS,
+    "base",
+    "limits.ts",
+    "tool-limits.ts",
+    "ports.ts",
+    "wire",
+    "cluster",
+    "register",
+    "doctor",
+    "views",
+    "client",
+  ],
   // It runs in browsers.
   "console/page": ["base", "limits.ts", "wire", "views", "console"],
   "verify/bench": [...PURE, "tool-limits.ts", "views", "verify/check"],
   "verify/chaos": [...PURE, "tool-limits.ts", "client", "verify/bench", "verify/check"],
   "verify/sim": [...PURE, "verify/check", "supernode", "datanode", "client", ...ADAPTERS],
-  cli: [...PURE, "tool-limits.ts", "doctor", "views", "s3", "console", ...VERIFY, ...ROLES, ...ADAPTERS],
+  cli: [...BUCKETS, ...PURE, "tool-limits.ts", "doctor", "views", "s3", "console", ...VERIFY, ...ROLES, ...ADAPTERS],
   "main.ts": ["base", "cli"],
   tools: ["base", "limits.ts", "tool-limits.ts", "s3", "cluster", "views", "cli", "client", "console", "runtime"],
 };
@@ -105,6 +122,7 @@ const WORLDLY = ["runtime", "transport", "storage", "console/page", "cli", "main
 
 function partOf(file: string): string {
   const [, part = file, below] = file.split("/");
+  if (part === "buckets" && (below === "settings.ts" || below === "bucket-error.ts")) return "buckets/settings";
   return part === "verify" || (part === "console" && below === "page") ? `${part}/${below}` : part;
 }
 
@@ -159,6 +177,11 @@ describe("imports", () => {
       needs.set(room, new Set([...(needs.get(room) ?? []), ...others]));
     }
     expect(cyclesOf(needs)).toEqual([]);
+  });
+
+  test("make no cycle between the gateway and the webhooks", () => {
+    const webhooks = sources.filter(({ file }) => file.startsWith("src/s3/webhooks/"));
+    expect(webhooks.flatMap(({ imports }) => imports.filter((file) => file.startsWith("src/s3/gateway/")))).toEqual([]);
   });
 
   test("name files with their suffix", () => {

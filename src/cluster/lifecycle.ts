@@ -2,7 +2,6 @@
  * Lifecycle rules of a bucket: what is deleted automatically, and when. The bucket's settings hold them as JSON. The home
  * of a file applies them (datanode/garbage/lifecycle-collector.ts). Pure.
  */
-import { deflateRawSync, inflateRawSync } from "node:zlib";
 import type { Path } from "../base/ids.ts";
 import type { Version } from "../wire/messages.ts";
 
@@ -33,42 +32,6 @@ export interface LifecycleRule {
   readonly keepOld?: number;
   /** Abort multipart uploads this long after they began. */
   readonly abortAfterMs?: number;
-}
-
-const NUMBERS = ["aboveBytes", "belowBytes", "expireAfterMs", "expireFromMs", "discardAfterMs", "keepOld", "abortAfterMs"];
-
-/** 1,000 rules with the longest ids, prefixes and tags have less. */
-const UNPACKED_BYTES_MAX = 16 * 1024 * 1024;
-
-/**
- * One rule that holds many, compressed, because the settings of a bucket must be small. It is turned off. So older programs do
- * not apply it, keep it when they change another setting, and replace it when they change the rules. It needs store level 1.
- */
-export function packRules(rules: readonly LifecycleRule[]): LifecycleRule & { readonly packed: string } {
-  return { id: "packed", isOff: true, prefix: "", tags: {}, packed: deflateRawSync(JSON.stringify(rules)).toString("base64") };
-}
-
-function unpackRules(rule: LifecycleRule): readonly LifecycleRule[] {
-  if (!("packed" in rule) || typeof rule.packed !== "string") return [rule];
-  const bytes = inflateRawSync(Buffer.from(rule.packed, "base64"), { maxOutputLength: UNPACKED_BYTES_MAX });
-  const rules: unknown = JSON.parse(bytes.toString());
-  return Array.isArray(rules) ? rules.filter(isRule) : [];
-}
-
-/** The rules in a bucket's decoded settings. Throws if packed rules are damaged. */
-export function rulesIn(settings: unknown): readonly LifecycleRule[] {
-  if (typeof settings !== "object" || settings === null || !("lifecycle" in settings)) return [];
-  const rules: unknown = settings.lifecycle;
-  return Array.isArray(rules) ? rules.filter(isRule).flatMap(unpackRules) : [];
-}
-
-function isRule(value: unknown): value is LifecycleRule {
-  if (typeof value !== "object" || value === null) return false;
-  if (!("id" in value && "prefix" in value && "tags" in value)) return false;
-  const tags: unknown = value.tags;
-  const hasTexts = typeof value.id === "string" && typeof value.prefix === "string";
-  const hasTags = typeof tags === "object" && tags !== null && Object.values(tags).every((tag) => typeof tag === "string");
-  return hasTexts && hasTags && Object.entries(value).every(([key, one]) => !NUMBERS.includes(key) || typeof one === "number");
 }
 
 /** Whether the rule applies to this version of a file. `key`: the file's name in the bucket. */

@@ -4,7 +4,6 @@
  */
 import { ORPHAN_AGE_DEFAULT_MS, TOMBSTONE_GRACE_DEFAULT_MS } from "../limits.ts";
 import type { Policy } from "../wire/messages.ts";
-import { periodsIn } from "./versioning.ts";
 
 /** What an operator asks for; undefined fields stay as they are. */
 export interface Retention {
@@ -45,21 +44,4 @@ export function tombstoneGraceMs({ tombstoneGraceMs }: Policy): number {
 /** How long a chunk that no version names is left alone: the upload of a large file may still be under way. */
 export function orphanAgeMs({ orphanAgeMs }: Policy): number {
   return orphanAgeMs || ORPHAN_AGE_DEFAULT_MS;
-}
-
-/** Which of a bucket's decoded settings needs its old versions or deleted files. Undefined if none does. */
-export function trashNeededBy(settings: object): "object lock" | "versioning" | "notifications" | undefined {
-  if ("objectLock" in settings && settings.objectLock !== undefined) return "object lock";
-  if (periodsIn(settings).length > 0) return "versioning";
-  const hasRules = "notifications" in settings && Array.isArray(settings.notifications) && settings.notifications.length > 0;
-  return hasRules ? "notifications" : undefined;
-}
-
-/**
- * Whether a bucket's decoded settings say that it keeps neither deleted files nor old versions. An older gateway does not know
- * this setting, and may add one that needs them. Then they are kept.
- */
-export function hasNoTrashIn(settings: unknown): boolean {
-  if (typeof settings !== "object" || settings === null || !("hasNoTrash" in settings)) return false;
-  return settings.hasNoTrash === true && trashNeededBy(settings) === undefined;
 }

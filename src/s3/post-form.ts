@@ -1,6 +1,6 @@
 /** Uploads from an HTML form: `POST /bucket` with fields, a signed policy, and the file as the last part. */
 import { FORM_BYTES_MAX } from "../tool-limits.ts";
-import { TAGGING, taggingIn } from "./gateway/facts.ts";
+import { TAGGING, taggingIn } from "./facts.ts";
 import { parseXml } from "./parse-xml.ts";
 import { type Payload, payloadOf } from "./payload.ts";
 import { gathered, PieceReader } from "./piece-reader.ts";

@@ -1,5 +1,7 @@
 /** Errors as S3 clients know them: a code, an HTTP status, and an XML document. */
+
 import { type ErrorCode, QdfsError } from "../base/errors.ts";
+import { BucketError } from "../buckets/bucket-error.ts";
 import { xml } from "./xml.ts";
 
 /** The HTTP status of each code. Clients repeat a request after 500 and 503. */
@@ -32,6 +34,7 @@ const STATUS = {
   InvalidTag: 400,
   InvalidURI: 400,
   KeyTooLongError: 400,
+  MalformedPolicy: 400,
   MalformedPOSTRequest: 400,
   MalformedTrailerError: 400,
   MalformedXML: 400,
@@ -148,6 +151,7 @@ const CODES: Readonly<Record<ErrorCode, S3Code>> = {
 /** Converts anything thrown into an error for the client. The message of a bug is not sent. */
 export function asS3Error(error: unknown): S3Error {
   if (error instanceof S3Error) return error;
+  if (error instanceof BucketError) return new S3Error(error.code, error.message, error.details);
   if (error instanceof QdfsError && error.code !== "BUG") return new S3Error(CODES[error.code], error.message);
   return new S3Error("InternalError", "This is a bug in qdfs. The log of the gateway has the details.", {}, { cause: error });
 }

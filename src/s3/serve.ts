@@ -8,6 +8,7 @@ import { createServer as createSecureServer } from "node:https";
 import { tokenIn } from "../access/token.ts";
 import { codeOf, QdfsError } from "../base/errors.ts";
 import { formatAddress, isLoopback } from "../base/units.ts";
+import { Buckets } from "../buckets/buckets.ts";
 import { connect } from "../client/connect.ts";
 import { DRAIN_MS, HTTP_HEAD_BYTES_MAX } from "../limits.ts";
 import type { Runtime } from "../ports.ts";
@@ -16,7 +17,6 @@ import { type Certificate, type CertificateFiles, readCertificate, watchCertific
 import { ConnectionGuard } from "../transport/connection-guard.ts";
 import { EventLoopWatch, processMetrics } from "../transport/process-metrics.ts";
 import { keysOfAccounts } from "./gateway/access-keys.ts";
-import { Buckets } from "./gateway/buckets.ts";
 import { Gateway } from "./gateway/gateway.ts";
 import { type AccessKey, type KeyUse, openKeys } from "./gateway/open-keys.ts";
 import { Health } from "./health.ts";

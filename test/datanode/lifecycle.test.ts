@@ -9,6 +9,8 @@ import { codeFrom } from "../refusal.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
 
 const HOUR_MS = 3_600_000;
+/** The day of a rule ends at the midnight after it. */
+const A_DAY_LATER_MS = 49 * HOUR_MS;
 const BYTES = new Uint8Array(3);
 
 const RULES: readonly LifecycleRule[] = [
@@ -44,7 +46,7 @@ test("a bucket's rules delete files, discard old versions that are not locked, a
   expect(await until(codeFrom(client.versions("/b/tmp/none")))).toBe("NOT_FOUND");
   expect(await until(client.versions("/b/gone/none"))).toHaveLength(1);
 
-  for (const { number } of cluster.members) cluster.skewClock(number, 25 * HOUR_MS);
+  for (const { number } of cluster.members) cluster.skewClock(number, A_DAY_LATER_MS);
   cluster.runtime.advance(HOUR_MS / 5);
   expect(await Promise.all(all.map(found))).toEqual([false, false, true, true, true, true]);
   expect((await until(client.versions("/b/doc/d"))).map(({ version }) => version)).toEqual([30, 29, 28, 25, 7]); // two are locked
@@ -62,7 +64,7 @@ test("an old version that is current again is not discarded", async () => {
   for (let version = 1; version <= 10; version += 1) await until(client.put("/b/f", BYTES));
   await until(client.remove("/b/f"));
   const [deletion] = await until(client.versions("/b/f"));
-  for (const { number } of cluster.members) cluster.skewClock(number, 25 * HOUR_MS);
+  for (const { number } of cluster.members) cluster.skewClock(number, A_DAY_LATER_MS);
   const before = cluster.accepts.length;
   cluster.runtime.advanceUntil(() => cluster.accepts.slice(before).some(({ path }) => path === "/b/f"), HOUR_MS);
   await until(client.removeVersion("/b/f", { version: 11, random: deletion?.operation.random ?? "" }));
@@ -93,7 +95,7 @@ test("a rule that was removed discards nothing more", async () => {
   await set([{ id: "old", prefix: "", tags: {}, discardAfterMs: 24 * HOUR_MS }]);
   for (let version = 1; version <= 900; version += 1) await until(client.put("/b/f", BYTES));
   cluster.runtime.advance(1_000); // the last accepts arrive
-  for (const { number } of cluster.members) cluster.skewClock(number, 25 * HOUR_MS);
+  for (const { number } of cluster.members) cluster.skewClock(number, A_DAY_LATER_MS);
   const before = cluster.accepts.length;
   cluster.runtime.advanceUntil(() => cluster.accepts.slice(before).some(({ path }) => path === "/b/f"), HOUR_MS);
   await set([]);

@@ -8,10 +8,10 @@ import { connect } from "node:net";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
 import { sign } from "aws4";
+import { Buckets } from "../../src/buckets/buckets.ts";
 import { DAY_MS, hasPassed } from "../../src/cluster/lifecycle.ts";
 import { realRuntime } from "../../src/runtime/runtime.ts";
 import { CHECKSUM_ALGORITHMS, checksumStream, headerOf, isChecksumOfNothing } from "../../src/s3/checksums.ts";
-import { Buckets } from "../../src/s3/gateway/buckets.ts";
 import { xml } from "../../src/s3/xml.ts";
 import { ServedS3 } from "./served.ts";
 

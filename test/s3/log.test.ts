@@ -1,11 +1,11 @@
 /** What a gateway logs, and how often. Time is virtual. */
 import { beforeEach, expect, spyOn, test } from "bun:test";
 import { QdfsError } from "../../src/base/errors.ts";
+import { Buckets } from "../../src/buckets/buckets.ts";
+import { defaultSettings } from "../../src/buckets/settings.ts";
 import type { Client } from "../../src/client/client.ts";
 import { AccessKeys } from "../../src/s3/gateway/access-keys.ts";
-import { Buckets } from "../../src/s3/gateway/buckets.ts";
 import { Gateway } from "../../src/s3/gateway/gateway.ts";
-import { defaultSettings } from "../../src/s3/gateway/settings.ts";
 import { S3Error } from "../../src/s3/s3-error.ts";
 import { Notifier } from "../../src/s3/webhooks/notifier.ts";
 import { arnOf } from "../../src/s3/webhooks/rules.ts";

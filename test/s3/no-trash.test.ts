@@ -1,7 +1,7 @@
 /** Buckets without a trash, and what is left when a bucket is deleted, through a real gateway. */
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { Buckets } from "../../src/buckets/buckets.ts";
 import { realRuntime } from "../../src/runtime/runtime.ts";
-import { Buckets } from "../../src/s3/gateway/buckets.ts";
 import { ServedS3 } from "./served.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file

@@ -1,9 +1,9 @@
 /** Object lock, lifecycle rules and quotas of buckets, through a real gateway. */
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { bucketName } from "../../src/base/register-name.ts";
+import { Buckets } from "../../src/buckets/buckets.ts";
 import { SETTINGS_KNOWN_MS } from "../../src/limits.ts";
 import { realRuntime } from "../../src/runtime/runtime.ts";
-import { Buckets } from "../../src/s3/gateway/buckets.ts";
 import { ServedS3 } from "./served.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { warmUpChecksums } from "../../src/base/checksum.ts";
-import { Buckets } from "../../src/s3/gateway/buckets.ts";
-import { idOf, NULL } from "../../src/s3/gateway/versioning.ts";
+import { Buckets } from "../../src/buckets/buckets.ts";
+import { idOf, NULL } from "../../src/buckets/versions.ts";
 import { MemoryCluster } from "../datanode/memory-cluster.ts";
 
 const WRITES = 20;

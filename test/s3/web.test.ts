@@ -1,8 +1,8 @@
 /** What web pages, browsers and people need of a gateway. */
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { S3Client } from "bun";
+import { Buckets } from "../../src/buckets/buckets.ts";
 import { realRuntime } from "../../src/runtime/runtime.ts";
-import { Buckets } from "../../src/s3/gateway/buckets.ts";
 import { ServedS3 } from "./served.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file

@@ -3,8 +3,9 @@ import { codeOf, Exit, QdfsError } from "../../base/errors.ts";
 import { parseDirectoryPath } from "../../base/path.ts";
 import { markerOf } from "../../base/register-name.ts";
 import { formatSize, isoTime, parseSize } from "../../base/units.ts";
+import { asQdfsError } from "../../buckets/bucket-error.ts";
+import type { Bucket } from "../../buckets/buckets.ts";
 import type { Client } from "../../client/connect.ts";
-import type { Bucket } from "../../s3/gateway/buckets.ts";
 import { author, ClientCommand } from "../base-command.ts";
 import { type Output, table } from "../output/output.ts";
 import { formatPurged } from "../output/purged.ts";
@@ -66,10 +67,9 @@ export class BucketCommand extends ClientCommand {
       );
     if (bucket === "" || bucket?.includes("/"))
       throw new QdfsError("BAD_USAGE", `${this.bucket} is not a bucket: only top directories are, such as /photos`);
-    const [{ Buckets }, { statusOf }, { S3Error }, { realRuntime }] = await Promise.all([
-      import("../../s3/gateway/buckets.ts"),
-      import("../../s3/gateway/versioning.ts"),
-      import("../../s3/s3-error.ts"),
+    const [{ Buckets }, { statusOf }, { realRuntime }] = await Promise.all([
+      import("../../buckets/buckets.ts"),
+      import("../../buckets/versions.ts"),
       import("../../runtime/runtime.ts"),
     ]);
     const rowOf = ({ name, createdAtMs, publicRead, versioned, hasNoTrash, quotaBytes }: Bucket): Row => ({
@@ -94,9 +94,7 @@ export class BucketCommand extends ClientCommand {
           if (hasTrash === false) await emptyTrash(client, output, bucket);
         }
       } catch (error) {
-        if (error instanceof S3Error)
-          throw new QdfsError(error.code === "NoSuchBucket" ? "NOT_FOUND" : "WRONG_STATE", `${bucket}: ${error.message}`);
-        throw error;
+        throw asQdfsError(error, bucket);
       }
       return Exit.DONE;
     });

@@ -1,7 +1,7 @@
 /** `--bucket` of `qdfs up`: buckets that exist before the first client comes. */
 import { Option } from "clipanion";
 import { QdfsError } from "../../base/errors.ts";
-import { isBucketName } from "../../s3/bucket-name.ts";
+import { isBucketName } from "../../buckets/bucket-name.ts";
 
 export interface WantedBucket {
   readonly name: string;

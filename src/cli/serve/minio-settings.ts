@@ -4,7 +4,7 @@ import { homedir } from "node:os";
 import { join } from "node:path";
 import { QdfsError } from "../../base/errors.ts";
 import { unquoted } from "../../base/words.ts";
-import { isBucketName } from "../../s3/bucket-name.ts";
+import { isBucketName } from "../../buckets/bucket-name.ts";
 import type { Environment } from "../config/small-file.ts";
 import { parseBucket } from "../flags/bucket-flag.ts";
 import { PORT_MAX } from "../flags/options.ts";

@@ -1,5 +1,7 @@
 /** The S3 endpoint of `qdfs up`. In a secure cluster, it needs a token for the gateway and an access key for everything. */
+
 import { tokenIn } from "../../access/token.ts";
+import { BucketError } from "../../buckets/bucket-error.ts";
 import type { Client } from "../../client/connect.ts";
 import type { Runtime } from "../../ports.ts";
 import type { S3Options, S3Server } from "../../s3/serve.ts";
@@ -39,13 +41,13 @@ export async function serveUpS3(runtime: Runtime, address: string, port: number,
 }
 
 async function makeBuckets(client: Client, runtime: Runtime, wanted: readonly WantedBucket[]): Promise<void> {
-  const [{ Buckets }, { S3Error }] = await Promise.all([import("../../s3/gateway/buckets.ts"), import("../../s3/s3-error.ts")]);
+  const { Buckets } = await import("../../buckets/buckets.ts");
   const buckets = new Buckets(client, runtime);
   for (const { name, publicRead } of wanted) {
     try {
       await buckets.create(name, author());
     } catch (error) {
-      if (!(error instanceof S3Error) || error.code !== "BucketAlreadyOwnedByYou") throw error;
+      if (!(error instanceof BucketError) || error.code !== "BucketAlreadyOwnedByYou") throw error;
     }
     if (publicRead !== undefined && (await buckets.require(name)).publicRead !== publicRead)
       await buckets.change(name, () => ({ publicRead }), author());

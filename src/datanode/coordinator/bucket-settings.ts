@@ -4,14 +4,14 @@
  * settings waits that long before answering.
  */
 import { NO_BYTES } from "../../base/bytes.ts";
-import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
+import { codeOf, messageOf } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
 import { bucketName, markerOf } from "../../base/register-name.ts";
 import { sleep } from "../../base/sleep.ts";
-import { type LifecycleRule, rulesIn } from "../../cluster/lifecycle.ts";
+import { decodeSettings } from "../../buckets/settings.ts";
+import type { LifecycleRule } from "../../cluster/lifecycle.ts";
 import { configurationOf, partitionOf } from "../../cluster/map.ts";
-import { hasNoTrashIn } from "../../cluster/retention.ts";
-import { type Periods, periodsIn } from "../../cluster/versioning.ts";
+import type { Periods } from "../../cluster/versioning.ts";
 import { OPERATION_BUDGET_MS, QUORUM_PATIENCE_MS, SETTINGS_KNOWN_MS } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import { isInline, isLive } from "../../register/head.ts";
@@ -140,13 +140,8 @@ export class BucketSettings {
     const configuration = configurationOf(map, partitionOf(map, register));
     const { current } = head;
     const bytes = isInline(current) ? await this.#contents.inlineBytes(register, configuration, current) : NO_BYTES;
-    try {
-      const settings: unknown = JSON.parse(new TextDecoder().decode(bytes));
-      const rules = rulesIn(settings).filter(({ isOff }) => !isOff);
-      return { periods: periodsIn(settings), rules, hasNoTrash: hasNoTrashIn(settings) };
-    } catch {
-      throw new QdfsError("CORRUPT", `the settings in ${register} are damaged`);
-    }
+    const { versioned, lifecycle, hasNoTrash = false } = decodeSettings(bytes);
+    return { periods: versioned, rules: lifecycle.filter(({ isOff }) => !isOff), hasNoTrash };
   }
 }
 

@@ -1,9 +1,10 @@
 /** Access control lists. Every bucket and object has the same one: its owner may do everything. */
+
+import { OWNER } from "../facts.ts";
 import { XmlNode } from "../parse-xml.ts";
 import { refused, S3Error } from "../s3-error.ts";
 import { xml } from "../xml.ts";
 import { type Call, header, type S3Response, targetOf } from "./call.ts";
-import { OWNER } from "./listing.ts";
 import { requiredVersion } from "./versions.ts";
 
 /** With these, only the owner has access. An object always has the same owner as its bucket. */

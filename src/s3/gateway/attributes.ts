@@ -1,9 +1,10 @@
 /** Answers GetObjectAttributes: facts about an object that would otherwise need several requests. */
+
+import { checksumElements, checksumHeaders, etagOf, PARTS, partSizes, STORAGE_CLASS } from "../facts.ts";
 import { invalidValue } from "../s3-error.ts";
 import { xml } from "../xml.ts";
 import { type Call, header, type S3Response, targetOf } from "./call.ts";
 import { checkConditions } from "./conditions.ts";
-import { checksumElements, checksumHeaders, etagOf, PARTS, partSizes, STORAGE_CLASS } from "./facts.ts";
 import { versionHeaders } from "./versioning.ts";
 import { requiredVersion } from "./versions.ts";
 

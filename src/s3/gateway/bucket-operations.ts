@@ -1,11 +1,13 @@
 /** Creates, lists and deletes buckets. */
 import { compareUtf8 } from "../../base/utf8-order.ts";
+import { OWNER } from "../facts.ts";
 import { XmlNode } from "../parse-xml.ts";
 import { invalidValue, type S3Code, S3Error } from "../s3-error.ts";
+import { isTrue, oneOf } from "../values.ts";
 import { xml } from "../xml.ts";
 import { requireOwnerOnly } from "./acl.ts";
-import { type Call, type Handler, header, isTrue, oneOf, type S3Response } from "./call.ts";
-import { limitIn, nameInToken, OWNER, tokenOf } from "./listing.ts";
+import { type Call, type Handler, header, type S3Response } from "./call.ts";
+import { limitIn, nameInToken, tokenOf } from "./listing.ts";
 import { bucketTagsIn } from "./tags.ts";
 
 const BUCKETS_LISTED_MAX = 10_000;

@@ -1,6 +1,7 @@
 /** The input and output of the handlers. */
 
 import type { Path } from "../../base/ids.ts";
+import type { Buckets } from "../../buckets/buckets.ts";
 import type { Client } from "../../client/client.ts";
 import { PARTS_MAX, PATH_BYTES_MAX } from "../../limits.ts";
 import type { Algorithm } from "../checksums.ts";
@@ -8,7 +9,6 @@ import type { XmlNode } from "../parse-xml.ts";
 import type { Payload } from "../payload.ts";
 import type { S3Request } from "../request.ts";
 import { invalidValue, S3Error } from "../s3-error.ts";
-import type { Buckets } from "./buckets.ts";
 
 export interface Call {
   readonly request: S3Request;
@@ -71,34 +71,4 @@ export function partNumber({ request }: Call): number {
   const number = Number(text);
   if (/^\d+$/.test(text) && number >= 1 && number <= PARTS_MAX) return number;
   throw invalidValue("partNumber", text);
-}
-
-/**
- * One of the choices, however the client writes upper and lower case. Undefined: it sent none.
- * @throws S3Error InvalidArgument
- */
-export function oneOf<Choice extends string>(
-  name: string,
-  text: string | undefined,
-  choices: readonly Choice[],
-): Choice | undefined {
-  if (text === undefined || text === "") return undefined;
-  const choice = choices.find((one) => one.toLowerCase() === text.trim().toLowerCase());
-  if (choice === undefined) throw invalidValue(name, text);
-  return choice;
-}
-
-/** False if the client sent nothing. @throws S3Error InvalidArgument */
-export function isTrue(name: string, text: string | undefined): boolean {
-  return oneOf(name, text, ["true", "false"]) === "true";
-}
-
-/** A time in ISO 8601, which is UTC unless it says otherwise, or as in HTTP. @throws S3Error InvalidArgument */
-export function parseTime(name: string, text: string): number {
-  const [, day, time = "T00:00", zone = "Z"] = /^(\d{4}-\d\d-\d\d)(T[\d:.]+)?(Z|[+-]\d\d:?\d\d)?$/.exec(text.trim()) ?? [];
-  const ms = Date.parse(day === undefined ? text : `${day}${time}${zone}`);
-  // Date.parse takes 30 February for 2 March.
-  const exists = day === undefined ? /^\w{3}, .* GMT$/.test(text) : new Date(day).toJSON()?.startsWith(day);
-  if (Number.isNaN(ms) || !exists) throw invalidValue(name, text);
-  return ms;
 }

@@ -1,5 +1,7 @@
 /** Completes a multipart upload: the parts become one object. */
 
+import { unchanged } from "../../buckets/unchanged.ts";
+import { recentVersions, storedId } from "../../buckets/versions.ts";
 import type { Part } from "../../client/files/multipart.ts";
 import type { FileVersion } from "../../client/types.ts";
 import { PARTS_MAX } from "../../limits.ts";
@@ -13,18 +15,17 @@ import {
   multipartEtag,
   parseAlgorithm,
 } from "../checksums.ts";
+import { CHECKSUM_TYPE, checksumElements, etagOf, modifiedBefore, PARTS, partsHeader, UPLOAD } from "../facts.ts";
 import type { XmlNode } from "../parse-xml.ts";
 import { S3Error } from "../s3-error.ts";
+import { oneOf } from "../values.ts";
 import { xml } from "../xml.ts";
-import { type Call, header, nameOf, oneOf, type S3Response } from "./call.ts";
-import { conditionally } from "./conditions.ts";
-import { CHECKSUM_TYPE, checksumElements, etagOf, modifiedBefore, PARTS, partsHeader, UPLOAD } from "./facts.ts";
+import { type Call, header, nameOf, type S3Response } from "./call.ts";
+import { conditionally, untilUnchanged } from "./conditions.ts";
 import { ALGORITHM, CONDITION, inUpload, uploadId, usualType } from "./multipart.ts";
 import { doneHeaders } from "./objects.ts";
 import { requireRoom } from "./quota.ts";
-import { unchanged, untilUnchanged } from "./unchanged.ts";
-import { storedId, writtenHeaders } from "./versioning.ts";
-import { recentVersions } from "./versions.ts";
+import { writtenHeaders } from "./versioning.ts";
 
 const PART_BYTES_MIN = 5 * 1024 * 1024;
 

@@ -1,12 +1,14 @@
 /** Conditional requests: If-Match and similar headers, for reads and changes. */
+
 import { codeOf } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
+import { type Condition, lostRace, unchanged } from "../../buckets/unchanged.ts";
+import { currentVersion } from "../../buckets/versions.ts";
 import type { FileVersion } from "../../client/types.ts";
+import { OVERTAKEN_TRIES_MAX } from "../../limits.ts";
+import { etagOf, validatorsOf } from "../facts.ts";
 import { invalidValue, refused, S3Error } from "../s3-error.ts";
 import { type Call, header } from "./call.ts";
-import { etagOf, validatorsOf } from "./facts.ts";
-import { type Condition, unchanged } from "./unchanged.ts";
-import { currentVersion } from "./versions.ts";
 
 /** True if `list` contains the ETag, as "etag" or W/"etag", or is "*". */
 function names(list: string, etag: string): boolean {
@@ -49,7 +51,7 @@ export function checkConditions(call: Call, version: FileVersion, prefix: "" | "
       prefix === "" ? "NotModified" : "PreconditionFailed",
       "The object has not changed.",
       {},
-      { headers: validatorsOf(call, version) },
+      { headers: validatorsOf(call.request, version) },
     );
 }
 
@@ -99,4 +101,20 @@ async function matching(call: Call, path: Path, match: string): Promise<FileVers
   if (!names(match, etagOf(current)))
     throw new S3Error("PreconditionFailed", "The object has a different ETag.", { Condition: "If-Match" });
   return current;
+}
+
+/**
+ * Repeats `work` if another writer has changed the object between its read and its write.
+ * @throws S3Error SlowDown
+ */
+export async function untilUnchanged<Result>(work: () => Promise<Result>): Promise<Result> {
+  for (let tries = 1; ; tries += 1) {
+    try {
+      return await work();
+    } catch (error) {
+      if (!lostRace(error)) throw error;
+      if (tries === OVERTAKEN_TRIES_MAX)
+        throw new S3Error("SlowDown", "Too many other requests are changing the object. Please try again.");
+    }
+  }
 }

@@ -1,13 +1,10 @@
 /** Copies objects within the cluster, without moving their bytes. */
 import type { Path } from "../../base/ids.ts";
+import { unchanged } from "../../buckets/unchanged.ts";
+import { idOf, NULL } from "../../buckets/versions.ts";
 import type { FileVersion } from "../../client/types.ts";
 import { unlocked } from "../../cluster/locks.ts";
 import { checksumStream, headerOf, parseAlgorithm } from "../checksums.ts";
-import { invalidValue, S3Error } from "../s3-error.ts";
-import { xml } from "../xml.ts";
-import { requireOwnerOnly } from "./acl.ts";
-import { type Call, header, nameOf, oneOf, type S3Response, type Target } from "./call.ts";
-import { checkConditions, conditionally } from "./conditions.ts";
 import {
   CHECKSUM_TYPE,
   checksumElements,
@@ -20,12 +17,16 @@ import {
   REDIRECT,
   STORAGE_CLASS,
   TAGGING,
-} from "./facts.ts";
+} from "../facts.ts";
+import { invalidValue, S3Error } from "../s3-error.ts";
+import { oneOf } from "../values.ts";
+import { xml } from "../xml.ts";
+import { requireOwnerOnly } from "./acl.ts";
+import { type Call, header, nameOf, type S3Response, type Target } from "./call.ts";
+import { checkConditions, conditionally, untilUnchanged } from "./conditions.ts";
 import { lockOf } from "./locks.ts";
 import { doneHeaders } from "./objects.ts";
 import { requireRoom } from "./quota.ts";
-import { unchanged, untilUnchanged } from "./unchanged.ts";
-import { idOf, NULL } from "./versioning.ts";
 import { requiredVersion } from "./versions.ts";
 
 /** @throws S3Error InvalidArgument */

@@ -1,11 +1,12 @@
 /** Cross-origin resource sharing (CORS): the rules that say which web pages may use a bucket. */
+
+import type { Buckets } from "../../buckets/buckets.ts";
+import type { CorsRule } from "../../buckets/settings.ts";
 import type { XmlNode } from "../parse-xml.ts";
 import { namesIn, type S3Request } from "../request.ts";
 import { S3Error } from "../s3-error.ts";
 import { xml } from "../xml.ts";
-import type { Buckets } from "./buckets.ts";
 import type { Call, S3Response } from "./call.ts";
-import type { CorsRule } from "./settings.ts";
 
 const RULES_MAX = 100;
 const METHODS = ["GET", "PUT", "HEAD", "POST", "DELETE"];

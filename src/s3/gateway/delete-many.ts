@@ -2,8 +2,9 @@
 import { inParallel } from "../../base/parallel.ts";
 import type { XmlNode } from "../parse-xml.ts";
 import { asS3Error, S3Error } from "../s3-error.ts";
+import { isTrue } from "../values.ts";
 import { type XmlElements, xml } from "../xml.ts";
-import { type Call, header, isTrue, type S3Response } from "./call.ts";
+import { type Call, header, type S3Response } from "./call.ts";
 import { BYPASS, deleteObject } from "./objects.ts";
 
 const KEYS_MAX = 1_000;

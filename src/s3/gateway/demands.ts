@@ -2,9 +2,10 @@
  * Refuses a request that asks for more than its operation understands (operations.ts). If the gateway passed over that part, it
  * would do something else than the client wants, and report success: an append would replace the object.
  */
+
+import { OWNER } from "../facts.ts";
 import type { S3Request } from "../request.ts";
 import { refused, S3Error } from "../s3-error.ts";
-import { OWNER } from "./listing.ts";
 
 /** What an operation understands, besides its route. */
 export interface Understood {

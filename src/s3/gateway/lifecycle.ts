@@ -1,12 +1,13 @@
 /** Lifecycle rules in the XML of S3. cluster/lifecycle.ts explains the rules, which the DataNodes apply. */
 
 import { DAY_MS, type LifecycleRule } from "../../cluster/lifecycle.ts";
+import { tagsIn, validateTags } from "../facts.ts";
 import type { XmlNode } from "../parse-xml.ts";
 import { invalidValue, S3Error } from "../s3-error.ts";
+import { isTrue, parseTime } from "../values.ts";
 import { type XmlElements, xml } from "../xml.ts";
 import { validateXml, type XmlShape, xmlShape } from "../xml-shape.ts";
-import { type Call, isTrue, parseTime, type S3Response } from "./call.ts";
-import { tagsIn, validateTags } from "./facts.ts";
+import type { Call, S3Response } from "./call.ts";
 
 const RULES_MAX = 1_000;
 const ID_MAX = 255;

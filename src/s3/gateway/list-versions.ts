@@ -1,13 +1,15 @@
 /** Lists the versions of all objects. Like every listing, it is complete, or an error. */
+
+import { hasBegun, NULL, ownId, storedId } from "../../buckets/versions.ts";
 import type { Periods } from "../../cluster/versioning.ts";
 import { FILES_IN_FLIGHT } from "../../limits.ts";
 import type { NameEntry } from "../../wire/name-messages.ts";
+import { etagOf, OWNER } from "../facts.ts";
 import { invalidValue } from "../s3-error.ts";
 import { type XmlElements, xml } from "../xml.ts";
 import { type Call, nameOf, type S3Response } from "./call.ts";
-import { etagOf } from "./facts.ts";
-import { encoder, etagIn, limitIn, NAMES_MAX, OWNER, pageOf } from "./listing.ts";
-import { hasBegun, NULL, ownId, parseId, storedId } from "./versioning.ts";
+import { encoder, etagIn, limitIn, NAMES_MAX, pageOf } from "./listing.ts";
+import { parseId } from "./versioning.ts";
 import { type ShownVersion, shownVersions, storedAs } from "./versions.ts";
 
 /** A version, a delete marker or a common prefix. */

@@ -1,11 +1,12 @@
 /** Lists objects. S3 cannot mark a listing as incomplete, so an incomplete one is an error. */
 import { isUtf8 } from "node:buffer";
+import { requireComplete } from "../../buckets/buckets.ts";
 import type { NameEntry } from "../../wire/name-messages.ts";
+import { etagOf, OWNER } from "../facts.ts";
 import { invalidValue } from "../s3-error.ts";
+import { isTrue, oneOf } from "../values.ts";
 import { xml } from "../xml.ts";
-import { requireComplete } from "./buckets.ts";
-import { type Call, isTrue, oneOf, type S3Response } from "./call.ts";
-import { etagOf } from "./facts.ts";
+import type { Call, S3Response } from "./call.ts";
 
 /** The largest number of names on a page. */
 export const NAMES_MAX = 1_000;
@@ -104,8 +105,6 @@ export async function listObjects(call: Call): Promise<S3Response> {
     }),
   };
 }
-
-export const OWNER = { ID: "qdfs", DisplayName: "qdfs" };
 
 export function etagIn({ etag, checksum, version }: NameEntry): string {
   return etagOf({ headers: etag === "" ? {} : { etag }, checksum, version });

@@ -1,11 +1,12 @@
 /** The locks that requests give to versions. The DataNodes enforce them (cluster/locks.ts). */
 
+import type { BucketSettings, ObjectLock } from "../../buckets/settings.ts";
 import type { FileVersion } from "../../client/types.ts";
 import { DAY_MS } from "../../cluster/lifecycle.ts";
 import { LOCK } from "../../cluster/locks.ts";
 import { invalidValue, S3Error } from "../s3-error.ts";
-import { type Call, header, parseTime } from "./call.ts";
-import type { BucketSettings, ObjectLock } from "./settings.ts";
+import { parseTime } from "../values.ts";
+import { type Call, header } from "./call.ts";
 
 export const MODES: readonly string[] = ["GOVERNANCE", "COMPLIANCE"];
 

@@ -2,19 +2,20 @@
 
 import { createHash } from "node:crypto";
 import { codeOf } from "../../base/errors.ts";
+import { requireComplete } from "../../buckets/buckets.ts";
 import type { ByteRange } from "../../client/chunks/download.ts";
 import type { MultipartUpload, OpenUpload } from "../../client/files/multipart.ts";
 import { PARTS_MAX } from "../../limits.ts";
 import { type Algorithm, checksumStream, hashed, headerOf, isJoinable, parseAlgorithm } from "../checksums.ts";
+import { CHECKSUM_TYPE, checksumElements, etagOf, factsIn, OWNER, STORAGE_CLASS } from "../facts.ts";
 import { invalidValue, S3Error } from "../s3-error.ts";
+import { oneOf } from "../values.ts";
 import { xml } from "../xml.ts";
 import { requireOwnerOnly } from "./acl.ts";
-import { requireComplete } from "./buckets.ts";
-import { type Call, header, nameOf, oneOf, partNumber, type S3Response } from "./call.ts";
+import { type Call, header, nameOf, partNumber, type S3Response } from "./call.ts";
 import { writeConditions } from "./conditions.ts";
 import { copySource, sourceVersion } from "./copies.ts";
-import { CHECKSUM_TYPE, checksumElements, etagOf, factsIn, STORAGE_CLASS } from "./facts.ts";
-import { encoder, limitIn, NAMES_MAX, OWNER } from "./listing.ts";
+import { encoder, limitIn, NAMES_MAX } from "./listing.ts";
 import { lockOf } from "./locks.ts";
 import { requireRoom, withinQuota } from "./quota.ts";
 

@@ -1,5 +1,6 @@
 /** Shows and changes the object lock of buckets, and the locks of their versions. */
 
+import type { ObjectLock } from "../../buckets/settings.ts";
 import { LOCK } from "../../cluster/locks.ts";
 import type { XmlNode } from "../parse-xml.ts";
 import { S3Error } from "../s3-error.ts";
@@ -8,7 +9,6 @@ import { validateXml, type XmlShape, xmlShape } from "../xml-shape.ts";
 import { type Call, type S3Response, targetOf } from "./call.ts";
 import { holdOf, MODES, retentionOf, withoutLock } from "./locks.ts";
 import { amendObject } from "./objects.ts";
-import type { ObjectLock } from "./settings.ts";
 import { versionHeaders } from "./versioning.ts";
 import { requiredVersion } from "./versions.ts";
 

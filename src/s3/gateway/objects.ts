@@ -1,17 +1,18 @@
 /** Puts, changes and deletes objects. */
 import { codeOf } from "../../base/errors.ts";
+import { NULL, recentVersions, storedId } from "../../buckets/versions.ts";
 import type { LockOptions } from "../../client/objects.ts";
 import type { FileVersion, PutResult } from "../../client/types.ts";
 import type { Periods } from "../../cluster/versioning.ts";
+import { checksumHeaders, etagOf, factsIn, MADE_BY, UPLOAD } from "../facts.ts";
+import { isTrue } from "../values.ts";
 import { requireOwnerOnly } from "./acl.ts";
-import { type Call, header, isTrue, nameOf, type S3Response, targetOf } from "./call.ts";
-import { checkConditions, conditionally } from "./conditions.ts";
-import { checksumHeaders, etagOf, factsIn, MADE_BY, UPLOAD } from "./facts.ts";
+import { type Call, header, nameOf, type S3Response, targetOf } from "./call.ts";
+import { checkConditions, conditionally, untilUnchanged } from "./conditions.ts";
 import { lockOf } from "./locks.ts";
 import { withinQuota } from "./quota.ts";
-import { untilUnchanged } from "./unchanged.ts";
-import { deletedHeaders, NULL, storedId, versionHeaders, writtenHeaders } from "./versioning.ts";
-import { recentVersions, requiredVersion, storedAs } from "./versions.ts";
+import { deletedHeaders, versionHeaders, writtenHeaders } from "./versioning.ts";
+import { requiredVersion, storedAs } from "./versions.ts";
 
 /** "true": ignore locks in governance mode. */
 export const BYPASS = "x-amz-bypass-governance-retention";

@@ -1,10 +1,10 @@
 /** The access keys of an open cluster. A register holds them for all gateways. The first gateway generates a key. */
 import { assert, codeOf, QdfsError } from "../../base/errors.ts";
 import { ACCESS_KEYS } from "../../base/register-name.ts";
+import { lostRace, unchanged } from "../../buckets/unchanged.ts";
 import type { Client } from "../../client/client.ts";
 import type { Random, Runtime } from "../../ports.ts";
 import { AccessKeys, type KnownKey } from "./access-keys.ts";
-import { lostRace, unchanged } from "./unchanged.ts";
 
 export interface AccessKey {
   readonly accessKey: string;

@@ -5,11 +5,12 @@
  * Each client has a connection of its own to each DataNode. There are at most ACCOUNTS_MAX owners, and DataNodes have room for
  * more connections from one address (session-budget.ts).
  */
+
+import { Buckets } from "../../buckets/buckets.ts";
 import type { Client } from "../../client/client.ts";
 import type { Runtime } from "../../ports.ts";
 import { noSuchKey } from "../secrets.ts";
 import type { AccessKeys } from "./access-keys.ts";
-import { Buckets } from "./buckets.ts";
 import type { Call } from "./call.ts";
 
 type Store = Pick<Call, "client" | "buckets">;

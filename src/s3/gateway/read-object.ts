@@ -2,10 +2,10 @@
 import { codeOf } from "../../base/errors.ts";
 import type { ByteRange } from "../../client/chunks/download.ts";
 import type { GetResult, ReadOptions } from "../../client/types.ts";
+import { headersOf, partSizes } from "../facts.ts";
 import { invalidValue, S3Error } from "../s3-error.ts";
 import { type Call, header, nameOf, partNumber, type S3Response, targetOf } from "./call.ts";
 import { checkConditions, fitsIfRange } from "./conditions.ts";
-import { headersOf, partSizes } from "./facts.ts";
 import { versionHeaders } from "./versioning.ts";
 import { missing, requiredVersion } from "./versions.ts";
 
@@ -73,7 +73,7 @@ type Asked = ByteRange | { readonly last: number };
 
 function whole(call: Call, { version, guarantee, passingBody }: GetResult): S3Response {
   const headers = {
-    ...headersOf(call, version, true),
+    ...headersOf(call.request, version, true),
     "x-qdfs-guarantee": guarantee,
     "content-length": String(version.sizeBytes),
   };
@@ -82,7 +82,7 @@ function whole(call: Call, { version, guarantee, passingBody }: GetResult): S3Re
 
 function partial(call: Call, { version, guarantee, passingBody }: GetResult, { start, end }: ByteRange): S3Response {
   const headers = {
-    ...headersOf(call, version, false),
+    ...headersOf(call.request, version, false),
     "x-qdfs-guarantee": guarantee,
     "content-length": String(end - start + 1),
     "content-range": `bytes ${start}-${end}/${version.sizeBytes}`,

@@ -1,9 +1,10 @@
 /** Reads and changes the tags of objects and buckets. A change creates no new version of an object. */
+
+import { checkedTags, TAGGING, type Tags, tagsIn, tagsOf, validateTags } from "../facts.ts";
 import type { XmlNode } from "../parse-xml.ts";
 import { S3Error } from "../s3-error.ts";
 import { xml } from "../xml.ts";
 import { type Call, type S3Response, targetOf } from "./call.ts";
-import { checkedTags, TAGGING, type Tags, tagsIn, tagsOf, validateTags } from "./facts.ts";
 import { amendObject } from "./objects.ts";
 import { versionHeaders } from "./versioning.ts";
 import { requiredVersion } from "./versions.ts";

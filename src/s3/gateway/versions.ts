@@ -1,49 +1,12 @@
 /** Finds the versions of objects. */
-import { codeOf } from "../../base/errors.ts";
+
 import type { Path } from "../../base/ids.ts";
-import type { FileVersion, VersionsOptions } from "../../client/types.ts";
+import { currentVersion, hasBegun, idOf, keptVersions, NULL, type Store, storedVersions } from "../../buckets/versions.ts";
+import type { FileVersion } from "../../client/types.ts";
 import type { Periods } from "../../cluster/versioning.ts";
 import { S3Error } from "../s3-error.ts";
 import { type Call, nameOf, type Target } from "./call.ts";
-import { hasBegun, idOf, NULL, parseId, versionHeaders } from "./versioning.ts";
-
-/** How many versions are read at a time. Most objects have few. */
-const PAGE_MIN = 10;
-const PAGE_MAX = 1_000;
-
-type Store = Pick<Call, "client">;
-
-/** The stored versions, newest first, with deletions. */
-export async function keptVersions({ client }: Store, path: Path, options: VersionsOptions): Promise<readonly FileVersion[]> {
-  try {
-    return await client.versions(path, options);
-  } catch (error) {
-    if (codeOf(error) === "NOT_FOUND") return [];
-    throw error;
-  }
-}
-
-/** The newest versions. If an earlier attempt of a request has made one, it is among them. */
-export async function recentVersions(store: Store, path: Path): Promise<readonly FileVersion[]> {
-  return await keptVersions(store, path, { limit: PAGE_MIN });
-}
-
-/** Undefined if the file does not exist or is deleted. */
-export async function currentVersion(store: Store, path: Path): Promise<FileVersion | undefined> {
-  const [current] = await keptVersions(store, path, { limit: 1 });
-  return current?.tombstone ? undefined : current;
-}
-
-/** All stored versions, newest first, with deletions. `below`: only those with a lower number. */
-export async function* storedVersions(store: Store, path: Path, below?: number): AsyncGenerator<FileVersion, undefined> {
-  let from = below;
-  for (let limit = PAGE_MIN; ; limit = Math.min(10 * limit, PAGE_MAX)) {
-    const page = await keptVersions(store, path, { below: from, limit });
-    yield* page;
-    if (page.length < limit) return;
-    from = page.at(-1)?.version;
-  }
-}
+import { parseId, versionHeaders } from "./versioning.ts";
 
 /** The versions without an id of their own, newest first. S3 knows only the first one. */
 async function* nullVersions(store: Store, path: Path, periods: Periods): AsyncGenerator<FileVersion, undefined> {

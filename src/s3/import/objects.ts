@@ -2,12 +2,12 @@
 import { createHash } from "node:crypto";
 import { codeOf, QdfsError } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
+import { storedVersions } from "../../buckets/versions.ts";
 import type { Client } from "../../client/client.ts";
 import type { FileVersion } from "../../client/types.ts";
 import { LOCK } from "../../cluster/locks.ts";
 import { hashed } from "../checksums.ts";
-import { factsIn, TAGGING, UPLOAD } from "../gateway/facts.ts";
-import { storedVersions } from "../gateway/versions.ts";
+import { factsIn, TAGGING, UPLOAD } from "../facts.ts";
 import { wrongAnswer } from "./connection.ts";
 import type { RemoteObject } from "./listing.ts";
 import type { Pair } from "./pairing.ts";

@@ -1,10 +1,12 @@
 /** Copies the settings of a bucket of another S3 service: versioning, object lock and lifecycle rules. */
+
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import { ROOT } from "../../base/path.ts";
+import { BucketError } from "../../buckets/bucket-error.ts";
+import { Buckets } from "../../buckets/buckets.ts";
 import type { Client } from "../../client/client.ts";
 import type { LifecycleRule } from "../../cluster/lifecycle.ts";
 import type { Runtime } from "../../ports.ts";
-import { Buckets } from "../gateway/buckets.ts";
 import { rulesIn } from "../gateway/lifecycle.ts";
 import { objectLockIn } from "../gateway/object-lock.ts";
 import type { XmlNode } from "../parse-xml.ts";
@@ -66,7 +68,7 @@ export class SettingsImport {
       const lifecycle = this.#translated(rulesIn(stored));
       await this.#buckets.changeEverywhere(await this.#bucket(), (own) => (own.lifecycle.length > 0 ? {} : { lifecycle }), by);
     } catch (error) {
-      if (!(error instanceof S3Error) && codeOf(error) !== "BAD_USAGE") throw error;
+      if (!(error instanceof S3Error || error instanceof BucketError) && codeOf(error) !== "BAD_USAGE") throw error;
       onSkipped(`${why}: ${messageOf(error)}`);
     }
   }

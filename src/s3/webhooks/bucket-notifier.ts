@@ -6,11 +6,11 @@
 import { backoffMs } from "../../base/backoff.ts";
 import { LineLimit } from "../../base/line-limit.ts";
 import { pause, sleep } from "../../base/sleep.ts";
+import type { Buckets } from "../../buckets/buckets.ts";
+import { keptVersions } from "../../buckets/versions.ts";
 import type { Client } from "../../client/client.ts";
 import type { FileVersion, WatchEvent } from "../../client/types.ts";
 import type { Runtime } from "../../ports.ts";
-import type { Buckets } from "../gateway/buckets.ts";
-import { keptVersions } from "../gateway/versions.ts";
 import { InOrder } from "./in-order.ts";
 import { eventNameOf, notificationOf } from "./notification.ts";
 import { isAboutEvent, isAboutKey, rulesFor } from "./rules.ts";

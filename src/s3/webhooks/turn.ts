@@ -9,11 +9,11 @@
 import { codeOf, QdfsError } from "../../base/errors.ts";
 import { webhookName } from "../../base/register-name.ts";
 import { pause } from "../../base/sleep.ts";
+import { lostRace } from "../../buckets/unchanged.ts";
+import { storedId } from "../../buckets/versions.ts";
 import type { Client } from "../../client/client.ts";
 import type { ExpectedVersion } from "../../client/types.ts";
 import type { Runtime } from "../../ports.ts";
-import { lostRace } from "../gateway/unchanged.ts";
-import { storedId } from "../gateway/versioning.ts";
 
 /** How often the register is written, and how often others read it. */
 export const BEAT_MS = 5_000;

@@ -7,21 +7,20 @@
  *
  * `qdfs rm -r` deletes the directory, but not the settings. An S3 client can then create the bucket again.
  */
-import { codeOf } from "../../base/errors.ts";
-import { ROOT } from "../../base/path.ts";
-import { bucketName, fileOf, markerOf, multipartIdOf } from "../../base/register-name.ts";
-import { shellCommand } from "../../base/shell.ts";
-import { sleep } from "../../base/sleep.ts";
-import type { Client } from "../../client/client.ts";
-import type { NamesOptions } from "../../client/objects.ts";
-import type { FileVersion } from "../../client/types.ts";
-import { VERSIONS_LEVEL } from "../../cluster/format-level.ts";
-import { trashNeededBy } from "../../cluster/retention.ts";
-import type { Periods } from "../../cluster/versioning.ts";
-import { SETTINGS_KNOWN_MS } from "../../limits.ts";
-import type { Runtime } from "../../ports.ts";
-import type { NameEntry } from "../../wire/name-messages.ts";
-import { S3Error } from "../s3-error.ts";
+import { codeOf } from "../base/errors.ts";
+import { ROOT } from "../base/path.ts";
+import { bucketName, fileOf, markerOf, multipartIdOf } from "../base/register-name.ts";
+import { shellCommand } from "../base/shell.ts";
+import { sleep } from "../base/sleep.ts";
+import type { Client } from "../client/client.ts";
+import type { NamesOptions } from "../client/objects.ts";
+import type { FileVersion } from "../client/types.ts";
+import { VERSIONS_LEVEL } from "../cluster/format-level.ts";
+import type { Periods } from "../cluster/versioning.ts";
+import { SETTINGS_KNOWN_MS } from "../limits.ts";
+import type { Runtime } from "../ports.ts";
+import type { NameEntry } from "../wire/name-messages.ts";
+import { BucketError } from "./bucket-error.ts";
 import { BucketSizes } from "./bucket-sizes.ts";
 import { Recent } from "./recent.ts";
 import {
@@ -29,12 +28,11 @@ import {
   decodeSettings,
   defaultSettings,
   encodeSettings,
-  needsPacking,
   type ObjectLock,
+  trashNeededBy,
 } from "./settings.ts";
 import { lostRace, unchanged } from "./unchanged.ts";
-import { hasBegun, statusOf, switched } from "./versioning.ts";
-import { currentVersion } from "./versions.ts";
+import { currentVersion, hasBegun, statusOf, switched } from "./versions.ts";
 
 const NAME = /^(?!\d+\.\d+\.\d+\.\d+$)(?!.*\.\.)[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$/;
 
@@ -74,7 +72,7 @@ export class Buckets {
     this.#sizes = new BucketSizes(client, runtime);
   }
 
-  /** @throws S3Error NoSuchBucket */
+  /** @throws BucketError NoSuchBucket */
   async require(name: string): Promise<BucketSettings> {
     return (await this.settings(name)) ?? (await this.#directories.get(name, () => this.#adopted(name)));
   }
@@ -101,16 +99,16 @@ export class Buckets {
 
   /** Stores settings in place of `before`. Fails if another client has changed them since (lostRace). */
   async #store(name: string, settings: BucketSettings, before: Stored | undefined, by: string): Promise<void> {
-    const bytes = encodeSettings(settings);
-    if (needsPacking(settings)) await this.#client.requireStoreLevel(1, "a bucket can have so many rules");
+    const { bytes, isPacked } = encodeSettings(settings);
+    if (isPacked) await this.#client.requireStoreLevel(1, "a bucket can have so many rules");
     await this.#client.put(bucketName(`/${name}`), bytes, { ...unchanged(before?.version), by });
     this.#settings.forget(name);
   }
 
-  /** The settings of a bucket that was made as a directory. @throws S3Error NoSuchBucket */
+  /** The settings of a bucket that was made as a directory. @throws BucketError NoSuchBucket */
   async #adopted(name: string): Promise<BucketSettings> {
     const directory = await this.#directory(name);
-    if (directory === undefined) throw new S3Error("NoSuchBucket", "The bucket does not exist.", { BucketName: name });
+    if (directory === undefined) throw new BucketError("NoSuchBucket", "The bucket does not exist.", { BucketName: name });
     if (!directory.hasMarker) await this.#adopt(name);
     return directory.settings;
   }
@@ -147,7 +145,7 @@ export class Buckets {
   /**
    * A check that refuses an object which would take the bucket over its quota. An object that is replaced makes room, unless it
    * is kept as a version. If the size of the bucket is not available now, everything passes. Undefined: there is no quota.
-   * @throws S3Error NoSuchBucket. The check throws QuotaExceeded
+   * @throws BucketError NoSuchBucket. The check throws QuotaExceeded
    */
   async quotaCheck(name: string, key: string): Promise<((sizeBytes: number) => void) | undefined> {
     const { quotaBytes, versioned } = await this.require(name);
@@ -158,16 +156,20 @@ export class Buckets {
     return (sizeBytes) => {
       if (sizeBytes <= roomBytes) return;
       const details = { BucketName: name, QuotaBytes: quotaBytes, UsedBytes: usedBytes };
-      throw new S3Error("QuotaExceeded", "The bucket has no room for this object.", details);
+      throw new BucketError("QuotaExceeded", "The bucket has no room for this object.", details);
     };
   }
 
-  /** @throws S3Error InvalidBucketName, BucketAlreadyOwnedByYou; with object lock also as `changeEverywhere` */
+  /** @throws BucketError InvalidBucketName, BucketAlreadyOwnedByYou; with object lock also as `changeEverywhere` */
   async create(name: string, by: string, hasLock = false, more: Partial<BucketSettings> = {}): Promise<void> {
     if (!NAME.test(name))
-      throw new S3Error("InvalidBucketName", "The name of a bucket has 3 to 63 lower-case letters, digits, hyphens and dots.", {
-        BucketName: name,
-      });
+      throw new BucketError(
+        "InvalidBucketName",
+        "The name of a bucket has 3 to 63 lower-case letters, digits, hyphens and dots.",
+        {
+          BucketName: name,
+        },
+      );
     if ((await this.#directory(name)) !== undefined) throw alreadyOwned(name);
     if (hasLock) await this.#requireLevel();
     const left = await this.#stored(name);
@@ -195,13 +197,13 @@ export class Buckets {
 
   /**
    * DataNodes keep every version that is written while versioning is on.
-   * @throws S3Error InvalidBucketState: the bucket has object lock, which needs versioning; and as `changeEverywhere`
+   * @throws BucketError InvalidBucketState: the bucket has object lock, which needs versioning; and as `changeEverywhere`
    */
   async setVersioning(name: string, isOn: boolean, by: string): Promise<void> {
     const atMs = await this.#switchTimeMs(isOn);
     const changed = ({ versioned, objectLock }: BucketSettings) => {
       if (objectLock === undefined || isOn) return { versioned: switched(versioned, isOn, atMs) };
-      throw new S3Error("InvalidBucketState", "A bucket with object lock must keep its versions.", { BucketName: name });
+      throw new BucketError("InvalidBucketState", "A bucket with object lock must keep its versions.", { BucketName: name });
     };
     await this.changeEverywhere(name, changed, by);
   }
@@ -217,19 +219,19 @@ export class Buckets {
 
   /**
    * Turns object lock on, or changes the lock of later versions.
-   * @throws S3Error InvalidBucketState: the bucket has no versioning; and as `changeEverywhere`
+   * @throws BucketError InvalidBucketState: the bucket has no versioning; and as `changeEverywhere`
    */
   async setObjectLock(name: string, changed: (before?: ObjectLock) => ObjectLock, by: string): Promise<void> {
     const changedSettings = ({ versioned, objectLock }: BucketSettings) => {
       if (statusOf(versioned) === "Enabled") return { objectLock: changed(objectLock) };
-      throw new S3Error("InvalidBucketState", "Only buckets with versioning can have object lock.", { BucketName: name });
+      throw new BucketError("InvalidBucketState", "Only buckets with versioning can have object lock.", { BucketName: name });
     };
     await this.changeEverywhere(name, changedSettings, by);
   }
 
   /**
    * Resolves when all servers know the change.
-   * @throws S3Error NoSuchBucket; QdfsError WRONG_STATE: some DataNodes are too old
+   * @throws BucketError NoSuchBucket; QdfsError WRONG_STATE: some DataNodes are too old
    */
   async changeEverywhere(name: string, changed: Change, by: string): Promise<void> {
     await this.#requireLevel();
@@ -241,7 +243,7 @@ export class Buckets {
     await this.#client.requireLevel(VERSIONS_LEVEL, "a bucket can have versions, locks and lifecycle rules");
   }
 
-  /** Other gateways see the change within a second. @throws S3Error NoSuchBucket, InvalidRequest: too many rules */
+  /** Other gateways see the change within a second. @throws BucketError NoSuchBucket, InvalidRequest: too many rules */
   async change(name: string, changed: Change, by: string): Promise<void> {
     for (;;) {
       const before = await this.#stored(name);
@@ -257,12 +259,12 @@ export class Buckets {
     }
   }
 
-  /** @throws S3Error NoSuchBucket, BucketNotEmpty */
+  /** @throws BucketError NoSuchBucket, BucketNotEmpty */
   async remove(name: string, by: string): Promise<void> {
     const { versioned } = await this.require(name);
     const marker = markerOf(`/${name}`);
     if (await this.hasVersions(versioned, marker, marker))
-      throw new S3Error("BucketNotEmpty", "The bucket still has objects or versions.", { BucketName: name });
+      throw new BucketError("BucketNotEmpty", "The bucket still has objects or versions.", { BucketName: name });
     await this.#abortUploads(marker);
     for (const register of [bucketName(`/${name}`), marker]) {
       try {
@@ -275,7 +277,10 @@ export class Buckets {
     this.#directories.forget(name);
   }
 
-  /** Otherwise they would keep their space, and be part of the next bucket of this name. @throws S3Error ServiceUnavailable */
+  /**
+   * Otherwise they would keep their space, and be part of the next bucket of this name.
+   * @throws BucketError ServiceUnavailable
+   */
   async #abortUploads(marker: string): Promise<void> {
     for await (const { name } of this.#names(`multipart ${marker}`, {})) {
       try {
@@ -295,7 +300,7 @@ export class Buckets {
     return false;
   }
 
-  /** The buckets that the client may see. @throws S3Error ServiceUnavailable */
+  /** The buckets that the client may see. @throws BucketError ServiceUnavailable */
   async list(): Promise<readonly Bucket[]> {
     const names: string[] = [];
     const listing = this.#client.list(ROOT);
@@ -308,7 +313,7 @@ export class Buckets {
     return (await Promise.all(found)).flat();
   }
 
-  /** All pages. @throws S3Error ServiceUnavailable */
+  /** All pages. @throws BucketError ServiceUnavailable */
   async *#names(prefix: string, options: NamesOptions): AsyncGenerator<NameEntry, undefined> {
     for (let { after = "" } = options, more = true; more; ) {
       const page = await this.#client.names(prefix, { ...options, after });
@@ -320,7 +325,7 @@ export class Buckets {
   }
 }
 
-/** @throws S3Error InvalidBucketState: the bucket would have no trash, and a setting that needs one */
+/** @throws BucketError InvalidBucketState: the bucket would have no trash, and a setting that needs one */
 function requireTrashIfNeeded(name: string, before: BucketSettings, after: BucketSettings): void {
   const needing = after.hasNoTrash ? trashNeededBy(after) : undefined;
   if (needing === undefined) return;
@@ -328,15 +333,18 @@ function requireTrashIfNeeded(name: string, before: BucketSettings, after: Bucke
   const message = before.hasNoTrash
     ? `A bucket that keeps no old versions cannot have ${needing}. To change that: ${turnOn}`
     : `A bucket that ${needing === "versioning" ? "has or had" : "has"} ${needing} must keep its trash and old versions.`;
-  throw new S3Error("InvalidBucketState", message, { BucketName: name });
+  throw new BucketError("InvalidBucketState", message, { BucketName: name });
 }
 
-function alreadyOwned(name: string): S3Error {
-  return new S3Error("BucketAlreadyOwnedByYou", "You already own this bucket.", { BucketName: name });
+function alreadyOwned(name: string): BucketError {
+  return new BucketError("BucketAlreadyOwnedByYou", "You already own this bucket.", { BucketName: name });
 }
 
-/** `incomplete`: why a page of names may lack some. @throws S3Error ServiceUnavailable, as S3 cannot mark a page as incomplete */
+/**
+ * `incomplete`: why a page of names may lack some.
+ * @throws BucketError ServiceUnavailable, as S3 cannot mark a page as incomplete
+ */
 export function requireComplete(incomplete: string): void {
   if (incomplete === "") return;
-  throw new S3Error("ServiceUnavailable", "The listing may be incomplete. Please try again.", { Reason: incomplete });
+  throw new BucketError("ServiceUnavailable", "The listing may be incomplete. Please try again.", { Reason: incomplete });
 }

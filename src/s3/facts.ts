@@ -2,14 +2,17 @@
  * Translates between the headers of S3 and the fields of a version (head.proto). `metadata` holds the user metadata, and
  * `headers` the other headers.
  */
-import type { ObjectFacts } from "../../client/objects.ts";
-import type { FileVersion } from "../../client/types.ts";
-import { DATE_MS_MAX, HEADERS_BYTES_MAX, PARTS_MAX } from "../../limits.ts";
-import { algorithmOf } from "../checksums.ts";
-import type { XmlNode } from "../parse-xml.ts";
-import type { S3Request } from "../request.ts";
-import { invalidValue, S3Error } from "../s3-error.ts";
-import { type Call, header, oneOf } from "./call.ts";
+import type { ObjectFacts } from "../client/objects.ts";
+import type { FileVersion } from "../client/types.ts";
+import { DATE_MS_MAX, HEADERS_BYTES_MAX, PARTS_MAX } from "../limits.ts";
+import { algorithmOf } from "./checksums.ts";
+import type { XmlNode } from "./parse-xml.ts";
+import type { S3Request } from "./request.ts";
+import { invalidValue, S3Error } from "./s3-error.ts";
+import { oneOf } from "./values.ts";
+
+/** The owner of all buckets and objects. */
+export const OWNER = { ID: "qdfs", DisplayName: "qdfs" };
 
 const META = "x-amz-meta-";
 const CHECKSUM = "x-amz-checksum-";
@@ -163,18 +166,18 @@ export function checksumElements(headers: FileVersion["headers"]): Record<string
 }
 
 /** The headers of an answer that describes a version. `isWhole`: the answer is about the whole object, not a range. */
-export function headersOf(call: Call, version: FileVersion, isWhole: boolean): Record<string, string> {
+export function headersOf(request: S3Request, version: FileVersion, isWhole: boolean): Record<string, string> {
   const { headers, metadata, contentType, writtenAtMs } = version;
   const shown: Record<string, string> = {
     etag: `"${etagOf(version)}"`,
     "last-modified": new Date(writtenAtMs).toUTCString(),
     "accept-ranges": "bytes",
-    "content-type": contentType === "" ? typeOfName(call.request.key) : contentType,
+    "content-type": contentType === "" ? typeOfName(request.key) : contentType,
   };
   for (const [name, value] of Object.entries(headers)) {
     if (!HIDDEN.includes(name) && !name.startsWith(CHECKSUM)) shown[name] = value;
   }
-  const mode = oneOf("x-amz-checksum-mode", header(call, "x-amz-checksum-mode"), ["ENABLED", "DISABLED"]);
+  const mode = oneOf("x-amz-checksum-mode", request.headers.get("x-amz-checksum-mode"), ["ENABLED", "DISABLED"]);
   if (mode === "ENABLED" && isWhole) Object.assign(shown, checksumHeaders(headers));
   for (const [name, value] of Object.entries(metadata)) shown[`${META}${name}`] = value;
   // Files that were not written through S3 have no stored ETag. rclone and s3fs look for their time in the metadata.
@@ -183,15 +186,15 @@ export function headersOf(call: Call, version: FileVersion, isWhole: boolean): R
   const tags = tagsOf(headers[TAGGING] ?? "").size;
   if (tags > 0) shown["x-amz-tagging-count"] = String(tags);
   for (const name of ["content-type", ...KEPT, "content-encoding"]) {
-    const wanted = call.request.query.get(`response-${name}`);
+    const wanted = request.query.get(`response-${name}`);
     if (wanted !== undefined && wanted !== "") shown[name] = wanted;
   }
   return shown;
 }
 
 /** The headers of a 304. They tell a cache which version is still valid, and for how long. */
-export function validatorsOf(call: Call, version: FileVersion): Record<string, string> {
-  const all = Object.entries(headersOf(call, version, false));
+export function validatorsOf(request: S3Request, version: FileVersion): Record<string, string> {
+  const all = Object.entries(headersOf(request, version, false));
   return Object.fromEntries(all.filter(([name]) => ["etag", "last-modified", "cache-control", "expires"].includes(name)));
 }
 

@@ -1,9 +1,9 @@
 /** The sizes of the buckets that have a quota. The SuperNode counts their bytes. */
-import { codeOf } from "../../base/errors.ts";
-import { sleep } from "../../base/sleep.ts";
-import type { Client } from "../../client/client.ts";
-import type { Runtime } from "../../ports.ts";
-import type { UsageReply } from "../../wire/messages.ts";
+import { codeOf } from "../base/errors.ts";
+import { sleep } from "../base/sleep.ts";
+import type { Client } from "../client/client.ts";
+import type { Runtime } from "../ports.ts";
+import type { UsageReply } from "../wire/messages.ts";
 import { Recent } from "./recent.ts";
 
 /** Counting is work for all servers, so it is not done for each write. */

@@ -1,0 +1,35 @@
+/** Why something cannot be done with a bucket. The codes are those of S3, so a gateway passes them on. */
+import { QdfsError } from "../base/errors.ts";
+
+const CODES = {
+  AccessDenied: "ACCESS_DENIED",
+  BucketAlreadyOwnedByYou: "ALREADY_EXISTS",
+  BucketNotEmpty: "WRONG_STATE",
+  InvalidBucketName: "BAD_USAGE",
+  InvalidBucketState: "WRONG_STATE",
+  InvalidRequest: "WRONG_STATE",
+  MalformedPolicy: "BAD_USAGE",
+  NoSuchBucket: "NOT_FOUND",
+  QuotaExceeded: "STORAGE_FULL",
+  ServiceUnavailable: "WRONG_STATE",
+} as const;
+
+/** Not a QdfsError: those who handle the NOT_FOUND of an object must not take a missing bucket for it. */
+export class BucketError extends Error {
+  readonly code: keyof typeof CODES;
+  /** As in `{ BucketName: "photos" }`. */
+  readonly details: Readonly<Record<string, string | number>>;
+
+  constructor(code: keyof typeof CODES, message: string, details: BucketError["details"] = {}) {
+    super(message);
+    this.name = "BucketError";
+    this.code = code;
+    this.details = details;
+  }
+}
+
+/** For the command line and the page. Other errors are returned as they are. */
+export function asQdfsError(error: unknown, bucket?: string): unknown {
+  if (!(error instanceof BucketError)) return error;
+  return new QdfsError(CODES[error.code], bucket === undefined ? error.message : `${bucket}: ${error.message}`);
+}

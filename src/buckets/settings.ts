@@ -1,0 +1,181 @@
+/**
+ * The settings of a bucket, which are stored as JSON in a register (docs/formats.md). Gateways, commands and DataNodes read them
+ * here. A setting that is missing or senseless gets its default, and one of a newer version of qdfs is kept. Pure.
+ */
+import { deflateRawSync, inflateRawSync } from "node:zlib";
+import * as v from "valibot";
+import { QdfsError } from "../base/errors.ts";
+import type { LifecycleRule } from "../cluster/lifecycle.ts";
+import type { Periods } from "../cluster/versioning.ts";
+import { INLINE_BYTES_MAX } from "../limits.ts";
+import { BucketError } from "./bucket-error.ts";
+
+/** Allows some web pages to use the bucket. */
+export interface CorsRule {
+  readonly id?: string;
+  /** As in `https://*.example.com`, where "*" matches any text. */
+  readonly origins: readonly string[];
+  readonly methods: readonly string[];
+  /** Headers that a request may have. "*" matches any text here, too. */
+  readonly headers: readonly string[];
+  /** Headers of the answer that the web page may read. */
+  readonly exposed: readonly string[];
+  readonly maxAgeSec?: number;
+}
+
+/** Object lock is on. With a mode, new versions are locked for some days or years unless a client says otherwise. */
+export interface ObjectLock {
+  readonly mode?: string;
+  readonly days?: number;
+  readonly years?: number;
+}
+
+/** Says which changes a webhook is notified of (s3/webhooks). */
+export interface NotificationRule {
+  readonly id: string;
+  /** Names the webhook. */
+  readonly arn: string;
+  /** As in `s3:ObjectCreated:*`. */
+  readonly events: readonly string[];
+  /** The prefix and suffix of the keys to which the rule applies. */
+  readonly prefix: string;
+  readonly suffix: string;
+  /** A position of `qdfs watch`. The webhook is notified of what happened after it. */
+  readonly since: string;
+}
+
+export interface BucketSettings {
+  readonly createdAtMs: number;
+  /** Anyone may read the objects, but not list them. */
+  readonly publicRead: boolean;
+  readonly cors: readonly CorsRule[];
+  /** When versioning was on. */
+  readonly versioned: Periods;
+  /** The DataNodes apply them. */
+  readonly lifecycle: readonly LifecycleRule[];
+  readonly notifications: readonly NotificationRule[];
+  /** Undefined: versions of the bucket cannot be locked. */
+  readonly objectLock?: ObjectLock;
+  /** The DataNodes keep neither deleted objects nor old versions. */
+  readonly hasNoTrash?: boolean;
+  /** Undefined: the bucket may grow without limit. */
+  readonly quotaBytes?: number;
+  readonly tags?: readonly (readonly [name: string, value: string])[];
+}
+
+/** 1,000 lifecycle rules with the longest ids, prefixes and tags have less. */
+const UNPACKED_BYTES_MAX = 16 * 1024 * 1024;
+
+/** Undefined if it is missing or does not fit. */
+function maybe<Schema extends v.GenericSchema>(schema: Schema) {
+  return v.fallback(v.optional(schema), undefined);
+}
+
+/** The items of a list that fit. */
+function listOf<Schema extends v.GenericSchema>(item: Schema) {
+  const fitting = (items: unknown) => (Array.isArray(items) ? items.filter((one) => v.is(item, one)) : []);
+  return v.pipe(v.optional(v.unknown(), []), v.transform(fitting), v.array(item));
+}
+
+const Texts = v.array(v.string());
+const Count = v.optional(v.number());
+const Flag = v.optional(v.boolean());
+const Tags = v.custom<Record<string, string>>((tags) => v.is(v.record(v.string(), v.string()), tags));
+const Rules = listOf(
+  v.looseObject({
+    id: v.string(),
+    isOff: Flag,
+    isOldForm: Flag,
+    prefix: v.string(),
+    tags: Tags,
+    aboveBytes: Count,
+    belowBytes: Count,
+    expireAfterMs: Count,
+    expireFromMs: Count,
+    expireMarkers: Flag,
+    discardAfterMs: Count,
+    keepOld: Count,
+    abortAfterMs: Count,
+    packed: v.optional(v.string()),
+  }),
+);
+const Stored = v.looseObject({
+  createdAtMs: v.fallback(v.number(), 0),
+  publicRead: v.fallback(v.boolean(), false),
+  cors: listOf(
+    v.looseObject({
+      id: v.optional(v.string()),
+      origins: Texts,
+      methods: Texts,
+      headers: Texts,
+      exposed: Texts,
+      maxAgeSec: Count,
+    }),
+  ),
+  versioned: listOf(v.looseObject({ fromMs: v.number(), toMs: Count })),
+  lifecycle: Rules,
+  notifications: listOf(
+    v.looseObject({ id: v.string(), arn: v.string(), events: Texts, prefix: v.string(), suffix: v.string(), since: v.string() }),
+  ),
+  objectLock: maybe(v.looseObject({ mode: v.optional(v.string()), days: Count, years: Count })),
+  hasNoTrash: maybe(v.literal(true)),
+  quotaBytes: maybe(v.number()),
+  tags: maybe(v.array(v.tuple([v.string(), v.string()]))),
+});
+
+export function defaultSettings(createdAtMs: number): BucketSettings {
+  return { createdAtMs, publicRead: false, cors: [], versioned: [], lifecycle: [], notifications: [] };
+}
+
+/** @throws QdfsError CORRUPT */
+export function decodeSettings(bytes: Uint8Array): BucketSettings {
+  try {
+    const stored = v.parse(Stored, JSON.parse(new TextDecoder().decode(bytes)));
+    const lifecycle = stored.lifecycle.flatMap((rule) => (rule.packed === undefined ? rule : unpackRules(rule.packed)));
+    // An older gateway does not know `hasNoTrash`, and may add a setting that needs the trash. Then it is kept.
+    const hasNoTrash = trashNeededBy(stored) === undefined ? stored.hasNoTrash : undefined;
+    return { ...stored, lifecycle, hasNoTrash };
+  } catch {
+    throw new QdfsError("CORRUPT", "the stored settings of a bucket cannot be read");
+  }
+}
+
+/**
+ * `isPacked`: they need store level 1.
+ * @throws BucketError InvalidRequest: DataNodes read only the inline bytes of the register
+ */
+export function encodeSettings(settings: BucketSettings): { readonly bytes: Uint8Array; readonly isPacked: boolean } {
+  const plain = Buffer.from(JSON.stringify(settings));
+  const isPacked = plain.length > INLINE_BYTES_MAX;
+  const bytes = isPacked ? Buffer.from(JSON.stringify({ ...settings, lifecycle: [packRules(settings.lifecycle)] })) : plain;
+  if (bytes.length <= INLINE_BYTES_MAX) return { bytes, isPacked };
+  throw new BucketError("InvalidRequest", "The bucket would have too many rules.", { MaxSizeAllowed: INLINE_BYTES_MAX });
+}
+
+/**
+ * One rule that holds many, compressed. It is turned off. So older programs do not apply it, keep it when they change another
+ * setting, and replace it when they change the rules.
+ */
+function packRules(rules: readonly LifecycleRule[]): LifecycleRule & { readonly packed: string } {
+  return { id: "packed", isOff: true, prefix: "", tags: {}, packed: deflateRawSync(JSON.stringify(rules)).toString("base64") };
+}
+
+function unpackRules(packed: string): readonly LifecycleRule[] {
+  const bytes = inflateRawSync(Buffer.from(packed, "base64"), { maxOutputLength: UNPACKED_BYTES_MAX });
+  return v.parse(Rules, JSON.parse(bytes.toString()));
+}
+
+/** Which setting needs the bucket's old versions or deleted files. Undefined if none does. */
+export function trashNeededBy({
+  objectLock,
+  versioned,
+  notifications,
+}: Pick<BucketSettings, "objectLock" | "versioned" | "notifications">):
+  | "object lock"
+  | "versioning"
+  | "notifications"
+  | undefined {
+  if (objectLock !== undefined) return "object lock";
+  if (versioned.length > 0) return "versioning";
+  return notifications.length > 0 ? "notifications" : undefined;
+}

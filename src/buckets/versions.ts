@@ -1,0 +1,87 @@
+/**
+ * Versioning of buckets, and the ids by which S3 clients know versions. A version that was written while versioning was on has
+ * an id of its own. Of the others, S3 clients see only the newest one, as "null". qdfs keeps the rest for a while.
+ */
+import { codeOf } from "../base/errors.ts";
+import type { Path } from "../base/ids.ts";
+import type { Client } from "../client/client.ts";
+import type { VersionId } from "../client/objects.ts";
+import type { FileVersion, VersionsOptions } from "../client/types.ts";
+import { isKept, type Periods } from "../cluster/versioning.ts";
+
+export const NULL = "null";
+
+/** Undefined: versioning was never on. */
+export function statusOf(periods: Periods): "Enabled" | "Suspended" | undefined {
+  const last = periods.at(-1);
+  if (last === undefined) return undefined;
+  return last.toMs === undefined ? "Enabled" : "Suspended";
+}
+
+/** The periods after versioning was turned on or off. */
+export function switched(periods: Periods, isOn: boolean, nowMs: number): Periods {
+  const last = periods.at(-1);
+  if (isOn === (statusOf(periods) === "Enabled") && last !== undefined) return periods;
+  if (isOn) return [...periods, { fromMs: Math.max(nowMs, last?.toMs ?? 0) }];
+  // S3 suspends versioning even in a bucket that never had it.
+  const { fromMs } = last ?? { fromMs: nowMs };
+  return [...periods.slice(0, -1), { fromMs, toMs: Math.max(nowMs, fromMs) }];
+}
+
+export function idOf(periods: Periods, version: FileVersion): string {
+  return isKept(periods, version.writtenAtMs) ? ownId(storedId(version)) : NULL;
+}
+
+/** The id by which the store knows a version. */
+export function storedId({ version, operation }: FileVersion): VersionId {
+  return { version, random: operation.random };
+}
+
+export function ownId({ version, random }: VersionId): string {
+  return `${version}-${random}`;
+}
+
+/** Whether versioning had ever been on by then. Before that, a deletion leaves no delete marker, and hides all versions. */
+export function hasBegun(periods: Periods, atMs: number): boolean {
+  return atMs >= (periods[0]?.fromMs ?? Number.POSITIVE_INFINITY);
+}
+
+/** How many versions are read at a time. Most objects have few. */
+const PAGE_MIN = 10;
+const PAGE_MAX = 1_000;
+
+export interface Store {
+  readonly client: Client;
+}
+
+/** The stored versions, newest first, with deletions. */
+export async function keptVersions({ client }: Store, path: Path, options: VersionsOptions): Promise<readonly FileVersion[]> {
+  try {
+    return await client.versions(path, options);
+  } catch (error) {
+    if (codeOf(error) === "NOT_FOUND") return [];
+    throw error;
+  }
+}
+
+/** The newest versions. If an earlier attempt of a request has made one, it is among them. */
+export async function recentVersions(store: Store, path: Path): Promise<readonly FileVersion[]> {
+  return await keptVersions(store, path, { limit: PAGE_MIN });
+}
+
+/** Undefined if the file does not exist or is deleted. */
+export async function currentVersion(store: Store, path: Path): Promise<FileVersion | undefined> {
+  const [current] = await keptVersions(store, path, { limit: 1 });
+  return current?.tombstone ? undefined : current;
+}
+
+/** All stored versions, newest first, with deletions. `below`: only those with a lower number. */
+export async function* storedVersions(store: Store, path: Path, below?: number): AsyncGenerator<FileVersion, undefined> {
+  let from = below;
+  for (let limit = PAGE_MIN; ; limit = Math.min(10 * limit, PAGE_MAX)) {
+    const page = await keptVersions(store, path, { below: from, limit });
+    yield* page;
+    if (page.length < limit) return;
+    from = page.at(-1)?.version;
+  }
+}
