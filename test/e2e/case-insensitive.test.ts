@@ -21,7 +21,7 @@ let mount: Bun.Subprocess | undefined;
 beforeAll(async () => {
   if (!runs) return;
   if (!Bun.which("rclone") || !Bun.which("fusermount3")) await installClients();
-  cluster = await startCluster();
+  cluster = await startCluster({ nodes: 1, quorum: "n=1,w=1,r=1" });
   disk = join(cluster.dir, "disk");
   const below = join(cluster.dir, "below");
   for (const directory of [disk, below]) mkdirSync(directory);

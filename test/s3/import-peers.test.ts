@@ -129,7 +129,7 @@ async function start(service: Service, program: string, stack: AsyncDisposableSt
 
 let cluster: LocalCluster;
 beforeAll(async () => {
-  if (LONG) cluster = await startCluster();
+  if (LONG) cluster = await startCluster({ nodes: 1, quorum: "n=1,w=1,r=1" });
 }, PATIENCE_MS);
 afterAll(() => cluster?.stop());
 

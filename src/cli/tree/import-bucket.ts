@@ -76,11 +76,10 @@ export async function importBucket(client: Client, output: Output, options: Impo
   const [report, progress] = [new BatchReport(output), startProgress(output, "import", "bytes")];
   const job = { ...options, client, output, report, progress, by, counts: { copied: 0, copiedBytes: 0, same: 0, deleted: 0 } };
   const unlisted = options.deletes ? new Map<Path, number>() : undefined;
-  // The versions of an object come one after the other.
-  const weigh = ({ versions }: Pair) => versions.reduce((most, { sizeBytes }) => Math.max(most, sizeBytes), 0);
   try {
     const pairs = pairsOf(client, options.remote.list(options.prefix, hasVersions), options, unlisted);
     await inParallel(pairs, BOUNDS, weigh, (pair) => report.attempt(pair.path, () => copyObject(job, pair)));
+    if (hasVersions && report.failed === 0 && !options.dryRun) await copyOmitted(job, unlisted);
     if (unlisted !== undefined && unlisted.size > 0) await deleteUnlisted(job, unlisted);
     await settings.finish();
   } finally {
@@ -88,6 +87,28 @@ export async function importBucket(client: Client, output: Output, options: Impo
   }
   sayTotals(job);
   return report.finish();
+}
+
+/** The versions of an object come one after the other. */
+function weigh({ versions }: Pair): number {
+  return versions.reduce((most, { sizeBytes }) => Math.max(most, sizeBytes), 0);
+}
+
+/** A listing of all versions can skip objects between its pages, as that of SeaweedFS does. The plain listing shows which. */
+async function copyOmitted(job: Job, unlisted: Map<Path, number> | undefined): Promise<void> {
+  const { client, remote, report, prefix } = job;
+  await inParallel(pairsOf(client, remote.list(prefix, false), job), BOUNDS, weigh, (pair) =>
+    report.guard(pair.path, async () => {
+      const wasUnlisted = unlisted?.delete(pair.path);
+      if (!wasUnlisted && (await missingVersions(client, pair)).length === 0) return;
+      const key = keyOf(job, pair.path);
+      for await (const versions of remote.list(key, true))
+        if (versions[0]?.key === key) return await copyObject(job, { ...pair, versions });
+      throw new QdfsError("NODE_UNREACHABLE", "the other service lists this object, but none of its versions", {
+        hint: RUN_AGAIN,
+      });
+    }),
+  );
 }
 
 async function copyObject({ client, remote, output, progress, counts, dryRun, by }: Job, pair: Pair): Promise<void> {
