@@ -25,6 +25,7 @@ test("purge says what it would do, what it has done, and which DataNode holds it
   expect(await cluster.rows(["bucket", "ls"])).toMatchObject([{ name: "b", trash: "off" }]);
 
   await cluster.node(2).stop("SIGKILL");
+  await cluster.supernode.stop("SIGKILL"); // a purge does not need it
   const blocked = await cluster.run(["purge", "/"]);
   expect([blocked.exit, blocked.stdout.toString()]).toEqual([5, "/: purged 1 deleted file (4 B), 0 old versions (0 B)\n"]);
   expect(blocked.stderr.toString()).toContain("dn-3 did not take part");
@@ -36,9 +37,9 @@ test.if(LONG)("disks that are full of small files take large ones again after a 
     await using cluster = await startCluster({ dataDirs });
     using files = scratch();
     for (let index = 0; index < 100; index += 1) writeFileSync(join(files.path, `${index}`), bytesOf(60_000, index + 1));
-    let filled = await cluster.run(["put", "-r", files.path, "/small/0"]);
-    for (let round = 1; filled.exit === 0; round += 1) filled = await cluster.run(["put", "-r", files.path, `/small/${round}`]);
-    expect(filled.stderr.toString()).toContain("STORAGE_FULL");
+    let round = 0;
+    const fill = async () => (await cluster.run(["put", "-r", files.path, `/small/${round++}`])).stderr.toString();
+    await until(async () => (await fill()).includes("no room on this DataNode"), "full disks");
     writeFileSync(join(files.path, "large"), bytesOf(10 * MIB, 1));
     const putLarge = async () => (await cluster.run(["put", join(files.path, "large"), "/large"])).exit;
     await cluster.ok(["rm", "-r", "/small"]);
