@@ -20,7 +20,24 @@ const OWN_SETTINGS = [
   "--include=optional",
 ];
 
-const lockText = readFileSync(join(ROOT, "package-lock.json"), "utf8");
+/**
+ * These packages ship their binaries, and say `gypfile: false`. npm leaves that out whenever it writes the lock file, and then
+ * goes by the lock file. So `npm install`, which it also runs for a git URL, would need Python and a compiler.
+ */
+const PREBUILT = ["better-sqlite3", "better-sqlite3-multiple-ciphers"];
+
+/** The text of the lock file, in which PREBUILT are marked again if npm has rewritten it. */
+function markedLock() {
+  const path = join(ROOT, "package-lock.json");
+  const lock = JSON.parse(readFileSync(path, "utf8"));
+  const unmarked = PREBUILT.map((name) => lock.packages[`node_modules/${name}`]).filter((entry) => entry.gypfile !== false);
+  for (const entry of unmarked) entry.gypfile = false;
+  const text = `${JSON.stringify(lock, null, 2)}\n`;
+  if (unmarked.length > 0) writeFileSync(path, text);
+  return text;
+}
+
+const lockText = markedLock();
 const lockHash = createHash("sha256").update(`${lockText}\n${process.platform} ${process.arch}`).digest("hex");
 
 /** The package's version as installed; undefined when it is not. */
