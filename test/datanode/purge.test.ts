@@ -136,7 +136,7 @@ test("a purge leaves a bucket alone whose settings cannot be read, and says so",
   await put("/b/f", SMALL, SMALL);
   await put(bucketName("/b"), new TextEncoder().encode("{"));
   const purged = await until(client.purge("/", ALL));
-  expect(purged).toMatchObject({ oldVersions: 0, failures: 1, causes: ["/b/f: the settings in bucket /b are damaged"] });
+  expect(purged).toMatchObject({ oldVersions: 0, failures: 1, causes: ["/b/f: the stored settings of a bucket cannot be read"] });
   expect(await versions("/b/f")).toEqual([2, 1]);
 });
 
@@ -295,7 +295,8 @@ test("DataNodes find out by themselves that a bucket has no trash, and purge wha
 
 test("a bucket keeps its versions if an older gateway has added a setting that needs them", async () => {
   const { cluster, client, until, put, set, versions } = await start();
-  const added = { versioned: [{ fromMs: 0 }], objectLock: {}, notifications: [{ id: "rule" }] };
+  const rule = { id: "rule", arn: "arn:minio:sqs::index:webhook", events: [], prefix: "", suffix: "", since: "" };
+  const added = { versioned: [{ fromMs: 0 }], objectLock: {}, notifications: [rule] };
   for (const [name, value] of Object.entries(added)) {
     await set(`/${name}`, { hasNoTrash: true });
     await until(client.purge(`/${name}/`, ALL));

@@ -138,9 +138,9 @@ function list(output: Output, rows: readonly Row[]): void {
       { title: "name", cell: (row: Row) => row.name },
       { title: "public", cell: (row: Row) => row.public },
       { title: "versions", cell: (row: Row) => row.versions },
-      { title: "trash", cell: (row: Row) => row.trash },
       { title: "quota", cell: (row: Row) => (row.quotaBytes === null ? "off" : formatSize(row.quotaBytes)) },
       { title: "created", cell: (row: Row) => row.createdAt ?? "" },
+      { title: "trash", cell: (row: Row) => row.trash },
     ];
     output.text(table(rows, columns));
   }
