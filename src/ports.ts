@@ -252,6 +252,8 @@ export interface Grant {
   readonly untilMs?: number;
   /** Its account ends with the former cluster key. So it must not create accounts that outlive that key. */
   readonly isFormer?: boolean | undefined;
+  /** It may change the policies of its buckets. */
+  readonly policies?: boolean | undefined;
 }
 
 /** How a process recognises the servers of a secure cluster, and proves to them who it is. */

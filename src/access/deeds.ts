@@ -4,15 +4,7 @@ import { isUpload, isWebhook } from "../base/register-name.ts";
 import type { Caller, Deed } from "../ports.ts";
 import { type AnswerBody, type RequestBody, Want } from "../wire/messages.ts";
 import type { Mutate } from "../wire/mutate-messages.ts";
-import { kindOf } from "./table.ts";
-
-const CHANGES = ["put", "remove", "restore", "copy", "amend", "discard"] as const satisfies readonly (keyof Mutate)[];
-export type ChangeKind = (typeof CHANGES)[number] | "unknown";
-
-export function changeIn(mutate: Mutate): ChangeKind {
-  for (const kind of CHANGES) if (mutate[kind]) return kind;
-  return "unknown"; // a change from a newer version
-}
+import { changeIn, kindOf } from "./table.ts";
 
 /** Does what the caller wants, and notes the outcome. Rejects as `work` does. `deed`: undefined if there is nothing to note. */
 export async function noting<T>({ note }: Caller, deed: Omit<Deed, "outcome"> | undefined, work: () => Promise<T>): Promise<T> {

@@ -153,11 +153,11 @@ export class Gatekeeper implements Gate {
   }
 }
 
-function knownAs({ name, key, role, prefixes, untilMs, former: isFormer }: Account): Known {
+function knownAs({ name, key, role, prefixes, untilMs, former: isFormer, policies }: Account): Known {
   return {
     key,
     keyId: keyIdOf(key),
     node: role === "datanode" ? (parseNodeName(name) ?? 0) : 0,
-    grant: { name, role, prefixes, untilMs, isFormer },
+    grant: { name, role, prefixes, untilMs, isFormer, policies },
   };
 }

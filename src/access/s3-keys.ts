@@ -56,10 +56,17 @@ export class S3Secrets {
     const today = dayAt(wallMs);
     if (this.#known?.accounts === accounts && this.#known.today === today) return this.#known.keys;
     const days = Array.from({ length: PAST_DAYS + 1 + FUTURE_DAYS }, (_, at) => dayAt(wallMs + (at - PAST_DAYS) * DAY_MS));
-    const keys = accounts.flatMap(({ name, s3 }) => {
+    const keys = accounts.flatMap(({ name, s3, role, prefixes, policies = false }) => {
       const secretKey = s3 ? this.open(s3) : undefined;
       if (!s3 || secretKey === undefined) return []; // somebody has changed the secret, so nobody can use it
-      return { accessKey: s3.accessKey, owner: name, days: days.map((day) => ({ day, key: dayKeyOf(secretKey, day) })) };
+      return {
+        accessKey: s3.accessKey,
+        owner: name,
+        role,
+        prefixes,
+        policies,
+        days: days.map((day) => ({ day, key: dayKeyOf(secretKey, day) })),
+      };
     });
     this.#known = { accounts, today, keys };
     return keys;

@@ -5,10 +5,11 @@
 
 import { QdfsError } from "../base/errors.ts";
 import type { Path } from "../base/ids.ts";
-import { ACCESS_KEYS, fileOf, isAtOrBelow, isWebhook } from "../base/register-name.ts";
+import { ACCESS_KEYS, fileOf, isAtOrBelow, isPolicy, isWebhook } from "../base/register-name.ts";
 import { shellCommand } from "../base/shell.ts";
 import type { Caller, Clock, Grant, Role } from "../ports.ts";
 import type { RequestBody } from "../wire/messages.ts";
+import type { Mutate } from "../wire/mutate-messages.ts";
 
 const READERS = ["reader", "writer", "admin", "gateway", "datanode", "supernode"] as const;
 const WRITERS = ["writer", "admin"] as const;
@@ -85,6 +86,14 @@ const CHUNKS = { store: WRITERS, read: READERS } as const;
 
 const KINDS = Object.keys(REQUESTS).filter((kind): kind is Kind => !kind.includes(" "));
 
+const CHANGES = ["put", "remove", "restore", "copy", "amend", "discard"] as const satisfies readonly (keyof Mutate)[];
+export type ChangeKind = (typeof CHANGES)[number] | "unknown";
+
+export function changeIn(mutate: Mutate): ChangeKind {
+  for (const kind of CHANGES) if (mutate[kind]) return kind;
+  return "unknown"; // a change from a newer version
+}
+
 /** Undefined: this version does not know what is asked for. */
 export function kindOf(request: RequestBody): RequestKind | undefined {
   const kind = KINDS.find((known) => request[known]);
@@ -98,7 +107,8 @@ export function kindOf(request: RequestBody): RequestKind | undefined {
 export function refusalOf(kind: RequestKind, request: RequestBody, { grant }: Caller, clock: Clock): QdfsError | undefined {
   if (grant === undefined) return undefined;
   // A session may have begun long ago.
-  const why = endFlaw(grant, clock) ?? roleFlaw(kind, REQUESTS[kind], grant) ?? outside(request, grant);
+  const why =
+    endFlaw(grant, clock) ?? roleFlaw(kind, REQUESTS[kind], grant) ?? outside(request, grant) ?? policyRefusal(request, grant);
   if (why === undefined) return undefined;
   // An earlier attempt may have been carried out while the caller still had the right (P13).
   if (request.mutate && request.mutate.attempt > 1)
@@ -154,14 +164,26 @@ function outside({ mutate, read, fetch, settle, confirm, suspect }: RequestBody,
   return flaw ?? (mutate?.copy ? pathFlaw(grant, mutate.copy.from) : undefined);
 }
 
+/**
+ * Changing a bucket's policy is a right of its own. A policy grants with the rights of its author, so it can only be put under
+ * the caller's own name, or removed. No other change may bring back somebody else's.
+ */
+function policyRefusal({ mutate }: RequestBody, grant: Grant): string | undefined {
+  if (!mutate || !isPolicy(mutate.path)) return undefined;
+  if (grant.role !== "admin" && !grant.policies) return `${identityOf(grant)}, and may not change policies`;
+  const change = changeIn(mutate);
+  const isOwn = change === "remove" || (change === "put" && mutate.put?.version.by === grant.name);
+  return isOwn ? undefined : `${grant.name} may only remove a policy, or put one under that name`;
+}
+
 /** Why the grant does not apply to this register; undefined: it does. */
 export function pathFlaw(grant: Grant, name: Path): string | undefined {
   return covers(grant, name) ? undefined : `${grant.name} has no access to ${JSON.stringify(placeOf(name))}`;
 }
 
-/** The file or directory to which a register belongs. The settings of a bucket belong to its directory. */
+/** The file or directory to which a register belongs. The settings and the policy of a bucket belong to its directory. */
 export function placeOf(name: Path): Path {
-  return fileOf(name).replace(/^bucket /, "");
+  return fileOf(name).replace(/^(?:bucket|policy) /, "");
 }
 
 /**

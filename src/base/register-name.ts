@@ -12,6 +12,7 @@
  *     part /file ID 00017      what is known of one of its parts
  *     version /file 0000000017 an old version of a file that keeps them all
  *     bucket /name             the settings of an S3 bucket
+ *     policy /name             its policy (store level 1)
  *     access keys              the access keys of the S3 gateways
  *     webhook name             how far the S3 gateways have got in notifying a webhook
  */
@@ -21,7 +22,7 @@ import type { Path } from "./ids.ts";
 
 const UPLOAD = /^(?:upload [0-9a-f]{16} (\/.+)|multipart (\/.+) [0-9a-f]{16}|part (\/.+) [0-9a-f]{16} \d{5})$/s;
 const ARCHIVED = /^version (\/.+) \d{10}$/s;
-const BUCKET = /^bucket \/[^/]+$/s;
+const BUCKET = /^(?:bucket|policy) \/[^/]+$/s;
 const WEBHOOK = /^webhook \w{1,32}$/;
 export const ACCESS_KEYS: Path = "access keys";
 
@@ -69,6 +70,15 @@ export function bucketName(directory: Path): Path {
 
 export function isBucket(name: Path): boolean {
   return !name.startsWith("/") && BUCKET.test(name);
+}
+
+/** The register of a bucket's policy. `directory`: the bucket's directory. */
+export function policyName(directory: Path): Path {
+  return `policy ${directory}`;
+}
+
+export function isPolicy(name: Path): boolean {
+  return name.startsWith("policy ");
 }
 
 /** The register in which the gateways record how far they have got in notifying a webhook. `name`: letters, digits and "_". */

@@ -6,21 +6,28 @@
  * 3. A file in the directory. The bucket then gets a marker: unlike a directory, it must not disappear with its last file.
  *
  * `qdfs rm -r` deletes the directory, but not the settings. An S3 client can then create the bucket again.
+ *
+ * Gateways remember for a second that a bucket exists, so by the third rule a put could bring back one that was just removed. Two
+ * looks prevent that. A writer looks again after its write, and takes the write back if the bucket is gone. And who removes a
+ * bucket looks again after that second, and puts the bucket back if something has been written.
  */
+
 import { codeOf } from "../base/errors.ts";
 import { ROOT } from "../base/path.ts";
-import { bucketName, fileOf, markerOf, multipartIdOf } from "../base/register-name.ts";
+import { bucketName, fileOf, markerOf, multipartIdOf, policyName } from "../base/register-name.ts";
 import { shellCommand } from "../base/shell.ts";
 import { sleep } from "../base/sleep.ts";
 import type { Client } from "../client/client.ts";
-import type { NamesOptions } from "../client/objects.ts";
+import type { NamesOptions, VersionId } from "../client/objects.ts";
 import type { FileVersion } from "../client/types.ts";
 import { VERSIONS_LEVEL } from "../cluster/format-level.ts";
+import { storeLevelOf } from "../cluster/store-level.ts";
 import type { Periods } from "../cluster/versioning.ts";
 import { SETTINGS_KNOWN_MS } from "../limits.ts";
 import type { Runtime } from "../ports.ts";
 import type { NameEntry } from "../wire/name-messages.ts";
 import { BucketError } from "./bucket-error.ts";
+import { isBucketName } from "./bucket-name.ts";
 import { BucketSizes } from "./bucket-sizes.ts";
 import { Recent } from "./recent.ts";
 import {
@@ -32,9 +39,10 @@ import {
   trashNeededBy,
 } from "./settings.ts";
 import { lostRace, unchanged } from "./unchanged.ts";
-import { currentVersion, hasBegun, statusOf, switched } from "./versions.ts";
+import { currentVersion, hasBegun, statusOf, storedId, switched } from "./versions.ts";
 
-const NAME = /^(?!\d+\.\d+\.\d+\.\d+$)(?!.*\.\.)[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$/;
+/** Each time that a change of the settings is tried again, another one has succeeded. */
+const CHANGE_TRIES_MAX = 100;
 
 export interface Bucket extends BucketSettings {
   readonly name: string;
@@ -79,7 +87,29 @@ export class Buckets {
 
   /** The stored settings. Undefined: the bucket has none, or does not exist. Never needs the SuperNode. */
   async settings(name: string): Promise<BucketSettings | undefined> {
-    return await this.#settings.get(name, async () => (await this.#stored(name))?.settings);
+    return await this.#settings.get(name, () => this.readSettings(name));
+  }
+
+  /** As `settings`, but not from the cache. */
+  async readSettings(name: string): Promise<BucketSettings | undefined> {
+    return (await this.#stored(name))?.settings;
+  }
+
+  /** To be called after each write of an object. @throws BucketError NoSuchBucket: the write has been taken back */
+  async confirmWrite(name: string, path: string, written: VersionId): Promise<void> {
+    const marked = async (): Promise<BucketSettings> => {
+      const marker = await currentVersion({ client: this.#client }, markerOf(`/${name}`));
+      if (marker === undefined) throw noSuchBucket(name);
+      return defaultSettings(marker.writtenAtMs);
+    };
+    try {
+      if ((await this.settings(name)) === undefined) await this.#directories.get(name, marked);
+    } catch (error) {
+      // If the cluster does not answer now, the write stands.
+      if (codeOf(error) !== undefined) return;
+      if (error instanceof BucketError) await this.#client.removeVersion(path, written, {});
+      throw error;
+    }
   }
 
   /** When a bucket had versioning. Never needs the SuperNode. */
@@ -108,7 +138,7 @@ export class Buckets {
   /** The settings of a bucket that was made as a directory. @throws BucketError NoSuchBucket */
   async #adopted(name: string): Promise<BucketSettings> {
     const directory = await this.#directory(name);
-    if (directory === undefined) throw new BucketError("NoSuchBucket", "The bucket does not exist.", { BucketName: name });
+    if (directory === undefined) throw noSuchBucket(name);
     if (!directory.hasMarker) await this.#adopt(name);
     return directory.settings;
   }
@@ -162,7 +192,7 @@ export class Buckets {
 
   /** @throws BucketError InvalidBucketName, BucketAlreadyOwnedByYou; with object lock also as `changeEverywhere` */
   async create(name: string, by: string, hasLock = false, more: Partial<BucketSettings> = {}): Promise<void> {
-    if (!NAME.test(name))
+    if (!isBucketName(name))
       throw new BucketError(
         "InvalidBucketName",
         "The name of a bucket has 3 to 63 lower-case letters, digits, hyphens and dots.",
@@ -187,7 +217,8 @@ export class Buckets {
 
   /** The settings of a new bucket. `left`: those of a deleted bucket of that name, whose versions may have to stay. */
   async #firstSettings(name: string, left: BucketSettings | undefined, hasLock: boolean): Promise<BucketSettings> {
-    const settings = defaultSettings(this.#runtime.clock.wallMs());
+    // A policy that `qdfs rm -r` has left goes on denying.
+    const settings = { ...defaultSettings(this.#runtime.clock.wallMs()), hasDeny: left?.hasDeny };
     const marker = markerOf(`/${name}`);
     const isEmpty = left === undefined || !(await this.hasVersions(left.versioned, marker, marker));
     const { versioned, objectLock } = isEmpty ? settings : left;
@@ -233,10 +264,11 @@ export class Buckets {
    * Resolves when all servers know the change.
    * @throws BucketError NoSuchBucket; QdfsError WRONG_STATE: some DataNodes are too old
    */
-  async changeEverywhere(name: string, changed: Change, by: string): Promise<void> {
+  async changeEverywhere(name: string, changed: Change, by: string): Promise<BucketSettings> {
     await this.#requireLevel();
-    await this.change(name, changed, by);
+    const after = await this.change(name, changed, by);
     await sleep(this.#runtime.timers, SETTINGS_KNOWN_MS);
+    return after;
   }
 
   async #requireLevel(): Promise<void> {
@@ -244,37 +276,72 @@ export class Buckets {
   }
 
   /** Other gateways see the change within a second. @throws BucketError NoSuchBucket, InvalidRequest: too many rules */
-  async change(name: string, changed: Change, by: string): Promise<void> {
-    for (;;) {
+  async change(name: string, changed: Change, by: string): Promise<BucketSettings> {
+    for (let tries = 1; ; tries += 1) {
       const before = await this.#stored(name);
       const settings = before?.settings ?? (await this.require(name));
       const after = { ...settings, ...changed(settings) };
       requireTrashIfNeeded(name, settings, after);
       try {
         await this.#store(name, after, before, by);
-        return;
+        return after;
       } catch (error) {
         if (!lostRace(error)) throw error;
+        if (tries === CHANGE_TRIES_MAX) throw new BucketError("ServiceUnavailable", "Too many others are changing the bucket.");
       }
     }
   }
 
-  /** @throws BucketError NoSuchBucket, BucketNotEmpty */
+  /**
+   * Turning it off ends all that policy and ACLs grant to callers without a key, too.
+   * @throws BucketError NoSuchBucket; AccessDenied: the public access block forbids it
+   */
+  async setPublicRead(name: string, publicRead: boolean, by: string): Promise<void> {
+    const changed: Change = ({ publicAccessBlock: block }) => {
+      if (!publicRead) return { publicRead, publicGrants: undefined };
+      if (!block?.blockPublicPolicy && !block?.restrictPublicBuckets) return { publicRead };
+      throw new BucketError("AccessDenied", "The public access block of the bucket forbids this. An S3 client can delete it.");
+    };
+    await this.change(name, changed, by);
+  }
+
+  /**
+   * Takes a second. Removes the bucket's policy, too, which needs that right.
+   * @throws BucketError NoSuchBucket, BucketNotEmpty
+   */
   async remove(name: string, by: string): Promise<void> {
-    const { versioned } = await this.require(name);
+    const settings = (await this.readSettings(name)) ?? (await this.require(name));
     const marker = markerOf(`/${name}`);
-    if (await this.hasVersions(versioned, marker, marker))
-      throw new BucketError("BucketNotEmpty", "The bucket still has objects or versions.", { BucketName: name });
+    const notEmpty = new BucketError("BucketNotEmpty", "The bucket still has objects or versions.", { BucketName: name });
+    if (await this.hasVersions(settings.versioned, marker, marker)) throw notEmpty;
+    const policy = storeLevelOf(this.#client.map) > 0 && (await currentVersion({ client: this.#client }, policyName(`/${name}`)));
     await this.#abortUploads(marker);
-    for (const register of [bucketName(`/${name}`), marker]) {
-      try {
-        await this.#client.remove(register, { by });
-      } catch (error) {
-        if (codeOf(error) !== "NOT_FOUND") throw error;
-      }
-    }
+    for (const register of [bucketName(`/${name}`), marker]) await this.#removeIfThere(register, { by });
     this.#settings.forget(name);
     this.#directories.forget(name);
+    await sleep(this.#runtime.timers, SETTINGS_KNOWN_MS);
+    if ((await this.hasVersions(settings.versioned, marker, marker)) && (await this.#putBack(name, settings, by))) throw notEmpty;
+    if (policy) await this.#removeIfThere(policyName(`/${name}`), { by, ifVersion: storedId(policy) });
+  }
+
+  async #removeIfThere(register: string, options: Parameters<Client["remove"]>[1]): Promise<void> {
+    try {
+      await this.#client.remove(register, options);
+    } catch (error) {
+      if (codeOf(error) !== "NOT_FOUND" && !lostRace(error)) throw error;
+    }
+  }
+
+  /** False: somebody has created a new bucket of this name. */
+  async #putBack(name: string, settings: BucketSettings, by: string): Promise<boolean> {
+    await this.makeDirectory(name, by);
+    try {
+      await this.#store(name, settings, undefined, by);
+      return true;
+    } catch (error) {
+      if (!lostRace(error)) throw error;
+      return false;
+    }
   }
 
   /**
@@ -334,6 +401,10 @@ function requireTrashIfNeeded(name: string, before: BucketSettings, after: Bucke
     ? `A bucket that keeps no old versions cannot have ${needing}. To change that: ${turnOn}`
     : `A bucket that ${needing === "versioning" ? "has or had" : "has"} ${needing} must keep its trash and old versions.`;
   throw new BucketError("InvalidBucketState", message, { BucketName: name });
+}
+
+function noSuchBucket(name: string): BucketError {
+  return new BucketError("NoSuchBucket", "The bucket does not exist.", { BucketName: name });
 }
 
 function alreadyOwned(name: string): BucketError {

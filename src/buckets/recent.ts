@@ -2,24 +2,25 @@ import type { Clock } from "../ports.ts";
 
 const KNOWN_MAX = 10_000;
 
-/** Remembers what was read a moment ago. */
+/** Remembers what was read a moment ago. A value counts from the beginning of its read, which callers share. */
 export class Recent<Value> {
   readonly #clock: Clock;
   readonly #knownMs: number;
-  readonly #known = new Map<string, { readonly value: Value; readonly untilMs: number }>();
+  readonly #known = new Map<string, { readonly value: Promise<Value>; readonly untilMs: number }>();
 
   constructor(clock: Clock, knownMs: number) {
     this.#clock = clock;
     this.#knownMs = knownMs;
   }
 
-  async get(name: string, read: () => Promise<Value>): Promise<Value> {
+  get(name: string, read: () => Promise<Value>): Promise<Value> {
     const nowMs = this.#clock.monotonicMs();
     const known = this.#known.get(name);
     if (known !== undefined && nowMs < known.untilMs) return known.value;
-    const value = await read();
+    const value = read();
     if (this.#known.size >= KNOWN_MAX) this.#known.clear();
     this.#known.set(name, { value, untilMs: nowMs + this.#knownMs });
+    value.catch(() => this.#known.get(name)?.value === value && this.forget(name));
     return value;
   }
 

@@ -44,10 +44,36 @@ export interface NotificationRule {
   readonly since: string;
 }
 
+/**
+ * What policy and ACLs grant to callers without a key. It all ends when the bucket is made private: the policy and the objects
+ * name the id, and later grants get another one.
+ */
+export interface PublicGrants {
+  readonly id: string;
+  readonly byPolicy?: boolean;
+  /** Some object may have a public ACL. */
+  readonly byObjects?: boolean;
+  /** The bucket has a public ACL. */
+  readonly isListed?: boolean;
+}
+
+/** As in S3. The first and the third refuse new grants. The others take the effect from those that exist. */
+export type PublicAccessBlock = Readonly<
+  Record<"blockPublicAcls" | "ignorePublicAcls" | "blockPublicPolicy" | "restrictPublicBuckets", boolean>
+>;
+
+/** Everything has the same owner. So only the first has an effect: it turns ACLs off. */
+export const OWNERSHIPS = ["BucketOwnerEnforced", "BucketOwnerPreferred", "ObjectWriter"] as const;
+
 export interface BucketSettings {
   readonly createdAtMs: number;
   /** Anyone may read the objects, but not list them. */
   readonly publicRead: boolean;
+  readonly publicGrants?: PublicGrants;
+  readonly publicAccessBlock?: PublicAccessBlock;
+  readonly ownership?: (typeof OWNERSHIPS)[number];
+  /** The bucket's policy denies something. */
+  readonly hasDeny?: boolean;
   readonly cors: readonly CorsRule[];
   /** When versioning was on. */
   readonly versioned: Periods;
@@ -65,6 +91,9 @@ export interface BucketSettings {
 
 /** 1,000 lifecycle rules with the longest ids, prefixes and tags have less. */
 const UNPACKED_BYTES_MAX = 16 * 1024 * 1024;
+
+/** Stored for `publicRead` if there are only other public grants. */
+const GRANTED = "granted";
 
 /** Undefined if it is missing or does not fit. */
 function maybe<Schema extends v.GenericSchema>(schema: Schema) {
@@ -100,8 +129,28 @@ const Rules = listOf(
   }),
 );
 const Stored = v.looseObject({
-  createdAtMs: v.fallback(v.number(), 0),
-  publicRead: v.fallback(v.boolean(), false),
+  createdAtMs: v.fallback(
+    v.union([
+      v.number(),
+      v.pipe(
+        v.tuple([v.number()]),
+        v.transform(([ms]) => ms),
+      ),
+    ]),
+    0,
+  ),
+  publicRead: v.fallback(v.union([v.boolean(), v.literal(GRANTED)]), false),
+  publicGrants: maybe(v.looseObject({ id: v.string(), byPolicy: Flag, byObjects: Flag, isListed: Flag })),
+  publicAccessBlock: maybe(
+    v.looseObject({
+      blockPublicAcls: v.boolean(),
+      ignorePublicAcls: v.boolean(),
+      blockPublicPolicy: v.boolean(),
+      restrictPublicBuckets: v.boolean(),
+    }),
+  ),
+  ownership: maybe(v.picklist(OWNERSHIPS)),
+  hasDeny: maybe(v.literal(true)),
   cors: listOf(
     v.looseObject({
       id: v.optional(v.string()),
@@ -134,7 +183,8 @@ export function decodeSettings(bytes: Uint8Array): BucketSettings {
     const lifecycle = stored.lifecycle.flatMap((rule) => (rule.packed === undefined ? rule : unpackRules(rule.packed)));
     // An older gateway does not know `hasNoTrash`, and may add a setting that needs the trash. Then it is kept.
     const hasNoTrash = trashNeededBy(stored) === undefined ? stored.hasNoTrash : undefined;
-    return { ...stored, lifecycle, hasNoTrash };
+    const publicGrants = stored.publicRead === false ? undefined : stored.publicGrants;
+    return { ...stored, lifecycle, hasNoTrash, publicRead: stored.publicRead === true, publicGrants };
   } catch {
     throw new QdfsError("CORRUPT", "the stored settings of a bucket cannot be read");
   }
@@ -145,11 +195,40 @@ export function decodeSettings(bytes: Uint8Array): BucketSettings {
  * @throws BucketError InvalidRequest: DataNodes read only the inline bytes of the register
  */
 export function encodeSettings(settings: BucketSettings): { readonly bytes: Uint8Array; readonly isPacked: boolean } {
-  const plain = Buffer.from(JSON.stringify(settings));
+  const stored = { ...settings, ...forOlderPrograms(settings) };
+  const plain = Buffer.from(JSON.stringify(stored));
   const isPacked = plain.length > INLINE_BYTES_MAX;
-  const bytes = isPacked ? Buffer.from(JSON.stringify({ ...settings, lifecycle: [packRules(settings.lifecycle)] })) : plain;
+  const bytes = isPacked ? Buffer.from(JSON.stringify({ ...stored, lifecycle: [packRules(settings.lifecycle)] })) : plain;
   if (bytes.length <= INLINE_BYTES_MAX) return { bytes, isPacked };
   throw new BucketError("InvalidRequest", "The bucket would have too many rules.", { MaxSizeAllowed: INLINE_BYTES_MAX });
+}
+
+/**
+ * Older programs know neither policies nor ACLs. Two fields are written so that they err on the safe side:
+ * * They cannot read settings whose time is in a list. So their gateways serve nothing that a Deny or a block might forbid.
+ * * They take GRANTED for false, and write false with any change. That ends the public grants, as `--public none` must.
+ */
+function forOlderPrograms({ createdAtMs, publicRead, publicGrants, publicAccessBlock, hasDeny }: BucketSettings) {
+  const isBarred = hasDeny || (publicRead && publicAccessBlock?.restrictPublicBuckets);
+  return {
+    createdAtMs: isBarred ? [createdAtMs] : createdAtMs,
+    publicRead: publicRead || (publicGrants !== undefined && GRANTED),
+  };
+}
+
+/** The change that adds or removes public grants. `newId` is used if the bucket has none. */
+export function withGrants(
+  old: BucketSettings,
+  changed: Omit<PublicGrants, "id">,
+  newId: string,
+): Pick<BucketSettings, "publicGrants"> {
+  const grants = { id: newId, ...old.publicGrants, ...changed };
+  return { publicGrants: grants.byPolicy || grants.byObjects || grants.isListed ? grants : undefined };
+}
+
+/** The public grants, unless ACLs have no effect in the bucket. */
+export function aclsInForce({ publicGrants, publicAccessBlock, ownership }: BucketSettings): PublicGrants | undefined {
+  return publicAccessBlock?.ignorePublicAcls || ownership === "BucketOwnerEnforced" ? undefined : publicGrants;
 }
 
 /**

@@ -1,6 +1,5 @@
 /** What this DataNode does for traced operations, as steps of their traces. */
-import { changeIn } from "../access/deeds.ts";
-import { kindOf } from "../access/table.ts";
+import { changeIn, kindOf } from "../access/table.ts";
 import { checkedTraceparent } from "../base/trace-context.ts";
 import type { Step, Tracer } from "../ports.ts";
 import type { RequestBody } from "../wire/messages.ts";

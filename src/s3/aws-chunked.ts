@@ -12,8 +12,8 @@ import { createHash } from "node:crypto";
 import { CHUNK_LINE_BYTES_MAX, TRAILER_BYTES_MAX } from "../tool-limits.ts";
 import { gathered, type PieceReader } from "./piece-reader.ts";
 import { S3Error } from "./s3-error.ts";
-import { checkSignature } from "./secrets.ts";
-import { type ChunkSigner, sha256Hex } from "./signature.ts";
+import { type ChunkSigner, checkSignature } from "./secrets.ts";
+import { sha256Hex } from "./signature.ts";
 
 const TRAILER_SIGNATURE = "x-amz-trailer-signature";
 const SHA256_OF_NOTHING = sha256Hex("");

@@ -39,8 +39,10 @@ export const PARTS = "x-qdfs-parts";
 export const UPLOAD = "x-qdfs-upload";
 /** `Copy` or `Post`, if one of these requests created a version. Notifications report this. */
 export const MADE_BY = "x-qdfs-made-by";
+/** The object has the ACL public-read, while the public grants of its bucket have this id. */
+export const PUBLIC_ACL = "x-qdfs-public";
 /** Stored headers that are not sent as they are. */
-const HIDDEN: readonly string[] = ["etag", TAGGING, PARTS, UPLOAD, MADE_BY];
+const HIDDEN: readonly string[] = ["etag", TAGGING, PARTS, UPLOAD, MADE_BY, PUBLIC_ACL];
 
 /** Without quotes. A file that was not written through S3 has no MD5, so its ETag must not look like one. */
 export function etagOf({ headers, checksum, version }: Pick<FileVersion, "headers" | "checksum" | "version">): string {

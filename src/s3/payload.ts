@@ -18,7 +18,8 @@ import { bodyHash } from "./hash-thread.ts";
 import { PieceReader } from "./piece-reader.ts";
 import { namesIn, type S3Request } from "./request.ts";
 import { refused, S3Error } from "./s3-error.ts";
-import { contentSha256, type Signed } from "./signature.ts";
+import type { Signed } from "./secrets.ts";
+import { contentSha256 } from "./signature.ts";
 
 export interface PayloadFacts {
   readonly sizeBytes: number;

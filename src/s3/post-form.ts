@@ -7,7 +7,7 @@ import { gathered, PieceReader } from "./piece-reader.ts";
 import { checkPolicy, type SizeRange } from "./post-policy.ts";
 import { type S3Request, uriEncoded } from "./request.ts";
 import { refused, S3Error } from "./s3-error.ts";
-import { checkSignature, type Secrets, secretOf } from "./secrets.ts";
+import { checkSignature, SESSION_TOKEN, type Secrets, type Signed, secretOf } from "./secrets.ts";
 import { ALGORITHM, signerOf } from "./signature.ts";
 import { signOld } from "./signature-v2.ts";
 import { xml } from "./xml.ts";
@@ -19,7 +19,7 @@ export interface PostForm {
   /** The put that the form stands for. Its headers are the fields of the form. */
   readonly request: S3Request;
   /** Undefined: the form is not signed. */
-  readonly accessKey: string | undefined;
+  readonly signed: Signed | undefined;
   readonly payload: Payload;
 }
 
@@ -48,7 +48,7 @@ export async function parsePostForm(
   // The signature does not cover the query, which could select another operation. So it is dropped.
   const put = { ...request, method: "PUT", key, query: new Map<string, string>(), repeated: [], headers: fields };
   const policy = fields.get("policy");
-  const accessKey = policy === undefined ? undefined : checkSigned(policy, fields, secrets, region);
+  const signed = policy === undefined ? undefined : checkSigned(policy, fields, secrets, region);
   const range = policy === undefined ? undefined : checkPolicy(policy, fields, request.bucket, nowMs);
   // In a form, tags are XML. The policy applies to the field as it was sent.
   const tagging = fields.get("tagging");
@@ -56,7 +56,7 @@ export async function parsePostForm(
   const acl = fields.get("acl");
   if (acl !== undefined) fields.set("x-amz-acl", acl);
   if (fields.has("x-amz-copy-source")) throw refused("x-amz-copy-source in a form");
-  return { request: put, accessKey, payload: payloadOf(put, undefined, fileOf(reader, mark, range)) };
+  return { request: put, signed, payload: payloadOf(put, undefined, fileOf(reader, mark, range)) };
 }
 
 export interface FormAnswer {
@@ -82,12 +82,12 @@ export function formAnswer({ request: { path, bucket, key, headers } }: PostForm
   return { status: status === "200" ? 200 : 204, location, body: "" };
 }
 
-/** Returns the access key. */
-function checkSigned(policy: string, fields: ReadonlyMap<string, string>, secrets: Secrets, region?: string): string {
+function checkSigned(policy: string, fields: ReadonlyMap<string, string>, secrets: Secrets, region?: string): Signed {
+  const token = fields.get(SESSION_TOKEN);
   const oldKey = fields.get("awsaccesskeyid");
   if (oldKey !== undefined) {
-    checkSignature(signOld(secretOf(oldKey, secrets), policy), fields.get("signature") ?? "");
-    return oldKey;
+    checkSignature(signOld(secretOf(oldKey, secrets, token), policy), fields.get("signature") ?? "");
+    return { accessKey: oldKey, token, algorithm: "AWS", place: "POST" };
   }
   const [credential, date, signature] = ["credential", "date", "signature"].map((name) => fields.get(`x-amz-${name}`));
   if (fields.get("x-amz-algorithm") !== ALGORITHM || credential === undefined || date === undefined || signature === undefined) {
@@ -96,9 +96,9 @@ function checkSigned(policy: string, fields: ReadonlyMap<string, string>, secret
       `A signed policy needs the algorithm ${ALGORITHM}, a credential, a date and a signature.`,
     );
   }
-  const signer = signerOf({ credential, date, signature, fault: "InvalidArgument" }, secrets, region);
+  const signer = signerOf({ credential, date, signature, fault: "InvalidArgument", token }, secrets, region);
   checkSignature(signer.sign(policy), signature);
-  return signer.accessKey;
+  return { accessKey: signer.accessKey, token, algorithm: ALGORITHM, place: "POST" };
 }
 
 /** Adds a line break, so that the first boundary follows one like all others. */

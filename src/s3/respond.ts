@@ -30,7 +30,7 @@ export async function respond(
   }
   const startMs = clock.monotonicMs();
   const answer = await traced(tracer, method, traceparent?.toString(), () =>
-    gateway.answer({ method, target: url, rawHeaders, body: body() }),
+    gateway.answer({ method, target: url, rawHeaders, body: body(), address: request.socket.remoteAddress ?? "" }),
   );
   meter.observe(method, answer.status, clock.monotonicMs() - startMs);
   const headers = { ...lengthOf(answer, method), ...sendable(answer.headers) };

@@ -1,16 +1,37 @@
-/** Looks up secret keys, and compares signatures. */
+/** What signatures of both versions share: looks up secret keys, compares signatures, and says who has signed. */
 import { isSameSecret } from "../base/same-secret.ts";
 import { type S3Details, S3Error } from "./s3-error.ts";
 
 /** The secret of an access key. In a secure cluster, only the keys derived from it for certain days (access/s3-keys.ts). */
 export type Secret = string | ReadonlyMap<string, Uint8Array>;
 
-/** Undefined: there is no such access key. */
-export type Secrets = (accessKey: string) => Secret | undefined;
+/** `token`: that of temporary credentials. Undefined: there is no such access key. */
+export type Secrets = (accessKey: string, token?: string) => Secret | undefined;
+
+/** Signs the chunks of a body, and their trailer. */
+export interface ChunkSigner {
+  /** The signature of the request in hex. The signature of the first chunk covers it. */
+  readonly first: string;
+  /** `previous`: the signature before this one. `hashes`: SHA-256 in hex */
+  sign(kind: "PAYLOAD" | "TRAILER", previous: string, ...hashes: readonly string[]): string;
+}
+
+export interface Signed {
+  readonly accessKey: string;
+  /** That of temporary credentials. */
+  readonly token: string | undefined;
+  /** These two are named as in the conditions of policies. */
+  readonly algorithm: "AWS4-HMAC-SHA256" | "AWS";
+  readonly place: "REST-HEADER" | "REST-QUERY-STRING" | "POST";
+  /** Absent for signatures of version 2, which do not support signed chunks. */
+  readonly chunkSigner?: ChunkSigner;
+}
+
+export const SESSION_TOKEN = "x-amz-security-token";
 
 /** @throws S3Error InvalidAccessKeyId */
-export function secretOf(accessKey: string, secrets: Secrets): Secret {
-  const secret = secrets(accessKey);
+export function secretOf(accessKey: string, secrets: Secrets, token?: string): Secret {
+  const secret = secrets(accessKey, token);
   if (secret !== undefined) return secret;
   throw noSuchKey(accessKey);
 }

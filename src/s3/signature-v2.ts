@@ -5,7 +5,7 @@
 import { createHmac } from "node:crypto";
 import { type S3Request, uriEncoded } from "./request.ts";
 import { S3Error } from "./s3-error.ts";
-import { checkSignature, type Secret, type Secrets, secretOf } from "./secrets.ts";
+import { checkSignature, SESSION_TOKEN, type Secret, type Secrets, type Signed, secretOf } from "./secrets.ts";
 
 const SIGNED_NAMES = [
   "acl|cors|delete|lifecycle|location|logging|notification|object-lock|partNumber|policy|requestPayment",
@@ -19,7 +19,7 @@ const HEADER = /^(?:x-amz-.+|content-md5|content-type)$/;
 const OWN = ["AWSAccessKeyId", "Expires", "Signature"];
 
 /** @throws S3Error if the URL is not valid, or if the signature does not cover its whole query */
-export function verifyOldUrl(request: S3Request, secrets: Secrets, nowMs: number): { readonly accessKey: string } {
+export function verifyOldUrl(request: S3Request, secrets: Secrets, nowMs: number): Signed {
   const { method, bucket, key, query } = request;
   const names = [...query.keys()];
   const unsigned = names.filter((name) => !SIGNED.test(name) && !HEADER.test(name) && !OWN.includes(name));
@@ -45,8 +45,9 @@ export function verifyOldUrl(request: S3Request, secrets: Secrets, nowMs: number
     resource === "" ? path : `${path}?${resource}`,
   ].join("\n");
   const accessKey = query.get("AWSAccessKeyId") ?? "";
-  checkSignature(signOld(secretOf(accessKey, secrets), text), query.get("Signature") ?? "", { StringToSign: text });
-  return { accessKey };
+  const token = headers.get(SESSION_TOKEN);
+  checkSignature(signOld(secretOf(accessKey, secrets, token), text), query.get("Signature") ?? "", { StringToSign: text });
+  return { accessKey, token, algorithm: "AWS", place: "REST-QUERY-STRING" };
 }
 
 /** Returns the signature in base64. @throws S3Error AccessDenied: the gateway does not know the secret itself */

@@ -8,7 +8,7 @@ import { isSameSecret } from "../base/same-secret.ts";
 import { S3_PRESIGNED_SEC_MAX, S3_SKEW_MS_MAX } from "../tool-limits.ts";
 import { type S3Request, uriDecoded, uriEncoded } from "./request.ts";
 import { type S3Code, S3Error } from "./s3-error.ts";
-import { type Secret, type Secrets, secretOf, wrongSignature } from "./secrets.ts";
+import { SESSION_TOKEN, type Secret, type Secrets, type Signed, secretOf, wrongSignature } from "./secrets.ts";
 import { verifyOldUrl } from "./signature-v2.ts";
 
 export const ALGORITHM = "AWS4-HMAC-SHA256";
@@ -18,20 +18,6 @@ export const ALGORITHM = "AWS4-HMAC-SHA256";
  */
 const SPACES = /[ \t]+/g;
 const UNICODE_SPACES = /\s+/g;
-
-/** Signs the chunks of a body, and their trailer. */
-export interface ChunkSigner {
-  /** The signature of the request in hex. The signature of the first chunk covers it. */
-  readonly first: string;
-  /** `previous`: the signature before this one. `hashes`: SHA-256 in hex */
-  sign(kind: "PAYLOAD" | "TRAILER", previous: string, ...hashes: readonly string[]): string;
-}
-
-export interface Signed {
-  readonly accessKey: string;
-  /** Absent for signatures of version 2, which do not support signed chunks. */
-  readonly chunkSigner?: ChunkSigner;
-}
 
 /** A signature as the client sent it, in headers, in a URL or in a form. */
 export interface Claim {
@@ -43,6 +29,9 @@ export interface Claim {
   readonly signature: string;
   /** The error code to use if a field is malformed. */
   readonly fault: S3Code;
+  readonly token?: string | undefined;
+  /** Default: s3. */
+  readonly service?: "s3" | "sts";
 }
 
 /** Signs texts with the secret of an access key. */
@@ -55,9 +44,16 @@ export interface Signer {
 
 /**
  * Undefined: the request is anonymous. `region`: the only region that a client may use. By default, any is accepted.
+ * `stsBody`: the body of a request to STS, whose clients sign its hash without sending that.
  * @throws S3Error if the signature is wrong, malformed or expired
  */
-export function verifySignature(request: S3Request, secrets: Secrets, nowMs: number, region?: string): Signed | undefined {
+export function verifySignature(
+  request: S3Request,
+  secrets: Secrets,
+  nowMs: number,
+  region?: string,
+  stsBody?: string,
+): Signed | undefined {
   const { headers, query } = request;
   const isPresigned = query.has("X-Amz-Signature") || query.has("X-Amz-Algorithm");
   if (query.has("AWSAccessKeyId") && !headers.has("authorization")) return verifyOldUrl(request, secrets, nowMs);
@@ -69,12 +65,17 @@ export function verifySignature(request: S3Request, secrets: Secrets, nowMs: num
   const claim = isPresigned ? claimOfQuery(query) : claimOfHeaders(headers);
   if (isPresigned) checkExpiry(claim, query, nowMs);
   else checkSkew(claim, nowMs);
-  const signer = signerOf(claim, secrets, region);
+  const token = headers.get(SESSION_TOKEN) ?? query.get("X-Amz-Security-Token");
+  const signer = signerOf({ ...claim, token, service: stsBody === undefined ? "s3" : "sts" }, secrets, region);
   checkSignedHeaders(headers, claim.signedHeaders);
 
   const textOf = (kind: string, lines: readonly string[]) => [kind, claim.date, signer.scope, ...lines].join("\n");
   let usual: Readonly<Record<string, string>> | undefined;
-  const isRight = canonicalRequests(request, claim.signedHeaders).some((canonical) => {
+  const isRight = canonicalRequests(
+    request,
+    claim.signedHeaders,
+    stsBody === undefined ? contentSha256(request) : sha256Hex(stsBody),
+  ).some((canonical) => {
     const text = textOf(ALGORITHM, [sha256Hex(canonical)]);
     usual ??= { StringToSign: text, CanonicalRequest: canonical };
     return isSameSecret(claim.signature, signer.sign(text));
@@ -82,6 +83,9 @@ export function verifySignature(request: S3Request, secrets: Secrets, nowMs: num
   if (!isRight) throw wrongSignature(usual);
   return {
     accessKey: signer.accessKey,
+    token,
+    algorithm: ALGORITHM,
+    place: isPresigned ? "REST-QUERY-STRING" : "REST-HEADER",
     chunkSigner: { first: claim.signature, sign: (kind, ...lines) => signer.sign(textOf(`${ALGORITHM}-${kind}`, lines)) },
   };
 }
@@ -96,17 +100,22 @@ export function contentSha256({ headers, query }: S3Request): string {
 }
 
 /** @throws S3Error InvalidAccessKeyId, ServiceUnavailable, or the claim's own fault */
-export function signerOf({ credential, date, fault }: Claim, secrets: Secrets, region?: string): Signer {
+export function signerOf(
+  { credential, date, fault, token, service: wanted = "s3" }: Claim,
+  secrets: Secrets,
+  region?: string,
+): Signer {
   const [accessKey = "", day = "", itsRegion = "", service, end, ...rest] = credential.split("/");
-  if (service !== "s3" || end !== "aws4_request" || rest.length > 0 || !date.startsWith(`${day}T`)) {
-    throw new S3Error(fault, "The credential must be KEY/DATE/REGION/s3/aws4_request, with the date of the request.");
+  if (service !== wanted || end !== "aws4_request" || rest.length > 0 || !date.startsWith(`${day}T`)) {
+    throw new S3Error(fault, `The credential must be KEY/DATE/REGION/${wanted}/aws4_request, with the date of the request.`);
   }
-  if (itsRegion === "")
+  // MinIO's libraries ask STS without a region.
+  if (itsRegion === "" && wanted === "s3")
     throw new S3Error(fault, "The region is missing. `mc admin` and `mc quota`, which send none, only work with MinIO.");
-  if (region !== undefined && itsRegion !== region)
+  if (region !== undefined && itsRegion !== region && itsRegion !== "")
     throw new S3Error(fault, `The region '${itsRegion}' is wrong; expecting '${region}'.`, { Region: region });
   const scope = [day, itsRegion, service, end].join("/");
-  const key = signingKey(secretOf(accessKey, secrets), scope);
+  const key = signingKey(secretOf(accessKey, secrets, token), scope);
   return { accessKey, scope, sign: (text) => hmac(key, text).toString("hex") };
 }
 
@@ -214,17 +223,28 @@ const REMOVED_BY_PROXIES: ReadonlyMap<string, string> = new Map([
 ]);
 
 /** The forms of a request that clients sign, the usual one first. All mean the same. */
-function* canonicalRequests(request: S3Request, signedHeaders: readonly string[]): Generator<string, undefined> {
+function* canonicalRequests(
+  request: S3Request,
+  signedHeaders: readonly string[],
+  bodyHash: string,
+): Generator<string, undefined> {
   // Most sign the path in its canonical encoding, a few as they send it. Some sign only the first value of a parameter.
   for (const path of new Set([uriEncoded(uriDecoded(request.path), "/"), request.path])) {
     for (const spaces of [SPACES, UNICODE_SPACES]) {
-      yield canonicalRequest(request, path, signedHeaders, spaces);
-      if (request.repeated.length > 0) yield canonicalRequest({ ...request, repeated: [] }, path, signedHeaders, spaces);
+      yield canonicalRequest(request, path, signedHeaders, spaces, bodyHash);
+      if (request.repeated.length > 0)
+        yield canonicalRequest({ ...request, repeated: [] }, path, signedHeaders, spaces, bodyHash);
     }
   }
 }
 
-function canonicalRequest(request: S3Request, path: string, signedHeaders: readonly string[], spaces: RegExp): string {
+function canonicalRequest(
+  request: S3Request,
+  path: string,
+  signedHeaders: readonly string[],
+  spaces: RegExp,
+  bodyHash: string,
+): string {
   // This sorts by name, then by value, because a space sorts before every character of an encoded name.
   const query = [...request.query, ...request.repeated]
     .filter(([name]) => name !== "X-Amz-Signature")
@@ -235,5 +255,5 @@ function canonicalRequest(request: S3Request, path: string, signedHeaders: reado
     const value = request.headers.get(name) ?? REMOVED_BY_PROXIES.get(name) ?? "";
     return `${name}:${value.replace(spaces, " ").replace(/^ | $/g, "")}`;
   });
-  return [request.method, path, query.join("&"), ...headers, "", signedHeaders.join(";"), contentSha256(request)].join("\n");
+  return [request.method, path, query.join("&"), ...headers, "", signedHeaders.join(";"), bodyHash].join("\n");
 }

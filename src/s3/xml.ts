@@ -45,3 +45,8 @@ export function xml(root: string, ...parts: readonly (XmlElements | string)[]): 
   const name = root === "Error" ? root : `${root} xmlns="http://s3.amazonaws.com/doc/2006-03-01/"`;
   return DECLARATION + enclosed(name, parts.map(contentOf).join(""));
 }
+
+/** A document of STS, such as an AssumeRoleResponse. */
+export function stsXml(root: string, content: XmlElements): string {
+  return DECLARATION + enclosed(`${root} xmlns="https://sts.amazonaws.com/doc/2011-06-15/"`, elements(content));
+}

@@ -59,6 +59,8 @@ export interface Account {
   readonly s3?: S3Key | null | undefined;
   /** It was made under the former cluster key, and ends with it. */
   readonly former?: boolean;
+  /** An S3 key that may change the policies of its buckets. Needs store level 1. */
+  readonly policies?: boolean;
 }
 
 export interface S3Key {
@@ -132,6 +134,10 @@ export interface SigningKey {
   /** The name of the account. */
   readonly owner: string;
   readonly days: readonly DayKey[];
+  /** These three are as in Account. An older SuperNode sends no role. */
+  readonly role: Role | "";
+  readonly prefixes: readonly Path[];
+  readonly policies: boolean;
 }
 
 export interface DayKey {

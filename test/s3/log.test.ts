@@ -27,7 +27,13 @@ function failingGateway(): (error: Error) => Promise<void> {
   const gateway = new Gateway({ client, runtime, keys, region: "", webhooks: new Set() });
   return async (error) => {
     spyOn(keys, "refresh").mockRejectedValueOnce(error);
-    await gateway.answer({ method: "GET", target: "/", rawHeaders: ["host", "a"], body: (async function* () {})() });
+    await gateway.answer({
+      method: "GET",
+      target: "/",
+      address: "127.0.0.1",
+      rawHeaders: ["host", "a"],
+      body: (async function* () {})(),
+    });
   };
 }
 

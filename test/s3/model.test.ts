@@ -23,13 +23,19 @@ const ETAG = "9dd4e461268c8034f5c8564e155c67a6";
 /** What a valid request has, besides its route. */
 const VALID = {
   CopyObject: { headers: { "x-amz-copy-source": "locked/source" } },
-  UploadPart: { query: { partNumber: "1" } },
+  UploadPart: { query: { partNumber: "1" }, body: "x" },
   UploadPartCopy: { query: { partNumber: "1" }, headers: { "x-amz-copy-source": "locked/source" } },
   CompleteMultipartUpload: { document: { Part: { PartNumber: 1, ETag: ETAG } } },
   GetObjectAttributes: { headers: { "x-amz-object-attributes": "ObjectParts" } },
   DeleteObjects: { document: { Object: { Key: "object" } } },
   PutBucketAcl: { document: ACL },
   PutObjectAcl: { document: ACL },
+  PutBucketOwnershipControls: { document: { Rule: { ObjectOwnership: "ObjectWriter" } } },
+  PutPublicAccessBlock: { document: { BlockPublicAcls: true } },
+  PutBucketPolicy: {
+    body: JSON.stringify({ Statement: { Effect: "Allow", Principal: "*", Action: "s3:GetObject", Resource: "*" } }),
+  },
+  PutObject: { body: "x" },
   PutBucketTagging: { document: TAGGING },
   PutObjectTagging: { document: TAGGING },
   PutBucketVersioning: { document: { Status: "Enabled" } },
@@ -93,7 +99,7 @@ async function attempt(operation, input?) {
     ...more("query"),
   });
   const document = input?.place === "xml" ? withElement(valid.document, input.name.split("/")) : valid.document;
-  const body = document ? xml("Document", document) : /^(PutObject|UploadPart)$/.test(name) ? "x" : "";
+  const body = document ? xml("Document", document) : (valid.body ?? "");
   const copy = name === "CopyObject" && { "x-amz-metadata-directive": "REPLACE", "x-amz-tagging-directive": "REPLACE" };
   const answer = await s3.send(method, `${path}?${query}`, body, { ...valid.headers, ...copy, ...more("header") });
   const later = [];

@@ -54,8 +54,8 @@ describe("a form", () => {
   ]);
 
   test("stands for a put with its fields as headers", async () => {
-    const { request, accessKey, payload } = await parse(bodyOf(fields, "hello"));
-    expect([request.method, request.bucket, request.key, accessKey]).toEqual(["PUT", "photos", "in/dück.txt", "AKEY"]);
+    const { request, signed, payload } = await parse(bodyOf(fields, "hello"));
+    expect([request.method, request.bucket, request.key, signed.accessKey]).toEqual(["PUT", "photos", "in/dück.txt", "AKEY"]);
     expect(request.headers.get("content-type")).toBe("text/plain");
     expect(await textOf(payload.body)).toBe("hello");
     expect(payload.facts().md5).toBe("5d41402abc4b2a76b9719d911017c592");
@@ -91,7 +91,7 @@ describe("a form", () => {
         "eyJleHBpcmF0aW9uIjogIjIwMjYtMTItMjNUMTY6MjQ6NDRaIiwgImNvbmRpdGlvbnMiOiBbeyJidWNrZXQiOiAicGhvdG9zIn0sIHsia2V5IjogImEifV19",
       signature: "mDH6dr64I3xGbp/HZbilC2lFKGs=",
     };
-    expect((await parse(bodyOf(old, ""))).accessKey).toBe("AKEY");
+    expect((await parse(bodyOf(old, ""))).signed.accessKey).toBe("AKEY");
     await expect(parse(bodyOf({ ...old, signature: "" }, ""))).rejects.toThrow(error("SignatureDoesNotMatch"));
   });
 

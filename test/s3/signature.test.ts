@@ -179,7 +179,7 @@ describe("a URL that is presigned with version 2", () => {
     verify(parseRequest(method, target, ["Host", HOST, ...headers]), nowMs);
 
   test("is accepted until it expires", () => {
-    expect(check("GET", GET)).toEqual({ accessKey: "AKEY" });
+    expect(check("GET", GET)).toMatchObject({ accessKey: "AKEY" });
     expect(check("PUT", PUT, ["Content-Type", "text/plain"])).toEqual({ accessKey: "AKEY" });
     expect(() => check("GET", GET, [], EXPIRES_MS + 1)).toThrow(error("AccessDenied", "Request has expired"));
   });

@@ -134,11 +134,11 @@ test("programs can go on with the region that they used with another service", a
 test("an error says what is not supported, because clients show only its message", async () => {
   const message = async (...request: Parameters<ServedS3["send"]>) => (await s3.send(...request)).xml?.textOf("Message");
   await s3.send("PUT", "/any");
-  expect(await message("PUT", "/any/a", "", { "x-amz-acl": "public-read" })).toBe(
-    "qdfs does not support x-amz-acl: public-read. `qdfs bucket set NAME --public read` lets everybody read a bucket.",
+  expect(await message("PUT", "/any/a", "", { "x-amz-acl": "public-read-write" })).toBe(
+    "qdfs does not support x-amz-acl: public-read-write. The ACLs are private and public-read. A bucket policy can grant more.",
   );
   expect(await message("PUT", "/any/a", "", { "x-amz-server-side-encryption": "AES256" })).toBe(
     "qdfs does not support x-amz-server-side-encryption in this request.",
   );
-  expect(await message("PUT", "/any?website")).toBe("qdfs does not support PUT /bucket?website.");
+  expect(await message("PUT", "/any?replication")).toBe("qdfs does not support PUT /bucket?replication.");
 });

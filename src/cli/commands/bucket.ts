@@ -18,7 +18,8 @@ export class BucketCommand extends ClientCommand {
       \`qdfs bucket set NAME\` changes one. Gateways apply a change within a second.
 
       With --public read, anybody who can reach a gateway can read the objects without an access key. Listing them still
-      needs one. For a URL that ends with a slash they get the index.html there, so a bucket can be a website.
+      needs one. For a URL that ends with a slash they get the index.html there, so a bucket can be a website. --public none
+      also ends what a policy or an ACL grants to everybody, which the list shows as custom.
 
       With --versions on, the bucket keeps every new version until somebody deletes exactly that version, for example with
       \`qdfs rm --discard\`. With --versions off, it keeps new versions as any other directory does.
@@ -72,10 +73,10 @@ export class BucketCommand extends ClientCommand {
       import("../../buckets/versions.ts"),
       import("../../runtime/runtime.ts"),
     ]);
-    const rowOf = ({ name, createdAtMs, publicRead, versioned, hasNoTrash, quotaBytes }: Bucket): Row => ({
+    const rowOf = ({ name, createdAtMs, publicRead, publicGrants, versioned, hasNoTrash, quotaBytes }: Bucket): Row => ({
       name,
       createdAt: isoTime(createdAtMs),
-      public: publicRead ? "read" : "none",
+      public: publicRead ? "read" : publicGrants ? "custom" : "none",
       versions: statusOf(versioned) === "Enabled" ? "on" : "off",
       trash: hasNoTrash ? "off" : "on",
       quotaBytes: quotaBytes ?? null,
@@ -89,7 +90,7 @@ export class BucketCommand extends ClientCommand {
           if (hasTrash !== undefined)
             await buckets.changeEverywhere(bucket, () => ({ hasNoTrash: hasTrash ? undefined : true }), author());
           if (isVersioned !== undefined) await buckets.setVersioning(bucket, isVersioned, author());
-          if (publicRead !== undefined) await buckets.change(bucket, () => ({ publicRead }), author());
+          if (publicRead !== undefined) await buckets.setPublicRead(bucket, publicRead, author());
           if (this.quota !== undefined) await buckets.change(bucket, () => ({ quotaBytes }), author());
           if (hasTrash === false) await emptyTrash(client, output, bucket);
         }

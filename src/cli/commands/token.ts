@@ -54,6 +54,9 @@ export class TokenCommand extends ClientCommand {
   readonly name = Option.String("--name", { description: "NAME name of the person or service (default: a random one)" });
   readonly node = Option.Boolean("--node", false, { description: "make a token with which new DataNodes join" });
   readonly s3 = Option.Boolean("--s3", false, { description: "make an access key for S3 clients" });
+  readonly policies = Option.Boolean("--policies", false, {
+    description: "with --s3 and --role writer: the key may also change the policies of its buckets",
+  });
   readonly accessKey = Option.String("--access-key", { description: "KEY with --s3: an access key that clients already use" });
   readonly secretKey = Option.String("--secret-key", {
     description: `SECRET its secret. Other users of this machine can see it here, but not in ${SECRET_ENV}`,
@@ -127,6 +130,8 @@ export class TokenCommand extends ClientCommand {
   /** @throws QdfsError BAD_USAGE, BAD_PATH */
   #wanted(): Omit<Account, "key" | "madeAtMs"> {
     const { name, ttl } = this;
+    if (this.policies && (!this.s3 || this.role !== "writer"))
+      throw new QdfsError("BAD_USAGE", "--policies needs --s3 and --role writer");
     const limited = ttl === undefined ? {} : { untilMs: Date.now() + parseDuration(ttl) };
     if (this.node) {
       if (this.role !== undefined || this.prefix !== undefined || this.s3)
@@ -137,7 +142,14 @@ export class TokenCommand extends ClientCommand {
     if (role === undefined)
       throw new QdfsError("BAD_USAGE", `--role takes reader, writer, admin or gateway, not ${JSON.stringify(this.role)}`);
     const prefixes = (this.prefix ?? ["/"]).map(parseDirectoryPath);
-    return { name: name ?? `${role}-${randomBytes(2).toString("hex")}`, role, prefixes, untilMs: 0, ...limited };
+    return {
+      name: name ?? `${role}-${randomBytes(2).toString("hex")}`,
+      role,
+      prefixes,
+      untilMs: 0,
+      policies: this.policies,
+      ...limited,
+    };
   }
 }
 
@@ -149,8 +161,15 @@ function joinCommand(token: string): string {
   return shellCommand`qdfs datanode --data DIR --host HOST --supernode ${token}`;
 }
 
-function shown({ name, role, prefixes, untilMs, former }: Account) {
-  return { name, role, prefixes, until: untilMs === 0 ? null : isoTime(untilMs), old: former || undefined };
+function shown({ name, role, prefixes, untilMs, former, policies }: Account) {
+  return {
+    name,
+    role,
+    prefixes,
+    until: untilMs === 0 ? null : isoTime(untilMs),
+    old: former || undefined,
+    policies: policies || undefined,
+  };
 }
 
 /** Tells the owner how to use a token. All users of a machine can see the command lines of servers, but not their environment. */
@@ -172,7 +191,10 @@ function list(output: Output, accounts: readonly KnownAccount[]): void {
     output.text(
       table(rows, [
         { title: "name", cell: (row: Row) => row.name },
-        { title: "role", cell: (row: Row) => (row.role === "newcomer" ? "new DataNodes" : row.role) },
+        {
+          title: "role",
+          cell: (row: Row) => (row.role === "newcomer" ? "new DataNodes" : row.policies ? `${row.role}, policies` : row.role),
+        },
         { title: "for", cell: (row: Row) => row.prefixes.join(" ") },
         { title: "until", cell: (row: Row) => (row.old ? "the old keys end" : (row.until ?? "-")) },
         { title: "made", cell: (row: Row) => row.made ?? "" },

@@ -44,6 +44,8 @@ export async function newS3Key(
   pair: S3KeyPair = drawnPair(randomBytes(SEED_BYTES)),
 ): Promise<{ readonly account: Account } & S3KeyPair> {
   const { accessKey, secretKey } = pair;
+  // An older SuperNode would make the key without that right.
+  if (wanted.policies) await client.requireStoreLevel(1, "a key can have the right to change policies");
   const s3 = { accessKey, secret: new Uint8Array(0) };
   const account = await client.addAccount({ ...wanted, key: new Uint8Array(0), madeAtMs: Date.now(), s3 }, secretKey);
   return { account, ...pair };

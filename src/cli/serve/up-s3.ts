@@ -31,7 +31,7 @@ export async function serveUpS3(runtime: Runtime, address: string, port: number,
     await makeBuckets(client, runtime, buckets);
     if (admin === undefined) return await serveS3({ ...common, addresses: [address], key });
     // Clients can keep using their access key after the next start, because the same seed yields the same one.
-    const wanted = { ...ALL, name: "s3-of-up", role: "writer" } as const;
+    const wanted = { ...ALL, name: "s3-of-up", role: "writer", policies: true } as const;
     const { accessKey, secretKey } = await newS3Key(client, wanted, key ?? drawnPair(admin.seed));
     const { token } = await newToken(client, [address], { ...ALL, name: "gateway-of-up", role: "gateway" });
     return { ...(await serveS3({ ...common, addresses: [token] })), accessKey, secretKey };
@@ -50,6 +50,6 @@ async function makeBuckets(client: Client, runtime: Runtime, wanted: readonly Wa
       if (!(error instanceof BucketError) || error.code !== "BucketAlreadyOwnedByYou") throw error;
     }
     if (publicRead !== undefined && (await buckets.require(name)).publicRead !== publicRead)
-      await buckets.change(name, () => ({ publicRead }), author());
+      await buckets.setPublicRead(name, publicRead, author());
   }
 }

@@ -2,7 +2,7 @@
  * How long operations take at this DataNode, by outcome, and how many requests of each kind arrive. Every request from outside
  * passes here. Only operations are timed: the other requests are their steps, which `Peers` and `Replica` measure.
  */
-import { type ChangeKind, changeIn } from "../../access/deeds.ts";
+import { type ChangeKind, changeIn } from "../../access/table.ts";
 import { durations, metric } from "../../base/exposition.ts";
 import { addCounts, BUCKETS, Histogram } from "../../base/histogram.ts";
 import type { Caller, Clock, Runtime } from "../../ports.ts";

@@ -4,15 +4,20 @@
  * * A secure cluster has keys for different people and services (`qdfs token create --s3`). Their secrets stay at the SuperNode.
  * * An open cluster has keys that allow everything (open-keys.ts).
  */
+
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
+import type { Caller } from "../../buckets/policy/decide.ts";
 import type { Client } from "../../client/client.ts";
 import type { Cancel, Clock, Timers } from "../../ports.ts";
+import type { SigningKey } from "../../wire/access-messages.ts";
 import type { Secret } from "../secrets.ts";
 
-export interface KnownKey {
+export interface KnownKey extends Caller {
   readonly secret: Secret;
   /** The name of its account. Undefined: the cluster is open. */
   readonly owner?: string;
+  /** Undefined: the cluster is open, or its SuperNode is too old to tell. */
+  readonly rights?: Pick<SigningKey, "role" | "prefixes" | "policies"> | undefined;
 }
 
 type Keys = ReadonlyMap<string, KnownKey>;
@@ -85,7 +90,10 @@ export async function keysOfAccounts(client: Client, clock: Clock): Promise<Acce
   const read = async (timeoutMs?: number): Promise<Keys> => {
     const keys = await client.signingKeys(timeoutMs);
     return new Map(
-      keys.map(({ accessKey, owner, days }) => [accessKey, { owner, secret: new Map(days.map(({ day, key }) => [day, key])) }]),
+      keys.map(({ accessKey, owner, days, ...rights }) => {
+        const secret = new Map(days.map(({ day, key }) => [day, key]));
+        return [accessKey, { accessKey, name: owner, owner, secret, rights: rights.role === "" ? undefined : rights }];
+      }),
     );
   };
   try {

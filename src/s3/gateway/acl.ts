@@ -1,57 +1,109 @@
-/** Access control lists. Every bucket and object has the same one: its owner may do everything. */
-
-import { OWNER } from "../facts.ts";
+/**
+ * Access control lists. There are two: the owner may do everything, and with `public-read` everybody may also read the object, or
+ * list the bucket. An object's list is a stored header. It has the id of the bucket's public grants, and ends with them.
+ */
+import { aclsInForce, type BucketSettings, withGrants } from "../../buckets/settings.ts";
+import type { FileVersion } from "../../client/types.ts";
+import { OWNER, PUBLIC_ACL } from "../facts.ts";
 import { XmlNode } from "../parse-xml.ts";
 import { refused, S3Error } from "../s3-error.ts";
 import { xml } from "../xml.ts";
 import { type Call, header, type S3Response, targetOf } from "./call.ts";
-import { requiredVersion } from "./versions.ts";
+import { amendObject, requiredVersion } from "./versions.ts";
 
+export const PUBLIC_READ = "public-read";
 /** With these, only the owner has access. An object always has the same owner as its bucket. */
 const OWNER_ONLY = ["private", "bucket-owner-full-control", "bucket-owner-read"];
-const GRANTEE = 'Grantee xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance" xsi:type="CanonicalUser"';
-const ACL = { Owner: OWNER, AccessControlList: { Grant: { [GRANTEE]: OWNER, Permission: "FULL_CONTROL" } } };
+const ALL_USERS = "http://acs.amazonaws.com/groups/global/AllUsers";
+const ONLY_THESE = " The ACLs are private and public-read. A bucket policy can grant more.";
+/** For a request whose list is in its header. */
+export const NO_DOCUMENT = new XmlNode("");
 
-/** A hint for people who want to make a bucket public. */
-export const HOW_TO_OPEN = " `qdfs bucket set NAME --public read` lets everybody read a bucket.";
+const grantee = (type: string): string => `Grantee xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance" xsi:type="${type}"`;
 
-/** @throws S3Error NotImplemented: the request gives others access */
-export function requireOwnerOnly(call: Call): void {
-  const acl = header(call, "x-amz-acl") || "private";
-  if (!OWNER_ONLY.includes(acl)) throw refused(`x-amz-acl: ${acl}`, HOW_TO_OPEN);
+function aclXml(isPublic: boolean): string {
+  const everybody = isPublic ? { [grantee("Group")]: { URI: ALL_USERS }, Permission: "READ" } : undefined;
+  const Grant = [{ [grantee("CanonicalUser")]: OWNER, Permission: "FULL_CONTROL" }, everybody];
+  return xml("AccessControlPolicy", { Owner: OWNER, AccessControlList: { Grant } });
 }
 
-export async function getBucketAcl(call: Call): Promise<S3Response> {
-  await call.buckets.require(call.request.bucket);
-  return { body: xml("AccessControlPolicy", ACL) };
+export function isPublicObject(settings: BucketSettings, { headers }: FileVersion): boolean {
+  return headers[PUBLIC_ACL] !== undefined && headers[PUBLIC_ACL] === aclsInForce(settings)?.id;
 }
 
-export async function getObjectAcl(call: Call): Promise<S3Response> {
-  await requiredVersion(call, targetOf(call));
-  return { body: xml("AccessControlPolicy", ACL) };
+/** The name of the list in a document. @throws S3Error NotImplemented: it has no name */
+export function cannedAclIn(document: XmlNode): string {
+  const grants = (document.first("AccessControlList")?.all("Grant") ?? []).map((grant) => {
+    const named = grant.first("Grantee")?.children.filter(({ name, text }) => name !== "DisplayName" && text !== "") ?? [];
+    return [...named.map(({ text }) => text), grant.textOf("Permission")].join(" ");
+  });
+  const everybody = `${ALL_USERS} READ`;
+  const isKnown = grants.every((grant) => grant === everybody || grant === `${OWNER.ID} FULL_CONTROL`);
+  if (!isKnown || (document.first("Owner")?.textOf("ID") ?? OWNER.ID) !== OWNER.ID)
+    throw refused("other owners and grants", ONLY_THESE);
+  return grants.includes(everybody) ? PUBLIC_READ : "private";
+}
+
+/**
+ * Whether the list is public.
+ * @throws S3Error NotImplemented; AccessDenied, AccessControlListNotSupported: the bucket forbids it
+ */
+export function isPublicAcl(acl: string | undefined, { ownership, publicAccessBlock }: Partial<BucketSettings>): boolean {
+  if (OWNER_ONLY.includes(acl || "private")) return false;
+  if (acl !== PUBLIC_READ) throw refused(`x-amz-acl: ${acl}`, ONLY_THESE);
+  if (ownership === "BucketOwnerEnforced") throw new S3Error("AccessControlListNotSupported", "The bucket does not allow ACLs.");
+  if (publicAccessBlock?.blockPublicAcls)
+    throw new S3Error("AccessDenied", "The public access block of the bucket forbids a public ACL.");
+  return true;
+}
+
+/** The stored header for the list of a new object, if it needs one. The first such object of a bucket takes a second. */
+export async function aclHeaders(
+  call: Call,
+  settings: BucketSettings,
+  acl = header(call, "x-amz-acl"),
+): Promise<Record<string, string>> {
+  if (!isPublicAcl(acl, settings)) return {};
+  const { buckets, request, by, random } = call;
+  const { publicGrants } = settings.publicGrants?.byObjects
+    ? settings
+    : await buckets.changeEverywhere(request.bucket, (old) => withGrants(old, { byObjects: true }, random.hex(16)), by);
+  return { [PUBLIC_ACL]: publicGrants?.id ?? "" };
+}
+
+/** @throws S3Error MalformedXML, InvalidRequest, NotImplemented */
+async function wantedAcl(call: Call): Promise<string> {
+  const [sent, named] = [await call.document(NO_DOCUMENT), header(call, "x-amz-acl")];
+  if (sent === NO_DOCUMENT && named !== undefined) return named;
+  if (sent === NO_DOCUMENT)
+    throw new S3Error("MalformedXML", "The request needs an access control list, or the header x-amz-acl.");
+  if (named !== undefined)
+    throw new S3Error("InvalidRequest", "A request has an access control list or the header x-amz-acl, not both.");
+  return cannedAclIn(sent);
+}
+
+export async function getBucketAcl({ buckets, request }: Call): Promise<S3Response> {
+  return { body: aclXml(aclsInForce(await buckets.require(request.bucket))?.isListed === true) };
 }
 
 export async function putBucketAcl(call: Call): Promise<S3Response> {
-  await call.buckets.require(call.request.bucket);
-  return await putAcl(call);
+  const { buckets, request, by, random } = call;
+  const settings = await buckets.require(request.bucket);
+  const acl = await wantedAcl(call);
+  const changed = (old: BucketSettings) => withGrants(old, { isListed: isPublicAcl(acl, old) }, random.hex(16));
+  const isSame = !isPublicAcl(acl, settings) && !(await buckets.readSettings(request.bucket))?.publicGrants?.isListed;
+  if (!isSame) await buckets.changeEverywhere(request.bucket, changed, by);
+  return {};
+}
+
+export async function getObjectAcl(call: Call): Promise<S3Response> {
+  const version = await requiredVersion(call, targetOf(call));
+  return { body: aclXml(isPublicObject(await call.buckets.require(call.request.bucket), version)) };
 }
 
 export async function putObjectAcl(call: Call): Promise<S3Response> {
+  const acl = await wantedAcl(call);
   await requiredVersion(call, targetOf(call));
-  return await putAcl(call);
-}
-
-/** Accepts only the list that is in force. */
-async function putAcl(call: Call): Promise<S3Response> {
-  requireOwnerOnly(call);
-  const none = new XmlNode("");
-  const sent = await call.document(none);
-  if (sent === none && header(call, "x-amz-acl") === undefined)
-    throw new S3Error("MalformedXML", "The request needs an access control list, or the header x-amz-acl.");
-  const grants = sent.first("AccessControlList")?.all("Grant") ?? [];
-  const isOwners = (grant: XmlNode) =>
-    grant.first("Grantee")?.textOf("ID") === OWNER.ID && grant.textOf("Permission") === "FULL_CONTROL";
-  if (!grants.every(isOwners) || (sent.first("Owner")?.textOf("ID") ?? OWNER.ID) !== OWNER.ID)
-    throw refused("other owners and grants", HOW_TO_OPEN);
-  return {};
+  const headers = await aclHeaders(call, await call.buckets.require(call.request.bucket), acl);
+  return { headers: await amendObject(call, { [PUBLIC_ACL]: "", ...headers }) };
 }

@@ -1,11 +1,13 @@
 /** Creates, lists and deletes buckets. */
+
 import { compareUtf8 } from "../../base/utf8-order.ts";
+import { OWNERSHIPS } from "../../buckets/settings.ts";
 import { OWNER } from "../facts.ts";
 import { XmlNode } from "../parse-xml.ts";
 import { invalidValue, type S3Code, S3Error } from "../s3-error.ts";
 import { isTrue, oneOf } from "../values.ts";
 import { xml } from "../xml.ts";
-import { requireOwnerOnly } from "./acl.ts";
+import { isPublicAcl } from "./acl.ts";
 import { type Call, type Handler, header, type S3Response } from "./call.ts";
 import { limitIn, nameInToken, tokenOf } from "./listing.ts";
 import { bucketTagsIn } from "./tags.ts";
@@ -16,16 +18,12 @@ const BUCKETS_LISTED_MAX = 10_000;
 export async function createBucket(call: Call): Promise<S3Response> {
   const { buckets, request, by } = call;
   const { bucket } = request;
-  requireOwnerOnly(call);
-  // Everything has the same owner, so these mean the same.
-  oneOf("x-amz-object-ownership", header(call, "x-amz-object-ownership"), [
-    "BucketOwnerEnforced",
-    "BucketOwnerPreferred",
-    "ObjectWriter",
-  ]);
+  const ownership = oneOf("x-amz-object-ownership", header(call, "x-amz-object-ownership"), OWNERSHIPS);
+  const isListed = isPublicAcl(header(call, "x-amz-acl"), { ownership });
   const hasLock = isTrue("x-amz-bucket-object-lock-enabled", header(call, "x-amz-bucket-object-lock-enabled"));
   const tags = (await call.document(new XmlNode(""))).first("Tags");
-  await buckets.create(bucket, by, hasLock, tags && { tags: bucketTagsIn(tags) });
+  const publicGrants = isListed ? { id: call.random.hex(16), isListed } : undefined;
+  await buckets.create(bucket, by, hasLock, { ownership, publicGrants, tags: tags && bucketTagsIn(tags) });
   return { headers: { location: `/${bucket}` } };
 }
 
@@ -40,7 +38,9 @@ export async function getLocation(call: Call): Promise<S3Response> {
   return { body: xml("LocationConstraint", call.region === "us-east-1" ? "" : call.region) };
 }
 
-export async function deleteBucket({ buckets, request: { bucket }, by }: Call): Promise<S3Response> {
+export async function deleteBucket({ buckets, policies, authorizer, request: { bucket }, by }: Call): Promise<S3Response> {
+  // The policy goes with its bucket.
+  if ((await policies.of(bucket)) !== undefined) authorizer.requirePolicyRight(bucket);
   await buckets.remove(bucket, by);
   return { status: 204 };
 }

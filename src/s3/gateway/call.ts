@@ -2,20 +2,37 @@
 
 import type { Path } from "../../base/ids.ts";
 import type { Buckets } from "../../buckets/buckets.ts";
+import type { Policies } from "../../buckets/policy/policies.ts";
 import type { Client } from "../../client/client.ts";
+import type { LockOptions } from "../../client/objects.ts";
 import { PARTS_MAX, PATH_BYTES_MAX } from "../../limits.ts";
+import type { Random } from "../../ports.ts";
 import type { Algorithm } from "../checksums.ts";
 import type { XmlNode } from "../parse-xml.ts";
 import type { Payload } from "../payload.ts";
 import type { S3Request } from "../request.ts";
 import { invalidValue, S3Error } from "../s3-error.ts";
+import { isTrue } from "../values.ts";
+import type { Authorizer } from "./authorize.ts";
+import type { Owners } from "./owners.ts";
+import type { Signer } from "./sessions.ts";
 
-export interface Call {
-  readonly request: S3Request;
-  /** Has the rights of whoever signed the request. */
+/** The cluster, with somebody's rights. */
+export interface Store {
   readonly client: Client;
   readonly buckets: Buckets;
-  /** The access key that signed the request. */
+  readonly policies: Policies;
+}
+
+/** Its store has the rights that authorize.ts has chosen. */
+export interface Call extends Store {
+  readonly request: S3Request;
+  /** Undefined: the request is not signed. */
+  readonly signer: Signer | undefined;
+  readonly authorizer: Authorizer;
+  readonly owners: Owners;
+  readonly random: Random;
+  /** The access key that signed the request, or that began its session. */
   readonly by: string;
   readonly nowMs: number;
   /** `http://HOST[:PORT]`, as the client knows the gateway. */
@@ -71,4 +88,25 @@ export function partNumber({ request }: Call): number {
   const number = Number(text);
   if (/^\d+$/.test(text) && number >= 1 && number <= PARTS_MAX) return number;
   throw invalidValue("partNumber", text);
+}
+
+/** @throws S3Error InvalidArgument */
+export function copySource(call: Pick<Call, "request">): Target {
+  const text = header(call, "x-amz-copy-source") ?? "";
+  const [name = "", query = ""] = text.split(/\?(.*)/s);
+  const [, versionId] = /^versionId=(.*)$/.exec(query) ?? [];
+  try {
+    const [, bucket = "", key = ""] = /^\/?([^/]+)\/(.+)$/s.exec(decodeURIComponent(name)) ?? [];
+    if (bucket !== "" && (query === "") === (versionId === undefined)) return { bucket, key, versionId };
+  } catch {
+    // It gets the same error as a name without a bucket.
+  }
+  throw invalidValue("x-amz-copy-source", text);
+}
+
+/** "true": ignore locks in governance mode. */
+export const BYPASS = "x-amz-bypass-governance-retention";
+
+export function lockOptions(call: Call): LockOptions {
+  return { by: call.by, bypass: isTrue(BYPASS, header(call, BYPASS)) };
 }

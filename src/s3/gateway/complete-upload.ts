@@ -123,6 +123,7 @@ async function complete(call: Call, named: readonly Named[], before: FileVersion
     const done = await conditionally(withConditionsOf(begun, call), path, (condition = unchanged(before)) =>
       client.uploads.complete(upload, parts, facts, { ...condition, by }),
     );
+    await call.buckets.confirmWrite(request.bucket, path, done);
     return completed(call, headers, doneHeaders(await call.buckets.versioned(request.bucket), done));
   });
 }

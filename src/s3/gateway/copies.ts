@@ -14,34 +14,21 @@ import {
   MADE_BY,
   modifiedBefore,
   PARTS,
+  PUBLIC_ACL,
   REDIRECT,
   STORAGE_CLASS,
   TAGGING,
 } from "../facts.ts";
-import { invalidValue, S3Error } from "../s3-error.ts";
+import { S3Error } from "../s3-error.ts";
 import { oneOf } from "../values.ts";
 import { xml } from "../xml.ts";
-import { requireOwnerOnly } from "./acl.ts";
-import { type Call, header, nameOf, type S3Response, type Target } from "./call.ts";
+import { aclHeaders } from "./acl.ts";
+import { type Call, copySource, header, nameOf, type S3Response, type Target } from "./call.ts";
 import { checkConditions, conditionally, untilUnchanged } from "./conditions.ts";
 import { lockOf } from "./locks.ts";
 import { doneHeaders } from "./objects.ts";
 import { requireRoom } from "./quota.ts";
 import { requiredVersion } from "./versions.ts";
-
-/** @throws S3Error InvalidArgument */
-export function copySource(call: Call): Target {
-  const text = header(call, "x-amz-copy-source") ?? "";
-  const [name = "", query = ""] = text.split(/\?(.*)/s);
-  const [, versionId] = /^versionId=(.*)$/.exec(query) ?? [];
-  try {
-    const [, bucket = "", key = ""] = /^\/?([^/]+)\/(.+)$/s.exec(decodeURIComponent(name)) ?? [];
-    if (bucket !== "" && (query === "") === (versionId === undefined)) return { bucket, key, versionId };
-  } catch {
-    // It gets the same error as a name without a bucket.
-  }
-  throw invalidValue("x-amz-copy-source", text);
-}
 
 interface Source {
   readonly version: FileVersion;
@@ -54,6 +41,7 @@ export async function sourceVersion(call: Call, source: Target): Promise<Source>
     if (!(error instanceof S3Error) || error.code !== "MethodNotAllowed") throw error;
     throw new S3Error("InvalidRequest", "The source of a copy may not be a delete marker.");
   });
+  call.authorizer.requireJudged(nameOf(source), version);
   checkConditions(call, version, "x-amz-copy-source-");
   const id = idOf(await call.buckets.versioned(source.bucket), version);
   return { version, headers: id === NULL ? {} : { "x-amz-copy-source-version-id": id } };
@@ -66,7 +54,6 @@ export async function copyObject(call: Call): Promise<S3Response> {
 async function copyOnce(call: Call): Promise<S3Response> {
   const { request, client, buckets, by } = call;
   const settings = await buckets.require(request.bucket);
-  requireOwnerOnly(call);
   const source = copySource(call);
   const [from, to] = [nameOf(source), nameOf(request)];
   const { version, headers: ofSource } = await sourceVersion(call, source);
@@ -74,7 +61,9 @@ async function copyOnce(call: Call): Promise<S3Response> {
   const [newFacts, newTags] = [replaces("x-amz-metadata-directive"), replaces("x-amz-tagging-directive")];
   // Copying an earlier version to the object itself restores it.
   const isSame = from === to && source.versionId === undefined;
-  const changesMore = [STORAGE_CLASS, REDIRECT, "x-amz-checksum-algorithm"].some((name) => header(call, name) !== undefined);
+  const changesMore = [STORAGE_CLASS, REDIRECT, "x-amz-acl", "x-amz-checksum-algorithm"].some(
+    (name) => header(call, name) !== undefined,
+  );
   if (isSame && !newFacts && !newTags && !changesMore)
     throw new S3Error("InvalidRequest", "A copy of an object to itself must change its metadata or tags.", {
       Reason: "a copy of an object to itself must change its metadata or tags",
@@ -88,11 +77,13 @@ async function copyOnce(call: Call): Promise<S3Response> {
       ...Object.entries(unlocked(version.headers)).filter((entry) => !isOwn(entry) && !isOfContent(entry[0])),
       ...Object.entries(facts.headers ?? {}).filter(isOwn),
       ...Object.entries(await contentHeaders(call, from, version)),
-    ].filter(([name]) => name !== TAGGING),
+    ].filter(([name]) => name !== TAGGING && name !== PUBLIC_ACL),
   );
   const { contentType, metadata, modifiedAtMs } = newFacts ? facts : { ...version, modifiedAtMs: modifiedBefore(version) };
   const tags = tagging !== undefined && { [TAGGING]: tagging };
-  const headers = { ...others, ...tags, [MADE_BY]: "Copy", ...lockOf(call, settings) };
+  // Tags can decide who may read the copy.
+  if (tags) await call.authorizer.require({ action: "PutObjectTagging", bucket: request.bucket, key: request.key });
+  const headers = { ...others, ...tags, [MADE_BY]: "Copy", ...lockOf(call, settings), ...(await aclHeaders(call, settings)) };
   if (!isSame) await requireRoom(call, version.sizeBytes);
   // Clients copy an object to itself to change its metadata. This must not undo a concurrent write.
   const done = await conditionally(call, to, (condition = isSame ? unchanged(version) : undefined) =>
@@ -103,6 +94,7 @@ async function copyOnce(call: Call): Promise<S3Response> {
       facts: { contentType, metadata, modifiedAtMs, headers },
     }),
   );
+  await buckets.confirmWrite(request.bucket, to, done);
   // The ETag of a file that was not written through S3 contains the version.
   const etag = etagOf({ ...version, version: done.version });
   const result = {

@@ -1,18 +1,25 @@
 /** Deletes up to 1,000 objects or versions with one request. */
+
 import { inParallel } from "../../base/parallel.ts";
 import type { XmlNode } from "../parse-xml.ts";
 import { asS3Error, S3Error } from "../s3-error.ts";
 import { isTrue } from "../values.ts";
 import { type XmlElements, xml } from "../xml.ts";
-import { type Call, header, type S3Response } from "./call.ts";
-import { BYPASS, deleteObject } from "./objects.ts";
+import { notSigned } from "./authorize.ts";
+import { BYPASS, type Call, header, type S3Response } from "./call.ts";
+import { needsOf } from "./needs.ts";
+import { deleteObject } from "./objects.ts";
 
 const KEYS_MAX = 1_000;
+const HEADERS: ReadonlySet<string> = new Set([BYPASS]);
 const BOUNDS = { count: 32, weight: Number.POSITIVE_INFINITY };
 
 export async function deleteObjects(call: Call): Promise<S3Response> {
-  const { request, buckets } = call;
-  await buckets.require(request.bucket);
+  const { request, buckets, signer } = call;
+  // Each object is judged by itself. Without a policy, none could be deleted by a stranger.
+  const hasPolicy = (await call.owners.nobody.policies.of(request.bucket)) !== undefined;
+  if (signer === undefined && !hasPolicy) throw notSigned();
+  if (!hasPolicy) await buckets.require(request.bucket);
   const sent = await call.document();
   const objects = sent.all("Object");
   if (objects.length === 0 || objects.length > KEYS_MAX)
@@ -36,7 +43,8 @@ async function remove(call: Call, object: XmlNode): Promise<XmlElements> {
   const request = { ...call.request, method: "DELETE", key: Key, headers, query };
   try {
     if (Key === "") throw new S3Error("InvalidArgument", "The key of an object is missing.");
-    const { headers: done = {} } = await deleteObject({ ...call, request });
+    const store = await call.authorizer.permit(needsOf("DeleteObject", HEADERS, request));
+    const { headers: done = {} } = await deleteObject({ ...call, ...store, request });
     const isMarker = done["x-amz-delete-marker"] !== undefined;
     const marker = isMarker ? { DeleteMarker: true, DeleteMarkerVersionId: done["x-amz-version-id"] } : {};
     return { Deleted: { Key, VersionId, ...marker } };

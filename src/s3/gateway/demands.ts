@@ -25,6 +25,7 @@ export const COMMON_HEADERS: readonly string[] = [
   "x-amz-decoded-content-length",
   "x-amz-expected-bucket-owner",
   "x-amz-sdk-checksum-algorithm",
+  "x-amz-security-token",
   "x-amz-signature",
   "x-amz-source-expected-bucket-owner",
   "x-amz-trailer",
@@ -33,7 +34,7 @@ export const COMMON_HEADERS: readonly string[] = [
 /** Headers that an operation may pass over, and why that is safe. `*` stands for any end of a name. */
 export const HARMLESS_HEADERS: Readonly<Record<string, readonly string[]>> = {
   "it describes the client or its way here": ["x-amz-user-agent", "x-amz-api-version", "x-amz-cf-id", "x-amz-bucket-region"],
-  "the signature alone shows who is asking": ["x-amz-security-token"],
+  "a key that may change a policy is never locked out by one": ["x-amz-confirm-remove-self-bucket-access"],
   "nobody pays for requests": ["x-amz-request-payer"],
   "it offers something that the answer need not use": ["x-amz-te", "x-amz-checksum-mode", "x-amz-object-attributes"],
   "no object is being restored from an archive, so none has that attribute": ["x-amz-optional-object-attributes"],

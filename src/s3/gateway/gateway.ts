@@ -7,16 +7,23 @@ import type { Client } from "../../client/client.ts";
 import type { Runtime } from "../../ports.ts";
 import type { Algorithm } from "../checksums.ts";
 import { payloadOf } from "../payload.ts";
+import { gathered } from "../piece-reader.ts";
 import { formAnswer, parsePostForm } from "../post-form.ts";
 import { parseRequest, type S3Request, withHeadersOfUrl } from "../request.ts";
-import { asS3Error, errorXml, S3Error } from "../s3-error.ts";
+import { asS3Error, errorXml, type S3Error } from "../s3-error.ts";
+import { noSuchKey, type Secrets, type Signed } from "../secrets.ts";
 import { verifySignature } from "../signature.ts";
 import { currentTraceparent } from "../tracing.ts";
+import { stsXml } from "../xml.ts";
 import type { AccessKeys } from "./access-keys.ts";
+import { notSigned } from "./authorize.ts";
 import type { S3Response } from "./call.ts";
+import { carryOut } from "./carry-out.ts";
 import { corsHeaders, preflight } from "./cors.ts";
-import { carryOut, isSelective } from "./operations.ts";
+import { isSelective } from "./operations.ts";
 import { Owners } from "./owners.ts";
+import { assumeRole, Sessions, type Signer } from "./sessions.ts";
+import { originOf } from "./source.ts";
 
 export interface GatewayParts {
   readonly client: Client;
@@ -33,12 +40,16 @@ export interface GatewayParts {
   readonly corsOrigins?: readonly string[] | undefined;
   /** The gateway speaks HTTPS. */
   readonly isSecure?: boolean;
+  /** Whether a proxy at this address is believed about the client's address and protocol. */
+  readonly isTrustedProxy?: ((address: string) => boolean) | undefined;
 }
 
 /** A request as the HTTP server received it. */
 export interface Incoming {
   readonly method: string;
   readonly target: string;
+  /** The IP address at the other end of the connection. */
+  readonly address: string;
   /** Alternating names and values. */
   readonly rawHeaders: readonly string[];
   /** A client may hold back the body until the gateway requests the first piece. */
@@ -48,6 +59,8 @@ export interface Incoming {
 export type Answer = S3Response & Required<Pick<S3Response, "status" | "headers">>;
 
 const REQUEST_ID_DIGITS = 16;
+/** A policy with every character encoded, and the other parameters. */
+const STS_BODY_BYTES_MAX = 64 * 1024;
 /** From this status up, the fault lies with the gateway or the cluster, not the client. */
 const FAULT_STATUS = 500;
 /** The exception: qdfs does not support what the client wants. */
@@ -56,15 +69,17 @@ const NOT_IMPLEMENTED = 501;
 export class Gateway {
   readonly #parts: GatewayParts;
   readonly #owners: Owners;
+  readonly #sessions: Sessions;
   readonly #limit = new LineLimit(10, 1_000);
 
   constructor(parts: GatewayParts) {
     this.#parts = parts;
     this.#owners = new Owners(parts.client, parts.runtime, parts.keys);
+    this.#sessions = new Sessions(parts.keys);
   }
 
   /** Never rejects: failures become answers. */
-  async answer({ method, target, rawHeaders, body }: Incoming): Promise<Answer> {
+  async answer({ method, target, rawHeaders, body, address }: Incoming): Promise<Answer> {
     const requestId = parseTraceContext(currentTraceparent())?.traceId ?? this.#parts.runtime.random.hex(REQUEST_ID_DIGITS);
     const refuse = (thrown: unknown) => this.#refusal(thrown, method, target, requestId);
     let answer: S3Response;
@@ -73,7 +88,8 @@ export class Gateway {
       const request = parseRequest(method, target, rawHeaders, this.#parts.domain);
       // Errors need the CORS headers, too, or a web page cannot read them. Afterwards, the bucket may be gone.
       if (method !== "OPTIONS") cors = await corsHeaders(this.#owners.nobody.buckets, request, this.#parts.corsOrigins);
-      answer = await this.#carryOut(request, body).catch(refuse);
+      const isSts = method === "POST" && request.bucket === "";
+      answer = await (isSts ? this.#assumeRole(request, body, requestId) : this.#carryOut(request, body, address)).catch(refuse);
     } catch (error) {
       answer = refuse(error);
     }
@@ -106,62 +122,81 @@ export class Gateway {
     if (more !== undefined) log.warn("a request failed", { ...request, why: message, ...more });
   }
 
-  async #carryOut(request: S3Request, source: AsyncIterable<Uint8Array>): Promise<S3Response> {
-    const { runtime, keys, region, requiredRegion, webhooks, isSecure = false } = this.#parts;
-    const { nobody } = this.#owners;
-    if (request.method === "OPTIONS") return await preflight(nobody.buckets, request, this.#parts.corsOrigins);
+  async #carryOut(request: S3Request, source: AsyncIterable<Uint8Array>, address: string): Promise<S3Response> {
+    const { runtime, keys, region, requiredRegion, webhooks, isSecure = false, isTrustedProxy = () => false } = this.#parts;
+    const owners = this.#owners;
+    if (request.method === "OPTIONS") return await preflight(owners.nobody.buckets, request, this.#parts.corsOrigins);
     const nowMs = runtime.clock.wallMs();
     await keys.refresh();
-    const secrets = (accessKey: string) => keys.get(accessKey)?.secret;
+    const secrets = this.#secrets(nowMs);
     const signed = verifySignature(request, secrets, nowMs, requiredRegion);
-    const common = { nowMs, region, webhooks, origin: originOf(request, isSecure) };
-    const signedBy = (by: string) => ({ ...this.#owners.storeFor(by), by, ...common });
-    if (signed !== undefined) {
-      const whole = withHeadersOfUrl(request);
+    const origin = originOf(request, { address, isSecure }, isTrustedProxy);
+    const common = { nowMs, region, webhooks, owners, random: runtime.random, origin: endpointOf(request, isSecure) };
+    if (signed !== undefined || !isForm(request)) {
+      const whole = withHeadersOfUrl(signed === undefined ? await this.#withIndex(request) : request);
       const payload = (wanted?: Algorithm) => payloadOf(whole, signed, source, wanted);
-      return await carryOut({ ...signedBy(signed.accessKey), request: whole, payload });
+      return await carryOut({ ...common, signer: this.#signerOf(signed, nowMs), request: whole, payload }, origin);
     }
-    if (await this.#isPublic(request)) {
-      const payload = () => payloadOf(request, undefined, source);
-      return await carryOut({ ...nobody, by: "anybody", ...common, request: withIndex(request), payload });
-    }
-    if (!isForm(request)) throw notSigned();
     const form = await parsePostForm(request, source, secrets, nowMs, requiredRegion);
-    if (form.accessKey === undefined) throw notSigned();
-    const call = { ...signedBy(form.accessKey), request: form.request, payload: () => form.payload, isForm: true };
-    const { headers } = await carryOut(call);
+    const put = { signer: this.#signerOf(form.signed, nowMs), request: form.request, payload: () => form.payload, isForm: true };
+    const { headers } = await carryOut({ ...common, ...put }, origin);
     const { status, location, body } = formAnswer(form, headers?.etag ?? "", common.origin);
     return { status, headers: { ...headers, location }, body };
   }
 
-  async #isPublic(request: S3Request): Promise<boolean> {
-    return isPlainRead(request) && (await this.#owners.nobody.buckets.settings(request.bucket))?.publicRead === true;
+  #secrets(nowMs: number): Secrets {
+    return (accessKey, token) => this.#sessions.identify(accessKey, token, nowMs)?.secret;
+  }
+
+  #signerOf(signed: Signed | undefined, nowMs: number): Signer | undefined {
+    if (signed === undefined) return undefined;
+    const { accessKey, token, algorithm, place } = signed;
+    const identity = this.#sessions.identify(accessKey, token, nowMs);
+    if (identity === undefined) throw noSuchKey(accessKey);
+    return { ...identity, algorithm, place };
+  }
+
+  /** STS has the address of S3, as with MinIO. Its clients expect errors in a form of its own. */
+  async #assumeRole(request: S3Request, source: AsyncIterable<Uint8Array>, RequestId: string): Promise<S3Response> {
+    const { runtime, keys, requiredRegion } = this.#parts;
+    const nowMs = runtime.clock.wallMs();
+    try {
+      await keys.refresh();
+      const body = (await gathered(source, STS_BODY_BYTES_MAX)).toString();
+      const signer = this.#signerOf(verifySignature(request, this.#secrets(nowMs), nowMs, requiredRegion, body), nowMs);
+      if (signer === undefined) throw notSigned();
+      const AssumeRoleResult = assumeRole(
+        signer,
+        new Map([...request.query, ...new URLSearchParams(body)]),
+        nowMs,
+        runtime.random,
+      );
+      return { body: stsXml("AssumeRoleResponse", { AssumeRoleResult, ResponseMetadata: { RequestId } }) };
+    } catch (thrown) {
+      const { status, code, message: Message, cause } = asS3Error(thrown);
+      if (cause !== undefined) throw thrown;
+      const Code = code === "MalformedPolicy" ? "MalformedPolicyDocument" : code;
+      return { status, body: stsXml("ErrorResponse", { Error: { Type: "Sender", Code, Message }, RequestId }) };
+    }
+  }
+
+  /** A public bucket can be a website, so a browser that asks for a folder gets the page in it. */
+  async #withIndex(request: S3Request): Promise<S3Request> {
+    const { method, path, bucket, key } = request;
+    const isFolder = (method === "GET" || method === "HEAD") && bucket !== "" && path.endsWith("/") && !isSelective(request);
+    // The top of a bucket that is public in another way is its listing, as in S3.
+    const isPage = isFolder && (key !== "" || (await this.#owners.nobody.buckets.settings(bucket))?.publicRead === true);
+    return isPage ? { ...request, key: `${key}index.html` } : request;
   }
 }
 
-/** A proxy in front of the gateway may speak HTTPS for it. */
-function originOf({ headers }: S3Request, isSecure: boolean): string {
+/** For the addresses in answers. A proxy in front of the gateway may speak HTTPS for it. */
+function endpointOf({ headers }: S3Request, isSecure: boolean): string {
   const isHttps = isSecure || headers.get("x-forwarded-proto") === "https";
   return `${isHttps ? "https" : "http"}://${headers.get("host")}`;
-}
-
-/** Anybody may read the current objects of a public bucket, but not select versions or change the headers of the answer. */
-function isPlainRead(request: S3Request): boolean {
-  const { method, path, bucket, key } = request;
-  const isObject = bucket !== "" && (key !== "" || path.endsWith("/"));
-  return (method === "GET" || method === "HEAD") && isObject && !isSelective(request);
-}
-
-/** A public bucket can be a website, so a browser that asks for a folder gets the page in it. */
-function withIndex(request: S3Request): S3Request {
-  return request.path.endsWith("/") ? { ...request, key: `${request.key}index.html` } : request;
 }
 
 /** An upload from an HTML form. The form is signed, not the request. */
 function isForm({ method, key, headers }: S3Request): boolean {
   return method === "POST" && key === "" && (headers.get("content-type") ?? "").startsWith("multipart/form-data");
-}
-
-function notSigned(): S3Error {
-  return new S3Error("AccessDenied", "The request is not signed.");
 }

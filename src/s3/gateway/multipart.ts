@@ -11,10 +11,10 @@ import { CHECKSUM_TYPE, checksumElements, etagOf, factsIn, OWNER, STORAGE_CLASS 
 import { invalidValue, S3Error } from "../s3-error.ts";
 import { oneOf } from "../values.ts";
 import { xml } from "../xml.ts";
-import { requireOwnerOnly } from "./acl.ts";
-import { type Call, header, nameOf, partNumber, type S3Response } from "./call.ts";
+import { aclHeaders } from "./acl.ts";
+import { type Call, copySource, header, nameOf, partNumber, type S3Response } from "./call.ts";
 import { writeConditions } from "./conditions.ts";
-import { copySource, sourceVersion } from "./copies.ts";
+import { sourceVersion } from "./copies.ts";
 import { encoder, limitIn, NAMES_MAX } from "./listing.ts";
 import { lockOf } from "./locks.ts";
 import { requireRoom, withinQuota } from "./quota.ts";
@@ -48,14 +48,14 @@ export async function createMultipartUpload(call: Call): Promise<S3Response> {
   const settings = await buckets.require(request.bucket);
   const facts = factsIn(call);
   const lock = lockOf(call, settings);
-  requireOwnerOnly(call);
   const headers = checksumChoice(call);
   const conditions = Object.fromEntries(
     Object.entries(writeConditions(call)).map(([name, value]) => [`${CONDITION}${name}`, value]),
   );
+  const acl = await aclHeaders(call, settings);
   const { id } = await client.uploads.begin(
     nameOf(request),
-    { ...facts, headers: { ...facts.headers, ...lock, ...headers, ...conditions } },
+    { ...facts, headers: { ...facts.headers, ...lock, ...acl, ...headers, ...conditions } },
     by,
   );
   const result = { Bucket: request.bucket, Key: request.key, UploadId: id };

@@ -8,9 +8,8 @@ import { xml } from "../xml.ts";
 import { validateXml, type XmlShape, xmlShape } from "../xml-shape.ts";
 import { type Call, type S3Response, targetOf } from "./call.ts";
 import { holdOf, MODES, retentionOf, withoutLock } from "./locks.ts";
-import { amendObject } from "./objects.ts";
 import { versionHeaders } from "./versioning.ts";
-import { requiredVersion } from "./versions.ts";
+import { amendObject, requiredVersion } from "./versions.ts";
 
 const YEARS_MAX = 100;
 export const OBJECT_LOCK: XmlShape = xmlShape(

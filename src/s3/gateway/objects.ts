@@ -1,25 +1,17 @@
-/** Puts, changes and deletes objects. */
+/** Puts and deletes objects. */
 import { codeOf } from "../../base/errors.ts";
 import { NULL, recentVersions, storedId } from "../../buckets/versions.ts";
 import type { LockOptions } from "../../client/objects.ts";
-import type { FileVersion, PutResult } from "../../client/types.ts";
+import type { PutResult } from "../../client/types.ts";
 import type { Periods } from "../../cluster/versioning.ts";
 import { checksumHeaders, etagOf, factsIn, MADE_BY, UPLOAD } from "../facts.ts";
-import { isTrue } from "../values.ts";
-import { requireOwnerOnly } from "./acl.ts";
-import { type Call, header, nameOf, type S3Response, targetOf } from "./call.ts";
-import { checkConditions, conditionally, untilUnchanged } from "./conditions.ts";
+import { aclHeaders } from "./acl.ts";
+import { type Call, header, lockOptions, nameOf, type S3Response, targetOf } from "./call.ts";
+import { checkConditions, conditionally } from "./conditions.ts";
 import { lockOf } from "./locks.ts";
 import { withinQuota } from "./quota.ts";
 import { deletedHeaders, versionHeaders, writtenHeaders } from "./versioning.ts";
-import { requiredVersion, storedAs } from "./versions.ts";
-
-/** "true": ignore locks in governance mode. */
-export const BYPASS = "x-amz-bypass-governance-retention";
-
-function lockOptions(call: Call): LockOptions {
-  return { by: call.by, bypass: isTrue(BYPASS, header(call, BYPASS)) };
-}
+import { storedAs } from "./versions.ts";
 
 /** The headers of an answer to a completed write. */
 export function doneHeaders(periods: Periods, done: PutResult): Record<string, string> {
@@ -31,15 +23,15 @@ export async function putObject(call: Call): Promise<S3Response> {
   const { bucket } = call.request;
   const settings = await buckets.require(bucket);
   const { versioned } = settings;
-  requireOwnerOnly(call);
   const { headers = {}, ...facts } = factsIn(call);
   const lock = lockOf(call, settings);
   const payload = call.payload();
+  const acl = await aclHeaders(call, settings);
   const invocation = invocationOf(call);
   const request = { ...(invocation !== undefined && { [UPLOAD]: invocation }), ...(call.isForm && { [MADE_BY]: "Post" }) };
   const written = () => {
     const { md5, checksums } = payload.facts();
-    return { ...headers, ...lock, ...checksums, etag: md5, ...request };
+    return { ...headers, ...lock, ...acl, ...checksums, etag: md5, ...request };
   };
   const path = nameOf(call.request);
   try {
@@ -47,6 +39,7 @@ export async function putObject(call: Call): Promise<S3Response> {
     const done = await conditionally(call, path, (condition) =>
       client.put(path, body, { ...facts, ...condition, by, sizeHintBytes: payload.sizeBytes, headers: written }),
     );
+    await buckets.confirmWrite(bucket, path, done);
     const { md5, checksums } = payload.facts();
     return { headers: { etag: `"${md5}"`, ...checksumHeaders(checksums), ...doneHeaders(versioned, done) } };
   } catch (error) {
@@ -65,20 +58,6 @@ function invocationOf(call: Call): string | undefined {
   const isConditional = header(call, "if-match") !== undefined || header(call, "if-none-match") !== undefined;
   const id = header(call, "amz-sdk-invocation-id") ?? "";
   return isConditional && /^[\w-]{16,64}$/.test(id) ? id : undefined;
-}
-
-/**
- * Changes stored headers of a version. An empty value removes a header. If the current version is meant, and a new one appears
- * meanwhile, that one is changed. Returns the headers of the answer.
- * @throws S3Error AccessDenied: this would weaken the lock; and as requiredVersion
- */
-export async function amendObject(call: Call, headers: FileVersion["headers"]): Promise<Record<string, string>> {
-  const { request, client, buckets } = call;
-  return await untilUnchanged(async () => {
-    const version = await requiredVersion(call, targetOf(call));
-    await client.amend(nameOf(request), storedId(version), headers, lockOptions(call));
-    return versionHeaders(await buckets.versioned(request.bucket), version);
-  });
 }
 
 export async function deleteObject(call: Call): Promise<S3Response> {

@@ -58,7 +58,7 @@ function withKey(keys: readonly StoredKey[], given: AccessKey, use: KeyUse): rea
 }
 
 function known(keys: readonly AccessKey[]): ReadonlyMap<string, KnownKey> {
-  return new Map(keys.map(({ accessKey, secretKey }) => [accessKey, { secret: secretKey }]));
+  return new Map(keys.map(({ accessKey, secretKey }) => [accessKey, { accessKey, name: accessKey, secret: secretKey }]));
 }
 
 function same(a: AccessKey, b: AccessKey): boolean {

@@ -1,18 +1,33 @@
 /**
- * The operations of S3: for each its route, its handler, and the parameters, headers and XML elements that it understands.
- * demands.ts refuses everything else that could change the meaning of a request. test/s3/model.test.ts holds this table against
- * Amazon's model of S3.
+ * The operations of S3: for each its route, its action in policies, its handler, and the parameters, headers and XML elements
+ * that it understands. demands.ts refuses everything else that could change the meaning of a request. test/s3/model.test.ts holds
+ * this table against Amazon's model of S3.
  */
+
+import { assert } from "../../base/errors.ts";
+import { ACTIONS, type Action } from "../../buckets/policy/actions.ts";
 import { LOCK } from "../../cluster/locks.ts";
 import { CHECKSUM_ELEMENTS, CHECKSUM_HEADERS } from "../checksums.ts";
-import { readXml } from "../parse-xml.ts";
 import type { S3Request } from "../request.ts";
 import { refused, S3Error } from "../s3-error.ts";
-import { validateXml, type XmlShape, xmlShape } from "../xml-shape.ts";
-import { getBucketAcl, getObjectAcl, HOW_TO_OPEN, putBucketAcl, putObjectAcl } from "./acl.ts";
+import { type XmlShape, xmlShape } from "../xml-shape.ts";
+import { getBucketAcl, getObjectAcl, putBucketAcl, putObjectAcl } from "./acl.ts";
 import { getObjectAttributes } from "./attributes.ts";
+import {
+  deleteBucketPolicy,
+  deleteOwnership,
+  deletePublicAccessBlock,
+  getBucketPolicy,
+  getOwnership,
+  getPolicyStatus,
+  getPublicAccessBlock,
+  putBucketPolicy,
+  putOwnership,
+  putPublicAccessBlock,
+} from "./bucket-access.ts";
 import { always, createBucket, deleteBucket, getLocation, headBucket, listBuckets, unset } from "./bucket-operations.ts";
-import type { Call, Handler, S3Response } from "./call.ts";
+import type { Handler } from "./call.ts";
+import { BYPASS } from "./call.ts";
 import { completeMultipartUpload } from "./complete-upload.ts";
 import { copyObject } from "./copies.ts";
 import { deleteCors, getCors, putCors } from "./cors.ts";
@@ -39,7 +54,7 @@ import {
   putObjectLock,
   putRetention,
 } from "./object-lock.ts";
-import { BYPASS, deleteObject, putObject } from "./objects.ts";
+import { deleteObject, putObject } from "./objects.ts";
 import { getObject } from "./read-object.ts";
 import { deleteBucketTagging, deleteTagging, getBucketTagging, getTagging, putBucketTagging, putTagging } from "./tags.ts";
 import { getVersioning, putVersioning } from "./versioning.ts";
@@ -47,6 +62,8 @@ import { getVersioning, putVersioning } from "./versioning.ts";
 interface Row {
   /** The method, what the path names, and the parameter that selects the operation. ` from`: with `x-amz-copy-source`. */
   readonly route: string;
+  /** Its name in policies, if that is another. */
+  readonly action?: Action;
   readonly handler: Handler;
   readonly query?: readonly string[];
   readonly headers?: readonly string[];
@@ -80,41 +97,50 @@ const TAG = "Tag*(Key Value)";
 const TAGGING = xmlShape(`Tagging(TagSet(${TAG}))`);
 const ACL = {
   headers: ["x-amz-acl"],
-  xml: xmlShape("AccessControlPolicy(Owner(ID DisplayName) AccessControlList(Grant*(Grantee(ID DisplayName) Permission)))"),
+  xml: xmlShape("AccessControlPolicy(Owner(ID DisplayName) AccessControlList(Grant*(Grantee(ID DisplayName URI) Permission)))"),
 };
 
 const setting = (name: string, handler: Handler): Row => ({ route: `GET /bucket?${name}`, handler, isCached: true });
 
 /** By their names in Amazon's model. */
 export const OPERATIONS: Readonly<Record<string, Row>> = {
-  ListBuckets: { route: "GET /", handler: listBuckets, query: ["prefix", "max-buckets", "continuation-token", "bucket-region"] },
+  ListBuckets: {
+    route: "GET /",
+    action: "ListAllMyBuckets",
+    handler: listBuckets,
+    query: ["prefix", "max-buckets", "continuation-token", "bucket-region"],
+  },
   CreateBucket: {
     route: "PUT /bucket",
     handler: createBucket,
     headers: ["x-amz-acl", "x-amz-bucket-object-lock-enabled", "x-amz-object-ownership"],
     xml: xmlShape(`CreateBucketConfiguration(LocationConstraint Tags(${TAG}))`),
   },
-  HeadBucket: { route: "HEAD /bucket", handler: headBucket, isCached: true },
+  HeadBucket: { route: "HEAD /bucket", action: "ListBucket", handler: headBucket, isCached: true },
   // MinIO's client sends its header after it has emptied the bucket. One that is not empty is refused.
   DeleteBucket: { route: "DELETE /bucket", handler: deleteBucket, headers: ["x-minio-force-delete"] },
-  ListObjects: { route: "GET /bucket", handler: listObjects, query: [...LISTING, "max-keys", "marker"] },
+  ListObjects: { route: "GET /bucket", action: "ListBucket", handler: listObjects, query: [...LISTING, "max-keys", "marker"] },
   ListObjectsV2: {
     route: "GET /bucket?list-type",
+    action: "ListBucket",
     handler: listObjects,
     query: [...LISTING, "max-keys", "continuation-token", "start-after", "fetch-owner"],
   },
   ListObjectVersions: {
     route: "GET /bucket?versions",
+    action: "ListBucketVersions",
     handler: listObjectVersions,
     query: [...LISTING, "max-keys", "key-marker", "version-id-marker"],
   },
   ListMultipartUploads: {
     route: "GET /bucket?uploads",
+    action: "ListBucketMultipartUploads",
     handler: listMultipartUploads,
     query: [...LISTING, "max-uploads", "key-marker", "upload-id-marker"],
   },
   DeleteObjects: {
     route: "POST /bucket?delete",
+    action: "DeleteObject",
     handler: deleteObjects,
     headers: [BYPASS],
     xml: xmlShape("Delete(Object*(Key VersionId ETag) Quiet)"),
@@ -130,42 +156,88 @@ export const OPERATIONS: Readonly<Record<string, Row>> = {
   },
   GetBucketAcl: setting("acl", getBucketAcl),
   PutBucketAcl: { route: "PUT /bucket?acl", handler: putBucketAcl, ...ACL },
+  GetBucketPolicy: setting("policy", getBucketPolicy),
+  GetBucketPolicyStatus: setting("policyStatus", getPolicyStatus),
+  PutBucketPolicy: { route: "PUT /bucket?policy", handler: putBucketPolicy, headers: CHECKSUM_HEADERS },
+  DeleteBucketPolicy: { route: "DELETE /bucket?policy", handler: deleteBucketPolicy },
+  GetPublicAccessBlock: { ...setting("publicAccessBlock", getPublicAccessBlock), action: "GetBucketPublicAccessBlock" },
+  PutPublicAccessBlock: {
+    route: "PUT /bucket?publicAccessBlock",
+    action: "PutBucketPublicAccessBlock",
+    handler: putPublicAccessBlock,
+    xml: xmlShape("PublicAccessBlockConfiguration(BlockPublicAcls IgnorePublicAcls BlockPublicPolicy RestrictPublicBuckets)"),
+  },
+  DeletePublicAccessBlock: {
+    route: "DELETE /bucket?publicAccessBlock",
+    action: "PutBucketPublicAccessBlock",
+    handler: deletePublicAccessBlock,
+  },
+  GetBucketOwnershipControls: setting("ownershipControls", getOwnership),
+  PutBucketOwnershipControls: {
+    route: "PUT /bucket?ownershipControls",
+    handler: putOwnership,
+    xml: xmlShape("OwnershipControls(Rule(ObjectOwnership))"),
+  },
+  DeleteBucketOwnershipControls: {
+    route: "DELETE /bucket?ownershipControls",
+    action: "PutBucketOwnershipControls",
+    handler: deleteOwnership,
+  },
   GetBucketTagging: setting("tagging", getBucketTagging),
   PutBucketTagging: { route: "PUT /bucket?tagging", handler: putBucketTagging, xml: TAGGING },
-  DeleteBucketTagging: { route: "DELETE /bucket?tagging", handler: deleteBucketTagging },
-  GetBucketNotificationConfiguration: setting("notification", getNotification),
+  DeleteBucketTagging: { route: "DELETE /bucket?tagging", action: "PutBucketTagging", handler: deleteBucketTagging },
+  GetBucketNotificationConfiguration: { ...setting("notification", getNotification), action: "GetBucketNotification" },
   PutBucketNotificationConfiguration: {
     route: "PUT /bucket?notification",
+    action: "PutBucketNotification",
     handler: putNotification,
     xml: xmlShape("NotificationConfiguration(QueueConfiguration*(Id Queue Event* Filter(S3Key(FilterRule*(Name Value)))))"),
   },
-  GetBucketCors: setting("cors", getCors),
+  GetBucketCors: { ...setting("cors", getCors), action: "GetBucketCORS" },
   PutBucketCors: {
     route: "PUT /bucket?cors",
+    action: "PutBucketCORS",
     handler: putCors,
     xml: xmlShape("CORSConfiguration(CORSRule*(ID AllowedOrigin* AllowedMethod* AllowedHeader* ExposeHeader* MaxAgeSeconds))"),
   },
-  DeleteBucketCors: { route: "DELETE /bucket?cors", handler: deleteCors },
-  GetBucketLifecycleConfiguration: setting("lifecycle", getLifecycle),
-  PutBucketLifecycleConfiguration: { route: "PUT /bucket?lifecycle", handler: putLifecycle, xml: LIFECYCLE },
-  DeleteBucketLifecycle: { route: "DELETE /bucket?lifecycle", handler: deleteLifecycle },
-  GetObjectLockConfiguration: setting("object-lock", getObjectLock),
-  PutObjectLockConfiguration: { route: "PUT /bucket?object-lock", handler: putObjectLock, xml: OBJECT_LOCK },
-  GetBucketAccelerateConfiguration: setting("accelerate", always("AccelerateConfiguration", {})),
+  DeleteBucketCors: { route: "DELETE /bucket?cors", action: "PutBucketCORS", handler: deleteCors },
+  GetBucketLifecycleConfiguration: { ...setting("lifecycle", getLifecycle), action: "GetLifecycleConfiguration" },
+  PutBucketLifecycleConfiguration: {
+    route: "PUT /bucket?lifecycle",
+    action: "PutLifecycleConfiguration",
+    handler: putLifecycle,
+    xml: LIFECYCLE,
+  },
+  DeleteBucketLifecycle: { route: "DELETE /bucket?lifecycle", action: "PutLifecycleConfiguration", handler: deleteLifecycle },
+  GetObjectLockConfiguration: { ...setting("object-lock", getObjectLock), action: "GetBucketObjectLockConfiguration" },
+  PutObjectLockConfiguration: {
+    route: "PUT /bucket?object-lock",
+    action: "PutBucketObjectLockConfiguration",
+    handler: putObjectLock,
+    xml: OBJECT_LOCK,
+  },
+  GetBucketAccelerateConfiguration: {
+    ...setting("accelerate", always("AccelerateConfiguration", {})),
+    action: "GetAccelerateConfiguration",
+  },
   GetBucketLogging: setting("logging", always("BucketLoggingStatus", {})),
   GetBucketRequestPayment: setting("requestPayment", always("RequestPaymentConfiguration", { Payer: "BucketOwner" })),
-  GetBucketEncryption: setting("encryption", unset("ServerSideEncryptionConfigurationNotFoundError")),
-  GetBucketOwnershipControls: setting("ownershipControls", unset("OwnershipControlsNotFoundError")),
-  GetBucketPolicy: setting("policy", unset("NoSuchBucketPolicy")),
-  GetPublicAccessBlock: setting("publicAccessBlock", unset("NoSuchPublicAccessBlockConfiguration")),
-  GetBucketReplication: setting("replication", unset("ReplicationConfigurationNotFoundError")),
+  GetBucketEncryption: {
+    ...setting("encryption", unset("ServerSideEncryptionConfigurationNotFoundError")),
+    action: "GetEncryptionConfiguration",
+  },
+  GetBucketReplication: {
+    ...setting("replication", unset("ReplicationConfigurationNotFoundError")),
+    action: "GetReplicationConfiguration",
+  },
   GetBucketWebsite: setting("website", unset("NoSuchWebsiteConfiguration")),
 
   GetObject: { route: "GET /bucket/key", ...READ },
-  HeadObject: { route: "HEAD /bucket/key", ...READ },
+  HeadObject: { route: "HEAD /bucket/key", action: "GetObject", ...READ },
   PutObject: { route: "PUT /bucket/key", handler: putObject, headers: [...NEW_OBJECT, ...WRITE_CONDITIONS, ...CHECKSUM_HEADERS] },
   CopyObject: {
     route: "PUT /bucket/key from",
+    action: "PutObject",
     handler: copyObject,
     headers: [...NEW_OBJECT, ...WRITE_CONDITIONS, ...SOURCE, "x-amz-metadata-directive", "x-amz-tagging-directive"],
   },
@@ -200,19 +272,33 @@ export const OPERATIONS: Readonly<Record<string, Row>> = {
   // MinIO's libraries send the conditions of an upload when they begin it.
   CreateMultipartUpload: {
     route: "POST /bucket/key?uploads",
+    action: "PutObject",
     handler: createMultipartUpload,
     headers: [...NEW_OBJECT, ...WRITE_CONDITIONS, "x-amz-checksum-type"],
   },
-  UploadPart: { route: "PUT /bucket/key?uploadId", handler: uploadPart, query: ["partNumber"], headers: CHECKSUM_HEADERS },
+  UploadPart: {
+    route: "PUT /bucket/key?uploadId",
+    action: "PutObject",
+    handler: uploadPart,
+    query: ["partNumber"],
+    headers: CHECKSUM_HEADERS,
+  },
   UploadPartCopy: {
     route: "PUT /bucket/key?uploadId from",
+    action: "PutObject",
     handler: uploadPartCopy,
     query: ["partNumber"],
     headers: [...SOURCE, "x-amz-copy-source-range"],
   },
-  ListParts: { route: "GET /bucket/key?uploadId", handler: listParts, query: ["max-parts", "part-number-marker"] },
+  ListParts: {
+    route: "GET /bucket/key?uploadId",
+    action: "ListMultipartUploadParts",
+    handler: listParts,
+    query: ["max-parts", "part-number-marker"],
+  },
   CompleteMultipartUpload: {
     route: "POST /bucket/key?uploadId",
+    action: "PutObject",
     handler: completeMultipartUpload,
     headers: [...WRITE_CONDITIONS, ...CHECKSUM_HEADERS, "x-amz-checksum-type", "x-amz-mp-object-size"],
     // Some clients send each part as ListParts showed it. Its ETag says more than its time.
@@ -227,12 +313,13 @@ export const OPERATIONS: Readonly<Record<string, Row>> = {
  */
 const NOT_SERVED = [
   ...["abac", "analytics", "annotation", "default-storage-class", "events", "intelligent-tiering", "inventory", "lambdaArn"],
-  ...["max-directory-buckets", "metadataConfiguration", "metadataTable", "metrics", "part", "policyStatus", "restore", "select"],
+  ...["max-directory-buckets", "metadataConfiguration", "metadataTable", "metrics", "part", "restore", "select"],
   ...["session", "torrent"],
 ];
 
 export interface Operation extends Omit<Row, keyof Understood>, Understood {
   readonly name: string;
+  readonly action: Action;
 }
 
 const selectorOf = (route: string): string | undefined => /\?([\w-]+)/.exec(route)?.[1];
@@ -242,7 +329,9 @@ const BY_ROUTE: ReadonlyMap<string, Operation> = new Map(
     const query = new Set([...(row.query ?? []), selectorOf(row.route) ?? ""]);
     // A document is verified like an object.
     const headers = new Set([...(row.headers ?? []), ...(row.xml === undefined ? [] : CHECKSUM_HEADERS)]);
-    return [row.route, { ...row, name, query, headers }];
+    const action = row.action ?? ACTIONS.find((one) => one === name);
+    assert(action !== undefined, `${name} has an action`);
+    return [row.route, { ...row, name, action, query, headers }];
   }),
 );
 /** What is not served comes first: `GET ?part&uploadId` is not ListParts. The kind of a listing comes last. */
@@ -261,24 +350,13 @@ export function operationOf(request: S3Request): Operation {
   const operation = BY_ROUTE.get(route);
   if (operation === undefined) {
     if (query.size === 0 && route === plain) throw new S3Error("MethodNotAllowed", `There is no such operation: ${route}`);
-    throw refused(selector === undefined ? `${route} with these parameters` : route, selector === "policy" ? HOW_TO_OPEN : "");
+    throw refused(selector === undefined ? `${route} with these parameters` : route);
   }
   const isKnown = (name: string): boolean =>
     SELECTORS_IN_LOWER_CASE.has(name.toLowerCase()) ||
     [...operation.query].some((own) => own.toLowerCase() === name.toLowerCase());
   checkDemands(request, operation, isKnown);
   return operation;
-}
-
-export async function carryOut(call: Omit<Call, "document">): Promise<S3Response> {
-  const { handler, xml, isCached } = operationOf(call.request);
-  const document: Call["document"] = async (ifEmpty) => {
-    const sent = await readXml(call.payload(), ifEmpty);
-    if (xml !== undefined && sent !== ifEmpty) validateXml(sent, xml);
-    return sent;
-  };
-  const answer = await handler({ ...call, document });
-  return { ...answer, headers: { "x-qdfs-guarantee": isCached ? "eventual" : "linearizable", ...answer.headers } };
 }
 
 /** Whether the query changes the answer. S3 ignores other parameters, like the `?v=2` of a web page. */

@@ -7,13 +7,12 @@
  */
 
 import { Buckets } from "../../buckets/buckets.ts";
+import { Policies, type StoredPolicy } from "../../buckets/policy/policies.ts";
 import type { Client } from "../../client/client.ts";
 import type { Runtime } from "../../ports.ts";
 import { noSuchKey } from "../secrets.ts";
-import type { AccessKeys } from "./access-keys.ts";
-import type { Call } from "./call.ts";
-
-type Store = Pick<Call, "client" | "buckets">;
+import type { AccessKeys, KnownKey } from "./access-keys.ts";
+import type { Store } from "./call.ts";
 
 export class Owners {
   /** Has the rights of the gateway itself. It may only read, and only what it needs before it knows who is asking. */
@@ -23,7 +22,7 @@ export class Owners {
   readonly #stores = new Map<string, Store>();
 
   constructor(client: Client, runtime: Runtime, keys: AccessKeys) {
-    this.nobody = { client, buckets: new Buckets(client, runtime) };
+    this.nobody = storeOf(client, runtime);
     this.#runtime = runtime;
     this.#keys = keys;
   }
@@ -38,9 +37,20 @@ export class Owners {
     if (known !== undefined) return known;
     this.#forgetFormer();
     const client = this.nobody.client.speakingFor(owner);
-    const store = { client, buckets: new Buckets(client, this.#runtime) };
+    const store = storeOf(client, this.#runtime);
     this.#stores.set(owner, store);
     return store;
+  }
+
+  /** The key that stored a policy. Undefined: it has been revoked. */
+  authorOf({ author }: StoredPolicy): KnownKey | undefined {
+    const key = this.#keys.get(author.accessKey);
+    return key?.name === author.name ? key : undefined;
+  }
+
+  /** `name`: an access key, or the name of its account. */
+  hasKeyNamed(name: string): boolean {
+    return this.#keys.get(name) !== undefined || this.#keys.owners().has(name);
   }
 
   /** Otherwise a gateway that runs for years would keep clients for all keys that ever existed. */
@@ -52,4 +62,9 @@ export class Owners {
       void client.close();
     }
   }
+}
+
+function storeOf(client: Client, runtime: Runtime): Store {
+  const buckets = new Buckets(client, runtime);
+  return { client, buckets, policies: new Policies(client, runtime, buckets) };
 }

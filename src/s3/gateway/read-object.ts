@@ -20,6 +20,9 @@ function consistency(call: Call): Pick<ReadOptions, "consistency"> {
 export async function getObject(call: Call): Promise<S3Response> {
   const { query } = call.request;
   const target = targetOf(call);
+  // Otherwise a link could make a browser take anybody's upload for a web page.
+  if (call.signer === undefined && [...query.keys()].some((name) => name.startsWith("response-")))
+    throw new S3Error("AccessDenied", "Only a signed request can choose the headers of its answer.");
   const part = query.has("partNumber") ? partNumber(call) : undefined;
   const wanted = wantedRange(header(call, "range"));
   if (part !== undefined && wanted !== undefined)
@@ -30,6 +33,7 @@ export async function getObject(call: Call): Promise<S3Response> {
     const named = target.versionId === undefined ? undefined : await requiredVersion(call, target);
     const options = { ...consistency(call), version: named?.version };
     const [periods, { found, range }] = await Promise.all([call.buckets.versioned(target.bucket), find(call, options, early)]);
+    call.authorizer.requireJudged(nameOf(target), found.version);
     checkConditions(call, found.version);
     const answer = part === undefined ? await ranged(call, found, range, wanted) : await onePart(call, found, part);
     const headers = { ...answer.headers, ...versionHeaders(periods, found.version) };

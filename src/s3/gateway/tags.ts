@@ -5,9 +5,8 @@ import type { XmlNode } from "../parse-xml.ts";
 import { S3Error } from "../s3-error.ts";
 import { xml } from "../xml.ts";
 import { type Call, type S3Response, targetOf } from "./call.ts";
-import { amendObject } from "./objects.ts";
 import { versionHeaders } from "./versioning.ts";
-import { requiredVersion } from "./versions.ts";
+import { amendObject, requiredVersion } from "./versions.ts";
 
 const BUCKET_TAGS_MAX = 50;
 

@@ -1,11 +1,21 @@
-/** Finds the versions of objects. */
+/** Finds the versions of objects, and changes their headers. */
 
 import type { Path } from "../../base/ids.ts";
-import { currentVersion, hasBegun, idOf, keptVersions, NULL, type Store, storedVersions } from "../../buckets/versions.ts";
+import {
+  currentVersion,
+  hasBegun,
+  idOf,
+  keptVersions,
+  NULL,
+  type Store,
+  storedId,
+  storedVersions,
+} from "../../buckets/versions.ts";
 import type { FileVersion } from "../../client/types.ts";
 import type { Periods } from "../../cluster/versioning.ts";
 import { S3Error } from "../s3-error.ts";
-import { type Call, nameOf, type Target } from "./call.ts";
+import { type Call, lockOptions, nameOf, type Target, targetOf } from "./call.ts";
+import { untilUnchanged } from "./conditions.ts";
 import { parseId, versionHeaders } from "./versioning.ts";
 
 /** The versions without an id of their own, newest first. S3 knows only the first one. */
@@ -71,6 +81,28 @@ export async function requiredVersion(call: Call, target: Target): Promise<FileV
   };
   const details = { Method: call.request.method, ResourceType: "DeleteMarker" };
   throw new S3Error("MethodNotAllowed", "A delete marker can only be deleted.", details, { headers });
+}
+
+/**
+ * Changes stored headers of a version. An empty value removes a header. If the current version is meant, and a new one appears
+ * meanwhile, that one is changed. Returns the headers of the answer.
+ * @throws S3Error AccessDenied: this would weaken the lock; and as requiredVersion
+ */
+export async function amendObject(call: Call, headers: FileVersion["headers"]): Promise<Record<string, string>> {
+  const { request, client, buckets } = call;
+  return await untilUnchanged(async () => {
+    const version = await requiredVersion(call, targetOf(call));
+    await client.amend(nameOf(request), storedId(version), headers, lockOptions(call));
+    return versionHeaders(await buckets.versioned(request.bucket), version);
+  });
+}
+
+/** Undefined: there is no such object or version, or it is a delete marker. */
+export async function versionIfAny(store: Pick<Call, "client" | "buckets">, target: Target): Promise<FileVersion | undefined> {
+  const path = nameOf(target);
+  if (target.versionId === undefined) return await currentVersion(store, path);
+  const { value } = await storedAs(store, path, await store.buckets.versioned(target.bucket), target.versionId).next();
+  return value?.tombstone ? undefined : value;
 }
 
 /** The error for a missing object or version. */

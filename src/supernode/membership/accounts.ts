@@ -25,6 +25,7 @@ import {
   withoutFormerKey,
 } from "../../cluster/accounts.ts";
 import { standingOf } from "../../cluster/standing.ts";
+import { withStoreLevel } from "../../cluster/store-level.ts";
 import { ACCOUNTS_MAX, HEARTBEAT_MS } from "../../limits.ts";
 import type { Caller, Clock } from "../../ports.ts";
 import {
@@ -99,7 +100,8 @@ export class Accounts {
     const added = { ...account, ...sealedKey(account, secretKey, this.#holder.s3), madeAtMs, untilMs };
     await this.#maps.change((map) => {
       requireFree(map, added);
-      return { map: managed(withAccount(withRoom(changeable(map, caller)), added)) };
+      const changed = managed(withAccount(withRoom(changeable(map, caller)), added));
+      return { map: added.policies ? withStoreLevel(changed, 1) : changed };
     });
     await this.#tellAll();
     return added;
@@ -286,13 +288,14 @@ function sealedKey({ s3 }: Account, secretKey: string, secrets: S3Secrets): Pick
 }
 
 /** @throws QdfsError BAD_REQUEST, BAD_PATH */
-function checkAccount({ name, key, role, prefixes, s3 }: Account, secretKey: string): void {
+function checkAccount({ name, key, role, prefixes, s3, policies }: Account, secretKey: string): void {
   const bad = (why: string): QdfsError => new QdfsError("BAD_REQUEST", why);
   if (!NAME.test(name))
     throw bad(`a token cannot be called ${JSON.stringify(name)}: use up to 64 letters and digits, and not the name of a server`);
   if (!ROLES.includes(role)) throw bad(`${JSON.stringify(role)} is not a role; use reader, writer, admin or gateway`);
   if (s3) checkS3Key(s3.accessKey, secretKey, role, prefixes);
   else if (!isMemberKey(key)) throw bad("the account has no valid key");
+  if (policies && (!s3 || role !== "writer")) throw bad("only an S3 key for a writer can have the right to change policies");
   if (prefixes.length === 0 || prefixes.length > PREFIXES_MAX) throw bad(`a token is for 1 to ${PREFIXES_MAX} directories`);
   if (role === "admin" && prefixes.join() !== "/") throw bad("an admin manages the whole cluster, so --prefix makes no sense");
   if (role === "gateway" && prefixes.join() !== "/") throw bad("a gateway serves all S3 keys. Limit these with --prefix instead");

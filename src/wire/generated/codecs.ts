@@ -1754,7 +1754,7 @@ function readRaiseStoreLevelReply(r: StrictReader, outer: number): Message {
 }
 function writeRaiseStoreLevelReply(_w: DirectWriter, _m: Message): void {}
 function readAccount(r: StrictReader, outer: number): Message {
-  const m: Message = { name: "", key: NO_BYTES, role: "", prefixes: [], untilMs: 0, madeAtMs: 0, s3: null, former: false };
+  const m: Message = { name: "", key: NO_BYTES, role: "", prefixes: [], untilMs: 0, madeAtMs: 0, s3: null, former: false, policies: false };
   while (r.pos < r.len) {
     const tag = r.uint32();
     switch (tag) {
@@ -1766,6 +1766,7 @@ function readAccount(r: StrictReader, outer: number): Message {
       case 48: m.madeAtMs = r.uint64(); break;
       case 58: m.s3 = readS3Key(r, r.enter()); break;
       case 64: m.former = r.bool(); break;
+      case 72: m.policies = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -1781,6 +1782,7 @@ function writeAccount(w: DirectWriter, m: Message): void {
   if (m.madeAtMs != null) w.uint32(48).uint64(m.madeAtMs);
   if (m.s3 != null) { w.uint32(58).fork(); writeS3Key(w, m.s3); w.ldelim(); }
   if (m.former != null) w.uint32(64).bool(m.former);
+  if (m.policies != null) w.uint32(72).bool(m.policies);
 }
 function readS3Key(r: StrictReader, outer: number): Message {
   const m: Message = { accessKey: "", secret: NO_BYTES };
@@ -1921,13 +1923,16 @@ function writeSigningKeysReply(w: DirectWriter, m: Message): void {
   if (m.tag != null) w.uint32(18).string(m.tag);
 }
 function readSigningKey(r: StrictReader, outer: number): Message {
-  const m: Message = { accessKey: "", owner: "", days: [] };
+  const m: Message = { accessKey: "", owner: "", days: [], role: "", prefixes: [], policies: false };
   while (r.pos < r.len) {
     const tag = r.uint32();
     switch (tag) {
       case 10: m.accessKey = r.string(); break;
       case 18: m.owner = r.string(); break;
       case 26: m.days.push(readDayKey(r, r.enter())); break;
+      case 34: m.role = r.string(); break;
+      case 42: m.prefixes.push(r.string()); break;
+      case 48: m.policies = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -1938,6 +1943,9 @@ function writeSigningKey(w: DirectWriter, m: Message): void {
   if (m.accessKey != null) w.uint32(10).string(m.accessKey);
   if (m.owner != null) w.uint32(18).string(m.owner);
   if (m.days != null) for (const value of m.days) { w.uint32(26).fork(); writeDayKey(w, value); w.ldelim(); }
+  if (m.role != null) w.uint32(34).string(m.role);
+  if (m.prefixes != null) for (const value of m.prefixes) w.uint32(42).string(value);
+  if (m.policies != null) w.uint32(48).bool(m.policies);
 }
 function readDayKey(r: StrictReader, outer: number): Message {
   const m: Message = { day: "", key: NO_BYTES };

@@ -1,0 +1,93 @@
+/** The actions that a policy can name, without `s3:`. */
+
+/** Their resource is an object. */
+const OF_OBJECTS = [
+  "AbortMultipartUpload",
+  "BypassGovernanceRetention",
+  "DeleteObject",
+  "DeleteObjectTagging",
+  "DeleteObjectVersion",
+  "DeleteObjectVersionTagging",
+  "GetObject",
+  "GetObjectAcl",
+  "GetObjectAttributes",
+  "GetObjectLegalHold",
+  "GetObjectRetention",
+  "GetObjectTagging",
+  "GetObjectVersion",
+  "GetObjectVersionAcl",
+  "GetObjectVersionAttributes",
+  "GetObjectVersionTagging",
+  "ListMultipartUploadParts",
+  "PutObject",
+  "PutObjectAcl",
+  "PutObjectLegalHold",
+  "PutObjectRetention",
+  "PutObjectTagging",
+  "PutObjectVersionAcl",
+  "PutObjectVersionTagging",
+] as const;
+
+/** Only a key that may change policies has these. No policy grants them. */
+export const POLICY_CHANGES = ["PutBucketPolicy", "DeleteBucketPolicy", "PutBucketPublicAccessBlock"] as const;
+
+const OF_BUCKETS = [
+  ...POLICY_CHANGES,
+  "CreateBucket",
+  "DeleteBucket",
+  "DeleteBucketWebsite",
+  "GetAccelerateConfiguration",
+  "GetBucketAcl",
+  "GetBucketCORS",
+  "GetBucketLocation",
+  "GetBucketLogging",
+  "GetBucketNotification",
+  "GetBucketObjectLockConfiguration",
+  "GetBucketOwnershipControls",
+  "GetBucketPolicy",
+  "GetBucketPolicyStatus",
+  "GetBucketPublicAccessBlock",
+  "GetBucketRequestPayment",
+  "GetBucketTagging",
+  "GetBucketVersioning",
+  "GetBucketWebsite",
+  "GetEncryptionConfiguration",
+  "GetLifecycleConfiguration",
+  "GetReplicationConfiguration",
+  "ListAllMyBuckets",
+  "ListBucket",
+  "ListBucketMultipartUploads",
+  "ListBucketVersions",
+  "PutBucketAcl",
+  "PutBucketCORS",
+  "PutBucketNotification",
+  "PutBucketObjectLockConfiguration",
+  "PutBucketOwnershipControls",
+  "PutBucketTagging",
+  "PutBucketVersioning",
+  "PutBucketWebsite",
+  "PutEncryptionConfiguration",
+  "PutLifecycleConfiguration",
+] as const;
+
+export type Action = (typeof OF_OBJECTS)[number] | (typeof OF_BUCKETS)[number];
+
+export const ACTIONS: readonly Action[] = [...OF_OBJECTS, ...OF_BUCKETS];
+
+export function isOfObjects(action: Action): boolean {
+  return OF_OBJECTS.some((one) => one === action);
+}
+
+/**
+ * Actions of S3 and MinIO that no served operation needs. A policy may name them, because nobody can do them either way. Any
+ * other name is refused: a mistyped one in a Deny would deny nothing.
+ */
+export const UNSERVED_ACTIONS: readonly string[] = `
+  GetAnalyticsConfiguration GetIntelligentTieringConfiguration GetInventoryConfiguration GetMetricsConfiguration
+  PutAnalyticsConfiguration PutIntelligentTieringConfiguration PutInventoryConfiguration PutMetricsConfiguration
+  PutAccelerateConfiguration PutBucketLogging PutBucketRequestPayment PutReplicationConfiguration
+  GetObjectTorrent GetObjectVersionTorrent GetObjectVersionForReplication
+  ObjectOwnerOverrideToBucketOwner ReplicateDelete ReplicateObject ReplicateTags RestoreObject
+  ListTagsForResource TagResource UntagResource ForceDeleteBucket HeadBucket ListenBucketNotification ListenNotification`
+  .trim()
+  .split(/\s+/);

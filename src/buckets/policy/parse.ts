@@ -1,0 +1,202 @@
+/** Reads policies in Amazon's JSON. What is read here is enforced by decide.ts; everything else is refused. Pure. */
+import * as v from "valibot";
+import { BucketError } from "../bucket-error.ts";
+import { ACTIONS, type Action, isOfObjects, POLICY_CHANGES, UNSERVED_ACTIONS } from "./actions.ts";
+import { type Condition, parseCondition } from "./conditions.ts";
+import { matches, type Pattern, parsePattern } from "./pattern.ts";
+
+/** The size of a bucket's policy, as in S3. */
+export const POLICY_BYTES_MAX = 20 * 1024;
+/** The account to which every key and every bucket belongs. */
+export const ACCOUNT = "qdfs";
+/** As principals: all callers, with or without a key; and all who have one. No key has such a name. */
+export const EVERYBODY = "*";
+export const EVERY_KEY = ":root";
+
+const ARN = "arn:aws:s3:::";
+const VERSION = "2012-10-17";
+
+export interface Statement {
+  readonly effect: "Allow" | "Deny";
+  /** Names of keys, access keys, EVERYBODY and EVERY_KEY. */
+  readonly principals: ReadonlySet<string>;
+  /** It applies to all but these principals. */
+  readonly isNotPrincipal: boolean;
+  readonly actions: ReadonlySet<Action>;
+  /** For `bucket` and `bucket/key`. */
+  readonly resources: readonly Pattern[];
+  readonly isNotResource: boolean;
+  readonly conditions: readonly Condition[];
+  /** As it was written. */
+  readonly source: StatementSource;
+}
+
+export interface Policy {
+  readonly version: string | undefined;
+  readonly id: string | undefined;
+  readonly statements: readonly Statement[];
+}
+
+const Text = v.pipe(
+  v.string(),
+  v.check((text) => text.isWellFormed(), "The text is not valid Unicode"),
+);
+const Texts = v.union([Text, v.pipe(v.array(Text), v.minLength(1))], "Expected a text, or a list of at least one");
+const Scalar = v.union([Text, v.number(), v.boolean()]);
+const Values = v.union([Scalar, v.pipe(v.array(Scalar), v.minLength(1))], "Expected a value, or a list of at least one");
+const Principals = v.union([v.literal("*"), v.strictObject({ AWS: Texts })], 'Expected "*" or {"AWS": …}');
+/** The library takes a list for a record, and passes over names that mean something to JavaScript. */
+const Plain = v.custom<object>(
+  (value) => !Array.isArray(value) && !Object.keys(value ?? {}).some((name) => name in Object.prototype || name === "prototype"),
+  "Expected an object with operators or keys",
+);
+const StatementSource = v.strictObject({
+  Sid: v.optional(Text),
+  Effect: v.picklist(["Allow", "Deny"]),
+  Principal: v.optional(Principals),
+  NotPrincipal: v.optional(Principals),
+  Action: v.optional(Texts),
+  NotAction: v.optional(Texts),
+  Resource: v.optional(Texts),
+  NotResource: v.optional(Texts),
+  Condition: v.optional(v.pipe(Plain, v.record(v.string(), v.pipe(Plain, v.record(v.string(), Values))))),
+});
+const Document = v.strictObject({
+  Version: v.optional(v.picklist([VERSION, "2008-10-17"])),
+  Id: v.optional(Text),
+  Statement: v.pipe(
+    v.unknown(),
+    v.transform((one): unknown => [one].flat()),
+    v.array(StatementSource),
+    v.minLength(1, "Expected at least one statement"),
+  ),
+});
+
+type StatementSource = v.InferOutput<typeof StatementSource>;
+
+/**
+ * `bucket`: the one whose policy it is. Undefined: it is the policy of a session, which has no principals and may name any
+ * bucket.
+ * @throws BucketError MalformedPolicy
+ */
+export function parsePolicy(text: string, bucket: string | undefined): Policy {
+  if (Buffer.byteLength(text) > POLICY_BYTES_MAX) throw malformed(`A policy has at most ${POLICY_BYTES_MAX} bytes.`);
+  const result = v.safeParse(Document, parseJson(text.replace(/^\ufeff/, "")), { abortEarly: true });
+  if (!result.success) {
+    const [issue] = result.issues;
+    const isUnknown = issue.expected === "never";
+    throw malformed(`${v.getDotPath(issue) ?? "The policy"}: ${isUnknown ? "A policy has no such field" : issue.message}.`);
+  }
+  const { Version: version, Id: id, Statement: sources } = result.output;
+  return { version, id, statements: sources.map((source) => parseStatement(source, bucket, version === VERSION)) };
+}
+
+/** JSON.parse keeps only the last of two fields with one name. In a Deny, that would drop a part of it. */
+function parseJson(text: string): unknown {
+  let parsed: unknown;
+  try {
+    parsed = JSON.parse(text);
+  } catch (error) {
+    throw malformed(`The policy is not JSON: ${error instanceof Error ? error.message : error}`);
+  }
+  const open: Set<string>[] = [];
+  for (const [token, name, colon] of text.matchAll(/("(?:[^"\\]|\\.)*")(\s*:)?|[{}]/g)) {
+    if (token === "{") open.push(new Set());
+    if (token === "}") open.pop();
+    if (name === undefined || colon === undefined) continue;
+    const field = String(JSON.parse(name));
+    if (open.at(-1)?.has(field)) throw malformed(`The field ${name} appears twice in one object.`);
+    open.at(-1)?.add(field);
+  }
+  return parsed;
+}
+
+export function formatPolicy({ version = "2008-10-17", id, statements }: Policy): string {
+  return JSON.stringify({ Version: version, Id: id, Statement: statements.map(({ source }) => source) });
+}
+
+function parseStatement(source: StatementSource, bucket: string | undefined, hasVariables: boolean): Statement {
+  // Catalogs put the rights for other services, such as KMS, into the same session. Nothing here needs them.
+  const isOurs = (name: string): boolean => bucket !== undefined || !/^(?:arn:aws:)?(?!s3:|arn:)[a-z\d-]+:/i.test(name);
+  const actions = actionsOf(listOf(either("Action", source.Action, source.NotAction)).filter(isOurs), source);
+  const resources = listOf(either("Resource", source.Resource, source.NotResource)).filter(isOurs);
+  const isNotResource = source.Resource === undefined;
+  const patterns = resources.map((arn) => parseResource(arn, bucket, hasVariables));
+  const canApply = (action: Action) => resources.some((arn) => (isOfObjects(action) ? /[/*?]/.test(arn) : !arn.includes("/")));
+  if (bucket !== undefined && !isNotResource && actions.size > 0 && ![...actions].some(canApply))
+    throw malformed(
+      `No action of a statement applies to its resources. Objects are ${ARN}${bucket}/*, and the bucket is ${ARN}${bucket}.`,
+    );
+  const conditions = Object.entries(source.Condition ?? {}).flatMap(([operator, keys]) =>
+    Object.entries(keys).map(([key, values]) => parseCondition(operator, key, listOf(values).map(String), hasVariables)),
+  );
+  return {
+    effect: source.Effect,
+    ...principalsOf(source, bucket),
+    actions,
+    resources: patterns,
+    isNotResource,
+    conditions,
+    source,
+  };
+}
+
+function principalsOf(source: StatementSource, bucket: string | undefined): Pick<Statement, "principals" | "isNotPrincipal"> {
+  const { Effect, Principal, NotPrincipal } = source;
+  if (bucket === undefined) {
+    if ((Principal ?? NotPrincipal) !== undefined) throw malformed("The policy of a session has no Principal.");
+    return { principals: new Set([EVERYBODY]), isNotPrincipal: false };
+  }
+  const named = either("Principal", Principal, NotPrincipal);
+  if (Effect === "Allow" && Principal === undefined) throw malformed("NotPrincipal is only for a Deny.");
+  const spelled = listOf(source.Action ?? []).map((name) => name.toLowerCase());
+  const change = POLICY_CHANGES.find((action) => spelled.includes(`s3:${action.toLowerCase()}`));
+  if (Effect === "Allow" && change !== undefined)
+    throw malformed(`No policy grants s3:${change}. A key gets this right from qdfs token create --policies.`);
+  const principals = new Set((named === "*" ? [named] : listOf(named.AWS)).map(parsePrincipal));
+  return { principals, isNotPrincipal: Principal === undefined };
+}
+
+function parsePrincipal(text: string): string {
+  if (text === EVERYBODY) return EVERYBODY;
+  if (text === `arn:aws:iam::${ACCOUNT}:root` || text === "arn:aws:iam:::root") return EVERY_KEY;
+  const name = /^(?:arn:aws:iam::\w*:user\/)?([^:*?/]+)$/.exec(text)?.[1];
+  if (name !== undefined) return name;
+  const forms = `"*", an access key, arn:aws:iam::${ACCOUNT}:user/NAME, or arn:aws:iam::${ACCOUNT}:root for all keys`;
+  throw malformed(`Invalid principal in policy: ${text}. A principal is ${forms}.`);
+}
+
+function actionsOf(names: readonly string[], { Action }: StatementSource): ReadonlySet<Action> {
+  const named = new Set<Action>();
+  for (const name of names) {
+    const pattern = parsePattern(name.toLowerCase(), { hasWildcards: true, hasVariables: false });
+    const isNamed = (action: string): boolean => matches(pattern, `s3:${action.toLowerCase()}`);
+    const found = ACTIONS.filter(isNamed);
+    if (found.length === 0 && !UNSERVED_ACTIONS.some(isNamed)) throw malformed(`Policy has invalid action: ${name}.`);
+    for (const action of found) named.add(action);
+  }
+  return Action === undefined ? new Set(ACTIONS.filter((action) => !named.has(action))) : named;
+}
+
+function parseResource(arn: string, bucket: string | undefined, hasVariables: boolean): Pattern {
+  if (arn !== "*" && !arn.startsWith(ARN)) throw malformed(`Policy has invalid resource: ${arn} does not begin with ${ARN}.`);
+  const name = arn === "*" ? arn : arn.slice(ARN.length);
+  const ofBucket = parsePattern(name.split("/", 1)[0] ?? "", { hasWildcards: true, hasVariables: false });
+  if (bucket !== undefined && !matches(ofBucket, bucket))
+    throw malformed(`Policy has invalid resource: ${arn} is not in ${bucket}.`);
+  return parsePattern(name, { hasWildcards: true, hasVariables });
+}
+
+function either<Value>(name: string, plain: Value | undefined, negated: Value | undefined): Value {
+  const value = plain ?? negated;
+  if (value !== undefined && (plain === undefined || negated === undefined)) return value;
+  throw malformed(`A statement needs either ${name} or Not${name}.`);
+}
+
+function listOf<Value>(value: Value | Value[]): readonly Value[] {
+  return Array.isArray(value) ? value : [value];
+}
+
+function malformed(why: string): BucketError {
+  return new BucketError("MalformedPolicy", why);
+}

@@ -1,0 +1,62 @@
+/** Texts in policies with the wildcards `*` and `?`, and with variables for the name of the caller. Pure. */
+import { BucketError } from "../bucket-error.ts";
+
+const [ANY_TEXT, ANY_CHARACTER, USER_NAME] = [0, 1, 2] as const;
+
+/** Texts, wildcards and variables, in order. */
+export type Pattern = readonly (string | typeof ANY_TEXT | typeof ANY_CHARACTER | typeof USER_NAME)[];
+
+export interface Syntax {
+  readonly hasWildcards: boolean;
+  /** Policies of the version 2008-10-17 have none. */
+  readonly hasVariables: boolean;
+}
+
+/** @throws BucketError MalformedPolicy: it has an unknown variable */
+export function parsePattern(text: string, { hasWildcards, hasVariables }: Syntax): Pattern {
+  const parts = text.split(hasVariables ? /(\$\{[^{}]*\}|[*?])/ : /([*?])/).filter((part) => part !== "");
+  return parts.map((part) => {
+    if (hasWildcards && (part === "*" || part === "?")) return part === "*" ? ANY_TEXT : ANY_CHARACTER;
+    const variable = hasVariables ? /^\$\{([^{}]*)\}$/.exec(part)?.[1] : undefined;
+    if (variable === undefined) return part;
+    if (/^[*?$]$/.test(variable)) return variable;
+    if (/^aws:user(?:name|id)$/i.test(variable)) return USER_NAME;
+    throw new BucketError("MalformedPolicy", `The variable ${part} is not supported. Only aws:username and aws:userid are.`);
+  });
+}
+
+/**
+ * Without a `userName`, a pattern with that variable matches nothing. Only the last `*` is ever taken back, so the time is at
+ * most the product of the two lengths, where a regular expression could take years.
+ */
+export function matches(pattern: Pattern, text: string, userName?: string): boolean {
+  let [part, at, star, starAt] = [0, 0, -1, 0];
+  while (part < pattern.length || at < text.length) {
+    const next = pattern[part];
+    if (next === ANY_TEXT) {
+      if (part === pattern.length - 1) return true;
+      [star, starAt] = [part, at];
+      part += 1;
+      continue;
+    }
+    const literal = next === USER_NAME ? userName : next;
+    if (literal === ANY_CHARACTER ? at < text.length : literal !== undefined && text.startsWith(literal, at)) {
+      at += typeof literal === "string" ? literal.length : widthAt(text, at);
+      part += 1;
+    } else if (star === -1 || starAt >= text.length) return false;
+    else {
+      starAt += widthAt(text, starAt);
+      [part, at] = [star + 1, starAt];
+    }
+  }
+  return true;
+}
+
+function widthAt(text: string, at: number): number {
+  return (text.codePointAt(at) ?? 0) > 0xffff ? 2 : 1;
+}
+
+/** Whether it has neither wildcards nor variables. */
+export function isFixed(pattern: Pattern): boolean {
+  return pattern.every((part) => typeof part === "string");
+}

@@ -1,0 +1,191 @@
+/**
+ * Stores the policies of buckets. Each is a register of its own, because changing it is a right of its own. The DataNodes check
+ * that right, and that the version names its true author (access/table.ts).
+ *
+ * Two things about a policy are in the bucket's settings, for older programs (settings.ts): whether it denies something, and
+ * whether it grants something to callers without a key.
+ */
+import { isDeepStrictEqual } from "node:util";
+import { codeOf, QdfsError } from "../../base/errors.ts";
+import { policyName } from "../../base/register-name.ts";
+import { sleep } from "../../base/sleep.ts";
+import type { Client } from "../../client/client.ts";
+import type { FileVersion } from "../../client/types.ts";
+import { storeLevelOf } from "../../cluster/store-level.ts";
+import { SETTINGS_KNOWN_MS } from "../../limits.ts";
+import type { Runtime } from "../../ports.ts";
+import { BucketError } from "../bucket-error.ts";
+import type { Buckets } from "../buckets.ts";
+import { Recent } from "../recent.ts";
+import { type BucketSettings, withGrants } from "../settings.ts";
+import { lostRace, unchanged } from "../unchanged.ts";
+import { storedId } from "../versions.ts";
+import { EXISTING_TAG } from "./conditions.ts";
+import { allowsAnonymous, type Caller, isPublic } from "./decide.ts";
+import { formatPolicy, type Policy, parsePolicy, type Statement } from "./parse.ts";
+
+const POLICY_LEVEL = 1;
+/** How often a change is tried while others change the same policy. */
+const TRIES_MAX = 10;
+/** Parsed policies that are kept. Each has up to 20 KiB of text. */
+const PARSED_MAX = 1_000;
+
+export interface StoredPolicy extends Policy {
+  readonly text: string;
+  readonly author: Caller;
+  /** What it allows to callers without a key is in force while the bucket's public grants have this id. */
+  readonly grantsId: string | undefined;
+  readonly denies: readonly Statement[];
+  /** All but those that allow something to callers without a key. */
+  readonly forKeys: readonly Statement[];
+  /** Whether a decision needs the tags of the stored object. */
+  readonly needsTags: boolean;
+  readonly stored: FileVersion;
+}
+
+/** A Deny outlives the key of its author. An Allow ends with it. */
+export function statementsInForce(
+  policy: StoredPolicy,
+  settings: BucketSettings | undefined,
+  hasAuthor: boolean,
+): readonly Statement[] {
+  if (!hasAuthor) return policy.denies;
+  const isOpen = policy.grantsId !== undefined && policy.grantsId === settings?.publicGrants?.id;
+  return isOpen ? policy.statements : policy.forKeys;
+}
+
+/** `qdfs bucket set --public read`, as S3 clients see it. */
+export function publicReadStatement(bucket: string): Statement[] {
+  const Statement = {
+    Sid: "QdfsPublicRead",
+    Effect: "Allow",
+    Principal: { AWS: ["*"] },
+    Action: ["s3:GetObject"],
+    Resource: [`arn:aws:s3:::${bucket}/*`],
+  };
+  return [...parsePolicy(JSON.stringify({ Statement }), bucket).statements];
+}
+
+/** Tools read a policy, change a part of it, and put it back in a layout of their own. */
+function isPublicRead(bucket: string, statement: Statement): boolean {
+  const meaning = ({ source, ...rest }: Statement) => ({ ...rest, id: source.Sid });
+  return publicReadStatement(bucket).some((own) => isDeepStrictEqual(meaning(own), meaning(statement)));
+}
+
+/** What is in force, as one policy. It is the stored text if that says the same. Undefined: nothing is. */
+export function shownPolicy(bucket: string, settings: BucketSettings, policy: StoredPolicy | undefined, hasAuthor: boolean) {
+  const own = policy === undefined ? [] : statementsInForce(policy, settings, hasAuthor);
+  const statements = [...own, ...(settings.publicRead ? publicReadStatement(bucket) : [])];
+  if (statements.length === 0) return undefined;
+  const isAsStored = !settings.publicRead && own.length === policy?.statements.length;
+  const text = isAsStored
+    ? policy.text
+    : formatPolicy({ version: policy ? policy.version : "2012-10-17", id: policy?.id, statements });
+  return { text, isPublic: statements.some(isPublic) };
+}
+
+export class Policies {
+  readonly #client: Client;
+  readonly #runtime: Pick<Runtime, "clock" | "timers" | "random">;
+  readonly #buckets: Buckets;
+  readonly #known: Recent<StoredPolicy | undefined>;
+  readonly #parsed = new Map<string, StoredPolicy>();
+
+  constructor(client: Client, runtime: Pick<Runtime, "clock" | "timers" | "random">, buckets: Buckets) {
+    this.#client = client;
+    this.#runtime = runtime;
+    this.#buckets = buckets;
+    this.#known = new Recent(runtime.clock, SETTINGS_KNOWN_MS);
+  }
+
+  /** As of a second ago at most. Never needs the SuperNode. @throws QdfsError CORRUPT, so that no request passes a Deny */
+  of(bucket: string): Promise<StoredPolicy | undefined> {
+    return this.#known.get(bucket, async () => {
+      const found = await this.#read(bucket);
+      return found && this.#parse(bucket, found.bytes, found.version);
+    });
+  }
+
+  async #read(bucket: string): Promise<{ readonly bytes: Uint8Array; readonly version: FileVersion } | undefined> {
+    // Older DataNodes know no such register. Any read finds out whether the level has risen, because that renumbers everything.
+    if (storeLevelOf(this.#client.map) < POLICY_LEVEL) await this.#buckets.readSettings(bucket);
+    if (storeLevelOf(this.#client.map) < POLICY_LEVEL) return undefined;
+    try {
+      return await this.#client.read(policyName(`/${bucket}`));
+    } catch (error) {
+      if (codeOf(error) === "NOT_FOUND") return undefined;
+      throw error;
+    }
+  }
+
+  #parse(bucket: string, bytes: Uint8Array, stored: FileVersion): StoredPolicy {
+    const known = this.#parsed.get(bucket);
+    if (known?.stored.operation.random === stored.operation.random) return known;
+    const text = new TextDecoder().decode(bytes);
+    let policy: Policy;
+    try {
+      policy = parsePolicy(text, bucket);
+    } catch (error) {
+      if (!(error instanceof BucketError)) throw error;
+      throw new QdfsError("CORRUPT", `this version of qdfs cannot enforce the policy of ${bucket}: ${error.message}`);
+    }
+    const { statements } = policy;
+    const parsed: StoredPolicy = {
+      ...policy,
+      text,
+      stored,
+      author: { name: stored.by, accessKey: stored.metadata.accessKey ?? "" },
+      grantsId: stored.metadata.grantsId,
+      denies: statements.filter(({ effect }) => effect === "Deny"),
+      forKeys: statements.filter((statement) => !allowsAnonymous(statement)),
+      needsTags: statements.some(({ conditions }) => conditions.some(({ key }) => key.startsWith(EXISTING_TAG))),
+    };
+    if (this.#parsed.size >= PARSED_MAX) this.#parsed.clear();
+    this.#parsed.set(bucket, parsed);
+    return parsed;
+  }
+
+  /**
+   * Replaces all that `shownPolicy` shows, and resolves when all gateways know. `sent`: undefined removes the policy.
+   * @throws BucketError NoSuchBucket; AccessDenied: the public access block forbids it. QdfsError ACCESS_DENIED, WRONG_STATE
+   */
+  async replace(bucket: string, sent: (Policy & { readonly text: string }) | undefined, author: Caller): Promise<void> {
+    const all = sent?.statements ?? [];
+    const statements = all.filter((statement) => !isPublicRead(bucket, statement));
+    const publicRead = statements.length < all.length;
+    const hasDeny = statements.some(({ effect }) => effect === "Deny") || undefined;
+    const byPolicy = statements.some(allowsAnonymous);
+    const text = sent && statements.length > 0 ? (publicRead ? formatPolicy({ ...sent, statements }) : sent.text) : undefined;
+    const newId = this.#runtime.random.hex(16);
+    const { publicAccessBlock } = (await this.#buckets.readSettings(bucket)) ?? (await this.#buckets.require(bucket));
+    if (publicAccessBlock?.blockPublicPolicy && all.some(isPublic))
+      throw new BucketError("AccessDenied", "The public access block of the bucket forbids a public policy.");
+    if (text !== undefined) await this.#client.requireStoreLevel(POLICY_LEVEL, "a bucket can have a policy");
+    for (let tries = 1; ; tries += 1) {
+      const before = (await this.#read(bucket))?.version;
+      // Older gateways must stop before a Deny is stored, and go on only after it is gone.
+      const prepared = (old: BucketSettings) => ({
+        hasDeny: hasDeny ?? old.hasDeny,
+        ...(byPolicy && withGrants(old, { byPolicy }, newId)),
+      });
+      const { publicGrants } = await this.#buckets.change(bucket, prepared, author.accessKey);
+      try {
+        const metadata = { accessKey: author.accessKey, ...(byPolicy && publicGrants && { grantsId: publicGrants.id }) };
+        const by = author.name;
+        if (text !== undefined)
+          await this.#client.put(policyName(`/${bucket}`), Buffer.from(text), { ...unchanged(before), metadata, by });
+        else if (before !== undefined) await this.#client.remove(policyName(`/${bucket}`), { ifVersion: storedId(before), by });
+      } catch (error) {
+        if (!lostRace(error) || tries === TRIES_MAX) throw error;
+        continue;
+      }
+      await this.#buckets.change(
+        bucket,
+        (old) => ({ publicRead, hasDeny, ...withGrants(old, { byPolicy }, newId) }),
+        author.accessKey,
+      );
+      this.#known.forget(bucket);
+      return await sleep(this.#runtime.timers, SETTINGS_KNOWN_MS);
+    }
+  }
+}

@@ -1,0 +1,164 @@
+/**
+ * Decides whether a request may be carried out, and with whose rights. The DataNodes check those rights again, by role and
+ * prefixes.
+ *
+ * 1. A session may do only what its policy allows, and a Deny of the bucket's policy stops everybody.
+ * 2. A key that has the right itself uses its own.
+ * 3. What `qdfs bucket set --public read` or an ACL opens is read with the rights of the gateway.
+ * 4. What the bucket's policy allows is done with the rights of its author, so it never grants more than they have.
+ */
+import { codeOf } from "../../base/errors.ts";
+import { type Action, POLICY_CHANGES } from "../../buckets/policy/actions.ts";
+import { decide, isPublic, type Question } from "../../buckets/policy/decide.ts";
+import { type StoredPolicy, statementsInForce } from "../../buckets/policy/policies.ts";
+import { aclsInForce, type BucketSettings } from "../../buckets/settings.ts";
+import type { FileVersion } from "../../client/types.ts";
+import { S3Error } from "../s3-error.ts";
+import type { KnownKey } from "./access-keys.ts";
+import { isPublicObject } from "./acl.ts";
+import { nameOf, type Store, type Target } from "./call.ts";
+import { type Circumstances, conditionValues } from "./condition-values.ts";
+import type { Owners } from "./owners.ts";
+import { versionIfAny } from "./versions.ts";
+
+/** Something that a request wants to do. The key of a bucket is "". */
+export interface Need extends Target {
+  readonly action: Action;
+}
+
+/** A key that may change the policy can always do these. Otherwise a policy could lock everybody out for good. */
+const NEVER_DENIED: readonly Action[] = ["GetBucketPolicy", "PutBucketPolicy", "DeleteBucketPolicy"];
+const LISTINGS: readonly Action[] = ["ListBucket", "ListBucketVersions", "ListBucketMultipartUploads"];
+
+export class Authorizer {
+  readonly #owners: Owners;
+  readonly #circumstances: Circumstances;
+  /** The versions whose tags or ACL decided, by their paths. Undefined: there was none. */
+  #judged: Map<string, FileVersion | undefined> | undefined;
+
+  constructor(owners: Owners, circumstances: Circumstances) {
+    this.#owners = owners;
+    this.#circumstances = circumstances;
+  }
+
+  /**
+   * The rights with which to do all this: those for the first need. If something is neither allowed nor denied, they are the
+   * caller's own, so that the DataNodes refuse and record it.
+   * @throws S3Error AccessDenied
+   */
+  async permit(needs: readonly Need[]): Promise<Store> {
+    let first: Store | undefined;
+    let isAllowed = true;
+    for (const need of needs) {
+      const store = await this.#storeFor(need);
+      first ??= store;
+      isAllowed &&= store !== undefined;
+    }
+    if (isAllowed && first !== undefined) return first;
+    const { signer } = this.#circumstances;
+    if (signer === undefined) throw notSigned();
+    return this.#owners.storeFor(signer.key.accessKey);
+  }
+
+  /** For a need that shows only while the request is carried out. @throws S3Error AccessDenied */
+  async require(need: Need): Promise<void> {
+    if ((await this.#storeFor(need)) === undefined) throw denied("The policy of the bucket", need);
+  }
+
+  /** @throws S3Error SlowDown: the object was replaced after its tags or its ACL had been looked at */
+  requireJudged(path: string, version: FileVersion): void {
+    if (this.#judged?.has(path) && this.#judged.get(path)?.operation.random !== version.operation.random)
+      throw new S3Error("SlowDown", "The object has just been replaced. Please try again.");
+  }
+
+  /** Undefined: nothing allows it. @throws S3Error AccessDenied: something denies it */
+  async #storeFor(need: Need): Promise<Store | undefined> {
+    const { action, bucket } = need;
+    const { signer } = this.#circumstances;
+    const { nobody } = this.#owners;
+    const key = signer?.key;
+    const own = key !== undefined && hasRight(key, need) ? this.#owners.storeFor(key.accessKey) : undefined;
+    if (POLICY_CHANGES.some((change) => change === action)) this.requirePolicyRight(bucket);
+    const isSpared = own !== undefined && key?.rights?.policies !== false && NEVER_DENIED.includes(action);
+    const policy = bucket === "" || isSpared ? undefined : await this.#policyOf(bucket);
+    if (own !== undefined && policy === undefined && signer?.session?.policy === undefined) return own;
+
+    const session = signer?.session?.policy;
+    const version = need.key !== "" && (policy?.needsTags || signer?.session?.needsTags) ? await this.#judge(need) : undefined;
+    const question: Question = {
+      caller: key,
+      action,
+      resource: need.key === "" ? bucket : `${bucket}/${need.key}`,
+      valuesOf: (name) => conditionValues(name, this.#circumstances, need, version),
+    };
+    if (session !== undefined && decide(session.statements, question) !== "Allow")
+      throw denied("The policy of the session", need);
+    if (policy !== undefined && decide(policy.denies, question) === "Deny") throw denied("The policy of the bucket", need);
+    if (own !== undefined || bucket === "") return own;
+
+    const settings = await nobody.buckets.settings(bucket);
+    const isRestricted = key === undefined && settings?.publicAccessBlock?.restrictPublicBuckets === true;
+    if (settings !== undefined && (await this.#isOpen(need, settings, isRestricted))) return nobody;
+    const author = policy && this.#owners.authorOf(policy);
+    if (policy === undefined || author === undefined || !hasRight(author, need)) return undefined;
+    const statements = statementsInForce(policy, settings, true);
+    if (isRestricted && statements.some(isPublic)) return undefined;
+    return decide(statements, question) === "Allow" ? this.#owners.storeFor(author.accessKey) : undefined;
+  }
+
+  /** @throws S3Error AccessDenied */
+  requirePolicyRight(bucket: string): void {
+    const { signer } = this.#circumstances;
+    if (signer === undefined) throw notSigned();
+    // What a session stored would outlive it.
+    if (signer.session !== undefined) throw new S3Error("AccessDenied", "Temporary credentials cannot change who has access.");
+    const { rights, name } = signer.key;
+    if (rights === undefined || (rights.policies && hasRight(signer.key, { action: "PutBucketPolicy", bucket }))) return;
+    const how = "An administrator makes a key that may: qdfs token create --s3 --role writer --policies";
+    throw new S3Error("AccessDenied", `${name} may not change the policy of this bucket. ${how}`);
+  }
+
+  /** The gateway may read whatever some key may. */
+  async #policyOf(bucket: string): Promise<StoredPolicy | undefined> {
+    try {
+      return await this.#owners.nobody.policies.of(bucket);
+    } catch (error) {
+      if (codeOf(error) !== "ACCESS_DENIED") throw error;
+      const name = this.#circumstances.signer?.key.name;
+      throw name === undefined
+        ? notSigned()
+        : new S3Error("AccessDenied", `${name} has no access to ${JSON.stringify(`/${bucket}`)}`);
+    }
+  }
+
+  async #isOpen(need: Need, settings: BucketSettings, isRestricted: boolean): Promise<boolean> {
+    const acls = aclsInForce(settings);
+    if (LISTINGS.includes(need.action)) return acls?.isListed === true;
+    if (need.action === "GetObject" && settings.publicRead && !isRestricted) return true;
+    if (!acls?.byObjects || (need.action !== "GetObject" && need.action !== "GetObjectVersion")) return false;
+    const version = await this.#judge(need);
+    return version !== undefined && isPublicObject(settings, version);
+  }
+
+  async #judge(target: Target): Promise<FileVersion | undefined> {
+    const version = await versionIfAny(this.#owners.nobody, target);
+    this.#judged ??= new Map();
+    this.#judged.set(nameOf(target), version);
+    return version;
+  }
+}
+
+/** Whether the DataNodes will let the key do this. All keys of an open cluster may do everything. */
+function hasRight({ rights }: KnownKey, { action, bucket }: Pick<Need, "action" | "bucket">): boolean {
+  if (rights === undefined || bucket === "") return true;
+  const covers = rights.prefixes.includes("/") || rights.prefixes.includes(`/${bucket}`);
+  return covers && (rights.role === "writer" || action.startsWith("Get") || action.startsWith("List"));
+}
+
+function denied(policy: string, { action }: Need): S3Error {
+  return new S3Error("AccessDenied", `${policy} does not allow s3:${action} here.`);
+}
+
+export function notSigned(): S3Error {
+  return new S3Error("AccessDenied", "The request is not signed.");
+}

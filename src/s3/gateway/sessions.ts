@@ -1,0 +1,136 @@
+/**
+ * Temporary credentials, from `AssumeRole` of STS. Nothing is stored. The token says whose session it is, until when, and with
+ * which policy. The session's access key and secret are derived from the token and from its key's secret, so every gateway knows
+ * them, a changed token has others, and they end with the key.
+ */
+import { createHmac } from "node:crypto";
+import * as v from "valibot";
+import { dayKeyOf } from "../../access/s3-keys.ts";
+import { isSameSecret } from "../../base/same-secret.ts";
+import { EXISTING_TAG } from "../../buckets/policy/conditions.ts";
+import { ACCOUNT, type Policy, parsePolicy } from "../../buckets/policy/parse.ts";
+import type { Random } from "../../ports.ts";
+import { invalidValue, refused, S3Error } from "../s3-error.ts";
+import type { Secret, Signed } from "../secrets.ts";
+import type { XmlElements } from "../xml.ts";
+import type { AccessKeys, KnownKey } from "./access-keys.ts";
+
+export const SESSION_SEC = { min: 900, usual: 3_600, max: 7 * 24 * 3_600 } as const;
+/** Without the spaces between its tokens. The token is sent with each request, and a request's head has 16 KiB. */
+export const SESSION_POLICY_BYTES_MAX = 4_096;
+const KNOWN_MAX = 1_000;
+/** There are no roles, and no policy can name a session's tags or source. So these change nothing. */
+const WITHOUT_EFFECT =
+  /^(?:Action|Version|RoleArn|RoleSessionName|ExternalId|SourceIdentity|(?:Tags|TransitiveTagKeys)(?:\..*)?)$/;
+
+const Token = v.object({
+  key: v.string(),
+  day: v.string(),
+  untilMs: v.number(),
+  nonce: v.string(),
+  policy: v.optional(v.string()),
+});
+
+export interface Session {
+  readonly untilMs: number;
+  /** Undefined: it may do what its key may. */
+  readonly policy: Policy | undefined;
+  readonly needsTags: boolean;
+}
+
+/** Whose credentials these are. */
+export interface Identity {
+  /** For a session, the key that began it. */
+  readonly key: KnownKey;
+  readonly secret: Secret;
+  readonly session?: Session;
+}
+
+/** Who has signed a request, and how. */
+export type Signer = Identity & Pick<Signed, "algorithm" | "place">;
+
+export class Sessions {
+  readonly #keys: AccessKeys;
+  /** By their tokens. Only tokens that were verified are kept. */
+  readonly #known = new Map<string, Session>();
+
+  constructor(keys: AccessKeys) {
+    this.#keys = keys;
+  }
+
+  /** Undefined: there is no such access key. @throws S3Error InvalidToken, ExpiredToken */
+  identify(accessKey: string, token: string | undefined, nowMs: number): Identity | undefined {
+    const own = this.#keys.get(accessKey);
+    if (own !== undefined || token === undefined) return own && { key: own, secret: own.secret };
+    const said = parseToken(token);
+    if (said === undefined) return undefined;
+    if (nowMs > said.untilMs) throw new S3Error("ExpiredToken", "The provided token has expired.");
+    const key = this.#keys.get(said.key);
+    const derived = key && credentialsOf(key, said.day, token);
+    if (key === undefined || derived === undefined || !isSameSecret(accessKey, derived.accessKey))
+      throw new S3Error("InvalidToken", "The token is not that of this access key, or the key that began the session has ended.");
+    let session = this.#known.get(token);
+    if (session === undefined) {
+      const policy = said.policy === undefined ? undefined : parsePolicy(said.policy, undefined);
+      const needsTags =
+        policy?.statements.some(({ conditions }) => conditions.some(({ key }) => key.startsWith(EXISTING_TAG))) ?? false;
+      session = { untilMs: said.untilMs, policy, needsTags };
+      if (this.#known.size >= KNOWN_MAX) this.#known.clear();
+      this.#known.set(token, session);
+    }
+    return { key, secret: derived.secretKey, session };
+  }
+}
+
+/** The result of `AssumeRole`. @throws S3Error AccessDenied, InvalidArgument, NotImplemented; BucketError MalformedPolicy */
+export function assumeRole(
+  { key, session }: Identity,
+  asked: ReadonlyMap<string, string>,
+  nowMs: number,
+  random: Random,
+): XmlElements {
+  if (asked.get("Action") !== "AssumeRole") throw refused(`the action ${asked.get("Action")} of STS`, " It has only AssumeRole.");
+  if (session !== undefined) throw new S3Error("AccessDenied", "Temporary credentials cannot begin another session.");
+  const { DurationSeconds: duration = String(SESSION_SEC.usual), Policy: sent = "", ...others } = Object.fromEntries(asked);
+  const unknown = Object.entries(others).find(([name, value]) => value !== "" && !WITHOUT_EFFECT.test(name));
+  if (unknown !== undefined) throw refused(`${unknown[0]} in AssumeRole`);
+  if (!/^\d+$/.test(duration)) throw invalidValue("DurationSeconds", duration);
+  if (Number(duration) < SESSION_SEC.min || Number(duration) > SESSION_SEC.max)
+    throw new S3Error("InvalidArgument", `DurationSeconds is from ${SESSION_SEC.min} to ${SESSION_SEC.max}.`);
+  if (sent !== "") parsePolicy(sent, undefined);
+  const policy = sent === "" ? undefined : JSON.stringify(JSON.parse(sent.replace(/^\ufeff/, "")));
+  if (Buffer.byteLength(policy ?? "") > SESSION_POLICY_BYTES_MAX)
+    throw new S3Error("InvalidArgument", `The policy of a session has at most ${SESSION_POLICY_BYTES_MAX} bytes.`);
+  const untilMs = Math.floor(nowMs / 1_000 + Number(duration)) * 1_000;
+  const day = new Date(nowMs).toISOString().slice(0, 10).replaceAll("-", "");
+  const said: v.InferOutput<typeof Token> = { key: key.accessKey, day, untilMs, nonce: random.hex(16), policy };
+  const token = Buffer.from(JSON.stringify(said)).toString("base64url");
+  const derived = credentialsOf(key, day, token);
+  if (derived === undefined) throw new S3Error("ServiceUnavailable", "This gateway has no signing key for today.");
+  const name = asked.get("RoleSessionName") || said.nonce;
+  return {
+    Credentials: {
+      AccessKeyId: derived.accessKey,
+      SecretAccessKey: derived.secretKey,
+      SessionToken: token,
+      Expiration: new Date(untilMs).toISOString().replace(".000", ""),
+    },
+    AssumedRoleUser: { Arn: `arn:aws:sts::${ACCOUNT}:assumed-role/${key.name}/${name}`, AssumedRoleId: `${key.name}:${name}` },
+  };
+}
+
+function parseToken(token: string): v.InferOutput<typeof Token> | undefined {
+  try {
+    return v.parse(Token, JSON.parse(Buffer.from(token, "base64url").toString()));
+  } catch {
+    return undefined;
+  }
+}
+
+/** Undefined: the gateway has no signing key for that day. No region has a line break, so these are no signing keys. */
+function credentialsOf({ secret }: KnownKey, day: string, token: string): Record<"accessKey" | "secretKey", string> | undefined {
+  const dayKey = typeof secret === "string" ? dayKeyOf(secret, day) : secret.get(day);
+  if (dayKey === undefined) return undefined;
+  const digits = createHmac("sha512", dayKey).update(`qdfs session\n${token}`).digest("hex");
+  return { accessKey: `QDFT${digits.slice(0, 16).toUpperCase()}`, secretKey: digits.slice(64, 104) };
+}

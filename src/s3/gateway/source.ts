@@ -1,0 +1,32 @@
+/** Where a request comes from, as far as the gateway can know. Policies depend on it, so a client's own word does not count. */
+import type { S3Request } from "../request.ts";
+
+export interface Origin {
+  /** The client's IP address. */
+  readonly address: string;
+  /** The client speaks HTTPS. */
+  readonly isSecure: boolean;
+}
+
+/**
+ * `peer`: the other end of the connection. Each proxy adds the address that it saw to X-Forwarded-For. The client is the last one
+ * there that is no trusted proxy; it may have invented those before it.
+ */
+export function originOf({ headers }: S3Request, peer: Origin, isTrusted: (address: string) => boolean): Origin {
+  const direct = withoutMapping(peer.address);
+  if (!isTrusted(direct)) return { ...peer, address: direct };
+  const forwarded = (headers.get("x-forwarded-for") ?? direct).split(",").map((one) => withoutMapping(withoutPort(one.trim())));
+  const scheme = headers.get("x-forwarded-proto")?.split(",").at(-1)?.trim();
+  const address = forwarded.findLast((one) => !isTrusted(one)) ?? forwarded[0] ?? direct;
+  return { address, isSecure: scheme === undefined ? peer.isSecure : scheme === "https" };
+}
+
+function withoutPort(address: string): string {
+  const [, bracketed, dotted] = /^\[(.+)\](?::\d+)?$|^([\d.]+):\d+$/.exec(address) ?? [];
+  return bracketed ?? dotted ?? address;
+}
+
+/** A socket that listens on `::` shows an IPv4 address as `::ffff:192.0.2.1`. */
+function withoutMapping(address: string): string {
+  return address.startsWith("::ffff:") && address.includes(".") ? address.slice("::ffff:".length) : address;
+}
