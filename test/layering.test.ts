@@ -79,7 +79,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   datanode: [...PURE, "buckets/settings"],
   // What DataNodes need of buckets is pure. The rest uses the client.
   "buckets/settings": PURE,
-  buckets: [...PURE, "buckets/settings", "client"],
+  buckets: [...PURE, "tool-limits.ts", "buckets/settings", "client"],
   client: [...PURE, "tool-limits.ts", "doctor"],
   s3: [...BUCKETS, "base", "limits.ts", "tool-limits.ts", "ports.ts", "wire", "cluster", "access", "client"],
   console: [

@@ -1,6 +1,7 @@
 /** The accounts of a secure cluster, as part of its map. Pure. */
 import { QdfsError } from "../base/errors.ts";
 import { nodeName } from "../base/ids.ts";
+import { shellCommand } from "../base/shell.ts";
 import { andList } from "../base/words.ts";
 import { ACCOUNTS_MAX } from "../limits.ts";
 import { type Account, type Insecure, SecurityMode } from "../wire/access-messages.ts";
@@ -23,6 +24,30 @@ export function isOpen({ security }: Pick<ClusterMap, "security">): boolean {
 export function openCluster(): QdfsError {
   const why = "this cluster is open: everybody who reaches it may do everything, without a token";
   return new QdfsError("WRONG_STATE", `${why}. To make it secure, restart its SuperNode with --secure (docs/security.md)`);
+}
+
+/** One word of limited length, which is not the name of a server. */
+const NAME = /^(?!(?:dn-|sn-)?\d+$)[\w.@-]{1,64}$/;
+
+/** @throws QdfsError BAD_REQUEST */
+export function validateAccountName(name: string): void {
+  if (NAME.test(name)) return;
+  const advice = "use up to 64 letters and digits, and not the name of a server";
+  throw new QdfsError("BAD_REQUEST", `a token cannot be called ${JSON.stringify(name)}: ${advice}`);
+}
+
+/** A new account would replace the one of this name, and somebody may be using that. @throws QdfsError ALREADY_EXISTS */
+export function requireUnusedName(
+  accounts: readonly Pick<Account, "name" | "role" | "untilMs">[],
+  name: string,
+  nowMs: number,
+): void {
+  const known = accounts.find((account) => account.name === name);
+  if (known === undefined || known.role === "datanode" || (known.untilMs !== 0 && known.untilMs < nowMs)) return;
+  throw new QdfsError(
+    "ALREADY_EXISTS",
+    `there is a token called ${name}. Choose another name, or revoke that one first: ${shellCommand`qdfs token revoke ${name}`}`,
+  );
 }
 
 export function accountsIn({ accounts = [] }: ClusterMap): readonly Account[] {

@@ -1,11 +1,13 @@
 /** Uploads from an HTML form: `POST /bucket` with fields, a signed policy, and the file as the last part. */
+
+import { uriEncoded } from "../base/uri.ts";
 import { FORM_BYTES_MAX } from "../tool-limits.ts";
 import { TAGGING, taggingIn } from "./facts.ts";
 import { parseXml } from "./parse-xml.ts";
 import { type Payload, payloadOf } from "./payload.ts";
 import { gathered, PieceReader } from "./piece-reader.ts";
 import { checkPolicy, type SizeRange } from "./post-policy.ts";
-import { type S3Request, uriEncoded } from "./request.ts";
+import type { S3Request } from "./request.ts";
 import { refused, S3Error } from "./s3-error.ts";
 import { checkSignature, SESSION_TOKEN, type Secrets, type Signed, secretOf } from "./secrets.ts";
 import { ALGORITHM, signerOf } from "./signature.ts";

@@ -68,12 +68,6 @@ export function uriDecoded(text: string): string {
   }
 }
 
-/** Encodes everything but letters, digits, "-", "_", ".", "~", and the characters in `except`. */
-export function uriEncoded(text: string, except = ""): string {
-  const encoded = encodeURIComponent(text).replace(/[!'()*]/g, (found) => `%${found.charCodeAt(0).toString(16).toUpperCase()}`);
-  return except === "" ? encoded : encoded.replaceAll(encodeURIComponent(except), except);
-}
-
 /** The names in a comma-separated header, in lower case. */
 export function namesIn(list = ""): readonly string[] {
   // A pattern such as /\s*,\s*/ takes a second for a header full of spaces.

@@ -3,7 +3,8 @@
  * regions, such as us-east-1.
  */
 import { createHmac } from "node:crypto";
-import { type S3Request, uriEncoded } from "./request.ts";
+import { uriEncoded } from "../base/uri.ts";
+import type { S3Request } from "./request.ts";
 import { S3Error } from "./s3-error.ts";
 import { checkSignature, SESSION_TOKEN, type Secret, type Secrets, type Signed, secretOf } from "./secrets.ts";
 

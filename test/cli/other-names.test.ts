@@ -19,7 +19,7 @@ test.each([
 
 test("what people try first has an answer", () => {
   const typed = `copy copyto move delete rmdir mirror lsl lsf lsd size rcat listremotes config mb rb undo head info
-    alias touch remotes ncdu dir type download upload share serve mount`;
+    alias touch remotes ncdu dir type download upload link serve mount`;
   expect(typed.split(/\s+/).filter((name) => unknownCommand(name).message.startsWith("unknown"))).toEqual([]);
 });
 

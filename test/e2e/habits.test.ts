@@ -73,7 +73,7 @@ const MC: readonly Row[] = [
   ["rm --recursive --force home:/papers", 0, "1 file deleted"],
   ["undo home:/papers/a.jpg", 2, "use `qdfs restore`"],
   ["rb --force home:/papers", 2, "use `qdfs rm -r`"],
-  ["share download home:/papers/a.jpg", 2, "qdfs cannot give out links to files: use an S3 client instead"],
+  ["link home:/papers/a.jpg", 2, "use `qdfs share`"],
   ["quota set home/papers --size 1GiB", 2, "use `qdfs bucket set NAME --quota SIZE`"],
   ["admin info home", 2, "use `qdfs status`"],
 ];

@@ -149,7 +149,7 @@ test("a revoked token is refused at once, also on open connections", async () =>
 test("a new token does not end another one of the same name, unless that has expired", async () => {
   const first = await tokenFor("--name", "laptop");
   const { stderr } = await fails(cluster, Exit.PRECONDITION, ["token", "create", "--name", "laptop"]);
-  expect(stderr).toContain("there is a token called laptop. Choose another --name, or revoke that one first");
+  expect(stderr).toContain("there is a token called laptop. Choose another name, or revoke that one first");
   await cluster.ok(["ls"], as(first));
   await tokenFor("--name", "former-laptop", "--ttl", "1ms");
   await cluster.ok(["ls"], as(await tokenFor("--name", "former-laptop")));

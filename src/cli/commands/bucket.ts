@@ -2,8 +2,9 @@ import { Command, Option } from "clipanion";
 import { codeOf, Exit, QdfsError } from "../../base/errors.ts";
 import { parseDirectoryPath } from "../../base/path.ts";
 import { markerOf } from "../../base/register-name.ts";
-import { formatSize, isoTime, parseSize } from "../../base/units.ts";
+import { formatSize, isoTime } from "../../base/units.ts";
 import { asQdfsError } from "../../buckets/bucket-error.ts";
+import type { ShownOptions } from "../../buckets/bucket-options.ts";
 import type { Bucket } from "../../buckets/buckets.ts";
 import type { Client } from "../../client/connect.ts";
 import { author, ClientCommand } from "../base-command.ts";
@@ -14,8 +15,9 @@ export class BucketCommand extends ClientCommand {
   static override paths = [["bucket"]];
   static override usage = Command.Usage({
     details: `
-      Shows and changes the S3 settings of top directories, which are buckets. \`qdfs bucket ls\` lists them, and
-      \`qdfs bucket set NAME\` changes one. Gateways apply a change within a second.
+      Manages top directories as S3 buckets. \`qdfs bucket ls\` lists them, \`qdfs bucket create NAME\` makes one, and
+      \`qdfs bucket set NAME\` changes one. Both take the flags below. Gateways apply a change within a second.
+      \`qdfs bucket rm NAME\` deletes a bucket that has neither objects nor versions, with its settings and its policy.
 
       With --public read, anybody who can reach a gateway can read the objects without an access key. Listing them still
       needs one. For a URL that ends with a slash they get the index.html there, so a bucket can be a website. --public none
@@ -27,19 +29,21 @@ export class BucketCommand extends ClientCommand {
       With --trash off, the bucket keeps neither deleted files nor old versions, as in S3, so their space is freed soon. What it
       keeps of them now is purged. This cannot be combined with versioning, object lock or notifications.
 
-      With --quota 500GiB, gateways refuse to write an object that would take the bucket over this size. What
-      \`qdfs put\` and \`qdfs import\` write is not limited.
+      With --quota 500GiB, gateways refuse to write an object that would take the bucket over this size.
+      What \`qdfs put\` and \`qdfs import\` write is not limited.
     `,
     examples: [
       ["List the buckets", "$0 bucket ls"],
+      ["Make one", "$0 bucket create photos"],
       ["Let everybody read the objects of one", "$0 bucket set photos --public read"],
       ["Keep all their versions", "$0 bucket set photos --versions on"],
       ["Keep nothing that is deleted or replaced", "$0 bucket set cache --trash off"],
       ["Limit its size", "$0 bucket set photos --quota 500GiB"],
+      ["Delete an empty one", "$0 bucket rm cache"],
     ],
   });
 
-  readonly action = Option.String({ name: "ls|set" });
+  readonly action = Option.String({ name: "ls|create|set|rm" });
   readonly bucket = Option.String({ name: "NAME", required: false });
   readonly public = Option.String("--public", { description: "read|none what is allowed without an access key" });
   readonly versions = Option.String("--versions", { description: "on|off whether to keep every version" });
@@ -53,46 +57,32 @@ export class BucketCommand extends ClientCommand {
   override async run(output: Output): Promise<Exit> {
     const { action } = this;
     const bucket = this.bucket === undefined ? undefined : parseDirectoryPath(this.bucket).slice(1);
-    const publicRead = choice("--public", this.public, "read", "none");
-    const isVersioned = choice("--versions", this.versions, "on", "off");
-    const hasTrash = choice("--trash", this.trash, "on", "off");
-    if (hasTrash === false && isVersioned !== undefined)
-      throw new QdfsError("BAD_USAGE", "--trash off cannot be combined with --versions");
-    const quotaBytes = this.quota === undefined || this.quota === "off" ? undefined : parseSize(this.quota);
-    const changes = [this.public, this.versions, this.trash, this.quota].some((option) => option !== undefined);
-    const isList = action === "ls" && bucket === undefined && !changes;
-    if (!isList && (action !== "set" || bucket === undefined || !changes))
+    const [{ Buckets }, { applyOptions, optionsOf, parseOptions }, { realRuntime }] = await Promise.all([
+      import("../../buckets/buckets.ts"),
+      import("../../buckets/bucket-options.ts"),
+      import("../../runtime/runtime.ts"),
+    ]);
+    const options = parseOptions(this);
+    const changes = Object.values(options).some((option) => option !== undefined);
+    const isValid =
+      bucket === undefined ? action === "ls" && !changes : action === "create" || action === (changes ? "set" : "rm");
+    if (!isValid)
       throw new QdfsError(
         "BAD_USAGE",
-        "bucket takes ls, or set NAME with --public read|none, --versions on|off, --trash on|off or --quota SIZE|off",
+        "bucket takes ls, create NAME, rm NAME, or set NAME with --public read|none, --versions on|off, --trash on|off or --quota SIZE|off",
       );
     if (bucket === "" || bucket?.includes("/"))
       throw new QdfsError("BAD_USAGE", `${this.bucket} is not a bucket: only top directories are, such as /photos`);
-    const [{ Buckets }, { statusOf }, { realRuntime }] = await Promise.all([
-      import("../../buckets/buckets.ts"),
-      import("../../buckets/versions.ts"),
-      import("../../runtime/runtime.ts"),
-    ]);
-    const rowOf = ({ name, createdAtMs, publicRead, publicGrants, versioned, hasNoTrash, quotaBytes }: Bucket): Row => ({
-      name,
-      createdAt: isoTime(createdAtMs),
-      public: publicRead ? "read" : publicGrants ? "custom" : "none",
-      versions: statusOf(versioned) === "Enabled" ? "on" : "off",
-      trash: hasNoTrash ? "off" : "on",
-      quotaBytes: quotaBytes ?? null,
-    });
+    const rowOf = (one: Bucket): Row => ({ name: one.name, createdAt: isoTime(one.createdAtMs), ...optionsOf(one) });
     return await this.withClient(async (client) => {
       const buckets = new Buckets(client, realRuntime("quiet"));
       try {
         if (bucket === undefined) list(output, (await buckets.list()).map(rowOf));
+        else if (action === "rm") await buckets.remove(bucket, author());
         else {
-          // What can be refused comes first, so that nothing else has changed then.
-          if (hasTrash !== undefined)
-            await buckets.changeEverywhere(bucket, () => ({ hasNoTrash: hasTrash ? undefined : true }), author());
-          if (isVersioned !== undefined) await buckets.setVersioning(bucket, isVersioned, author());
-          if (publicRead !== undefined) await buckets.setPublicRead(bucket, publicRead, author());
-          if (this.quota !== undefined) await buckets.change(bucket, () => ({ quotaBytes }), author());
-          if (hasTrash === false) await emptyTrash(client, output, bucket);
+          if (action === "create") await buckets.create(bucket, author());
+          await applyOptions(buckets, bucket, options, author());
+          if (options.hasTrash === false) await emptyTrash(client, output, bucket);
         }
       } catch (error) {
         throw asQdfsError(error, bucket);
@@ -116,20 +106,9 @@ async function emptyTrash(client: Client, output: Output, bucket: string): Promi
   }
 }
 
-/** @throws QdfsError BAD_USAGE */
-function choice(flag: string, value: string | undefined, yes: string, no: string): boolean | undefined {
-  if (value === undefined || value === yes || value === no) return value === undefined ? undefined : value === yes;
-  throw new QdfsError("BAD_USAGE", `${flag} takes ${yes} or ${no}`);
-}
-
-interface Row {
+interface Row extends ShownOptions {
   readonly name: string;
   readonly createdAt: string | null;
-  readonly public: string;
-  readonly versions: string;
-  readonly trash: string;
-  /** Null: the bucket may grow. */
-  readonly quotaBytes: number | null;
 }
 
 function list(output: Output, rows: readonly Row[]): void {

@@ -5,12 +5,15 @@ import { Exit, QdfsError } from "../../base/errors.ts";
 import { parseDirectoryPath } from "../../base/path.ts";
 import { shellCommand } from "../../base/shell.ts";
 import { isoTime, parseDuration } from "../../base/units.ts";
-import type { KnownAccount } from "../../doctor/facts.ts";
+import type { AccessKey } from "../../buckets/open-keys.ts";
+import type { S3Keys, WantedKey } from "../../buckets/s3-keys.ts";
+import type { Client } from "../../client/connect.ts";
+import { requireUnusedName } from "../../cluster/accounts.ts";
 import type { Account } from "../../wire/access-messages.ts";
 import { ClientCommand } from "../base-command.ts";
 import { secretOfVariable } from "../config/small-file.ts";
 import { type Output, table } from "../output/output.ts";
-import { forDataNodes, newS3Key, newToken, type S3KeyPair } from "../places/new-token.ts";
+import { forDataNodes, newToken } from "../places/new-token.ts";
 import { SECRET_ENV } from "../serve/s3-access.ts";
 
 const ROLES = ["reader", "writer", "admin", "gateway"] as const;
@@ -28,6 +31,9 @@ export class TokenCommand extends ClientCommand {
 
       S3 clients need an access key instead, which --s3 makes. Its --prefix is a bucket, as in /photos. \`qdfs s3\` needs the token
       of a gateway. A gateway does what the access key of each request allows, and nothing else.
+
+      An open cluster has no tokens, but it can have several S3 keys, which are listed and revoked in the same way. Each may read
+      and write all buckets, so they need --role writer, and --prefix and --ttl are refused.
 
       \`qdfs token ls\` lists all tokens, without their secrets, and when they were last used, to about an hour.
       \`qdfs token revoke NAME\` makes one worthless at once.
@@ -68,10 +74,9 @@ export class TokenCommand extends ClientCommand {
     const { action, revoked } = this;
     if (action === "create" && revoked === undefined) return await this.#create(output);
     if (action === "ls" && revoked === undefined) {
-      const accounts = await this.withClient((client) => client.accounts());
-      list(output, accounts);
+      list(output, await this.withClient(tokensOf));
     } else if (action === "revoke" && revoked !== undefined) {
-      const { role } = await this.withClient((client) => client.removeAccount(revoked));
+      const role = await this.withClient((client) => revoke(client, revoked));
       if (role === "datanode") await this.#renew(output, revoked);
       else output.notice(`the token ${revoked} is worthless now`);
     } else if (action === "create") throw new QdfsError("BAD_USAGE", `token create takes the name as a flag: --name ${revoked}`);
@@ -90,32 +95,24 @@ export class TokenCommand extends ClientCommand {
   async #create(output: Output): Promise<Exit> {
     const wanted = this.#wanted();
     const pair = this.#pair();
-    await this.#requireUnused();
     if (this.s3) {
-      const { account, accessKey, secretKey } = await this.withClient((client) => newS3Key(client, wanted, pair));
+      const { account, accessKey, secretKey } = await this.withClient(async (client) =>
+        (await keysOf(client)).create(wanted, pair),
+      );
       const use = shellCommand`export AWS_ACCESS_KEY_ID=${accessKey} AWS_SECRET_ACCESS_KEY=${secretKey}`;
       output.row({ ...shown(account), accessKey, secretKey }, use);
       return Exit.DONE;
     }
-    const { account, token } = await this.withClient((client) => newToken(client, this.addresses(), wanted));
+    const { account, token } = await this.withClient(async (client) => {
+      if (this.name !== undefined) requireUnusedName(await client.accounts(), this.name, Date.now());
+      return await newToken(client, this.addresses(), wanted);
+    });
     output.row({ ...shown(account), token }, useOf(account, token));
     return Exit.DONE;
   }
 
-  /** The SuperNode would replace the token of this name, and somebody may be using it. @throws QdfsError ALREADY_EXISTS */
-  async #requireUnused(): Promise<void> {
-    const { name } = this;
-    if (name === undefined) return;
-    const known = (await this.withClient((client) => client.accounts())).find((account) => account.name === name);
-    if (known === undefined || known.role === "datanode" || isExpired(known)) return;
-    throw new QdfsError(
-      "ALREADY_EXISTS",
-      `there is a token called ${name}. Choose another --name, or revoke that one first: ${shellCommand`qdfs token revoke ${name}`}`,
-    );
-  }
-
   /** An access key that clients already use. @throws QdfsError BAD_USAGE */
-  #pair(): S3KeyPair | undefined {
+  #pair(): AccessKey | undefined {
     const { s3, accessKey, secretKey = (s3 ? secretOfVariable(SECRET_ENV) : undefined) ?? "" } = this;
     if (!s3 && (accessKey ?? this.secretKey) !== undefined)
       throw new QdfsError("BAD_USAGE", "--access-key and --secret-key need --s3");
@@ -153,15 +150,34 @@ export class TokenCommand extends ClientCommand {
   }
 }
 
-function isExpired({ untilMs }: Account): boolean {
-  return untilMs !== 0 && untilMs < Date.now();
+async function keysOf(client: Client): Promise<S3Keys> {
+  const [{ S3Keys }, { realRuntime }] = await Promise.all([
+    import("../../buckets/s3-keys.ts"),
+    import("../../runtime/runtime.ts"),
+  ]);
+  return new S3Keys(client, realRuntime("quiet"));
+}
+
+/** An open cluster has only S3 keys. */
+async function tokensOf(client: Client): Promise<readonly Listed[]> {
+  const keys = await keysOf(client);
+  if (!(await keys.canLimit())) return await keys.list();
+  return (await client.accounts()).map((account) => ({ ...account, accessKey: account.s3?.accessKey }));
+}
+
+/** Returns the role that the token had. */
+async function revoke(client: Client, name: string): Promise<Account["role"]> {
+  const keys = await keysOf(client);
+  if (await keys.canLimit()) return (await client.removeAccount(name)).role;
+  await keys.revoke(name);
+  return "writer";
 }
 
 function joinCommand(token: string): string {
   return shellCommand`qdfs datanode --data DIR --host HOST --supernode ${token}`;
 }
 
-function shown({ name, role, prefixes, untilMs, former, policies }: Account) {
+function shown({ name, role, prefixes, untilMs, former, policies }: WantedKey) {
   return {
     name,
     role,
@@ -178,12 +194,18 @@ function useOf({ role }: Account, token: string): string {
   return role === "gateway" ? shellCommand`QDFS_SUPERNODE=${token} qdfs s3 --host HOST` : shellCommand`qdfs login ${token}`;
 }
 
-function list(output: Output, accounts: readonly KnownAccount[]): void {
+interface Listed extends WantedKey {
+  readonly madeAtMs: number;
+  readonly seenAtMs: number;
+  readonly accessKey: string | undefined;
+}
+
+function list(output: Output, accounts: readonly Listed[]): void {
   const rows = accounts.map((account) => ({
     ...shown(account),
     made: isoTime(account.madeAtMs),
     used: isoTime(account.seenAtMs),
-    accessKey: account.s3?.accessKey,
+    accessKey: account.accessKey,
   }));
   if (output.options.json) for (const row of rows) output.row(row);
   else {

@@ -111,6 +111,12 @@ export const VERBS: readonly Verb[] = [
     load: async () => (await import("../commands/du.ts")).DuCommand,
   },
   {
+    name: "share",
+    category: "Files",
+    summary: "print a link with which anybody can fetch a file for a while",
+    load: async () => (await import("../commands/share.ts")).ShareCommand,
+  },
+  {
     name: "versions",
     category: "Files",
     summary: "list the kept versions of a file",
@@ -269,7 +275,7 @@ export const VERBS: readonly Verb[] = [
   {
     name: "bucket",
     category: "Cluster",
-    summary: "show and change the S3 settings of buckets",
+    summary: "create, list, change and delete S3 buckets",
     load: async () => (await import("../commands/bucket.ts")).BucketCommand,
   },
   {

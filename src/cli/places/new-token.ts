@@ -2,6 +2,7 @@ import { createHmac, randomBytes } from "node:crypto";
 import { keyFromSeed, publicPartOf, SEED_BYTES } from "../../access/keys.ts";
 import { formatToken, tokenIn } from "../../access/token.ts";
 import { assert } from "../../base/errors.ts";
+import type { AccessKey } from "../../buckets/open-keys.ts";
 import type { Client } from "../../client/connect.ts";
 import type { Account } from "../../wire/access-messages.ts";
 
@@ -29,30 +30,8 @@ export async function newToken(
   return { account, token };
 }
 
-export interface S3KeyPair {
-  readonly accessKey: string;
-  readonly secretKey: string;
-}
-
-/**
- * Makes an account for S3 clients. `pair`: a key pair that they already use.
- * @throws as newToken; ALREADY_EXISTS: another account has this access key
- */
-export async function newS3Key(
-  client: Client,
-  wanted: Omit<Account, "key" | "madeAtMs">,
-  pair: S3KeyPair = drawnPair(randomBytes(SEED_BYTES)),
-): Promise<{ readonly account: Account } & S3KeyPair> {
-  const { accessKey, secretKey } = pair;
-  // An older SuperNode would make the key without that right.
-  if (wanted.policies) await client.requireStoreLevel(1, "a key can have the right to change policies");
-  const s3 = { accessKey, secret: new Uint8Array(0) };
-  const account = await client.addAccount({ ...wanted, key: new Uint8Array(0), madeAtMs: Date.now(), s3 }, secretKey);
-  return { account, ...pair };
-}
-
 /** The same seed yields the same access key. */
-export function drawnPair(seed: Uint8Array): S3KeyPair {
+export function drawnPair(seed: Uint8Array): AccessKey {
   const digits = createHmac("sha512", seed).update("S3 access key").digest("hex");
   return { accessKey: `QDFS${digits.slice(0, 16).toUpperCase()}`, secretKey: digits.slice(16, 56) };
 }

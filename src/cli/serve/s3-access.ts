@@ -4,8 +4,8 @@ import { resolve } from "node:path";
 import { s3KeyFlaw } from "../../access/s3-keys.ts";
 import { QdfsError } from "../../base/errors.ts";
 import { shellCommand } from "../../base/shell.ts";
+import type { AccessKey } from "../../buckets/open-keys.ts";
 import { type Environment, readSecretFile, secretOfVariable } from "../config/small-file.ts";
-import type { S3KeyPair } from "../places/new-token.ts";
 import { localUrl } from "./service-command.ts";
 import type { S3Access } from "./serving.ts";
 
@@ -20,22 +20,22 @@ export const MINIO_KEY_VARIABLES = [
 const DOCKER_SECRETS = "/run/secrets";
 
 interface KeyFlags {
-  readonly s3AccessKeyFile: string | undefined;
-  readonly s3SecretKeyFile: string | undefined;
+  readonly s3AccessKeyFile?: string | undefined;
+  readonly s3SecretKeyFile?: string | undefined;
 }
 
 /**
  * The access key from files or the environment. In an argument, other users of the machine could see it.
  * @throws QdfsError BAD_USAGE, LOCAL_FILE
  */
-export function givenKey({ s3AccessKeyFile, s3SecretKeyFile }: KeyFlags, env: Environment = process.env): S3KeyPair | undefined {
+export function givenKey({ s3AccessKeyFile, s3SecretKeyFile }: KeyFlags, env: Environment = process.env): AccessKey | undefined {
   const read = (variable: string, file: string | undefined) =>
     file === undefined || file === env[`${variable}_FILE`] ? secretOfVariable(variable, env) : readSecretFile(file);
   return validKey([KEY_ENV, SECRET_ENV], read(KEY_ENV, s3AccessKeyFile), read(SECRET_ENV, s3SecretKeyFile));
 }
 
 /** The access key in MinIO's variables. @throws QdfsError BAD_USAGE, LOCAL_FILE */
-export function minioKey(env: Environment = process.env): S3KeyPair | undefined {
+export function minioKey(env: Environment = process.env): AccessKey | undefined {
   const read = (variable: string) => {
     const file = env[`${variable}_FILE`];
     const found = file && !existsSync(file) ? resolve(DOCKER_SECRETS, file) : file;
@@ -48,7 +48,7 @@ export function minioKey(env: Environment = process.env): S3KeyPair | undefined 
   return undefined;
 }
 
-function validKey(names: readonly [string, string], accessKey = "", secretKey = ""): S3KeyPair | undefined {
+function validKey(names: readonly [string, string], accessKey = "", secretKey = ""): AccessKey | undefined {
   if (accessKey === "" && secretKey === "") return undefined;
   const flaw = s3KeyFlaw(accessKey, secretKey);
   if (flaw === undefined) return { accessKey, secretKey };

@@ -7,7 +7,7 @@ import type { Runtime } from "../../ports.ts";
 import type { S3Options, S3Server } from "../../s3/serve.ts";
 import { author } from "../base-command.ts";
 import type { WantedBucket } from "../flags/bucket-flag.ts";
-import { drawnPair, newS3Key, newToken } from "../places/new-token.ts";
+import { drawnPair, newToken } from "../places/new-token.ts";
 import { REGION_DEFAULT } from "./s3-access.ts";
 
 const ALL = { prefixes: ["/"], untilMs: 0 } as const;
@@ -32,7 +32,8 @@ export async function serveUpS3(runtime: Runtime, address: string, port: number,
     if (admin === undefined) return await serveS3({ ...common, addresses: [address], key });
     // Clients can keep using their access key after the next start, because the same seed yields the same one.
     const wanted = { ...ALL, name: "s3-of-up", role: "writer", policies: true } as const;
-    const { accessKey, secretKey } = await newS3Key(client, wanted, key ?? drawnPair(admin.seed));
+    const { S3Keys } = await import("../../buckets/s3-keys.ts");
+    const { accessKey, secretKey } = await new S3Keys(client, runtime).put(wanted, key ?? drawnPair(admin.seed));
     const { token } = await newToken(client, [address], { ...ALL, name: "gateway-of-up", role: "gateway" });
     return { ...(await serveS3({ ...common, addresses: [token] })), accessKey, secretKey };
   } finally {

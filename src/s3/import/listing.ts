@@ -2,8 +2,9 @@
  * Reads the pages of another service's listing. What is not listed is not imported, and may be deleted, so a page counts only
  * if it is whole and says how the listing goes on. Keys may come in any order.
  */
+
+import { uriEncoded } from "../../base/uri.ts";
 import type { XmlNode } from "../parse-xml.ts";
-import { uriEncoded } from "../request.ts";
 import { wrongAnswer } from "./connection.ts";
 
 /** The current version of an object, or any version in a listing of all versions. */

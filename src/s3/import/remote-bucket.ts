@@ -1,9 +1,9 @@
 /** Reads a bucket of another S3 service. Every method retries, and throws what `Connection.get` throws. */
 import type { IncomingMessage } from "node:http";
 import { codeOf, QdfsError } from "../../base/errors.ts";
+import { uriEncoded } from "../../base/uri.ts";
 import { taggingIn } from "../facts.ts";
 import type { XmlNode } from "../parse-xml.ts";
-import { uriEncoded } from "../request.ts";
 import { Connection, type ConnectionOptions, TransientError, wrongAnswer } from "./connection.ts";
 import {
   brokenListing,

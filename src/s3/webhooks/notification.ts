@@ -1,10 +1,10 @@
 /** What a webhook is told. The records are those of Amazon S3. `EventName` and `Key` around them follow MinIO. */
 
+import { uriEncoded } from "../../base/uri.ts";
 import { hasBegun, idOf } from "../../buckets/versions.ts";
 import type { FileVersion, WatchedVersion } from "../../client/types.ts";
 import type { Periods } from "../../cluster/versioning.ts";
 import { etagOf, MADE_BY, OWNER, PARTS } from "../facts.ts";
-import { uriEncoded } from "../request.ts";
 
 export interface ObjectChange {
   readonly bucket: string;

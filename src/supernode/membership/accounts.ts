@@ -20,6 +20,7 @@ import {
   formerNodes,
   isOpen,
   openCluster,
+  validateAccountName,
   withAccount,
   withoutAccount,
   withoutFormerKey,
@@ -41,8 +42,6 @@ import type { HeartbeatRequest } from "../../wire/membership-messages.ts";
 import { type ClusterMap, type Node, Standing } from "../../wire/messages.ts";
 import type { MapInForce } from "./map-in-force.ts";
 
-/** One word of limited length, which is not the name of a server. */
-const NAME = /^(?!(?:dn-|sn-)?\d+$)[\w.@-]{1,64}$/;
 const ROLES: readonly string[] = ["reader", "writer", "admin", "gateway", "newcomer"];
 /** An S3 key is for whole buckets. Otherwise its owner could not read their settings. */
 const BUCKET = /^\/[^/]*$/;
@@ -290,8 +289,7 @@ function sealedKey({ s3 }: Account, secretKey: string, secrets: S3Secrets): Pick
 /** @throws QdfsError BAD_REQUEST, BAD_PATH */
 function checkAccount({ name, key, role, prefixes, s3, policies }: Account, secretKey: string): void {
   const bad = (why: string): QdfsError => new QdfsError("BAD_REQUEST", why);
-  if (!NAME.test(name))
-    throw bad(`a token cannot be called ${JSON.stringify(name)}: use up to 64 letters and digits, and not the name of a server`);
+  validateAccountName(name);
   if (!ROLES.includes(role)) throw bad(`${JSON.stringify(role)} is not a role; use reader, writer, admin or gateway`);
   if (s3) checkS3Key(s3.accessKey, secretKey, role, prefixes);
   else if (!isMemberKey(key)) throw bad("the account has no valid key");

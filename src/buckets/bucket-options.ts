@@ -1,0 +1,62 @@
+/** The settings of a bucket that people choose, in the words of the command line and the page. */
+import { QdfsError } from "../base/errors.ts";
+import { parseSize } from "../base/units.ts";
+import type { Bucket, Buckets } from "./buckets.ts";
+import { statusOf } from "./versions.ts";
+
+export interface ShownOptions {
+  /** `custom`: a policy or an ACL grants something to everybody. */
+  readonly public: "read" | "custom" | "none";
+  readonly versions: "on" | "off";
+  readonly trash: "on" | "off";
+  /** Null: the bucket may grow. */
+  readonly quotaBytes: number | null;
+}
+
+/** Undefined: it stays as it is. */
+export interface BucketOptions {
+  readonly publicRead: boolean | undefined;
+  readonly isVersioned: boolean | undefined;
+  readonly hasTrash: boolean | undefined;
+  readonly quotaBytes: number | null | undefined;
+}
+
+export function optionsOf({ publicRead, publicGrants, versioned, hasNoTrash, quotaBytes }: Bucket): ShownOptions {
+  return {
+    public: publicRead ? "read" : publicGrants ? "custom" : "none",
+    versions: statusOf(versioned) === "Enabled" ? "on" : "off",
+    trash: hasNoTrash ? "off" : "on",
+    quotaBytes: quotaBytes ?? null,
+  };
+}
+
+type TypedOptions = Readonly<Partial<Record<"public" | "versions" | "trash" | "quota", string | undefined>>>;
+
+/** @throws QdfsError BAD_USAGE */
+export function parseOptions({ public: access, versions, trash, quota }: TypedOptions): BucketOptions {
+  const publicRead = choice("--public", access, "read", "none");
+  const isVersioned = choice("--versions", versions, "on", "off");
+  const hasTrash = choice("--trash", trash, "on", "off");
+  if (hasTrash === false && isVersioned !== undefined)
+    throw new QdfsError("BAD_USAGE", "--trash off cannot be combined with --versions");
+  return {
+    publicRead,
+    isVersioned,
+    hasTrash,
+    quotaBytes: quota === "off" ? null : quota === undefined ? quota : parseSize(quota),
+  };
+}
+
+function choice(flag: string, value: string | undefined, yes: string, no: string): boolean | undefined {
+  if (value === undefined || value === yes || value === no) return value === undefined ? undefined : value === yes;
+  throw new QdfsError("BAD_USAGE", `${flag} takes ${yes} or ${no}`);
+}
+
+/** What is likeliest to be refused comes first, so that nothing else has changed then. @throws BucketError */
+export async function applyOptions(buckets: Buckets, name: string, options: BucketOptions, by: string): Promise<void> {
+  const { publicRead, isVersioned, hasTrash, quotaBytes } = options;
+  if (hasTrash !== undefined) await buckets.changeEverywhere(name, () => ({ hasNoTrash: hasTrash ? undefined : true }), by);
+  if (isVersioned !== undefined) await buckets.setVersioning(name, isVersioned, by);
+  if (publicRead !== undefined) await buckets.setPublicRead(name, publicRead, by);
+  if (quotaBytes !== undefined) await buckets.change(name, () => ({ quotaBytes: quotaBytes ?? undefined }), by);
+}

@@ -1,0 +1,78 @@
+/** The access keys of an open cluster. A register holds them for all gateways. Each key may do everything. */
+import { codeOf, QdfsError } from "../base/errors.ts";
+import { ACCESS_KEYS } from "../base/register-name.ts";
+import type { Client } from "../client/client.ts";
+import type { Random } from "../ports.ts";
+import { lostRace, unchanged } from "./unchanged.ts";
+
+export interface AccessKey {
+  readonly accessKey: string;
+  readonly secretKey: string;
+}
+
+/** The last one is always that of a gateway. A gateway that is given none shows it, and the page of `qdfs up` asks for it. */
+export interface OpenKey extends AccessKey {
+  /** It stays when `qdfs up` gets another key. */
+  readonly isAdded?: boolean;
+  /** Undefined: a gateway has stored the key at its start. */
+  readonly name?: string;
+  readonly madeAtMs?: number;
+}
+
+export function drawKey(random: Random): AccessKey {
+  return { accessKey: `QDFS${random.hex(16).toUpperCase()}`, secretKey: random.hex(40) };
+}
+
+export function isSameKey(a: AccessKey, b: AccessKey): boolean {
+  return a.accessKey === b.accessKey && a.secretKey === b.secretKey;
+}
+
+/** Undefined: no gateway has run yet. @throws QdfsError CORRUPT */
+export async function readOpenKeys(client: Client, timeoutMs?: number): Promise<readonly OpenKey[] | undefined> {
+  return (await read(client, timeoutMs))?.keys;
+}
+
+/** Each time that a change is tried again, another one has succeeded. */
+const CHANGE_TRIES_MAX = 100;
+
+/** Returns the keys after the change. @throws QdfsError CORRUPT, and what `changed` throws */
+export async function changeOpenKeys(
+  client: Client,
+  changed: (before: readonly OpenKey[] | undefined) => readonly OpenKey[],
+): Promise<readonly OpenKey[]> {
+  for (let tries = 1; ; tries += 1) {
+    const stored = await read(client);
+    const keys = changed(stored?.keys);
+    if (JSON.stringify(keys) === JSON.stringify(stored?.keys)) return keys;
+    try {
+      await client.put(ACCESS_KEYS, new TextEncoder().encode(JSON.stringify({ keys })), unchanged(stored?.version));
+      return keys;
+    } catch (error) {
+      if (!lostRace(error) || tries === CHANGE_TRIES_MAX) throw error;
+    }
+  }
+}
+
+async function read(client: Client, timeoutMs?: number) {
+  try {
+    const { bytes, version } = await client.read(ACCESS_KEYS, timeoutMs === undefined ? {} : { timeoutMs });
+    return { keys: parseKeys(new TextDecoder().decode(bytes)), version };
+  } catch (error) {
+    if (codeOf(error) === "NOT_FOUND") return undefined;
+    throw error;
+  }
+}
+
+function parseKeys(text: string): readonly OpenKey[] {
+  const parsed: unknown = JSON.parse(text);
+  if (typeof parsed === "object" && parsed !== null && "keys" in parsed && Array.isArray(parsed.keys)) {
+    const keys: readonly unknown[] = parsed.keys;
+    if (keys.every(isKey)) return keys;
+  }
+  throw new QdfsError("CORRUPT", "the stored access keys cannot be read");
+}
+
+function isKey(value: unknown): value is AccessKey {
+  if (typeof value !== "object" || value === null || !("accessKey" in value) || !("secretKey" in value)) return false;
+  return typeof value.accessKey === "string" && typeof value.secretKey === "string";
+}

@@ -1,0 +1,60 @@
+/** Links with which anybody can fetch one file for a while: presigned URLs of a gateway. Nothing is stored. */
+import { sign } from "aws4";
+import { QdfsError } from "../base/errors.ts";
+import { formatDuration } from "../base/units.ts";
+import { uriEncoded } from "../base/uri.ts";
+import type { Client } from "../client/client.ts";
+import type { Runtime } from "../ports.ts";
+import { S3_PRESIGNED_SEC_MAX } from "../tool-limits.ts";
+import type { AccessKey } from "./open-keys.ts";
+import { S3Keys } from "./s3-keys.ts";
+
+export interface WantedLink {
+  readonly path: string;
+  /** The URL under which those who get the link reach a gateway. It is signed, too, so it cannot be changed afterwards. */
+  readonly endpoint: string;
+  readonly region: string;
+  readonly lifetimeMs: number;
+  /** Undefined: that of the gateways of an open cluster. */
+  readonly key: AccessKey | undefined;
+}
+
+export interface ShareLink {
+  readonly url: string;
+  readonly untilMs: number;
+}
+
+/** @throws QdfsError BAD_USAGE, NOT_FOUND, ACCESS_DENIED: the client may not read the file */
+export async function shareLink(
+  client: Client,
+  runtime: Pick<Runtime, "clock" | "random">,
+  { path, endpoint, region, lifetimeMs, key }: WantedLink,
+): Promise<ShareLink> {
+  const { origin, host } = parseEndpoint(endpoint);
+  const lifetimeSec = Math.floor(lifetimeMs / 1_000);
+  if (lifetimeSec < 1 || lifetimeSec > S3_PRESIGNED_SEC_MAX)
+    throw new QdfsError("BAD_USAGE", `a link lasts from 1 s to ${formatDuration(S3_PRESIGNED_SEC_MAX * 1_000)}`);
+  if (!/^[\w.-]+$/.test(region)) throw new QdfsError("BAD_USAGE", `${JSON.stringify(region)} is not a region, such as us-east-1`);
+  await client.stat(path);
+  const segments = path.split("/");
+  const [, bucket = "", name] = segments;
+  if (name === undefined || bucket === "")
+    throw new QdfsError("BAD_USAGE", `${path} is not in a bucket. Move it into a directory, such as /shared`);
+  if (segments.some((segment) => segment === "." || segment === ".."))
+    throw new QdfsError("BAD_USAGE", `browsers would drop the "." or ".." from a link to ${path}`);
+  const fromMs = Math.floor(runtime.clock.wallMs() / 1_000) * 1_000;
+  const untilMs = fromMs + lifetimeSec * 1_000;
+  const { accessKey, secretKey } = await new S3Keys(client, runtime).forLink(key, bucket, untilMs);
+  const date = new Date(fromMs).toISOString().replace(/[-:]|\.\d+/g, "");
+  const target = `${uriEncoded(path, "/")}?X-Amz-Date=${date}&X-Amz-Expires=${lifetimeSec}`;
+  const request = { service: "s3", region, method: "GET", host, path: target, signQuery: true };
+  return { url: origin + sign(request, { accessKeyId: accessKey, secretAccessKey: secretKey }).path, untilMs };
+}
+
+/** @throws QdfsError BAD_USAGE */
+function parseEndpoint(text: string): URL {
+  const url = URL.parse(text.trim());
+  if (url !== null && /^https?:$/.test(url.protocol) && url.href === `${url.origin}/`) return url;
+  const form = "write it as in http://10.0.0.5:9000, without a path";
+  throw new QdfsError("BAD_USAGE", `${JSON.stringify(text)} is not the address of a gateway: ${form}`);
+}
