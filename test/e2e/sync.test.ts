@@ -265,7 +265,14 @@ test("a directory that stays is not said to be deleted", async () => {
   for (const name of ["without-marker", "kept", "empty"]) mkdirSync(join(dir.path, name));
   writeFileSync(join(dir.path, "kept/a.js"), "a");
   const sync = ["sync", "--delete", "--exclude", "*.js", "qdfs:/t", dir.path];
-  expect((await cluster.ok([...sync, "-n"])).stdout.toString()).not.toMatch(/rmdir.*without-marker/);
+  expect((await cluster.ok([...sync, "-n"])).stdout.toString().match(/rmdir.*/g)).toEqual([`rmdir   ${join(dir.path, "empty")}`]);
   expect((await cluster.ok([...sync, "-v"])).stderr.match(/rmdir.*/g)).toEqual([`rmdir   ${join(dir.path, "empty")}`]);
   expect(readdirSync(dir.path).sort()).toEqual(["kept", "without-marker"]);
+
+  await cluster.ok(["sync", dir.path, "qdfs:/t"]);
+  rmSync(join(dir.path, "kept"), { recursive: true });
+  const up = ["sync", "-n", "--delete", "--exclude", "*.js", dir.path, "qdfs:/t"];
+  expect((await cluster.ok(up)).stdout.toString()).not.toContain("rmdir");
+  writeFileSync(join(dir.path, "kept"), "a file in the place of the directory");
+  expect((await cluster.run(up)).exit).toBe(4);
 });

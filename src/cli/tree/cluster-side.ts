@@ -1,7 +1,7 @@
 import { codeOf, QdfsError } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
 import { joinPath, ROOT } from "../../base/path.ts";
-import { markerOf, unmarked } from "../../base/register-name.ts";
+import { directoriesAbove, markerOf, unmarked } from "../../base/register-name.ts";
 import type { Client } from "../../client/connect.ts";
 import type { GetOptions, PutOptions } from "../../client/types.ts";
 import { Kind, type ListEntry } from "../../wire/messages.ts";
@@ -36,6 +36,7 @@ const FOR_FILES = "`qdfs get`, `put` and `cp` copy single files";
 export class ClusterSide implements TreeSide {
   readonly isLocal = false;
   readonly irregular = "";
+  readonly occupied = new Set<string>();
   /** What `items` may have missed. */
   #incomplete = "";
   readonly #client: Client;
@@ -86,6 +87,7 @@ export class ClusterSide implements TreeSide {
       isEmpty = false;
       const item = this.#itemOf(entry);
       if (this.#options.ignored?.(item) !== true) yield item;
+      else for (const directory of directoriesAbove(item.name)) this.occupied.add(directory);
     }
     if (isEmpty) {
       if (this.#root !== ROOT && (await this.#current(markerOf(this.#root))) === undefined)

@@ -143,9 +143,13 @@ async function mirror(job: Job): Promise<void> {
   if (deletes) await deleteExtras(job, isSourceEmpty);
   else output.notice("nothing was deleted, because not everything could be copied");
   if (obstacles.size === 0) return;
-  const rest = claimed(job, obstructed(source.items(report.onFailure), obstacles));
-  // After a dry run, the obstacles are still there.
-  await copy(job, options.dryRun && deletes ? asNew(rest) : pairs(rest, target, report.onFailure));
+  const behind = (names: readonly string[]) => claimed(job, obstructed(source.items(report.onFailure), new Set(names)));
+  // After a dry run, the obstacles that would have been deleted are still there.
+  const { spared = [], others = [] } = Object.groupBy(obstacles, (name) =>
+    options.dryRun && deletes && !target.occupied.has(name) ? "spared" : "others",
+  );
+  if (spared.length > 0) await copy(job, asNew(behind(spared)));
+  if (others.length > 0) await copy(job, pairs(behind(others), target, report.onFailure));
 }
 
 /** Directories go last, when they are empty. */
@@ -162,7 +166,7 @@ async function deleteExtras(job: Job, wasSourceEmpty: boolean): Promise<void> {
     if (item.kind === "directory") directories.push(item);
     else await remove(item);
   });
-  for (const directory of directories.reverse()) await remove(directory);
+  for (const directory of directories.reverse()) if (!target.occupied.has(directory.name)) await remove(directory);
 }
 
 /** The items that have one of these names, or are below it. */

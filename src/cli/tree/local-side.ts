@@ -1,5 +1,6 @@
 import { lstatSync, statSync } from "node:fs";
 import { readlink, rm, rmdir } from "node:fs/promises";
+import { directoriesAbove } from "../../base/register-name.ts";
 import { INLINE_BYTES_MAX } from "../../limits.ts";
 import { Aliases, aliasFailure, splitName } from "../local/aliases.ts";
 import {
@@ -33,6 +34,7 @@ export interface LocalSideOptions {
 export class LocalSide implements TreeSide {
   readonly isLocal = true;
   readonly incomplete = "";
+  readonly occupied = new Set<string>();
   readonly #root: string;
   readonly #options: LocalSideOptions;
   readonly #tree: LocalTree;
@@ -70,7 +72,10 @@ export class LocalSide implements TreeSide {
 
   items(failed: OnFailure): AsyncIterable<TreeItem> {
     const { named, withAbandoned, follow = false, ignored = () => false } = this.#options;
-    const options = { follow, ignored, irregular: this.#irregular, withAbandoned, failed };
+    const leftOut = (name: string): void => {
+      for (const directory of directoriesAbove(name)) this.occupied.add(directory);
+    };
+    const options = { follow, ignored, irregular: this.#irregular, withAbandoned, leftOut, failed };
     if (named !== undefined) return walkNamed(named, options);
     this.#aliases.forget();
     this.#listed = identityOf(this.#root);

@@ -54,6 +54,8 @@ export interface TreeSide {
   readonly irregular: string;
   /** The top and everything below it, in byte order of `keyOf`. What cannot be read is reported, and the rest follows. */
   items(failed: OnFailure): AsyncIterable<TreeItem>;
+  /** The directories below which `items` has left something out so far. They do not become empty. */
+  readonly occupied: ReadonlySet<string>;
   /**
    * The item with the same key (`keyOf`), so a link may be found for a file. Calls come one after the other, and are
    * quickest in the order of `items`.

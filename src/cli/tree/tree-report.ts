@@ -68,7 +68,7 @@ export class TreeReport {
     const { irregular } = this.#sides.source;
     const parts = [formatFiles(files), formatSize(bytes)];
     if (skipped > 0) parts.push(`${formatCount(skipped)} unchanged`);
-    if (deleted > 0) parts.push(`${formatCount(deleted)} deleted`);
+    if (deleted > 0) parts.push(`${formatCount(deleted)} ${this.#isDryRun ? "to delete" : "deleted"}`);
     parts.push(formatDuration(performance.now() - this.#beganMs));
     this.#output.notice(`${this.#isDryRun ? "would be copied: " : ""}${parts.join(", ")}${irregular && `; ${irregular}`}`);
     return this.batch.finish();

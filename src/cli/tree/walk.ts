@@ -18,6 +18,8 @@ export interface WalkOptions {
   readonly irregular: Irregular;
   /** Also yield the temporary files that killed processes have left. */
   readonly withAbandoned?: boolean | undefined;
+  /** Gets the names of what is ignored or irregular. */
+  readonly leftOut?: (name: string) => void;
   readonly failed: OnFailure;
 }
 
@@ -103,7 +105,7 @@ async function* walkEntries(
 /** What is directly in the directory, in order. */
 async function entriesOf(
   { place, name }: TreeItem,
-  { follow, ignored, irregular, withAbandoned, failed }: WalkOptions,
+  { follow, ignored, irregular, withAbandoned, leftOut, failed }: WalkOptions,
 ): Promise<readonly TreeItem[]> {
   const found: TreeItem[] = [];
   const entries = await readdir(place, { withFileTypes: true }).catch((error: unknown) => {
@@ -114,8 +116,11 @@ async function entriesOf(
     const below = (name === "" ? "" : `${name}/`) + storedName(entry.name);
     const isFollowed = follow && entry.isSymbolicLink();
     const isDirectory = entry.isDirectory() || (isFollowed && (await isLocalDirectory(file)));
-    if (ignored({ name: below, kind: isDirectory ? "directory" : "file" })) continue;
-    if (!(withAbandoned && isAbandoned(entry.name)) && irregular.leavesOut(entry, below)) continue;
+    const isIgnored = ignored({ name: below, kind: isDirectory ? "directory" : "file" });
+    if (isIgnored || (!(withAbandoned && isAbandoned(entry.name)) && irregular.leavesOut(entry, below))) {
+      leftOut?.(below);
+      continue;
+    }
     try {
       found.push(itemAt(file, below, isFollowed));
     } catch (error) {
