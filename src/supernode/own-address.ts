@@ -32,7 +32,7 @@ export function checkReachable({ host, advertise }: OwnAddress): void {
   if (advertise !== undefined || !isWildcard(host)) return;
   throw new QdfsError(
     "BAD_USAGE",
-    `other machines cannot connect to ${host}, and this machine has several addresses. Say with --advertise HOST:PORT where they reach this SuperNode`,
+    `other machines cannot connect to ${host}, and this machine has several addresses. Say with --advertise HOST where they reach this SuperNode`,
   );
 }
 

@@ -13,7 +13,7 @@ import { parseScrubPeriod, scrubPeriodOption } from "../flags/scrub-period-flag.
 import { givenSupernode, supernodeFileOption } from "../flags/supernode-flags.ts";
 import type { Output } from "../output/output.ts";
 import { type Disk, DiskServers } from "../serve/disk-servers.ts";
-import { nthAddress, nthPort, parseDataDir, readyWords, ServerCommand } from "../serve/server-command.ts";
+import { type Listening, nthAddress, nthPort, parseDataDir, readyWords, ServerCommand } from "../serve/server-command.ts";
 import { serverRuntime } from "../serve/server-runtime.ts";
 import { NOT_FOR_CHILDREN, READY_ROUTE } from "../serve/service-command.ts";
 import { endWithParent } from "../serve/serving.ts";
@@ -50,7 +50,7 @@ export class DataNodeCommand extends ServerCommand {
       ],
       [
         "Behind a proxy or NAT that forwards to the two ports",
-        "$0 datanode --port 7101 --data ./dn1 --supernode 127.0.0.1:7000 --advertise node1.example:7101 --advertise-http node1.example:7181",
+        "$0 datanode --port 7101 --data ./dn1 --supernode 127.0.0.1:7000 --host 0.0.0.0 --advertise node1.example",
       ],
     ],
   });
@@ -111,7 +111,7 @@ export class DataNodeCommand extends ServerCommand {
    * Each DataNode gets the flags of this command, except for its directory and its ports.
    * @throws QdfsError BAD_USAGE
    */
-  #disks(dataDirs: readonly string[], { port, httpPort }: { readonly port: number; readonly httpPort: number }): readonly Disk[] {
+  #disks(dataDirs: readonly string[], { port, httpPort, advertise, advertiseHttp }: Listening): readonly Disk[] {
     const twice = dataDirs.find((dir, index) => dataDirs.indexOf(dir) !== index);
     if (twice !== undefined) throw new QdfsError("BAD_USAGE", `--data is given twice for ${twice}`);
     const count = dataDirs.length;
@@ -127,8 +127,8 @@ export class DataNodeCommand extends ServerCommand {
         data: undefined,
         port: undefined,
         httpPort: this.httpPort === undefined ? undefined : String(nthPort(httpPort, index)),
-        advertise: nthAddress(this.advertise, index),
-        advertiseHttp: nthAddress(this.advertiseHttp, index),
+        advertise: nthAddress(advertise, index),
+        advertiseHttp: nthAddress(advertiseHttp, index),
       });
       return { dataDir, port: nthPort(port, index), args };
     });

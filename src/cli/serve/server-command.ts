@@ -1,11 +1,12 @@
 /** The flags shared by `supernode` and `datanode`. */
 
 import { existsSync } from "node:fs";
+import { isIPv6 } from "node:net";
 import { join, resolve } from "node:path";
 import { Option } from "clipanion";
 import type { Founded } from "../../access/founding.ts";
 import { type Exit, QdfsError } from "../../base/errors.ts";
-import { formatAddress, parseAddress, parseCount } from "../../base/units.ts";
+import { formatAddress, parseAddress, parseCount, parseTypedAddress } from "../../base/units.ts";
 import { isWildcard } from "../../cluster/hosts.ts";
 import type { Runtime } from "../../ports.ts";
 import { auditOptions } from "../flags/audit-flags.ts";
@@ -26,7 +27,7 @@ interface Server {
   drain(): Promise<void>;
 }
 
-interface Listening {
+export interface Listening {
   readonly host: string;
   readonly port: number;
   readonly httpPort: number;
@@ -41,10 +42,10 @@ export abstract class ServerCommand extends ServiceCommand {
     description: "HOST address to listen on, where others reach this server (default: 127.0.0.1)",
   });
   readonly advertise = Option.String("--advertise", {
-    description: "HOST:PORT address where others reach the gRPC port, if different (behind a proxy or NAT)",
+    description: "HOST[:PORT] where others reach the gRPC port, if different (a proxy, NAT); a host alone: both ports are there",
   });
   readonly advertiseHttp = Option.String("--advertise-http", {
-    description: "HOST:PORT address where others reach the HTTP port, if different",
+    description: "HOST[:PORT] where others reach the HTTP port, if different",
   });
 
   readonly audit = auditOptions.audit();
@@ -61,8 +62,7 @@ export abstract class ServerCommand extends ServiceCommand {
     const httpPortDefault = port === 0 || above > PORT_MAX ? 0 : above;
     const httpPort = this.httpPort === undefined ? httpPortDefault : parseCount(this.httpPort, "--http-port", 0, PORT_MAX);
     if (this.host === "") throw new QdfsError("BAD_USAGE", "--host takes an address or a name");
-    const [advertise, advertiseHttp] = [this.advertise, this.advertiseHttp].map(parseAdvertised);
-    return { host: this.host, port, httpPort, advertise, advertiseHttp };
+    return { host: this.host, port, httpPort, ...parseAdvertised(this, { port, httpPort }) };
   }
 
   /**
@@ -111,10 +111,29 @@ export function parseDataDir(text: string | undefined): string {
   return resolve(text);
 }
 
-/** @throws QdfsError BAD_USAGE */
-function parseAdvertised(text: string | undefined): string | undefined {
+type Advertised = Pick<Listening, "advertise" | "advertiseHttp">;
+
+/**
+ * A host alone gets the port on which the server listens. In --advertise, it stands for both ports.
+ * @throws QdfsError BAD_USAGE
+ */
+export function parseAdvertised(typed: Advertised, { port, httpPort }: Pick<Listening, "port" | "httpPort">): Advertised {
+  const { advertise, advertiseHttp = advertise !== undefined && isHostAlone(advertise) ? advertise : undefined } = typed;
+  return {
+    advertise: advertisedAddress(advertise, port, "--port"),
+    advertiseHttp: advertisedAddress(advertiseHttp, httpPort, "--http-port"),
+  };
+}
+
+function isHostAlone(text: string): boolean {
+  return /^(?:[^:]+|\[.*\])$/.test(text) || isIPv6(text);
+}
+
+function advertisedAddress(text: string | undefined, ownPort: number, portFlag: string): string | undefined {
   if (text === undefined) return undefined;
-  const { host, port } = parseAddress(text);
+  if (isHostAlone(text) && ownPort === 0)
+    throw new QdfsError("BAD_USAGE", `to advertise a host without a port, choose a ${portFlag} other than 0`);
+  const { host, port } = parseAddress(isHostAlone(text) ? parseTypedAddress(text, ownPort) : text);
   if (isWildcard(host)) throw new QdfsError("BAD_USAGE", `nobody can connect to ${host}. Advertise an address that others reach`);
   return formatAddress(host, port);
 }
