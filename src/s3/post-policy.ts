@@ -1,5 +1,6 @@
 /** Policies of upload forms. With a policy, the owner of a secret key lets others upload certain files. */
 import { S3Error } from "./s3-error.ts";
+import { timeIn } from "./values.ts";
 
 type Condition =
   | { readonly kind: "eq" | "starts-with"; readonly field: string; readonly value: string }
@@ -45,8 +46,8 @@ function parsePolicy(policy: string): { readonly expiresMs: number; readonly con
     throw invalid("it is not JSON in base64");
   }
   const { expiration, conditions } = isRecord(document) ? document : {};
-  const expiresMs = typeof expiration === "string" ? Date.parse(expiration) : Number.NaN;
-  if (Number.isNaN(expiresMs)) throw invalid("expiration must be a time in ISO 8601");
+  const expiresMs = typeof expiration === "string" ? timeIn(expiration) : undefined;
+  if (expiresMs === undefined) throw invalid("expiration must be a time in ISO 8601");
   if (!Array.isArray(conditions)) throw invalid("conditions must be a list");
   return { expiresMs, conditions: conditions.flatMap(conditionsOf) };
 }

@@ -21,12 +21,19 @@ export function isTrue(name: string, text: string | undefined): boolean {
   return oneOf(name, text, ["true", "false"]) === "true";
 }
 
-/** A time in ISO 8601, which is UTC unless it says otherwise, or as in HTTP. @throws S3Error InvalidArgument */
+/** As `timeIn`. @throws S3Error InvalidArgument */
 export function parseTime(name: string, text: string): number {
+  const ms = timeIn(text);
+  if (ms === undefined) throw invalidValue(name, text);
+  return ms;
+}
+
+/** A time in ISO 8601, which is UTC unless it says otherwise, or as in HTTP. Undefined: there is no such time. */
+export function timeIn(text: string): number | undefined {
   const [, day, time = "T00:00", zone = "Z"] = /^(\d{4}-\d\d-\d\d)(T[\d:.]+)?(Z|[+-]\d\d:?\d\d)?$/.exec(text.trim()) ?? [];
   const ms = Date.parse(day === undefined ? text : `${day}${time}${zone}`);
   // Date.parse takes 30 February for 2 March.
-  const exists = day === undefined ? /^\w{3}, .* GMT$/.test(text) : new Date(day).toJSON()?.startsWith(day);
-  if (Number.isNaN(ms) || !exists) throw invalidValue(name, text);
-  return ms;
+  const httpDay = Number(/^\w{3}, (\d\d?)\b.* GMT$/.exec(text)?.[1]);
+  const exists = day === undefined ? new Date(ms).getUTCDate() === httpDay : new Date(day).toJSON()?.startsWith(day);
+  return Number.isNaN(ms) || !exists ? undefined : ms;
 }

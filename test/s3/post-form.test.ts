@@ -106,6 +106,8 @@ describe("a form", () => {
     ["a policy for any bucket", signed({ key: "a" }, [{ key: "a" }], undefined, {}), "AccessDenied"],
     ["an old policy", signed({ key: "a" }, [{ key: "a" }], "2026-01-30T23:59:59Z"), "AccessDenied"],
     ["a policy that never ends", signed({ key: "a" }, [{ key: "a" }], ""), "InvalidPolicyDocument"],
+    ["a policy that ends on 30 February", signed({ key: "a" }, [{ key: "a" }], "2999-02-30T00:00:00Z"), "InvalidPolicyDocument"],
+    ["the same as in HTTP", signed({ key: "a" }, [{ key: "a" }], "Sat, 30 Feb 2999 00:00:00 GMT"), "InvalidPolicyDocument"],
     ["a condition that nobody knows", signed({ key: "a" }, [["ends-with", "$key", "a"]]), "InvalidPolicyDocument"],
     ["too many bytes before the file", { key: "a".repeat(21_000) }, "EntityTooLarge"],
   ])("is refused with %s", async (_, given: Fields, code) => {
