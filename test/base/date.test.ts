@@ -42,8 +42,9 @@ test.each([
 });
 
 test("a moment is a date or an age, and lies in the past", () => {
-  const hoursAgo = (text) => Math.round((Date.now() - parseMoment(text)) / 3_600_000);
+  const hoursAgo = (text) => Math.round(Math.abs(parseMoment(text) - Date.now()) / 3_600_000);
   expect(["now", "2h", "2 days ago", "Yesterday", "1000.9h"].map(hoursAgo)).toEqual([0, 2, 48, 24, 1001]);
+  expect(parseMoment("Today")).toBe(parseDate(new Date().toLocaleDateString("sv")));
   for (const text of ["2999-01-01", "last week", ""])
     expect(() => parseMoment(text, "--since")).toThrow("--since takes a time in the past");
 });

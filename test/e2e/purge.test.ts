@@ -13,8 +13,11 @@ const MIB = 2 ** 20;
 test("purge says what it would do, what it has done, and which DataNode holds it up", async () => {
   await using cluster = await startCluster();
   for (const path of ["/b/kept", "/b/kept", "/b/gone", "/other"]) await putText(cluster, path, "text");
+  const beforeRm = new Date().toISOString();
   await cluster.ok(["rm", "/b/gone", "/other"]);
-  for (const wrong of [[""], ["/b", "--versioned", "c"], ["/", "--older", "7"]])
+  expect(await cluster.rows(["purge", "/b", "-n", "--older", beforeRm])).toMatchObject([{ trashFiles: 0, oldVersions: 1 }]);
+  expect((await cluster.ok(["purge", "/b/*"])).stderr.toString()).toContain("takes no patterns");
+  for (const wrong of [[""], ["/b", "--versioned", "c"], ["/", "--older", "7"], ["/", "--older", "2999-01-01"]])
     expect((await cluster.run(["purge", ...wrong])).exit).toBe(2);
   expect(await cluster.rows(["purge", "/b", "--dry-run"])).toMatchObject([{ dryRun: true, trashFiles: 1, oldVersions: 1 }]);
 

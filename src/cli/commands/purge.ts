@@ -4,12 +4,14 @@ import type { Path } from "../../base/ids.ts";
 import { parseDirectoryPath, ROOT, typedName } from "../../base/path.ts";
 import { isAtOrBelow } from "../../base/register-name.ts";
 import { shellCommand } from "../../base/shell.ts";
-import { formatMany, formatSize, parseDuration } from "../../base/units.ts";
+import { formatMany, formatSize } from "../../base/units.ts";
 import type { Purged } from "../../client/admin/purge.ts";
 import { ClientCommand } from "../base-command.ts";
+import { parseAgeOrDate } from "../flags/at-flag.ts";
 import type { Output } from "../output/output.ts";
 import { startProgress } from "../output/progress.ts";
 import { formatPurged, requirePurged } from "../output/purged.ts";
+import { looksLikePattern } from "../places/patterns.ts";
 
 export class PurgeCommand extends ClientCommand {
   static override paths = [["purge"]];
@@ -41,7 +43,7 @@ export class PurgeCommand extends ClientCommand {
   readonly versions = Option.Boolean("--versions", false, { description: "drop the old versions of files that exist" });
   readonly uploads = Option.Boolean("--uploads", false, { description: "abort unfinished puts and multipart uploads" });
   readonly older = Option.String("--older", {
-    description: "DURATION only what was deleted, replaced or begun longer ago than this, as in 7d",
+    description: "TIME only what was deleted, replaced or begun before then, as in 7d or 2026-12-01",
   });
   readonly versioned = Option.Array("--versioned", [], {
     description: "BUCKET also purge this bucket, although it has versioning; can be repeated",
@@ -55,7 +57,7 @@ export class PurgeCommand extends ClientCommand {
     // An empty variable in a script must not purge everything.
     if (this.file === "") throw new QdfsError("BAD_USAGE", "PATH is empty. The whole cluster is /");
     const path = parseDirectoryPath(this.file);
-    const olderMs = this.older === undefined ? undefined : parseDuration(this.older);
+    const { ageMs: olderMs, dateMs: untilMs } = this.older === undefined ? {} : parseAgeOrDate(this.older, "--older");
     const versioned = this.versioned.map((name) => parseBucket(name, path));
     const { uploads, dryRun } = this;
     const isDefault = !this.trash && !this.versions && !uploads;
@@ -68,11 +70,13 @@ export class PurgeCommand extends ClientCommand {
         shownBytes = trashBytes + oldVersionBytes;
       };
       const purged = await client
-        .purge(path, { ...kinds, olderMs, versioned, dryRun, onProgress })
+        .purge(path, { ...kinds, olderMs, untilMs, versioned, dryRun, onProgress })
         .finally(() => progress.stop());
       const lines = [`${typedName(path)}: ${formatPurged(purged, kinds, dryRun)}`, ...formatLeft(purged, path, uploads)];
       output.row({ path, dryRun, ...purged }, lines.join("\n"));
       requirePurged(purged);
+      if (looksLikePattern(this.file))
+        output.notice("purge takes no patterns, so only a file or directory of exactly this name is meant");
       // In other tools, a command of this name deletes a directory.
       if (isDefault && path !== ROOT) output.notice("files that exist are not touched: `qdfs rm -r` deletes them");
       return Exit.DONE;

@@ -17,16 +17,22 @@ export function atFlag(what: string) {
   return Option.String("--at", { description: `TIME take ${what} as it was then: 2h ago, or 2026-12-01T09:00 (local time)` });
 }
 
+/** As `parseAgeOrDate`, in ms since the Unix epoch. @throws QdfsError BAD_USAGE */
+export function parseMoment(text: string, flag = "--at"): number {
+  const { ageMs = 0, dateMs } = parseAgeOrDate(text, flag);
+  return dateMs ?? Date.now() - ageMs;
+}
+
 /**
- * A time in the past, in ms since the Unix epoch: a date, `2h`, `2 days ago`, `yesterday` (24 hours ago) or `now`.
+ * A time in the past: a date, `today` (its beginning), `2h`, `2 days ago`, `yesterday` (24 hours ago) or `now`.
  * @throws QdfsError BAD_USAGE
  */
-export function parseMoment(text: string, flag = "--at"): number {
+export function parseAgeOrDate(text: string, flag: string): { readonly ageMs?: number; readonly dateMs?: number } {
   const typed = text.trim();
-  const nowMs = Date.now();
+  const dateMs = typed.toLowerCase() === "today" ? new Date().setHours(0, 0, 0, 0) : parseDate(typed);
+  if (dateMs !== undefined && dateMs <= Date.now()) return { dateMs };
   const age = AGES.get(typed.toLowerCase()) ?? typed.replace(/\sago$/i, "");
-  const moment = parseDate(typed) ?? (/^[\d.,]+\s*(?:[a-z]|$)/i.test(age) ? nowMs - parseDuration(age) : undefined);
-  if (moment !== undefined && moment <= nowMs) return moment;
+  if (dateMs === undefined && /^[\d.,]+\s*(?:[a-z]|$)/i.test(age)) return { ageMs: parseDuration(age) };
   throw new QdfsError("BAD_USAGE", `${flag} takes a time in the past, as in 2h or 2026-12-01T09:00, not ${JSON.stringify(text)}`);
 }
 

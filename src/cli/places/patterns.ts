@@ -7,6 +7,10 @@ import { ifFound } from "./existence.ts";
 
 const SPECIAL = /[*?[{\\]/;
 
+export function looksLikePattern(text: string): boolean {
+  return !isExact(text) && SPECIAL.test(text);
+}
+
 /** Parses what the user has typed, and marks exact names, in which nothing is a pattern. */
 export function typedItems<Item>(texts: readonly string[], parse: (text: string) => Item) {
   return texts.map((text) => ({ ...parse(text), isExact: isExact(text) }));

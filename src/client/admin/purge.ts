@@ -15,6 +15,8 @@ const TRIES_MAX = 3;
 export interface PurgeOptions extends Partial<Omit<PurgeScope, "prefix" | "beforeMs">> {
   /** Only what was deleted, replaced or begun at least this long ago. */
   readonly olderMs?: number | undefined;
+  /** Only what was deleted, replaced or begun by this time. */
+  readonly untilMs?: number | undefined;
   readonly onProgress?: (counts: PurgeCounts) => void;
 }
 
@@ -34,7 +36,7 @@ export async function purge(ports: ReadPorts, prefix: Path, options: PurgeOption
   await holder.refresh();
   // DataNodes write the time of their own clock on each version. With an age, no clock may make a version seem older.
   const { slowestMs, fastestMs } = await clocks(ports);
-  const beforeMs = Math.max(0, olderMs === 0 ? fastestMs : slowestMs - olderMs);
+  const beforeMs = Math.max(0, Math.min(olderMs === 0 ? fastestMs : slowestMs - olderMs, options.untilMs ?? Infinity));
   const scope = { id: runtime.random.hex(16), prefix, beforeMs, trash, versions, uploads, versioned, dryRun };
   const nodes = [...new Set(holder.map.partitions.flatMap(replicasOf))].sort((a, b) => a - b);
   const replies = new Map<NodeNumber, PurgeReply>();

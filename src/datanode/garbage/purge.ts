@@ -75,7 +75,7 @@ export class Purge {
     let locked = 0;
     const count = (dropped: readonly Version[]): void => {
       const sizeBytes = dropped.reduce((sum, version) => sum + version.sizeBytes, 0);
-      if (isLive(head)) counts.oldVersions += dropped.length;
+      if (isLive(head) && !isMarker(path)) counts.oldVersions += dropped.length;
       counts[isLive(head) ? "oldVersionBytes" : "trashBytes"] += sizeBytes;
     };
     for await (const version of this.#dueInArchive(path, head)) {

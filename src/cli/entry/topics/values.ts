@@ -14,7 +14,7 @@ const VALUES = [
   },
   {
     name: "TIME",
-    text: `an age, as in 2h or 2 days ago; yesterday (24 hours ago); or a date that begins with the year, as in 2026-12-01 or
+    text: `an age, as in 2h or 2 days ago; today (since midnight); yesterday (24 hours ago); or a date that begins with the year, as in 2026-12-01 or
       2026-12-01T09:00. It is local time, unless Z or an offset such as +01:00 follows.`,
   },
   {
