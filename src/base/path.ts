@@ -12,6 +12,7 @@ import { hasControls } from "./words.ts";
 export const ROOT: Path = "/";
 const EXACT = "exact:";
 const ENCODED = "exact%:";
+const ENCODED_HINT = `if a file has such a name, write it as \`qdfs ls\` shows it, as in ${ENCODED}/two%0Alines`;
 
 // biome-ignore lint/suspicious/noControlCharactersInRegex: this finds them in order to refuse them
 const FORBIDDEN = /[\u0000-\u001f\u007f-\u009f]/;
@@ -19,9 +20,9 @@ const FORBIDDEN = /[\u0000-\u001f\u007f-\u009f]/;
 /** Paths that are certainly normalised: printable ASCII without empty, `.` or `..` segments. A fast check. */
 const PLAIN = /^(?:\/(?!\.{1,2}(?:\/|$))[ -.0-~]+)+$/;
 
-function bad(text: string, why: string): QdfsError {
+function bad(text: string, why: string, details: { readonly hint?: string } = {}): QdfsError {
   const shown = text.length > 80 ? `${text.slice(0, 80)}…` : text;
-  return new QdfsError("BAD_PATH", `bad path ${JSON.stringify(shown)}: ${why}`, { path: shown });
+  return new QdfsError("BAD_PATH", `bad path ${JSON.stringify(shown)}: ${why}`, { path: shown, ...details });
 }
 
 /**
@@ -55,7 +56,7 @@ function exactName(text: string): string {
 /** Like parseFilePath, but `/` and the empty path mean the root, and one trailing `/` is dropped. */
 export function parseDirectoryPath(text: string): Path {
   if (isExact(text)) return checkedDirectory(exactName(text));
-  if (FORBIDDEN.test(text)) throw bad(text, "it contains a NUL or control character");
+  if (FORBIDDEN.test(text)) throw bad(text, "it contains a NUL or control character", { hint: ENCODED_HINT });
   if (text.includes("\ufffd") || !text.isWellFormed()) throw bad(text, "it is not valid UTF-8");
   const segments = text.normalize("NFC").split("/");
   if (segments[0] === "") segments.shift();

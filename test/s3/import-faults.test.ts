@@ -296,3 +296,9 @@ test("a service that freezes is asked again, but a slow cluster is no reason for
   expect([text, runtime.waiting]).toEqual(["content of a", 0]);
   expect(retries).toEqual(Array(2).fill(`${mock.endpoint} has sent nothing for 2 minutes`));
 });
+
+test("a wrong secret ends the import at once, and is not taken for a setting that may not be read", async () => {
+  using mock = await MockBucket.start(["a"]);
+  mock.intercept = (_, response) => refuse(response, 403, "SignatureDoesNotMatch");
+  expect(await imported(mock)).toMatchObject({ failure: { code: "NOT_ALLOWED" }, closing: undefined });
+});

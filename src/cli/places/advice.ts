@@ -19,6 +19,7 @@ export function withAdvice(error: unknown, verb: string, places: readonly string
 function adviceOn(verb: string, places: readonly string[]): string | undefined {
   if (["cp", "mv"].includes(verb) && (places.slice(0, -1).some(existsSync) || isLocal(places.at(-1) ?? "")))
     return `${verb} works within the cluster; \`qdfs put\` stores local files, and \`qdfs get\` fetches files`;
+  if (verb === "import") return undefined; // its first argument is a URL
   if (verb === "find" && places.some((place) => /[*?]/.test(place)))
     return "`qdfs find --name '*.txt'` finds files by their names";
   for (const place of places.filter((one) => !one.startsWith("/") && !isExact(one))) {

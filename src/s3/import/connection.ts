@@ -162,6 +162,8 @@ export class Connection {
     } catch (error) {
       if (error instanceof QdfsError) throw error;
       const message = `${endpoint.origin} cannot be reached: ${messageOf(error)}`;
+      if (/WRONG_VERSION_NUMBER/.test(message))
+        throw new QdfsError("NODE_UNREACHABLE", `${endpoint.origin} does not speak TLS`, { hint: `try http://${endpoint.host}` });
       // Waiting does not help against a mistyped address or a wrong certificate.
       const isTransient = this.#hasAnswered || (error instanceof Error && "code" in error && CUT_OFF.includes(error.code));
       throw new (isTransient ? TransientError : QdfsError)("NODE_UNREACHABLE", message);

@@ -25,6 +25,8 @@ export interface SettingsImportParts extends Scope {
   readonly onSkipped: (what: string) => void;
 }
 
+const WRONG_KEY_CODES: readonly unknown[] = ["InvalidAccessKeyId", "SignatureDoesNotMatch"];
+
 export class SettingsImport {
   readonly #parts: SettingsImportParts;
   readonly #buckets: Buckets;
@@ -98,6 +100,7 @@ export class SettingsImport {
     } catch (error) {
       // Some services lack this setting, and some access keys may not read it. Any other failure would happen again.
       if (!(error instanceof QdfsError) || ![403, 405, 501].includes(Number(error.details.status))) throw error;
+      if (WRONG_KEY_CODES.includes(error.details.s3Code)) throw error;
       this.#parts.onSkipped(`${why}: ${error.message}`);
       return undefined;
     }
