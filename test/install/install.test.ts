@@ -338,8 +338,8 @@ describe.if(LONG)("installation", () => {
       return path;
     }
 
-    async function healthy(container: Container): Promise<void> {
-      const [kind, ...check] = (await image()).config.Healthcheck.Test;
+    async function healthy(container: Container, from = image): Promise<void> {
+      const [kind, ...check] = (await from()).config.Healthcheck.Test;
       expect(kind).toBe("CMD");
       let hasEnded = false;
       void container.process.ended.then(() => (hasEnded = true));
@@ -354,7 +354,7 @@ describe.if(LONG)("installation", () => {
       using network = new Network(1);
       for (const commands of [putObjects(bucket), getObjects(bucket)]) {
         await using container = await start(network, service, from);
-        await healthy(container);
+        await healthy(container, from);
         await network.run(commands);
         const users = await container.run("for p in /proc/[0-9]*; do if grep -qs ^qdfs $p/comm; then stat -c %u $p; fi; done");
         expect(new Set(users.trim().split("\n"))).toEqual(new Set([(service.user ?? "1000").split(":")[0]]));
