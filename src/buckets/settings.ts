@@ -65,6 +65,27 @@ export type PublicAccessBlock = Readonly<
 /** Everything has the same owner. So only the first has an effect: it turns ACLs off. */
 export const OWNERSHIPS = ["BucketOwnerEnforced", "BucketOwnerPreferred", "ObjectWriter"] as const;
 
+/** Where a website sends a browser. What is undefined stays as it is in the request. */
+export interface Redirect {
+  readonly host?: string;
+  readonly protocol?: string;
+  /** Default: 301. */
+  readonly status?: number;
+  readonly newKey?: string;
+  /** In place of the rule's prefix. */
+  readonly newPrefix?: string;
+}
+
+export interface Website {
+  /** The name of the page in each folder. */
+  readonly index?: string;
+  /** The page for objects that are missing or not public. */
+  readonly errorKey?: string;
+  readonly redirectAll?: Redirect;
+  /** With `errorStatus`, a rule applies only if the answer would have that status. */
+  readonly rules: readonly { readonly prefix?: string; readonly errorStatus?: number; readonly redirect: Redirect }[];
+}
+
 export interface BucketSettings {
   readonly createdAtMs: number;
   /** Anyone may read the objects, but not list them. */
@@ -74,6 +95,7 @@ export interface BucketSettings {
   readonly ownership?: (typeof OWNERSHIPS)[number];
   /** The bucket's policy denies something. */
   readonly hasDeny?: boolean;
+  readonly website?: Website;
   readonly cors: readonly CorsRule[];
   /** When versioning was on. */
   readonly versioned: Periods;
@@ -108,6 +130,8 @@ function listOf<Schema extends v.GenericSchema>(item: Schema) {
 
 const Texts = v.array(v.string());
 const Count = v.optional(v.number());
+const Text = v.optional(v.string());
+const Redirect = v.looseObject({ host: Text, protocol: Text, status: Count, newKey: Text, newPrefix: Text });
 const Flag = v.optional(v.boolean());
 const Tags = v.custom<Record<string, string>>((tags) => v.is(v.record(v.string(), v.string()), tags));
 const Rules = listOf(
@@ -125,7 +149,7 @@ const Rules = listOf(
     discardAfterMs: Count,
     keepOld: Count,
     abortAfterMs: Count,
-    packed: v.optional(v.string()),
+    packed: Text,
   }),
 );
 const Stored = v.looseObject({
@@ -151,9 +175,17 @@ const Stored = v.looseObject({
   ),
   ownership: maybe(v.picklist(OWNERSHIPS)),
   hasDeny: maybe(v.literal(true)),
+  website: maybe(
+    v.looseObject({
+      index: Text,
+      errorKey: Text,
+      redirectAll: v.optional(Redirect),
+      rules: listOf(v.looseObject({ prefix: Text, errorStatus: Count, redirect: Redirect })),
+    }),
+  ),
   cors: listOf(
     v.looseObject({
-      id: v.optional(v.string()),
+      id: Text,
       origins: Texts,
       methods: Texts,
       headers: Texts,
@@ -166,7 +198,7 @@ const Stored = v.looseObject({
   notifications: listOf(
     v.looseObject({ id: v.string(), arn: v.string(), events: Texts, prefix: v.string(), suffix: v.string(), since: v.string() }),
   ),
-  objectLock: maybe(v.looseObject({ mode: v.optional(v.string()), days: Count, years: Count })),
+  objectLock: maybe(v.looseObject({ mode: Text, days: Count, years: Count })),
   hasNoTrash: maybe(v.literal(true)),
   quotaBytes: maybe(v.number()),
   tags: maybe(v.array(v.tuple([v.string(), v.string()]))),

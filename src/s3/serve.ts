@@ -44,6 +44,8 @@ export interface S3Options {
   readonly keyUse?: KeyUse;
   /** Web pages from these origins may use buckets that have no CORS rules. */
   readonly corsOrigins?: readonly string[];
+  /** Whether a proxy at this address is believed about a client's address and protocol. */
+  readonly isTrustedProxy?: (address: string) => boolean;
   /** The cluster ends with this gateway. */
   readonly isWholeCluster?: boolean;
   /** If set, the endpoint speaks HTTPS. When the files change, new connections get the new certificate. */
@@ -81,7 +83,7 @@ export async function serveS3(options: S3Options): Promise<S3Server> {
       : await openKeys(client, runtime, key, options.keyUse);
     const names = new Set(webhooks.map(({ name }) => name));
     const common = { client, runtime, region };
-    const web = { domain, corsOrigins: options.corsOrigins, isSecure: tls !== undefined };
+    const web = { domain, corsOrigins: options.corsOrigins, isTrustedProxy: options.isTrustedProxy, isSecure: tls !== undefined };
     const gateway = new Gateway({ ...common, ...web, keys, requiredRegion, webhooks: names });
     const health = new Health(client, runtime.clock, options.isWholeCluster ?? false);
     const meter = new RequestMeter();

@@ -36,6 +36,7 @@ const VALID = {
     body: JSON.stringify({ Statement: { Effect: "Allow", Principal: "*", Action: "s3:GetObject", Resource: "*" } }),
   },
   PutObject: { body: "x" },
+  PutBucketWebsite: { document: { IndexDocument: { Suffix: "index.html" } } },
   PutBucketTagging: { document: TAGGING },
   PutObjectTagging: { document: TAGGING },
   PutBucketVersioning: { document: { Status: "Enabled" } },

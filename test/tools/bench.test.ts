@@ -76,7 +76,7 @@ test("the page names its machine, keeps no diary, and is the same from a saved r
 
 test("the README gets the figures of qdfs through both interfaces", () => {
   const run = runOf(store("Other", "s3", [7]), store("qdfs", "s3", [100]), store("qdfs", "own", [400]));
-  expect(formatHeadlines(run)).toContain("| puts; gets of 4 KiB per second, 32 at a time | 100; – | 400; – |");
+  expect(formatHeadlines(run)).toContain("| puts of 4 KiB per second, 32 at a time | 100 | 400 |");
 });
 
 test("a wait counts from the fault, and ends when the node is back", () => {

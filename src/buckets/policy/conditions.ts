@@ -1,5 +1,7 @@
 /** The conditions of a policy's statements. One that cannot be checked is refused when the policy is read. Pure. */
-import { BlockList, isIP } from "node:net";
+
+import { isIP } from "node:net";
+import { parseAddressRange } from "../../base/address-range.ts";
 import { BucketError } from "../bucket-error.ts";
 import { isFixed, matches, parsePattern } from "./pattern.ts";
 
@@ -119,7 +121,11 @@ function comparisonOf(kind: string | undefined, relation: string, text: string, 
     const wanted = parseBoolean(text);
     return (value) => value === wanted;
   }
-  if (kind === "" && relation === "IpAddress") return parseAddressRange(text);
+  if (kind === "" && relation === "IpAddress") {
+    const isInside = parseAddressRange(text);
+    if (isInside === undefined) throw malformed(`${text} is not an address or a range such as 192.0.2.0/24.`);
+    return isInside;
+  }
   const order = Object.hasOwn(ORDERS, relation) ? ORDERS[relation] : undefined;
   if (order === undefined || (kind !== "Numeric" && kind !== "Date")) return undefined;
   const numberOf = kind === "Date" ? secondsOf : decimalOf;
@@ -143,23 +149,6 @@ function secondsOf(text: string): number {
   const day = /^(\d{4}-\d\d-\d\d)(?:T[\d:.]+(?:Z|[+-]\d\d:?\d\d))?$/.exec(text)?.[1];
   if (day === undefined) return decimalOf(text);
   return new Date(day).toJSON()?.startsWith(day) ? Date.parse(text) / 1_000 : Number.NaN;
-}
-
-/** Tells whether an address is in `192.0.2.0/24`, or is `2001:db8::1`. @throws BucketError MalformedPolicy */
-export function parseAddressRange(text: string): (address: string) => boolean {
-  const [, network = "", bits] = /^([\da-fA-F:.]+)(?:\/(\d{1,3}))?$/.exec(text) ?? [];
-  const version = isIP(network);
-  const bitsMax = version === 4 ? 32 : 128;
-  if (version === 0 || Number(bits) > bitsMax) throw malformed(`${text} is not an address or a range such as 192.0.2.0/24.`);
-  const family = version === 4 ? "ipv4" : "ipv6";
-  const range = new BlockList();
-  range.addSubnet(network, Number(bits ?? bitsMax), family);
-  // A client asks many times in a row.
-  let last = { address: "", isInside: false };
-  return (address) => {
-    if (address !== last.address) last = { address, isInside: isIP(address) === version && range.check(address, family) };
-    return last.isInside;
-  };
 }
 
 function namesFew(key: string, relation: string, text: string): boolean {

@@ -1,5 +1,7 @@
 /** The flags of the commands that run an S3 gateway. */
+
 import { Option } from "clipanion";
+import { parseAddressRange } from "../../base/address-range.ts";
 import { QdfsError } from "../../base/errors.ts";
 import type { S3Options } from "../../s3/serve.ts";
 import { webhookOption, webhooksOf } from "../flags/webhook-flag.ts";
@@ -16,6 +18,10 @@ export abstract class GatewayCommand extends ServiceCommand {
   readonly corsOrigin = Option.Array("--cors-origin", {
     description: "ORIGIN web pages from here may use buckets that have no CORS rules; * matches any text; may be repeated",
   });
+  readonly trustedProxy = Option.Array("--trusted-proxy", {
+    description:
+      "RANGE for policies, believe X-Forwarded-For and -Proto from these addresses, as in 10.0.0.0/24; may be repeated",
+  });
   readonly s3AccessKeyFile = Option.String("--s3-access-key-file", {
     description: "FILE read the access key from this file, instead of QDFS_S3_ACCESS_KEY",
   });
@@ -26,20 +32,43 @@ export abstract class GatewayCommand extends ServiceCommand {
 }
 
 export type GatewayFlags = Omit<GatewayCommand, keyof ServiceCommand>;
-export type GatewaySettings = Pick<S3Options, "region" | "requiredRegion" | "domain" | "tls" | "corsOrigins" | "webhooks">;
+export type GatewaySettings = Pick<
+  S3Options,
+  "region" | "requiredRegion" | "domain" | "tls" | "corsOrigins" | "isTrustedProxy" | "webhooks"
+>;
 
 /** @throws QdfsError BAD_USAGE */
-export function gatewaySettingsOf({ region, domain, tlsCert, tlsKey, corsOrigin = [], webhook }: GatewayFlags): GatewaySettings {
+export function gatewaySettingsOf({
+  region,
+  domain,
+  tlsCert,
+  tlsKey,
+  corsOrigin = [],
+  trustedProxy = [],
+  webhook,
+}: GatewayFlags): GatewaySettings {
   if ((tlsCert === undefined) !== (tlsKey === undefined))
     throw new QdfsError("BAD_USAGE", "--tls-cert and --tls-key must be used together");
+  const proxies = trustedProxy.flatMap((text) => text.split(",")).map(parseProxies);
   return {
     region: region ?? REGION_DEFAULT,
     requiredRegion: region,
     domain,
     tls: tlsCert === undefined || tlsKey === undefined ? undefined : { cert: tlsCert, key: tlsKey },
     corsOrigins: corsOrigin.flatMap((text) => text.split(",")).map(parseOrigin),
+    isTrustedProxy: (address) => proxies.some((isInside) => isInside(address)),
     webhooks: webhooksOf(webhook),
   };
+}
+
+/** @throws QdfsError BAD_USAGE */
+function parseProxies(text: string): (address: string) => boolean {
+  const isInside = parseAddressRange(text.trim());
+  if (isInside !== undefined) return isInside;
+  throw new QdfsError(
+    "BAD_USAGE",
+    `--trusted-proxy takes an IP address or a range such as 10.0.0.0/24, not ${JSON.stringify(text)}`,
+  );
 }
 
 /** As browsers send it: in lower case, without a slash and without the usual port. @throws QdfsError BAD_USAGE */

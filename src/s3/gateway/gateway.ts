@@ -1,6 +1,6 @@
 /** Authenticates S3 requests, carries them out, and turns failures into S3 errors. The HTTP server is in serve.ts. */
 
-import { QdfsError } from "../../base/errors.ts";
+import { codeOf, QdfsError } from "../../base/errors.ts";
 import { LineLimit } from "../../base/line-limit.ts";
 import { parseTraceContext } from "../../base/trace-context.ts";
 import type { Client } from "../../client/client.ts";
@@ -24,6 +24,7 @@ import { isSelective } from "./operations.ts";
 import { Owners } from "./owners.ts";
 import { assumeRole, Sessions, type Signer } from "./sessions.ts";
 import { originOf } from "./source.ts";
+import { serveWebsite, withIndex } from "./website.ts";
 
 export interface GatewayParts {
   readonly client: Client;
@@ -133,9 +134,15 @@ export class Gateway {
     const origin = originOf(request, { address, isSecure }, isTrustedProxy);
     const common = { nowMs, region, webhooks, owners, random: runtime.random, origin: endpointOf(request, isSecure) };
     if (signed !== undefined || !isForm(request)) {
-      const whole = withHeadersOfUrl(signed === undefined ? await this.#withIndex(request) : request);
+      const signer = this.#signerOf(signed, nowMs);
+      const whole = withHeadersOfUrl(request);
       const payload = (wanted?: Algorithm) => payloadOf(whole, signed, source, wanted);
-      return await carryOut({ ...common, signer: this.#signerOf(signed, nowMs), request: whole, payload }, origin);
+      const run = (asked: S3Request) => carryOut({ ...common, signer, request: asked, payload }, origin);
+      if (signed !== undefined || !isPlainRead(whole)) return await run(whole);
+      const { website, publicRead } = (await owners.nobody.buckets.settings(request.bucket).catch(asUnsigned)) ?? {};
+      if (website !== undefined) return await serveWebsite(website, whole, common.origin, run);
+      // The top of a bucket that is public in another way is its listing, as in S3.
+      return await run(request.key !== "" || publicRead ? withIndex(whole) : whole);
     }
     const form = await parsePostForm(request, source, secrets, nowMs, requiredRegion);
     const put = { signer: this.#signerOf(form.signed, nowMs), request: form.request, payload: () => form.payload, isForm: true };
@@ -179,21 +186,22 @@ export class Gateway {
       return { status, body: stsXml("ErrorResponse", { Error: { Type: "Sender", Code, Message }, RequestId }) };
     }
   }
-
-  /** A public bucket can be a website, so a browser that asks for a folder gets the page in it. */
-  async #withIndex(request: S3Request): Promise<S3Request> {
-    const { method, path, bucket, key } = request;
-    const isFolder = (method === "GET" || method === "HEAD") && bucket !== "" && path.endsWith("/") && !isSelective(request);
-    // The top of a bucket that is public in another way is its listing, as in S3.
-    const isPage = isFolder && (key !== "" || (await this.#owners.nobody.buckets.settings(bucket))?.publicRead === true);
-    return isPage ? { ...request, key: `${key}index.html` } : request;
-  }
 }
 
 /** For the addresses in answers. A proxy in front of the gateway may speak HTTPS for it. */
 function endpointOf({ headers }: S3Request, isSecure: boolean): string {
   const isHttps = isSecure || headers.get("x-forwarded-proto") === "https";
   return `${isHttps ? "https" : "http"}://${headers.get("host")}`;
+}
+
+/** What a browser asks for. */
+function isPlainRead(request: S3Request): boolean {
+  return (request.method === "GET" || request.method === "HEAD") && request.bucket !== "" && !isSelective(request);
+}
+
+/** Strangers need not know the name of the gateway, or which buckets it can read. */
+function asUnsigned(error: unknown): never {
+  throw codeOf(error) === "ACCESS_DENIED" ? notSigned() : error;
 }
 
 /** An upload from an HTML form. The form is signed, not the request. */

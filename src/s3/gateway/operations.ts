@@ -58,6 +58,7 @@ import { deleteObject, putObject } from "./objects.ts";
 import { getObject } from "./read-object.ts";
 import { deleteBucketTagging, deleteTagging, getBucketTagging, getTagging, putBucketTagging, putTagging } from "./tags.ts";
 import { getVersioning, putVersioning } from "./versioning.ts";
+import { deleteWebsite, getWebsite, putWebsite, WEBSITE } from "./website.ts";
 
 interface Row {
   /** The method, what the path names, and the parameter that selects the operation. ` from`: with `x-amz-copy-source`. */
@@ -230,7 +231,9 @@ export const OPERATIONS: Readonly<Record<string, Row>> = {
     ...setting("replication", unset("ReplicationConfigurationNotFoundError")),
     action: "GetReplicationConfiguration",
   },
-  GetBucketWebsite: setting("website", unset("NoSuchWebsiteConfiguration")),
+  GetBucketWebsite: setting("website", getWebsite),
+  PutBucketWebsite: { route: "PUT /bucket?website", handler: putWebsite, xml: WEBSITE },
+  DeleteBucketWebsite: { route: "DELETE /bucket?website", handler: deleteWebsite },
 
   GetObject: { route: "GET /bucket/key", ...READ },
   HeadObject: { route: "HEAD /bucket/key", action: "GetObject", ...READ },

@@ -189,20 +189,16 @@ const LIMITS = [
 export function formatHeadlines(run: Run): readonly string[] {
   const { machine, settings } = run;
   const [small, large = small] = [settings.sizes[0], settings.sizes.at(-1)];
-  const cells = (...rows: readonly Row[]) =>
-    (["s3", "own"] as const).map((api) => rows.map((row) => formatCell(row, qdfsOf(run, api))).join("; "));
-  const rates = ({ bytes, inFlight }: typeof small) =>
-    cells(...(["put", "get"] as const).map((kind) => rateRow(bytes, kind, Math.max(...inFlight))));
+  const cells = (row: Row) => (["s3", "own"] as const).map((api) => formatCell(row, qdfsOf(run, api)));
+  const rate = (kind: "put" | "get", { bytes, inFlight }: typeof small) => cells(rateRow(bytes, kind, Math.max(...inFlight)));
+  const often = `${formatRoundSize(small.bytes)} per second, ${Math.max(...small.inFlight)} at a time`;
   return markdownTable(
     [`three copies and the client on one machine with ${machine.cores} cores`, "through S3", "own client"],
     [
-      [`puts; gets of ${formatRoundSize(small.bytes)} per second, ${Math.max(...small.inFlight)} at a time`, ...rates(small)],
-      [`put; get of ${formatRoundSize(large.bytes)}, MiB/s`, ...rates(large)],
-      [
-        "longest wait of a writer while a DataNode is killed; frozen, ms",
-        ...cells(...FAULTS.map((fault) => waitRow(fault, settings))),
-      ],
-      ["memory of all servers when idle, MiB", ...cells(IDLE_ROW)],
+      [`puts of ${often}`, ...rate("put", small)],
+      [`gets of ${often}`, ...rate("get", small)],
+      [`puts of ${formatRoundSize(large.bytes)}, MiB/s`, ...rate("put", large)],
+      ["longest wait of a writer while a DataNode is killed, ms", ...cells(waitRow(FAULTS[0], settings))],
     ],
   );
 }

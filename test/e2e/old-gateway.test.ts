@@ -1,0 +1,38 @@
+/** A gateway and a command of the release that knows no policies, beside today's. They must err on the safe side. */
+import { expect, test } from "bun:test";
+import { SETTINGS_KNOWN_MS } from "../../src/limits.ts";
+import { runCommand } from "../../src/tools/run-command.ts";
+import { LONG } from "../long.ts";
+import { PATIENCE_MS, startCluster } from "./harness.ts";
+import { releaseOf, SECOND_RELEASE } from "./old-release.ts";
+import { S3Gateway } from "./s3-gateway.ts";
+
+test.if(LONG)(
+  "an old gateway serves nothing of a bucket with a Deny, and an old command that turns public off ends anonymous reads",
+  async () => {
+    const binary = releaseOf(SECOND_RELEASE.commit);
+    await using cluster = await startCluster();
+    await using gateway = await S3Gateway.start(cluster);
+    await using old = await S3Gateway.start({ binary, env: cluster.env });
+    const effects = { denying: "Deny", granting: "Allow" };
+    for (const [bucket, Effect] of Object.entries(effects)) {
+      await gateway.send("PUT", `/${bucket}`);
+      await gateway.send("PUT", `/${bucket}/a`, { body: "text" });
+      await gateway.send("PUT", `/${bucket}/by-acl`, { body: "text", headers: { "x-amz-acl": "public-read" } });
+      const body = JSON.stringify({
+        Statement: { Effect, Principal: "*", Action: "s3:*Object", Resource: `arn:aws:s3:::${bucket}/a` },
+      });
+      expect((await gateway.send("PUT", `/${bucket}?policy`, { body })).status).toBe(204);
+    }
+    const statuses = (answers) => Promise.all(answers.map(async (answer) => (await answer).status));
+    expect(await statuses(["GET", "PUT", "DELETE"].map((method) => old.send(method, "/denying/a")))).toEqual([500, 500, 500]);
+    expect(await statuses([old.send("GET", "/granting/a")])).toEqual([200]);
+
+    const anonymous = () => statuses(["a", "by-acl"].map((key) => fetch(`${gateway.ready.endpoint}/granting/${key}`)));
+    expect(await anonymous()).toEqual([200, 200]);
+    expect((await runCommand(binary, ["bucket", "set", "granting", "--public", "none"], { env: cluster.env })).exit).toBe(0);
+    await Bun.sleep(SETTINGS_KNOWN_MS);
+    expect(await anonymous()).toEqual([403, 403]);
+  },
+  PATIENCE_MS,
+);
