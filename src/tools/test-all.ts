@@ -24,9 +24,9 @@ interface Part {
 
 const PARTS: readonly Part[] = [
   { name: "fuzz", minutesMax: 11, tests: ["fuzz"] },
-  { name: "clusters", minutesMax: 18, tests: ["e2e"] },
-  { name: "simulator", minutesMax: 12, tests: ["verify"] },
-  { name: "s3", minutesMax: 3, tests: ["s3"] },
+  { name: "clusters", minutesMax: 17, tests: ["e2e"] },
+  { name: "simulator", minutesMax: 11, tests: ["verify"] },
+  { name: "s3", minutesMax: 5, tests: ["s3"] },
   // Its time varies most, from five to nine minutes. Here it can use what the others have left.
   { name: "power", minutesMax: 7, tests: ["power"] },
   // It also needs what the others have left: it compiles qdfs five times, and downloads a Debian.

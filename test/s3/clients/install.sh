@@ -3,6 +3,10 @@
 set -euo pipefail
 home=${XDG_CACHE_HOME:-$HOME/.cache}/qdfs-s3-clients
 exec 3>&1 >&2
+# Several test files call this at the same time.
+mkdir -p "$home"
+exec 4> "$home/lock"
+flock 4
 
 missing=()
 for tool in age rclone restic; do command -v "$tool" || missing+=("$tool"); done
