@@ -22,8 +22,10 @@ export interface BucketOptions {
 }
 
 export function optionsOf({ publicRead, publicGrants, versioned, hasNoTrash, quotaBytes }: Bucket): ShownOptions {
+  // "read" must not hide that everybody may also list or write.
+  const isCustom = publicRead ? publicGrants?.byPolicy || publicGrants?.isListed : publicGrants !== undefined;
   return {
-    public: publicRead ? "read" : publicGrants ? "custom" : "none",
+    public: isCustom ? "custom" : publicRead ? "read" : "none",
     versions: statusOf(versioned) === "Enabled" ? "on" : "off",
     trash: hasNoTrash ? "off" : "on",
     quotaBytes: quotaBytes ?? null,
@@ -43,8 +45,15 @@ export function parseOptions({ public: access, versions, trash, quota }: TypedOp
     publicRead,
     isVersioned,
     hasTrash,
-    quotaBytes: quota === "off" ? null : quota === undefined ? quota : parseSize(quota),
+    quotaBytes: quota === undefined ? undefined : parseQuota(quota),
   };
+}
+
+/** To MinIO, 0 means no quota. Here it would refuse every write. */
+function parseQuota(text: string): number | null {
+  const quotaBytes = text.trim() === "off" ? null : parseSize(text);
+  if (quotaBytes === 0) throw new QdfsError("BAD_USAGE", "a quota of 0 would refuse every write. For no quota, write off");
+  return quotaBytes;
 }
 
 function choice(flag: string, value: string | undefined, yes: string, no: string): boolean | undefined {

@@ -172,6 +172,11 @@ export class Buckets {
     }
   }
 
+  /** What counts against the quota, as of a few seconds ago. Undefined: no SuperNode answered in time. */
+  async usedBytes(name: string): Promise<number | undefined> {
+    return await this.#sizes.of(name, (await this.versioned(name)).length > 0);
+  }
+
   /**
    * A check that refuses an object which would take the bucket over its quota. An object that is replaced makes room, unless it
    * is kept as a version. If the size of the bucket is not available now, everything passes. Undefined: there is no quota.
@@ -180,7 +185,7 @@ export class Buckets {
   async quotaCheck(name: string, key: string): Promise<((sizeBytes: number) => void) | undefined> {
     const { quotaBytes, versioned } = await this.require(name);
     if (quotaBytes === undefined) return undefined;
-    const usedBytes = (await this.#sizes.of(name, versioned.length > 0)) ?? 0;
+    const usedBytes = (await this.usedBytes(name)) ?? 0;
     const replaced = versioned.length > 0 ? undefined : await currentVersion({ client: this.#client }, `/${name}/${key}`);
     const roomBytes = Math.max(0, quotaBytes - usedBytes) + (replaced?.sizeBytes ?? 0);
     return (sizeBytes) => {

@@ -1,14 +1,21 @@
 /** The calls of the page, by method and name. */
 import { QdfsError } from "../base/errors.ts";
 import { parseCount } from "../base/units.ts";
+import type { Buckets } from "../buckets/buckets.ts";
 import type { Client } from "../client/client.ts";
 import { REPLICAS_MAX } from "../limits.ts";
+import type { Runtime } from "../ports.ts";
+import { changeBucket, createBucket, listBuckets, oneBucket, removeBucket, validateBucket } from "./buckets.ts";
 import { copies, download, folder, namesIn, preview, trash, versions } from "./files.ts";
 import { events, explain, planQuorum, quorumTimes, responseTimesOf, scrubs } from "./insight.ts";
+import { createKey, createLink, listKeys, type OwnGateway, revokeKey, sharing } from "./keys.ts";
 import { completeUpload, put, putPart } from "./uploads.ts";
 
 export interface Asked {
   readonly client: Client;
+  readonly buckets: Buckets;
+  readonly runtime: Runtime;
+  readonly gateway: OwnGateway | undefined;
   readonly query: URLSearchParams;
   readonly body: AsyncIterable<Uint8Array>;
   readonly sizeBytes: number;
@@ -39,6 +46,16 @@ export const CALLS: ReadonlyMap<string, Call> = new Map<string, Call>([
   ["GET response-times", ({ client, query }) => responseTimesOf(client, query.get("node") ?? "")],
   ["POST restore", ({ client, query, by }) => client.restore(path(query), version(query), { by })],
   ["POST remove", ({ client, query, by }) => client.remove(path(query), { by })],
+  ["GET buckets", listBuckets],
+  ["GET bucket", (asked) => oneBucket(asked, bucket(asked.query))],
+  ["POST create-bucket", (asked) => createBucket(asked, bucket(asked.query))],
+  ["POST change-bucket", (asked) => changeBucket(asked, bucket(asked.query))],
+  ["POST remove-bucket", (asked) => removeBucket(asked, bucket(asked.query))],
+  ["GET keys", listKeys],
+  ["POST create-key", (asked) => createKey(asked, text(asked.query, "name"), text(asked.query, "role"))],
+  ["POST revoke-key", (asked) => revokeKey(asked, text(asked.query, "name"))],
+  ["GET sharing", sharing],
+  ["POST link", (asked) => createLink(asked, path(asked.query))],
 ]);
 
 /** @throws QdfsError BAD_REQUEST */
@@ -51,6 +68,11 @@ function text(query: URLSearchParams, name: string): string {
 /** Only ordinary files: internal names do not begin with "/". @throws QdfsError BAD_REQUEST, BAD_PATH */
 function path(query: URLSearchParams): string {
   return own(text(query, "path"));
+}
+
+/** @throws QdfsError BAD_REQUEST, BAD_USAGE */
+function bucket(query: URLSearchParams): string {
+  return validateBucket(text(query, "name"));
 }
 
 /** @throws QdfsError BAD_PATH */

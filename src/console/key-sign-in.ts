@@ -1,6 +1,7 @@
 /** Lets in browsers that know the S3 access key and its secret. For the page of `qdfs up --host`, which others can reach. */
 import { QdfsError } from "../base/errors.ts";
 import { isSameSecret } from "../base/same-secret.ts";
+import type { AccessKey } from "../buckets/open-keys.ts";
 import type { Clock, Random } from "../ports.ts";
 import { checkOrigin } from "./access.ts";
 import { SECRET_DIGITS, SIGNED_IN_MS, sessionCookie, sessionOf } from "./sign-in.ts";
@@ -8,19 +9,14 @@ import { SECRET_DIGITS, SIGNED_IN_MS, sessionCookie, sessionOf } from "./sign-in
 /** Beyond this, the oldest session ends. */
 const SESSIONS_MAX = 1_000;
 
-export interface KeyPair {
-  readonly accessKey: string;
-  readonly secretKey: string;
-}
-
 export class KeySignIn {
-  readonly #key: KeyPair;
+  readonly #key: AccessKey;
   readonly #random: Random;
   readonly #clock: Clock;
   /** When each session ends. They end with the process, too, and so with a change of the key. */
   readonly #sessions = new Map<string, number>();
 
-  constructor(key: KeyPair, random: Random, clock: Clock) {
+  constructor(key: AccessKey, random: Random, clock: Clock) {
     this.#key = key;
     this.#random = random;
     this.#clock = clock;

@@ -188,3 +188,64 @@ export interface QuorumTimes {
   /** For each R, with W = 1, 2, … */
   readonly writeMs: readonly (readonly (number | null)[])[];
 }
+
+/** An item of the answer to `GET /api/buckets`. */
+export interface Bucket {
+  readonly name: string;
+  readonly createdAtMs: number;
+  /** `custom`: a policy or an ACL grants something to everybody. */
+  readonly public: "read" | "custom" | "none";
+  readonly versions: "on" | "off";
+  readonly trash: "on" | "off";
+  /** Null: it may grow. */
+  readonly quotaBytes: number | null;
+}
+
+/** The answer to `GET /api/bucket`. */
+export interface MeasuredBucket extends Bucket {
+  /** What counts against the quota. */
+  readonly usedBytes: number | null;
+}
+
+/** The answer to `GET /api/keys`. */
+export interface Keys {
+  /** False: the cluster is open, and every key may do everything. */
+  readonly canLimit: boolean;
+  readonly keys: readonly Key[];
+}
+
+export interface Key {
+  readonly name: string;
+  readonly accessKey: string;
+  readonly mayWrite: boolean;
+  /** Null: all. */
+  readonly buckets: readonly string[] | null;
+  /** Null: for ever. */
+  readonly untilMs: number | null;
+  readonly seenAtMs: number | null;
+  /** The browser has signed in with it. */
+  readonly isOwn: boolean;
+  /** A gateway was started with it. */
+  readonly isOfGateway: boolean;
+}
+
+/** The answer to `POST /api/create-key`. No other answer has a secret. */
+export interface NewKey {
+  readonly name: string;
+  readonly accessKey: string;
+  readonly secretKey: string;
+}
+
+/** The answer to `GET /api/sharing`: what the server knows of the things that a link needs. */
+export interface Sharing {
+  readonly endpoint: string | null;
+  readonly region: string | null;
+  /** The server has no S3 key of the person who asks. */
+  readonly needsKey: boolean;
+}
+
+/** The answer to `POST /api/link`. */
+export interface Link {
+  readonly url: string;
+  readonly untilMs: number;
+}

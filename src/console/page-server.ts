@@ -3,10 +3,13 @@
  * what the commands can, and any server can serve it.
  */
 import { codeOf, messageOf, QdfsError } from "../base/errors.ts";
+import { asQdfsError } from "../buckets/bucket-error.ts";
+import { Buckets } from "../buckets/buckets.ts";
 import type { Client } from "../client/client.ts";
 import type { Caller, Runtime } from "../ports.ts";
 import { checkHost, checkOrigin, methodOf } from "./access.ts";
 import { CALLS } from "./calls.ts";
+import type { OwnGateway } from "./keys.ts";
 import type { Status } from "./model.ts";
 import { type PageFile, pageFiles } from "./page-files.ts";
 import { statusOf } from "./status.ts";
@@ -40,6 +43,7 @@ export interface PageServerOptions {
   readonly receive: (request: Request, caller: Caller) => AsyncIterable<Uint8Array>;
   /** Who makes the changes, if not the caller. */
   readonly by?: string;
+  readonly gateway?: OwnGateway;
   /** Undefined: everybody is answered. */
   readonly signIn?: Entrance;
   /** Names of this server, besides `localhost` and its IP addresses. With a sign-in, any name is safe: it has its own cookies. */
@@ -51,6 +55,7 @@ export class PageServer {
   readonly #names: ReadonlySet<string> | undefined;
   #files: Promise<ReadonlyMap<string, PageFile>> | undefined;
   #client: Promise<Client> | undefined;
+  #buckets: Buckets | undefined;
   #look: { readonly status: Promise<Status>; untilMs: number } | undefined;
 
   constructor(options: PageServerOptions) {
@@ -62,7 +67,8 @@ export class PageServer {
   async answer(request: Request, caller: Caller): Promise<Response | undefined> {
     try {
       return await this.#answer(request, caller);
-    } catch (error) {
+    } catch (thrown) {
+      const error = asQdfsError(thrown);
       if (codeOf(error) !== undefined) throw error;
       this.#options.runtime.log.warn("a request of the page failed because of a bug in qdfs", { why: messageOf(error) });
       throw new QdfsError("BUG", messageOf(error));
@@ -80,9 +86,20 @@ export class PageServer {
       if (name === "GET status") return jsonAnswer(request, { ...(await this.#status()), user: this.#options.signIn?.user });
       const call = CALLS.get(name);
       if (call === undefined) return undefined;
-      const { receive, by = `browser@${caller.address}` } = this.#options;
+      const { runtime, gateway, receive, by = `browser@${caller.address}` } = this.#options;
       const sizeBytes = Number(request.headers.get("content-length"));
-      const answer = await call({ client: await this.#connected(), query, body: receive(request, caller), sizeBytes, by });
+      const client = await this.#connected();
+      this.#buckets ??= new Buckets(client, runtime);
+      const answer = await call({
+        client,
+        buckets: this.#buckets,
+        runtime,
+        gateway,
+        query,
+        body: receive(request, caller),
+        sizeBytes,
+        by,
+      });
       return answer instanceof Response ? answer : jsonAnswer(request, answer);
     }
     if (method !== "GET") return undefined;

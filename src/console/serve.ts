@@ -10,7 +10,8 @@ import { receivedBytes, receivedPieces } from "../transport/http-bodies.ts";
 import { errorResponse } from "../transport/http-errors.ts";
 import { startHttpServer } from "../transport/http-server.ts";
 import { listenFailure } from "../transport/listen-failure.ts";
-import { type KeyPair, KeySignIn } from "./key-sign-in.ts";
+import { KeySignIn } from "./key-sign-in.ts";
+import { KEY_FORM_BYTES_MAX, type OwnGateway } from "./keys.ts";
 import { type Entrance, PageServer, type PageServerOptions } from "./page-server.ts";
 import { SignIn } from "./sign-in.ts";
 
@@ -22,12 +23,13 @@ interface PageOptions {
   readonly names?: PageServerOptions["names"];
   readonly by?: string;
   readonly signIn?: Entrance;
+  readonly gateway?: OwnGateway;
 }
 
-export function openPageServer({ runtime, addresses, names = [], by, signIn }: PageOptions): PageServer {
+export function openPageServer({ runtime, addresses, names = [], by, signIn, gateway }: PageOptions): PageServer {
   // If no SuperNode answers, the page should say so at once, and not wait for one.
   const open = () => connect({ addresses, runtime, cacheDir: null, absentMs: 0 });
-  return new PageServer({ runtime, connect: open, receive: receivedPieces, names, by, signIn });
+  return new PageServer({ runtime, connect: open, receive: receivedPieces, names, by, signIn, gateway });
 }
 
 export interface ServedConsole {
@@ -53,23 +55,21 @@ export function serveConsole(options: PageOptions & { readonly port: number }): 
 interface SharedPageOptions extends Pick<PageOptions, "runtime" | "addresses"> {
   readonly host: string;
   readonly port: number;
-  readonly key: KeyPair;
+  readonly gateway: OwnGateway;
   readonly tls?: CertificateFiles | undefined;
 }
 
-const SIGN_IN_BYTES_MAX = 4_096;
-
 /**
- * Serves the page, and nothing else, to everybody who signs in with the key.
+ * Serves the page, and nothing else, to everybody who signs in with the gateway's key.
  * @throws QdfsError ADDRESS_IN_USE, BAD_USAGE, LOCAL_FILE
  */
-export function serveSharedPage({ runtime, addresses, host, port, key, tls }: SharedPageOptions): ServedConsole {
-  const signIn = new KeySignIn(key, runtime.random, runtime.clock);
-  const page = openPageServer({ runtime, addresses, names: "any", by: key.accessKey, signIn });
+export function serveSharedPage({ runtime, addresses, host, port, gateway, tls }: SharedPageOptions): ServedConsole {
+  const signIn = new KeySignIn(gateway, runtime.random, runtime.clock);
+  const page = openPageServer({ runtime, addresses, names: "any", by: gateway.accessKey, signIn, gateway });
   const answer = async (request: Request, address: string): Promise<Response> => {
     if (!URL.canParse(request.url)) throw new QdfsError("BAD_REQUEST", "the Host header of the request is malformed");
     const caller = { address, node: 0 };
-    const body = () => receivedBytes(request, caller, SIGN_IN_BYTES_MAX);
+    const body = () => receivedBytes(request, caller, KEY_FORM_BYTES_MAX);
     const answered = (await signIn.answer(request, body)) ?? (await page.answer(request, caller));
     if (answered === undefined) throw new QdfsError("NOT_FOUND", "this port serves only the page. S3 has a port of its own");
     return answered;

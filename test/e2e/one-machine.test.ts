@@ -131,6 +131,26 @@ test.each([[[]], [["--secure"]]])("with %j, a changed key ends the former one, f
   expect(await statusOf(`${page}/api/status`, { headers: { cookie } })).toBe(401);
 });
 
+test("the command line makes a bucket, a key and a link, and takes each back", async () => {
+  using dir = scratch();
+  await using one = await up(dir.path, [], envOf(FIRST));
+  const { endpoint } = one.s3;
+  const run = (line: string, env = {}) =>
+    runCommand(BINARY, line.split(" "), { env: { HOME: dir.path, QDFS_SUPERNODE: one.supernode, ...env } });
+  expect(String((await run("bucket create photos --quota 1GiB")).stdout)).toMatch(/^photos +none +off +1.0 GiB/m);
+  const limited = await run("token create --s3 --role writer --prefix /photos");
+  expect(limited.stderr).toContain("each S3 key may read and write all buckets");
+  const key: Key = JSON.parse(String((await run("token create --s3 --role writer --name app --json")).stdout));
+  await until(async () => (await put(endpoint, "photos/a", key)) === 200, "the gateway knows the key");
+  const link = String((await run(`share /photos/a --ttl 1h --endpoint-url ${endpoint}`, envOf(key))).stdout);
+  expect(await (await fetch(link)).text()).toBe("hi");
+  expect((await run("bucket rm photos")).stderr).toContain("still has objects");
+  expect((await run("token revoke app")).exit).toBe(0);
+  await until(async () => (await statusOf(link)) === 403, "the link ends with its key");
+  for (const line of ["rm /photos/a", "bucket rm photos"]) expect((await run(line)).exit).toBe(0);
+  expect(String((await run("bucket ls --json")).stdout)).toBe("");
+});
+
 test.if(BROWSER !== undefined)("a browser signs in to the page with the key, and out again", async () => {
   using dir = scratch();
   await using one = await up(dir.path, ["--bucket", "photos"], envOf(FIRST));

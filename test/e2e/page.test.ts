@@ -3,10 +3,15 @@ import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Page } from "playwright-core";
+import { S3Keys } from "../../src/buckets/s3-keys.ts";
+import { serveUpS3 } from "../../src/cli/serve/up-s3.ts";
+import { serveSharedPage } from "../../src/console/serve.ts";
+import { realRuntime } from "../../src/runtime/runtime.ts";
 import { endWithThisProcess } from "../../src/tools/children.ts";
 import type { LocalCluster } from "../../src/tools/local-cluster.ts";
 import { BROWSER, flawsOf, isTooWide, type Look, TestBrowser } from "../console/browser.ts";
 import { LONG } from "../long.ts";
+import { ServedS3 } from "../s3/served.ts";
 import { allowedMs, BINARY, bytesOf, putText, scratch, startCluster, textOf, until } from "./harness.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
@@ -17,6 +22,9 @@ const VIEWS = [
   "file/notes/a.txt",
   "explain/notes/a.txt",
   "trash",
+  "buckets",
+  "buckets/notes",
+  "keys",
   "nodes",
   "nodes/dn-1",
   "activity",
@@ -215,9 +223,171 @@ describe.if(BROWSER !== undefined)("the page", () => {
     await page.getByRole("button", { name: "Delete" }).click();
     await page.getByText("anna is a reader, and may not do this").waitFor();
     expect((await fetch(link)).status).toBe(401);
+    await page.getByRole("button", { name: "Share" }).click();
+    await page.getByLabel("Secret key").waitFor();
+    await page.getByRole("link", { name: "S3 keys" }).click();
+    await page.getByText("anna is not an admin").waitFor();
+    await page.getByRole("link", { name: "Buckets" }).click();
+    await page.getByRole("link", { name: "notes" }).click();
+    await page.getByLabel("Access").selectOption("read");
+    await page.getByRole("button", { name: "Save" }).click();
+    await page.getByText("anna is a reader, and may not do this").waitFor();
     await secure.ok(["token", "revoke", "anna"]);
     await page.getByText("this cluster does not know the key").first().waitFor();
     command.kill();
     expect(await command.exited).toBe(0);
+  });
+});
+
+describe.if(BROWSER !== undefined)("the page of one machine", () => {
+  const runtime = realRuntime("quiet");
+  let browser: TestBrowser;
+  beforeAll(async () => {
+    browser = await TestBrowser.start();
+  });
+  afterAll(() => browser?.[Symbol.asyncDispose]());
+
+  /** As `qdfs up --host 0.0.0.0` serves it, but on 127.0.0.1 only, and with a browser that has signed in. */
+  async function signedIn(isSecure: boolean, place: string, look: Look) {
+    let address = "";
+    const serve = (admin: string) => {
+      address = admin;
+      return serveUpS3(runtime, admin, 0);
+    };
+    const s3 = await ServedS3.start({}, isSecure ? serve : undefined);
+    const gateway = { ...s3.gateway, endpoint: s3.gateway.endpoint.replace("127.0.0.1", "0.0.0.0") };
+    const addresses = isSecure ? [address] : s3.client.map.supernodes;
+    const served = serveSharedPage({ runtime, addresses, host: "127.0.0.1", port: 0, gateway });
+    const page = await browser.open(new URL(served.link).host, place, { ...look, shows: "form" });
+    const press = (name: string) => page.getByRole("button", { name, exact: true }).click();
+    await page.getByLabel("Access key").fill(gateway.accessKey);
+    await page.getByLabel("Secret key").fill(gateway.secretKey);
+    await press("Sign in");
+    const expectUsable = async () => expect([await flawsOf(page), await isTooWide(page)]).toEqual([[], false]);
+    const createKey = async (name: string) => {
+      await page.getByLabel("Name").fill(name);
+      await press("Create");
+      await page.getByText("It is not shown again").waitFor();
+      const [accessKeyId, secretAccessKey] = await page.locator(".command code").allTextContents();
+      const statusOf = async (method: "GET" | "PUT", bucket: string) => {
+        const client = new Bun.S3Client({ endpoint: s3.gateway.endpoint, accessKeyId, secretAccessKey, bucket });
+        return (await fetch(client.presign("a", { method }), { method })).status;
+      };
+      return { secretKey: secretAccessKey ?? "", statusOf };
+    };
+    const close = async () => {
+      await page.context().close();
+      await served.drain();
+      await s3[Symbol.asyncDispose]();
+      // Chromium reports each refusal.
+      expect(browser.complaints.filter((one) => !one.includes("Failed to load resource"))).toEqual([]);
+    };
+    return { s3, page, press, expectUsable, createKey, [Symbol.asyncDispose]: close };
+  }
+
+  test("makes a bucket whose settings are enforced, shares a file, and deletes the bucket only when it is empty", async () => {
+    await using one = await signedIn(false, "buckets", {});
+    const { s3, page, press, expectUsable } = one;
+    const save = async () => {
+      await press("Save");
+      await page.getByText("Saved.").waitFor();
+    };
+    await page.getByLabel("Name").fill("<b>Photos");
+    await press("Create");
+    await page.getByRole("alert").getByText("3 to 63 lower-case letters").waitFor();
+    await page.getByLabel("Name").fill(" photos ");
+    await press("Create");
+    await page.getByLabel("Quota").fill("0");
+    await press("Save");
+    await page.getByRole("alert").getByText("would refuse every write").waitFor();
+    await page.getByLabel("Quota").fill("1234567");
+    await page.getByLabel("Access").selectOption("read");
+    await save();
+    await expectUsable();
+    const name = "<img src=x> (1)+é.txt";
+    const target = `/photos/${encodeURIComponent(name)}`;
+    await s3.client.put(`/photos/${name}`, Buffer.from("meow"));
+    const anonymous = async () => (await fetch(s3.gateway.endpoint + target)).status;
+    await until(async () => (await anonymous()) === 200, "the bucket is public");
+
+    await page.getByLabel("Access").selectOption("none");
+    await page.getByLabel("Versions").selectOption("on");
+    await save();
+    await until(async () => (await anonymous()) === 403, "the bucket is private");
+    expect((await s3.send("GET", "/photos?versioning")).text).toContain("Enabled");
+    // The page shows it rounded, and must not have stored that.
+    expect((await s3.send("PUT", "/photos/large", "x".repeat(1_234_568))).text).toContain("<QuotaBytes>1234567<");
+    await press("Delete photos");
+    await press("Delete for good");
+    await page.getByRole("alert").getByText("still has objects").waitFor();
+
+    await page.getByRole("link", { name: "Show its files" }).click();
+    const files = [2_000_000, LARGE_BYTES].map((size) => ({
+      name: `${size}`,
+      mimeType: "text/plain",
+      buffer: Buffer.alloc(size),
+    }));
+    await page.getByLabel("Upload", { exact: true }).last().setInputFiles(files);
+    await page.getByText("The bucket has no room").nth(1).waitFor();
+    await page.getByRole("link", { name }).click();
+    await press("Share");
+    for (const [ttl, seconds] of Object.entries({ "7d": "604800", "10m": "600" })) {
+      await page.getByLabel("Valid for").selectOption(ttl);
+      expect(await page.getByRole("link", { name: "Try it" }).count()).toBe(0);
+      await press("Make a link");
+      const url = new URL((await page.getByRole("link", { name: "Try it" }).getAttribute("href")) ?? "");
+      expect([url.origin, url.searchParams.get("X-Amz-Expires")]).toEqual([s3.gateway.endpoint, seconds]);
+      expect(await (await fetch(url)).text()).toBe("meow");
+    }
+    await expectUsable();
+
+    await s3.send("PUT", "/empty");
+    await page.getByRole("link", { name: "Buckets" }).click();
+    await page.getByRole("row", { name: /^photos Private on .* 1\.2 MiB$/ }).waitFor();
+    await page.getByRole("link", { name: "empty" }).click();
+    await press("Delete empty");
+    await press("Delete for good");
+    await page.getByRole("heading", { name: "New bucket" }).waitFor();
+    expect((await s3.send("HEAD", "/empty")).status).toBe(404);
+  });
+
+  test("offers no limits for the keys of an open cluster, shows a secret once, and revokes the key", async () => {
+    await using one = await signedIn(false, "keys", { width: 390, colours: "dark" });
+    const { s3, page, press, expectUsable, createKey } = one;
+    await s3.send("PUT", "/photos");
+    await page.getByText("may read, change and delete all buckets").waitFor();
+    expect(await page.locator("main select").count()).toBe(0);
+    const { secretKey, statusOf } = await createKey("camera");
+    await expectUsable();
+    await until(async () => (await statusOf("PUT", "photos")) === 200, "the gateway knows the key");
+    await press("Done");
+    const listed = await (await page.request.get(new URL("/api/keys", page.url()).href)).text();
+    expect(listed).toContain("camera");
+    for (const secret of [secretKey, s3.gateway.secretKey]) expect(listed + (await page.content())).not.toContain(secret);
+    await press("Revoke camera");
+    await expectUsable();
+    await press("Revoke for good");
+    await until(async () => (await statusOf("GET", "photos")) === 403, "the gateway refuses the key");
+  });
+
+  test.if(LONG)("limits the keys of a secure cluster, and makes none once its own key is revoked", async () => {
+    await using one = await signedIn(true, "", {});
+    const { s3, page, press, expectUsable, createKey } = one;
+    for (const path of ["/photos/a", "/other/a"]) await s3.client.put(path, Buffer.from("a"));
+    await page.getByRole("link", { name: "S3 keys" }).click();
+    await page.getByLabel("Bucket").selectOption("photos");
+    await page.getByLabel("Lifetime").selectOption("30d");
+    await expectUsable();
+    const { statusOf } = await createKey("anna");
+    await page.getByText(/^Reads photos\. Ends /).waitFor();
+    await until(async () => (await statusOf("GET", "photos")) === 200, "the gateway knows the key");
+    expect([await statusOf("PUT", "photos"), await statusOf("GET", "other")]).toEqual([403, 403]);
+    expect(await page.getByRole("button", { name: /^Revoke/ }).count()).toBe(1);
+
+    await press("Done");
+    await new S3Keys(s3.client, runtime).revoke("s3-of-up");
+    await page.getByLabel("Name").fill("late");
+    await press("Create");
+    await page.getByRole("alert").getByText("has been revoked").waitFor();
   });
 });

@@ -149,7 +149,26 @@ describe("the S3 endpoint", () => {
 
 describe("the page", () => {
   const parameter = fc.tuple(
-    fc.constantFrom("path", "after", "version", "bytes", "upload", "number", "parts", "spanMs", "nodes", "n", "w", "r"),
+    fc.constantFrom(
+      "path",
+      "after",
+      "version",
+      "bytes",
+      "upload",
+      "number",
+      "parts",
+      "spanMs",
+      "nodes",
+      "n",
+      "w",
+      "r",
+      "name",
+      "role",
+      "bucket",
+      "ttl",
+      "public",
+      "quota",
+    ),
     fc.oneof(fc.constantFrom("/", "/a", "0", "1", "3", "0123456789abcdef"), anyText),
   );
   const call = fc.record({

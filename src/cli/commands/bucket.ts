@@ -2,7 +2,7 @@ import { Command, Option } from "clipanion";
 import { codeOf, Exit, QdfsError } from "../../base/errors.ts";
 import { parseDirectoryPath } from "../../base/path.ts";
 import { markerOf } from "../../base/register-name.ts";
-import { formatSize, isoTime } from "../../base/units.ts";
+import { formatSize, formatTime, isoTime } from "../../base/units.ts";
 import { asQdfsError } from "../../buckets/bucket-error.ts";
 import type { ShownOptions } from "../../buckets/bucket-options.ts";
 import type { Bucket } from "../../buckets/buckets.ts";
@@ -29,7 +29,7 @@ export class BucketCommand extends ClientCommand {
       With --trash off, the bucket keeps neither deleted files nor old versions, as in S3, so their space is freed soon. What it
       keeps of them now is purged. This cannot be combined with versioning, object lock or notifications.
 
-      With --quota 500GiB, gateways refuse to write an object that would take the bucket over this size.
+      With --quota 500GiB, gateways and the page refuse an object that would take the bucket over this size.
       What \`qdfs put\` and \`qdfs import\` write is not limited.
     `,
     examples: [
@@ -78,11 +78,14 @@ export class BucketCommand extends ClientCommand {
       const buckets = new Buckets(client, realRuntime("quiet"));
       try {
         if (bucket === undefined) list(output, (await buckets.list()).map(rowOf));
-        else if (action === "rm") await buckets.remove(bucket, author());
-        else {
+        else if (action === "rm") {
+          await buckets.remove(bucket, author());
+          output.notice(`the bucket ${bucket} is deleted`);
+        } else {
           if (action === "create") await buckets.create(bucket, author());
           await applyOptions(buckets, bucket, options, author());
           if (options.hasTrash === false) await emptyTrash(client, output, bucket);
+          if (!output.options.json) list(output, [rowOf({ ...(await buckets.require(bucket)), name: bucket })]);
         }
       } catch (error) {
         throw asQdfsError(error, bucket);
@@ -119,7 +122,7 @@ function list(output: Output, rows: readonly Row[]): void {
       { title: "public", cell: (row: Row) => row.public },
       { title: "versions", cell: (row: Row) => row.versions },
       { title: "quota", cell: (row: Row) => (row.quotaBytes === null ? "off" : formatSize(row.quotaBytes)) },
-      { title: "created", cell: (row: Row) => row.createdAt ?? "" },
+      { title: "created", cell: (row: Row) => (row.createdAt === null ? "" : formatTime(Date.parse(row.createdAt))) },
       { title: "trash", cell: (row: Row) => row.trash },
     ];
     output.text(table(rows, columns));

@@ -107,7 +107,7 @@ export async function serveFront(
           addresses: [address],
           host: page.host,
           port: page.port.number,
-          key: gateway,
+          gateway,
           tls: s3.tls,
         });
       }));

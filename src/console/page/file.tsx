@@ -6,6 +6,7 @@ import { type CopiesByPath, type FileCopies, type FileVersion, PREVIEW_BYTES_MAX
 import { Mark } from "./parts.tsx";
 import { nameOf, placeOf } from "./places.ts";
 import { addressOf, ask, reasonOf, useAnswer } from "./server.ts";
+import { Share } from "./share.tsx";
 import { Chooser, type Uploads } from "./uploads.tsx";
 import { when } from "./words.ts";
 
@@ -21,6 +22,7 @@ export function OneFile({ path, need, onReplace, onChange }: OneFileProps) {
   const versions = useAnswer(path, () => ask<readonly FileVersion[]>("versions", { path }));
   const copies = useAnswer(path, () => ask<CopiesByPath>("copies", { path }));
   const [said, say] = useState("");
+  const [isSharing, setSharing] = useState(false);
   const [current] = versions.answer ?? [];
   const changed = (words: string): void => {
     say(words);
@@ -57,6 +59,9 @@ export function OneFile({ path, need, onReplace, onChange }: OneFileProps) {
             <a class="button" href={addressOf("content", { path })} download={name}>
               Download
             </a>
+            <button type="button" class="bare" aria-expanded={isSharing} onClick={() => setSharing(!isSharing)}>
+              Share
+            </button>
             <Chooser label="Replace" kind="bare" onChoose={replace} />
             <button type="button" class="bare" onClick={() => change("remove", 0, `${name} is in the trash, with its versions.`)}>
               Delete
@@ -69,6 +74,7 @@ export function OneFile({ path, need, onReplace, onChange }: OneFileProps) {
           {said}
         </p>
       )}
+      {!current.isDeletion && isSharing && <Share path={path} />}
       {!current.isDeletion && <Preview path={path} version={current} key={current.version} />}
       {found !== undefined && <CopyList found={found} need={need} path={path} />}
       <section>

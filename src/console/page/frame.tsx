@@ -16,6 +16,8 @@ interface View {
 export const VIEWS: readonly View[] = [
   { id: "", title: "Overview", key: "o" },
   { id: "files", title: "Files", key: "f" },
+  { id: "buckets", title: "Buckets", key: "b" },
+  { id: "keys", title: "S3 keys", key: "k" },
   { id: "nodes", title: "Nodes", key: "n" },
   { id: "activity", title: "Activity", key: "a" },
   { id: "quorum", title: "Quorum", key: "q" },
@@ -57,13 +59,13 @@ export function Frame({ status: { address, version, headline, nodes, user }, vie
           <Colours />
           <span>qdfs {version}</span>
           <span>
-            <kbd>?</kbd> for keys
+            <kbd>?</kbd> for shortcuts
           </span>
         </div>
       </header>
       <main class="view">{children}</main>
-      <dialog ref={keys} aria-label="Keys">
-        <h2>Keys</h2>
+      <dialog ref={keys} aria-label="Shortcuts">
+        <h2>Shortcuts</h2>
         <dl>
           {VIEWS.map(({ title, key }) => (
             <div key={key}>

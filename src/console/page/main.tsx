@@ -3,9 +3,11 @@ import { render } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import type { Status } from "../model.ts";
 import { Activity } from "./activity.tsx";
+import { Buckets, OneBucket } from "./buckets.tsx";
 import { Explain } from "./explain.tsx";
 import { Files } from "./files.tsx";
 import { Frame } from "./frame.tsx";
+import { KeysView } from "./keys.tsx";
 import { Nodes, OneNode } from "./nodes.tsx";
 import { Overview } from "./overview.tsx";
 import { directoryOf } from "./places.ts";
@@ -52,6 +54,8 @@ function View({ status, view, about }: { readonly status: Status; readonly view:
   if (view === "files" || view === "file")
     return <Files path={path} isFile={view === "file"} need={need} key={`/${view === "file" ? directoryOf(path) : path}`} />;
   if (view === "explain") return <Explain path={path} key={path} />;
+  if (view === "buckets") return about === "" ? <Buckets /> : <OneBucket name={about} key={about} />;
+  if (view === "keys") return <KeysView />;
   if (view === "activity") return <Activity status={status} />;
   if (view === "quorum") return <QuorumView status={status} />;
   if (view === "trash") return <Trash />;

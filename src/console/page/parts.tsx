@@ -30,7 +30,7 @@ export function State({ severity, children }: { readonly severity: Severity; rea
 
 const COPIED_MS = 1_500;
 
-/** A command for the terminal. */
+/** A command for the terminal, or another text to copy. */
 export function Command({ children }: { readonly children: string }) {
   const code = useRef<HTMLElement>(null);
   const [said, say] = useState("Copy");
@@ -41,13 +41,13 @@ export function Command({ children }: { readonly children: string }) {
     say(navigator.clipboard === undefined ? "Selected" : "Copied");
     setTimeout(() => say("Copy"), COPIED_MS);
   };
-  // Lines break between flags, and never within one.
-  const parts = children.split(/ (?=--)/);
+  // Lines break between flags, and never within one. No space is added, because people may select a secret here.
+  const parts = children.split(/(?<= )(?=--)/);
   return (
     <div class="command">
       <code ref={code}>
         {parts.map((part) => (
-          <span key={part}>{part} </span>
+          <span key={part}>{part}</span>
         ))}
       </code>
       <button type="button" onClick={copy} aria-label={`Copy ${children}`}>

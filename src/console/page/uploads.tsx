@@ -22,7 +22,7 @@ async function send(path: string, file: File, signal: AbortSignal, onSent: (byte
   let upload: Readonly<Record<string, string>> = {};
   for (let number = 1; number <= parts; number++) {
     const body = file.slice((number - 1) * partBytes, number * partBytes);
-    upload = await ask("part", { path, number, ...upload }, { method: "PUT", body, signal });
+    upload = await ask("part", { path, number, totalBytes: file.size, ...upload }, { method: "PUT", body, signal });
     onSent(Math.min(file.size, number * partBytes));
   }
   await ask("upload", { path, parts, ...upload }, { method: "POST", signal });

@@ -5,8 +5,6 @@ import type { Client } from "../../client/client.ts";
 import type { Runtime } from "../../ports.ts";
 import { AccessKeys, type KnownKey } from "./access-keys.ts";
 
-export type { AccessKey };
-
 export interface OpenKeys {
   readonly keys: AccessKeys;
   /** The given key, or else the newest. It is shown to the user. */

@@ -1,0 +1,92 @@
+/** The calls of the page that are about S3 keys, and the links that they sign. */
+import { QdfsError } from "../base/errors.ts";
+import { parseDuration } from "../base/units.ts";
+import type { AccessKey } from "../buckets/open-keys.ts";
+import { type ListedKey, S3Keys } from "../buckets/s3-keys.ts";
+import { shareLink } from "../buckets/share-link.ts";
+import { validateBucket } from "./buckets.ts";
+import type { Asked } from "./calls.ts";
+import type { Keys, Link, NewKey, Sharing } from "./model.ts";
+
+/** The gateway that runs beside the page, and the key with which browsers sign in. */
+export interface OwnGateway extends AccessKey {
+  readonly endpoint: string;
+  readonly region: string;
+}
+
+/** An access key and its secret, with every character encoded. */
+export const KEY_FORM_BYTES_MAX = 4_096;
+
+export async function listKeys(asked: Asked): Promise<Keys> {
+  const keys = (await managedKeys(asked)).map(({ name, accessKey, role, prefixes, untilMs, seenAtMs, isOfGateway }) => ({
+    name,
+    accessKey,
+    mayWrite: role === "writer",
+    buckets: prefixes.includes("/") ? null : prefixes.map((prefix) => prefix.slice(1)),
+    untilMs: untilMs || null,
+    seenAtMs: seenAtMs || null,
+    isOwn: accessKey === asked.gateway?.accessKey,
+    isOfGateway,
+  }));
+  return { canLimit: await keysOf(asked).canLimit(), keys };
+}
+
+export async function createKey(asked: Asked, name: string, role: string): Promise<NewKey> {
+  const { query, runtime } = asked;
+  if (role !== "reader" && role !== "writer") throw new QdfsError("BAD_REQUEST", "an S3 key is for a reader or a writer");
+  const [bucket, ttl] = [query.get("bucket"), query.get("ttl")];
+  const prefixes = [bucket ? `/${validateBucket(bucket)}` : "/"];
+  const untilMs = ttl ? runtime.clock.wallMs() + parseDuration(ttl) : 0;
+  await managedKeys(asked);
+  const { accessKey, secretKey } = await keysOf(asked).create({ name, role, prefixes, untilMs });
+  return { name, accessKey, secretKey };
+}
+
+export async function revokeKey(asked: Asked, name: string): Promise<object> {
+  if ((await managedKeys(asked)).some((key) => key.name === name && key.accessKey === asked.gateway?.accessKey))
+    throw new QdfsError("WRONG_STATE", "You are signed in with this key. To end it, start qdfs with another one.");
+  await keysOf(asked).revoke(name);
+  return {};
+}
+
+function keysOf({ client, runtime }: Asked): S3Keys {
+  return new S3Keys(client, runtime);
+}
+
+/** A key that has been revoked must not make new ones. @throws QdfsError ACCESS_DENIED */
+async function managedKeys(asked: Asked): Promise<readonly ListedKey[]> {
+  const keys = await keysOf(asked).list();
+  const { gateway } = asked;
+  if (gateway === undefined || keys.some(({ accessKey }) => accessKey === gateway.accessKey)) return keys;
+  throw new QdfsError("ACCESS_DENIED", "The key with which you have signed in has been revoked.");
+}
+
+export async function sharing(asked: Asked): Promise<Sharing> {
+  const { gateway } = asked;
+  if (gateway !== undefined) return { endpoint: gateway.endpoint, region: gateway.region, needsKey: false };
+  return { endpoint: null, region: null, needsKey: await keysOf(asked).canLimit() };
+}
+
+/** The fields are in the body, because addresses end up in logs, and a secret may be among them. */
+export async function createLink({ client, runtime, gateway, body }: Asked, path: string): Promise<Link> {
+  const form = await formIn(body);
+  const field = (name: string): string => form.get(name)?.trim() ?? "";
+  const typed = form.has("accessKey") ? { accessKey: field("accessKey"), secretKey: field("secretKey") } : undefined;
+  return await shareLink(client, runtime, {
+    path,
+    endpoint: field("endpoint"),
+    region: gateway?.region ?? field("region"),
+    lifetimeMs: parseDuration(field("ttl")),
+    key: typed ?? gateway,
+  });
+}
+
+/** @throws QdfsError BAD_REQUEST */
+async function formIn(body: Asked["body"]): Promise<URLSearchParams> {
+  let bytes = Buffer.alloc(0);
+  for await (const piece of body) {
+    if (bytes.length + piece.length > KEY_FORM_BYTES_MAX) throw new QdfsError("BAD_REQUEST", "the request is too large");
+    bytes = Buffer.concat([bytes, piece]);
+  }
+  return new URLSearchParams(bytes.toString());
+}
