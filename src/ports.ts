@@ -375,6 +375,8 @@ export interface SuperNodeApi extends ClusterApi {
   setSecurity(request: SetSecurityRequest): Promise<Record<string, never>>;
   /** Puts at least this store level in force (P45). @throws QdfsError WRONG_STATE: a server does not know it */
   raiseStoreLevel(request: RaiseStoreLevelRequest): Promise<Record<string, never>>;
+  /** From now on, only encrypted DataNodes may join. @throws QdfsError WRONG_STATE: a member is not encrypted */
+  requireEncryption(request: Record<string, never>): Promise<Record<string, never>>;
 }
 
 /** Calls about the copies on a DataNode. */

@@ -1,7 +1,8 @@
 /**
  * The access keys of S3 clients. The clients sign with a secret that the other side must know, too. So the secrets are in the
  * cluster map, encrypted with a key that only the holder of the cluster key can derive. S3 gateways do not get them. They get a
- * key for each day, with which they can check the signatures of that day only.
+ * key for each day, with which they can check the signatures of that day only. Signatures of version 2 need the secret itself,
+ * so gateways get it if the account allows these.
  */
 import { createHmac, hkdfSync, type KeyObject } from "node:crypto";
 import { assert } from "../base/errors.ts";
@@ -56,7 +57,7 @@ export class S3Secrets {
     const today = dayAt(wallMs);
     if (this.#known?.accounts === accounts && this.#known.today === today) return this.#known.keys;
     const days = Array.from({ length: PAST_DAYS + 1 + FUTURE_DAYS }, (_, at) => dayAt(wallMs + (at - PAST_DAYS) * DAY_MS));
-    const keys = accounts.flatMap(({ name, s3, role, prefixes, policies = false }) => {
+    const keys = accounts.flatMap(({ name, s3, role, prefixes, policies = false, signatureV2 }) => {
       const secretKey = s3 ? this.open(s3) : undefined;
       if (!s3 || secretKey === undefined) return []; // somebody has changed the secret, so nobody can use it
       return {
@@ -65,6 +66,7 @@ export class S3Secrets {
         role,
         prefixes,
         policies,
+        secretKey: signatureV2 ? secretKey : "",
         days: days.map((day) => ({ day, key: dayKeyOf(secretKey, day) })),
       };
     });

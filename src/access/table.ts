@@ -76,6 +76,7 @@ const CALLS: Readonly<Record<string, readonly Role[]>> = {
   "SuperNode/SigningKeys": GATEWAYS,
   "SuperNode/SetSecurity": ADMINS,
   "SuperNode/RaiseStoreLevel": [...WRITERS, "gateway"], // whoever first uses a feature that needs it
+  "SuperNode/RequireEncryption": [...WRITERS, "gateway"], // whoever first asks for encryption
 };
 
 /** For people who have no token, or one that is worthless. */

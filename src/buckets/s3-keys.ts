@@ -63,6 +63,7 @@ export class S3Keys {
   async put(wanted: WantedKey, { accessKey, secretKey }: AccessKey): Promise<NewKey> {
     // An older SuperNode would make the key without that right.
     if (wanted.policies) await this.#client.requireStoreLevel(1, "a key can have the right to change policies");
+    if (wanted.signatureV2) await this.#client.requireStoreLevel(1, "a key can sign with version 2");
     const [key, madeAtMs] = [new Uint8Array(0), this.#runtime.clock.wallMs()];
     const account = await this.#client.addAccount({ ...wanted, key, madeAtMs, s3: { accessKey, secret: key } }, secretKey);
     return { account, accessKey, secretKey };

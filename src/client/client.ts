@@ -28,7 +28,7 @@ import type { SuperNodes } from "./cluster/super-node.ts";
 import { amend } from "./files/amend.ts";
 import { change } from "./files/change.ts";
 import { copy, move } from "./files/copy.ts";
-import { requireLevel, requireStoreLevel } from "./files/format.ts";
+import { requireEncryption, requireLevel, requireStoreLevel } from "./files/format.ts";
 import { type FoundFile, get, readWhole } from "./files/get.ts";
 import { Listing } from "./files/listing.ts";
 import { MultipartUploads } from "./files/multipart.ts";
@@ -327,6 +327,14 @@ export class Client implements FileClient {
    */
   async requireStoreLevel(level: number, what: string): Promise<void> {
     await requireStoreLevel(this.#ports, level, what);
+  }
+
+  /**
+   * Makes sure that all DataNodes encrypt what they store. From then on, no other DataNode can join, and that cannot be undone.
+   * @throws QdfsError WRONG_STATE: a DataNode is not encrypted, or a server is too old; CLUSTER_UNREACHABLE, ACCESS_DENIED
+   */
+  async requireEncryption(): Promise<void> {
+    await requireEncryption(this.#ports);
   }
 
   /** The SuperNode's state as a file, for `qdfs restore-backup`. @throws QdfsError CLUSTER_UNREACHABLE, STORAGE_FULL */

@@ -25,6 +25,7 @@ export const EVENT_KINDS = {
   "quorum-changing": "note",
   "quorum-changed": "note",
   "store-level": "note",
+  "encryption-required": "note",
   backup: "note",
 } as const satisfies Readonly<Record<string, "note" | "warning" | "critical">>;
 

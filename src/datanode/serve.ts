@@ -213,6 +213,7 @@ function joinRequestOf(
     version: VERSION,
     format: FORMAT_LEVEL,
     storeLevel: STORE_LEVEL,
+    encrypted: dataDir.key !== undefined,
     mapGeneration: generationOf(map, followed),
     mapVersion: map?.version ?? 0,
     replicas: firstSets(map),

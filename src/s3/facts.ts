@@ -167,8 +167,12 @@ export function checksumElements(headers: FileVersion["headers"]): Record<string
   return elements;
 }
 
-/** The headers of an answer that describes a version. `isWhole`: the answer is about the whole object, not a range. */
-export function headersOf(request: S3Request, version: FileVersion, isWhole: boolean): Record<string, string> {
+/** The headers of an answer that describes a version. `checksums`: those of the bytes that it is about, if they are known. */
+export function headersOf(
+  request: S3Request,
+  version: FileVersion,
+  checksums: FileVersion["headers"] = {},
+): Record<string, string> {
   const { headers, metadata, contentType, writtenAtMs } = version;
   const shown: Record<string, string> = {
     etag: `"${etagOf(version)}"`,
@@ -180,7 +184,7 @@ export function headersOf(request: S3Request, version: FileVersion, isWhole: boo
     if (!HIDDEN.includes(name) && !name.startsWith(CHECKSUM)) shown[name] = value;
   }
   const mode = oneOf("x-amz-checksum-mode", request.headers.get("x-amz-checksum-mode"), ["ENABLED", "DISABLED"]);
-  if (mode === "ENABLED" && isWhole) Object.assign(shown, checksumHeaders(headers));
+  if (mode === "ENABLED") Object.assign(shown, checksumHeaders(checksums));
   for (const [name, value] of Object.entries(metadata)) shown[`${META}${name}`] = value;
   // Files that were not written through S3 have no stored ETag. rclone and s3fs look for their time in the metadata.
   const modifiedAtMs = headers.etag === undefined ? modifiedBefore(version) : undefined;
@@ -196,7 +200,7 @@ export function headersOf(request: S3Request, version: FileVersion, isWhole: boo
 
 /** The headers of a 304. They tell a cache which version is still valid, and for how long. */
 export function validatorsOf(request: S3Request, version: FileVersion): Record<string, string> {
-  const all = Object.entries(headersOf(request, version, false));
+  const all = Object.entries(headersOf(request, version));
   return Object.fromEntries(all.filter(([name]) => ["etag", "last-modified", "cache-control", "expires"].includes(name)));
 }
 

@@ -11,7 +11,7 @@ import type { S3Request } from "./request.ts";
 import { refused, S3Error } from "./s3-error.ts";
 import { checkSignature, SESSION_TOKEN, type Secrets, type Signed, secretOf } from "./secrets.ts";
 import { ALGORITHM, signerOf } from "./signature.ts";
-import { signOld } from "./signature-v2.ts";
+import { signV2 } from "./signature-v2.ts";
 import { xml } from "./xml.ts";
 
 /** In any field, this stands for the name of the file. */
@@ -88,7 +88,7 @@ function checkSigned(policy: string, fields: ReadonlyMap<string, string>, secret
   const token = fields.get(SESSION_TOKEN);
   const oldKey = fields.get("awsaccesskeyid");
   if (oldKey !== undefined) {
-    checkSignature(signOld(secretOf(oldKey, secrets, token), policy), fields.get("signature") ?? "");
+    checkSignature(signV2(secretOf(oldKey, secrets, token), policy), fields.get("signature") ?? "");
     return { accessKey: oldKey, token, algorithm: "AWS", place: "POST" };
   }
   const [credential, date, signature] = ["credential", "date", "signature"].map((name) => fields.get(`x-amz-${name}`));

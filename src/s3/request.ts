@@ -77,6 +77,11 @@ export function namesIn(list = ""): readonly string[] {
 const HEADER_IN_URL =
   /^(?:x-amz-(?!expires$|signedheaders$).+|cache-control|content-(?:type|md5|disposition|encoding|language))$/;
 
+/** Whether a parameter of the query stands for a header. */
+export function isHeaderInUrl(name: string): boolean {
+  return HEADER_IN_URL.test(name.toLowerCase());
+}
+
 /**
  * Moves the headers that a presigned URL has in its query, such as `x-amz-meta-a`, to the others. The checksum of an empty body
  * is dropped: the JavaScript SDK puts it into every URL, because it does not know the real body.
@@ -87,7 +92,7 @@ export function withHeadersOfUrl(request: S3Request): S3Request {
   const query = new Map<string, string>();
   for (const [spelled, value] of request.query) {
     const name = spelled.toLowerCase();
-    if (!HEADER_IN_URL.test(name)) query.set(spelled, value);
+    if (!isHeaderInUrl(name)) query.set(spelled, value);
     else if (!headers.has(name) && !isChecksumOfNothing(name, value)) headers.set(name, value);
   }
   return { ...request, query, headers };

@@ -1,8 +1,9 @@
 /** What signatures of both versions share: looks up secret keys, compares signatures, and says who has signed. */
 import { isSameSecret } from "../base/same-secret.ts";
+import { S3_SKEW_MS_MAX } from "../tool-limits.ts";
 import { type S3Details, S3Error } from "./s3-error.ts";
 
-/** The secret of an access key. In a secure cluster, only the keys derived from it for certain days (access/s3-keys.ts). */
+/** The secret of an access key. In a secure cluster, usually only keys derived from it for certain days (access/s3-keys.ts). */
 export type Secret = string | ReadonlyMap<string, Uint8Array>;
 
 /** `token`: that of temporary credentials. Undefined: there is no such access key. */
@@ -48,4 +49,13 @@ export function checkSignature(expected: string, given: string, details: S3Detai
 export function wrongSignature(details?: S3Details): S3Error {
   const message = "The signature does not match. Check the secret key and how the client signs.";
   return new S3Error("SignatureDoesNotMatch", message, details);
+}
+
+/** `RequestTime`: as the client wrote it. @throws S3Error RequestTimeTooSkewed */
+export function checkSkew(RequestTime: string, sentMs: number, nowMs: number): void {
+  if (Math.abs(sentMs - nowMs) <= S3_SKEW_MS_MAX) return;
+  throw new S3Error("RequestTimeTooSkewed", "The clocks of the client and of the server differ by more than 15 minutes.", {
+    RequestTime,
+    ServerTime: new Date(nowMs).toISOString(),
+  });
 }

@@ -1,62 +1,137 @@
 /**
- * Checks signatures of version 2 in presigned URLs and forms. By default, boto3 and the AWS command line still use them in old
- * regions, such as us-east-1.
+ * Checks signatures of version 2 in headers, presigned URLs and forms. git-annex makes them by default, and so do boto3 and the
+ * AWS command line for URLs. They cover the method, the date, the path, some headers, and of the query only the *subresources*.
  */
 import { createHmac } from "node:crypto";
+import { isSameSecret } from "../base/same-secret.ts";
 import { uriEncoded } from "../base/uri.ts";
-import type { S3Request } from "./request.ts";
+import { isHeaderInUrl, type S3Request, uriDecoded } from "./request.ts";
 import { S3Error } from "./s3-error.ts";
-import { checkSignature, SESSION_TOKEN, type Secret, type Secrets, type Signed, secretOf } from "./secrets.ts";
+import { checkSkew, SESSION_TOKEN, type Secret, type Secrets, type Signed, secretOf, wrongSignature } from "./secrets.ts";
 
-const SIGNED_NAMES = [
-  "acl|cors|delete|lifecycle|location|logging|notification|object-lock|partNumber|policy|requestPayment",
-  "response-(?:content-(?:type|language|disposition|encoding)|expires|cache-control)",
-  "restore|tagging|torrent|uploadId|uploads|versionId|versioning|versions|website",
-];
-/** The parameters of the query that are signed. */
-const SIGNED = new RegExp(`^(?:${SIGNED_NAMES.join("|")})$`);
+const OF_S3CMD = `acl cors delete lifecycle location logging notification partNumber policy requestPayment restore torrent
+  uploadId uploads versionId versioning versions website`;
+const OF_BOTO = `${OF_S3CMD} accelerate analytics inventory metrics object-lock replication select select-type tagging
+  response-cache-control response-content-disposition response-content-encoding response-content-language
+  response-content-type response-expires`;
+const OF_ALL = `${OF_BOTO} attributes encryption legal-hold ownershipControls policyStatus publicAccessBlock retention`;
+
+/** The parameters that select an operation, a version or a part, or change the headers of an answer. */
+export const SUBRESOURCES: ReadonlySet<string> = new Set(OF_ALL.split(/\s+/));
+/** A client signs only the subresources that it knows. */
+const KNOWN_TO_CLIENTS = [SUBRESOURCES, ...[OF_BOTO, OF_S3CMD].map((names) => new Set(names.split(/\s+/)))];
 /** The headers that are signed. They may also be in the query. */
-const HEADER = /^(?:x-amz-.+|content-md5|content-type)$/;
-const OWN = ["AWSAccessKeyId", "Expires", "Signature"];
+const HEADER = /^(?:x-amz-.+|content-md5|content-type)$/i;
+/** SDKs name the operation in `x-id`. */
+const OWN = ["AWSAccessKeyId", "Expires", "Signature", "x-id"];
 
-/** @throws S3Error if the URL is not valid, or if the signature does not cover its whole query */
-export function verifyOldUrl(request: S3Request, secrets: Secrets, nowMs: number): Signed {
-  const { method, bucket, key, query } = request;
-  const names = [...query.keys()];
-  const unsigned = names.filter((name) => !SIGNED.test(name) && !HEADER.test(name) && !OWN.includes(name));
-  if (unsigned.length > 0) {
-    const message = "Signature version 2 does not cover the whole query. Please sign the URL with version 4.";
-    throw new S3Error("AccessDenied", message, { ParametersNotSigned: unsigned.join(", ") });
-  }
-  const expires = query.get("Expires") ?? "";
-  if (!/^\d{1,11}$/.test(expires)) throw new S3Error("AccessDenied", "Expires must be a Unix time in seconds.");
-  if (nowMs > Number(expires) * 1_000) throw new S3Error("AccessDenied", "Request has expired");
+/** A signature as the client sent it. */
+interface Claim {
+  readonly accessKey: string;
+  /** In base64. */
+  readonly signature: string;
+  readonly place: Signed["place"];
+  /** What the client may have signed as the date, the usual one first. */
+  readonly dates: readonly string[];
+}
 
-  const headers = new Map([...[...query].filter(([name]) => HEADER.test(name)), ...request.headers]);
-  const own = [...headers].filter(([name]) => name.startsWith("x-amz-")).map(([name, value]) => `${name}:${value.trim()}`);
-  const parts = names.filter((name) => SIGNED.test(name)).sort();
-  const resource = parts.map((name) => (query.get(name) === "" ? name : `${name}=${query.get(name)}`)).join("&");
-  const path = uriEncoded(key === "" ? `/${bucket}` : `/${bucket}/${key}`, "/");
-  const text = [
-    method,
-    headers.get("content-md5") ?? "",
-    headers.get("content-type") ?? "",
-    expires,
-    ...own.sort(),
-    resource === "" ? path : `${path}?${resource}`,
-  ].join("\n");
-  const accessKey = query.get("AWSAccessKeyId") ?? "";
+export function isSignedWithV2({ headers, query }: S3Request): boolean {
+  return headers.get("authorization")?.startsWith("AWS ") ?? query.has("AWSAccessKeyId");
+}
+
+/** @throws S3Error if the signature is wrong, malformed or expired, or leaves out a parameter that it must cover */
+export function verifySignatureV2(request: S3Request, secrets: Secrets, nowMs: number): Signed {
+  const headers = signedHeadersOf(request);
+  const { accessKey, signature, place, dates } = request.headers.has("authorization")
+    ? claimOfHeaders(request.headers, nowMs)
+    : claimOfQuery(request.query, nowMs);
   const token = headers.get(SESSION_TOKEN);
-  checkSignature(signOld(secretOf(accessKey, secrets, token), text), query.get("Signature") ?? "", { StringToSign: text });
-  return { accessKey, token, algorithm: "AWS", place: "REST-QUERY-STRING" };
+  const secret = secretOf(accessKey, secrets, token);
+  const amzNames = [...headers.keys()].filter((name) => name.startsWith("x-amz-")).sort();
+  const amzLines = amzNames.map((name) => `${name}:${headers.get(name)}`);
+  // Some clients sort whole lines, which puts x-amz-copy-source-range before x-amz-copy-source.
+  const orders = [amzLines, amzLines.toSorted()];
+  const first = [request.method, headers.get("content-md5") ?? "", headers.get("content-type") ?? ""];
+  const heads = new Set(dates.flatMap((date) => orders.map((lines) => [...first, date, ...lines].join("\n"))));
+  let usual: string | undefined;
+  for (const known of KNOWN_TO_CLIENTS) {
+    const texts = resourcesOf(request, known).flatMap((resource) => [...heads].map((head) => `${head}\n${resource}`));
+    usual ??= texts[0];
+    if (!texts.some((text) => isSameSecret(signature, signV2(secret, text)))) continue;
+    requireCovered(request, known, place);
+    return { accessKey, token, algorithm: "AWS", place };
+  }
+  throw wrongSignature({ StringToSign: usual ?? "" });
 }
 
 /** Returns the signature in base64. @throws S3Error AccessDenied: the gateway does not know the secret itself */
-export function signOld(secret: Secret, text: string): string {
+export function signV2(secret: Secret, text: string): string {
   if (typeof secret === "string") return createHmac("sha1", secret).update(text).digest("base64");
-  const how = "aws configure set default.s3.signature_version s3v4";
-  throw new S3Error(
-    "AccessDenied",
-    `This cluster is secure, and needs signatures of version 4. For the AWS command line: ${how}`,
+  const client = "Tell the client to use them (aws configure set default.s3.signature_version s3v4)";
+  const key = "give it a key that allows version 2 (qdfs token create --s3 --signature-v2)";
+  throw new S3Error("AccessDenied", `This access key needs signatures of version 4. ${client}, or ${key}.`);
+}
+
+function claimOfHeaders(headers: S3Request["headers"], nowMs: number): Claim {
+  const [, accessKey, signature] = /^AWS +([^\s:]+):(\S+)$/.exec(headers.get("authorization") ?? "") ?? [];
+  if (accessKey === undefined || signature === undefined)
+    throw new S3Error("InvalidArgument", "For signature version 2, the header Authorization must be AWS KEY:SIGNATURE.");
+  const date = headers.get("date") ?? "";
+  const sent = headers.get("x-amz-date") ?? date;
+  const text = sent.replace(/^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z$/, "$1-$2-$3T$4:$5:$6Z");
+  // Without a zone, the time would depend on where the gateway runs.
+  const sentMs = /(?:GMT|UTC?|Z|[+-]\d\d:?\d\d)$/.test(text) ? Date.parse(text) : Number.NaN;
+  if (Number.isNaN(sentMs))
+    throw new S3Error(
+      "AccessDenied",
+      "A signed request needs the header x-amz-date or Date, as in Fri, 24 May 2013 00:00:00 GMT.",
+    );
+  checkSkew(sent, sentMs, nowMs);
+  // x-amz-date is signed among the headers, and Date is then left out. boto3 signs it all the same.
+  return { accessKey, signature, place: "REST-HEADER", dates: headers.has("x-amz-date") ? ["", date] : [date] };
+}
+
+function claimOfQuery(query: S3Request["query"], nowMs: number): Claim {
+  const expires = query.get("Expires") ?? "";
+  if (!/^\d{1,11}$/.test(expires)) throw new S3Error("AccessDenied", "Expires must be a Unix time in seconds.");
+  if (nowMs > Number(expires) * 1_000) throw new S3Error("AccessDenied", "Request has expired");
+  // Base64 has no space. It is a plus that the client has not encoded.
+  const signature = (query.get("Signature") ?? "").replaceAll(" ", "+");
+  return { accessKey: query.get("AWSAccessKeyId") ?? "", signature, place: "REST-QUERY-STRING", dates: [expires] };
+}
+
+/** Of several values, the one that takes effect (withHeadersOfUrl). */
+function signedHeadersOf({ headers, query }: S3Request): ReadonlyMap<string, string> {
+  const all = [...[...query].reverse(), ...headers].filter(([name]) => HEADER.test(name));
+  return new Map(all.map(([name, value]) => [name.toLowerCase(), value.trim()]));
+}
+
+/** The forms in which clients sign the path and the subresources, the usual one first. All mean the same. */
+function resourcesOf({ path, bucket, key, query }: S3Request, known: ReadonlySet<string>): readonly string[] {
+  const names = [...query.keys()].filter((name) => known.has(name)).sort();
+  const pairs = names.map((name) => (query.get(name) === "" ? name : `${name}=${query.get(name)}`));
+  const isBucketInHost = bucket !== "" && uriDecoded(path) === `/${key}`;
+  const sent = isBucketInHost ? `/${bucket}${path}` : path;
+  // A proxy may have changed the encoding of a key. boto3 signs a slash behind a bucket, and does not send it.
+  const others = key === "" ? [`/${bucket}`, `/${bucket}/`] : [`/${bucket}/${key}`];
+  const paths = new Set([sent, ...others.map((other) => uriEncoded(other, "/"))]);
+  return [...paths].map((one) => (pairs.length === 0 ? one : `${one}?${pairs.join("&")}`));
+}
+
+/**
+ * Whoever has a request can add to its query. So a write must be covered in full. A URL is made to be handed on, so it may only
+ * have extras without a meaning, like the `?v=2` of a web page. A read that is signed in its headers may have anything: no client
+ * signs the prefix of a listing.
+ */
+function requireCovered({ method, key, query }: S3Request, covered: ReadonlySet<string>, place: Signed["place"]): void {
+  const isRead = method === "GET" || method === "HEAD";
+  if (isRead && place === "REST-HEADER") return;
+  const isExtra = (name: string): boolean => isRead && key !== "" && !SUBRESOURCES.has(name) && !isHeaderInUrl(name);
+  const unsigned = [...query.keys()].filter(
+    (name) => !covered.has(name) && !HEADER.test(name) && !OWN.includes(name) && !isExtra(name),
   );
+  if (unsigned.length === 0) return;
+  const ParametersNotSigned = unsigned.join(", ");
+  const message = `This signature of version 2 does not cover ${ParametersNotSigned} in the query. Sign with version 4.`;
+  throw new S3Error("AccessDenied", message, { ParametersNotSigned });
 }

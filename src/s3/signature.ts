@@ -9,8 +9,8 @@ import { uriEncoded } from "../base/uri.ts";
 import { S3_PRESIGNED_SEC_MAX, S3_SKEW_MS_MAX } from "../tool-limits.ts";
 import { type S3Request, uriDecoded } from "./request.ts";
 import { type S3Code, S3Error } from "./s3-error.ts";
-import { SESSION_TOKEN, type Secret, type Secrets, type Signed, secretOf, wrongSignature } from "./secrets.ts";
-import { verifyOldUrl } from "./signature-v2.ts";
+import { checkSkew, SESSION_TOKEN, type Secret, type Secrets, type Signed, secretOf, wrongSignature } from "./secrets.ts";
+import { isSignedWithV2, verifySignatureV2 } from "./signature-v2.ts";
 
 export const ALGORITHM = "AWS4-HMAC-SHA256";
 
@@ -57,15 +57,18 @@ export function verifySignature(
 ): Signed | undefined {
   const { headers, query } = request;
   const isPresigned = query.has("X-Amz-Signature") || query.has("X-Amz-Algorithm");
-  if (query.has("AWSAccessKeyId") && !headers.has("authorization")) return verifyOldUrl(request, secrets, nowMs);
-  if (!isPresigned && !headers.has("authorization")) return undefined;
-  if (isPresigned && headers.has("authorization")) {
+  if ((isPresigned || query.has("AWSAccessKeyId")) && headers.has("authorization")) {
     throw new S3Error("InvalidArgument", "A request may be signed in its headers or in its URL, not in both.");
   }
+  if (isSignedWithV2(request)) {
+    if (stsBody === undefined) return verifySignatureV2(request, secrets, nowMs);
+    throw new S3Error("AccessDenied", "STS needs signatures of version 4, because those of version 2 do not cover the body.");
+  }
+  if (!isPresigned && !headers.has("authorization")) return undefined;
 
   const claim = isPresigned ? claimOfQuery(query) : claimOfHeaders(headers);
   if (isPresigned) checkExpiry(claim, query, nowMs);
-  else checkSkew(claim, nowMs);
+  else checkSkew(claim.date, timeOf(claim), nowMs);
   const token = headers.get(SESSION_TOKEN) ?? query.get("X-Amz-Security-Token");
   const signer = signerOf({ ...claim, token, service: stsBody === undefined ? "s3" : "sts" }, secrets, region);
   checkSignedHeaders(headers, claim.signedHeaders);
@@ -94,7 +97,7 @@ export function verifySignature(
 /** The SHA-256 of the body in hex, or a keyword for how the body is signed. @throws S3Error InvalidRequest */
 export function contentSha256({ headers, query }: S3Request): string {
   const said = headers.get("x-amz-content-sha256") ?? query.get("X-Amz-Content-Sha256");
-  if (said === undefined && headers.has("authorization")) {
+  if (said === undefined && headers.get("authorization")?.startsWith(ALGORITHM)) {
     throw new S3Error("InvalidRequest", "The header x-amz-content-sha256 is missing.");
   }
   return said ?? "UNSIGNED-PAYLOAD";
@@ -176,14 +179,6 @@ function claimOf(field: (name: string) => string | undefined, date: string, faul
     throw new S3Error(fault, "Credential, SignedHeaders and Signature are all needed.");
   }
   return { credential, date, signature, fault, signedHeaders: signedHeaders.toLowerCase().split(";") };
-}
-
-function checkSkew(claim: Claim, nowMs: number): void {
-  if (Math.abs(timeOf(claim) - nowMs) <= S3_SKEW_MS_MAX) return;
-  throw new S3Error("RequestTimeTooSkewed", "The clocks of the client and of the server differ by more than 15 minutes.", {
-    RequestTime: claim.date,
-    ServerTime: new Date(nowMs).toISOString(),
-  });
 }
 
 function checkExpiry(claim: Claim, query: ReadonlyMap<string, string>, nowMs: number): void {

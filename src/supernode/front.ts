@@ -206,6 +206,11 @@ export class SuperNodeFront {
     return await noting(caller, deed, async () => await this.#served().raiseStoreLevel(request));
   }
 
+  async requireEncryption(request: Record<string, never>, caller: Caller): Promise<Record<string, never>> {
+    const deed = { what: "let only encrypted DataNodes join" };
+    return await noting(caller, deed, async () => await this.#served().requireEncryption(request));
+  }
+
   async signingKeys(request: SigningKeysRequest, caller: Caller): Promise<SigningKeysReply> {
     return await this.#served().signingKeys(request, caller);
   }

@@ -6,6 +6,7 @@
 import { codeOf, QdfsError } from "../base/errors.ts";
 import { VERSION } from "../base/version.ts";
 import { isOpen } from "../cluster/accounts.ts";
+import { withEncryption } from "../cluster/encryption.ts";
 import { withRetention } from "../cluster/retention.ts";
 import { isUntouched } from "../cluster/snapshot.ts";
 import { withStoreLevel } from "../cluster/store-level.ts";
@@ -260,6 +261,13 @@ export class SuperNode implements SuperNodeApi {
   /** @throws QdfsError WRONG_STATE, STORAGE_FULL */
   async raiseStoreLevel({ level }: RaiseStoreLevelRequest): Promise<Record<string, never>> {
     await this.#parts.maps.change((map) => ({ map: withStoreLevel(map, level) }));
+    await this.#parts.tellAll();
+    return {};
+  }
+
+  /** @throws QdfsError WRONG_STATE, STORAGE_FULL */
+  async requireEncryption(): Promise<Record<string, never>> {
+    await this.#parts.maps.change((map) => ({ map: withEncryption(map) }));
     await this.#parts.tellAll();
     return {};
   }

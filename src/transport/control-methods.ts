@@ -94,6 +94,11 @@ const RAISE_STORE_LEVEL = method<RaiseStoreLevelRequest, Record<string, never>>(
   "RaiseStoreLevelRequest",
   "RaiseStoreLevelReply",
 );
+const REQUIRE_ENCRYPTION = method<Record<string, never>, Record<string, never>>(
+  "SuperNode/RequireEncryption",
+  "RequireEncryptionRequest",
+  "RequireEncryptionReply",
+);
 const BACKUP = method<Record<string, never>, BackupReply>("SuperNode/Backup", "BackupRequest", "BackupReply");
 
 const SCRUB = method<ScrubRequest, ScrubReport>("Maintenance/Scrub", "ScrubRequest", "ScrubReport");
@@ -177,6 +182,7 @@ export function servedMethods(api: ControlApi): readonly ServedMethod[] {
     served(SIGNING_KEYS, (request, caller) => api.signingKeys(request, caller), encodeSigningKeys),
     served(SET_SECURITY, (request, caller) => api.setSecurity(request, caller)),
     served(RAISE_STORE_LEVEL, (request, caller) => api.raiseStoreLevel(request, caller)),
+    served(REQUIRE_ENCRYPTION, (request, caller) => api.requireEncryption(request, caller)),
     served(LEAVE, (request, caller) => api.leave(request, caller)),
     served(SET_QUORUM, (request, caller) => api.setQuorum(request, caller)),
   ];
@@ -225,6 +231,7 @@ export function calledApi(
     signingKeys: (request) => knownKeys.ask(request, signingKeys),
     setSecurity: caller(SET_SECURITY),
     raiseStoreLevel: caller(RAISE_STORE_LEVEL),
+    requireEncryption: caller(REQUIRE_ENCRYPTION),
     scrub: caller(SCRUB),
     repair: caller(REPAIR),
     purge: caller(PURGE),

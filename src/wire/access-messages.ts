@@ -61,6 +61,8 @@ export interface Account {
   readonly former?: boolean;
   /** An S3 key that may change the policies of its buckets. Needs store level 1. */
   readonly policies?: boolean;
+  /** An S3 key that may sign with version 2, so gateways get its secret. Needs store level 1. */
+  readonly signatureV2?: boolean;
 }
 
 export interface S3Key {
@@ -138,6 +140,8 @@ export interface SigningKey {
   readonly role: Role | "";
   readonly prefixes: readonly Path[];
   readonly policies: boolean;
+  /** Empty unless the account has `signatureV2`. */
+  readonly secretKey: string;
 }
 
 export interface DayKey {

@@ -57,10 +57,11 @@ export interface JoinRequest {
   readonly tentative?: boolean;
   /** When the newest file on its disk was written, Unix epoch; 0: it has none. */
   readonly writtenAtMs?: number;
-  /** See Node. The same goes for the levels. */
+  /** See Node. The same goes for the fields below. */
   readonly hostId?: string;
   readonly format: number;
   readonly storeLevel?: number | undefined;
+  readonly encrypted?: boolean | undefined;
 }
 
 export interface JoinReply {
@@ -106,6 +107,10 @@ export interface HeartbeatRequest {
   readonly storeLevel?: number | undefined;
   /** The store level of its map. */
   readonly mapStoreLevel?: number;
+  /** See Node. */
+  readonly encrypted?: boolean | undefined;
+  /** `encrypted` of its map. */
+  readonly mapEncrypted?: boolean | undefined;
 }
 
 /** A problem on a node. `kind`: see cluster/alarm.ts. `count`: number of copies, files, … `words`: all of them, or examples. */

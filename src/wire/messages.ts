@@ -359,6 +359,8 @@ export interface Node {
   readonly format?: number;
   /** The highest store level that it knows, as last reported (P45). */
   readonly storeLevel?: number | undefined;
+  /** It has reported that its data directory is encrypted. */
+  readonly encrypted?: boolean | undefined;
 }
 /** A DataNode that was removed. Its number and its disk are refused for ever. */
 export interface Gone {
@@ -417,6 +419,8 @@ export interface ClusterMap {
   readonly format?: number;
   /** The store level in force (P45). It binds servers only. */
   readonly storeLevel?: number;
+  /** All DataNodes are encrypted, and no other may join (cluster/encryption.ts). */
+  readonly encrypted?: boolean;
   /** None: the cluster is open, and callers prove nothing. */
   readonly security?: Security | null;
   readonly signature?: MapSignature | null;

@@ -255,6 +255,7 @@ export class ScriptedControl implements ControlDialer {
       signingKeys: refuse,
       setSecurity: refuse,
       raiseStoreLevel: refuse,
+      requireEncryption: refuse,
       scrub: refuse,
       repair: refuse,
       purge: refuse,

@@ -102,6 +102,7 @@ function superNode(overrides: Partial<Handled<SuperNodeApi>> = {}): Handled<Supe
     signingKeys: refuse,
     setSecurity: refuse,
     raiseStoreLevel: refuse,
+    requireEncryption: refuse,
     leave: refuse,
     setQuorum: refuse,
     ...overrides,

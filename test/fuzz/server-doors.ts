@@ -173,7 +173,15 @@ export function testServerDoors(file: string, mode: "secure" | "mixed"): void {
     );
   });
 
-  const decisions = ["Enroll", "SigningKeys", "AddAccount", "RemoveAccount", "SetSecurity", "RaiseStoreLevel"];
+  const decisions = [
+    "Enroll",
+    "SigningKeys",
+    "AddAccount",
+    "RemoveAccount",
+    "SetSecurity",
+    "RaiseStoreLevel",
+    "RequireEncryption",
+  ];
   const strangersCall = fc
     .constantFrom(...decisions, "List", "Names", "Usage", "Status", "History", "Events")
     .chain((name) => fc.tuple(fc.constant(name), anyMessage(`${name}Request`, SENSIBLE)));

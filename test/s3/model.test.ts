@@ -39,6 +39,7 @@ const VALID = {
   PutBucketWebsite: { document: { IndexDocument: { Suffix: "index.html" } } },
   PutBucketTagging: { document: TAGGING },
   PutObjectTagging: { document: TAGGING },
+  PutBucketEncryption: { document: { Rule: { ApplyServerSideEncryptionByDefault: { SSEAlgorithm: "AES256" } } } },
   PutBucketVersioning: { document: { Status: "Enabled" } },
   PutBucketCors: { document: { CORSRule: { AllowedOrigin: "*", AllowedMethod: "GET" } } },
   PutBucketLifecycleConfiguration: { document: { Rule: { Status: "Enabled", Expiration: { Days: 1 } } } },
@@ -54,7 +55,7 @@ let s3: ServedS3;
 let count = 0;
 
 beforeAll(async () => {
-  s3 = await ServedS3.start({ webhooks: [{ name: "hook", url: "http://127.0.0.1:1/" }] });
+  s3 = await ServedS3.start({ webhooks: [{ name: "hook", url: "http://127.0.0.1:1/" }] }, undefined, { isEncrypted: true });
   await s3.send("PUT", "/locked", "", { "x-amz-bucket-object-lock-enabled": "true" });
   await s3.send("PUT", "/locked/source", "x");
 });

@@ -1,5 +1,6 @@
 /** A whole cluster with an S3 gateway in this process: real sockets and files, but no executable. */
-import { mkdtempSync, rmSync } from "node:fs";
+import { randomBytes } from "node:crypto";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { sign } from "aws4";
@@ -43,7 +44,11 @@ export class ServedS3 {
   }
 
   /** `more`: options of the gateway. `serve`: starts the gateway of a secure cluster, with the token of its administrator. */
-  static async start(more: Partial<S3Options> = {}, serve?: (admin: string) => Promise<S3Server>): Promise<ServedS3> {
+  static async start(
+    more: Partial<S3Options> = {},
+    serve?: (admin: string) => Promise<S3Server>,
+    { isEncrypted = false } = {},
+  ): Promise<ServedS3> {
     const root = mkdtempSync(join(tmpdir(), "qdfs-s3-"));
     const runtime = realRuntime("warn");
     const common = { host: "127.0.0.1", port: 0, httpPort: 0, runtime };
@@ -51,7 +56,10 @@ export class ServedS3 {
     const superNode = await serveSuperNode({ ...common, dataDir: join(root, "sn"), quorum, secure: serve !== undefined });
     const { admin = superNode.grpc, join: entrance = superNode.grpc } = superNode.founded ?? {};
     const addresses = [admin];
+    const keyFiles = isEncrypted ? { current: join(root, "key") } : undefined;
+    if (keyFiles) writeFileSync(keyFiles.current, randomBytes(32), { mode: 0o600 });
     const node = await serveDataNode({
+      keyFiles,
       ...common,
       dataDir: join(root, "dn1"),
       supernodes: [entrance],

@@ -116,7 +116,7 @@ describe("signed headers", () => {
     ["AuthorizationHeaderMalformed", good.replace(/SignedHeaders=\S+/, "")],
     ["InvalidArgument", good.replace("HMAC", "ECDSA")],
     ["InvalidArgument", "Bearer token"],
-    ["InvalidArgument", "AWS AKEY:c2lnbmF0dXJl"],
+    ["SignatureDoesNotMatch", "AWS AKEY:c2lnbmF0dXJl"],
   ])("are refused with %s: %s", (code, authorization) => {
     const { headers, ...request } = signed();
     expect(() => verify({ ...request, headers: new Map(headers).set("authorization", authorization) })).toThrow(error(code));
@@ -180,7 +180,7 @@ describe("a URL that is presigned with version 2", () => {
 
   test("is accepted until it expires", () => {
     expect(check("GET", GET)).toMatchObject({ accessKey: "AKEY" });
-    expect(check("PUT", PUT, ["Content-Type", "text/plain"])).toEqual({ accessKey: "AKEY" });
+    expect(check("PUT", PUT, ["Content-Type", "text/plain"])).toMatchObject({ accessKey: "AKEY" });
     expect(() => check("GET", GET, [], EXPIRES_MS + 1)).toThrow(error("AccessDenied", "Request has expired"));
   });
 

@@ -137,8 +137,17 @@ test("an error says what is not supported, because clients show only its message
   expect(await message("PUT", "/any/a", "", { "x-amz-acl": "public-read-write" })).toBe(
     "qdfs does not support x-amz-acl: public-read-write. The ACLs are private and public-read. A bucket policy can grant more.",
   );
-  expect(await message("PUT", "/any/a", "", { "x-amz-server-side-encryption": "AES256" })).toBe(
-    "qdfs does not support x-amz-server-side-encryption in this request.",
+  expect(await message("PUT", "/any/a", "", { "x-amz-server-side-encryption-customer-algorithm": "AES256" })).toBe(
+    "qdfs does not support x-amz-server-side-encryption-customer-algorithm in this request.",
   );
   expect(await message("PUT", "/any?replication")).toBe("qdfs does not support PUT /bucket?replication.");
+});
+
+test("a connection can be used again after a form was refused", async () => {
+  await s3.send("PUT", "/forms");
+  const body = new FormData();
+  for (const name of ["key", "file"]) body.append(name, "a");
+  const refused = await fetch(`${s3.gateway.endpoint}/forms`, { method: "POST", body });
+  expect([refused.status, await refused.text()]).toEqual([403, expect.stringContaining("AccessDenied")]);
+  expect((await s3.send("HEAD", "/forms")).status).toBe(200);
 });

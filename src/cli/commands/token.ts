@@ -63,6 +63,9 @@ export class TokenCommand extends ClientCommand {
   readonly policies = Option.Boolean("--policies", false, {
     description: "with --s3 and --role writer: the key may also change the policies of its buckets",
   });
+  readonly signatureV2 = Option.Boolean("--signature-v2", false, {
+    description: "with --s3: clients may also sign with version 2, as git-annex does. Gateways then know the secret",
+  });
   readonly accessKey = Option.String("--access-key", { description: "KEY with --s3: an access key that clients already use" });
   readonly secretKey = Option.String("--secret-key", {
     description: `SECRET its secret. Other users of this machine can see it here, but not in ${SECRET_ENV}`,
@@ -129,6 +132,7 @@ export class TokenCommand extends ClientCommand {
     const { name, ttl } = this;
     if (this.policies && (!this.s3 || this.role !== "writer"))
       throw new QdfsError("BAD_USAGE", "--policies needs --s3 and --role writer");
+    if (this.signatureV2 && !this.s3) throw new QdfsError("BAD_USAGE", "--signature-v2 needs --s3");
     const limited = ttl === undefined ? {} : { untilMs: Date.now() + parseDuration(ttl) };
     if (this.node) {
       if (this.role !== undefined || this.prefix !== undefined || this.s3)
@@ -145,6 +149,7 @@ export class TokenCommand extends ClientCommand {
       prefixes,
       untilMs: 0,
       policies: this.policies,
+      signatureV2: this.signatureV2,
       ...limited,
     };
   }
@@ -177,7 +182,7 @@ function joinCommand(token: string): string {
   return shellCommand`qdfs datanode --data DIR --host HOST --supernode ${token}`;
 }
 
-function shown({ name, role, prefixes, untilMs, former, policies }: WantedKey) {
+function shown({ name, role, prefixes, untilMs, former, policies, signatureV2 }: WantedKey) {
   return {
     name,
     role,
@@ -185,6 +190,7 @@ function shown({ name, role, prefixes, untilMs, former, policies }: WantedKey) {
     until: untilMs === 0 ? null : isoTime(untilMs),
     old: former || undefined,
     policies: policies || undefined,
+    signatureV2: signatureV2 || undefined,
   };
 }
 
@@ -221,7 +227,10 @@ function list(output: Output, accounts: readonly Listed[]): void {
         { title: "until", cell: (row: Row) => (row.old ? "the old keys end" : (row.until ?? "-")) },
         { title: "made", cell: (row: Row) => row.made ?? "" },
         { title: "last used", cell: (row: Row) => row.used ?? "-" },
-        { title: "S3 access key", cell: (row: Row) => row.accessKey ?? "-" },
+        {
+          title: "S3 access key",
+          cell: (row: Row) => (row.signatureV2 ? `${row.accessKey}, signature v2` : (row.accessKey ?? "-")),
+        },
       ]),
     );
   }

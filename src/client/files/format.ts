@@ -1,9 +1,10 @@
-/** Refuses what older DataNodes would lose or reject, until the levels allow it (docs/formats.md). */
+/** Refuses what some DataNodes would lose, reject or store in clear, until the cluster map allows it (docs/formats.md). */
 
 import { QdfsError } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
 import { isPlain } from "../../base/path.ts";
 import { fileOf, isMarker, isMultipart, isOwn } from "../../base/register-name.ts";
+import { requireMembersEncrypted } from "../../cluster/encryption.ts";
 import { levelOf, OBJECTS_LEVEL, SHARING_LEVEL } from "../../cluster/format-level.ts";
 import { requireMembersKnow, storeLevelOf } from "../../cluster/store-level.ts";
 import type { MapHolder } from "../cluster/map-holder.ts";
@@ -39,4 +40,19 @@ export async function requireStoreLevel(
   await holder.refreshAnew();
   if (storeLevelOf(holder.map) < level)
     throw new QdfsError("CLUSTER_UNREACHABLE", `no server has answered with the map that has store level ${level}`);
+}
+
+/** See Client.requireEncryption. */
+export async function requireEncryption({
+  holder,
+  superNodes,
+}: {
+  readonly holder: MapHolder;
+  readonly superNodes: SuperNodes;
+}): Promise<void> {
+  if (!holder.map.encrypted) await holder.refreshAnew();
+  if (holder.map.encrypted) return;
+  requireMembersEncrypted(holder.map); // an older SuperNode does not know the call
+  await superNodes.call((server) => server.requireEncryption({}));
+  await holder.refreshAnew();
 }

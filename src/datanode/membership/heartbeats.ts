@@ -76,8 +76,16 @@ export class Heartbeats {
     // A node that follows a generation but has no map of it accepts any version.
     const mapVersion = generation > map.generation ? 0 : map.version;
     const held = { clusterId: map.clusterId, mapVersion, mapGeneration: generation, life, mapStoreLevel: storeLevelOf(map) };
-    const { format, storeLevel } = this.#joined;
-    const request = { ...this.#report(!this.#lost), ...held, format, storeLevel, leaving };
+    const { format, storeLevel, encrypted } = this.#joined;
+    const request = {
+      ...this.#report(!this.#lost),
+      ...held,
+      format,
+      storeLevel,
+      encrypted,
+      mapEncrypted: map.encrypted,
+      leaving,
+    };
     try {
       const answer = await this.#supernodes.call((supernode) => supernode.heartbeat(request));
       this.loads = answer.loads;

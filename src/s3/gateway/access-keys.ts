@@ -1,7 +1,8 @@
 /**
  * The access keys that a gateway accepts. It reads them again every second, because keys are added and removed elsewhere. There
  * are two kinds of clusters:
- * * A secure cluster has keys for different people and services (`qdfs token create --s3`). Their secrets stay at the SuperNode.
+ * * A secure cluster has keys for different people and services (`qdfs token create --s3`). Their secrets stay at the SuperNode,
+ *   except for keys that may sign with version 2.
  * * An open cluster has keys that allow everything (open-keys.ts).
  */
 
@@ -90,8 +91,8 @@ export async function keysOfAccounts(client: Client, clock: Clock): Promise<Acce
   const read = async (timeoutMs?: number): Promise<Keys> => {
     const keys = await client.signingKeys(timeoutMs);
     return new Map(
-      keys.map(({ accessKey, owner, days, ...rights }) => {
-        const secret = new Map(days.map(({ day, key }) => [day, key]));
+      keys.map(({ accessKey, owner, days, secretKey, ...rights }) => {
+        const secret = secretKey || new Map(days.map(({ day, key }) => [day, key]));
         return [accessKey, { accessKey, name: owner, owner, secret, rights: rights.role === "" ? undefined : rights }];
       }),
     );

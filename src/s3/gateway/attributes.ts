@@ -1,6 +1,8 @@
 /** Answers GetObjectAttributes: facts about an object that would otherwise need several requests. */
 
+import type { FileVersion } from "../../client/types.ts";
 import { checksumElements, checksumHeaders, etagOf, PARTS, partSizes, STORAGE_CLASS } from "../facts.ts";
+import { partChecksums } from "../part-checksums.ts";
 import { invalidValue } from "../s3-error.ts";
 import { xml } from "../xml.ts";
 import { type Call, header, type S3Response, targetOf } from "./call.ts";
@@ -21,7 +23,7 @@ export async function getObjectAttributes(call: Call): Promise<S3Response> {
   const values = {
     ETag: etagOf(version),
     Checksum: Object.keys(checksum).length > 0 ? checksum : undefined,
-    ObjectParts: version.headers[PARTS] === undefined ? undefined : partsOf(call, partSizes(version)),
+    ObjectParts: version.headers[PARTS] === undefined ? undefined : partsOf(call, version),
     StorageClass: version.headers[STORAGE_CLASS] ?? "STANDARD",
     ObjectSize: version.sizeBytes,
   };
@@ -35,7 +37,8 @@ export async function getObjectAttributes(call: Call): Promise<S3Response> {
 }
 
 /** One page of the parts. */
-function partsOf(call: Call, sizes: readonly number[]) {
+function partsOf(call: Call, version: FileVersion) {
+  const [sizes, checksums] = [partSizes(version), partChecksums(version)];
   const after = number(call, "x-amz-part-number-marker", 0);
   const limit = Math.min(number(call, "x-amz-max-parts", PARTS_LISTED_MAX), PARTS_LISTED_MAX);
   const page = sizes.slice(after, after + limit);
@@ -46,7 +49,7 @@ function partsOf(call: Call, sizes: readonly number[]) {
     NextPartNumberMarker: last,
     MaxParts: limit,
     IsTruncated: last < sizes.length,
-    Part: page.map((Size, at) => ({ PartNumber: after + at + 1, Size })),
+    Part: page.map((Size, at) => ({ PartNumber: after + at + 1, Size, ...checksumElements(checksums[after + at] ?? {}) })),
   };
 }
 

@@ -4,6 +4,7 @@ import { validateXml } from "../xml-shape.ts";
 import { NO_DOCUMENT } from "./acl.ts";
 import { Authorizer } from "./authorize.ts";
 import type { Call, S3Response, Store } from "./call.ts";
+import { ENCRYPTION, encryptionHeaders, honourEncryption } from "./encryption.ts";
 import { needsOf } from "./needs.ts";
 import { operationOf } from "./operations.ts";
 import type { Origin } from "./source.ts";
@@ -15,7 +16,7 @@ const JUDGED_BY_BODY = ["PutObjectTagging", "PutObjectRetention", "PutObjectLega
 
 export async function carryOut(received: Received, origin: Origin): Promise<S3Response> {
   const { request, signer, nowMs, owners } = received;
-  const { name, action, handler, headers, xml, isCached } = operationOf(request);
+  const { name, action, handler, headers, xml, isCached, showsEncryption } = operationOf(request);
   let reading: Promise<XmlNode> | undefined;
   const read = async (ifEmpty?: XmlNode): Promise<XmlNode> => {
     const sent = await readXml(received.payload(), ifEmpty);
@@ -31,6 +32,8 @@ export async function carryOut(received: Received, origin: Origin): Promise<S3Re
   // The objects of DeleteObjects are judged one by one.
   const own = (): Store => (signer === undefined ? owners.nobody : owners.storeFor(signer.key.accessKey));
   const store = name === "DeleteObjects" ? own() : await authorizer.permit(needsOf(action, headers, request));
+  if (headers.has(ENCRYPTION)) await honourEncryption({ ...store, request });
   const answer = await handler({ ...received, ...store, authorizer, document, by: signer?.key.accessKey ?? "anybody" });
-  return { ...answer, headers: { "x-qdfs-guarantee": isCached ? "eventual" : "linearizable", ...answer.headers } };
+  const encryption = showsEncryption || headers.has(ENCRYPTION) ? encryptionHeaders(store) : undefined;
+  return { ...answer, headers: { "x-qdfs-guarantee": isCached ? "eventual" : "linearizable", ...encryption, ...answer.headers } };
 }

@@ -17,6 +17,7 @@ import {
 } from "../checksums.ts";
 import { CHECKSUM_TYPE, checksumElements, etagOf, modifiedBefore, PARTS, partsHeader, UPLOAD } from "../facts.ts";
 import type { XmlNode } from "../parse-xml.ts";
+import { withPartChecksums } from "../part-checksums.ts";
 import { S3Error } from "../s3-error.ts";
 import { oneOf } from "../values.ts";
 import { xml } from "../xml.ts";
@@ -119,7 +120,7 @@ async function complete(call: Call, named: readonly Named[], before: FileVersion
       [PARTS]: partsHeader(versions.map(({ sizeBytes }) => sizeBytes)),
       [UPLOAD]: upload.id,
     };
-    const facts = { contentType, metadata, modifiedAtMs: modifiedBefore(begun), headers };
+    const facts = { contentType, metadata, modifiedAtMs: modifiedBefore(begun), headers: withPartChecksums(headers, versions) };
     const done = await conditionally(withConditionsOf(begun, call), path, (condition = unchanged(before)) =>
       client.uploads.complete(upload, parts, facts, { ...condition, by }),
     );

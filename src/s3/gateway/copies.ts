@@ -19,12 +19,14 @@ import {
   STORAGE_CLASS,
   TAGGING,
 } from "../facts.ts";
+import { withinLimit } from "../part-checksums.ts";
 import { S3Error } from "../s3-error.ts";
 import { oneOf } from "../values.ts";
 import { xml } from "../xml.ts";
 import { aclHeaders } from "./acl.ts";
 import { type Call, copySource, header, nameOf, type S3Response, type Target } from "./call.ts";
 import { checkConditions, conditionally, untilUnchanged } from "./conditions.ts";
+import { ENCRYPTION } from "./encryption.ts";
 import { lockOf } from "./locks.ts";
 import { doneHeaders } from "./objects.ts";
 import { requireRoom } from "./quota.ts";
@@ -61,7 +63,7 @@ async function copyOnce(call: Call): Promise<S3Response> {
   const [newFacts, newTags] = [replaces("x-amz-metadata-directive"), replaces("x-amz-tagging-directive")];
   // Copying an earlier version to the object itself restores it.
   const isSame = from === to && source.versionId === undefined;
-  const changesMore = [STORAGE_CLASS, REDIRECT, "x-amz-acl", "x-amz-checksum-algorithm"].some(
+  const changesMore = [STORAGE_CLASS, REDIRECT, ENCRYPTION, "x-amz-acl", "x-amz-checksum-algorithm"].some(
     (name) => header(call, name) !== undefined,
   );
   if (isSame && !newFacts && !newTags && !changesMore)
@@ -91,7 +93,7 @@ async function copyOnce(call: Call): Promise<S3Response> {
       ...condition,
       by,
       version: version.version,
-      facts: { contentType, metadata, modifiedAtMs, headers },
+      facts: { contentType, metadata, modifiedAtMs, headers: withinLimit(headers) },
     }),
   );
   await buckets.confirmWrite(request.bucket, to, done);

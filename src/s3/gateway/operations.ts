@@ -33,6 +33,7 @@ import { copyObject } from "./copies.ts";
 import { deleteCors, getCors, putCors } from "./cors.ts";
 import { deleteObjects } from "./delete-many.ts";
 import { checkDemands, type Understood } from "./demands.ts";
+import { deleteBucketEncryption, ENCRYPTION, getBucketEncryption, putBucketEncryption } from "./encryption.ts";
 import { deleteLifecycle, getLifecycle, LIFECYCLE, putLifecycle } from "./lifecycle.ts";
 import { listObjectVersions } from "./list-versions.ts";
 import { listObjects } from "./listing.ts";
@@ -71,6 +72,8 @@ interface Row {
   readonly xml?: XmlShape;
   /** It reads a bucket's settings, which a gateway caches for a second. */
   readonly isCached?: true;
+  /** Its answer says whether the object is encrypted. So does that of an operation which understands the header. */
+  readonly showsEncryption?: true;
 }
 
 const VERSION = ["versionId"];
@@ -79,6 +82,7 @@ const CONTENT = ["cache-control", "content-disposition", "content-encoding", "co
 const NEW_OBJECT = [
   ...CONTENT,
   ...Object.values(LOCK),
+  ENCRYPTION,
   "x-amz-acl",
   "x-amz-checksum-algorithm",
   "x-amz-meta-",
@@ -91,9 +95,10 @@ const READ_CONDITIONS = [...WRITE_CONDITIONS, "if-modified-since", "if-unmodifie
 const SOURCE = ["x-amz-copy-source", ...READ_CONDITIONS.map((name) => `x-amz-copy-source-${name}`)];
 const READ = {
   handler: getObject,
+  showsEncryption: true,
   query: [...VERSION, "partNumber", ...CONTENT.map((name) => `response-${name}`)],
   headers: [...READ_CONDITIONS, "range", "if-range", "x-amz-checksum-mode"],
-};
+} as const;
 const TAG = "Tag*(Key Value)";
 const TAGGING = xmlShape(`Tagging(TagSet(${TAG}))`);
 const ACL = {
@@ -223,9 +228,19 @@ export const OPERATIONS: Readonly<Record<string, Row>> = {
   },
   GetBucketLogging: setting("logging", always("BucketLoggingStatus", {})),
   GetBucketRequestPayment: setting("requestPayment", always("RequestPaymentConfiguration", { Payer: "BucketOwner" })),
-  GetBucketEncryption: {
-    ...setting("encryption", unset("ServerSideEncryptionConfigurationNotFoundError")),
-    action: "GetEncryptionConfiguration",
+  GetBucketEncryption: { ...setting("encryption", getBucketEncryption), action: "GetEncryptionConfiguration" },
+  PutBucketEncryption: {
+    route: "PUT /bucket?encryption",
+    action: "PutEncryptionConfiguration",
+    handler: putBucketEncryption,
+    xml: xmlShape(
+      "ServerSideEncryptionConfiguration(Rule(ApplyServerSideEncryptionByDefault(SSEAlgorithm KMSMasterKeyID) BucketKeyEnabled))",
+    ),
+  },
+  DeleteBucketEncryption: {
+    route: "DELETE /bucket?encryption",
+    action: "PutEncryptionConfiguration",
+    handler: deleteBucketEncryption,
   },
   GetBucketReplication: {
     ...setting("replication", unset("ReplicationConfigurationNotFoundError")),
@@ -272,7 +287,7 @@ export const OPERATIONS: Readonly<Record<string, Row>> = {
     xml: xmlShape("LegalHold(Status)"),
   },
 
-  // MinIO's libraries send the conditions of an upload when they begin it.
+  // MinIO's libraries send the conditions of an upload when they begin it, and ask for encryption again with its parts.
   CreateMultipartUpload: {
     route: "POST /bucket/key?uploads",
     action: "PutObject",
@@ -284,14 +299,14 @@ export const OPERATIONS: Readonly<Record<string, Row>> = {
     action: "PutObject",
     handler: uploadPart,
     query: ["partNumber"],
-    headers: CHECKSUM_HEADERS,
+    headers: [...CHECKSUM_HEADERS, ENCRYPTION],
   },
   UploadPartCopy: {
     route: "PUT /bucket/key?uploadId from",
     action: "PutObject",
     handler: uploadPartCopy,
     query: ["partNumber"],
-    headers: [...SOURCE, "x-amz-copy-source-range"],
+    headers: [...SOURCE, "x-amz-copy-source-range", ENCRYPTION],
   },
   ListParts: {
     route: "GET /bucket/key?uploadId",
@@ -303,7 +318,7 @@ export const OPERATIONS: Readonly<Record<string, Row>> = {
     route: "POST /bucket/key?uploadId",
     action: "PutObject",
     handler: completeMultipartUpload,
-    headers: [...WRITE_CONDITIONS, ...CHECKSUM_HEADERS, "x-amz-checksum-type", "x-amz-mp-object-size"],
+    headers: [...WRITE_CONDITIONS, ...CHECKSUM_HEADERS, "x-amz-checksum-type", "x-amz-mp-object-size", ENCRYPTION],
     // Some clients send each part as ListParts showed it. Its ETag says more than its time.
     xml: xmlShape(`CompleteMultipartUpload(Part*(PartNumber ETag Size LastModified ${CHECKSUM_ELEMENTS.join(" ")}))`),
   },

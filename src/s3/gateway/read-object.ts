@@ -1,8 +1,9 @@
 /** Reads an object, a range of it, or one of its parts. */
 import { codeOf } from "../../base/errors.ts";
 import type { ByteRange } from "../../client/chunks/download.ts";
-import type { GetResult, ReadOptions } from "../../client/types.ts";
-import { headersOf, partSizes } from "../facts.ts";
+import type { FileVersion, GetResult, ReadOptions } from "../../client/types.ts";
+import { CHECKSUM_TYPE, headersOf, PARTS, partSizes } from "../facts.ts";
+import { partChecksums } from "../part-checksums.ts";
 import { invalidValue, S3Error } from "../s3-error.ts";
 import { type Call, header, nameOf, partNumber, type S3Response, targetOf } from "./call.ts";
 import { checkConditions, fitsIfRange } from "./conditions.ts";
@@ -75,18 +76,23 @@ async function find(call: Call, options: ReadOptions, range: ByteRange | undefin
 
 type Asked = ByteRange | { readonly last: number };
 
-function whole(call: Call, { version, guarantee, passingBody }: GetResult): S3Response {
+function whole(call: Call, { version, guarantee, passingBody }: GetResult, checksums = version.headers): S3Response {
   const headers = {
-    ...headersOf(call.request, version, true),
+    ...headersOf(call.request, version, checksums),
     "x-qdfs-guarantee": guarantee,
     "content-length": String(version.sizeBytes),
   };
   return { headers, ...(call.request.method === "GET" && { body: passingBody }) };
 }
 
-function partial(call: Call, { version, guarantee, passingBody }: GetResult, { start, end }: ByteRange): S3Response {
+function partial(
+  call: Call,
+  { version, guarantee, passingBody }: GetResult,
+  { start, end }: ByteRange,
+  checksums = {},
+): S3Response {
   const headers = {
-    ...headersOf(call.request, version, false),
+    ...headersOf(call.request, version, checksums),
     "x-qdfs-guarantee": guarantee,
     "content-length": String(end - start + 1),
     "content-range": `bytes ${start}-${end}/${version.sizeBytes}`,
@@ -121,10 +127,17 @@ async function onePart(call: Call, found: GetResult, part: number): Promise<S3Re
   if (sizeBytes === undefined) throw new S3Error("InvalidRange", "The object has no such part.", { PartNumberRequested: part });
   const start = sizes.slice(0, part - 1).reduce((sum, size) => sum + size, 0);
   const count: Record<string, string> = sizes.length > 1 ? { "x-amz-mp-parts-count": String(sizes.length) } : {};
-  if (sizeBytes === 0) return { headers: { ...whole(call, found).headers, ...count, "content-length": "0" } };
+  const checksums = checksumsOfPart(found.version, part);
+  if (sizeBytes === 0) return { headers: { ...whole(call, found, checksums).headers, ...count, "content-length": "0" } };
   const range = { start, end: start + sizeBytes - 1 };
-  const answer = partial(call, await again(call, found, range), range);
+  const answer = partial(call, await again(call, found, range), range, checksums);
   return { ...answer, headers: { ...answer.headers, ...count } };
+}
+
+/** The only part of an object that came in one piece has the object's checksum. The type is always the object's. */
+function checksumsOfPart(version: FileVersion, part: number): FileVersion["headers"] {
+  const { [PARTS]: parts, [CHECKSUM_TYPE]: type = "FULL_OBJECT" } = version.headers;
+  return parts === undefined ? version.headers : { ...partChecksums(version)[part - 1], [CHECKSUM_TYPE]: type };
 }
 
 /** HTTP allows a server to ignore invalid and multiple ranges, and to send the whole object. */

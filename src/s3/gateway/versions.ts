@@ -13,6 +13,7 @@ import {
 } from "../../buckets/versions.ts";
 import type { FileVersion } from "../../client/types.ts";
 import type { Periods } from "../../cluster/versioning.ts";
+import { makingRoom } from "../part-checksums.ts";
 import { S3Error } from "../s3-error.ts";
 import { type Call, lockOptions, nameOf, type Target, targetOf } from "./call.ts";
 import { untilUnchanged } from "./conditions.ts";
@@ -92,7 +93,7 @@ export async function amendObject(call: Call, headers: FileVersion["headers"]): 
   const { request, client, buckets } = call;
   return await untilUnchanged(async () => {
     const version = await requiredVersion(call, targetOf(call));
-    await client.amend(nameOf(request), storedId(version), headers, lockOptions(call));
+    await client.amend(nameOf(request), storedId(version), makingRoom(version.headers, headers), lockOptions(call));
     return versionHeaders(await buckets.versioned(request.bucket), version);
   });
 }

@@ -100,7 +100,7 @@ export class Accounts {
     await this.#maps.change((map) => {
       requireFree(map, added);
       const changed = managed(withAccount(withRoom(changeable(map, caller)), added));
-      return { map: added.policies ? withStoreLevel(changed, 1) : changed };
+      return { map: added.policies || added.signatureV2 ? withStoreLevel(changed, 1) : changed };
     });
     await this.#tellAll();
     return added;
@@ -287,13 +287,14 @@ function sealedKey({ s3 }: Account, secretKey: string, secrets: S3Secrets): Pick
 }
 
 /** @throws QdfsError BAD_REQUEST, BAD_PATH */
-function checkAccount({ name, key, role, prefixes, s3, policies }: Account, secretKey: string): void {
+function checkAccount({ name, key, role, prefixes, s3, policies, signatureV2 }: Account, secretKey: string): void {
   const bad = (why: string): QdfsError => new QdfsError("BAD_REQUEST", why);
   validateAccountName(name);
   if (!ROLES.includes(role)) throw bad(`${JSON.stringify(role)} is not a role; use reader, writer, admin or gateway`);
   if (s3) checkS3Key(s3.accessKey, secretKey, role, prefixes);
   else if (!isMemberKey(key)) throw bad("the account has no valid key");
   if (policies && (!s3 || role !== "writer")) throw bad("only an S3 key for a writer can have the right to change policies");
+  if (signatureV2 && !s3) throw bad("only an S3 key can sign with version 2");
   if (prefixes.length === 0 || prefixes.length > PREFIXES_MAX) throw bad(`a token is for 1 to ${PREFIXES_MAX} directories`);
   if (role === "admin" && prefixes.join() !== "/") throw bad("an admin manages the whole cluster, so --prefix makes no sense");
   if (role === "gateway" && prefixes.join() !== "/") throw bad("a gateway serves all S3 keys. Limit these with --prefix instead");

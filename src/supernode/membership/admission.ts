@@ -132,10 +132,11 @@ function withNode({ nodes }: ClusterMap, node: Node): readonly Node[] {
 }
 
 function describe(request: JoinRequest): Omit<Node, "number" | "state"> {
-  const { grpc, http, zone, diskId, weight, runs, format, storeLevel, hostId = "" } = request;
+  const { grpc, http, zone, diskId, weight, runs, format, storeLevel, encrypted, hostId = "" } = request;
   const latest = runs.at(-1);
   const run = latest ? { id: latest.id, from: latest.from } : null;
-  return { grpc, http, zone, diskId, hostId, format, storeLevel, weight: Math.min(Math.max(1, weight), NODE_WEIGHT_MAX), run };
+  const bounded = Math.min(Math.max(1, weight), NODE_WEIGHT_MAX);
+  return { grpc, http, zone, diskId, hostId, format, storeLevel, encrypted, weight: bounded, run };
 }
 
 function twin(member: Node, request: JoinRequest): QdfsError {

@@ -6,6 +6,7 @@
 import { QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName } from "../../base/ids.ts";
 import { isAddress, isZone } from "../../base/units.ts";
+import { refuseUnencrypted } from "../../cluster/encryption.ts";
 import { levelOf, tooOldWords } from "../../cluster/format-level.ts";
 import { areRuns, isId } from "../../cluster/lineage.ts";
 import { isUntouched, refuseLaterSnapshot } from "../../cluster/snapshot.ts";
@@ -33,6 +34,7 @@ export function applicantIn(map: ClusterMap, request: JoinRequest, enrolled: Nod
   requireCluster(map, request.clusterId);
   refuseOld(map, request);
   refuseGone(map, request);
+  refuseUnencrypted(map, request);
   const member = enrolled === 0 ? memberOf(map, request) : enrolledMember(map, request, enrolled);
   if (member === undefined) return { request, member, number: forgottenNumber(map, request) ?? (enrolled || map.nextNode) };
   if (standingOf(member) === Standing.DEAD) throw declaredDead(member.number);

@@ -9,6 +9,7 @@ import { QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName } from "../../base/ids.ts";
 import { shellCommand } from "../../base/shell.ts";
 import { formatDuration } from "../../base/units.ts";
+import { canRequireEncryption, withEncryption } from "../../cluster/encryption.ts";
 import type { EventKind } from "../../cluster/event.ts";
 import { levelOf } from "../../cluster/format-level.ts";
 import { requireMember } from "../../cluster/leave.ts";
@@ -175,6 +176,7 @@ export class Membership {
     this.#watch(node).heard(this.#runtime.clock.monotonicMs(), request);
     await this.#look([node]);
     if (canRaiseStoreLevel(this.#maps.map, request.mapStoreLevel ?? 0)) await this.#regain(request.mapStoreLevel ?? 0);
+    if (request.mapEncrypted && canRequireEncryption(this.#maps.map)) await this.#regainEncryption();
     const held = { ...map, generation: request.mapGeneration, version: request.mapVersion };
     return { map: isNewerMap(this.#maps.map, held) ? this.#maps.map : null, loads: this.loads() };
   }
@@ -182,6 +184,11 @@ export class Membership {
   /** A recovery or a snapshot has lost the map that raised the level. A DataNode that has this map takes no lower one (P45). */
   async #regain(level: number): Promise<void> {
     await this.#maps.change((map) => ({ map: canRaiseStoreLevel(map, level) ? withStoreLevel(map, level) : map }));
+  }
+
+  /** The same for the map that made the cluster encrypted for good. */
+  async #regainEncryption(): Promise<void> {
+    await this.#maps.change((map) => ({ map: canRequireEncryption(map) ? withEncryption(map) : map }));
   }
 
   #watch(node: Node): LivenessWatch {
@@ -198,7 +205,8 @@ export class Membership {
     const nowMs = this.#runtime.clock.monotonicMs();
     for (const node of nodes) this.#watch(node).look(nowMs);
     const isShown = (node: Node): boolean => {
-      const { state, standing, held, full, format, storeLevel, refused } = this.#seen(node);
+      const { state, standing, held, full, format, storeLevel, refused, encrypted } = this.#seen(node);
+      if (encrypted && !node.encrypted) return false;
       if (storeLevelOf(node) !== storeLevelOf({ storeLevel }) || (node.refused ?? false) !== refused) return false;
       if (levelOf(node) !== levelOf({ format }) || isFull(node) !== full) return false;
       return node.state === state && standingOf(node) === standing && isHeld(node) === held;
@@ -212,10 +220,12 @@ export class Membership {
    * is a member again when it is up.
    */
   #seen(node: Node): Node {
-    const { state, isHeld: held, isFull: full, format, storeLevel } = this.#watch(node);
+    const { state, isHeld: held, isFull: full, format, storeLevel, heartbeat } = this.#watch(node);
     const standing = state === NodeState.UP ? standingOfReturned(node) : standingOf(node);
     const refused = state !== NodeState.UP && this.refusalWords(node.number) !== "";
-    return { ...node, state, held, full, format, storeLevel, standing, refused };
+    // The SuperNode that it joined may have been a version that does not record this.
+    const encrypted = heartbeat?.encrypted || node.encrypted;
+    return { ...node, state, held, full, format, storeLevel, standing, refused, encrypted };
   }
 
   /** This process was stalled, and has not checked yet whether another SuperNode has replaced it (P36). */
@@ -278,6 +288,10 @@ export class Membership {
     if (levelOf(before) !== levelOf(after)) log.info(`formats of level ${levelOf(after)} are used from now on`, { mapVersion });
     if (storeLevelOf(before) !== storeLevelOf(after))
       events.record("store-level", 0, `store level ${storeLevelOf(after)} is in force: older servers are refused`, {
+        mapVersion,
+      });
+    if (after.encrypted && !before.encrypted)
+      events.record("encryption-required", 0, "a client has asked for encryption: only encrypted DataNodes can join", {
         mapVersion,
       });
     const quorum = formatQuorum(after.policy);

@@ -58,6 +58,7 @@ export function watchedSuperNode(
     signingKeys: (request) => superNode.signingKeys(request),
     setSecurity: (request) => superNode.setSecurity(request),
     raiseStoreLevel: (request) => superNode.raiseStoreLevel(request),
+    requireEncryption: (request) => superNode.requireEncryption(request),
     metrics: () => superNode.metrics(),
     requireInPlace: () => superNode.requireInPlace(),
   };

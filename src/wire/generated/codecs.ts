@@ -1473,7 +1473,7 @@ function readRemembered(r: StrictReader, outer: number): Message {
 }
 function writeRemembered(_w: DirectWriter, _m: Message): void {}
 function readNode(r: StrictReader, outer: number): Message {
-  const m: Message = { number: 0, grpc: "", http: "", zone: "", weight: 0, state: 0, diskId: "", standing: 0, run: null, entering: 0, held: false, full: false, format: 0, storeLevel: 0, refused: false, hostId: "" };
+  const m: Message = { number: 0, grpc: "", http: "", zone: "", weight: 0, state: 0, diskId: "", standing: 0, run: null, entering: 0, held: false, full: false, format: 0, storeLevel: 0, refused: false, encrypted: false, hostId: "" };
   while (r.pos < r.len) {
     const tag = r.uint32();
     switch (tag) {
@@ -1492,6 +1492,7 @@ function readNode(r: StrictReader, outer: number): Message {
       case 88: m.format = r.uint32(); break;
       case 96: m.storeLevel = r.uint32(); break;
       case 104: m.refused = r.bool(); break;
+      case 112: m.encrypted = r.bool(); break;
       case 170: m.hostId = r.string(); break;
       default: r.skip(tag);
     }
@@ -1513,6 +1514,7 @@ function writeNode(w: DirectWriter, m: Message): void {
   if (m.format != null) w.uint32(88).uint32(m.format);
   if (m.storeLevel != null) w.uint32(96).uint32(m.storeLevel);
   if (m.refused != null) w.uint32(104).bool(m.refused);
+  if (m.encrypted != null) w.uint32(112).bool(m.encrypted);
   if (m.held != null) w.uint32(160).bool(m.held);
   if (m.hostId != null) w.uint32(170).string(m.hostId);
   if (m.full != null) w.uint32(176).bool(m.full);
@@ -1610,7 +1612,7 @@ function writeConfiguration(w: DirectWriter, m: Message): void {
   if (m.recovered != null) w.uint32(24).bool(m.recovered);
 }
 function readClusterMap(r: StrictReader, outer: number): Message {
-  const m: Message = { clusterId: "", generation: 0, version: 0, policy: null, nodes: [], partitions: [], supernodes: [], waitingFor: "", nextNode: 0, gone: [], lives: [], restored: 0, format: 0, security: null, restoredBy: "", storeLevel: 0, signature: null, accounts: [] };
+  const m: Message = { clusterId: "", generation: 0, version: 0, policy: null, nodes: [], partitions: [], supernodes: [], waitingFor: "", nextNode: 0, gone: [], lives: [], restored: 0, format: 0, security: null, restoredBy: "", storeLevel: 0, encrypted: false, signature: null, accounts: [] };
   while (r.pos < r.len) {
     const tag = r.uint32();
     switch (tag) {
@@ -1630,6 +1632,7 @@ function readClusterMap(r: StrictReader, outer: number): Message {
       case 114: m.security = readSecurity(r, r.enter()); break;
       case 122: m.restoredBy = r.string(); break;
       case 152: m.storeLevel = r.uint32(); break;
+      case 160: m.encrypted = r.bool(); break;
       case 8002: m.signature = readMapSignature(r, r.enter()); break;
       case 8010: m.accounts.push(readAccount(r, r.enter())); break;
       default: r.skip(tag);
@@ -1656,6 +1659,7 @@ function writeClusterMap(w: DirectWriter, m: Message): void {
   if (m.security != null) { w.uint32(114).fork(); writeSecurity(w, m.security); w.ldelim(); }
   if (m.restoredBy != null) w.uint32(122).string(m.restoredBy);
   if (m.storeLevel != null) w.uint32(152).uint32(m.storeLevel);
+  if (m.encrypted != null) w.uint32(160).bool(m.encrypted);
   if (m.signature != null) { w.uint32(8002).fork(); writeMapSignature(w, m.signature); w.ldelim(); }
   if (m.accounts != null) for (const value of m.accounts) { w.uint32(8010).fork(); writeAccount(w, value); w.ldelim(); }
 }
@@ -1753,8 +1757,32 @@ function readRaiseStoreLevelReply(r: StrictReader, outer: number): Message {
   return m;
 }
 function writeRaiseStoreLevelReply(_w: DirectWriter, _m: Message): void {}
+function readRequireEncryptionRequest(r: StrictReader, outer: number): Message {
+  const m: Message = {  };
+  while (r.pos < r.len) {
+    const tag = r.uint32();
+    switch (tag) {
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeRequireEncryptionRequest(_w: DirectWriter, _m: Message): void {}
+function readRequireEncryptionReply(r: StrictReader, outer: number): Message {
+  const m: Message = {  };
+  while (r.pos < r.len) {
+    const tag = r.uint32();
+    switch (tag) {
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeRequireEncryptionReply(_w: DirectWriter, _m: Message): void {}
 function readAccount(r: StrictReader, outer: number): Message {
-  const m: Message = { name: "", key: NO_BYTES, role: "", prefixes: [], untilMs: 0, madeAtMs: 0, s3: null, former: false, policies: false };
+  const m: Message = { name: "", key: NO_BYTES, role: "", prefixes: [], untilMs: 0, madeAtMs: 0, s3: null, former: false, policies: false, signatureV2: false };
   while (r.pos < r.len) {
     const tag = r.uint32();
     switch (tag) {
@@ -1767,6 +1795,7 @@ function readAccount(r: StrictReader, outer: number): Message {
       case 58: m.s3 = readS3Key(r, r.enter()); break;
       case 64: m.former = r.bool(); break;
       case 72: m.policies = r.bool(); break;
+      case 80: m.signatureV2 = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -1783,6 +1812,7 @@ function writeAccount(w: DirectWriter, m: Message): void {
   if (m.s3 != null) { w.uint32(58).fork(); writeS3Key(w, m.s3); w.ldelim(); }
   if (m.former != null) w.uint32(64).bool(m.former);
   if (m.policies != null) w.uint32(72).bool(m.policies);
+  if (m.signatureV2 != null) w.uint32(80).bool(m.signatureV2);
 }
 function readS3Key(r: StrictReader, outer: number): Message {
   const m: Message = { accessKey: "", secret: NO_BYTES };
@@ -1923,7 +1953,7 @@ function writeSigningKeysReply(w: DirectWriter, m: Message): void {
   if (m.tag != null) w.uint32(18).string(m.tag);
 }
 function readSigningKey(r: StrictReader, outer: number): Message {
-  const m: Message = { accessKey: "", owner: "", days: [], role: "", prefixes: [], policies: false };
+  const m: Message = { accessKey: "", owner: "", days: [], role: "", prefixes: [], policies: false, secretKey: "" };
   while (r.pos < r.len) {
     const tag = r.uint32();
     switch (tag) {
@@ -1933,6 +1963,7 @@ function readSigningKey(r: StrictReader, outer: number): Message {
       case 34: m.role = r.string(); break;
       case 42: m.prefixes.push(r.string()); break;
       case 48: m.policies = r.bool(); break;
+      case 58: m.secretKey = r.string(); break;
       default: r.skip(tag);
     }
   }
@@ -1946,6 +1977,7 @@ function writeSigningKey(w: DirectWriter, m: Message): void {
   if (m.role != null) w.uint32(34).string(m.role);
   if (m.prefixes != null) for (const value of m.prefixes) w.uint32(42).string(value);
   if (m.policies != null) w.uint32(48).bool(m.policies);
+  if (m.secretKey != null) w.uint32(58).string(m.secretKey);
 }
 function readDayKey(r: StrictReader, outer: number): Message {
   const m: Message = { day: "", key: NO_BYTES };
@@ -2124,7 +2156,7 @@ function writeFollowReply(w: DirectWriter, m: Message): void {
   if (m.diskId != null) w.uint32(26).string(m.diskId);
 }
 function readJoinRequest(r: StrictReader, outer: number): Message {
-  const m: Message = { clusterId: "", number: 0, diskId: "", grpc: "", http: "", zone: "", weight: 0, capacityBytes: 0, version: "", mapGeneration: 0, mapVersion: 0, replicas: [], runs: [], alone: false, writtenAtMs: 0, life: "", entered: 0, hostId: "", format: 0, tentative: false, storeLevel: 0 };
+  const m: Message = { clusterId: "", number: 0, diskId: "", grpc: "", http: "", zone: "", weight: 0, capacityBytes: 0, version: "", mapGeneration: 0, mapVersion: 0, replicas: [], runs: [], alone: false, writtenAtMs: 0, life: "", entered: 0, hostId: "", format: 0, tentative: false, storeLevel: 0, encrypted: false };
   while (r.pos < r.len) {
     const tag = r.uint32();
     switch (tag) {
@@ -2149,6 +2181,7 @@ function readJoinRequest(r: StrictReader, outer: number): Message {
       case 152: m.format = r.uint32(); break;
       case 160: m.tentative = r.bool(); break;
       case 176: m.storeLevel = r.uint32(); break;
+      case 184: m.encrypted = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -2177,6 +2210,7 @@ function writeJoinRequest(w: DirectWriter, m: Message): void {
   if (m.tentative != null) w.uint32(160).bool(m.tentative);
   if (m.replicas != null) for (const value of m.replicas) { w.uint32(170).fork(); writeReplicaSet(w, value); w.ldelim(); }
   if (m.storeLevel != null) w.uint32(176).uint32(m.storeLevel);
+  if (m.encrypted != null) w.uint32(184).bool(m.encrypted);
 }
 function readJoinReply(r: StrictReader, outer: number): Message {
   const m: Message = { number: 0, map: null };
@@ -2197,7 +2231,7 @@ function writeJoinReply(w: DirectWriter, m: Message): void {
   { w.uint32(18).fork(); ClusterMap.write(w, m.map); w.ldelim(); }
 }
 function readHeartbeatRequest(r: StrictReader, outer: number): Message {
-  const m: Message = { clusterId: "", load: null, mapVersion: 0, mapGeneration: 0, usedBytes: 0, capacityBytes: 0, freeBytes: 0, leaving: false, catchingUp: 0, reads: 0, writes: 0, peers: [], badCopiesFound: 0, badCopiesRepaired: 0, alarms: [], version: "", run: "", commits: 0, life: "", format: 0, storeLevel: 0, mapStoreLevel: 0, audit: null, strangers: [], garbage: null, callers: [], readTimes: [], writeTimes: [] };
+  const m: Message = { clusterId: "", load: null, mapVersion: 0, mapGeneration: 0, usedBytes: 0, capacityBytes: 0, freeBytes: 0, leaving: false, catchingUp: 0, reads: 0, writes: 0, peers: [], badCopiesFound: 0, badCopiesRepaired: 0, alarms: [], version: "", run: "", commits: 0, life: "", format: 0, storeLevel: 0, mapStoreLevel: 0, encrypted: false, mapEncrypted: false, audit: null, strangers: [], garbage: null, callers: [], readTimes: [], writeTimes: [] };
   while (r.pos < r.len) {
     const tag = r.uint32();
     switch (tag) {
@@ -2223,6 +2257,8 @@ function readHeartbeatRequest(r: StrictReader, outer: number): Message {
       case 216: m.format = r.uint32(); break;
       case 400: m.storeLevel = r.uint32(); break;
       case 408: m.mapStoreLevel = r.uint32(); break;
+      case 416: m.encrypted = r.bool(); break;
+      case 424: m.mapEncrypted = r.bool(); break;
       case 226: m.audit = readSeal(r, r.enter()); break;
       case 234: m.strangers.push(r.string()); break;
       case 242: m.garbage = readGarbage(r, r.enter()); break;
@@ -2265,6 +2301,8 @@ function writeHeartbeatRequest(w: DirectWriter, m: Message): void {
   if (m.writeTimes?.length > 0) { w.uint32(330).fork(); for (const value of m.writeTimes) w.uint64(value); w.ldelim(); }
   if (m.storeLevel != null) w.uint32(400).uint32(m.storeLevel);
   if (m.mapStoreLevel != null) w.uint32(408).uint32(m.mapStoreLevel);
+  if (m.encrypted != null) w.uint32(416).bool(m.encrypted);
+  if (m.mapEncrypted != null) w.uint32(424).bool(m.mapEncrypted);
 }
 function readSeal(r: StrictReader, outer: number): Message {
   const m: Message = { batch: 0, hash: "" };
@@ -3499,6 +3537,8 @@ export const MESSAGES = {
   SetSecurityReply: { read: readSetSecurityReply, write: writeSetSecurityReply },
   RaiseStoreLevelRequest: { read: readRaiseStoreLevelRequest, write: writeRaiseStoreLevelRequest },
   RaiseStoreLevelReply: { read: readRaiseStoreLevelReply, write: writeRaiseStoreLevelReply },
+  RequireEncryptionRequest: { read: readRequireEncryptionRequest, write: writeRequireEncryptionRequest },
+  RequireEncryptionReply: { read: readRequireEncryptionReply, write: writeRequireEncryptionReply },
   Account: { read: readAccount, write: writeAccount },
   S3Key: { read: readS3Key, write: writeS3Key },
   AddAccountRequest: { read: readAddAccountRequest, write: writeAddAccountRequest },

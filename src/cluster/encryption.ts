@@ -1,0 +1,54 @@
+/**
+ * A cluster that is encrypted for good: all its DataNodes encrypt their directories, and no other may join. It becomes so when a
+ * client first relies on it. A directory is encrypted from its creation or never, so a member cannot stop being so. Pure.
+ */
+import { QdfsError } from "../base/errors.ts";
+import { nodeName } from "../base/ids.ts";
+import { andList } from "../base/words.ts";
+import { type ClusterMap, type Node, Standing } from "../wire/messages.ts";
+import { renumbered } from "./moves.ts";
+import { standingOf } from "./standing.ts";
+import { membersBelow, requireMembersKnow, withStoreLevel } from "./store-level.ts";
+
+/** The store level of `ClusterMap.encrypted`. */
+const ENCRYPTION_LEVEL = 1;
+
+/** Those that are down or being drained count, too. The dead do not return. */
+function unencryptedMembers({ nodes }: ClusterMap): readonly Node[] {
+  return nodes.filter((node) => standingOf(node) !== Standing.DEAD && !node.encrypted);
+}
+
+/** @throws QdfsError WRONG_STATE: a member is not encrypted, or too old to tell */
+export function requireMembersEncrypted(map: ClusterMap): void {
+  requireMembersKnow(map, ENCRYPTION_LEVEL, "clients can ask for encryption");
+  const names = unencryptedMembers(map).map(({ number }) => nodeName(number));
+  if (names.length === 0) return;
+  const why = `clients can ask for encryption once all DataNodes are encrypted, and ${andList(names)} ${names.length === 1 ? "is" : "are"} not`;
+  const how = "Start new DataNodes with --encrypt --key-file FILE, then drain and remove the others (docs/encryption.md)";
+  throw new QdfsError("WRONG_STATE", `${why}. ${how}`, { nodes: names });
+}
+
+/**
+ * The map of a cluster that is encrypted for good. All configurations get new numbers, so that every client learns of it with its
+ * next request.
+ * @throws QdfsError as requireMembersEncrypted
+ */
+export function withEncryption(map: ClusterMap): ClusterMap {
+  if (map.encrypted) return map;
+  requireMembersEncrypted(map);
+  return { ...withStoreLevel(map, ENCRYPTION_LEVEL), encrypted: true, partitions: map.partitions.map(renumbered) };
+}
+
+/** Whether `withEncryption` would change the map. */
+export function canRequireEncryption(map: ClusterMap): boolean {
+  return !map.encrypted && unencryptedMembers(map).length === 0 && membersBelow(map, ENCRYPTION_LEVEL).length === 0;
+}
+
+/** @throws QdfsError NOT_ALLOWED */
+export function refuseUnencrypted(map: ClusterMap, { encrypted }: Pick<Node, "encrypted">): void {
+  if (!map.encrypted || encrypted) return;
+  throw new QdfsError(
+    "NOT_ALLOWED",
+    `cluster ${map.clusterId} takes only encrypted DataNodes, because S3 clients have asked for encryption. Start this one with --encrypt --key-file FILE and an empty data directory (docs/encryption.md)`,
+  );
+}

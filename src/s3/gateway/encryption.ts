@@ -1,0 +1,73 @@
+/**
+ * Encryption by the server (SSE-S3). The DataNodes encrypt their directories, so it holds for all objects or for none. A request
+ * for it makes the cluster encrypted for good (cluster/encryption.ts), or is refused.
+ */
+import { codeOf, messageOf } from "../../base/errors.ts";
+import { invalidValue, refused, S3Error } from "../s3-error.ts";
+import { isTrue } from "../values.ts";
+import { xml } from "../xml.ts";
+import type { Call, S3Response, Store } from "./call.ts";
+
+export const ENCRYPTION = "x-amz-server-side-encryption";
+const AES256 = "AES256";
+const KMS_HINT = ` It has no key service. Ask for ${AES256}.`;
+
+/** For a request that writes an object or a part. @throws S3Error InvalidRequest, InvalidArgument, NotImplemented */
+export async function honourEncryption(call: Store & Pick<Call, "request">): Promise<void> {
+  const { headers, bucket } = call.request;
+  const asked = headers.get(ENCRYPTION);
+  if (asked !== undefined) validateAlgorithm(ENCRYPTION, asked);
+  if (call.client.map.encrypted) return;
+  if (asked !== undefined) await call.buckets.require(bucket);
+  if (asked !== undefined || (await call.buckets.settings(bucket))?.encryption !== undefined) await requireEncryption(call);
+}
+
+/** For an answer about an object or a part. As in S3, it does not matter whether its writer has asked for encryption. */
+export function encryptionHeaders({ client }: Store): Readonly<Record<string, string>> {
+  return client.map.encrypted ? { [ENCRYPTION]: AES256 } : {};
+}
+
+export async function getBucketEncryption({ buckets, request }: Call): Promise<S3Response> {
+  const { encryption } = await buckets.require(request.bucket);
+  if (encryption === undefined)
+    throw new S3Error("ServerSideEncryptionConfigurationNotFoundError", "The bucket has no default encryption.");
+  const Rule = { ApplyServerSideEncryptionByDefault: { SSEAlgorithm: AES256 }, BucketKeyEnabled: encryption.hasBucketKey };
+  return { body: xml("ServerSideEncryptionConfiguration", { Rule }) };
+}
+
+export async function putBucketEncryption(call: Call): Promise<S3Response> {
+  const { buckets, request, by } = call;
+  const rule = (await call.document()).first("Rule");
+  const byDefault = rule?.first("ApplyServerSideEncryptionByDefault");
+  const algorithm = byDefault?.textOf("SSEAlgorithm");
+  if (algorithm === undefined) throw new S3Error("MalformedXML", "The configuration needs a Rule with an SSEAlgorithm.");
+  validateAlgorithm("SSEAlgorithm", algorithm);
+  if (byDefault?.textOf("KMSMasterKeyID")) throw refused("KMSMasterKeyID", KMS_HINT);
+  const encryption = { hasBucketKey: isTrue("BucketKeyEnabled", rule?.textOf("BucketKeyEnabled")) };
+  await buckets.require(request.bucket);
+  await requireEncryption(call);
+  await buckets.change(request.bucket, () => ({ encryption }), by);
+  return {};
+}
+
+/** The cluster stays encrypted. */
+export async function deleteBucketEncryption({ buckets, request, by }: Call): Promise<S3Response> {
+  await buckets.change(request.bucket, () => ({ encryption: undefined }), by);
+  return { status: 204 };
+}
+
+/** Only the exact name counts, because the conditions of policies compare it. */
+function validateAlgorithm(name: string, algorithm: string): void {
+  if (algorithm === AES256) return;
+  throw algorithm.startsWith("aws:") ? refused(`encryption with ${algorithm}`, KMS_HINT) : invalidValue(name, algorithm);
+}
+
+/** Clients would try again at the status of WRONG_STATE, and s3cmd also at 501. */
+async function requireEncryption({ client }: Store): Promise<void> {
+  try {
+    await client.requireEncryption();
+  } catch (error) {
+    if (codeOf(error) !== "WRONG_STATE") throw error;
+    throw new S3Error("InvalidRequest", `This cluster cannot encrypt objects yet: ${messageOf(error)}.`);
+  }
+}

@@ -1,0 +1,57 @@
+/**
+ * The checksums of an object's parts. They share the headers of its version with everything else, so they are kept only while
+ * there is room. An object without them has its own checksum all the same, and its parts are served without one.
+ */
+import { textBytes } from "../base/bytes.ts";
+import type { FileVersion } from "../client/types.ts";
+import { HEADERS_BYTES_MAX } from "../limits.ts";
+import { algorithmOf, isChecksum } from "./checksums.ts";
+import { partSizes } from "./facts.ts";
+
+type Headers = FileVersion["headers"];
+
+/** The checksums in the order of the parts, joined, in base64. Gateways that do not know it treat it like a checksum. */
+const PART_CHECKSUMS = "x-amz-checksum-parts";
+/** Every read of an object fetches them. That is 1,000 parts with CRC32, 500 with CRC64NVME, or 125 with SHA256. */
+const PART_CHECKSUMS_BYTES_MAX = 4_000;
+
+/** The name of the header with the object's checksum. */
+function checksumNameIn(headers: Headers): string | undefined {
+  return Object.keys(headers).find((name) => algorithmOf(name) !== undefined);
+}
+
+/** The headers of a completed upload, with the checksums of its parts if they fit. */
+export function withPartChecksums(headers: Headers, parts: readonly { readonly headers: Headers }[]): Headers {
+  const name = checksumNameIn(headers);
+  if (name === undefined) return headers;
+  const joined = Buffer.concat(parts.map((part) => Buffer.from(part.headers[name] ?? "", "base64")));
+  if (joined.length > PART_CHECKSUMS_BYTES_MAX) return headers;
+  return withinLimit({ ...headers, [PART_CHECKSUMS]: joined.toString("base64") });
+}
+
+/** The headers of a new version, without the checksums of the parts if there is no room for them. */
+export function withinLimit(headers: Headers): Headers {
+  const { [PART_CHECKSUMS]: _, ...others } = headers;
+  return textBytes(headers) > HEADERS_BYTES_MAX ? others : headers;
+}
+
+/** The changes to a version's headers, which also remove the checksums of the parts if their room is needed. */
+export function makingRoom(stored: Headers, changes: Headers): Headers {
+  const isFull = stored[PART_CHECKSUMS] !== undefined && textBytes({ ...stored, ...changes }) > HEADERS_BYTES_MAX;
+  return isFull ? { ...changes, [PART_CHECKSUMS]: "" } : changes;
+}
+
+/** For each part, its checksum as a header. Empty: they are not kept. */
+export function partChecksums(version: Pick<FileVersion, "headers" | "sizeBytes">): readonly Headers[] {
+  const { headers } = version;
+  const name = checksumNameIn(headers) ?? "";
+  const algorithm = algorithmOf(name);
+  if (algorithm === undefined || headers[PART_CHECKSUMS] === undefined) return [];
+  const joined = Buffer.from(headers[PART_CHECKSUMS], "base64");
+  const sizes = partSizes(version);
+  const each = joined.length / sizes.length;
+  const checksums = sizes.map((_, at) => joined.subarray(at * each, (at + 1) * each).toString("base64"));
+  // Writers with other tools can store any text in the header.
+  if (!checksums.every((checksum) => isChecksum(algorithm, checksum))) return [];
+  return checksums.map((checksum) => ({ [name]: checksum }));
+}
