@@ -28,16 +28,19 @@ export async function respond(
     begin();
     yield* piecesOf(request, timers);
   }
+  const source = body();
   const startMs = clock.monotonicMs();
   const answer = await traced(tracer, method, traceparent?.toString(), () =>
-    gateway.answer({ method, target: url, rawHeaders, body: body(), address: request.socket.remoteAddress ?? "" }),
+    gateway.answer({ method, target: url, rawHeaders, body: source, address: request.socket.remoteAddress ?? "" }),
   );
   meter.observe(method, answer.status, clock.monotonicMs() - startMs);
   const headers = { ...lengthOf(answer, method), ...sendable(answer.headers) };
   // The client is still waiting to send its body. What it sends next could be the body or a new request, so the connection ends.
   response.writeHead(answer.status, isAsked ? headers : { ...headers, connection: "close" });
   // Most clients read the answer only after they have sent the whole body, so the rest of the body is read and dropped.
-  request.resume();
+  // The reader of a refused form has stopped halfway. Once it is closed, the body flows only if somebody listens for it.
+  void source.return(undefined);
+  request.on("data", () => {}).resume();
   if (isAsked && isStillSending(request) && typeof answer.body !== "object") {
     response.flushHeaders();
     if (answer.body) response.write(answer.body);
