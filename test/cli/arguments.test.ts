@@ -69,3 +69,8 @@ describe("--webhook", () => {
     expect(() => webhooksOf(["index=http://me:secret@a"])).toThrow("QDFS_WEBHOOK_TOKEN_INDEX");
   });
 });
+
+test("a value after = may have spaces, but the name of a flag has none", () => {
+  const words = ["--exclude=My Documents", "--not a flag=x", "a"];
+  expect(arrange(words, new Set(["--exclude"]))).toEqual(["--exclude=My Documents", "--", "--not a flag=x", "a"]);
+});

@@ -100,7 +100,7 @@ test.each([
   ["supernode", 'quorum = "n=3,w=1,r=1"'],
   ["supernode", 'keep-for = "soon"'],
   ["datanode", 'capacity = "much"'],
-  ["datanode", 'advertise = "nowhere:port"'],
+  ["datanode", 'advertise = "no where"'],
   ["up", "encrypt = true"],
   ["s3", 'log-format = "xml"'],
 ])("qdfs %s names the line of %s, which it refuses", async (server, line) => {

@@ -40,7 +40,7 @@ export function flagsFor(Child: new () => Command, own: object): readonly string
 }
 
 /** A flag, or several one-letter flags in one word. */
-const FLAG = /^(--[a-zA-Z][^\s]*|-[a-zA-Z]+|-[a-zA-Z]=.*)$/s;
+const FLAG = /^(--[a-zA-Z][^\s=]*(=.*)?|-[a-zA-Z]+|-[a-zA-Z]=.*)$/s;
 
 /**
  * Turns `home:/path` into `/path --cluster=home`, for commands that work on one cluster. `words` are those from `arrange`.
