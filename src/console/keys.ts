@@ -1,9 +1,14 @@
 /** The calls of the page that are about S3 keys, and the links that they sign. */
-import { QdfsError } from "../base/errors.ts";
+import { codeOf, QdfsError } from "../base/errors.ts";
+import { sleep } from "../base/sleep.ts";
 import { parseDuration } from "../base/units.ts";
 import type { AccessKey } from "../buckets/open-keys.ts";
+import { Recent } from "../buckets/recent.ts";
 import { type ListedKey, S3Keys } from "../buckets/s3-keys.ts";
 import { shareLink } from "../buckets/share-link.ts";
+import type { Client } from "../client/client.ts";
+import { isOpen } from "../cluster/accounts.ts";
+import type { Runtime } from "../ports.ts";
 import { validateBucket } from "./buckets.ts";
 import type { Asked } from "./calls.ts";
 import type { Keys, Link, NewKey, Sharing } from "./model.ts";
@@ -53,12 +58,51 @@ function keysOf({ client, runtime }: Asked): S3Keys {
   return new S3Keys(client, runtime);
 }
 
-/** A key that has been revoked must not make new ones. @throws QdfsError ACCESS_DENIED */
+/**
+ * A key that has been revoked must not make new ones, not even in the second that OwnKeyWatch takes.
+ * @throws QdfsError ACCESS_DENIED
+ */
 async function managedKeys(asked: Asked): Promise<readonly ListedKey[]> {
   const keys = await keysOf(asked).list();
   const { gateway } = asked;
   if (gateway === undefined || keys.some(({ accessKey }) => accessKey === gateway.accessKey)) return keys;
-  throw new QdfsError("ACCESS_DENIED", "The key with which you have signed in has been revoked.");
+  throw revoked();
+}
+
+function revoked(): QdfsError {
+  return new QdfsError("ACCESS_DENIED", "The key with which you have signed in has been revoked.");
+}
+
+/** How long it is known that a key exists, and how long a call waits to learn it. */
+const KNOWN_MS = 1_000;
+
+/** Ends the rights of browsers when their key is revoked. While no SuperNode answers, its last answer stands. */
+export class OwnKeyWatch {
+  readonly #accessKey: string;
+  readonly #runtime: Runtime;
+  readonly #looks: Recent<void>;
+  #isRevoked = false;
+
+  constructor(accessKey: string, runtime: Runtime) {
+    this.#accessKey = accessKey;
+    this.#runtime = runtime;
+    this.#looks = new Recent(runtime.clock, KNOWN_MS);
+  }
+
+  /** @throws QdfsError ACCESS_DENIED */
+  async check(client: Client): Promise<void> {
+    if (isOpen(client.map)) return; // there, the key of a gateway cannot be revoked
+    await this.#looks.get(this.#accessKey, () => Promise.race([this.#look(client), sleep(this.#runtime.timers, KNOWN_MS)]));
+    if (this.#isRevoked) throw revoked();
+  }
+
+  async #look(client: Client): Promise<void> {
+    try {
+      this.#isRevoked = !(await client.accounts()).some(({ s3 }) => s3?.accessKey === this.#accessKey);
+    } catch (error) {
+      if (codeOf(error) === undefined) throw error;
+    }
+  }
 }
 
 export async function sharing(asked: Asked): Promise<Sharing> {

@@ -9,7 +9,7 @@ import type { Client } from "../client/client.ts";
 import type { Caller, Runtime } from "../ports.ts";
 import { checkHost, checkOrigin, methodOf } from "./access.ts";
 import { CALLS } from "./calls.ts";
-import type { OwnGateway } from "./keys.ts";
+import { type OwnGateway, OwnKeyWatch } from "./keys.ts";
 import type { Status } from "./model.ts";
 import { type PageFile, pageFiles } from "./page-files.ts";
 import { statusOf } from "./status.ts";
@@ -53,6 +53,7 @@ export interface PageServerOptions {
 export class PageServer {
   readonly #options: PageServerOptions;
   readonly #names: ReadonlySet<string> | undefined;
+  readonly #ownKey: OwnKeyWatch | undefined;
   #files: Promise<ReadonlyMap<string, PageFile>> | undefined;
   #client: Promise<Client> | undefined;
   #buckets: Buckets | undefined;
@@ -60,6 +61,7 @@ export class PageServer {
 
   constructor(options: PageServerOptions) {
     this.#options = options;
+    this.#ownKey = options.gateway && new OwnKeyWatch(options.gateway.accessKey, options.runtime);
     this.#names = options.names === "any" ? undefined : new Set(options.names);
   }
 
@@ -82,6 +84,7 @@ export class PageServer {
       if (this.#names) checkHost(request, this.#names);
       checkOrigin(request);
       this.#options.signIn?.check(request);
+      await this.#ownKey?.check(await this.#connected());
       const name = `${method} ${pathname.slice(CALLS_PREFIX.length)}`;
       if (name === "GET status") return jsonAnswer(request, { ...(await this.#status()), user: this.#options.signIn?.user });
       const call = CALLS.get(name);

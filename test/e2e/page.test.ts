@@ -370,7 +370,7 @@ describe.if(BROWSER !== undefined)("the page of one machine", () => {
     await until(async () => (await statusOf("GET", "photos")) === 403, "the gateway refuses the key");
   });
 
-  test.if(LONG)("limits the keys of a secure cluster, and makes none once its own key is revoked", async () => {
+  test.if(LONG)("limits the keys of a secure cluster, and does nothing more once its own key is revoked", async () => {
     await using one = await signedIn(true, "", {});
     const { s3, page, press, expectUsable, createKey } = one;
     for (const path of ["/photos/a", "/other/a"]) await s3.client.put(path, Buffer.from("a"));
@@ -389,5 +389,7 @@ describe.if(BROWSER !== undefined)("the page of one machine", () => {
     await page.getByLabel("Name").fill("late");
     await press("Create");
     await page.getByRole("alert").getByText("has been revoked").waitFor();
+    const content = new URL("/api/content?path=/photos/a", page.url()).href;
+    await until(async () => (await page.request.get(content)).status() === 401, "the page gives no files either");
   });
 });
