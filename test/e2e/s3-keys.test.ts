@@ -1,5 +1,6 @@
 /** S3 keys in a secure cluster of real processes: what each of them opens, and what it does not. */
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { createHmac } from "node:crypto";
 import { Exit } from "../../src/base/errors.ts";
 import type { LocalCluster } from "../../src/tools/local-cluster.ts";
 import { bytesOf, fails, PATIENCE_MS, putText, startCluster, textOf, until } from "./harness.ts";
@@ -111,6 +112,16 @@ test("a revoked key is refused within a second or so, and so are unknown ones an
   const { endpoint, accessKey } = writer.ready;
   const old = await fetch(`${endpoint}/photos/old?AWSAccessKeyId=${accessKey}&Expires=9999999999&Signature=x`);
   expect(await old.text()).toContain("needs signatures of version 4");
+});
+
+test("a key that is created for signature version 2 can use it, and is listed so", async () => {
+  const key = await keyFor("--prefix", "/photos", "--name", "annex", "--signature-v2");
+  const { endpoint, accessKey, secretKey } = key.ready;
+  const signature = createHmac("sha1", secretKey).update("GET\n\n\n9999999999\n/photos/old").digest("base64");
+  const query = new URLSearchParams({ AWSAccessKeyId: accessKey, Expires: "9999999999", Signature: signature });
+  await until(async () => (await fetch(`${endpoint}/photos/old?${query}`)).ok, "the gateway accepts the signature", 10_000);
+  expect((await cluster.ok(["token", "ls"])).stdout.toString()).toContain(`${accessKey}, signature v2`);
+  expect((await fails(cluster, Exit.USAGE, ["token", "create", "--signature-v2"])).stderr).toContain("--signature-v2 needs --s3");
 });
 
 test("only the token of a gateway starts one, and S3 keys are for whole buckets", async () => {
