@@ -88,6 +88,7 @@ test("others reach only S3 and the page, buckets exist at once, and health follo
   const health = () => Promise.all(routes.map((route) => statusOf(`${endpoint}/minio/health/${route}`, { method: "HEAD" })));
   const check = async () => (await runCommand(BINARY, ["health"], { env: { ...env, HTTP_PROXY: "http://127.0.0.1:1" } })).exit;
   expect(await check()).toBe(0);
+  expect((await runCommand(BINARY, ["health", endpoint])).exit).toBe(0);
   expect(await health()).toEqual([200, 200, 200, 200, 412]);
   const pid = one.processes[1]?.pid ?? Number.NaN;
   process.kill(pid, "SIGSTOP");

@@ -22,7 +22,7 @@ import { asUsageError } from "./usage-error.ts";
 import { findVerb, type Verb } from "./verbs.ts";
 
 /** Their `http://db:7000` and `db:7000` are addresses, not places in the clusters `http` and `db`. */
-const TAKE_ADDRESSES: readonly string[] = ["cluster", "login"];
+const TAKE_ADDRESSES: readonly string[] = ["cluster", "health", "login"];
 const ASK_VERSION = new Set(["--version", "-V", "-v", "version"]);
 /** Flags that the parser rejects, but that only ask for the default behaviour: readable sizes, and one name per line. */
 const HABITUAL: Readonly<Record<string, readonly string[]>> = { ls: ["-h", "-1"], du: ["-h"] };
