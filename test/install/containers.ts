@@ -2,6 +2,7 @@
 import { randomUUID } from "node:crypto";
 import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { VERSION } from "../../src/base/version.ts";
 import { run } from "../../src/tools/release/run.ts";
 import { bash, Running } from "./shell.ts";
 
@@ -41,6 +42,14 @@ export class Network implements Disposable {
   [Symbol.dispose](): void {
     for (const namespace of this.#namespaces) run(["ip", "netns", "delete", namespace]);
   }
+}
+
+/** Unpacks the OCI archive of an image into an empty directory. */
+export function unpackImage(archive: string, layout: string) {
+  run(["tar", "-xf", archive], layout);
+  run(["umoci", "raw", "unpack", "--image", `${layout}:${VERSION}`, join(layout, "rootfs")]);
+  const read = (file: string) => JSON.parse(readFileSync(join(layout, file), "utf8"));
+  return { rootfs: join(layout, "rootfs"), config: read(read("manifest.json")[0].Config).config };
 }
 
 export interface ContainerOptions {

@@ -25,7 +25,7 @@ import { VERSION } from "../../src/base/version.ts";
 import { bootstrapDebian, ImageStore } from "../../src/tools/release/image.ts";
 import { run } from "../../src/tools/release/run.ts";
 import { LONG } from "../long.ts";
-import { Container, type ContainerOptions, Network } from "./containers.ts";
+import { Container, type ContainerOptions, Network, unpackImage } from "./containers.ts";
 import { bash, block, eventually, get, getObjects, put, putObjects, Running } from "./shell.ts";
 import { commitSources, User } from "./user.ts";
 
@@ -295,14 +295,8 @@ describe.if(LONG)("installation", () => {
   });
 
   describe("the image", () => {
-    async function unpack(archive: string) {
-      const layout = directory();
-      run(["tar", "-xf", archive], layout);
-      run(["umoci", "raw", "unpack", "--image", `${layout}:${VERSION}`, join(layout, "rootfs")]);
-      const read = (file: string) => JSON.parse(readFileSync(join(layout, file), "utf8"));
-      return { rootfs: join(layout, "rootfs"), config: read(read("manifest.json")[0].Config).config };
-    }
-    const image = once(async () => await unpack(join(await release(), `qdfs-${VERSION}-linux-x64.oci.tar`)));
+    const unpack = (archive: string) => unpackImage(archive, directory());
+    const image = once(async () => unpack(join(await release(), `qdfs-${VERSION}-linux-x64.oci.tar`)));
 
     interface Service extends Partial<ContainerOptions> {
       readonly entrypoint?: readonly string[];
@@ -456,7 +450,7 @@ describe.if(LONG)("installation", () => {
         archive,
       );
       store.clear();
-      const built = await unpack(archive);
+      const built = unpack(archive);
       expect(run([join(built.rootfs, "usr/local/bin/qdfs"), "--version"])).toBe(`${VERSION} (commit ${commit})\n`);
       await expectServes({ volumes: { "/data": hostDirectory() } }, async () => built);
     });

@@ -14,8 +14,9 @@ if [ ${#missing[@]} -gt 0 ]; then
   flock /var/lib/apt sh -c "apt-get update && apt-get install -y --no-install-recommends ${missing[*]}"
 fi
 
-if [ ! -x "$home/bin/docker-compose" ]; then
-  command -v micromamba || { echo "docker-compose comes from conda-forge: install micromamba first"; exit 1; }
-  micromamba create -y -p "$home" -c conda-forge docker-compose
+if [ ! -x "$home/bin/docker-compose" ] || [ ! -x "$home/bin/helm" ]; then
+  command -v micromamba || { echo "docker-compose, Helm and Kubernetes come from conda-forge: install micromamba first"; exit 1; }
+  if [ -d "$home/conda-meta" ]; then action=install; else action=create; fi
+  micromamba $action -y -p "$home" -c conda-forge docker-compose etcd 'kubernetes-helm>=4' kubernetes-client kubernetes-server
 fi
 echo "$home/bin" >&3

@@ -1,0 +1,193 @@
+#!/bin/bash
+# Runs beside the SuperNode, and does what an administrator would: fills the release's Secrets, and applies the quorum, the S3 key
+# and the buckets. Every step can be interrupted and repeated. No secret is in a command line or in the log.
+set -uo pipefail
+shopt -s inherit_errexit
+umask 077
+
+ACCOUNT=/var/run/secrets/kubernetes.io/serviceaccount
+JOIN_SECONDS=3600
+PATIENCE=(--wait 30s --timeout 1m)
+EXIT_NOT_FOUND=3
+EXIT_EXISTS=4
+
+fail() {
+  echo "$1" >&2
+  exit 1
+}
+
+# request SECRET [FLAG…]
+request() {
+  local host=$KUBERNETES_SERVICE_HOST
+  [[ $host != *:* ]] || host="[$host]"
+  curl -sSf --noproxy '*' --max-time 30 --cacert $ACCOUNT/ca.crt -H @<(echo "Authorization: Bearer $(<$ACCOUNT/token)") "${@:2}" \
+    "https://$host:$KUBERNETES_SERVICE_PORT/api/v1/namespaces/$(<$ACCOUNT/namespace)/secrets/$NAME-$1" ||
+    fail "the Secret $NAME-$1 cannot be read or changed"
+}
+
+# field NAME JSON: prints a string that has no escapes, or nothing.
+field() {
+  if [[ $2 =~ \"$1\":\ ?\"([^\"]*)\" ]]; then printf %s "${BASH_REMATCH[1]}"; fi
+}
+
+# load SECRET ENTRY: prints nothing if the entry is missing, and fails if that is not known.
+load() {
+  local json
+  json=$(request "$1")
+  field "$2" "$json" | base64 -d
+}
+
+# store SECRET ENTRY VALUE [ENTRY VALUE…]
+store() {
+  local secret=$1 entries=
+  shift
+  while (($# > 0)); do
+    [ -n "$2" ] || fail "there is no $1 for the Secret $NAME-$secret"
+    entries+=",\"$1\":\"$(printf %s "$2" | base64 -w0)\""
+    shift 2
+  done
+  request "$secret" -X PATCH -H 'Content-Type: application/merge-patch+json' -d @- <<<"{\"data\":{${entries#,}}}" >/dev/null
+  echo "filled the Secret $NAME-$secret"
+}
+
+# What has been applied since this pod started is not applied again.
+is_applied() { [ -e "/state/$1" ] && [ "$(<"/state/$1")" = "$2" ]; }
+note_applied() { echo "$2" >"/state/$1"; }
+
+digest() { printf '%s\n' "$(<"$QDFS_SUPERNODE_FILE")" "$@" | sha256sum | cut -c -64; }
+
+new_token() {
+  local json
+  json=$(qdfs token create --json --timeout 1m "$@")
+  field token "$json"
+}
+
+revoke() {
+  local said
+  said=$(qdfs token revoke --timeout 1m "$1" 2>&1) || (($? == EXIT_NOT_FOUND)) || fail "$said"
+}
+
+# The SuperNode writes /data/secrets when it founds the cluster. The Secret is then the only place that has the recovery key.
+log_in() {
+  if [ -e /data/secrets ]; then
+    source /data/secrets
+    store recovery key "$QDFS_RECOVERY_KEY"
+    store admin token "$QDFS_ADMIN_TOKEN"
+    rm /data/secrets
+  fi
+  local token
+  token=$(load admin token)
+  if [ -z "$token" ]; then
+    token=$(</data/qdfs/admin-token)
+    store admin token "$token"
+  fi
+  if ! is_applied admin-token "$token"; then note_applied admin-token "$token"; fi
+}
+
+# Two names take turns, so the previous token stays valid for those who have just read it, and expired ones do not pile up.
+renew_join_token() {
+  local expires name token
+  expires=$(load join expires)
+  ((${expires:-0} - EPOCHSECONDS < JOIN_SECONDS / 2)) || return 0
+  name=$(load join account)
+  if [ "$name" = chart-join-a ]; then name=chart-join-b; else name=chart-join-a; fi
+  revoke $name
+  expires=$((EPOCHSECONDS + JOIN_SECONDS))
+  token=$(new_token --node --name $name --ttl ${JOIN_SECONDS}s)
+  store join token "$token" expires $expires account $name
+}
+
+apply_quorum() {
+  local quorum
+  quorum=$(</config/quorum)
+  is_applied quorum "$quorum" && return
+  qdfs quorum set "$quorum" --no-wait "${PATIENCE[@]}"
+  note_applied quorum "$quorum"
+}
+
+# The account is named after the key, so that its name shows whether it has the wanted one.
+apply_s3_key() {
+  local access secret name accounts status=0
+  if [ -v ACCESS_KEY_FILE ]; then
+    [[ -s $ACCESS_KEY_FILE && -s $SECRET_KEY_FILE ]] ||
+      fail "s3.existingSecret must be a Secret with the entries ${ACCESS_KEY_FILE##*/} and ${SECRET_KEY_FILE##*/}"
+    access=$(tr -d '\r' <"$ACCESS_KEY_FILE")
+    secret=$(tr -d '\r' <"$SECRET_KEY_FILE")
+  else
+    access=$(load s3 AWS_ACCESS_KEY_ID)
+    secret=$(load s3 AWS_SECRET_ACCESS_KEY)
+    if [ -z "$access" ]; then
+      access=QDFS$(digest access | cut -c -16 | tr a-f A-F)
+      secret=$(digest secret | cut -c -40)
+    fi
+  fi
+  name=chart-s3-$(digest "$access" "$secret" | cut -c -12)
+  is_applied s3-key "$name" && return
+
+  create() {
+    QDFS_S3_SECRET_KEY=$secret qdfs token create --s3 --role writer --name "$name" --access-key="$access" --timeout 1m >/dev/null
+  }
+  accounts=$(qdfs token ls --json --timeout 1m)
+  # A key that is refused must not end the former one. But if only the secret is new, the former one has to go first.
+  if [[ $accounts != *\"$name\"* ]]; then
+    if grep -F "\"accessKey\":\"$access\"" <<<"$accounts" | grep -q '"name":"chart-s3-'; then
+      create 2>/state/refusal || status=$?
+      ((status == EXIT_EXISTS)) || fail "$(</state/refusal)"
+    else
+      create
+    fi
+  fi
+  for former in $(grep -oP '(?<="name":")chart-s3-\w+' <<<"$accounts"); do
+    [ "$former" = "$name" ] || revoke "$former"
+  done
+  ((status == 0)) || create
+  store s3 AWS_ACCESS_KEY_ID "$access" AWS_SECRET_ACCESS_KEY "$secret"
+  note_applied s3-key "$name"
+}
+
+apply_buckets() {
+  local wanted bucket buckets
+  wanted=$(</config/buckets)
+  if [ -e /given/buckets ]; then wanted+=,$(</given/buckets); fi
+  is_applied buckets "$wanted" && return
+  read -ra buckets <<<"${wanted//[,$'\r\n']/ }"
+  for bucket in "${buckets[@]}"; do
+    [[ $bucket =~ ^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9](:public|:private)?$ && ! $bucket =~ \.\.|^([0-9]+\.){3}[0-9]+(:|$) ]] ||
+      fail "\"$bucket\" is no name for a bucket: use 3 to 63 lower-case letters, digits, hyphens and dots"
+    qdfs mkdir --parents "/${bucket%:*}" "${PATIENCE[@]}"
+    case $bucket in
+    *:public) qdfs bucket set "${bucket%:*}" --public read "${PATIENCE[@]}" ;;
+    *:private) qdfs bucket set "${bucket%:*}" --public none "${PATIENCE[@]}" ;;
+    esac
+  done
+  note_applied buckets "$wanted"
+}
+
+# The name is a random one, because gateways may still be running with a token that the Secret has lost.
+admit_gateways() {
+  local token
+  token=$(load gateway token)
+  [ -z "$token" ] || return 0
+  token=$(new_token --role gateway)
+  store gateway token "$token"
+}
+
+# A step ends at its first failure. bash ignores -e wherever a status is tested, so this counts instead of returning one.
+attempt() {
+  (
+    set -e
+    "$1"
+  )
+  failures=$((failures + ($? != 0)))
+}
+
+while true; do
+  failures=0
+  curl -skf --noproxy '*' --max-time 10 -o /dev/null https://127.0.0.1:7080/readyz || failures=1
+  if ((failures == 0)); then attempt log_in; fi
+  if ((failures == 0)); then
+    for step in renew_join_token apply_s3_key apply_buckets apply_quorum; do attempt $step; done
+  fi
+  if ((failures == 0)); then attempt admit_gateways; fi
+  sleep $((failures == 0 ? 10 : 3))
+done

@@ -1,0 +1,139 @@
+{{/* A StatefulSet's name has at most 52 characters. Cutting the name could give two releases the same one. */}}
+{{- define "qdfs.name" -}}
+{{- $name := .Values.fullnameOverride | default (ternary .Release.Name (printf "%s-qdfs" .Release.Name) (contains "qdfs" .Release.Name)) -}}
+{{- if not (regexMatch "^[a-z]([a-z0-9-]{0,40}[a-z0-9])?$" $name) -}}
+{{- fail (printf "%q cannot name the Services and StatefulSets. Set fullnameOverride to at most 42 lower-case letters, digits and hyphens, with a letter first" $name) -}}
+{{- end -}}
+{{- $name -}}
+{{- end -}}
+
+{{/* The templates that take a list take the root context and a component. Selectors cannot change, so they have no version. */}}
+{{- define "qdfs.selector" -}}
+app.kubernetes.io/name: qdfs
+app.kubernetes.io/instance: {{ (first .).Release.Name | quote }}
+app.kubernetes.io/component: {{ last . }}
+{{- end -}}
+
+{{- define "qdfs.labels" -}}
+{{ include "qdfs.selector" . }}
+app.kubernetes.io/version: {{ (first .).Chart.AppVersion | quote }}
+app.kubernetes.io/managed-by: {{ (first .).Release.Service }}
+{{- end -}}
+
+{{- define "qdfs.metadata" -}}
+name: {{ include "qdfs.name" (first .) }}-{{ last . }}
+namespace: {{ (first .).Release.Namespace | quote }}
+labels: {{- include "qdfs.labels" . | nindent 2 }}
+{{- end -}}
+
+{{/* What follows the name of a pod in its stable DNS name. */}}
+{{- define "qdfs.domain" -}}
+{{ include "qdfs.name" (first .) }}-{{ last . }}.{{ (first .).Release.Namespace }}.svc.{{ (first .).Values.clusterDomain }}
+{{- end -}}
+
+{{- define "qdfs.supernodeHost" -}}
+{{ include "qdfs.name" . }}-supernode-0.{{ include "qdfs.domain" (list . "supernode") }}
+{{- end -}}
+
+{{/* As JSON: the quorum as qdfs takes it, and how many DataNodes may be away while all files can be read and written. */}}
+{{- define "qdfs.quorum" -}}
+{{- $n := int .Values.quorum.copies -}}
+{{- $w := int .Values.quorum.write | default (add1 (div $n 2)) -}}
+{{- $r := int .Values.quorum.read | default (add1 (div $n 2)) -}}
+{{- if or (le (add $w $r) $n) (gt (max $w $r) $n) -}}
+{{- fail (printf "quorum.write (%d) and quorum.read (%d) must each be at most quorum.copies (%d), and together more" $w $r $n) -}}
+{{- end -}}
+{{- if lt (int .Values.datanode.replicas) $n -}}
+{{- fail (printf "%d copies need as many DataNodes. Raise datanode.replicas, or lower quorum.copies" $n) -}}
+{{- end -}}
+{{- dict "spec" (printf "n=%d,w=%d,r=%d" $n $w $r) "spare" (sub $n (max $w $r)) | toJson -}}
+{{- end -}}
+
+{{/* The name of the Secret with the S3 key that the user has given. Empty: there is none. */}}
+{{- define "qdfs.givenSecret" -}}
+{{- $s3 := .Values.s3 -}}
+{{- if ne (empty $s3.accessKey) (empty $s3.secretKey) -}}
+{{- fail "s3.accessKey and s3.secretKey must be set together" -}}
+{{- else if and $s3.accessKey $s3.existingSecret -}}
+{{- fail "set either s3.existingSecret, or s3.accessKey and s3.secretKey" -}}
+{{- else if eq $s3.existingSecret (printf "%s-s3" (include "qdfs.name" .)) -}}
+{{- fail (printf "the chart makes a Secret called %s. Give s3.existingSecret another name" $s3.existingSecret) -}}
+{{- else if $s3.accessKey -}}
+{{ include "qdfs.name" . }}-given-key
+{{- else -}}
+{{ $s3.existingSecret }}
+{{- end -}}
+{{- end -}}
+
+{{/* The part of a pod's spec that all components have. */}}
+{{- define "qdfs.pod" -}}
+{{- $root := first . -}}
+enableServiceLinks: false
+securityContext: {{- toYaml $root.Values.podSecurityContext | nindent 2 }}
+{{- with $root.Values.image.pullSecrets }}
+imagePullSecrets:
+  {{- range . }}
+  - name: {{ quote . }}
+  {{- end }}
+{{- end }}
+{{- range $key, $value := pick (get $root.Values (last .)) "nodeSelector" "tolerations" "affinity" "priorityClassName" }}
+{{- if $value }}
+{{ $key }}: {{ toJson $value }}
+{{- end }}
+{{- end }}
+{{- end -}}
+
+{{- define "qdfs.container" -}}
+image: {{ printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) | quote }}
+imagePullPolicy: {{ .Values.image.pullPolicy }}
+terminationMessagePolicy: FallbackToLogsOnError
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: { drop: [ALL] }
+{{- end -}}
+
+{{/*
+A server may wait for its keys or check its database before it listens, so it gets an hour for that. From then on /healthz
+answers whatever it waits for or copies, so nothing that only takes long is killed. /readyz answers once it serves.
+*/}}
+{{- define "qdfs.probes" -}}
+startupProbe:
+  httpGet: { scheme: HTTPS, port: https, path: /healthz }
+  periodSeconds: 2
+  timeoutSeconds: 2
+  failureThreshold: 1800
+livenessProbe:
+  httpGet: { scheme: HTTPS, port: https, path: /healthz }
+  periodSeconds: 10
+  timeoutSeconds: 10
+  failureThreshold: 12
+readinessProbe:
+  httpGet: { scheme: HTTPS, port: https, path: /readyz }
+  periodSeconds: 5
+  timeoutSeconds: 5
+{{- end -}}
+
+{{/* It has no labels, because Kubernetes refuses every change of it. Claims get the labels of the selector. */}}
+{{- define "qdfs.claim" -}}
+- apiVersion: v1
+  kind: PersistentVolumeClaim
+  metadata: { name: data }
+  spec:
+    accessModes: [ReadWriteOnce]
+    resources: { requests: { storage: {{ quote .storage }} } }
+    {{- with .storageClass }}
+    storageClassName: {{ quote . }}
+    {{- end }}
+{{- end -}}
+
+{{/* Servers must find each other before they are ready. */}}
+{{- define "qdfs.headlessService" -}}
+apiVersion: v1
+kind: Service
+metadata: {{- include "qdfs.metadata" . | nindent 2 }}
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: {{- include "qdfs.selector" . | nindent 4 }}
+{{- end -}}

@@ -1,0 +1,93 @@
+{{- $name := include "qdfs.name" . -}}
+{{- $own := list . "gateway" -}}
+{{- $tls := .Values.gateway.tlsSecret -}}
+{{- $scheme := ternary "HTTP" "HTTPS" (empty $tls) -}}
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ quote $name }}
+  namespace: {{ quote .Release.Namespace }}
+  labels: {{- include "qdfs.labels" $own | nindent 4 }}
+  {{- with .Values.gateway.service.annotations }}
+  annotations: {{ toJson . }}
+  {{- end }}
+spec:
+  type: {{ .Values.gateway.service.type }}
+  selector: {{- include "qdfs.selector" $own | nindent 4 }}
+  ports:
+    - { name: s3, port: {{ int .Values.gateway.service.port }}, targetPort: s3 }
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {{- include "qdfs.metadata" $own | nindent 2 }}
+spec:
+  replicas: {{ int .Values.gateway.replicas }}
+  selector:
+    matchLabels: {{- include "qdfs.selector" $own | nindent 6 }}
+  template:
+    metadata:
+      labels: {{- include "qdfs.labels" $own | nindent 8 }}
+      {{- with .Values.gateway.podAnnotations }}
+      annotations: {{ toJson . }}
+      {{- end }}
+    spec:
+      {{- include "qdfs.pod" $own | nindent 6 }}
+      automountServiceAccountToken: false
+      topologySpreadConstraints:
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          matchLabelKeys: [pod-template-hash]
+          labelSelector:
+            matchLabels: {{- include "qdfs.selector" $own | nindent 14 }}
+      containers:
+        - name: gateway
+          {{- include "qdfs.container" . | nindent 10 }}
+          args: [s3]
+          env:
+            # The container does not start until this entry exists. By then, so do the buckets and the S3 key.
+            - { name: QDFS_SUPERNODE, valueFrom: { secretKeyRef: { name: {{ $name }}-gateway, key: token } } }
+            - { name: QDFS_HOST, value: {{ quote .Values.listen }} }
+            {{- if $tls }}
+            - { name: QDFS_TLS_CERT, value: /tls/tls.crt }
+            - { name: QDFS_TLS_KEY, value: /tls/tls.key }
+            {{- end }}
+            {{- with .Values.gateway.env }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+          ports:
+            - { name: s3, containerPort: 9000 }
+          startupProbe:
+            httpGet: { scheme: {{ $scheme }}, port: s3, path: /minio/health/live }
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: 300
+          livenessProbe:
+            httpGet: { scheme: {{ $scheme }}, port: s3, path: /minio/health/live }
+            timeoutSeconds: 10
+            failureThreshold: 6
+          # Not /minio/health/cluster: when some files cannot be written, the others must still be served.
+          readinessProbe:
+            httpGet: { scheme: {{ $scheme }}, port: s3, path: /minio/health/ready }
+            periodSeconds: 5
+            timeoutSeconds: 5
+          # The Service goes on sending requests for a moment after a pod is told to end.
+          lifecycle: { preStop: { exec: { command: [sleep, "5"] } } }
+          resources: {{ toJson .Values.gateway.resources }}
+          {{- if $tls }}
+          volumeMounts:
+            - { name: tls, mountPath: /tls }
+      volumes:
+        - { name: tls, secret: { secretName: {{ quote $tls }} } }
+          {{- end }}
+{{- if .Values.disruptionBudgets }}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata: {{- include "qdfs.metadata" $own | nindent 2 }}
+spec:
+  maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow
+  selector:
+    matchLabels: {{- include "qdfs.selector" $own | nindent 6 }}
+{{- end }}

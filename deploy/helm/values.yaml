@@ -1,0 +1,98 @@
+# The manual is docs/kubernetes.md.
+
+image:
+  # qdfs is in no public registry. Push its image to one of yours.
+  repository: qdfs
+  # Empty: the version of the chart.
+  tag: ""
+  pullPolicy: IfNotPresent
+  # Names of Secrets.
+  pullSecrets: []
+
+# Made if they are missing. "site:public" lets anybody read the objects, and "site:private" ends that. None is ever deleted.
+buckets: []
+
+# The key for S3 clients, which may read and write all buckets. If none is given, the one in force stays, or one is generated.
+s3:
+  accessKey: ""
+  secretKey: ""
+  # Or a Secret of yours. Its entry "buckets", if it has one, lists more buckets, separated by commas.
+  existingSecret: ""
+  accessKeyEntry: AWS_ACCESS_KEY_ID
+  secretKeyEntry: AWS_SECRET_ACCESS_KEY
+
+# Each file has `copies` copies. A write waits for `write` of them, and a read for `read`. 0: a majority.
+quorum:
+  copies: 3
+  write: 0
+  read: 0
+
+supernode:
+  # Kubernetes allows no change of these two after the installation. An empty class is the default one.
+  storage: 10Gi
+  storageClass: ""
+  resources:
+    requests: { cpu: 100m, memory: 256Mi }
+  # Any flag of the server as a variable, as in { name: QDFS_KEEP_VERSIONS, value: "3" }.
+  env: []
+  podAnnotations: {}
+  nodeSelector: {}
+  tolerations: []
+  affinity: {}
+  priorityClassName: ""
+
+datanode:
+  replicas: 3
+  # DataNodes are spread evenly over the hosts that there are. While there are fewer hosts than this, no host gets a second one.
+  minHosts: 1
+  storage: 100Gi
+  storageClass: ""
+  resources:
+    requests: { cpu: 250m, memory: 512Mi }
+  env: []
+  podAnnotations: {}
+  nodeSelector: {}
+  tolerations: []
+  affinity: {}
+  priorityClassName: ""
+
+gateway:
+  replicas: 2
+  service:
+    type: ClusterIP
+    port: 9000
+    annotations: {}
+  # A Secret of type kubernetes.io/tls. With it, the gateways speak HTTPS.
+  tlsSecret: ""
+  resources:
+    requests: { cpu: 100m, memory: 256Mi }
+  env: []
+  podAnnotations: {}
+  nodeSelector: {}
+  tolerations: []
+  affinity: {}
+  priorityClassName: ""
+
+# The container beside the SuperNode that fills the Secrets and makes the buckets.
+setup:
+  resources:
+    requests: { cpu: 10m, memory: 128Mi }
+
+disruptionBudgets: true
+
+podSecurityContext:
+  # Where the platform assigns ids, as OpenShift does, set these three to null.
+  runAsUser: 1000
+  runAsGroup: 1000
+  fsGroup: 1000
+  # Otherwise every start would first change the group of every chunk.
+  fsGroupChangePolicy: OnRootMismatch
+  runAsNonRoot: true
+  seccompProfile: { type: RuntimeDefault }
+
+# "::" if pods have IPv6 addresses.
+listen: 0.0.0.0
+# This and the next are part of the servers' addresses. Do not change them after the installation.
+clusterDomain: cluster.local
+# What the names of all objects begin with. Empty: the name of the release, and "-qdfs" unless it contains that.
+fullnameOverride: ""

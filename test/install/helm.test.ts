@@ -1,0 +1,352 @@
+/**
+ * Follows docs/kubernetes.md with one release, so each test goes on from the one before. Needs root on Debian, on x64.
+ * QDFS_RELEASE=DIR takes the image of an existing release instead of building one.
+ */
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { existsSync, mkdtempSync, realpathSync, renameSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { VERSION } from "../../src/base/version.ts";
+import { buildImage } from "../../src/tools/release/image.ts";
+import { DIST, ROOT } from "../../src/tools/repository.ts";
+import { LONG } from "../long.ts";
+import { Network, unpackImage } from "./containers.ts";
+import { ControlPlane } from "./control-plane.ts";
+import { decoded, PodRunner } from "./pod-runner.ts";
+import { type Bucket, block, eventually, getObjects, putObjects, Running } from "./shell.ts";
+
+const STEP_MS = 900_000;
+const BASE = "/api/v1/namespaces/storage";
+const SUPERNODE = "qdfs-supernode-0";
+const DATANODES = ["qdfs-datanode-0", "qdfs-datanode-1", "qdfs-datanode-2"];
+/** Every pod gets an address of its own. */
+const PODS_MAX = 70;
+
+const guide = (name: string) => block("docs/kubernetes.md", name);
+
+let scratch: string;
+let tools: string;
+let network: Network;
+let plane: ControlPlane;
+let runner: PodRunner;
+
+const directory = () => mkdtempSync(join(scratch, "dir-"));
+const kubectl = (words: string) => plane.run(`kubectl -n storage ${words}`);
+const secret = async (name: string) => decoded(await plane.call("GET", `${BASE}/secrets/qdfs-${name}`));
+const secrets = () => Promise.all(["admin", "recovery", "join", "gateway", "s3"].map(secret));
+const pods = () => plane.list(`${BASE}/pods`);
+const isReady = (pod) => pod.status.conditions?.some(({ type, status }) => type === "Ready" && status === "True") === true;
+const qdfs = async (words: string) => await runner.containers.get(`${SUPERNODE}/setup`).run(`qdfs ${words}`);
+const status = async () => JSON.parse(await qdfs("status --json"));
+const nodeOf = async (pod: string) => (await status()).nodes.find(({ grpc }) => grpc.startsWith(`${pod}.`));
+
+async function untilReady(...names: string[]): Promise<void> {
+  await eventually(async () => {
+    const ready = (await pods()).filter((pod) => isReady(pod) && !pod.metadata.deletionTimestamp);
+    expect(ready.map(({ metadata }) => metadata.name)).toEqual(expect.arrayContaining(names));
+  });
+}
+
+async function untilOk(nodes: number): Promise<void> {
+  await eventually(async () => {
+    const now = await status();
+    expect(now).toMatchObject({ state: "ok", rebalance: null });
+    expect(now.nodes.map(({ state, partitions }) => [state, partitions > 0])).toEqual(Array(nodes).fill(["up", true]));
+  });
+}
+
+/** Deletes pods. Their successors do not start until `runner.held` is cleared. */
+async function takeDown(...names: string[]): Promise<void> {
+  for (const name of names) runner.held.add(name);
+  await kubectl(`delete pod ${names.join(" ")}`);
+}
+
+/** A place in a bucket, at each gateway to which the Service sends. */
+async function placesOf(path: string): Promise<Bucket[]> {
+  const { AWS_ACCESS_KEY_ID: accessKey, AWS_SECRET_ACCESS_KEY: secretKey } = await secret("s3");
+  const endpoints = await runner.endpointsOf("qdfs");
+  expect(endpoints.length).toBeGreaterThan(0);
+  return endpoints.map(({ address, port }) => ({ url: `http://${address}:${port}/${path}`, accessKey, secretKey }));
+}
+
+/** The files from the installation are there, and new ones can be put and got, at every gateway. */
+async function expectServes(): Promise<void> {
+  for (const place of await placesOf("photos/first")) await network.run(getObjects(place));
+  for (const place of await placesOf(`photos/${Date.now()}`)) await network.run(`${putObjects(place)}\n${getObjects(place)}`);
+}
+
+function step(name: string, body: () => Promise<void>): void {
+  const run = async () => {
+    try {
+      await body();
+      expect(runner.troubles).toEqual([]);
+    } catch (error) {
+      console.error(runner.troubles, runner.logs(1_500));
+      throw error;
+    }
+  };
+  test(name, run, STEP_MS);
+}
+
+async function imageArchive(): Promise<string> {
+  const name = `qdfs-${VERSION}-linux-x64.oci.tar`;
+  if (process.env.QDFS_RELEASE !== undefined) return realpathSync(join(process.env.QDFS_RELEASE, name));
+  await new Running(["npm", "run", "prepare"], { cwd: ROOT }).ok();
+  buildImage(join(DIST, "qdfs"), join(scratch, name), directory());
+  return join(scratch, name);
+}
+
+describe.if(LONG)("the Helm chart", () => {
+  beforeAll(async () => {
+    tools = (await new Running(["bash", join(import.meta.dir, "tools.sh")]).ok()).trim();
+  }, STEP_MS);
+
+  describe("with other values", () => {
+    const helm = (...words: string[]) => new Running([join(tools, "helm"), ...words], { cwd: ROOT }).ok();
+    const render = async (values: string) => Bun.YAML.parse(await helm("template", "qdfs", "deploy/helm", "--set", values));
+
+    test("passes Helm's lint, and has the version of qdfs", async () => {
+      await helm("lint", "--strict", "deploy/helm");
+      expect(Bun.YAML.parse(await helm("show", "chart", "deploy/helm"))).toMatchObject({ version: VERSION, appVersion: VERSION });
+    });
+
+    test.each([
+      ["datanode.replicas=9", 1],
+      ["datanode.replicas=5,quorum.copies=5", 2],
+      ["datanode.replicas=4,quorum.copies=4", 1],
+      ["datanode.replicas=5,quorum.copies=5,quorum.write=2,quorum.read=4", 1],
+      ["quorum.write=3,quorum.read=1", 0],
+      ["datanode.replicas=1,quorum.copies=1", 0],
+    ])("%s lets %d DataNodes go at once", async (values, spare) => {
+      const budgets = (await render(values)).filter((object) => object?.kind === "PodDisruptionBudget");
+      expect(budgets.find(({ metadata }) => metadata.name === "qdfs-datanode").spec.maxUnavailable).toBe(spare);
+    });
+
+    test.each([
+      ["datanode.replicas=2", "3 copies need as many DataNodes"],
+      ["quorum.write=1", "together more"],
+      ["quorum.write=4", "at most quorum.copies"],
+      ["datanode.replica=4", "replica"],
+      ["buckets={Photos}", "buckets"],
+      ["s3.accessKey=lonely", "must be set together"],
+      ["s3.accessKey=key,s3.secretKey=123456789", "want string"],
+      ["s3.accessKey=key,s3.secretKey=a-long-secret,s3.existingSecret=mine", "either"],
+      [`fullnameOverride=${"a".repeat(43)}`, "at most 42"],
+    ])("%s is refused", async (values, why) => {
+      await expect(render(values)).rejects.toThrow(why);
+    });
+  });
+
+  describe("in a cluster", () => {
+    let recoveryKey: string;
+
+    beforeAll(async () => {
+      scratch = realpathSync(mkdtempSync(join(tmpdir(), "qdfs-helm-")));
+      const image = unpackImage(await imageArchive(), directory());
+      network = new Network(PODS_MAX);
+      plane = new ControlPlane(directory(), network, tools);
+      await plane.start();
+      const labels = { "pod-security.kubernetes.io/enforce": "restricted" };
+      await plane.call("POST", "/api/v1/namespaces", { metadata: { name: "storage", labels } });
+      // The first has most room, so a scheduler would put all pods there. The name of the last is too long for --host-id.
+      for (const [host, cpu] of Object.entries({ large: "1000", small: "2", [`long.${"name.".repeat(15)}example`]: "2" }))
+        await plane.call("POST", "/api/v1/nodes", {
+          metadata: { name: host, labels: { "kubernetes.io/hostname": host.slice(0, 9) } },
+          status: { capacity: { cpu, memory: `${cpu}0Gi`, pods: "100" }, conditions: [{ type: "Ready", status: "True" }] },
+        });
+      runner = new PodRunner(directory(), network, plane, image, "storage");
+    }, STEP_MS);
+
+    afterAll(async () => {
+      await runner?.[Symbol.asyncDispose]();
+      await plane?.[Symbol.asyncDispose]();
+      network?.[Symbol.dispose]();
+      rmSync(scratch, { recursive: true, force: true });
+    }, STEP_MS);
+
+    step("one command installs a secure cluster on three hosts, with its buckets and its key", async () => {
+      const notes = await plane.run(guide("install"));
+      for (const name of ["show-key", "remove-key"]) expect(notes).toContain(guide(name));
+      for (const path of ["photos/first", "site"]) await network.run(putObjects((await placesOf(path))[0]));
+      await expectServes();
+      const [{ url }] = await placesOf("");
+      const anonymous = (path: string) => network.run(`curl -s --noproxy '*' -o /dev/null -w '%{http_code}' ${url}${path}`);
+      expect([await anonymous("site/etc/passwd"), await anonymous("photos/first/etc/passwd")]).toEqual(["200", "403"]);
+      await expect(qdfs(`ls / --supernode 127.0.0.1:7000`)).rejects.toThrow("token");
+      expect(new Set((await status()).nodes.map(({ hostId }) => hostId)).size).toBe(3);
+
+      const [admin, recovery, joining, gateway, s3] = await secrets();
+      const shown = runner.logs() + (await plane.run("helm get all qdfs -n storage"));
+      for (const value of [admin.token, recovery.key, joining.token, gateway.token, s3.AWS_SECRET_ACCESS_KEY])
+        for (const form of [value, btoa(value)]) expect(shown).not.toContain(form);
+      const accounts = (await qdfs("token ls --json")).trim().split("\n");
+      for (const { role, until } of accounts.map((line) => JSON.parse(line)))
+        if (role === "newcomer") expect(Date.parse(until)).toBeWithin(Date.now(), Date.now() + 3_601_000);
+
+      recoveryKey = await plane.run(guide("show-key"));
+      expect(recoveryKey).toBe(recovery.key);
+      await plane.run(guide("remove-key"));
+      expect(await secret("recovery")).toEqual({});
+      expect(await plane.run(`grep -rlF -e ${recoveryKey} ${runner.volumeOf(`data-${SUPERNODE}`)} || true`)).toBe("");
+    });
+
+    step("one DataNode can be evicted, but no second one until it is back", async () => {
+      const evict = (name: string, query = "") =>
+        plane.call("POST", `${BASE}/pods/${name}/eviction${query}`, {
+          apiVersion: "policy/v1",
+          kind: "Eviction",
+          metadata: { name },
+        });
+      runner.held.add(DATANODES[0]);
+      await evict(DATANODES[0]);
+      await eventually(async () => expect((await nodeOf(DATANODES[0])).state).toBe("down"));
+      await expect(evict(DATANODES[1])).rejects.toThrow("disruption budget");
+      await expectServes();
+      runner.held.clear();
+      await eventually(() => evict(DATANODES[1], "?dryRun=All"));
+      expect(await runner.containers.get(`${DATANODES[0]}/datanode`).run("cat /state/qdfs.toml")).not.toContain("qdfs1-");
+    });
+
+    step("an upgrade to a newer chart replaces every pod and changes no secret, while a client goes on", async () => {
+      const [before, formerPods] = [await secrets(), (await pods()).map(({ metadata }) => metadata.uid)];
+      const next = directory();
+      await plane.run(`helm package deploy/helm --version 9.0.0 --app-version 9.0.0 -d ${next}`);
+      let isUpgraded = false;
+      const upgrade = `helm upgrade qdfs ${next}/*.tgz -n storage --reuse-values --wait --timeout 10m`;
+      const use = async () => {
+        // As an S3 client does, it tries again: a gateway may end between two requests.
+        for (; !isUpgraded; await Bun.sleep(2_000)) await eventually(expectServes);
+      };
+      await Promise.all([plane.run(upgrade).finally(() => (isUpgraded = true)), use()]);
+      await eventually(async () =>
+        expect((await pods()).filter(({ metadata }) => formerPods.includes(metadata.uid))).toEqual([]),
+      );
+      await eventually(() => runner.containers.get(`${SUPERNODE}/setup`).run("test -e /state/quorum"));
+      expect(await secrets()).toEqual(before);
+      await expectServes();
+    });
+
+    step("all pods come back under other IP addresses, and the DataNodes need no SuperNode for that", async () => {
+      const addresses = async () => (await pods()).map(({ status }) => status.podIP);
+      const members = async () => (await status()).nodes.map(({ id, grpc }) => [id, grpc]);
+      const [before, formerMembers] = [await addresses(), await members()];
+      await takeDown(SUPERNODE, ...DATANODES);
+      await kubectl("delete pod -l app.kubernetes.io/component=gateway");
+      // As on another host: nothing proves that the former process has ended. A DataNode that had moved would wait (P35).
+      for (const name of [SUPERNODE, ...DATANODES]) rmSync(join(runner.volumeOf(`data-${name}`), "qdfs/place"));
+      for (const name of DATANODES) runner.held.delete(name);
+      await untilReady(...DATANODES);
+      runner.held.clear();
+      await untilReady(...(await pods()).map(({ metadata }) => metadata.name));
+      await untilOk(3);
+      expect((await addresses()).filter((address) => before.includes(address))).toEqual([]);
+      expect(await members()).toEqual(formerMembers);
+      await expectServes();
+    });
+
+    step("a DataNode is added when the first join tokens have long expired", async () => {
+      const former = await secret("join");
+      await qdfs(`token revoke first-datanodes && qdfs token revoke ${former.account}`);
+      await takeDown(SUPERNODE);
+      await plane.call("PATCH", `${BASE}/secrets/qdfs-join`, { stringData: { expires: `${former.expires - 100 * 86_400}` } });
+      runner.held.clear();
+      await plane.run(guide("grow"));
+      await untilOk(4);
+      expect((await secret("join")).token).not.toBe(former.token);
+      await expectServes();
+    });
+
+    step("a DataNode that has lost its volume joins as a new one", async () => {
+      const { id } = await nodeOf(DATANODES[1]);
+      await plane.run(guide("lost-datanode"));
+      await untilReady(DATANODES[1]);
+      expect((await nodeOf(DATANODES[1])).id).not.toBe(id);
+      await eventually(() => qdfs(`remove --dead ${id}`));
+      await untilOk(4);
+      await expectServes();
+    });
+
+    step("a DataNode whose keys were revoked gets new ones, and keeps its name", async () => {
+      const { id } = await nodeOf(DATANODES[2]);
+      await qdfs(`token revoke ${id}`);
+      await eventually(async () => expect(runner.troubles).toEqual([expect.stringContaining(DATANODES[2])]));
+      runner.troubles.pop();
+      await plane.run(guide("new-keys"));
+      await untilOk(4);
+      expect((await nodeOf(DATANODES[2])).id).toBe(id);
+    });
+
+    step("a SuperNode that has lost its volume founds no second cluster, and recovers with the recovery key", async () => {
+      const { clusterId } = await status();
+      const [lose, putBack] = guide("lost-supernode").split("\n");
+      await plane.run(lose);
+      await eventually(async () => expect(runner.logs()).toContain("This volume has no SuperNode"));
+      expect(existsSync(join(runner.volumeOf(`data-${SUPERNODE}`), "qdfs"))).toBe(false);
+      await plane.run(putBack.replace("RECOVERY_KEY", recoveryKey));
+      await untilOk(4);
+      expect((await status()).clusterId).toBe(clusterId);
+      await expectServes();
+    });
+
+    step("a key and buckets come from an existing Secret, and only a valid key ends the former one", async () => {
+      const give = (stringData: object) => plane.call("PATCH", `${BASE}/secrets/minio`, { stringData });
+      const expectReplaces = async (secretKey: string, change: () => Promise<unknown>) => {
+        const [former] = await placesOf("photos/first");
+        await change();
+        await eventually(async () => expect((await secret("s3")).AWS_SECRET_ACCESS_KEY).toBe(secretKey));
+        await eventually(expectServes);
+        await expect(network.run(putObjects(former))).rejects.toThrow("403");
+      };
+      const odd = '0123 "$(pass)" \\word';
+      await kubectl("create secret generic minio");
+      await give({ rootUser: "minio-user\n", rootPassword: `${odd}\r\n`, buckets: "logs, backups\n" });
+      await expectReplaces(odd, () => plane.run(guide("existing")));
+      await eventually(async () => expect(await qdfs("bucket ls")).toMatch(/backups.*logs.*photos.*site/s));
+
+      await give({ rootPassword: "short" });
+      await eventually(async () => expect(runner.logs()).toContain("a secret key has 8 to 128 characters"));
+      await expectServes();
+      await expectReplaces("only-the-secret-is-new", () => give({ rootPassword: "only-the-secret-is-new" }));
+    });
+
+    step("an installation after an uninstallation has the files, with the key and the quorum of its values", async () => {
+      await plane.run(guide("uninstall"));
+      await eventually(async () => expect(await pods()).toEqual([]));
+      const values = "datanode.replicas=4,quorum.copies=4,s3.accessKey=from-values,s3.secretKey=a-secret-for-tests";
+      await plane.run(`${guide("install").trim()} --set ${values}`);
+      await eventually(async () => expect((await secret("s3")).AWS_ACCESS_KEY_ID).toBe("from-values"));
+      await eventually(async () => expect((await status()).quorum).toMatchObject({ n: 4, w: 3, r: 3 }));
+      await untilOk(4);
+      await expectServes();
+    });
+
+    step("a volume under the name of another pod has moved, and is alive but not ready until it is fenced", async () => {
+      const [from, to] = ["qdfs-datanode-3", "qdfs-datanode-4"];
+      const { id } = await nodeOf(from);
+      runner.held.add(to);
+      await kubectl("scale statefulset qdfs-datanode --replicas 5");
+      await takeDown(from, SUPERNODE);
+      await eventually(async () => expect(existsSync(runner.volumeOf(`data-${to}`))).toBe(true));
+      const [source, target] = [from, to].map((name) => join(runner.volumeOf(`data-${name}`), "qdfs"));
+      renameSync(source, target);
+      rmSync(join(target, "place"));
+      runner.held.delete(to);
+      await eventually(async () => expect(runner.containers.get(`${to}/datanode`).process.stderr).toContain("has admitted"));
+      const pod = await plane.call("GET", `${BASE}/pods/${to}`);
+      const { livenessProbe, readinessProbe } = pod.spec.containers[0];
+      const ask = ({ httpGet }) =>
+        network.run(`curl -sk --noproxy '*' -o /dev/null -w '%{http_code}' https://${pod.status.podIP}:7181${httpGet.path}`);
+      expect([await ask(livenessProbe), await ask(readinessProbe)]).toEqual(["200", "503"]);
+      runner.held.delete(SUPERNODE);
+      await untilReady(to);
+      await untilOk(4);
+      expect((await nodeOf(to)).id).toBe(id);
+      await eventually(expectServes);
+    });
+
+    step("nothing of the release is left after its volumes and Secrets are deleted", async () => {
+      await plane.run(guide("uninstall") + guide("purge"));
+      expect(await kubectl("get pvc,secret -o name")).toBe("secret/minio\n");
+    });
+  });
+});
