@@ -45,6 +45,9 @@ datanode:
   replicas: 3
   # DataNodes are spread evenly over the hosts that there are. While there are fewer hosts than this, no host gets a second one.
   minHosts: 1
+  # A DataNode counts as ready when it has served this long. Until then, upgrades and drains stop no other, because DNS caches
+  # may still have its former IP address. They usually keep one for 30 s.
+  readyAfterSeconds: 40
   storage: 100Gi
   storageClass: ""
   resources:

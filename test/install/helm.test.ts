@@ -122,6 +122,12 @@ describe.if(LONG)("the Helm chart", () => {
       expect(budgets.find(({ metadata }) => metadata.name === "qdfs-datanode").spec.maxUnavailable).toBe(spare);
     });
 
+    test("leaves the ids to a platform that assigns them", async () => {
+      const objects = await render(["runAsUser", "runAsGroup", "fsGroup"].map((id) => `podSecurityContext.${id}=null`).join());
+      expect(objects.filter((object) => object?.spec?.template)).toHaveLength(3);
+      expect(JSON.stringify(objects)).not.toMatch(/"(runAsUser|runAsGroup|fsGroup)"/);
+    });
+
     test.each([
       ["datanode.replicas=2", "3 copies need as many DataNodes"],
       ["quorum.write=1", "together more"],
@@ -207,15 +213,18 @@ describe.if(LONG)("the Helm chart", () => {
       expect(await runner.containers.get(`${DATANODES[0]}/datanode`).run("cat /state/qdfs.toml")).not.toContain("qdfs1-");
     });
 
-    step("an upgrade to a newer chart replaces every pod and changes no secret, while a client goes on", async () => {
+    step("an upgrade to a newer chart replaces every pod and changes no secret, and no put fails meanwhile", async () => {
       const [before, formerPods] = [await secrets(), (await pods()).map(({ metadata }) => metadata.uid)];
       const next = directory();
       await plane.run(`helm package deploy/helm --version 9.0.0 --app-version 9.0.0 -d ${next}`);
       let isUpgraded = false;
-      const upgrade = `helm upgrade qdfs ${next}/*.tgz -n storage --reuse-values --wait --timeout 10m`;
+      // Here no DNS server caches anything.
+      const upgrade = `helm upgrade qdfs ${next}/*.tgz -n storage --reuse-values --wait --timeout 10m --set datanode.readyAfterSeconds=10`;
       const use = async () => {
-        // As an S3 client does, it tries again: a gateway may end between two requests.
-        for (; !isUpgraded; await Bun.sleep(2_000)) await eventually(expectServes);
+        for (let round = 0; !isUpgraded; await Bun.sleep(1_000)) {
+          const places = await placesOf("photos/meanwhile");
+          await network.run(putObjects(places[round++ % places.length]));
+        }
       };
       await Promise.all([plane.run(upgrade).finally(() => (isUpgraded = true)), use()]);
       await eventually(async () =>

@@ -4,6 +4,7 @@
  */
 import { chmodSync, chownSync, existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { Exit } from "../../src/base/errors.ts";
 import { Container, type Network } from "./containers.ts";
 import { API, type ControlPlane } from "./control-plane.ts";
 
@@ -114,6 +115,7 @@ export class PodRunner implements AsyncDisposable {
     const { name, uid } = pod.metadata;
     const path = `${this.#base}/pods/${name}`;
     const started: [object, Container][] = [];
+    const host = ++this.#hostsUsed;
     let refresh = () => {};
     const tick = async () => {
       await Bun.sleep(TICK_MS);
@@ -124,7 +126,6 @@ export class PodRunner implements AsyncDisposable {
     const report = (status: object) => this.#plane.call("PATCH", `${path}/status`, { status });
     try {
       while (this.held.has(name)) await tick();
-      const host = ++this.#hostsUsed;
       const ip = `10.0.0.${host}`;
       await report({ podIP: ip, podIPs: [{ ip }] });
       const volumes = await this.#mount(pod);
@@ -145,8 +146,11 @@ export class PodRunner implements AsyncDisposable {
       const running = [];
       for (const spec of pod.spec.containers) running.push({ spec, state: await start(spec), prober: new Prober(spec, ip) });
       for (let wasReady: boolean | undefined; ; await tick()) {
-        for (const { spec, state, prober } of running) {
-          if (state.exit !== undefined) throw new Error(`${spec.name} has ended with ${state.exit}`);
+        for (const one of running) {
+          const { spec, state, prober } = one;
+          // In an upgrade, the SuperNode can go away just when a gateway starts.
+          if (state.exit === Exit.UNAVAILABLE && !prober.hasStarted) one.state = await start(spec);
+          else if (state.exit !== undefined) throw new Error(`${spec.name} has ended with ${state.exit}`);
           await prober.probe(this.#network);
         }
         const isReady = running.every(({ prober }) => prober.isReady);
@@ -157,6 +161,7 @@ export class PodRunner implements AsyncDisposable {
     } catch (error) {
       if (!(error instanceof Deleted)) this.troubles.push(`${name}: ${error}`);
       await Promise.all(started.map(([spec, container]) => this.#stop(pod, spec, container)));
+      await this.#network.run(`ip link set to${host} down`); // the address of a pod that is gone refuses nothing: it is silent
       const now = { gracePeriodSeconds: 0, preconditions: { uid } };
       if (error instanceof Deleted && !this.#isOver) await this.#plane.call("DELETE", path, now);
     }
@@ -260,10 +265,10 @@ export function decoded(secret): Record<string, string> {
 /** The three probes of a container. */
 class Prober {
   isReady: boolean;
+  hasStarted = false;
   readonly #spec;
   readonly #ip: string;
-  readonly #state = new Map<string, { dueMs: number; failures: number }>();
-  #hasStarted = false;
+  readonly #state = new Map<string, { dueMs: number; failures: number; successes: number }>();
 
   constructor(spec, ip: string) {
     this.#spec = spec;
@@ -273,19 +278,20 @@ class Prober {
 
   /** Runs those that are due, and throws if a kubelet would now end the container. */
   async probe(network: Network): Promise<void> {
-    for (const kind of this.#hasStarted ? ["readinessProbe", "livenessProbe"] : ["startupProbe"]) {
-      const { dueMs, failures } = this.#state.get(kind) ?? { dueMs: 0, failures: 0 };
+    for (const kind of this.hasStarted ? ["readinessProbe", "livenessProbe"] : ["startupProbe"]) {
+      const { dueMs, failures, successes } = this.#state.get(kind) ?? { dueMs: 0, failures: 0, successes: 0 };
       if (this.#spec[kind] === undefined || Date.now() < dueMs) continue;
-      const { httpGet, periodSeconds, timeoutSeconds, failureThreshold } = this.#spec[kind];
+      const { httpGet, periodSeconds, timeoutSeconds, failureThreshold, successThreshold } = this.#spec[kind];
       const { containerPort } = this.#spec.ports.find(({ name }) => name === httpGet.port);
       const url = `${httpGet.scheme}://${this.#ip}:${containerPort}${httpGet.path}`;
       const isGood =
         (await network.run(`curl -skf --noproxy '*' -m ${timeoutSeconds} -o /dev/null ${url} || echo failed`)) === "";
-      this.#state.set(kind, { dueMs: Date.now() + periodSeconds * 1_000, failures: isGood ? 0 : failures + 1 });
-      const hasFailed = !isGood && failures + 1 >= failureThreshold;
-      if (kind === "readinessProbe") this.isReady = isGood || (this.isReady && !hasFailed);
+      const counts = isGood ? { failures: 0, successes: successes + 1 } : { failures: failures + 1, successes: 0 };
+      this.#state.set(kind, { dueMs: Date.now() + periodSeconds * 1_000, ...counts });
+      const hasFailed = counts.failures >= failureThreshold;
+      if (kind === "readinessProbe") this.isReady = counts.successes >= successThreshold || (this.isReady && !hasFailed);
       else if (hasFailed) throw new Error(`the ${kind} of ${this.#spec.name} has failed`);
-      else if (isGood) this.#hasStarted = true;
+      else if (isGood) this.hasStarted = true;
     }
   }
 }

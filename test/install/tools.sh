@@ -14,6 +14,10 @@ if [ ${#missing[@]} -gt 0 ]; then
   flock /var/lib/apt sh -c "apt-get update && apt-get install -y --no-install-recommends ${missing[*]}"
 fi
 
+# Several test files run this at once.
+mkdir -p "$(dirname "$home")"
+exec 4>"$home.lock"
+flock 4
 if [ ! -x "$home/bin/docker-compose" ] || [ ! -x "$home/bin/helm" ]; then
   command -v micromamba || { echo "docker-compose, Helm and Kubernetes come from conda-forge: install micromamba first"; exit 1; }
   if [ -d "$home/conda-meta" ]; then action=install; else action=create; fi

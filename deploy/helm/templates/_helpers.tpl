@@ -95,7 +95,8 @@ securityContext:
 
 {{/*
 A server may wait for its keys or check its database before it listens, so it gets an hour for that. From then on /healthz
-answers whatever it waits for or copies, so nothing that only takes long is killed. /readyz answers once it serves.
+answers whatever it waits for or copies, so nothing that only takes long is killed. /readyz answers once it serves. Takes the
+seconds for which it must have served before it is ready.
 */}}
 {{- define "qdfs.probes" -}}
 startupProbe:
@@ -112,6 +113,13 @@ readinessProbe:
   httpGet: { scheme: HTTPS, port: https, path: /readyz }
   periodSeconds: 5
   timeoutSeconds: 5
+  successThreshold: {{ add1 (div (add (int .) 4) 5) }}
+{{- end -}}
+
+{{/* The variables of every server. Bun would keep the former IP address of a pod for 30 s, on top of the cluster's DNS. */}}
+{{- define "qdfs.env" -}}
+- { name: QDFS_HOST, value: {{ quote .Values.listen }} }
+- { name: BUN_CONFIG_DNS_TIME_TO_LIVE_SECONDS, value: "1" }
 {{- end -}}
 
 {{/* It has no labels, because Kubernetes refuses every change of it. Claims get the labels of the selector. */}}

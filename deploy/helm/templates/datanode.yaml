@@ -13,8 +13,6 @@ spec:
   serviceName: {{ $name }}-datanode
   # All start at once, because files need a quorum. Upgrades still go one by one.
   podManagementPolicy: Parallel
-  # Time for the others to see that it is back, before an upgrade stops the next one.
-  minReadySeconds: 15
   selector:
     matchLabels: {{- include "qdfs.selector" $own | nindent 6 }}
   volumeClaimTemplates: {{- include "qdfs.claim" .Values.datanode | nindent 4 }}
@@ -56,7 +54,7 @@ spec:
           env:
             - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: QDFS_DATA, value: /data/qdfs }
-            - { name: QDFS_HOST, value: {{ quote .Values.listen }} }
+            {{- include "qdfs.env" . | nindent 12 }}
             - { name: QDFS_ADVERTISE, value: "$(POD).{{ include "qdfs.domain" $own }}:7101" }
             - { name: QDFS_ADVERTISE_HTTP, value: "$(POD).{{ include "qdfs.domain" $own }}:7181" }
             {{- with .Values.datanode.env }}
@@ -65,7 +63,7 @@ spec:
           ports:
             - { name: grpc, containerPort: 7101 }
             - { name: https, containerPort: 7181 }
-          {{- include "qdfs.probes" . | nindent 10 }}
+          {{- include "qdfs.probes" .Values.datanode.readyAfterSeconds | nindent 10 }}
           resources: {{ toJson .Values.datanode.resources }}
           volumeMounts:
             - { name: data, mountPath: /data }

@@ -43,11 +43,14 @@ spec:
       containers:
         - name: gateway
           {{- include "qdfs.container" . | nindent 10 }}
-          args: [s3]
+          command: [tini, --, bash, -c]
+          # A gateway gets the S3 keys from the SuperNode. Without one it would end, and be restarted after ever longer pauses.
+          args:
+            - until qdfs health https://{{ include "qdfs.supernodeHost" . }}:7080/readyz; do sleep 2; done; exec qdfs s3
           env:
             # The container does not start until this entry exists. By then, so do the buckets and the S3 key.
             - { name: QDFS_SUPERNODE, valueFrom: { secretKeyRef: { name: {{ $name }}-gateway, key: token } } }
-            - { name: QDFS_HOST, value: {{ quote .Values.listen }} }
+            {{- include "qdfs.env" . | nindent 12 }}
             {{- if $tls }}
             - { name: QDFS_TLS_CERT, value: /tls/tls.crt }
             - { name: QDFS_TLS_KEY, value: /tls/tls.key }

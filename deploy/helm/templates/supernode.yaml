@@ -36,7 +36,7 @@ spec:
             - { name: NAME, value: {{ quote $name }} }
             - { name: QDFS_DATA, value: /data/qdfs }
             - { name: QDFS_SECRETS_FILE, value: /data/secrets }
-            - { name: QDFS_HOST, value: {{ quote .Values.listen }} }
+            {{- include "qdfs.env" . | nindent 12 }}
             - { name: QDFS_ADVERTISE, value: "{{ include "qdfs.supernodeHost" . }}:7000" }
             - { name: QDFS_ADVERTISE_HTTP, value: "{{ include "qdfs.supernodeHost" . }}:7080" }
             {{- with .Values.supernode.env }}
@@ -45,7 +45,7 @@ spec:
           ports:
             - { name: grpc, containerPort: 7000 }
             - { name: https, containerPort: 7080 }
-          {{- include "qdfs.probes" . | nindent 10 }}
+          {{- include "qdfs.probes" 0 | nindent 10 }}
           resources: {{ toJson .Values.supernode.resources }}
           volumeMounts:
             - { name: data, mountPath: /data }
