@@ -117,10 +117,13 @@ export class PodRunner implements AsyncDisposable {
     const started: [object, Container][] = [];
     const host = ++this.#hostsUsed;
     let refresh = () => {};
+    const isDeleted = () => {
+      const now = this.#find("pods", name)?.metadata;
+      return this.#isOver || now?.uid !== uid || now.deletionTimestamp !== undefined;
+    };
     const tick = async () => {
       await Bun.sleep(TICK_MS);
-      const now = this.#find("pods", name)?.metadata;
-      if (this.#isOver || now?.uid !== uid || now.deletionTimestamp) throw new Deleted();
+      if (isDeleted()) throw new Deleted();
       refresh();
     };
     const report = (status: object) => this.#plane.call("PATCH", `${path}/status`, { status });
@@ -160,10 +163,11 @@ export class PodRunner implements AsyncDisposable {
       }
     } catch (error) {
       if (!(error instanceof Deleted)) this.troubles.push(`${name}: ${error}`);
+      while (!isDeleted()) await Bun.sleep(TICK_MS);
       await Promise.all(started.map(([spec, container]) => this.#stop(pod, spec, container)));
       await this.#network.run(`ip link set to${host} down`); // the address of a pod that is gone refuses nothing: it is silent
       const now = { gracePeriodSeconds: 0, preconditions: { uid } };
-      if (error instanceof Deleted && !this.#isOver) await this.#plane.call("DELETE", path, now);
+      if (!this.#isOver) await this.#plane.call("DELETE", path, now);
     }
   }
 
