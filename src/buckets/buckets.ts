@@ -85,6 +85,11 @@ export class Buckets {
     return (await this.settings(name)) ?? (await this.#directories.get(name, () => this.#adopted(name)));
   }
 
+  /** As `require`, but not from the cache: tools read back what they have just set. @throws BucketError NoSuchBucket */
+  async requireCurrent(name: string): Promise<BucketSettings> {
+    return (await this.readSettings(name)) ?? (await this.require(name));
+  }
+
   /** The stored settings. Undefined: the bucket has none, or does not exist. Never needs the SuperNode. */
   async settings(name: string): Promise<BucketSettings | undefined> {
     return await this.#settings.get(name, () => this.readSettings(name));

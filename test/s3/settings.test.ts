@@ -4,6 +4,7 @@ import { bucketName } from "../../src/base/register-name.ts";
 import { Buckets } from "../../src/buckets/buckets.ts";
 import { SETTINGS_KNOWN_MS } from "../../src/limits.ts";
 import { realRuntime } from "../../src/runtime/runtime.ts";
+import { xml } from "../../src/s3/xml.ts";
 import { ServedS3 } from "./served.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
@@ -147,4 +148,31 @@ test("in a bucket that keeps its versions, the quota counts all of them", async 
   await new Buckets(s3.client, realRuntime("warn")).change("kept", () => ({ quotaBytes: 1_500 }), "");
   await Bun.sleep(2 * SETTINGS_KNOWN_MS); // gateways know the settings for a while
   expect(await send("PUT", "/kept/a", "x".repeat(400))).toBe("403 QuotaExceeded");
+});
+
+test("a gateway shows at once the tags, CORS rules and encryption that were set or removed through another", async () => {
+  await using own = await ServedS3.start({}, undefined, { isEncrypted: true });
+  const [writing, reading] = [own.gateway, await own.serve()];
+  const through = async (gateway, ...request: Parameters<ServedS3["send"]>) => {
+    own.gateway = gateway;
+    return (await own.send(...request)).status;
+  };
+  await through(writing, "PUT", "/shared");
+  const documents = {
+    tagging: xml("Tagging", { TagSet: { Tag: { Key: "team", Value: "web" } } }),
+    cors: xml("CORSConfiguration", { CORSRule: { AllowedOrigin: "*", AllowedMethod: "GET" } }),
+    encryption: xml("ServerSideEncryptionConfiguration", {
+      Rule: { ApplyServerSideEncryptionByDefault: { SSEAlgorithm: "AES256" } },
+    }),
+  };
+  for (const [name, document] of Object.entries(documents)) {
+    const path = `/shared?${name}`;
+    const shown = [await through(reading, "GET", path)];
+    await through(writing, "PUT", path, document);
+    shown.push(await through(reading, "GET", path));
+    await through(writing, "DELETE", path);
+    shown.push(await through(reading, "GET", path));
+    expect([name, ...shown]).toEqual([name, 404, 200, 404]);
+  }
+  await writing.drain();
 });

@@ -111,7 +111,7 @@ export async function putCors({ buckets, request, by, document }: Call): Promise
 }
 
 export async function getCors({ buckets, request }: Call): Promise<S3Response> {
-  const { cors } = await buckets.require(request.bucket);
+  const { cors } = await buckets.requireCurrent(request.bucket);
   if (cors.length === 0) throw new S3Error("NoSuchCORSConfiguration", "The bucket has no CORS rules.");
   const rules = cors.map(({ id, origins, methods, headers, exposed, maxAgeSec }) => ({
     ID: id,

@@ -28,7 +28,7 @@ export function encryptionHeaders({ client }: Store): Readonly<Record<string, st
 }
 
 export async function getBucketEncryption({ buckets, request }: Call): Promise<S3Response> {
-  const { encryption } = await buckets.require(request.bucket);
+  const { encryption } = await buckets.requireCurrent(request.bucket);
   if (encryption === undefined)
     throw new S3Error("ServerSideEncryptionConfigurationNotFoundError", "The bucket has no default encryption.");
   const Rule = { ApplyServerSideEncryptionByDefault: { SSEAlgorithm: AES256 }, BucketKeyEnabled: encryption.hasBucketKey };

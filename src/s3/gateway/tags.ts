@@ -37,7 +37,7 @@ export function bucketTagsIn(set: XmlNode | undefined): Tags {
 }
 
 export async function getBucketTagging({ buckets, request }: Call): Promise<S3Response> {
-  const { tags = [] } = await buckets.require(request.bucket);
+  const { tags = [] } = await buckets.requireCurrent(request.bucket);
   if (tags.length === 0) throw new S3Error("NoSuchTagSet", "The bucket has no tags.");
   return { body: taggingXml(tags) };
 }
