@@ -10,6 +10,7 @@
     - amazon.aws.s3_bucket:
         name: ansible
         versioning: true
+        encryption: AES256
         tags: { team: web }
         object_ownership: BucketOwnerPreferred
         public_access: { block_public_acls: true }
@@ -22,7 +23,6 @@
         object: "{{ item }}"
         content: hello
         mode: put
-        encrypt: false # the DataNodes are not encrypted
       loop: [open/a, closed/a]
     - amazon.aws.s3_bucket:
         name: ansible

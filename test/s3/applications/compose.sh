@@ -52,6 +52,9 @@ mc tag set q/compose "team=web&stage=test"
 mc tag remove q/compose
 [[ $(mc tag list q/compose 2>&1) == *"No tags found"* ]]
 
+mc encrypt set sse-s3 q/compose
+[[ $(mc encrypt info q/compose) == *sse-s3* ]]
+
 mc version enable q/compose
 [[ $(mc version info q/compose) == *enabled* ]]
 echo again | mc pipe q/compose/a.txt

@@ -90,6 +90,13 @@ resource "aws_s3_bucket_website_configuration" "it" {
   error_document { key = "open/a" }
 }
 
+resource "aws_s3_bucket_server_side_encryption_configuration" "it" {
+  bucket = aws_s3_bucket.it.id
+  rule {
+    apply_server_side_encryption_by_default { sse_algorithm = "AES256" }
+  }
+}
+
 resource "aws_s3_object" "it" {
   for_each   = { "open/a" = "private", "closed/a" = "private", "closed/shared" = "public-read" }
   bucket     = aws_s3_bucket.it.id
@@ -97,5 +104,5 @@ resource "aws_s3_object" "it" {
   acl        = each.value
   content    = "hello"
   tags       = { team = "web" }
-  depends_on = [aws_s3_bucket_acl.it, aws_s3_bucket_versioning.it]
+  depends_on = [aws_s3_bucket_acl.it, aws_s3_bucket_versioning.it, aws_s3_bucket_server_side_encryption_configuration.it]
 }

@@ -16,7 +16,7 @@ const LARGE_BYTES = 12 * 1024 * 1024 + 5;
 interface EndpointOptions {
   /** The DataNodes are killed and frozen in turn for as long as the cluster runs. */
   readonly failing?: boolean;
-  /** The cluster is secure, and clients have a key that was created with these flags. */
+  /** The cluster is secure and encrypted, and clients have a key that was created with these flags. */
   readonly keyFlags?: readonly string[];
 }
 
@@ -53,7 +53,11 @@ export class Endpoint implements AsyncDisposable {
 
   /** Starts a cluster and its gateways. */
   static async start({ failing, keyFlags }: EndpointOptions): Promise<Endpoint> {
-    const cluster = await startCluster({ superFlags: keyFlags ? ["--secure"] : [] });
+    using dir = scratch();
+    const keyFile = join(dir.path, "key");
+    writeFileSync(keyFile, bytesOf(32), { mode: 0o600 });
+    const secure = { superFlags: ["--secure"], env: { QDFS_ENCRYPT: "true", QDFS_KEY_FILE: keyFile } };
+    const cluster = await startCluster(keyFlags ? secure : {});
     const create = async (flags: readonly string[]) => (await cluster.rows(["token", "create", ...flags, "--wait", "5m"]))[0];
     const key = keyFlags && (await create(["--s3", ...keyFlags]));
     const env = key ? { QDFS_SUPERNODE: (await create(["--role", "gateway"])).token } : {};
