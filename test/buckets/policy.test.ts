@@ -16,6 +16,7 @@ test.each([
   [{ Action: "s3:GetObjects" }, "invalid action: s3:GetObjects"],
   [{ Actions: "s3:GetObject" }, "Statement.0.Actions: A policy has no such field"],
   [{ Effect: "allow" }, "Statement.0.Effect"],
+  [{ Effect: undefined }, "Statement.0.Effect: The field is missing"],
   [{ Action: [] }, "Statement.0.Action"],
   [{ NotAction: "s3:PutObject" }, "either Action or NotAction"],
   [{ Resource: "arn:aws:s3:::other/*" }, "is not in b"],
@@ -41,6 +42,18 @@ test("a field that appears twice is refused, because JSON would keep only one", 
 
 test("a file with a byte order mark, and one statement without a list, are read", () => {
   expect(parsePolicy(`\ufeff${JSON.stringify({ Statement: ALLOW }, null, "\t")}\r\n`, "b").statements).toHaveLength(1);
+});
+
+test("a policy that MinIO has saved is read, and one that aws has wrapped gets a hint", () => {
+  expect(parsePolicy(JSON.stringify({ ID: "mine", Statement: ALLOW }), "b").id).toBe("mine");
+  expect(() => parsePolicy(JSON.stringify({ Policy: textOf(ALLOW) }), "b")).toThrow("--query Policy --output text");
+});
+
+test("a session's statement for another service may have that service's conditions", () => {
+  const Condition = { StringEquals: { "kms:ViaService": "s3" } };
+  const session = (Action) => parsePolicy(textOf({ Effect: "Allow", Action, Resource: "*", Condition }), undefined);
+  expect(session("kms:Decrypt").statements[0].actions.size).toBe(0);
+  expect(() => session(["kms:Decrypt", "s3:GetObject"])).toThrow("kms:ViaService is not supported");
 });
 
 test("a statement for everybody is public unless it names few addresses or users", () => {

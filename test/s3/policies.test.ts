@@ -150,6 +150,86 @@ test.concurrent("conditions see tags, headers and the client's address", async (
   ).toBe(OK);
 });
 
+test.concurrent("a Deny also stops a request that names a version", async () => {
+  const denies = [
+    statement("Deny", "writer", ["s3:GetObject", "s3:DeleteObject"], "named/*"),
+    statement("Deny", "writer", "s3:ListBucket", "named"),
+  ];
+  await bucket("named", ["a"], ...denies);
+  expect([
+    ...(await outcomes(keys.writer, "GET /named/a?versionId=null", "DELETE /named/a?versionId=null", "GET /named?versions")),
+    await outcome(keys.writer, "POST /named?delete", xml("Delete", { Object: { Key: "a", VersionId: "null" } })),
+    await outcome(keys.writer, "PUT /named/b", "", { "x-amz-copy-source": "named/a?versionId=null" }),
+    await outcome(keys.root, "GET /named/a?versionId=null"),
+  ]).toEqual([DENIED, DENIED, DENIED, DENIED, DENIED, OK]);
+});
+
+test.concurrent("a policy judges the tags that a copy really gets", async () => {
+  const deny = statement("Deny", "writer", "s3:PutObject", "inherit/*", {
+    StringNotEquals: { "s3:RequestObjectTag/open": "no" },
+  });
+  await bucket("inherit", ["plain"], deny);
+  for (const open of ["yes", "no"]) await s3.send("PUT", `/inherit/${open}`, "x", { "x-amz-tagging": `open=${open}` });
+  const copy = (source, directive) =>
+    outcome(keys.writer, "PUT /inherit/copy", "", {
+      "x-amz-copy-source": `inherit/${source}`,
+      "x-amz-tagging": "open=no",
+      "x-amz-tagging-directive": directive,
+    });
+  expect([
+    await copy("yes", "COPY"),
+    await copy("plain", "COPY"),
+    await copy("no", "COPY"),
+    await copy("yes", "REPLACE"),
+  ]).toEqual([DENIED, DENIED, OK, OK]);
+});
+
+test.concurrent("conditions see the headers of a form, not its fields", async () => {
+  const fromShop = { StringLike: { "aws:Referer": "https://shop.test/*", "aws:UserAgent": "Browser*" } };
+  await bucket("forms", [], statement("Allow", "*", "s3:PutObject", "forms/*", fromShop));
+  const said = { referer: "https://shop.test/upload", "user-agent": "Browser 1" };
+  const post = (fields, headers) => {
+    const form = new FormData();
+    for (const [name, value] of Object.entries({ key: "a", ...fields, file: new Blob(["x"]) })) form.append(name, value);
+    return outcome(NOBODY, "POST /forms", form, headers);
+  };
+  expect([await post({}, said), await post(said, {})]).toEqual([OK, DENIED]);
+});
+
+test.concurrent("conditions see the ETag of each object in a batch, and a lock's time however it is written", async () => {
+  await s3.send("PUT", "/spelled", "", { "x-amz-bucket-object-lock-enabled": "true" });
+  const tooLong = { DateGreaterThan: { "s3:object-lock-retain-until-date": "2100-01-01" } };
+  await bucket(
+    "spelled",
+    ["a"],
+    statement("Deny", "*", "s3:DeleteObject", "spelled/*", { Null: { "s3:if-match": true } }),
+    statement("Deny", "*", "s3:PutObjectRetention", "spelled/*", tooLong),
+  );
+  const lock = (until) =>
+    outcome(keys.writer, "PUT /spelled/b", "x", {
+      "x-amz-object-lock-mode": "GOVERNANCE",
+      "x-amz-object-lock-retain-until-date": until,
+    });
+  const times = ["2101-01-01T00:00:00", "Sat, 01 Jan 2101 00:00:00 GMT", "2099-01-01T00:00:00"];
+  expect(await Promise.all(times.map(lock))).toEqual([DENIED, DENIED, OK]);
+  const remove = (ETag) => outcome(keys.writer, "POST /spelled?delete", xml("Delete", { Object: { Key: "a", ETag } }));
+  expect([await remove(undefined), await remove(Bun.MD5.hash("a", "hex"))]).toEqual([DENIED, OK]);
+});
+
+test.concurrent("a key can copy what a policy lets it read into its own bucket", async () => {
+  await bucket("elsewhere", []);
+  await bucket("lent", ["a", "b"], statement("Allow", "guest", "s3:GetObject", "lent/a"));
+  const copy = (source) => outcome(keys.guest, "PUT /elsewhere/copy", "", { "x-amz-copy-source": source });
+  expect([await copy("lent/a"), await copy("lent/b")]).toEqual([OK, DENIED]);
+});
+
+test.concurrent("the top of a bucket that a policy opens shows its index.html", async () => {
+  await bucket("front", [], statement("Allow", "*", "s3:GetObject", "front/*"));
+  expect(await outcome(NOBODY, "GET /front/")).toBe(DENIED);
+  await s3.send("PUT", "/front/index.html", "welcome");
+  expect([await (await send(NOBODY, "GET /front/")).text(), await outcome(NOBODY, "GET /front")]).toEqual(["welcome", DENIED]);
+});
+
 test.concurrent("the grants of a revoked key end, and its Deny stays", async () => {
   await bucket("revoked", ["a", "kept"]);
   const deny = statement("Deny", "*", "s3:DeleteObject", "revoked/kept");
@@ -297,6 +377,10 @@ test.concurrent("a website has an index, an error page and redirects", async () 
     "301 /site/docs/",
     "301 /site/docs/a%3Fb",
     "307 https://app.test/app/x",
+  ]);
+  expect(await Promise.all(["/docs?page=2", "/old/a?q=x%26y"].map(visit))).toEqual([
+    "302 /site/docs/?page=2",
+    "301 /site/docs/a?q=x%26y",
   ]);
   expect(await outcome(keys.root, "GET /site/none")).toBe("NoSuchKey");
 });

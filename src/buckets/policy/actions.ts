@@ -74,6 +74,19 @@ export type Action = (typeof OF_OBJECTS)[number] | (typeof OF_BUCKETS)[number];
 
 export const ACTIONS: readonly Action[] = [...OF_OBJECTS, ...OF_BUCKETS];
 
+/** The action for a request that names a version, or lists them. */
+export const OF_VERSION: Readonly<Partial<Record<Action, Action>>> = {
+  DeleteObject: "DeleteObjectVersion",
+  DeleteObjectTagging: "DeleteObjectVersionTagging",
+  GetObject: "GetObjectVersion",
+  GetObjectAcl: "GetObjectVersionAcl",
+  GetObjectAttributes: "GetObjectVersionAttributes",
+  GetObjectTagging: "GetObjectVersionTagging",
+  ListBucket: "ListBucketVersions",
+  PutObjectAcl: "PutObjectVersionAcl",
+  PutObjectTagging: "PutObjectVersionTagging",
+};
+
 export function isOfObjects(action: Action): boolean {
   return OF_OBJECTS.some((one) => one === action);
 }

@@ -1,7 +1,7 @@
 /** Reads policies in Amazon's JSON. What is read here is enforced by decide.ts; everything else is refused. Pure. */
 import * as v from "valibot";
 import { BucketError } from "../bucket-error.ts";
-import { ACTIONS, type Action, isOfObjects, POLICY_CHANGES, UNSERVED_ACTIONS } from "./actions.ts";
+import { ACTIONS, type Action, isOfObjects, OF_VERSION, POLICY_CHANGES, UNSERVED_ACTIONS } from "./actions.ts";
 import { type Condition, parseCondition } from "./conditions.ts";
 import { matches, type Pattern, parsePattern } from "./pattern.ts";
 
@@ -64,6 +64,8 @@ const StatementSource = v.strictObject({
 const Document = v.strictObject({
   Version: v.optional(v.picklist([VERSION, "2008-10-17"])),
   Id: v.optional(Text),
+  /** As MinIO spells it. */
+  ID: v.optional(Text),
   Statement: v.pipe(
     v.unknown(),
     v.transform((one): unknown => [one].flat()),
@@ -81,13 +83,19 @@ type StatementSource = v.InferOutput<typeof StatementSource>;
  */
 export function parsePolicy(text: string, bucket: string | undefined): Policy {
   if (Buffer.byteLength(text) > POLICY_BYTES_MAX) throw malformed(`A policy has at most ${POLICY_BYTES_MAX} bytes.`);
-  const result = v.safeParse(Document, parseJson(text.replace(/^\ufeff/, "")), { abortEarly: true });
+  const json = parseJson(text.replace(/^\ufeff/, ""));
+  if (v.is(v.strictObject({ Policy: v.string() }), json))
+    throw malformed(
+      "The policy is wrapped in a field named Policy. Save it with: get-bucket-policy --query Policy --output text",
+    );
+  const result = v.safeParse(Document, json, { abortEarly: true });
   if (!result.success) {
     const [issue] = result.issues;
-    const isUnknown = issue.expected === "never";
-    throw malformed(`${v.getDotPath(issue) ?? "The policy"}: ${isUnknown ? "A policy has no such field" : issue.message}.`);
+    const isMissing = issue.received === "undefined";
+    const why = issue.expected === "never" ? "A policy has no such field" : isMissing ? "The field is missing" : issue.message;
+    throw malformed(`${v.getDotPath(issue) ?? "The policy"}: ${why}.`);
   }
-  const { Version: version, Id: id, Statement: sources } = result.output;
+  const { Version: version, ID, Id: id = ID, Statement: sources } = result.output;
   return { version, id, statements: sources.map((source) => parseStatement(source, bucket, version === VERSION)) };
 }
 
@@ -127,7 +135,8 @@ function parseStatement(source: StatementSource, bucket: string | undefined, has
     throw malformed(
       `No action of a statement applies to its resources. Objects are ${ARN}${bucket}/*, and the bucket is ${ARN}${bucket}.`,
     );
-  const conditions = Object.entries(source.Condition ?? {}).flatMap(([operator, keys]) =>
+  const isForOthers = bucket === undefined && actions.size === 0;
+  const conditions = Object.entries(isForOthers ? {} : (source.Condition ?? {})).flatMap(([operator, keys]) =>
     Object.entries(keys).map(([key, values]) => parseCondition(operator, key, listOf(values).map(String), hasVariables)),
   );
   return {
@@ -166,7 +175,7 @@ function parsePrincipal(text: string): string {
   throw malformed(`Invalid principal in policy: ${text}. A principal is ${forms}.`);
 }
 
-function actionsOf(names: readonly string[], { Action }: StatementSource): ReadonlySet<Action> {
+function actionsOf(names: readonly string[], { Action, Effect }: StatementSource): ReadonlySet<Action> {
   const named = new Set<Action>();
   for (const name of names) {
     const pattern = parsePattern(name.toLowerCase(), { hasWildcards: true, hasVariables: false });
@@ -175,7 +184,10 @@ function actionsOf(names: readonly string[], { Action }: StatementSource): Reado
     if (found.length === 0 && !UNSERVED_ACTIONS.some(isNamed)) throw malformed(`Policy has invalid action: ${name}.`);
     for (const action of found) named.add(action);
   }
-  return Action === undefined ? new Set(ACTIONS.filter((action) => !named.has(action))) : named;
+  if (Action === undefined) return new Set(ACTIONS.filter((action) => !named.has(action)));
+  // Every object has a version, if only `null`. A client that names it, as `mc rb --force` does, must not get past a Deny.
+  if (Effect === "Deny") for (const action of [...named]) named.add(OF_VERSION[action] ?? action);
+  return named;
 }
 
 function parseResource(arn: string, bucket: string | undefined, hasVariables: boolean): Pattern {

@@ -13,6 +13,7 @@ import { decide, isPublic, type Question } from "../../buckets/policy/decide.ts"
 import { type StoredPolicy, statementsInForce } from "../../buckets/policy/policies.ts";
 import { aclsInForce, type BucketSettings } from "../../buckets/settings.ts";
 import type { FileVersion } from "../../client/types.ts";
+import type { S3Request } from "../request.ts";
 import { S3Error } from "../s3-error.ts";
 import type { KnownKey } from "./access-keys.ts";
 import { isPublicObject } from "./acl.ts";
@@ -30,6 +31,10 @@ export interface Need extends Target {
 const NEVER_DENIED: readonly Action[] = ["GetBucketPolicy", "PutBucketPolicy", "DeleteBucketPolicy"];
 const LISTINGS: readonly Action[] = ["ListBucket", "ListBucketVersions", "ListBucketMultipartUploads"];
 
+const GATEWAY = "gateway";
+/** With whose rights something is done. */
+type Grantor = KnownKey | typeof GATEWAY;
+
 export class Authorizer {
   readonly #owners: Owners;
   readonly #circumstances: Circumstances;
@@ -42,27 +47,29 @@ export class Authorizer {
   }
 
   /**
-   * The rights with which to do all this: those for the first need. If something is neither allowed nor denied, they are the
-   * caller's own, so that the DataNodes refuse and record it.
+   * The rights with which to do all this: of those that allow a need, the first that reach all. If something is neither allowed
+   * nor denied, they are the caller's own, so that the DataNodes refuse and record it.
    * @throws S3Error AccessDenied
    */
   async permit(needs: readonly Need[]): Promise<Store> {
-    let first: Store | undefined;
-    let isAllowed = true;
-    for (const need of needs) {
-      const store = await this.#storeFor(need);
-      first ??= store;
-      isAllowed &&= store !== undefined;
-    }
-    if (isAllowed && first !== undefined) return first;
+    const grantors: (Grantor | undefined)[] = [];
+    for (const need of needs) grantors.push(await this.#grantorOf(need));
+    const reachesAll = (one: Grantor | undefined) => one !== GATEWAY && one && needs.every((need) => hasRight(one, need));
+    const chosen = grantors.includes(undefined) ? undefined : (grantors.find(reachesAll) ?? grantors[0]);
+    if (chosen !== undefined) return chosen === GATEWAY ? this.#owners.nobody : this.#owners.storeFor(chosen.accessKey);
     const { signer } = this.#circumstances;
     if (signer === undefined) throw notSigned();
     return this.#owners.storeFor(signer.key.accessKey);
   }
 
+  /** Judges what the request turns out to stand for: one delete of a batch, or a put with the tags of a copy's source. */
+  asIf(request: S3Request): Authorizer {
+    return new Authorizer(this.#owners, { ...this.#circumstances, request });
+  }
+
   /** For a need that shows only while the request is carried out. @throws S3Error AccessDenied */
   async require(need: Need): Promise<void> {
-    if ((await this.#storeFor(need)) === undefined) throw denied("The policy of the bucket", need);
+    if ((await this.#grantorOf(need)) === undefined) throw denied("The policy of the bucket", need);
   }
 
   /** @throws S3Error SlowDown: the object was replaced after its tags or its ACL had been looked at */
@@ -72,12 +79,12 @@ export class Authorizer {
   }
 
   /** Undefined: nothing allows it. @throws S3Error AccessDenied: something denies it */
-  async #storeFor(need: Need): Promise<Store | undefined> {
+  async #grantorOf(need: Need): Promise<Grantor | undefined> {
     const { action, bucket } = need;
     const { signer } = this.#circumstances;
     const { nobody } = this.#owners;
     const key = signer?.key;
-    const own = key !== undefined && hasRight(key, need) ? this.#owners.storeFor(key.accessKey) : undefined;
+    const own = key !== undefined && hasRight(key, need) ? key : undefined;
     if (POLICY_CHANGES.some((change) => change === action)) this.requirePolicyRight(bucket);
     const isSpared = own !== undefined && key?.rights?.policies !== false && NEVER_DENIED.includes(action);
     const policy = bucket === "" || isSpared ? undefined : await this.#policyOf(bucket);
@@ -98,12 +105,12 @@ export class Authorizer {
 
     const settings = await nobody.buckets.settings(bucket);
     const isRestricted = key === undefined && settings?.publicAccessBlock?.restrictPublicBuckets === true;
-    if (settings !== undefined && (await this.#isOpen(need, settings, isRestricted))) return nobody;
+    if (settings !== undefined && (await this.#isOpen(need, settings, isRestricted))) return GATEWAY;
     const author = policy && this.#owners.authorOf(policy);
     if (policy === undefined || author === undefined || !hasRight(author, need)) return undefined;
     const statements = statementsInForce(policy, settings, true);
     if (isRestricted && statements.some(isPublic)) return undefined;
-    return decide(statements, question) === "Allow" ? this.#owners.storeFor(author.accessKey) : undefined;
+    return decide(statements, question) === "Allow" ? author : undefined;
   }
 
   /** @throws S3Error AccessDenied */

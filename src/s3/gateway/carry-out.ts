@@ -4,17 +4,17 @@ import { validateXml } from "../xml-shape.ts";
 import { NO_DOCUMENT } from "./acl.ts";
 import { Authorizer } from "./authorize.ts";
 import type { Call, S3Response, Store } from "./call.ts";
+import type { Arrival } from "./condition-values.ts";
 import { ENCRYPTION, encryptionHeaders, honourEncryption } from "./encryption.ts";
 import { needsOf } from "./needs.ts";
 import { operationOf } from "./operations.ts";
-import type { Origin } from "./source.ts";
 
 export type Received = Omit<Call, keyof Store | "authorizer" | "document" | "by">;
 
 /** Conditions of policies can be about what the bodies of these say. */
 const JUDGED_BY_BODY = ["PutObjectTagging", "PutObjectRetention", "PutObjectLegalHold", "PutObjectAcl", "PutBucketAcl"];
 
-export async function carryOut(received: Received, origin: Origin): Promise<S3Response> {
+export async function carryOut(received: Received, arrival: Arrival): Promise<S3Response> {
   const { request, signer, nowMs, owners } = received;
   const { name, action, handler, headers, xml, isCached, showsEncryption } = operationOf(request);
   let reading: Promise<XmlNode> | undefined;
@@ -28,7 +28,7 @@ export async function carryOut(received: Received, origin: Origin): Promise<S3Re
     return reading;
   };
   const judged = JUDGED_BY_BODY.includes(name) ? await document(name.endsWith("Acl") ? NO_DOCUMENT : undefined) : undefined;
-  const authorizer = new Authorizer(owners, { ...origin, request, operation: name, signer, nowMs, document: judged });
+  const authorizer = new Authorizer(owners, { ...arrival, request, operation: name, signer, nowMs, document: judged });
   // The objects of DeleteObjects are judged one by one.
   const own = (): Store => (signer === undefined ? owners.nobody : owners.storeFor(signer.key.accessKey));
   const store = name === "DeleteObjects" ? own() : await authorizer.permit(needsOf(action, headers, request));

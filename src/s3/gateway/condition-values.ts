@@ -5,12 +5,19 @@ import { LOCK } from "../../cluster/locks.ts";
 import { TAGGING, tagsIn, tagsOf } from "../facts.ts";
 import type { XmlNode } from "../parse-xml.ts";
 import type { S3Request } from "../request.ts";
+import { parseTime } from "../values.ts";
 import { cannedAclIn } from "./acl.ts";
 import { copySource, nameOf, type Target } from "./call.ts";
 import type { Signer } from "./sessions.ts";
 import type { Origin } from "./source.ts";
 
-export interface Circumstances extends Origin {
+/** How a request arrived. */
+export interface Arrival extends Origin {
+  /** The headers of HTTP. In a form, those of the request are its fields instead. */
+  readonly httpHeaders: S3Request["headers"];
+}
+
+export interface Circumstances extends Arrival {
   readonly request: S3Request;
   /** Its name in Amazon's model. */
   readonly operation: string;
@@ -45,10 +52,10 @@ const READERS: Readonly<Record<(typeof OTHER_KEYS)[number], Reader>> = {
   "aws:currenttime": ({ nowMs }) => new Date(nowMs).toISOString(),
   "aws:epochtime": ({ nowMs }) => String(Math.floor(nowMs / 1_000)),
   "aws:principaltype": ({ signer }) => (signer === undefined ? "Anonymous" : signer.session ? "AssumedRole" : "User"),
-  "aws:referer": header("referer"),
+  "aws:referer": ({ httpHeaders }) => httpHeaders.get("referer"),
   "aws:securetransport": ({ isSecure }) => String(isSecure),
   "aws:sourceip": ({ address }) => address,
-  "aws:useragent": header("user-agent"),
+  "aws:useragent": ({ httpHeaders }) => httpHeaders.get("user-agent"),
   "aws:userid": ({ signer }) => signer?.key.name,
   "aws:username": ({ signer }) => signer?.key.name,
   "s3:authtype": ({ signer }) => signer?.place,
@@ -58,7 +65,11 @@ const READERS: Readonly<Record<(typeof OTHER_KEYS)[number], Reader>> = {
   "s3:max-keys": parameter("max-keys"),
   "s3:object-lock-legal-hold": lock(LOCK.HOLD, "Status"),
   "s3:object-lock-mode": lock(LOCK.MODE, "Mode"),
-  "s3:object-lock-retain-until-date": lock(LOCK.UNTIL, "RetainUntilDate"),
+  // A request can write a time in more ways than a policy.
+  "s3:object-lock-retain-until-date": ({ request, document }) => {
+    const text = document?.textOf("RetainUntilDate") ?? request.headers.get(LOCK.UNTIL);
+    return text ? new Date(parseTime(LOCK.UNTIL, text)).toISOString() : undefined;
+  },
   "s3:objectcreationoperation": ({ operation }) => String(CREATING.includes(operation)),
   // A listing without a prefix shows what one with an empty prefix shows.
   "s3:prefix": ({ request, operation }) => request.query.get("prefix") ?? (operation.startsWith("List") ? "" : undefined),

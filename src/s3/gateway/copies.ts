@@ -83,8 +83,7 @@ async function copyOnce(call: Call): Promise<S3Response> {
   );
   const { contentType, metadata, modifiedAtMs } = newFacts ? facts : { ...version, modifiedAtMs: modifiedBefore(version) };
   const tags = tagging !== undefined && { [TAGGING]: tagging };
-  // Tags can decide who may read the copy.
-  if (tags) await call.authorizer.require({ action: "PutObjectTagging", bucket: request.bucket, key: request.key });
+  if (!newTags) await requireTagRights(call, tagging ?? "");
   const headers = { ...others, ...tags, [MADE_BY]: "Copy", ...lockOf(call, settings), ...(await aclHeaders(call, settings)) };
   if (!isSame) await requireRoom(call, version.sizeBytes);
   // Clients copy an object to itself to change its metadata. This must not undo a concurrent write.
@@ -105,6 +104,15 @@ async function copyOnce(call: Call): Promise<S3Response> {
     ...checksumElements(checksumHeaders(headers)),
   };
   return { headers: { ...ofSource, ...doneHeaders(settings.versioned, done) }, body: xml("CopyObjectResult", result) };
+}
+
+/** Tags can decide who may read the copy. So a policy judges those that it inherits, whatever the request's header says. */
+async function requireTagRights({ request, authorizer }: Call, tagging: string): Promise<void> {
+  if (tagging === (request.headers.get(TAGGING) ?? "")) return;
+  const judge = authorizer.asIf({ ...request, headers: new Map(request.headers).set(TAGGING, tagging) });
+  const { bucket, key } = request;
+  await judge.require({ action: "PutObject", bucket, key });
+  if (tagging !== "") await judge.require({ action: "PutObjectTagging", bucket, key });
 }
 
 function isOfContent(name: string): boolean {

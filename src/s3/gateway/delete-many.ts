@@ -43,7 +43,7 @@ async function remove(call: Call, object: XmlNode): Promise<XmlElements> {
   const request = { ...call.request, method: "DELETE", key: Key, headers, query };
   try {
     if (Key === "") throw new S3Error("InvalidArgument", "The key of an object is missing.");
-    const store = await call.authorizer.permit(needsOf("DeleteObject", HEADERS, request));
+    const store = await call.authorizer.asIf(request).permit(needsOf("DeleteObject", HEADERS, request));
     const { headers: done = {} } = await deleteObject({ ...call, ...store, request });
     const isMarker = done["x-amz-delete-marker"] !== undefined;
     const marker = isMarker ? { DeleteMarker: true, DeleteMarkerVersionId: done["x-amz-version-id"] } : {};

@@ -24,7 +24,7 @@ import { isSelective } from "./operations.ts";
 import { Owners } from "./owners.ts";
 import { assumeRole, Sessions, type Signer } from "./sessions.ts";
 import { originOf } from "./source.ts";
-import { serveWebsite, withIndex } from "./website.ts";
+import { serveTop, serveWebsite, withIndex } from "./website.ts";
 
 export interface GatewayParts {
   readonly client: Client;
@@ -131,22 +131,21 @@ export class Gateway {
     await keys.refresh();
     const secrets = this.#secrets(nowMs);
     const signed = verifySignature(request, secrets, nowMs, requiredRegion);
-    const origin = originOf(request, { address, isSecure }, isTrustedProxy);
+    const arrival = { ...originOf(request, { address, isSecure }, isTrustedProxy), httpHeaders: request.headers };
     const common = { nowMs, region, webhooks, owners, random: runtime.random, origin: endpointOf(request, isSecure) };
     if (signed !== undefined || !isForm(request)) {
       const signer = this.#signerOf(signed, nowMs);
       const whole = withHeadersOfUrl(request);
       const payload = (wanted?: Algorithm) => payloadOf(whole, signed, source, wanted);
-      const run = (asked: S3Request) => carryOut({ ...common, signer, request: asked, payload }, origin);
+      const run = (asked: S3Request) => carryOut({ ...common, signer, request: asked, payload }, arrival);
       if (signed !== undefined || !isPlainRead(whole)) return await run(whole);
       const { website, publicRead } = (await owners.nobody.buckets.settings(request.bucket).catch(asUnsigned)) ?? {};
       if (website !== undefined) return await serveWebsite(website, whole, common.origin, run);
-      // The top of a bucket that is public in another way is its listing, as in S3.
-      return await run(request.key !== "" || publicRead ? withIndex(whole) : whole);
+      return await (request.key !== "" || publicRead ? run(withIndex(whole)) : serveTop(whole, run));
     }
     const form = await parsePostForm(request, source, secrets, nowMs, requiredRegion);
     const put = { signer: this.#signerOf(form.signed, nowMs), request: form.request, payload: () => form.payload, isForm: true };
-    const { headers } = await carryOut({ ...common, ...put }, origin);
+    const { headers } = await carryOut({ ...common, ...put }, arrival);
     const { status, location, body } = formAnswer(form, headers?.etag ?? "", common.origin);
     return { status, headers: { ...headers, location }, body };
   }

@@ -1,5 +1,5 @@
 /** The actions that a request needs: that of its operation (operations.ts), and those for what its headers ask besides. */
-import type { Action } from "../../buckets/policy/actions.ts";
+import { type Action, OF_VERSION } from "../../buckets/policy/actions.ts";
 import { LOCK } from "../../cluster/locks.ts";
 import { TAGGING } from "../facts.ts";
 import type { S3Request } from "../request.ts";
@@ -7,18 +7,6 @@ import { isTrue } from "../values.ts";
 import { PUBLIC_READ } from "./acl.ts";
 import type { Need } from "./authorize.ts";
 import { BYPASS, copySource, type Target, targetOf } from "./call.ts";
-
-/** The action for one version of an object. */
-const OF_VERSION: Readonly<Partial<Record<Action, Action>>> = {
-  DeleteObject: "DeleteObjectVersion",
-  DeleteObjectTagging: "DeleteObjectVersionTagging",
-  GetObject: "GetObjectVersion",
-  GetObjectAcl: "GetObjectVersionAcl",
-  GetObjectAttributes: "GetObjectVersionAttributes",
-  GetObjectTagging: "GetObjectVersionTagging",
-  PutObjectAcl: "PutObjectVersionAcl",
-  PutObjectTagging: "PutObjectVersionTagging",
-};
 
 function needOf(action: Action, target: Target): Need {
   return { ...target, action: target.versionId === undefined ? action : (OF_VERSION[action] ?? action) };

@@ -28,25 +28,39 @@ export function withIndex(request: S3Request, index: string = INDEX_DEFAULT): S3
   return request.path.endsWith("/") ? { ...request, key: `${request.key}${index}` } : request;
 }
 
+/** The top of a bucket is its listing, as in S3. A browser that may not have that gets the page there, if it may have this. */
+export async function serveTop(request: S3Request, read: Read): Promise<S3Response> {
+  try {
+    return await read(request);
+  } catch (error) {
+    if (asS3Error(error).status !== 403 || !request.path.endsWith("/")) throw error;
+    return await read(withIndex(request)).catch((second: unknown) => {
+      throw asS3Error(second).status === 404 ? error : second;
+    });
+  }
+}
+
 /** `endpoint`: `http://HOST[:PORT]`, as the client knows the gateway. `read` carries out a GetObject or HeadObject. */
 export async function serveWebsite(website: Website, request: S3Request, endpoint: string, read: Read): Promise<S3Response> {
   const { bucket, key, path } = request;
   const { index = INDEX_DEFAULT, errorKey, redirectAll, rules } = website;
   // The host may name the bucket.
   const top = uriDecoded(path) === `/${key}` ? "" : `/${bucket}`;
+  const query = request.query.size === 0 ? "" : `?${new URLSearchParams([...request.query])}`;
   const follow = ({ host, protocol, status = 301, newKey, newPrefix }: Redirect, prefix = ""): S3Response => {
     const [ownProtocol, ownHost] = endpoint.split("://");
     // A rule may add a query or a fragment, but the client's key stays a path.
     const rest = newKey !== undefined ? "" : key.slice(newPrefix === undefined ? 0 : prefix.length);
     const encoded = `${encodeURI(newKey ?? newPrefix ?? "")}${uriEncoded(rest, "/")}`;
-    return { status, headers: { location: `${protocol ?? ownProtocol}://${host ?? `${ownHost}${top}`}/${encoded}` } };
+    const url = `${protocol ?? ownProtocol}://${host ?? `${ownHost}${top}`}/${encoded}`;
+    return { status, headers: { location: /[?#]/.test(encoded) ? url : `${url}${query}` } };
   };
   const ruleFor = (status?: number) =>
     rules.find(({ prefix = "", errorStatus }) => key.startsWith(prefix) && errorStatus === status);
   if (redirectAll !== undefined) return follow(redirectAll);
   const early = ruleFor();
   if (early !== undefined) return follow(early.redirect, early.prefix);
-  const toFolder = { status: 302, headers: { location: `${endpoint}${path}/` } };
+  const toFolder = { status: 302, headers: { location: `${endpoint}${path}/${query}` } };
   if (key === "" && !path.endsWith("/")) return toFolder;
 
   /** Another object than the one that the client's conditions and range are about. Undefined: it cannot be had. */
