@@ -3,7 +3,8 @@ import { afterAll, beforeAll, expect, test } from "bun:test";
 import { sign } from "aws4";
 import { bucketName, policyName } from "../../src/base/register-name.ts";
 import { Buckets } from "../../src/buckets/buckets.ts";
-import { newS3Key, newToken } from "../../src/cli/places/new-token.ts";
+import { S3Keys } from "../../src/buckets/s3-keys.ts";
+import { newToken } from "../../src/cli/places/new-token.ts";
 import { serveUpS3 } from "../../src/cli/serve/up-s3.ts";
 import { connect } from "../../src/client/connect.ts";
 import { SETTINGS_KNOWN_MS } from "../../src/limits.ts";
@@ -34,7 +35,13 @@ beforeAll(async () => {
   keys.root = s3.gateway;
   const wanted = { writer: ["/"], guest: ["/elsewhere"], leaving: ["/revoked"], parent: ["/lake"] };
   for (const [name, prefixes] of Object.entries(wanted))
-    keys[name] = await newS3Key(s3.client, { name, role: "writer", prefixes, untilMs: 0, policies: name === "leaving" });
+    keys[name] = await new S3Keys(s3.client, runtime).create({
+      name,
+      role: "writer",
+      prefixes,
+      untilMs: 0,
+      policies: name === "leaving",
+    });
   const { token } = await newToken(s3.client, [admin], { name: "second", role: "gateway", prefixes: ["/"], untilMs: 0 });
   second = await serveS3({ host: "127.0.0.1", port: 0, addresses: [token], region: "us-east-1", runtime });
 });
