@@ -23,6 +23,11 @@ export function drawKey(random: Random): AccessKey {
   return { accessKey: `QDFS${random.hex(16).toUpperCase()}`, secretKey: random.hex(40) };
 }
 
+/** Whether it has the form of a key that qdfs has generated, and not of one that a person has chosen. */
+export function isDrawnKey({ accessKey, secretKey }: AccessKey): boolean {
+  return /^QDFS[\dA-F]{16}$/.test(accessKey) && /^[\da-f]{40}$/.test(secretKey);
+}
+
 export function isSameKey(a: AccessKey, b: AccessKey): boolean {
   return a.accessKey === b.accessKey && a.secretKey === b.secretKey;
 }

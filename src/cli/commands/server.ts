@@ -33,7 +33,7 @@ export class MinioServerCommand extends UpCommand {
   });
   /** A key that was given is never printed. */
   readonly anonymous = habitualFlag("--anonymous");
-  override readonly nodes = Option.String("--nodes", "1", { description: "K number of DataNodes (default: 1)" });
+  override readonly nodes = Option.String("--nodes", { description: "K number of DataNodes (default: as at the last start, at first 1)" });
 
   override async run(output: Output): Promise<Exit> {
     const minio = minioSettingsOf(process.env);
@@ -46,6 +46,7 @@ export class MinioServerCommand extends UpCommand {
       ...this,
       ...(this.tlsCert === undefined && this.tlsKey === undefined && certificateIn(this.certsDir)),
       data,
+      nodesDefault: 1,
       host: s3.host ?? this.host ?? (await everyAddress()),
       s3Port: s3.port ?? this.s3Port ?? "9000",
       consoleHost: page.host,

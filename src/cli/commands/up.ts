@@ -21,13 +21,12 @@ import { serverRuntime } from "../serve/server-runtime.ts";
 import { CLUSTER_HEALTH_ROUTE, localUrl, NOT_FOR_CHILDREN, READY_ROUTE } from "../serve/service-command.ts";
 import type { Ready } from "../serve/serving.ts";
 import { UpCluster } from "../serve/up-cluster.ts";
-import { DATA_DEFAULT, makeDataDir, removeUnused } from "../serve/up-directory.ts";
+import { DATA_DEFAULT, makeDataDir, NODES_MAX, noteNodeCount, readNodeCount, removeUnused, unstartedNodes } from "../serve/up-directory.ts";
 import { type Front, type FrontFlags, frontOf, serveFront } from "../serve/up-front.ts";
 import { DataNodeCommand } from "./datanode.ts";
 import { SuperNodeCommand } from "./supernode.ts";
 
 const NODES_DEFAULT = 3;
-const NODES_MAX = 32;
 /** The other servers listen on the ports after it. */
 const PORT_MAX = 65_000;
 
@@ -60,7 +59,7 @@ export class UpCommand extends GatewayCommand {
     description: "HOST address on which S3 and the page serve others; 0.0.0.0: all (default: only this machine)",
   });
   readonly bucket = bucketOption();
-  readonly nodes = Option.String("--nodes", { description: `K number of DataNodes (default: ${NODES_DEFAULT})` });
+  readonly nodes = Option.String("--nodes", { description: `K number of DataNodes (default: as at the last start, at first ${NODES_DEFAULT})` });
   readonly port = Option.String("--port", "7000", {
     description: "PORT port of the SuperNode; 0: free ports for all (default: 7000)",
   });
@@ -104,12 +103,12 @@ export class UpCommand extends GatewayCommand {
   readonly keepFor = retentionOptions.keepFor();
 
   override async run(output: Output): Promise<Exit> {
-    return await this.up(output, this);
+    return await this.up(output, { ...this, nodesDefault: NODES_DEFAULT });
   }
 
   /** `notices` are shown once the flags have proved valid. */
   protected async up(output: Output, flags: UpFlags, notices: readonly string[] = []): Promise<Exit> {
-    const nodes = this.nodes === undefined ? NODES_DEFAULT : parseCount(this.nodes, "--nodes", 1, NODES_MAX);
+    const nodes = this.nodeCount(flags);
     const port = parseCount(this.port, "--port", 0, PORT_MAX);
     const quorum = quorumFor(this.quorum, nodes);
     if (this.scrubPeriod !== undefined) parseScrubPeriod(this.scrubPeriod); // fail now, not in each child
@@ -147,11 +146,15 @@ export class UpCommand extends GatewayCommand {
     });
     let front: Front | undefined;
     for (const notice of notices) output.notice(notice);
+    const unstarted = unstartedNodes(dataDir, nodes);
+    if (unstarted.length > 0)
+      output.notice(`${dataDir} also has ${unstarted.join(", ")}, which only a larger --nodes starts`);
     output.notice(`starting a SuperNode and ${formatMany(nodes, "DataNode")} …`);
     try {
       const started = await Promise.race([cluster.start(), stopped]);
       if (started !== undefined) {
         front = wanted && (await serveFront(wanted, await serverRuntime(this, "s3"), cluster.address, output));
+        if (!this.temp) noteNodeCount(output, dataDir, nodes);
         if (front === undefined) this.noteHealth(output, started[0]?.http ?? "", READY_ROUTE);
         else this.noteHealth(output, front.s3.endpoint, CLUSTER_HEALTH_ROUTE);
         if (this.secretsFile !== undefined && front?.isKeyGenerated) writeSecrets(this.secretsFile, front.s3);
@@ -166,11 +169,18 @@ export class UpCommand extends GatewayCommand {
     }
     return Exit.DONE;
   }
+
+  /** New DataNodes take files from the others for good, so a forgotten --nodes must not add any. */
+  private nodeCount({ data = DATA_DEFAULT, nodesDefault }: UpFlags): number {
+    if (this.nodes !== undefined) return parseCount(this.nodes, "--nodes", 1, NODES_MAX);
+    return (this.temp ? undefined : readNodeCount(data)) ?? nodesDefault;
+  }
 }
 
 /** The flags that `qdfs server` derives from its own. */
 interface UpFlags extends FrontFlags {
   readonly data: string | undefined;
+  readonly nodesDefault: number;
 }
 
 interface Running {

@@ -4,7 +4,7 @@ import { resolve } from "node:path";
 import { s3KeyFlaw } from "../../access/s3-keys.ts";
 import { QdfsError } from "../../base/errors.ts";
 import { shellCommand } from "../../base/shell.ts";
-import type { AccessKey } from "../../buckets/open-keys.ts";
+import { type AccessKey, isDrawnKey } from "../../buckets/open-keys.ts";
 import { type Environment, readSecretFile, secretOfVariable } from "../config/small-file.ts";
 import { localUrl } from "./service-command.ts";
 import type { S3Access } from "./serving.ts";
@@ -59,10 +59,13 @@ export function accessOf({ endpoint, accessKey, secretKey, region }: S3Access): 
   return { endpoint, accessKey, secretKey, region };
 }
 
-/** `isSecretShown`: false if its owner has it elsewhere. The output of a server often ends up in a log. */
+/**
+ * `isSecretShown`: false if its owner has it elsewhere. The output of a server often ends up in a log, so a secret that was given
+ * to an earlier start is not shown either.
+ */
 export function accessWords({ endpoint, accessKey, secretKey, region }: S3Access, isSecretShown: boolean): readonly string[] {
   const local = localUrl(endpoint);
-  const secret = isSecretShown ? secretKey : "...";
+  const secret = isSecretShown && isDrawnKey({ accessKey, secretKey }) ? secretKey : "...";
   return [
     `For S3 clients, at ${endpoint}:`,
     accessKey === ""

@@ -2,14 +2,19 @@
 import { accessSync, constants, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
-import { QdfsError, withDetails } from "../../base/errors.ts";
+import { messageOf, QdfsError, withDetails } from "../../base/errors.ts";
 import { shellCommand } from "../../base/shell.ts";
-import { asLocalFailure, systemCodeOf } from "../local/local-failure.ts";
+import { readSmallFile } from "../config/small-file.ts";
+import { asLocalFailure, localFailure, systemCodeOf } from "../local/local-failure.ts";
+import { writeDurably } from "../local/replace-file.ts";
 import type { Output } from "../output/output.ts";
 
 export const DATA_DEFAULT = "qdfs-data";
 /** The SuperNode's directory. */
 export const SUPER = "super";
+export const NODES_MAX = 32;
+/** Holds the number of DataNodes of the last start. No bucket can have this name. */
+const NODE_COUNT = "node_count";
 
 /** Whether a directory of this name, in the data directory of the cluster, is that of a server. */
 export function isServerDirectory(name: string): boolean {
@@ -41,6 +46,32 @@ export function makeDataDir(data: string | undefined, isTemporary: boolean): str
   } catch (error) {
     throw isTemporary ? asLocalFailure(error, tmpdir()) : asDataDirFailure(error, wanted);
   }
+}
+
+/** How many DataNodes the last start had. Undefined: it is not noted. @throws QdfsError LOCAL_FILE */
+export function readNodeCount(dataDir: string): number | undefined {
+  const file = join(dataDir, NODE_COUNT);
+  if (!existsSync(file)) return undefined;
+  const count = Number(readSmallFile(file));
+  if (Number.isInteger(count) && count >= 1 && count <= NODES_MAX) return count;
+  throw localFailure(file, "it does not hold a number of DataNodes. Start once with --nodes");
+}
+
+/** The cluster also runs without the note, for example on a full disk. */
+export function noteNodeCount(output: Output, dataDir: string, count: number): void {
+  const file = join(dataDir, NODE_COUNT);
+  const text = `${count}\n`;
+  try {
+    if (!existsSync(file) || readSmallFile(file) !== text) writeDurably(file, Buffer.from(text));
+  } catch (error) {
+    output.notice(`${messageOf(error)}. Give --nodes ${count} to the next start, too`);
+  }
+}
+
+/** The directories of DataNodes that a start with `count` of them leaves out. */
+export function unstartedNodes(dataDir: string, count: number): readonly string[] {
+  const names = Array.from({ length: NODES_MAX - count }, (_, index) => `dn${count + index + 1}`);
+  return names.filter((name) => existsSync(join(dataDir, name)));
 }
 
 /** Removes the data, unless a manually started server still uses part of it. */
