@@ -1,4 +1,7 @@
 import { expect, test } from "bun:test";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { parseBucket } from "../../src/cli/flags/bucket-flag.ts";
 import { minioSettingsOf, onlyDirectory, parseListenAddress } from "../../src/cli/serve/minio-settings.ts";
 import { minioKey } from "../../src/cli/serve/s3-access.ts";
@@ -49,5 +52,26 @@ test("MinIO's older variables give the key, unless the newer ones do, and half a
   const older = { MINIO_ACCESS_KEY: "older", MINIO_SECRET_KEY: "older-secret" };
   expect(minioKey(older)?.accessKey).toBe("older");
   expect(minioKey({ ...older, MINIO_ROOT_USER: "newer", MINIO_ROOT_PASSWORD: "newer-secret" })?.accessKey).toBe("newer");
-  expect(() => minioKey({ ...older, MINIO_ROOT_USER: "newer" })).toThrow("MINIO_ROOT_USER and MINIO_ROOT_PASSWORD");
+  expect(() => minioKey({ ...older, MINIO_ROOT_USER: "newer" })).toThrow("MINIO_ROOT_PASSWORD is not set");
+});
+
+test("the variables that MinIO's image sets count only if their files exist", () => {
+  const env = {
+    MINIO_ROOT_USER: "someone",
+    MINIO_ROOT_PASSWORD: "some-secret",
+    MINIO_ROOT_USER_FILE: "access_key",
+    MINIO_ROOT_PASSWORD_FILE: "secret_key",
+    MINIO_KMS_SECRET_KEY_FILE: "kms_master_key",
+    MINIO_CONFIG_ENV_FILE: "config.env",
+  };
+  expect([minioKey(env)?.accessKey, minioSettingsOf(env).notices]).toEqual(["someone", []]);
+  const [before, dir] = [process.cwd(), mkdtempSync(join(tmpdir(), "qdfs-minio-"))];
+  try {
+    process.chdir(dir);
+    writeFileSync("kms_master_key", "a key");
+    expect(() => minioSettingsOf(env)).toThrow("MINIO_KMS_SECRET_KEY_FILE cannot be honoured");
+  } finally {
+    process.chdir(before);
+    rmSync(dir, { recursive: true });
+  }
 });

@@ -9,13 +9,13 @@ import type { Environment } from "../config/small-file.ts";
 import { parseBucket } from "../flags/bucket-flag.ts";
 import { PORT_MAX } from "../flags/options.ts";
 import { isMissing, localFailure } from "../local/local-failure.ts";
-import { MINIO_KEY_VARIABLES } from "./s3-access.ts";
+import { MINIO_KEY_VARIABLES, withoutImageDefaults } from "./s3-access.ts";
 import { asDataDirFailure, isServerDirectory } from "./up-directory.ts";
 
 /** To start without these would leave data unprotected, or programs waiting. */
 const REFUSED: readonly (readonly [RegExp, string])[] = [
   [/^MINIO_(KMS|SSE)_/, "qdfs has no key service. --encrypt encrypts its data directory (see docs/encryption.md)"],
-  [/^MINIO_IDENTITY_|^MINIO_POLICY_/, "qdfs has access keys, but no identity providers or policies (see docs/security.md)"],
+  [/^MINIO_IDENTITY_|^MINIO_POLICY_/, "qdfs has access keys and bucket policies, but no identity providers or plugins (see docs/policies.md)"],
   [/^MINIO_NOTIFY_/, "qdfs notifies only webhooks, which QDFS_WEBHOOK names (see docs/s3.md)"],
   [/^MINIO_AUDIT_/, "qdfs keeps an audit log of its own, in a secure cluster (see docs/audit.md)"],
   [/^MINIO_(DISTRIBUTED|ETCD)_/, "this command runs one machine. docs/one-machine.md says how it becomes three"],
@@ -46,7 +46,8 @@ export interface MinioSettings {
 }
 
 /** @throws QdfsError BAD_USAGE: a variable asks for something that qdfs cannot do */
-export function minioSettingsOf(env: Environment): MinioSettings {
+export function minioSettingsOf(all: Environment): MinioSettings {
+  const env = withoutImageDefaults(all);
   const unread = new Set(Object.keys(env).filter((name) => name.startsWith("MINIO_") && env[name] && !SERVICE_LINK.test(name)));
   const read = (...names: readonly string[]): string | undefined => {
     for (const name of names) unread.delete(name);

@@ -34,8 +34,25 @@ export function givenKey({ s3AccessKeyFile, s3SecretKeyFile }: KeyFlags, env: En
   return validKey([KEY_ENV, SECRET_ENV], read(KEY_ENV, s3AccessKeyFile), read(SECRET_ENV, s3SecretKeyFile));
 }
 
+/** MinIO's image sets these, and tools that recreate a container with another image keep them. */
+const IMAGE_FILES: Environment = {
+  MINIO_ACCESS_KEY_FILE: "access_key",
+  MINIO_SECRET_KEY_FILE: "secret_key",
+  MINIO_ROOT_USER_FILE: "access_key",
+  MINIO_ROOT_PASSWORD_FILE: "secret_key",
+  MINIO_KMS_SECRET_KEY_FILE: "kms_master_key",
+  MINIO_CONFIG_ENV_FILE: "config.env",
+};
+
+/** The variables of MinIO's image mean nothing as long as their files are missing. */
+export function withoutImageDefaults(env: Environment): Environment {
+  const isMissing = (file: string) => !existsSync(file) && !existsSync(resolve(DOCKER_SECRETS, file));
+  return Object.fromEntries(Object.entries(env).filter(([name, file = ""]) => file !== IMAGE_FILES[name] || !isMissing(file)));
+}
+
 /** The access key in MinIO's variables. @throws QdfsError BAD_USAGE, LOCAL_FILE */
-export function minioKey(env: Environment = process.env): AccessKey | undefined {
+export function minioKey(all: Environment = process.env): AccessKey | undefined {
+  const env = withoutImageDefaults(all);
   const read = (variable: string) => {
     const file = env[`${variable}_FILE`];
     const found = file && !existsSync(file) ? resolve(DOCKER_SECRETS, file) : file;
@@ -50,7 +67,8 @@ export function minioKey(env: Environment = process.env): AccessKey | undefined 
 
 function validKey(names: readonly [string, string], accessKey = "", secretKey = ""): AccessKey | undefined {
   if (accessKey === "" && secretKey === "") return undefined;
-  const flaw = s3KeyFlaw(accessKey, secretKey);
+  const unset = names[[accessKey, secretKey].indexOf("")];
+  const flaw = unset === undefined ? s3KeyFlaw(accessKey, secretKey) : `${unset} is not set`;
   if (flaw === undefined) return { accessKey, secretKey };
   throw new QdfsError("BAD_USAGE", `${names.join(" and ")} are not an access key and its secret: ${flaw}`);
 }
