@@ -188,7 +188,9 @@ const ADDRESSES_CHARS_MAX = 65_536;
 export function parseAddresses(text: string, portDefault = SUPERNODE_PORT): readonly string[] {
   if (text.length > ADDRESSES_CHARS_MAX)
     throw new QdfsError("BAD_USAGE", `a list of addresses has at most ${formatCount(ADDRESSES_CHARS_MAX)} characters`);
-  const [, secret = "", list = ""] = /^(qdfs1-[\w\s-]+@)?(.*)$/s.exec(unquoted(text)) ?? [];
+  // qdfs prints tokens as assignments, and people copy the whole line.
+  const value = text.replace(/^\s*(?:export )?QDFS_\w+=(?=["']?qdfs1-)/, "");
+  const [, secret = "", list = ""] = /^(qdfs1-[\w\s-]+@)?(.*)$/s.exec(unquoted(value)) ?? [];
   const token = secret.replace(/\s/g, "");
   if (/^qdfs1-[\w\s-]{20,}$/.test(list))
     throw new QdfsError("BAD_USAGE", "this is only a part of a token. A token looks like qdfs1-…@HOST:PORT; copy all of it");

@@ -1,4 +1,5 @@
 /** Settings of servers from the environment and from a file, and the files that hold secrets. */
+import { parseAddresses } from "../../src/base/units.ts";
 import { afterAll, expect, test } from "bun:test";
 import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -136,4 +137,15 @@ test("the file of secrets is private, and loses no value that is replaced", () =
   expect(statSync(file).mode & 0o777).toBe(0o600);
   expect(() => requireWritable(join(dir, "missing", "secrets"), "/elsewhere")).toThrow("no such file or directory");
   expect(() => requireWritable("/dev/null", "/elsewhere")).toThrow("/dev/null");
+});
+
+test("text without straight quotes gets a hint, and other mistakes do not", async () => {
+  const hintOf = (toml: string) => wordsOf("s3", toml).catch((error) => error.details.hint);
+  for (const value of ["10.0.0.1", "localhost", "“a”", "/var/lib"]) expect(await hintOf(`host = ${value}`)).toContain("quotes");
+  expect(await hintOf('port = 1 # one\r\nquiet = true\r\nhost = "a"\r\n[s3')).toBeUndefined();
+});
+
+test("a token may come with its name, as a line of the file of secrets has it", () => {
+  const token = `qdfs1-${"a".repeat(43)}@10.0.0.1:7000`;
+  for (const line of [`QDFS_JOIN_TOKEN=${token}`, `export QDFS_SUPERNODE='${token}'`]) expect(parseAddresses(line)).toEqual([token]);
 });

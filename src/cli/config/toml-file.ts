@@ -5,6 +5,9 @@
 import { messageOf, QdfsError } from "../../base/errors.ts";
 import { readSmallFile } from "./small-file.ts";
 
+/** A key whose value is neither in quotes or brackets, nor a whole number or a boolean. */
+const UNQUOTED = /^\s*[\w-]+\s*=\s*(?!(?:\d+|true|false)\s*(?:#|$))[^\s"'[{]/;
+
 export type Table = Readonly<Record<string, unknown>>;
 
 export interface TomlFile {
@@ -29,7 +32,8 @@ export function readTomlFile(file: string): TomlFile {
   } catch (error) {
     // The parser quotes what it has found, and that may be a token.
     const why = messageOf(error).replace(/^TOML Parse error: |: ".*$/gs, "");
-    throw new QdfsError("BAD_USAGE", `${placeAfter(() => true)}: this is not valid TOML: ${why}`);
+    const hint = lines.some((line) => UNQUOTED.test(line)) ? 'text needs straight quotes, as in host = "10.0.0.1"' : undefined;
+    throw new QdfsError("BAD_USAGE", `${placeAfter(() => true)}: this is not valid TOML: ${why}`, hint ? { hint } : {});
   }
 }
 
