@@ -1,9 +1,10 @@
 /** Settings of servers from the environment and from a file, and the files that hold secrets. */
-import { parseAddresses } from "../../src/base/units.ts";
+
 import { afterAll, expect, test } from "bun:test";
 import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { parseAddresses } from "../../src/base/units.ts";
 import { asWords, configure } from "../../src/cli/config/configure.ts";
 import { SERVERS, settingsOf } from "../../src/cli/config/settings.ts";
 import { readSecretFile, secretOfVariable } from "../../src/cli/config/small-file.ts";
@@ -147,5 +148,6 @@ test("text without straight quotes gets a hint, and other mistakes do not", asyn
 
 test("a token may come with its name, as a line of the file of secrets has it", () => {
   const token = `qdfs1-${"a".repeat(43)}@10.0.0.1:7000`;
-  for (const line of [`QDFS_JOIN_TOKEN=${token}`, `export QDFS_SUPERNODE='${token}'`]) expect(parseAddresses(line)).toEqual([token]);
+  for (const line of [`QDFS_JOIN_TOKEN=${token}`, `export QDFS_SUPERNODE='${token}'`])
+    expect(parseAddresses(line)).toEqual([token]);
 });

@@ -33,7 +33,9 @@ export class MinioServerCommand extends UpCommand {
   });
   /** A key that was given is never printed. */
   readonly anonymous = habitualFlag("--anonymous");
-  override readonly nodes = Option.String("--nodes", { description: "K number of DataNodes (default: as at the last start, at first 1)" });
+  override readonly nodes = Option.String("--nodes", {
+    description: "K number of DataNodes (default: as at the last start, at first 1)",
+  });
 
   override async run(output: Output): Promise<Exit> {
     const minio = minioSettingsOf(process.env);

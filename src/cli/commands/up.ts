@@ -21,7 +21,15 @@ import { serverRuntime } from "../serve/server-runtime.ts";
 import { CLUSTER_HEALTH_ROUTE, localUrl, NOT_FOR_CHILDREN, READY_ROUTE } from "../serve/service-command.ts";
 import type { Ready } from "../serve/serving.ts";
 import { UpCluster } from "../serve/up-cluster.ts";
-import { DATA_DEFAULT, makeDataDir, NODES_MAX, noteNodeCount, readNodeCount, removeUnused, unstartedNodes } from "../serve/up-directory.ts";
+import {
+  DATA_DEFAULT,
+  makeDataDir,
+  NODES_MAX,
+  noteNodeCount,
+  readNodeCount,
+  removeUnused,
+  unstartedNodes,
+} from "../serve/up-directory.ts";
 import { type Front, type FrontFlags, frontOf, serveFront } from "../serve/up-front.ts";
 import { DataNodeCommand } from "./datanode.ts";
 import { SuperNodeCommand } from "./supernode.ts";
@@ -59,7 +67,9 @@ export class UpCommand extends GatewayCommand {
     description: "HOST address on which S3 and the page serve others; 0.0.0.0: all (default: only this machine)",
   });
   readonly bucket = bucketOption();
-  readonly nodes = Option.String("--nodes", { description: `K number of DataNodes (default: as at the last start, at first ${NODES_DEFAULT})` });
+  readonly nodes = Option.String("--nodes", {
+    description: `K number of DataNodes (default: as at the last start, at first ${NODES_DEFAULT})`,
+  });
   readonly port = Option.String("--port", "7000", {
     description: "PORT port of the SuperNode; 0: free ports for all (default: 7000)",
   });
@@ -147,8 +157,7 @@ export class UpCommand extends GatewayCommand {
     let front: Front | undefined;
     for (const notice of notices) output.notice(notice);
     const unstarted = unstartedNodes(dataDir, nodes);
-    if (unstarted.length > 0)
-      output.notice(`${dataDir} also has ${unstarted.join(", ")}, which only a larger --nodes starts`);
+    if (unstarted.length > 0) output.notice(`${dataDir} also has ${unstarted.join(", ")}, which only a larger --nodes starts`);
     output.notice(`starting a SuperNode and ${formatMany(nodes, "DataNode")} …`);
     try {
       const started = await Promise.race([cluster.start(), stopped]);

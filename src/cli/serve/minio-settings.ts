@@ -15,7 +15,10 @@ import { asDataDirFailure, isServerDirectory } from "./up-directory.ts";
 /** To start without these would leave data unprotected, or programs waiting. */
 const REFUSED: readonly (readonly [RegExp, string])[] = [
   [/^MINIO_(KMS|SSE)_/, "qdfs has no key service. --encrypt encrypts its data directory (see docs/encryption.md)"],
-  [/^MINIO_IDENTITY_|^MINIO_POLICY_/, "qdfs has access keys and bucket policies, but no identity providers or plugins (see docs/policies.md)"],
+  [
+    /^MINIO_IDENTITY_|^MINIO_POLICY_/,
+    "qdfs has access keys and bucket policies, but no identity providers or plugins (see docs/policies.md)",
+  ],
   [/^MINIO_NOTIFY_/, "qdfs notifies only webhooks, which QDFS_WEBHOOK names (see docs/s3.md)"],
   [/^MINIO_AUDIT_/, "qdfs keeps an audit log of its own, in a secure cluster (see docs/audit.md)"],
   [/^MINIO_(DISTRIBUTED|ETCD)_/, "this command runs one machine. docs/one-machine.md says how it becomes three"],
