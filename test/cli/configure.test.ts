@@ -103,6 +103,8 @@ test.each([
   ["supernode", 'keep-for = "soon"'],
   ["datanode", 'capacity = "much"'],
   ["datanode", 'advertise = "no where"'],
+  ["up", 'host = "127.0.0.1:9000"'],
+  ["s3", 'host = "http://127.0.0.1"'],
   ["up", "encrypt = true"],
   ["s3", 'log-format = "xml"'],
 ])("qdfs %s names the line of %s, which it refuses", async (server, line) => {

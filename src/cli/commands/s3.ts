@@ -2,7 +2,7 @@ import { Command, Option } from "clipanion";
 import type { Exit } from "../../base/errors.ts";
 import { parseAddresses, parseCount } from "../../base/units.ts";
 import { DEFAULT_SUPERNODE } from "../base-command.ts";
-import { PORT_MAX } from "../flags/options.ts";
+import { PORT_MAX, validateHost } from "../flags/options.ts";
 import { givenSupernode, supernodeFileOption } from "../flags/supernode-flags.ts";
 import type { Output } from "../output/output.ts";
 import { addressesOf } from "../places/clusters.ts";
@@ -50,6 +50,7 @@ export class S3Command extends GatewayCommand {
 
   override async run(output: Output): Promise<Exit> {
     const port = parseCount(this.port, "--port", 0, PORT_MAX);
+    validateHost(this.host);
     const settings = gatewaySettingsOf(this);
     const given = givenSupernode(this);
     const addresses = given === undefined ? (addressesOf(undefined) ?? [DEFAULT_SUPERNODE]) : parseAddresses(given);

@@ -11,6 +11,12 @@ export function habitualFlag(names: string) {
   return Option.Boolean(names, false, { hidden: true });
 }
 
+/** The `--host` of a server. @throws QdfsError BAD_USAGE: it is empty, a URL, or has a port */
+export function validateHost(host: string): void {
+  if (host !== "" && !/\/|^(?:[^:]*|\[.*\]):\d+$/.test(host)) return;
+  throw new QdfsError("BAD_USAGE", `--host takes an address or a name, without a scheme or a port, not ${JSON.stringify(host)}`);
+}
+
 export function watchFlag() {
   return Option.Boolean("-w,--watch", false, {
     description: "refresh the view until you press Ctrl-C; with --json, or without a terminal, print what changes",

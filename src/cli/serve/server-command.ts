@@ -11,7 +11,7 @@ import { isWildcard } from "../../cluster/hosts.ts";
 import type { Runtime } from "../../ports.ts";
 import { auditOptions } from "../flags/audit-flags.ts";
 import { encryptionOptions } from "../flags/encryption-flags.ts";
-import { PORT_MAX } from "../flags/options.ts";
+import { PORT_MAX, validateHost } from "../flags/options.ts";
 import type { Output } from "../output/output.ts";
 import { ServedPage } from "./served-page.ts";
 import { READY_ROUTE, ServiceCommand } from "./service-command.ts";
@@ -61,7 +61,7 @@ export abstract class ServerCommand extends ServiceCommand {
     const above = port + HTTP_PORT_OFFSET;
     const httpPortDefault = port === 0 || above > PORT_MAX ? 0 : above;
     const httpPort = this.httpPort === undefined ? httpPortDefault : parseCount(this.httpPort, "--http-port", 0, PORT_MAX);
-    if (this.host === "") throw new QdfsError("BAD_USAGE", "--host takes an address or a name");
+    validateHost(this.host);
     return { host: this.host, port, httpPort, ...parseAdvertised(this, { port, httpPort }) };
   }
 

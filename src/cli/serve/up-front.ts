@@ -4,7 +4,7 @@ import { parseCount } from "../../base/units.ts";
 import type { Runtime } from "../../ports.ts";
 import type { S3Server } from "../../s3/serve.ts";
 import { parseBucket } from "../flags/bucket-flag.ts";
-import { PORT_MAX } from "../flags/options.ts";
+import { PORT_MAX, validateHost } from "../flags/options.ts";
 import type { Output } from "../output/output.ts";
 import { type GatewayFlags, gatewaySettingsOf } from "./gateway-command.ts";
 import { givenKey, minioKey } from "./s3-access.ts";
@@ -48,7 +48,7 @@ export interface Front {
 /** `port`: that of the SuperNode. Undefined: there is no gateway. @throws QdfsError BAD_USAGE, LOCAL_FILE */
 export function frontOf(flags: FrontFlags, port: number): WantedFront | undefined {
   const { host, consolePort } = flags;
-  if (host === "") throw new QdfsError("BAD_USAGE", "--host takes an address or a name");
+  if (host !== undefined) validateHost(host);
   if (host === undefined && consolePort !== undefined) throw new QdfsError("BAD_USAGE", "--console-port needs --host");
   const settings = gatewaySettingsOf(flags);
   const buckets = flags.bucket.map((text) => parseBucket(text));
