@@ -57,7 +57,7 @@ export class S3Secrets {
     const today = dayAt(wallMs);
     if (this.#known?.accounts === accounts && this.#known.today === today) return this.#known.keys;
     const days = Array.from({ length: PAST_DAYS + 1 + FUTURE_DAYS }, (_, at) => dayAt(wallMs + (at - PAST_DAYS) * DAY_MS));
-    const keys = accounts.flatMap(({ name, s3, role, prefixes, policies = false, signatureV2 }) => {
+    const keys = accounts.flatMap(({ name, s3, role, prefixes, policies = false, untilMs, signatureV2 }) => {
       const secretKey = s3 ? this.open(s3) : undefined;
       if (!s3 || secretKey === undefined) return []; // somebody has changed the secret, so nobody can use it
       return {
@@ -66,6 +66,7 @@ export class S3Secrets {
         role,
         prefixes,
         policies,
+        untilMs,
         secretKey: signatureV2 ? secretKey : "",
         days: days.map((day) => ({ day, key: dayKeyOf(secretKey, day) })),
       };

@@ -136,10 +136,11 @@ export interface SigningKey {
   /** The name of the account. */
   readonly owner: string;
   readonly days: readonly DayKey[];
-  /** These three are as in Account. An older SuperNode sends no role. */
+  /** These four are as in Account. An older SuperNode sends no role. */
   readonly role: Role | "";
   readonly prefixes: readonly Path[];
   readonly policies: boolean;
+  readonly untilMs: number;
   /** Empty unless the account has `signatureV2`. */
   readonly secretKey: string;
 }

@@ -250,6 +250,28 @@ test.concurrent("the grants of a revoked key end, and its Deny stays", async () 
   expect(await (await send(keys.root, "GET /revoked?policy")).text()).toBe(policy(deny));
 });
 
+test.concurrent("a key that has expired neither gets nor gives what a policy allows", async () => {
+  const all = new S3Keys(s3.client, runtime);
+  const wanted = { name: "brief", role: "writer", prefixes: ["/gives"], untilMs: 0, policies: true };
+  const brief = await all.create(wanted);
+  await known();
+  await Promise.all([bucket("gives", ["a"]), bucket("gets", ["a"], statement("Allow", "brief", "s3:GetObject", "gets/*"))]);
+  await send(brief, "PUT /gives?policy", policy(statement("Allow", "*", "s3:GetObject", "gives/*")));
+  const form = { "content-type": "application/x-www-form-urlencoded" };
+  const tried = () =>
+    Promise.all([
+      outcome(brief, "GET /gets/a"),
+      outcome(brief, "POST /", "Action=AssumeRole", form, "sts"),
+      outcome(NOBODY, "GET /gives/a"),
+      outcome(keys.root, "GET /gives?policy"),
+    ]);
+  expect(await tried()).toEqual([OK, OK, OK, OK]);
+  await s3.client.removeAccount("brief");
+  await all.put({ ...wanted, untilMs: Date.now() + SETTINGS_KNOWN_MS }, brief);
+  await known();
+  expect(await tried()).toEqual([DENIED, DENIED, DENIED, "NoSuchBucketPolicy"]);
+});
+
 test.concurrent("DataNodes let only those with the right change a policy, and only under their own name", async () => {
   const text = policy(statement("Deny", "*", "s3:DeleteObject", "guarded/*"));
   await bucket("guarded", [], statement("Deny", "*", "s3:DeleteObject", "guarded/*"));

@@ -18,7 +18,12 @@ export interface KnownKey extends Caller {
   /** The name of its account. Undefined: the cluster is open. */
   readonly owner?: string;
   /** Undefined: the cluster is open, or its SuperNode is too old to tell. */
-  readonly rights?: Pick<SigningKey, "role" | "prefixes" | "policies"> | undefined;
+  readonly rights?: Pick<SigningKey, "role" | "prefixes" | "policies" | "untilMs"> | undefined;
+}
+
+/** The DataNodes refuse such a key. But they do not see it when it uses what a policy grants. */
+export function hasExpired({ rights }: KnownKey, nowMs: number): boolean {
+  return rights !== undefined && rights.untilMs !== 0 && nowMs > rights.untilMs;
 }
 
 type Keys = ReadonlyMap<string, KnownKey>;

@@ -15,7 +15,7 @@ import { aclsInForce, type BucketSettings } from "../../buckets/settings.ts";
 import type { FileVersion } from "../../client/types.ts";
 import type { S3Request } from "../request.ts";
 import { S3Error } from "../s3-error.ts";
-import type { KnownKey } from "./access-keys.ts";
+import { hasExpired, type KnownKey } from "./access-keys.ts";
 import { isPublicObject } from "./acl.ts";
 import { nameOf, type Store, type Target } from "./call.ts";
 import { type Circumstances, conditionValues } from "./condition-values.ts";
@@ -102,6 +102,7 @@ export class Authorizer {
       throw denied("The policy of the session", need);
     if (policy !== undefined && decide(policy.denies, question) === "Deny") throw denied("The policy of the bucket", need);
     if (own !== undefined || bucket === "") return own;
+    if (key !== undefined && hasExpired(key, this.#circumstances.nowMs)) return undefined;
 
     const settings = await nobody.buckets.settings(bucket);
     const isRestricted = key === undefined && settings?.publicAccessBlock?.restrictPublicBuckets === true;

@@ -11,7 +11,7 @@ import { Policies, type StoredPolicy } from "../../buckets/policy/policies.ts";
 import type { Client } from "../../client/client.ts";
 import type { Runtime } from "../../ports.ts";
 import { noSuchKey } from "../secrets.ts";
-import type { AccessKeys, KnownKey } from "./access-keys.ts";
+import { type AccessKeys, hasExpired, type KnownKey } from "./access-keys.ts";
 import type { Store } from "./call.ts";
 
 export class Owners {
@@ -42,10 +42,10 @@ export class Owners {
     return store;
   }
 
-  /** The key that stored a policy. Undefined: it has been revoked. */
+  /** The key that stored a policy. Undefined: it has been revoked, or has expired. */
   authorOf({ author }: StoredPolicy): KnownKey | undefined {
     const key = this.#keys.get(author.accessKey);
-    return key?.name === author.name ? key : undefined;
+    return key?.name === author.name && !hasExpired(key, this.#runtime.clock.wallMs()) ? key : undefined;
   }
 
   /** `name`: an access key, or the name of its account. */

@@ -13,7 +13,7 @@ import type { Random } from "../../ports.ts";
 import { invalidValue, refused, S3Error } from "../s3-error.ts";
 import type { Secret, Signed } from "../secrets.ts";
 import type { XmlElements } from "../xml.ts";
-import type { AccessKeys, KnownKey } from "./access-keys.ts";
+import { type AccessKeys, hasExpired, type KnownKey } from "./access-keys.ts";
 
 export const SESSION_SEC = { min: 900, usual: 3_600, max: 7 * 24 * 3_600 } as const;
 /** Without the spaces between its tokens. The token is sent with each request, and a request's head has 16 KiB. */
@@ -91,6 +91,7 @@ export function assumeRole(
 ): XmlElements {
   if (asked.get("Action") !== "AssumeRole") throw refused(`the action ${asked.get("Action")} of STS`, " It has only AssumeRole.");
   if (session !== undefined) throw new S3Error("AccessDenied", "Temporary credentials cannot begin another session.");
+  if (hasExpired(key, nowMs)) throw new S3Error("AccessDenied", `The key of ${key.name} has expired.`);
   const { DurationSeconds: duration = String(SESSION_SEC.usual), Policy: sent = "", ...others } = Object.fromEntries(asked);
   const unknown = Object.entries(others).find(([name, value]) => value !== "" && !WITHOUT_EFFECT.test(name));
   if (unknown !== undefined) throw refused(`${unknown[0]} in AssumeRole`);

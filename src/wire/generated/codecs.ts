@@ -1953,7 +1953,7 @@ function writeSigningKeysReply(w: DirectWriter, m: Message): void {
   if (m.tag != null) w.uint32(18).string(m.tag);
 }
 function readSigningKey(r: StrictReader, outer: number): Message {
-  const m: Message = { accessKey: "", owner: "", days: [], role: "", prefixes: [], policies: false, secretKey: "" };
+  const m: Message = { accessKey: "", owner: "", days: [], role: "", prefixes: [], policies: false, secretKey: "", untilMs: 0 };
   while (r.pos < r.len) {
     const tag = r.uint32();
     switch (tag) {
@@ -1964,6 +1964,7 @@ function readSigningKey(r: StrictReader, outer: number): Message {
       case 42: m.prefixes.push(r.string()); break;
       case 48: m.policies = r.bool(); break;
       case 58: m.secretKey = r.string(); break;
+      case 64: m.untilMs = r.uint64(); break;
       default: r.skip(tag);
     }
   }
@@ -1978,6 +1979,7 @@ function writeSigningKey(w: DirectWriter, m: Message): void {
   if (m.prefixes != null) for (const value of m.prefixes) w.uint32(42).string(value);
   if (m.policies != null) w.uint32(48).bool(m.policies);
   if (m.secretKey != null) w.uint32(58).string(m.secretKey);
+  if (m.untilMs != null) w.uint32(64).uint64(m.untilMs);
 }
 function readDayKey(r: StrictReader, outer: number): Message {
   const m: Message = { day: "", key: NO_BYTES };
