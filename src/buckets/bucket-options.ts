@@ -45,15 +45,8 @@ export function parseOptions({ public: access, versions, trash, quota }: TypedOp
     publicRead,
     isVersioned,
     hasTrash,
-    quotaBytes: quota === undefined ? undefined : parseQuota(quota),
+    quotaBytes: quota === undefined ? undefined : quota.trim() === "off" ? null : parseSize(quota),
   };
-}
-
-/** To MinIO, 0 means no quota. Here it would refuse every write. */
-function parseQuota(text: string): number | null {
-  const quotaBytes = text.trim() === "off" ? null : parseSize(text);
-  if (quotaBytes === 0) throw new QdfsError("BAD_USAGE", "a quota of 0 would refuse every write. For no quota, write off");
-  return quotaBytes;
 }
 
 function choice(flag: string, value: string | undefined, yes: string, no: string): boolean | undefined {

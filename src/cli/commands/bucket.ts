@@ -84,6 +84,9 @@ export class BucketCommand extends ClientCommand {
         } else {
           if (action === "create") await buckets.create(bucket, author());
           await applyOptions(buckets, bucket, options, author());
+          // To MinIO, 0 means no quota.
+          if (options.quotaBytes === 0)
+            output.notice("with a quota of 0, the bucket cannot grow. For no quota, write --quota off");
           if (options.hasTrash === false) await emptyTrash(client, output, bucket);
           if (!output.options.json) list(output, [rowOf({ ...(await buckets.require(bucket)), name: bucket })]);
         }
