@@ -47,6 +47,8 @@ export type SuperNodeCalls = SuperNodeApi & {
   addAccount(request: AddAccountRequest, caller?: Caller): Promise<AccountReply>;
   removeAccount(request: RemoveAccountRequest, caller?: Caller): Promise<AccountReply>;
   setSecurity(request: SetSecurityRequest, caller?: Caller): Promise<Record<string, never>>;
+  raiseStoreLevel(request: RaiseStoreLevelRequest, caller?: Caller): Promise<Record<string, never>>;
+  requireEncryption(request: Record<string, never>, caller?: Caller): Promise<Record<string, never>>;
   signingKeys(request: SigningKeysRequest, caller?: Caller): Promise<SigningKeysReply>;
   metrics(): string;
   /** @throws QdfsError SUPERSEDED, DATA_DIR_UNUSABLE */
@@ -203,12 +205,12 @@ export class SuperNodeFront {
 
   async raiseStoreLevel(request: RaiseStoreLevelRequest, caller: Caller): Promise<Record<string, never>> {
     const deed = { what: `raise the store level to ${request.level}` };
-    return await noting(caller, deed, async () => await this.#served().raiseStoreLevel(request));
+    return await noting(caller, deed, async () => await this.#served().raiseStoreLevel(request, caller));
   }
 
   async requireEncryption(request: Record<string, never>, caller: Caller): Promise<Record<string, never>> {
     const deed = { what: "let only encrypted DataNodes join" };
-    return await noting(caller, deed, async () => await this.#served().requireEncryption(request));
+    return await noting(caller, deed, async () => await this.#served().requireEncryption(request, caller));
   }
 
   async signingKeys(request: SigningKeysRequest, caller: Caller): Promise<SigningKeysReply> {

@@ -36,7 +36,7 @@ import type { NamePage, NamesRequest } from "../wire/name-messages.ts";
 import type { StatusReply, StatusRequest } from "../wire/status-messages.ts";
 import type { WatchReply, WatchRequest } from "../wire/watch-messages.ts";
 import { type Assembled, assemble, type SuperNodeParts } from "./assemble.ts";
-import { enrolledAs } from "./membership/accounts.ts";
+import { enrolledAs, withoutStrangers } from "./membership/accounts.ts";
 import { requireCluster } from "./membership/membership.ts";
 import { gauges } from "./metrics.ts";
 import { missingWords } from "./snapshot-age.ts";
@@ -258,16 +258,16 @@ export class SuperNode implements SuperNodeApi {
     return {};
   }
 
-  /** @throws QdfsError WRONG_STATE, STORAGE_FULL */
-  async raiseStoreLevel({ level }: RaiseStoreLevelRequest): Promise<Record<string, never>> {
-    await this.#parts.maps.change((map) => ({ map: withStoreLevel(map, level) }));
+  /** @throws QdfsError WRONG_STATE, STORAGE_FULL, ACCESS_DENIED */
+  async raiseStoreLevel({ level }: RaiseStoreLevelRequest, caller?: Caller): Promise<Record<string, never>> {
+    await this.#parts.maps.change((map) => ({ map: withStoreLevel(withoutStrangers(map, caller), level) }));
     await this.#parts.tellAll();
     return {};
   }
 
-  /** @throws QdfsError WRONG_STATE, STORAGE_FULL */
-  async requireEncryption(): Promise<Record<string, never>> {
-    await this.#parts.maps.change((map) => ({ map: withEncryption(map) }));
+  /** @throws QdfsError WRONG_STATE, STORAGE_FULL, ACCESS_DENIED */
+  async requireEncryption(_: Record<string, never>, caller?: Caller): Promise<Record<string, never>> {
+    await this.#parts.maps.change((map) => ({ map: withEncryption(withoutStrangers(map, caller)) }));
     await this.#parts.tellAll();
     return {};
   }

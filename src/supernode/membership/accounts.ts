@@ -236,6 +236,15 @@ function secure(map: ClusterMap, caller: Caller | undefined): ClusterMap {
   return map;
 }
 
+/**
+ * The same map, for a change that decides for good which servers may join. A mixed cluster lets strangers in, but not do that.
+ * @throws QdfsError ACCESS_DENIED
+ */
+export function withoutStrangers(map: ClusterMap, caller: Caller | undefined): ClusterMap {
+  if (isOpen(map) || caller === undefined || caller.grant !== undefined) return map;
+  throw new QdfsError("ACCESS_DENIED", "this cluster is becoming secure, and this needs a token: qdfs login TOKEN");
+}
+
 /** The same map. @throws QdfsError as secure; ACCESS_DENIED: the caller's key is an old one */
 function changeable(map: ClusterMap, caller: Caller | undefined): ClusterMap {
   if (caller?.grant?.isFormer)
