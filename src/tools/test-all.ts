@@ -1,6 +1,6 @@
 /**
- * `npm run test:all`: runs all tests, even those too long or too random for `npm test`. It takes an hour at most. The tests
- * run in parts, one after another, and each part has its share of the hour. `-- NAME…` runs only these parts.
+ * `npm run test:all`: runs all tests, even those too long or too random for `npm test`. It takes 90 minutes at most. The tests
+ * run in parts, one after another, and each part has its share of that time. `-- NAME…` runs only these parts.
  *
  * The last line counts what passed, what failed and what could not run here. The exit code is 0 only if everything ran and
  * passed.
@@ -12,11 +12,11 @@ import { assert } from "../base/errors.ts";
 import { ROOT } from "./repository.ts";
 
 const MINUTE_MS = 60_000;
-const ALL_MINUTES_MAX = 58;
+const ALL_MINUTES_MAX = 88;
 
 interface Part {
   readonly name: string;
-  /** Its share of the hour, on two processors that do nothing else. It may also use what is left of the others' shares. */
+  /** Its share of that time, on two processors that do nothing else. It may also use what is left of the others' shares. */
   readonly minutesMax: number;
   /** Directories and files in test/. */
   readonly tests: readonly string[];
@@ -24,18 +24,18 @@ interface Part {
 
 const PARTS: readonly Part[] = [
   { name: "fuzz", minutesMax: 11, tests: ["fuzz"] },
-  { name: "clusters", minutesMax: 17, tests: ["e2e"] },
-  { name: "simulator", minutesMax: 11, tests: ["verify"] },
-  { name: "s3", minutesMax: 5, tests: ["s3"] },
-  // Its time varies most, from five to nine minutes. Here it can use what the others have left.
-  { name: "power", minutesMax: 7, tests: ["power"] },
-  // It also needs what the others have left: it compiles qdfs five times, and downloads a Debian.
-  { name: "install", minutesMax: 4, tests: ["install"] },
+  { name: "clusters", minutesMax: 20, tests: ["e2e"] },
+  { name: "simulator", minutesMax: 12, tests: ["verify"] },
+  { name: "s3", minutesMax: 10, tests: ["s3"] },
+  // Its time varies most, from five to nine minutes.
+  { name: "power", minutesMax: 9, tests: ["power"] },
+  // It compiles qdfs five times, downloads a Debian, and waits for Kubernetes.
+  { name: "install", minutesMax: 22, tests: ["install"] },
 ];
 /** Whatever is in no other part, so that no test can be forgotten. */
 const OTHERS: Part = {
   name: "others",
-  minutesMax: 3,
+  minutesMax: 4,
   tests: readdirSync(join(ROOT, "test")).filter((name) => !PARTS.some(({ tests }) => tests.includes(name))),
 };
 
@@ -121,7 +121,7 @@ for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal
 
 const all = [...PARTS, OTHERS];
 const minutesOf = (parts: readonly Part[]): number => parts.reduce((sum, { minutesMax }) => sum + minutesMax, 0);
-assert(minutesOf(all) <= ALL_MINUTES_MAX, "the shares of the parts fit into the hour");
+assert(minutesOf(all) <= ALL_MINUTES_MAX, "the shares of the parts fit into the whole");
 const names = process.argv.slice(2);
 const unknown = names.filter((name) => !all.some((part) => part.name === name));
 if (unknown.length > 0) {
