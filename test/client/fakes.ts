@@ -55,6 +55,7 @@ export function testNode(number: NodeNumber, state: Node["state"] = 0): Node {
     entering: 0,
     format: 0,
     storeLevel: 0,
+    encrypted: false,
   };
 }
 
@@ -98,6 +99,7 @@ export function testMap(changes: Partial<ClusterMap> = {}, configuration?: Confi
     accounts: [],
     format: 0,
     storeLevel: 0,
+    encrypted: false,
     lives: [],
     ...changes,
   };

@@ -24,7 +24,8 @@ test.each([
   ["COMPLIANCE", 5, "GOVERNANCE", 6, true, false],
   ["GOVERNANCE", 5, "GOVERNANCE", 4, false, false],
   ["GOVERNANCE", 5, "GOVERNANCE", 4, true, true],
-  ["GOVERNANCE", 5, "COMPLIANCE", 5, false, true],
+  ["GOVERNANCE", 5, "COMPLIANCE", 5, false, false],
+  ["GOVERNANCE", 5, "COMPLIANCE", 5, true, true],
   ["COMPLIANCE", 2, "GOVERNANCE", 1, false, true],
 ])("%s until %i may become %s until %i, bypassing governance %p: %p", (mode, hour, newMode, newHour, bypass, may) => {
   expect(mayRelock(retained(mode, hour), retained(newMode, newHour), at(3), bypass)).toBe(may);

@@ -47,6 +47,7 @@ const NODE = {
   format: 1,
   refused: false,
   storeLevel: 1,
+  encrypted: true,
 };
 export const MAP: ClusterMap = {
   clusterId: "c",
@@ -70,6 +71,7 @@ export const MAP: ClusterMap = {
   accounts: [],
   format: 2,
   storeLevel: 1,
+  encrypted: true,
   lives: [{ id: "l", from: 2, moved: false }],
 };
 
@@ -125,6 +127,7 @@ const JOIN = {
   hostId: "i",
   format: 2,
   storeLevel: 1,
+  encrypted: true,
 };
 const BEAT = {
   clusterId: "c",
@@ -147,6 +150,8 @@ const BEAT = {
   commits: 9,
   format: 2,
   storeLevel: 1,
+  encrypted: true,
+  mapEncrypted: true,
 };
 const LIST: ListRequest = { prefix: "/", recursive: true, node: 0, limit: 10, after: "", eventual: false, kind: 0 };
 

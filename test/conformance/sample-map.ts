@@ -36,6 +36,7 @@ export const MAP: ClusterMap = {
       entering: 0,
       format: 2,
       storeLevel: 1,
+      encrypted: true,
     },
   ],
   partitions: [],
@@ -50,5 +51,6 @@ export const MAP: ClusterMap = {
   accounts: [],
   format: 2,
   storeLevel: 1,
+  encrypted: true,
   lives: [],
 };

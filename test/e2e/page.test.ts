@@ -297,9 +297,9 @@ describe.if(BROWSER !== undefined)("the page of one machine", () => {
     await page.getByRole("alert").getByText("3 to 63 lower-case letters").waitFor();
     await page.getByLabel("Name").fill(" photos ");
     await press("Create");
-    await page.getByLabel("Quota").fill("0");
+    await page.getByLabel("Quota").fill("much");
     await press("Save");
-    await page.getByRole("alert").getByText("would refuse every write").waitFor();
+    await page.getByRole("alert").getByText("is not a size").waitFor();
     await page.getByLabel("Quota").fill("1234567");
     await page.getByLabel("Access").selectOption("read");
     await save();

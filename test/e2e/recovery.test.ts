@@ -112,7 +112,7 @@ test("an impossible recovery is refused, and once it is possible a SuperNode tha
   expect((await fails(cluster, Exit.USAGE, recover(`${one},${other.node(0).ready.grpc}`, "b"))).stderr).toContain(
     "WRONG_CLUSTER",
   );
-  expect((await fails(cluster, Exit.USAGE, recover("nonsense", "c"))).stderr).toContain("HOST:PORT");
+  expect((await fails(cluster, Exit.USAGE, recover("127.0.0.1:port", "c"))).stderr).toContain("HOST:PORT");
   expect((await fails(cluster, Exit.LOCAL, recover(one, "super"))).stderr).toContain(`not empty: it holds the map of cluster`);
   await cluster.node(1).stop("SIGKILL");
   await cluster.node(2).stop("SIGKILL");

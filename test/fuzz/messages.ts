@@ -247,6 +247,7 @@ export const clusterMap: fc.Arbitrary<ClusterMap> = fc
         entering: 0,
         format: 0,
         storeLevel: 0,
+        encrypted: false,
       })),
       partitions: assigned ? Array.from({ length: PARTITIONS }, () => ({ number: 1, sets, recovered: false })) : [],
       supernodes: ["127.0.0.1:7000"],
@@ -260,6 +261,7 @@ export const clusterMap: fc.Arbitrary<ClusterMap> = fc
       accounts: [],
       format: 0,
       storeLevel: 0,
+      encrypted: false,
       lives: [],
     };
   });

@@ -21,7 +21,9 @@ const GROUPS: Readonly<Record<string, Variables>> = {
   },
   "MinIO's variables, for `qdfs server`": {
     "MINIO_ROOT_USER MINIO_ROOT_PASSWORD MINIO_ACCESS_KEY MINIO_SECRET_KEY":
-      "the key that S3 clients use; with `_FILE`, a file that has it. `qdfs up` reads them, too",
+      "the key that S3 clients use. `qdfs up` reads them, too",
+    "MINIO_ROOT_USER_FILE MINIO_ROOT_PASSWORD_FILE MINIO_ACCESS_KEY_FILE MINIO_SECRET_KEY_FILE": "files that have the same",
+    "MINIO_KMS_SECRET_KEY_FILE MINIO_CONFIG_ENV_FILE": "refused, unless they have the value of MinIO's image and name no file",
     "MINIO_VOLUMES MINIO_DATA_DIR": "the data directory",
     "MINIO_ADDRESS MINIO_API_PORT_NUMBER": "the address or port of S3",
     "MINIO_CONSOLE_ADDRESS MINIO_CONSOLE_PORT_NUMBER": "the address or port of the page",
