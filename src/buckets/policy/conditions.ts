@@ -90,10 +90,11 @@ export function parseCondition(
     if (comparison === undefined || (isNegated && !mayBeNegated)) throw malformed(`The operator ${operator} is not supported.`);
     return comparison;
   });
+  const needsAll = set === "ForAllValues" || (set === undefined && isNegated);
   const holds: Condition["holds"] = (values, userName) => {
-    if (values.length === 0 && ifExists !== undefined) return true;
+    if (values.length === 0) return needsAll || ifExists !== undefined;
     const fits = (value: string): boolean => comparisons.some((comparison) => comparison(value, userName)) !== isNegated;
-    return set === "ForAllValues" || (set === undefined && isNegated) ? values.every(fits) : values.some(fits);
+    return needsAll ? values.every(fits) : values.some(fits);
   };
   const isStrict = !isNegated && ifExists === undefined && set !== "ForAllValues";
   return { key, holds, isNarrow: isStrict && wanted.every((text) => namesFew(key, relation, text)) };

@@ -39,11 +39,15 @@ function applies(statement: Statement, { caller, action, resource, valuesOf }: Q
   const isNamed =
     caller !== undefined && (principals.has(EVERY_KEY) || principals.has(caller.name) || principals.has(caller.accessKey));
   if ((isNamed || principals.has(EVERYBODY)) === isNotPrincipal) return false;
-  if (resources.some((pattern) => matches(pattern, resource, caller?.name)) === isNotResource) return false;
-  return conditions.every((condition) => {
+  // Every request comes this way, for every statement, so it makes no closures.
+  let isInside = false;
+  for (const pattern of resources) isInside ||= matches(pattern, resource, caller?.name);
+  if (isInside === isNotResource) return false;
+  for (const condition of conditions) {
     const values = valuesOf(condition.key);
-    return values === undefined ? effect === "Allow" : condition.holds(values, caller?.name);
-  });
+    if (!(values === undefined ? effect === "Allow" : condition.holds(values, caller?.name))) return false;
+  }
+  return true;
 }
 
 /** Whether it can allow something to a caller without a key. */

@@ -30,12 +30,16 @@ export function parsePattern(text: string, { hasWildcards, hasVariables }: Synta
  * most the product of the two lengths, where a regular expression could take years.
  */
 export function matches(pattern: Pattern, text: string, userName?: string): boolean {
-  let [part, at, star, starAt] = [0, 0, -1, 0];
+  let part = 0;
+  let at = 0;
+  let star = -1;
+  let starAt = 0;
   while (part < pattern.length || at < text.length) {
     const next = pattern[part];
     if (next === ANY_TEXT) {
       if (part === pattern.length - 1) return true;
-      [star, starAt] = [part, at];
+      star = part;
+      starAt = at;
       part += 1;
       continue;
     }
@@ -46,7 +50,8 @@ export function matches(pattern: Pattern, text: string, userName?: string): bool
     } else if (star === -1 || starAt >= text.length) return false;
     else {
       starAt += widthAt(text, starAt);
-      [part, at] = [star + 1, starAt];
+      part = star + 1;
+      at = starAt;
     }
   }
   return true;

@@ -102,11 +102,13 @@ export function conditionValues(
   version: FileVersion | undefined,
 ): readonly string[] | undefined {
   if (CONTINUING.includes(circumstances.operation) && DESCRIBING.test(key)) return undefined;
-  const value = key.startsWith(EXISTING_TAG)
-    ? tagsOf(version?.headers[TAGGING] ?? "").get(key.slice(EXISTING_TAG.length))
-    : key.startsWith(REQUEST_TAG)
-      ? requestTags(circumstances).get(key.slice(REQUEST_TAG.length))
-      : READER_OF.get(key)?.(circumstances, target);
+  const read = READER_OF.get(key);
+  const value =
+    read !== undefined
+      ? read(circumstances, target)
+      : key.startsWith(EXISTING_TAG)
+        ? tagsOf(version?.headers[TAGGING] ?? "").get(key.slice(EXISTING_TAG.length))
+        : requestTags(circumstances).get(key.slice(REQUEST_TAG.length));
   return typeof value === "string" ? [value] : (value ?? []);
 }
 
