@@ -159,6 +159,8 @@ export function formatPage(run: Run): string {
         ${formatNumber(settings.durationMs / 1000)} s, and then until its last answer. Small differences are noise. ${formatFailures(run)}`,
       `* Each put makes a new object with random bytes of its own. Gets read objects that are in the page cache. After each load of
         puts the file system is flushed, outside the measured time.`,
+      `* About 20 a second, one at a time, is what TCP's delayed acknowledgement of 40 ms allows. A store with such a figure is
+        probably waiting for that, with this client on loopback, and may be much faster in your setup.`,
       `* For the longest wait, one client puts one small object after the other, and sends a put again after ${AGAIN_MS} ms without an
         answer. A server with data is killed, or frozen with SIGSTOP, for ${formatNumber(settings.awayMs / 1000)} s, once each. It is
         not the one that the client talks to. In etcd it is the leader, which is the worst case.`,
