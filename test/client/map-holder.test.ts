@@ -3,10 +3,14 @@ import { readdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { QdfsError } from "../../src/base/errors.ts";
 import { sleep } from "../../src/base/sleep.ts";
+import { ControlServers } from "../../src/client/cluster/control-servers.ts";
 import type { MapCache } from "../../src/client/cluster/map-cache.ts";
 import { FileMapCache } from "../../src/client/cluster/map-cache-files.ts";
+import { MapHolder } from "../../src/client/cluster/map-holder.ts";
 import { checkedMap } from "../../src/cluster/check-map.ts";
 import { FORMAT_LEVEL } from "../../src/cluster/format-level.ts";
+import { HEDGE_MS } from "../../src/limits.ts";
+import { HeardCounter } from "../../src/register/heard-counter.ts";
 import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
 import type { ClusterMap } from "../../src/wire/messages.ts";
 import { codeFrom } from "../refusal.ts";
@@ -227,4 +231,21 @@ test("a cache that cannot be written is not needed", async () => {
   const cache = new FileMapCache("/proc/nowhere/qdfs", new FakeRuntime().random);
   await cache.keep(testMap(), ["x:1"]);
   expect(await cache.find(["x:1"])).toBeUndefined();
+});
+
+test("a server that calls our map stale is asked at once, even while a refresh waits for a SuperNode that is silent", async () => {
+  const c = testCluster();
+  let map = testMap();
+  for (const { grpc } of map.nodes) c.control.maps.set(grpc, () => map);
+  const holder = new MapHolder(new ControlServers(c.control), ["super:1"], memoryCache(), new HeardCounter(), c.runtime);
+  await c.run(holder.start());
+  c.control.maps.set("super:1", () => new Promise<ClusterMap>(() => {}));
+  void holder.refresh();
+  await c.run(sleep(c.runtime.timers, 2 * HEDGE_MS)); // the DataNodes have answered, with the map that we have
+
+  map = { ...map, version: map.version + 1 };
+  const refusedMs = c.runtime.clock.monotonicMs();
+  await c.run(holder.refresh("n1:1"));
+  expect(holder.map.version).toBe(map.version);
+  expect(c.runtime.clock.monotonicMs() - refusedMs).toBeLessThan(2 * HEDGE_MS);
 });

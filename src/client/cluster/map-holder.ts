@@ -43,6 +43,8 @@ export class MapHolder {
   #grant: Grant | undefined;
   #fetchedAtMs = 0;
   #refreshing: Promise<boolean> | undefined;
+  /** Single servers that are being asked beside `#refreshing`, by their addresses. */
+  readonly #asking = new Map<string, Promise<boolean>>();
   #keeping: Promise<void> = Promise.resolve();
 
   /** `timeoutMs`: the caller's own time limit, if any. */
@@ -104,10 +106,27 @@ export class MapHolder {
    * none has answered. Never throws.
    */
   refresh(suspect?: string): Promise<boolean> {
+    if (suspect !== undefined && this.#refreshing !== undefined) return this.#joinOrAsk(this.#refreshing, suspect);
     this.#refreshing ??= this.#fetchNewer(suspect).finally(() => {
       this.#refreshing = undefined;
     });
     return this.#refreshing;
+  }
+
+  /**
+   * The refresh in progress may have asked `suspect` before it had the newer map, and now wait for a silent server for longer
+   * than an operation's patience. So if it does not end soon, `suspect` is asked beside it.
+   */
+  async #joinOrAsk(refreshing: Promise<boolean>, suspect: string): Promise<boolean> {
+    const ended = new EventQueue<boolean>(this.#runtime.timers);
+    void refreshing.then((isAnswered) => ended.push(isAnswered));
+    const isAnswered = await ended.next(HEDGE_MS);
+    if (isAnswered !== undefined) return isAnswered;
+    const asking =
+      this.#asking.get(suspect) ??
+      this.#askAll([suspect], async () => [], REACH_CLUSTER_MS, new Map()).finally(() => this.#asking.delete(suspect));
+    this.#asking.set(suspect, asking);
+    return await Promise.race([asking, refreshing]);
   }
 
   /** Like `refresh`, but a refresh in progress does not count: its answers may be older than what the caller has seen. */
