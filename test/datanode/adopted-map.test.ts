@@ -80,9 +80,8 @@ test("a map counts only once it is durable (P16)", async () => {
   const maps = new AdoptedMap(1, { ...FORMING, partitions }, { ...QUICK, adopt });
   const newer = partitions.map((configuration) => ({ ...configuration, number: 2 }));
   const adopted = maps.adopt({ ...FORMING, version: 3, partitions: newer });
-  await Promise.resolve();
+  await new Promise((resolve) => setImmediate(resolve)); // now it waits for the disk
   expect([refusalOfNumber(maps, 1), refusalOfNumber(maps, 2)]).toEqual([undefined, "CONFIGURATION_STALE"]);
-  await new Promise((resolve) => setImmediate(resolve));
   durable();
   await adopted;
   expect([refusalOfNumber(maps, 1), refusalOfNumber(maps, 2)]).toEqual(["CONFIGURATION_STALE", undefined]);

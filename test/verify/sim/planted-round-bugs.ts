@@ -29,7 +29,7 @@ export const ROUND_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "duels",
-    seed: 50_022,
+    seed: 50_131,
   },
   {
     name: "folded-on-unchosen",
