@@ -50,7 +50,7 @@ const sources = find("src/**/*.{ts,tsx}")
 const ROLES = ["supernode", "datanode", "client"];
 /** Parts that test and measure qdfs. A running cluster does not use them. */
 const VERIFY = ["verify/bench", "verify/chaos", "verify/check", "verify/sim"];
-const ADAPTERS = ["transport", "storage", "runtime"];
+const ADAPTERS = ["transport", "telemetry", "storage", "runtime"];
 const PORTS = ["ports.ts", "supernode-ports.ts", "datanode-ports.ts"];
 const PURE = ["base", "limits.ts", ...PORTS, "wire", "cluster", "routing", "register", "access"];
 
@@ -74,7 +74,8 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   "verify/check": ["base", "limits.ts", "tool-limits.ts"],
   runtime: PURE,
   storage: PURE,
-  transport: PURE,
+  telemetry: PURE,
+  transport: [...PURE, "telemetry"],
   supernode: PURE,
   datanode: [...PURE, "buckets/settings"],
   // What DataNodes need of buckets is pure. The rest uses the client.
@@ -118,7 +119,7 @@ const ASSEMBLIES = [
   "datanode/late-node",
 ].map((file) => `src/${file}.ts`);
 /** Parts that may use the real clock, timers and randomness. ASSEMBLIES may, too. */
-const WORLDLY = ["runtime", "transport", "storage", "console/page", "cli", "main.ts", "tools"];
+const WORLDLY = ["runtime", "transport", "telemetry", "storage", "console/page", "cli", "main.ts", "tools"];
 
 function partOf(file: string): string {
   const [, part = file, below] = file.split("/");

@@ -1,6 +1,6 @@
 /** Traces of this process. Without a collector in the environment (docs/tracing.md), nothing is loaded. */
 import type { Runtime } from "../ports.ts";
-import type { OtlpTracer } from "../transport/otlp-tracer.ts";
+import type { OtlpTracer } from "../telemetry/otlp-tracer.ts";
 
 let tracer: OtlpTracer | undefined;
 
@@ -9,13 +9,14 @@ export async function withTracer(runtime: Runtime, service: string): Promise<Run
   const { OTEL_EXPORTER_OTLP_ENDPOINT, OTEL_EXPORTER_OTLP_TRACES_ENDPOINT } = process.env;
   if (!OTEL_EXPORTER_OTLP_ENDPOINT && !OTEL_EXPORTER_OTLP_TRACES_ENDPOINT) return runtime;
   if (tracer === undefined) {
-    const [{ otlpOptions }, { OtlpTracer }] = await Promise.all([
-      import("../transport/otlp-options.ts"),
-      import("../transport/otlp-tracer.ts"),
+    const [{ otlpOptions }, { OtlpTracer }, { HttpRequests }] = await Promise.all([
+      import("../telemetry/otlp-options.ts"),
+      import("../telemetry/otlp-tracer.ts"),
+      import("../transport/http-requests.ts"),
     ]);
     const options = otlpOptions(process.env, service, runtime.log);
     if (options === undefined) return runtime;
-    tracer = new OtlpTracer(runtime, options);
+    tracer = new OtlpTracer(runtime, options, new HttpRequests(runtime));
   }
   return { ...runtime, tracer };
 }

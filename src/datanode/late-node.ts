@@ -10,8 +10,8 @@ import { QdfsError } from "../base/errors.ts";
 import { HeapCollector } from "../base/heap-collector.ts";
 import type { BulkHandler, Caller, DiskWitness, LamportCounter, Runtime, SessionHandler } from "../ports.ts";
 import { endProcess } from "../runtime/runtime.ts";
-import type { HttpServerOptions } from "../transport/http-server.ts";
-import { SessionBudget } from "../transport/session-budget.ts";
+import type { HttpServerOptions } from "../transport/http/server.ts";
+import { SessionBudget } from "../transport/session/budget.ts";
 import { type PurgeReply, type PurgeRequest, PurgeStep } from "../wire/purge-messages.ts";
 import type { DataNode } from "./datanode.ts";
 

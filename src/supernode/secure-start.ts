@@ -13,7 +13,7 @@ import type { Random, Runtime } from "../ports.ts";
 import type { DataDir } from "../storage/data-dir.ts";
 import { readFormerKeys, readServerKeys } from "../storage/files/server-keys.ts";
 import type { MapStore } from "../supernode-ports.ts";
-import { askIntroduction } from "../transport/introduction.ts";
+import { askIntroduction } from "../transport/http/introduction.ts";
 import { SecurityMode } from "../wire/access-messages.ts";
 import type { ClusterMap } from "../wire/messages.ts";
 import type { ClusterKeyHolder } from "./membership/accounts.ts";

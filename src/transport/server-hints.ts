@@ -3,7 +3,7 @@
  * has credentials verifies the name by TLS before sending anything else (links.ts).
  *
  * Every server has two ports. People and maps know the address of the gRPC port, but our own programs use the HTTP port. So the
- * gRPC port redirects HTTP requests to it (grpc-port.ts). Then nobody has to load a gRPC library or remember a second address.
+ * gRPC port redirects HTTP requests to it (grpc/port.ts). Then nobody has to load a gRPC library or remember a second address.
  */
 import { HTTP_FAILURE_BYTES_MAX, HTTP_HEAD_BYTES_MAX } from "../limits.ts";
 import { fetchFrom, unlessAborted } from "./http-requests.ts";

@@ -6,7 +6,7 @@ import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
 import type { MemoryChunkFiles } from "../../src/storage/memory/memory-chunk-files.ts";
 import type { MemoryNodeStore } from "../../src/storage/memory/memory-node-store.ts";
 import type { SuperNode } from "../../src/supernode/supernode.ts";
-import type { MemoryNetwork } from "../../src/transport/memory-network.ts";
+import type { MemoryNetwork } from "../../src/transport/memory/network.ts";
 import { type DataHost, SimCluster } from "../../src/verify/sim/cluster.ts";
 import type { Disk } from "../../src/verify/sim/disk.ts";
 import type { ClusterShape } from "../../src/verify/sim/first-map.ts";

@@ -5,7 +5,7 @@ import { runCommand } from "../../src/tools/run-command.ts";
 import { LONG } from "../long.ts";
 import { installClients } from "../s3/clients/install.ts";
 import { Receiver } from "../s3/receiver.ts";
-import { Collector } from "../transport/collector.ts";
+import { Collector } from "../telemetry/collector.ts";
 import { startCluster, until } from "./harness.ts";
 import { S3Gateway } from "./s3-gateway.ts";
 import { TypedDocument } from "./typed.ts";

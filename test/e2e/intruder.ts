@@ -10,10 +10,10 @@ import type { ControlConnection, Credentials, DiskWitness, LamportCounter } from
 import { HeardCounter } from "../../src/register/heard-counter.ts";
 import { realRuntime } from "../../src/runtime/runtime.ts";
 import { readServerKeys } from "../../src/storage/files/server-keys.ts";
-import { HttpBulkClient } from "../../src/transport/http-bulk-client.ts";
-import { HttpControlDialer } from "../../src/transport/http-control.ts";
-import { askCertificate } from "../../src/transport/introduction.ts";
-import { WebSocketSessionDialer } from "../../src/transport/web-socket-session.ts";
+import { HttpBulkClient } from "../../src/transport/http/bulk-client.ts";
+import { HttpControlDialer } from "../../src/transport/http/control.ts";
+import { askCertificate } from "../../src/transport/http/introduction.ts";
+import { WebSocketSessionDialer } from "../../src/transport/http/web-socket-session.ts";
 import { SecurityMode } from "../../src/wire/access-messages.ts";
 import { mapCodec } from "../../src/wire/codec.ts";
 import { LeaveStep } from "../../src/wire/leave-messages.ts";

@@ -9,7 +9,7 @@ import type { Credentials } from "../../src/ports.ts";
 import { realRuntime } from "../../src/runtime/runtime.ts";
 import { readServerKeys } from "../../src/storage/files/server-keys.ts";
 import type { ServerProcess } from "../../src/tools/server-process.ts";
-import { HttpControlDialer } from "../../src/transport/http-control.ts";
+import { HttpControlDialer } from "../../src/transport/http/control.ts";
 import { codeFrom } from "../refusal.ts";
 import { fails, PATIENCE_MS, putText, startCluster, textOf, until } from "./harness.ts";
 import { credentialsIn, stolenFrom } from "./intruder.ts";

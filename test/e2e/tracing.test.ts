@@ -1,7 +1,7 @@
 /** Traces and logs of real processes, from the client to the disks. */
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { Exit } from "../../src/base/errors.ts";
-import { type CollectedSpan, Collector, factOf } from "../transport/collector.ts";
+import { type CollectedSpan, Collector, factOf } from "../telemetry/collector.ts";
 import { bytesOf, fails, putText, startCluster, until } from "./harness.ts";
 import { S3Gateway } from "./s3-gateway.ts";
 

@@ -11,7 +11,7 @@ const OUTSIDE: Readonly<Record<string, readonly string[]>> = {
   "client/connect.ts": ["connect"],
   "supernode/serve.ts": ["serveSuperNode"],
   "datanode/serve.ts": ["serveDataNode"],
-  "transport/health-check.ts": ["statusAt"],
+  "transport/http/health-check.ts": ["statusAt"],
   "console/serve.ts": ["serveConsole"],
 };
 /** Classes that start processes. */

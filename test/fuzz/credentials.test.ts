@@ -19,7 +19,7 @@ import { DiskChunkFiles } from "../../src/storage/datanode/chunk-files.ts";
 import { SealingKey } from "../../src/storage/files/sealing-key.ts";
 import { readServerKeys, writeServerKeys } from "../../src/storage/files/server-keys.ts";
 import { newSuperNodeKeys } from "../../src/supernode/secure-start.ts";
-import { askIntroduction } from "../../src/transport/introduction.ts";
+import { askIntroduction } from "../../src/transport/http/introduction.ts";
 import { type Account, SecurityMode } from "../../src/wire/access-messages.ts";
 import { mapCodec } from "../../src/wire/codec.ts";
 import { testMap } from "../client/fakes.ts";

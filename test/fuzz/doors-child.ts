@@ -16,8 +16,8 @@ import { SCRUB_PERIOD_MS } from "../../src/limits.ts";
 import type { Role } from "../../src/ports.ts";
 import { realRuntime } from "../../src/runtime/runtime.ts";
 import { serveSuperNode } from "../../src/supernode/serve.ts";
-import { startHttpServer } from "../../src/transport/http-server.ts";
-import { askCertificate } from "../../src/transport/introduction.ts";
+import { askCertificate } from "../../src/transport/http/introduction.ts";
+import { startHttpServer } from "../../src/transport/http/server.ts";
 import { findLink } from "../../src/transport/links.ts";
 import { SecurityMode } from "../../src/wire/access-messages.ts";
 

@@ -8,7 +8,7 @@ import { configurationOf, nodeOf, replicasOf } from "../../src/cluster/map.ts";
 import { distinctSets } from "../../src/cluster/replica-sets.ts";
 import { decide } from "../../src/register/head.ts";
 import { root } from "../../src/tools/protos.ts";
-import { answerSizeBytes, requestSizeBytes } from "../../src/transport/batch-size.ts";
+import { answerSizeBytes, requestSizeBytes } from "../../src/transport/session/batch-size.ts";
 import { codecOf, headCodec, mapCodec } from "../../src/wire/codec.ts";
 import { errorOf, failureOf } from "../../src/wire/failure.ts";
 import { operationsNamed, summarizeHead } from "../../src/wire/head-summary.ts";

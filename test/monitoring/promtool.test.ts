@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
 import { webhookMetrics } from "../../src/s3/webhooks/metrics.ts";
 import { Webhook } from "../../src/s3/webhooks/webhook.ts";
-import { EventLoopWatch, processMetrics } from "../../src/transport/process-metrics.ts";
+import { EventLoopWatch, processMetrics } from "../../src/telemetry/process-metrics.ts";
 import { MemoryCluster } from "../datanode/memory-cluster.ts";
 import { LONG } from "../long.ts";
 import { ServedS3 } from "../s3/served.ts";

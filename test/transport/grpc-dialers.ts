@@ -1,10 +1,10 @@
 /** Our own gRPC clients, which qdfs only uses for servers that speak nothing else. */
 import type { ControlDialer, LamportCounter, Runtime, SessionDialer } from "../../src/ports.ts";
 import { calledApi } from "../../src/transport/control-methods.ts";
-import { GrpcConnection } from "../../src/transport/grpc-control.ts";
-import { dialGrpc } from "../../src/transport/grpc-session.ts";
+import { GrpcConnection } from "../../src/transport/grpc/control.ts";
+import { dialGrpc } from "../../src/transport/grpc/session.ts";
 import type { Link } from "../../src/transport/links.ts";
-import { SessionPool } from "../../src/transport/session-pool.ts";
+import { SessionPool } from "../../src/transport/session/pool.ts";
 import type { Hello } from "../../src/wire/messages.ts";
 
 /** `link`: names the server of a secure cluster. */

@@ -5,7 +5,7 @@ import { codeOf } from "../../src/base/errors.ts";
 import { SESSION_STALL_MS } from "../../src/limits.ts";
 import type { Session } from "../../src/ports.ts";
 import { realRuntime } from "../../src/runtime/runtime.ts";
-import { WebSocketSessionDialer } from "../../src/transport/web-socket-session.ts";
+import { WebSocketSessionDialer } from "../../src/transport/http/web-socket-session.ts";
 import { readOf, TestCounter } from "../conformance/session.ts";
 import { until } from "../patience.ts";
 

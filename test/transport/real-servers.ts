@@ -2,8 +2,8 @@
 import type { Gate } from "../../src/ports.ts";
 import { realRuntime } from "../../src/runtime/runtime.ts";
 import { freePort } from "../../src/tools/free-port.ts";
-import { GrpcServer } from "../../src/transport/grpc-server.ts";
-import { type HttpServerOptions, portOf, startHttpServer } from "../../src/transport/http-server.ts";
+import { GrpcServer } from "../../src/transport/grpc/server.ts";
+import { type HttpServerOptions, portOf, startHttpServer } from "../../src/transport/http/server.ts";
 
 const HOST = "127.0.0.1";
 

@@ -3,7 +3,7 @@ import { describe, expect, test } from "bun:test";
 import protobuf from "protobufjs";
 import { BATCH_BYTES_MAX, HEADERS_BYTES_MAX } from "../../src/limits.ts";
 import { messageTypes } from "../../src/tools/protos.ts";
-import { requestSizeBytes } from "../../src/transport/batch-size.ts";
+import { requestSizeBytes } from "../../src/transport/session/batch-size.ts";
 import { batchCodec, codecOf, headCodec } from "../../src/wire/codec.ts";
 import type { UsageRequest, Version } from "../../src/wire/messages.ts";
 import { someBytes, testVersion } from "../client/fakes.ts";

@@ -31,7 +31,7 @@ export class HealthCommand extends QdfsCommand {
   override async run(output: Output): Promise<Exit> {
     const typed = this.url ?? notedAddress() ?? ADDRESS_DEFAULT;
     const urls = (typed.includes("://") ? [typed] : [`http://${typed}`, `https://${typed}`]).map(parseUrl);
-    const { statusAt } = await import("../../transport/health-check.ts");
+    const { statusAt } = await import("../../transport/http/health-check.ts");
     const signal = AbortSignal.timeout(ANSWER_MS);
     let silence: string | undefined;
     for (const url of urls) {

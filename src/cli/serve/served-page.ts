@@ -13,7 +13,7 @@ export class ServedPage {
     this.#names = names;
   }
 
-  /** A transport/http-server.ts PageHandler. */
+  /** A transport/http/server.ts PageHandler. */
   readonly answer = async (request: Request, caller: Caller, http: string): Promise<Response | undefined> => {
     this.#server ??= import("../../console/serve.ts").then(({ openPageServer }) =>
       openPageServer({ runtime: this.#runtime, addresses: [http], names: this.#names }),

@@ -3,7 +3,7 @@
  * each owner of an access key. In an open cluster, all these clients are the same.
  *
  * Each client has a connection of its own to each DataNode. There are at most ACCOUNTS_MAX owners, and DataNodes have room for
- * more connections from one address (session-budget.ts).
+ * more connections from one address (transport/session/budget.ts).
  */
 
 import { Buckets } from "../../buckets/buckets.ts";

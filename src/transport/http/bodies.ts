@@ -1,0 +1,73 @@
+/** Receives the bodies of HTTP requests, within limits. A client may leave before it has sent everything. */
+import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
+import { BODIES_WHOLE_BYTES_MAX } from "../../limits.ts";
+import type { Caller } from "../../ports.ts";
+import { Slots } from "../slots.ts";
+
+/** Maximum number of large bodies that are received at a time. Each takes up to 2 MiB before it is complete. */
+export const LARGE_BODIES_MAX = 512;
+/** Smaller bodies are always received. So nobody can keep heartbeats out by sending slowly. */
+export const LARGE_BYTES_MIN = 64 * 2 ** 10;
+const slots = new Slots("large requests in transit", LARGE_BODIES_MAX);
+
+/** Total size of the bodies that are currently being read in one piece, without those of control calls. */
+let takenWholeBytes = 0;
+
+/**
+ * A large body. It is read in one piece if the memory limit allows, which takes a quarter of the CPU time of a stream of small
+ * pieces.
+ * @throws QdfsError OVERLOADED, BAD_REQUEST
+ */
+export async function* receivedPieces(request: Request, { address }: Caller): AsyncGenerator<Uint8Array> {
+  if (request.body === null) return;
+  const sizeBytes = Number(request.headers.get("content-length") ?? Number.POSITIVE_INFINITY);
+  const leave = slotFor(sizeBytes, address);
+  const whole = takenWholeBytes + sizeBytes <= BODIES_WHOLE_BYTES_MAX;
+  if (whole) takenWholeBytes += sizeBytes;
+  try {
+    if (whole) yield await request.bytes();
+    else yield* piecesOf(request.body);
+  } catch (error) {
+    throw interrupted(error);
+  } finally {
+    if (whole) takenWholeBytes -= sizeBytes;
+    leave();
+  }
+}
+
+/** A small body. @throws QdfsError OVERLOADED, BAD_REQUEST */
+export async function receivedBytes(request: Request, { address }: Caller, sizeBytesMax: number): Promise<Uint8Array> {
+  if (request.headers.has("transfer-encoding")) throw new QdfsError("BAD_REQUEST", "the request has no Content-Length");
+  const sizeBytes = Number(request.headers.get("content-length"));
+  if (sizeBytes > sizeBytesMax) throw new QdfsError("BAD_REQUEST", "the request is too large");
+  const leave = slotFor(sizeBytes, address);
+  try {
+    return await request.bytes();
+  } catch (error) {
+    throw interrupted(error);
+  } finally {
+    leave();
+  }
+}
+
+/** Takes a slot if the body is large. Returns a function that releases it. @throws QdfsError OVERLOADED */
+function slotFor(sizeBytes: number, address: string): () => void {
+  if (sizeBytes < LARGE_BYTES_MIN) return () => {};
+  const refusal = slots.enter(address);
+  if (refusal !== undefined) throw refusal;
+  return () => slots.leave(address);
+}
+
+/** This is an operating failure, not a bug. */
+function interrupted(error: unknown): unknown {
+  return codeOf(error) ? error : new QdfsError("BAD_REQUEST", `the request was interrupted: ${messageOf(error)}`);
+}
+
+async function* piecesOf(body: ReadableStream<Uint8Array>): AsyncGenerator<Uint8Array> {
+  const reader = body.getReader();
+  for (;;) {
+    const { done, value } = await reader.read();
+    if (done) return;
+    yield value;
+  }
+}

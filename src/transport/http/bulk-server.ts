@@ -1,0 +1,122 @@
+/**
+ * Chunks over HTTP: PUT, GET with Range and HEAD of /chunks/<id>, the digest of a chunk, and reports of bad copies.
+ */
+import { checkChunk } from "../../access/table.ts";
+import { sha256 } from "../../base/checksum.ts";
+import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
+import type { Path } from "../../base/ids.ts";
+import { checkedName } from "../../base/register-name.ts";
+import { Slots } from "../../base/slots.ts";
+import type { BulkHandler, Caller, ChunkId, OpenedChunk, SealedBlob } from "../../ports.ts";
+import { traffic } from "../../telemetry/traffic.ts";
+import { receivedPieces } from "./bodies.ts";
+import { CHECKSUM_HEADER, OWNER_HEADER, parseChunkPath, parseRange } from "./bulk-wire.ts";
+import type { UnsentAnswers } from "./unsent-answers.ts";
+
+const CHECKSUM = /^xxh3:[0-9a-f]{16}$/;
+
+/** Answers requests about chunks. Undefined: this is another request. @throws QdfsError */
+export async function answerBulk(
+  pathname: string,
+  request: Request,
+  handler: BulkHandler,
+  caller: Caller,
+  unsent: UnsentAnswers,
+): Promise<Response | undefined> {
+  const named = parseChunkPath(pathname);
+  if (named === undefined) return undefined;
+  const { chunk, about } = named;
+  const reading = request.method === "GET" || request.method === "HEAD";
+  if (about === "" && reading) return await get(chunk, request, handler, caller, unsent);
+  if (about === "" && request.method === "PUT") return await unsent.during(() => put(chunk, request, handler, caller));
+  if (about === "/report" && request.method === "POST") return await unsent.during(() => report(chunk, handler, caller));
+  if (about === "/sha256" && reading) return await unsent.during(() => digest(chunk, handler, caller));
+  throw new QdfsError("BAD_REQUEST", `${request.method} is not supported for ${pathname}`);
+}
+
+/** Anyone can have whole chunks read into memory. That is done one at a time. */
+const wholeReads = new Slots(1);
+
+async function digest(chunk: ChunkId, handler: BulkHandler, caller: Caller): Promise<Response> {
+  await wholeReads.wait();
+  try {
+    const { blob } = await open(chunk, handler, caller);
+    return new Response(sha256(await (await readable(blob)).bytes()));
+  } catch (error) {
+    throw codeOf(error) ? error : new QdfsError("NOT_FOUND", `chunk ${chunk} cannot be read: ${messageOf(error)}`);
+  } finally {
+    wholeReads.give();
+  }
+}
+
+async function report(chunk: ChunkId, handler: BulkHandler, caller: Caller): Promise<Response> {
+  await wholeReads.wait();
+  try {
+    await open(chunk, handler, caller);
+    await handler.reportChunk(chunk);
+    return Response.json({});
+  } finally {
+    wholeReads.give();
+  }
+}
+
+async function put(chunk: ChunkId, request: Request, handler: BulkHandler, caller: Caller): Promise<Response> {
+  const checksum = request.headers.get(CHECKSUM_HEADER) ?? "";
+  if (!CHECKSUM.test(checksum)) throw new QdfsError("BAD_REQUEST", `the header ${CHECKSUM_HEADER} is missing or malformed`);
+  const owner = ownerIn(request.headers.get(OWNER_HEADER) ?? "");
+  checkChunk("store", [owner], caller);
+  const receipt = await handler.putChunk(chunk, owner, receivedPieces(request, caller), checksum);
+  traffic.receivedBytes += receipt.sizeBytes;
+  return Response.json(receipt);
+}
+
+/** @throws QdfsError BAD_REQUEST, BAD_PATH */
+function ownerIn(header: string): Path {
+  let text: string;
+  try {
+    text = decodeURIComponent(header);
+  } catch {
+    throw new QdfsError("BAD_REQUEST", `the header ${OWNER_HEADER} is malformed`);
+  }
+  return checkedName(text);
+}
+
+/** @throws QdfsError NOT_FOUND, CORRUPT, ACCESS_DENIED */
+async function open(chunk: ChunkId, handler: BulkHandler, caller: Caller): Promise<OpenedChunk> {
+  const opened = await handler.openChunk(chunk);
+  if (opened === undefined) throw new QdfsError("NOT_FOUND", `no chunk ${chunk} here`);
+  checkChunk("read", opened.owners, caller);
+  return opened;
+}
+
+/** A file can be sent as it is, unless it is encrypted. @throws QdfsError CORRUPT */
+async function readable(blob: Blob | SealedBlob): Promise<Blob> {
+  return blob instanceof Blob ? blob : await blob.open();
+}
+
+async function get(
+  chunk: ChunkId,
+  request: Request,
+  handler: BulkHandler,
+  caller: Caller,
+  unsent: UnsentAnswers,
+): Promise<Response> {
+  const { blob: stored, checksum, sizeBytes } = await open(chunk, handler, caller);
+  const headers = { [CHECKSUM_HEADER]: checksum, "accept-ranges": "bytes", "content-type": "application/octet-stream" };
+  const range = parseRange(request.headers.get("range"), sizeBytes);
+  if (range === "unsatisfiable") {
+    const bounds = { "content-range": `bytes */${sizeBytes}` };
+    return Response.json({ code: "BAD_REQUEST", message: `the chunk has ${sizeBytes} bytes` }, { status: 416, headers: bounds });
+  }
+  if (!(stored instanceof Blob)) await unsent.room(sizeBytes, request.signal);
+  const blob = await readable(stored);
+  const isHead = request.method === "HEAD";
+  if (range === undefined) {
+    if (!isHead) traffic.sentBytes += sizeBytes;
+    return new Response(blob, { headers });
+  }
+  const { start, end } = range;
+  if (!isHead) traffic.sentBytes += end + 1 - start;
+  const partial = { ...headers, "content-range": `bytes ${start}-${end}/${sizeBytes}` };
+  return new Response(blob.slice(start, end + 1), { status: 206, headers: partial });
+}

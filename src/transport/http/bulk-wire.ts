@@ -1,0 +1,52 @@
+/** What client and server of the bulk plane share: paths, headers, ranges and receipts. */
+import type { ChunkId, Receipt } from "../../ports.ts";
+
+/** The path of the file that owns the chunk, percent-encoded. */
+export const OWNER_HEADER = "x-qdfs-owner";
+/** `xxh3:` and 16 hex digits, for the whole chunk. */
+export const CHECKSUM_HEADER = "x-qdfs-checksum";
+
+const CHUNK_PATH = /^\/chunks\/([0-9a-f]{16}-(?:0|[1-9]\d{0,8}))(\/report|\/sha256)?$/;
+
+/** Parses /chunks/<id>, and what may follow it. Undefined for any other path. */
+export function parseChunkPath(pathname: string): { chunk: ChunkId; about: "" | "/report" | "/sha256" } | undefined {
+  const [, chunk, about = ""] = CHUNK_PATH.exec(pathname) ?? [];
+  return chunk === undefined ? undefined : { chunk, about: about === "/report" || about === "/sha256" ? about : "" };
+}
+
+export function chunkTarget(chunk: ChunkId): string {
+  return `/chunks/${chunk}`;
+}
+
+export interface ByteRange {
+  readonly start: number;
+  /** Inclusive. */
+  readonly end: number;
+}
+
+/**
+ * The bytes that a Range header requests, limited to those that exist. Undefined means the whole chunk: there is no header, or
+ * one that a server may ignore (RFC 9110 section 14.2). "unsatisfiable" means that none of the requested bytes exist.
+ */
+export function parseRange(header: string | null, sizeBytes: number): ByteRange | "unsatisfiable" | undefined {
+  const match = header === null ? null : /^bytes=(\d{0,15})-(\d{0,15})$/.exec(header);
+  const [from, to] = [match?.[1] ?? "", match?.[2] ?? ""];
+  if (from === "" && to === "") return undefined;
+  const last = sizeBytes - 1;
+  if (from === "") {
+    const wanted = Math.min(Number(to), sizeBytes);
+    return wanted === 0 ? "unsatisfiable" : { start: sizeBytes - wanted, end: last };
+  }
+  const start = Number(from);
+  if (to !== "" && Number(to) < start) return undefined;
+  if (start > last) return "unsatisfiable";
+  return { start, end: to === "" ? last : Math.min(Number(to), last) };
+}
+
+/** Undefined if this is not a receipt. */
+export function parseReceipt(parsed: unknown): Receipt | undefined {
+  if (typeof parsed !== "object" || parsed === null) return undefined;
+  const { chunk, diskId, sizeBytes, checksum } = parsed as Partial<Record<keyof Receipt, unknown>>;
+  if (typeof chunk !== "string" || typeof diskId !== "string" || typeof checksum !== "string") return undefined;
+  return typeof sizeBytes === "number" ? { chunk, diskId, sizeBytes, checksum } : undefined;
+}

@@ -1,0 +1,140 @@
+/**
+ * The control plane over HTTP, between our own processes. A call is a POST to the path of the gRPC method, with the same
+ * messages. Other programs use gRPC (grpc/control.ts).
+ */
+import { isSuperNode } from "../../access/server-names.ts";
+import { QdfsError } from "../../base/errors.ts";
+import { formatDuration } from "../../base/units.ts";
+import { CONNECT_MS, CONTROL_CALL_MS, CONTROL_REQUEST_BYTES_MAX } from "../../limits.ts";
+import type { Caller, ControlConnection, ControlDialer, Credentials, Runtime } from "../../ports.ts";
+import { type ControlApi, calledApi, servedMethods } from "../control-methods.ts";
+import { HttpRequests, HttpTimeout, httpFailure } from "../http-requests.ts";
+import { ask, findLink, type Link } from "../links.ts";
+import { receivedBytes } from "./bodies.ts";
+import { errorIn } from "./errors.ts";
+
+/** The paths of all control calls begin like this. */
+export const CONTROL_PREFIX = "/qdfs.v1.";
+const SUPERNODE_PREFIX = `${CONTROL_PREFIX}SuperNode/`;
+
+/** Names the cluster that the caller means. Another one may have been founded at the same address. */
+const CLUSTER_HEADER = "x-qdfs-cluster";
+
+/** Answers one call. @throws QdfsError */
+type ControlHandler = (path: string, request: Request, caller: Caller) => Promise<Response>;
+
+/** `clusterId`: the server's cluster. Empty: none yet. */
+export function controlHandler(api: ControlApi, clusterId = () => ""): ControlHandler {
+  const methods = new Map(servedMethods(api).map((method) => [method.path, method]));
+  return async (path, request, caller) => {
+    const method = methods.get(path);
+    if (method === undefined) throw new QdfsError("NOT_ALLOWED", `this is another kind of server: it does not know ${path}`);
+    requireOwn(request.headers.get(CLUSTER_HEADER), clusterId());
+    return new Response(await method.run(await receivedBytes(request, caller, CONTROL_REQUEST_BYTES_MAX), caller));
+  };
+}
+
+/** @throws QdfsError WRONG_CLUSTER */
+function requireOwn(meant: string | null, own: string): void {
+  if (!meant || own === "" || meant === own) return;
+  const why = `the server belongs to cluster ${own}, not to ${meant}. Was it started with an empty or wrong directory?`;
+  throw new QdfsError("WRONG_CLUSTER", why);
+}
+
+/** Sends one request to a server and returns its answer. @throws QdfsError */
+type Exchange = (path: string, request: Buffer) => Promise<Uint8Array>;
+
+class Connection {
+  readonly #runtime: Runtime;
+  readonly #address: string;
+  readonly #requests: HttpRequests;
+  readonly #credentials: Credentials | undefined;
+  readonly #clusterId: () => string;
+  /** Found at the first call, and again after a failure. */
+  #exchange: Promise<Exchange> | undefined;
+  /** See ControlConnection. */
+  server: string | undefined;
+
+  constructor(runtime: Runtime, address: string, credentials: Credentials | undefined, clusterId: () => string) {
+    this.#runtime = runtime;
+    this.#clusterId = clusterId;
+    this.#address = address;
+    this.#credentials = credentials;
+    this.#requests = new HttpRequests(runtime);
+  }
+
+  close(): void {
+    this.#requests.close();
+  }
+
+  /** Fails at once if the connection is refused, and after CONTROL_CALL_MS if the call is not answered. */
+  async call(path: string, request: Buffer): Promise<Uint8Array> {
+    this.#exchange ??= this.#find();
+    const found = this.#exchange;
+    let exchange: Exchange | undefined;
+    try {
+      exchange = await found;
+      return await exchange(path, request);
+    } catch (error) {
+      // While a cluster becomes secure, a server that was open may have keys now. It has to be found again.
+      const isAnswer = exchange !== undefined && error instanceof QdfsError && error.code !== "ACCESS_DENIED";
+      if (!isAnswer && this.#exchange === found) this.#exchange = undefined;
+      if (error instanceof QdfsError) throw error;
+      const { reason, isUntrusted } = httpFailure(error);
+      const why = error instanceof HttpTimeout ? `timed out after ${formatDuration(error.afterMs)}` : reason;
+      const address = this.#address;
+      throw new QdfsError("CLUSTER_UNREACHABLE", `no server answers at ${address}: ${why}`, { address, isUntrusted });
+    }
+  }
+
+  async #find(): Promise<Exchange> {
+    const link = await this.#requests.run(CONNECT_MS, (signal) => findLink(this.#address, signal, this.#credentials));
+    if (link !== undefined) return (path, request) => this.#post(link, path, request);
+    const { GrpcConnection } = await import("../grpc/control.ts");
+    const older = new GrpcConnection(this.#runtime, this.#address);
+    return (path, request) => older.call(path, request);
+  }
+
+  async #post(link: Link, path: string, request: Buffer): Promise<Uint8Array> {
+    checkRole(link, path, this.#address);
+    this.server = link.server;
+    return await this.#requests.run(CONTROL_CALL_MS, async (signal) => {
+      const body = new Uint8Array(request.buffer, request.byteOffset, request.length);
+      const headers = { [CLUSTER_HEADER]: this.#clusterId() };
+      const response = await ask(link, path, { method: "POST", headers, body, signal });
+      if (!response.ok) throw errorIn(response.status, await response.text());
+      return new Uint8Array(await response.arrayBuffer());
+    });
+  }
+}
+
+/** Otherwise a compromised DataNode could pose as the SuperNode. @throws QdfsError NOT_ALLOWED */
+function checkRole({ server }: Link, path: string, address: string): void {
+  if (server === undefined || isSuperNode(server) || !path.startsWith(SUPERNODE_PREFIX)) return;
+  throw new QdfsError("NOT_ALLOWED", `the server at ${address} is ${server}, not a SuperNode`, { address });
+}
+
+export class HttpControlDialer implements ControlDialer {
+  readonly #runtime: Runtime;
+  readonly #credentials: Credentials | undefined;
+  readonly #clusterId: () => string;
+
+  /** `credentials`: for a secure cluster. `clusterId`: the intended cluster. Empty: any. */
+  constructor(runtime: Runtime, credentials?: Credentials, clusterId = () => "") {
+    this.#runtime = runtime;
+    this.#credentials = credentials;
+    this.#clusterId = clusterId;
+  }
+
+  connect(address: string): ControlConnection {
+    const connection = new Connection(this.#runtime, address, this.#credentials, this.#clusterId);
+    const api = calledApi((path, request) => connection.call(path, request), this.#credentials?.checkMap);
+    return {
+      ...api,
+      get server() {
+        return connection.server;
+      },
+      close: () => connection.close(),
+    };
+  }
+}

@@ -1,0 +1,59 @@
+/**
+ * The first thing that somebody with a token requests from a secure cluster: the certificate of its CA. Nobody is trusted yet.
+ * The answer counts only if it has the fingerprint that is in the token. Nothing is sent before that.
+ */
+import { certificateIn, otherCluster, type Token } from "../../access/token.ts";
+import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
+import { CONNECT_MS } from "../../limits.ts";
+import type { Runtime } from "../../ports.ts";
+import { HttpRequests, httpFailure } from "../http-requests.ts";
+import { findHttpPort, introductionOf } from "../server-hints.ts";
+
+export interface Introduction {
+  /** The certificate of the cluster's CA, in PEM. */
+  readonly ca: string;
+  /** What the server adds (Gate.introduction). Nobody has signed it. */
+  readonly more: Readonly<Record<string, unknown>>;
+}
+
+/**
+ * `address`: either port of a server. `fingerprint`: as in the token; undefined: the server's answer is self-authenticating.
+ * @throws QdfsError CLUSTER_UNREACHABLE; ACCESS_DENIED: the cluster is open, or another one
+ */
+export async function askIntroduction(runtime: Runtime, address: string, fingerprint?: Uint8Array): Promise<Introduction> {
+  const introduction = await new HttpRequests(runtime)
+    .run(CONNECT_MS, (signal) => introductionAt(address, signal))
+    .catch((error) => {
+      if (error instanceof QdfsError) throw error;
+      throw new QdfsError("CLUSTER_UNREACHABLE", `no server answers at ${address}: ${httpFailure(error).reason}`, { address });
+    });
+  const { ca: newest, former, ...more } = introduction;
+  const sent = [newest, former].filter((one) => typeof one === "string");
+  const ca = fingerprint === undefined ? sent[0] : sent.flatMap((one) => certificateIn(one, fingerprint) ?? [])[0];
+  if (ca === undefined) throw otherCluster(address);
+  return { ca, more };
+}
+
+/**
+ * The certificate of a token's cluster.
+ * @throws QdfsError CLUSTER_UNREACHABLE, ACCESS_DENIED: why the last server did not give it
+ */
+export async function askCertificate(runtime: Runtime, { addresses, fingerprint }: Token): Promise<string> {
+  let failure: unknown;
+  for (const address of addresses) {
+    try {
+      return (await askIntroduction(runtime, address, fingerprint)).ca;
+    } catch (error) {
+      failure = error;
+    }
+  }
+  if (codeOf(failure) !== "CLUSTER_UNREACHABLE") throw failure;
+  const way = "If this server is gone, write the address of another server of the cluster after the @ in the token";
+  throw new QdfsError("CLUSTER_UNREACHABLE", `${messageOf(failure)}. ${way}`, { addresses });
+}
+
+async function introductionAt(address: string, signal: AbortSignal): Promise<Readonly<Record<string, unknown>>> {
+  const port = await findHttpPort(address, signal);
+  if (port?.server !== undefined) return await introductionOf(port.http, signal);
+  throw new QdfsError("ACCESS_DENIED", `the cluster at ${address} is open. Use it without a token`, { address });
+}

@@ -1,0 +1,50 @@
+/**
+ * What all sessions of a server may use together, on both of its ports: memory, and slots.
+ *
+ * While there is enough memory, each session may use up to its own limit. Beyond that, only sessions with less than their share
+ * go on. So whoever uses most waits first, and small sessions do not notice how many greedy ones there are.
+ *
+ * Nobody waits for ever: a session that uses nothing may always begin a request. What DataNodes ask each other before they can
+ * answer a client (prepare, accept) waits only for a disk. So it ends, and frees its memory.
+ */
+import { SESSION_BUFFER_BYTES_MAX } from "../../limits.ts";
+import { Slots } from "../slots.ts";
+
+/** Requests in progress and their answers, of all sessions together. */
+export const BUDGET_BYTES = 32 * 2 ** 20;
+/** The share of a session: 11 reads of content at a time. It is smaller while more than 42 sessions use memory. */
+export const SHARE_BYTES = 768 * 2 ** 10;
+/** One address can have a quarter of the sessions, which is enough for 1,000 clients that share it. */
+export const SESSIONS_MAX = 8_192;
+
+export class SessionBudget {
+  readonly slots = new Slots("sessions", SESSIONS_MAX);
+  #usedBytes = 0;
+  /** Sessions that use any memory. */
+  #users = 0;
+  readonly #moved: (sizeBytes: number) => void;
+
+  /** `moved`: called while memory is short, with the size of buffers that are no longer used (HeapCollector). */
+  constructor(moved: (sizeBytes: number) => void = () => {}) {
+    this.#moved = moved;
+  }
+
+  /** The memory that a session uses has changed. */
+  changed(beforeBytes: number, afterBytes: number): void {
+    this.#usedBytes += afterBytes - beforeBytes;
+    if (beforeBytes === 0) this.#users += 1;
+    if (afterBytes === 0) this.#users -= 1;
+  }
+
+  /** Answers were sent. Their contents and the encoded batch are garbage now. */
+  sent(sizeBytes: number): void {
+    if (this.#usedBytes >= BUDGET_BYTES) this.#moved(2 * sizeBytes);
+  }
+
+  /** Whether a session that uses this much may begin one more request. */
+  allows(usedBytes: number): boolean {
+    if (usedBytes >= SESSION_BUFFER_BYTES_MAX) return false;
+    const shareBytes = Math.min(SHARE_BYTES, BUDGET_BYTES / this.#users);
+    return this.#usedBytes < BUDGET_BYTES || usedBytes < shareBytes;
+  }
+}
