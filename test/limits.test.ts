@@ -1,52 +1,42 @@
 /** How the limits depend on each other. */
 import { expect, test } from "bun:test";
+import { MAP_MAX_AGE_MS } from "../src/client/cluster/map-holder.ts";
+import { REACH_SUPERNODE_MS } from "../src/client/cluster/super-node.ts";
+import { FLAP_MEMORY_MS } from "../src/cluster/flap-damping.ts";
+import { DOWN_PHI, PHI_LATENESS_MS_MIN, SUSPECT_PHI } from "../src/cluster/phi-detector.ts";
+import { REPAIR_ANSWER_MS } from "../src/datanode/maintenance.ts";
+import { COMPARE_FAN_OUT, COMPARE_PAGE } from "../src/datanode/repair/anti-entropy.ts";
+import { COMPARE_ANSWER_MS, COMPARE_LOOK_MAX, COMPARE_RANGES_MAX } from "../src/datanode/repair/range-digests.ts";
 import {
-  ADAPTIVE_MOVES_PER_HOUR_MAX,
-  ADAPTIVE_MOVES_RESERVED,
   BATCH_BYTES_MAX,
   CEILING_STEP,
   CHUNKS_MAX,
-  COMPARE_ANSWER_MS,
-  COMPARE_FAN_OUT,
-  COMPARE_LOOK_MAX,
-  COMPARE_PAGE,
-  COMPARE_RANGES_MAX,
   CONTROL_CALL_MS,
   CONTROL_REPLY_BYTES_MAX,
   COUNTER_LEAP_MAX,
-  DOWN_PHI,
   EXTENT_BYTES,
   EXTENTS_MAX,
   FLAP_HOLD_MS_MAX,
-  FLAP_MEMORY_MS,
   HEAD_BYTES_MAX,
   HEADERS_BYTES_MAX,
   HEARTBEAT_MS,
-  HEDGE_MS_MAX,
-  HEDGE_QUANTILE,
-  HEDGE_SHARE,
-  HISTORY_BYTES_MAX,
   INLINE_BYTES_MAX,
   LEFT_PARTITION_MS,
   LIST_PAGE_MAX,
-  LISTING_ANSWER_MS,
-  LISTING_WAIT_MS,
-  MAP_MAX_AGE_MS,
   MESSAGE_BYTES_MAX,
   METADATA_BYTES_MAX,
   PATH_BYTES_MAX,
-  PHI_LATENESS_MS_MIN,
   QUORUM_PATIENCE_MS,
-  REACH_SUPERNODE_MS,
-  REPAIR_ANSWER_MS,
-  SESSION_PING_MS,
-  SESSION_STALL_MS,
-  SETTLE_FOR_LISTING_MS,
-  SILENT_MS,
-  SUSPECT_PHI,
-  WAL_BYTES_MAX,
-  WAL_CHECKPOINT_BYTES,
 } from "../src/limits.ts";
+import { HISTORY_BYTES_MAX } from "../src/register/head.ts";
+import { HEDGE_SHARE } from "../src/routing/hedge-budget.ts";
+import { HEDGE_MS_MAX, HEDGE_QUANTILE } from "../src/routing/replica-choice.ts";
+import { WAL_BYTES_MAX, WAL_CHECKPOINT_BYTES } from "../src/storage/sqlite/sqlite.ts";
+import { SETTLE_FOR_LISTING_MS } from "../src/supernode/catalogue/catalogue-settler.ts";
+import { LISTING_ANSWER_MS, LISTING_WAIT_MS } from "../src/supernode/catalogue/listing-wait.ts";
+import { ADAPTIVE_MOVES_PER_HOUR_MAX, ADAPTIVE_MOVES_RESERVED } from "../src/supernode/rebalancing/quorum-controller.ts";
+import { SILENT_MS } from "../src/transport/session/batched-session.ts";
+import { SESSION_PING_MS, SESSION_STALL_MS } from "../src/transport/session/watch.ts";
 
 test.each<[string, boolean]>([
   ["an accept fits a message", HEAD_BYTES_MAX + INLINE_BYTES_MAX < MESSAGE_BYTES_MAX],

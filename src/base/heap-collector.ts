@@ -4,8 +4,11 @@
  * this class requests a collection after every COLLECT_EVERY_BYTES, unless the heap is so large that this would take more
  * than a quarter of the time.
  */
-import { COLLECT_EVERY_BYTES } from "../limits.ts";
 
+import { MIB } from "../limits.ts";
+
+/** Chunk bytes that a process moves before it requests a garbage collection. At 24 MiB, this takes a third of its CPU time. */
+const COLLECT_EVERY_BYTES = 64 * MIB;
 /** Minimum time between two collections, as a multiple of the duration of the last one. */
 const PAUSE_FACTOR = 3;
 

@@ -1,5 +1,9 @@
 /** Caches pages of listings by request, in bounded memory. */
-import { LISTED_CACHED } from "../limits.ts";
+
+import { LIST_PAGE_MAX } from "../limits.ts";
+
+/** Entries on the pages that the catalogue and its clients cache, about 300 bytes each. At least one page fits. */
+const LISTED_CACHED = 4 * LIST_PAGE_MAX;
 
 export class PageCache<Page extends { readonly entries: readonly unknown[] }> {
   readonly #pages = new Map<string, Page>();

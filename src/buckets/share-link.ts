@@ -4,8 +4,8 @@ import { QdfsError } from "../base/errors.ts";
 import { formatDuration } from "../base/units.ts";
 import { uriEncoded } from "../base/uri.ts";
 import type { Client } from "../client/client.ts";
+import { S3_PRESIGNED_SEC_MAX } from "../limits.ts";
 import type { Runtime } from "../ports.ts";
-import { S3_PRESIGNED_SEC_MAX } from "../tool-limits.ts";
 import type { AccessKey } from "./open-keys.ts";
 import { S3Keys } from "./s3-keys.ts";
 

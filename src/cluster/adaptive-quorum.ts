@@ -23,9 +23,12 @@
  * each other.
  */
 import type { NodeNumber } from "../base/ids.ts";
-import { ADAPTIVE_COPIES_MIN } from "../limits.ts";
+
 import type { PeerTimes } from "../wire/membership-messages.ts";
 import { majority } from "./quorum-spec.ts";
+
+/** Copies that every acknowledged put has, whatever the load (or N, if that is less). */
+const ADAPTIVE_COPIES_MIN = 2;
 
 export interface QuorumSize {
   readonly w: number;

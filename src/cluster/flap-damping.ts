@@ -7,7 +7,10 @@
  *
  * The first flaps have no consequence: a process dies, a cable is pulled. An announced shutdown is not a flap.
  */
-import { FLAP_HOLD_MS, FLAP_HOLD_MS_MAX, FLAP_MEMORY_MS, FLAPS_FREE } from "../limits.ts";
+import { FLAP_HOLD_MS, FLAP_HOLD_MS_MAX, FLAPS_FREE } from "../limits.ts";
+
+/** After this long without a flap, all earlier ones are forgotten. */
+export const FLAP_MEMORY_MS = 600_000;
 
 export class FlapDamping {
   #flaps = 0;

@@ -10,15 +10,21 @@
  * single late heartbeat look impossible. Mean and deviation are bounded. So even the most regular node is not suspected
  * after one lost heartbeat, and the most irregular one is down after DOWN_AFTER_MS_MAX at the latest.
  */
-import {
-  DOWN_PHI,
-  HEARTBEAT_MS,
-  PHI_INTERVALS,
-  PHI_INTERVALS_MIN,
-  PHI_LATENESS_MS_MAX,
-  PHI_LATENESS_MS_MIN,
-  PHI_MEAN_MS_MAX,
-} from "../limits.ts";
+import { HEARTBEAT_MS } from "../limits.ts";
+
+/** Levels of phi: one silence in a hundred, or in a hundred million, would still end by itself. */
+export const SUSPECT_PHI = 2;
+export const DOWN_PHI = 8;
+/** Heartbeat intervals that phi is computed from. With fewer than the minimum, HEARTBEAT_MS is taken instead. */
+const PHI_INTERVALS = 100;
+const PHI_INTERVALS_MIN = 10;
+/** The mean interval is taken to be between HEARTBEAT_MS and this. */
+const PHI_MEAN_MS_MAX = 1_000;
+/** Bounds of the mean lateness. With them, a node is suspect after 1.7 to 3.3 s of silence, and down after 5.1 to 10.2 s. */
+export const PHI_LATENESS_MS_MIN = 250;
+const PHI_LATENESS_MS_MAX = 500;
+/** After this much silence, every node is down. */
+export const DOWN_AFTER_MS_MAX = PHI_MEAN_MS_MAX + DOWN_PHI * Math.LN10 * PHI_LATENESS_MS_MAX;
 
 /** Statistics of the intervals between a node's heartbeats. */
 interface Usual {

@@ -4,7 +4,7 @@ import { AssertionFailed, messageOf, QdfsError } from "../base/errors.ts";
 import { type NodeNumber, nodeName, type Path } from "../base/ids.ts";
 import { checkedName, isBucket } from "../base/register-name.ts";
 import { isBehind } from "../cluster/stale.ts";
-import { MAP_WAIT_MS, OPERATION_BUDGET_MS } from "../limits.ts";
+import { OPERATION_BUDGET_MS } from "../limits.ts";
 import type { Caller, Runtime } from "../ports.ts";
 import type { BallotCounter } from "../register/counter.ts";
 import { failureAnswer } from "../wire/failure.ts";
@@ -38,6 +38,9 @@ import type { Reply } from "./replica/commit-batch.ts";
 import type { Replica } from "./replica/replica.ts";
 import { StampLeaps } from "./stamp-leaps.ts";
 import { step } from "./steps.ts";
+
+/** How long a request that was sent under a newer map waits for that map to arrive. */
+export const MAP_WAIT_MS = 100;
 
 export interface DispatcherParts {
   readonly runtime: Runtime;

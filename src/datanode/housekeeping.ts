@@ -4,14 +4,7 @@ import { codeOf } from "../base/errors.ts";
 import type { NodeNumber } from "../base/ids.ts";
 import { ADAPTIVE } from "../cluster/quorum-spec.ts";
 import type { ChunkFiles, NodeStore } from "../datanode-ports.ts";
-import {
-  CATCH_UP_BUSY_EVERY_MS,
-  CATCH_UP_EVERY_MS,
-  FREE_BYTES_MIN,
-  HOUSEKEEPING_MS,
-  LOW_SPACE_BYTES,
-  QUIET_OPERATIONS_PER_SEC,
-} from "../limits.ts";
+import { FREE_BYTES_MIN, LOW_SPACE_BYTES, QUIET_OPERATIONS_PER_SEC } from "../limits.ts";
 import type { Cancel, Runtime, SessionState } from "../ports.ts";
 import type { Alarms } from "./health/alarms.ts";
 import type { LoadMeter } from "./health/load-meter.ts";
@@ -19,6 +12,13 @@ import type { AdoptedMap } from "./membership/adopted-map.ts";
 import type { Peers } from "./membership/peers.ts";
 import type { Repairs } from "./repair/repairs.ts";
 import type { Replica } from "./replica/replica.ts";
+
+/** How often an idle DataNode checks whether it has missed anything. */
+export const CATCH_UP_EVERY_MS = 60_000;
+/** The same for a busy DataNode. After an absence, it has to examine at most the changes of this period again. */
+const CATCH_UP_BUSY_EVERY_MS = 300_000;
+/** How often a DataNode does its housekeeping: free space, checkpoints, peers that returned. */
+export const HOUSEKEEPING_MS = 500;
 
 /** With less free space inside the database, a full disk takes no small files either. */
 const REUSABLE_BYTES_MIN = FREE_BYTES_MIN / 8;

@@ -3,12 +3,15 @@ import { QdfsError } from "../base/errors.ts";
 import type { Path } from "../base/ids.ts";
 import { checkedName } from "../base/register-name.ts";
 import { sleep } from "../base/sleep.ts";
-import { REPAIR_ANSWER_MS, REPAIR_PATHS_MAX } from "../limits.ts";
+import { REPAIR_PATHS_MAX } from "../limits.ts";
 import type { MaintenanceApi, Runtime } from "../ports.ts";
 import type { Finding, RepairReply, RepairRequest, ScrubReport, ScrubRequest } from "../wire/maintenance-messages.ts";
 import type { ChunkStore } from "./chunks/chunk-store.ts";
 import type { CopyFaults } from "./health/copy-faults.ts";
 import type { Repairs } from "./repair/repairs.ts";
+
+/** A repair call answers with its progress after this long, well within CONTROL_CALL_MS. */
+export const REPAIR_ANSWER_MS = 2_500;
 
 export interface MaintenanceParts {
   readonly runtime: Runtime;

@@ -1,9 +1,13 @@
 /** Findings about the tokens of a secure cluster: those that expire soon or have expired, and those that nobody uses. */
 import { shellCommand } from "../base/shell.ts";
 import { formatDuration, formatMany } from "../base/units.ts";
-import { DOCTOR_TOKEN_ENDS_MS, DOCTOR_TOKEN_UNUSED_MS } from "../tool-limits.ts";
+
 import type { Facts, KnownAccount } from "./facts.ts";
 import { type Finding, finding } from "./finding.ts";
+
+/** Tokens that nobody has used for this long are reported, and those in use that expire within this time. */
+const DOCTOR_TOKEN_UNUSED_MS = 90 * 24 * 3_600_000;
+const DOCTOR_TOKEN_ENDS_MS = 14 * 24 * 3_600_000;
 
 export function accessFindings({ accounts = [] }: Facts): readonly Finding[] {
   // Tokens for new DataNodes always expire soon. DataNodes that are down have findings of their own.

@@ -1,11 +1,14 @@
 /** Findings about partitions that are moving to other replicas: changes that are stuck, and moves that cannot start. */
 import { formatDuration, formatMany } from "../base/units.ts";
 import { replicasOf } from "../cluster/map.ts";
-import { STANDSTILL_MS } from "../limits.ts";
+
 import { awayIn } from "./exposure.ts";
 import { answering, type Facts } from "./facts.ts";
 import { type Finding, finding } from "./finding.ts";
 import { giveUpHints, startHints } from "./servers.ts";
+
+/** A change is stuck if nothing was copied for this long (`qdfs doctor`). Missing chunks were requested many times by then. */
+export const STANDSTILL_MS = 120_000;
 
 export function changeFindings(facts: Facts): readonly Finding[] {
   const { status, map } = facts;

@@ -5,8 +5,11 @@ import { isLoopback, parseAddress } from "../base/units.ts";
 import { andList } from "../base/words.ts";
 import { isOpen } from "../cluster/accounts.ts";
 import { NO_ADDRESS, nodeOf } from "../cluster/map.ts";
-import { DOCTOR_EXAMPLES_MAX } from "../tool-limits.ts";
+
 import type { ClusterMap } from "../wire/messages.ts";
+
+/** Examples that a finding lists. */
+export const DOCTOR_EXAMPLES_MAX = 10;
 
 /**
  * `critical`: files cannot be read or written now, or the next failure may take the last copy. `warning`: something is wrong, but

@@ -8,11 +8,14 @@ import { alarmAbout, alarmWords } from "../cluster/alarm.ts";
 import { awaitedIn } from "../cluster/format-level.ts";
 import { partitionsOf } from "../cluster/leave.ts";
 import { deadOf, placeable, standingOf } from "../cluster/standing.ts";
-import { DOCTOR_CLOCK_SKEW_MS } from "../tool-limits.ts";
+
 import { type ClusterMap, NodeState, Standing } from "../wire/messages.ts";
 import type { NodeStatus } from "../wire/status-messages.ts";
 import type { Facts, ServerAnswer, ServerFacts } from "./facts.ts";
 import { addition, type Finding, finding, nodeList, nodeStart, recovery, superNodeStart } from "./finding.ts";
+
+/** A larger difference between clocks, beyond the measurement error, is reported, because it shows in listings. */
+const DOCTOR_CLOCK_SKEW_MS = 1_000;
 
 export function serverFindings(facts: Facts): readonly Finding[] {
   const statuses = new Map(facts.status?.nodes.map((node) => [node.node.number, node]));

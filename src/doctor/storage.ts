@@ -5,11 +5,14 @@ import { shellCommand } from "../base/shell.ts";
 import { formatSize } from "../base/units.ts";
 import { ALARM_KINDS, type AlarmKind, alarmWords } from "../cluster/alarm.ts";
 import { FREE_BYTES_MIN, LOW_SPACE_BYTES } from "../limits.ts";
-import { DOCTOR_FILLING_SHARE } from "../tool-limits.ts";
+
 import { NodeState } from "../wire/messages.ts";
 import type { NodeAlarm, NodeStatus } from "../wire/status-messages.ts";
 import type { Facts } from "./facts.ts";
 import { addition, type Finding, finding, type Severity } from "./finding.ts";
+
+/** A DataNode that uses more than this share of its capacity is reported. */
+const DOCTOR_FILLING_SHARE = 0.9;
 
 export function storageFindings(facts: Facts): readonly Finding[] {
   const { status } = facts;

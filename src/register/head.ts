@@ -7,7 +7,7 @@ import { assert, type ErrorCode } from "../base/errors.ts";
 import { isArchivedName } from "../base/register-name.ts";
 import { isLocked, mayRelock, unlocked } from "../cluster/locks.ts";
 import { isKept, type Periods } from "../cluster/versioning.ts";
-import { HEADERS_BYTES_MAX, HISTORY_BYTES_MAX, WINDOW_OPERATIONS } from "../limits.ts";
+import { HEADERS_BYTES_MAX, KIB } from "../limits.ts";
 import { extentsBytes, plainExtents } from "../wire/extents.ts";
 import { type Head, Kind, type OperationId, type Outcome, type Version } from "../wire/messages.ts";
 import type { Mutate, Precondition } from "../wire/mutate-messages.ts";
@@ -20,6 +20,11 @@ import {
   withArchived,
   withoutArchived,
 } from "./archived.ts";
+
+/** Size of the history in a head, bytes. The oldest versions are dropped first. */
+export const HISTORY_BYTES_MAX = 512 * KIB;
+/** Operation ids that a head remembers (P12). With more concurrent writers of ONE file, some must send their operation again. */
+export const WINDOW_OPERATIONS = 32;
 
 /** Where the inline bytes of a proposed head come from. */
 export type ContentOrigin =

@@ -9,9 +9,13 @@
  * its counters.
  */
 import type { Path } from "../base/ids.ts";
-import { PROMISE_BUCKETS, PROMISES_MAX } from "../limits.ts";
+import { KIB } from "../limits.ts";
 import type { Ballot } from "../wire/messages.ts";
 import { ABSENT, highestBallot, isAbsent } from "./ballot.ts";
+
+/** Promises that are kept one by one (P2) until an accept follows. An evicted promise raises the floor of its bucket. */
+const PROMISES_MAX = 64 * KIB;
+const PROMISE_BUCKETS = 4096;
 
 export class PromiseTable {
   readonly #promises = new Map<Path, Ballot>();

@@ -3,7 +3,10 @@
  * the cluster is, hedges never add more than this share to its load (Dean and Barroso, "The Tail at Scale", 2013,
  * recommend about 5 %).
  */
-import { HEDGE_RESERVE, HEDGE_SHARE } from "../limits.ts";
+
+/** Hedges per request, and how many may be saved for a burst. So hedges never add more than this share of load. */
+export const HEDGE_SHARE = 0.05;
+export const HEDGE_RESERVE = 20;
 
 export class HedgeBudget {
   #left = HEDGE_RESERVE;

@@ -2,8 +2,9 @@
  * Quantiles of recent latencies, in constant memory. The buckets of the histogram grow by a factor of 2^(1/4), so a
  * result is at most 19 % too high. All counts are halved every QUANTILE_WINDOW observations, so old ones fade.
  */
-import { QUANTILE_WINDOW } from "../limits.ts";
 
+/** Counts are halved after this many samples, to follow changes within some thousand answers. */
+export const QUANTILE_WINDOW = 2_000;
 const BUCKETS_PER_DOUBLING = 4;
 /** Upper bound of the first bucket, and the number of buckets. The last one ends above half a minute. */
 const FIRST_MS = 0.0625;

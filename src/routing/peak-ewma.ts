@@ -3,7 +3,9 @@
  * ago the last one was (exponential decay with PEAK_DECAY_MS). So one slow answer is enough to send the next requests
  * elsewhere, and a series of fast ones brings them back. Finagle's load balancer calls this peak EWMA.
  */
-import { PEAK_DECAY_MS } from "../limits.ts";
+
+/** How fast a latency peak of a node fades. A pause of a few ms must not exclude a good node for seconds. */
+export const PEAK_DECAY_MS = 300;
 
 export class PeakEwma {
   #valueMs = 0;

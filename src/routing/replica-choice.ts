@@ -18,20 +18,23 @@
  * should be asked for this purpose alone.
  */
 import type { NodeNumber } from "../base/ids.ts";
-import {
-  HEDGE_MS_MAX,
-  HEDGE_MS_MIN,
-  HEDGE_QUANTILE,
-  HEDGE_SAMPLES_MIN,
-  MEASURE_AGAIN_MS,
-  MEASURE_AGAIN_MS_MIN,
-  MEASURE_AGAIN_READS,
-} from "../limits.ts";
+
 import type { Clock, Random } from "../ports.ts";
 import { HedgeBudget } from "./hedge-budget.ts";
 import { LatencyQuantile } from "./latency-quantile.ts";
 import { PeakEwma } from "./peak-ewma.ts";
 
+/** A replica that reads avoid is measured again after this long or this many reads, but no sooner than the minimum. */
+export const MEASURE_AGAIN_MS = 1_000;
+export const MEASURE_AGAIN_READS = 100;
+export const MEASURE_AGAIN_MS_MIN = 20;
+/** A request is hedged if it takes longer than this share of the recent ones. */
+export const HEDGE_QUANTILE = 0.98;
+/** Samples needed for that. */
+export const HEDGE_SAMPLES_MIN = 50;
+/** Bounds of the hedge delay: no shorter than timers can measure, and no longer than a person would notice. */
+const HEDGE_MS_MIN = 1;
+export const HEDGE_MS_MAX = 500;
 /** Shorter than any real answer. It keeps the score above 0, so that waiting requests always count. */
 const LATENCY_MS_MIN = 0.01;
 /** "Far longer" in the choice: this many times as long. */

@@ -9,11 +9,16 @@
  *     ␍␊
  */
 import { createHash } from "node:crypto";
-import { CHUNK_LINE_BYTES_MAX, TRAILER_BYTES_MAX } from "../tool-limits.ts";
+import { KIB } from "../limits.ts";
 import { gathered, type PieceReader } from "./piece-reader.ts";
 import { S3Error } from "./s3-error.ts";
 import { type ChunkSigner, checkSignature } from "./secrets.ts";
 import { sha256Hex } from "./signature.ts";
+
+/** The line before a chunk of an upload: its size and its signature, about 90 bytes. */
+const CHUNK_LINE_BYTES_MAX = 256;
+/** The lines after the last chunk: checksums and a signature. */
+const TRAILER_BYTES_MAX = 4 * KIB;
 
 const TRAILER_SIGNATURE = "x-amz-trailer-signature";
 const SHA256_OF_NOTHING = sha256Hex("");

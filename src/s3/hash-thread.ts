@@ -5,8 +5,12 @@
 import { createHash } from "node:crypto";
 import { assert } from "../base/errors.ts";
 import { Slots } from "../base/slots.ts";
-import { HASH_BLOCK_BYTES, HASH_BLOCKS } from "../tool-limits.ts";
+import { KIB } from "../limits.ts";
 import type { Message, Reply } from "./hash-worker.ts";
+
+/** A thread hashes bodies that are larger than a block. The blocks are the memory that it shares with the main thread. */
+const HASH_BLOCK_BYTES = 256 * KIB;
+const HASH_BLOCKS = 16;
 
 export interface BodyHash {
   /** The piece may be overwritten as soon as this resolves. */

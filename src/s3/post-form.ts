@@ -1,7 +1,7 @@
 /** Uploads from an HTML form: `POST /bucket` with fields, a signed policy, and the file as the last part. */
 
 import { uriEncoded } from "../base/uri.ts";
-import { FORM_BYTES_MAX } from "../tool-limits.ts";
+import { KIB } from "../limits.ts";
 import { TAGGING, taggingIn } from "./facts.ts";
 import { parseXml } from "./parse-xml.ts";
 import { type Payload, payloadOf } from "./payload.ts";
@@ -13,6 +13,9 @@ import { checkSignature, SESSION_TOKEN, type Secrets, type Signed, secretOf } fr
 import { ALGORITHM, signerOf } from "./signature.ts";
 import { signV2 } from "./signature-v2.ts";
 import { xml } from "./xml.ts";
+
+/** Everything before the file in a form. */
+const FORM_BYTES_MAX = 20 * KIB;
 
 /** In any field, this stands for the name of the file. */
 const FILE_NAME = /\$\{filename\}/;

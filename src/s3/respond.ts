@@ -1,8 +1,8 @@
 /** Passes one HTTP request to the gateway, and sends its answer. */
 import type { IncomingMessage, ServerResponse } from "node:http";
+import { S3_SILENT_MS } from "../limits.ts";
 import type { Runtime, Timers } from "../ports.ts";
 import { traffic } from "../telemetry/traffic.ts";
-import { S3_SILENT_MS } from "../tool-limits.ts";
 import type { S3Response } from "./gateway/call.ts";
 import type { Answer, Gateway } from "./gateway/gateway.ts";
 import type { RequestMeter } from "./request-meter.ts";

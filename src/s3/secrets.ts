@@ -1,6 +1,6 @@
 /** What signatures of both versions share: looks up secret keys, compares signatures, and says who has signed. */
 import { isSameSecret } from "../base/same-secret.ts";
-import { S3_SKEW_MS_MAX } from "../tool-limits.ts";
+import { S3_SKEW_MS_MAX } from "../limits.ts";
 import { type S3Details, S3Error } from "./s3-error.ts";
 
 /** The secret of an access key. In a secure cluster, usually only keys derived from it for certain days (access/s3-keys.ts). */

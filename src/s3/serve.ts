@@ -11,10 +11,9 @@ import { formatAddress, isLoopback } from "../base/units.ts";
 import { Buckets } from "../buckets/buckets.ts";
 import type { AccessKey } from "../buckets/open-keys.ts";
 import { connect } from "../client/connect.ts";
-import { DRAIN_MS, HTTP_HEAD_BYTES_MAX } from "../limits.ts";
+import { DRAIN_MS, HTTP_HEAD_BYTES_MAX, S3_IDLE_MS } from "../limits.ts";
 import type { Runtime } from "../ports.ts";
 import { EventLoopWatch, processMetrics } from "../telemetry/process-metrics.ts";
-import { S3_IDLE_MS, S3_STALLED_MS } from "../tool-limits.ts";
 import { type Certificate, type CertificateFiles, readCertificate, watchCertificate } from "../transport/certificate-files.ts";
 import { ConnectionGuard } from "../transport/connection-guard.ts";
 import { keysOfAccounts } from "./gateway/access-keys.ts";
@@ -27,6 +26,9 @@ import { currentTraceparent } from "./tracing.ts";
 import { webhookMetrics } from "./webhooks/metrics.ts";
 import { Notifier } from "./webhooks/notifier.ts";
 import { Webhook, type WebhookOptions } from "./webhooks/webhook.ts";
+
+/** A connection is closed if nothing moves on it for this long. The client has gone, or it reads less than 7 KiB a second. */
+const S3_STALLED_MS = 10 * 60_000;
 
 export interface S3Options {
   readonly host: string;

@@ -6,7 +6,7 @@ import { createHash, createHmac } from "node:crypto";
 import { dayKeyOf } from "../access/s3-keys.ts";
 import { isSameSecret } from "../base/same-secret.ts";
 import { uriEncoded } from "../base/uri.ts";
-import { S3_PRESIGNED_SEC_MAX, S3_SKEW_MS_MAX } from "../tool-limits.ts";
+import { S3_PRESIGNED_SEC_MAX, S3_SKEW_MS_MAX } from "../limits.ts";
 import { type S3Request, uriDecoded } from "./request.ts";
 import { type S3Code, S3Error } from "./s3-error.ts";
 import { checkSkew, SESSION_TOKEN, type Secret, type Secrets, type Signed, secretOf, wrongSignature } from "./secrets.ts";

@@ -1,7 +1,7 @@
 /** Backups of a SuperNode (map-store.ts), and how they are restored. The next start there begins with a recovery (P17). */
 import { existsSync, readFileSync, renameSync, rmSync, statSync } from "node:fs";
 import { messageOf, QdfsError } from "../base/errors.ts";
-import { BACKUP_BYTES_MAX } from "../limits.ts";
+import { CONTROL_REPLY_BYTES_MAX } from "../limits.ts";
 import type { Random } from "../ports.ts";
 import type { BackupSource } from "../supernode-ports.ts";
 import type { ClusterMap } from "../wire/messages.ts";
@@ -10,6 +10,9 @@ import { syncDirectoryNow } from "./files/directory-sync.ts";
 import { fileFailure } from "./files/file-failure.ts";
 import { type KeyFiles, openWith, readKeyFile } from "./files/key-file.ts";
 import { isBackup, mapInBackup, SqliteMapStore } from "./supernode/map-store.ts";
+
+/** Size of a SuperNode's backup. A map fits an answer, and a backup file is not much larger. */
+const BACKUP_BYTES_MAX = CONTROL_REPLY_BYTES_MAX;
 
 /** How an encrypted backup begins. The rest is sealed under the name `backup`, with the key in the key file. */
 const SEALED = Buffer.from("qdfs sealed backup\n");

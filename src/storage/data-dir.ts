@@ -15,7 +15,7 @@
 import { accessSync, constants, existsSync, lstatSync, mkdirSync, readdirSync, rmSync, statSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { assert, codeOf, QdfsError } from "../base/errors.ts";
-import { QUICK_CHECK_BYTES_MAX } from "../limits.ts";
+import { MIB } from "../limits.ts";
 import type { Random } from "../ports.ts";
 import { NODE_MIGRATIONS } from "./datanode/node-schema.ts";
 import { syncDirectoryNow } from "./files/directory-sync.ts";
@@ -26,6 +26,9 @@ import { isSamePlace, keepPlace, PLACE } from "./files/place.ts";
 import type { SealingKey } from "./files/sealing-key.ts";
 import { inspectDatabase, lockFile, lostItsLog, refuseNewerFormat } from "./sqlite/sqlite.ts";
 import { MAP_MIGRATIONS } from "./supernode/map-store.ts";
+
+/** Up to this size a database is checked completely when it is opened (about a second); above it, only header and schema. */
+const QUICK_CHECK_BYTES_MAX = 256 * MIB;
 
 export interface DataDir {
   readonly path: string;

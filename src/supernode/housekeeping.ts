@@ -1,6 +1,6 @@
 /** The regular work of a SuperNode: it lists what the change logs reported, has old changes settled, and stores the progress. */
 import { codeOf, messageOf } from "../base/errors.ts";
-import { SUPERNODE_MAINTENANCE_MS, SWEEP_MS } from "../limits.ts";
+
 import type { Cancel, Runtime } from "../ports.ts";
 import type { CatalogueStore } from "../supernode-ports.ts";
 import type { Catalogue } from "./catalogue/catalogue.ts";
@@ -10,6 +10,11 @@ import type { LogFollowers } from "./catalogue/log-followers.ts";
 import type { MapInForce } from "./membership/map-in-force.ts";
 import type { ChangeAges } from "./rebalancing/change-ages.ts";
 import type { Rebalancer } from "./rebalancing/rebalancer.ts";
+
+/** How often the SuperNode does deferred work: storing cursors, checkpoints. */
+const SUPERNODE_MAINTENANCE_MS = 1_000;
+/** How often waiting changes are checked for overdue ones. */
+const SWEEP_MS = 100;
 
 export interface HousekeepingParts {
   readonly runtime: Runtime;

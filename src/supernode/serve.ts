@@ -10,7 +10,7 @@ import { formatAddress, isLoopback, parseAddress } from "../base/units.ts";
 import { VERSION } from "../base/version.ts";
 import type { QuorumSpec } from "../cluster/quorum-spec.ts";
 import type { Retention } from "../cluster/retention.ts";
-import { DRAIN_MS, RECOVERY_PATIENCE_MS } from "../limits.ts";
+import { DRAIN_MS } from "../limits.ts";
 import type { Runtime } from "../ports.ts";
 import { HeardCounter } from "../register/heard-counter.ts";
 import { endProcess } from "../runtime/runtime.ts";
@@ -39,6 +39,9 @@ import type { AdaptivePace } from "./rebalancing/quorum-controller.ts";
 import { beginMap } from "./recovery/begin.ts";
 import { accessOf, clusterKeyHolder, foundedBy, type KeyOptions, keysAtStart, SUPERNODE_ID, signerOf } from "./secure-start.ts";
 import { type Access, SuperNode } from "./supernode.ts";
+
+/** How long a SuperNode that is being rebuilt waits for enough DataNodes to follow it. */
+const RECOVERY_PATIENCE_MS = 60_000;
 
 export interface SuperNodeOptions extends OwnAddress, KeyOptions {
   /** 0 picks a free port. The same goes for `httpPort`. */

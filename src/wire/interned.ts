@@ -6,9 +6,15 @@
  * Maps may share these objects, because decoding depends on the bytes alone, and messages are never changed (everything
  * in messages.ts is readonly).
  */
-import { INTERNED_BYTES_MAX, INTERNED_MAX } from "../limits.ts";
+
+import { KIB } from "../limits.ts";
 import { DirectWriter } from "./direct-writer.ts";
 import type { StrictReader } from "./strict-reader.ts";
+
+/** Distinct configurations that are cached in decoded form, about 400 bytes each: those of one map, and of some before it. */
+export const INTERNED_MAX = 4 * KIB;
+/** Largest encoded configuration that is cached, bytes. One with two sets of REPLICAS_MAX replicas is smaller. */
+const INTERNED_BYTES_MAX = 128;
 
 /** Reads and writes the messages of one type. */
 export interface MessageType {

@@ -3,10 +3,10 @@
  */
 import { beforeAll, describe, expect, test } from "bun:test";
 import { warmUpChecksums } from "../../src/base/checksum.ts";
+import { DOCTOR_LOOK_AGAIN_MS } from "../../src/client/admin/file-health.ts";
 import type { Client } from "../../src/client/client.ts";
 import { diagnose, isHealthy } from "../../src/doctor/diagnose.ts";
 import { answering } from "../../src/doctor/facts.ts";
-import { DOCTOR_LOOK_AGAIN_MS } from "../../src/tool-limits.ts";
 import { MemoryCluster } from "../datanode/memory-cluster.ts";
 import { someBytes } from "./fakes.ts";
 

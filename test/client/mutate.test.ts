@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test";
 import { QdfsError } from "../../src/base/errors.ts";
-import { BUSY_PATIENCE_MS, HEDGE_MS } from "../../src/limits.ts";
+import { BUSY_PATIENCE_MS } from "../../src/client/files/mutate.ts";
+import { HEDGE_MS } from "../../src/limits.ts";
 import { mutated, refused, silence, testCluster, testMap } from "./fakes.ts";
 
 const bytes = new TextEncoder().encode("hello");

@@ -1,16 +1,7 @@
 import { describe, expect, test } from "bun:test";
-import { FlapDamping } from "../../src/cluster/flap-damping.ts";
-import { PhiDetector } from "../../src/cluster/phi-detector.ts";
-import {
-  DOWN_AFTER_MS_MAX,
-  DOWN_PHI,
-  FLAP_HOLD_MS,
-  FLAP_HOLD_MS_MAX,
-  FLAP_MEMORY_MS,
-  FLAPS_FREE,
-  HEARTBEAT_MS,
-  SUSPECT_PHI,
-} from "../../src/limits.ts";
+import { FLAP_MEMORY_MS, FlapDamping } from "../../src/cluster/flap-damping.ts";
+import { DOWN_AFTER_MS_MAX, DOWN_PHI, PhiDetector, SUSPECT_PHI } from "../../src/cluster/phi-detector.ts";
+import { FLAP_HOLD_MS, FLAP_HOLD_MS_MAX, FLAPS_FREE, HEARTBEAT_MS } from "../../src/limits.ts";
 import { seededRandom } from "../../src/runtime/seeded-random.ts";
 
 /** How long a silence takes to reach a level after heartbeats with these intervals. */

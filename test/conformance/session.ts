@@ -1,10 +1,12 @@
 /** What every SessionDialer must do, together with its server side, whatever carries the batches. */
 import { describe, expect, test } from "bun:test";
 import { codeOf, QdfsError } from "../../src/base/errors.ts";
-import { HINT_DELAY_MS, INLINE_BYTES_MAX, SESSION_BUFFER_BYTES_MAX, SESSION_IN_FLIGHT_MAX } from "../../src/limits.ts";
+import { INLINE_BYTES_MAX, SESSION_BUFFER_BYTES_MAX } from "../../src/limits.ts";
 import type { Caller, LamportCounter, Runtime, Session, SessionDialer, SessionHandler } from "../../src/ports.ts";
 import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
+import { SESSION_IN_FLIGHT_MAX } from "../../src/transport/session/batched-session.ts";
 import { SessionBudget } from "../../src/transport/session/budget.ts";
+import { HINT_DELAY_MS } from "../../src/transport/session/outbox.ts";
 import type { SessionService } from "../../src/transport/session/wire.ts";
 import { failureAnswer } from "../../src/wire/failure.ts";
 import type { AnswerBody, Chosen, Hello, Request, RequestBody } from "../../src/wire/messages.ts";

@@ -1,7 +1,6 @@
 import { expect, test } from "bun:test";
 import { join } from "../../src/datanode/membership/joining.ts";
-import { SuperNodes } from "../../src/datanode/membership/supernodes.ts";
-import { JOIN_REMINDER_MS } from "../../src/limits.ts";
+import { JOIN_REMINDER_MS, SuperNodes } from "../../src/datanode/membership/supernodes.ts";
 import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
 import { ScriptedControl, testMap } from "../client/fakes.ts";
 import { joinRequest } from "../supernode/scripted-cluster.ts";

@@ -1,7 +1,6 @@
 import { expect, test } from "bun:test";
 import { alarmWords } from "../../src/cluster/alarm.ts";
-import { Alarms } from "../../src/datanode/health/alarms.ts";
-import { ALARMS_MAX } from "../../src/limits.ts";
+import { ALARMS_MAX, Alarms } from "../../src/datanode/health/alarms.ts";
 
 function watched(): { alarms: Alarms; lines: string[] } {
   const lines: string[] = [];

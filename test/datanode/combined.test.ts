@@ -2,7 +2,8 @@
 import { beforeAll, expect, test } from "bun:test";
 import { warmUpChecksums } from "../../src/base/checksum.ts";
 import { configurationOf, partitionOf } from "../../src/cluster/map.ts";
-import { HOUSEKEEPING_MS, WINDOW_OPERATIONS } from "../../src/limits.ts";
+import { HOUSEKEEPING_MS } from "../../src/datanode/housekeeping.ts";
+import { WINDOW_OPERATIONS } from "../../src/register/head.ts";
 import { headCodec } from "../../src/wire/codec.ts";
 import type { AnswerBody, OperationId } from "../../src/wire/messages.ts";
 import type { Mutate } from "../../src/wire/mutate-messages.ts";

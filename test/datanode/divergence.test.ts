@@ -1,7 +1,7 @@
 /** Data that a disk lost without the protocol noticing is found by comparing replicas, fetched again, and reported. */
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { warmUpChecksums } from "../../src/base/checksum.ts";
-import { COMPARE_PAUSE_MS } from "../../src/limits.ts";
+import { COMPARE_PAUSE_MS } from "../../src/datanode/repair/anti-entropy.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
 
 setDefaultTimeout(600_000);

@@ -2,7 +2,7 @@
 import { beforeAll, describe, expect, test } from "bun:test";
 import { warmUpChecksums } from "../../src/base/checksum.ts";
 import { partitionOf } from "../../src/cluster/map.ts";
-import { CATCH_UP_EVERY_MS } from "../../src/limits.ts";
+import { CATCH_UP_EVERY_MS } from "../../src/datanode/housekeeping.ts";
 import { headCodec } from "../../src/wire/codec.ts";
 import { type AnswerBody, type Held, Want } from "../../src/wire/messages.ts";
 import { ANYONE } from "../client/fakes.ts";

@@ -1,6 +1,10 @@
 import { expect, test } from "bun:test";
-import { MigrationThrottle } from "../../src/datanode/migration/migration-throttle.ts";
-import { MIGRATION_FILES_PER_SEC, MIGRATION_SHARE_FIRST, MIGRATION_SHARE_MIN } from "../../src/limits.ts";
+import {
+  MIGRATION_SHARE_FIRST,
+  MIGRATION_SHARE_MIN,
+  MigrationThrottle,
+} from "../../src/datanode/migration/migration-throttle.ts";
+import { MIGRATION_FILES_PER_SEC } from "../../src/limits.ts";
 import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
 
 /** Copies files one after another. Each settle takes `calmMs()`. Returns how many files were copied in `spanMs`. */

@@ -2,7 +2,7 @@
 import { beforeAll, describe, expect, test } from "bun:test";
 import { warmUpChecksums } from "../../src/base/checksum.ts";
 import { partitionOf } from "../../src/cluster/map.ts";
-import { MAP_WAIT_MS } from "../../src/limits.ts";
+import { MAP_WAIT_MS } from "../../src/datanode/dispatcher.ts";
 import { signed } from "../../src/verify/sim/signed-maps.ts";
 import { mapCodec } from "../../src/wire/codec.ts";
 import { type Answer, type ClusterMap, type RequestBody, Want } from "../../src/wire/messages.ts";

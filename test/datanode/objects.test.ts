@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { warmUpChecksums } from "../../src/base/checksum.ts";
 import type { Client } from "../../src/client/client.ts";
 import { configurationOf, partitionOf } from "../../src/cluster/map.ts";
-import { GARBAGE_LOOK_MS_MAX } from "../../src/limits.ts";
+import { GARBAGE_LOOK_MS_MAX } from "../../src/datanode/garbage/garbage-rounds.ts";
 import type { AnswerBody } from "../../src/wire/messages.ts";
 import { ANYONE } from "../client/fakes.ts";
 import { codeFrom } from "../refusal.ts";

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "bun:test";
+import { REPLICA_QUEUE_BYTES_MAX } from "../../src/datanode/replica/commit-queue.ts";
 import { Replica } from "../../src/datanode/replica/replica.ts";
-import { REPLICA_QUEUE_BYTES_MAX } from "../../src/limits.ts";
 import { ABSENT, sameBallot } from "../../src/register/ballot.ts";
 import { BallotCounter } from "../../src/register/counter.ts";
 import { absentHead, decide } from "../../src/register/head.ts";

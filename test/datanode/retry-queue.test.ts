@@ -1,6 +1,5 @@
 import { expect, test } from "bun:test";
-import { RetryQueue } from "../../src/datanode/health/retry-queue.ts";
-import { REPAIR_RETRY_MAX_MS } from "../../src/limits.ts";
+import { REPAIR_RETRY_MAX_MS, RetryQueue } from "../../src/datanode/health/retry-queue.ts";
 import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
 
 function queueOf(run: (key: string, tries: number) => Promise<boolean>, inFlight = 2) {

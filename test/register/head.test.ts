@@ -1,17 +1,18 @@
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { CHECKSUM_BYTES } from "../../src/base/checksum.ts";
-import {
-  CHUNK_BYTES_DEFAULT,
-  CHUNKS_MAX,
-  EXTENTS_MAX,
-  HEAD_BYTES_MAX,
-  HEADERS_BYTES_MAX,
-  HISTORY_BYTES_MAX,
-  WINDOW_OPERATIONS,
-} from "../../src/limits.ts";
+import { CHUNK_BYTES_DEFAULT, CHUNKS_MAX, EXTENTS_MAX, HEAD_BYTES_MAX, HEADERS_BYTES_MAX } from "../../src/limits.ts";
 import { ARCHIVED_RANGES_MAX } from "../../src/register/archived.ts";
-import { absentHead, archiving, decide, isLive, keptVersion, outgrown } from "../../src/register/head.ts";
+import {
+  absentHead,
+  archiving,
+  decide,
+  HISTORY_BYTES_MAX,
+  isLive,
+  keptVersion,
+  outgrown,
+  WINDOW_OPERATIONS,
+} from "../../src/register/head.ts";
 import { headCodec } from "../../src/wire/codec.ts";
 import type { Extent, Head, OperationId, Version } from "../../src/wire/messages.ts";
 import type { Amend, Mutate } from "../../src/wire/mutate-messages.ts";

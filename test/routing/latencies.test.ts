@@ -1,9 +1,8 @@
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
-import { HEDGE_RESERVE, HEDGE_SHARE, PEAK_DECAY_MS, QUANTILE_WINDOW } from "../../src/limits.ts";
-import { HedgeBudget } from "../../src/routing/hedge-budget.ts";
-import { LatencyQuantile } from "../../src/routing/latency-quantile.ts";
-import { PeakEwma } from "../../src/routing/peak-ewma.ts";
+import { HEDGE_RESERVE, HEDGE_SHARE, HedgeBudget } from "../../src/routing/hedge-budget.ts";
+import { LatencyQuantile, QUANTILE_WINDOW } from "../../src/routing/latency-quantile.ts";
+import { PEAK_DECAY_MS, PeakEwma } from "../../src/routing/peak-ewma.ts";
 
 describe("a peak EWMA", () => {
   test("rises at once with a worse observation, and decays with time, not with further observations", () => {

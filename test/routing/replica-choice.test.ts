@@ -5,8 +5,8 @@ import {
   MEASURE_AGAIN_MS,
   MEASURE_AGAIN_MS_MIN,
   MEASURE_AGAIN_READS,
-} from "../../src/limits.ts";
-import { ReplicaChoice } from "../../src/routing/replica-choice.ts";
+  ReplicaChoice,
+} from "../../src/routing/replica-choice.ts";
 import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
 
 const FIRST_HEDGE_MS = 80;

@@ -1,7 +1,8 @@
 /** How a slow DataNode affects strong reads. In virtual time, so the figures are the same in every run. */
 import { beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { warmUpChecksums } from "../../src/base/checksum.ts";
-import { HEDGE_RESERVE, HEDGE_SHARE, MEASURE_AGAIN_READS } from "../../src/limits.ts";
+import { HEDGE_RESERVE, HEDGE_SHARE } from "../../src/routing/hedge-budget.ts";
+import { MEASURE_AGAIN_READS } from "../../src/routing/replica-choice.ts";
 import { LONG } from "../long.ts";
 import { SlowedCluster } from "./slowed-cluster.ts";
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import { UNSETTLED_AFTER_MS } from "../../src/limits.ts";
+import { UNSETTLED_AFTER_MS } from "../../src/supernode/catalogue/catalogue-settler.ts";
 import { ballot, deletedHead, head, names, ScriptedCluster } from "./scripted-cluster.ts";
 
 describe("what the change logs report is listed (P20)", () => {

@@ -1,8 +1,9 @@
 /** DataNodes that leave: what the map says of them, which requests are refused, and which nodes are replaced. */
 import { describe, expect, test } from "bun:test";
 import { partitionsOf } from "../../src/cluster/leave.ts";
+import { DOWN_AFTER_MS_MAX } from "../../src/cluster/phi-detector.ts";
 import { standingOf } from "../../src/cluster/standing.ts";
-import { DOWN_AFTER_MS_MAX, REPLACE_AFTER_MS } from "../../src/limits.ts";
+import { REPLACE_AFTER_MS } from "../../src/limits.ts";
 import { SuperNodeFront } from "../../src/supernode/front.ts";
 import { LeaveStep } from "../../src/wire/leave-messages.ts";
 import { Standing } from "../../src/wire/messages.ts";

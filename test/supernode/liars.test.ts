@@ -2,9 +2,9 @@
 
 import { describe, expect, test } from "bun:test";
 import { QdfsError } from "../../src/base/errors.ts";
-import { CLAIM_PATIENCE_MS, GENERATION_LEAP_MAX } from "../../src/limits.ts";
+import { GENERATION_LEAP_MAX } from "../../src/limits.ts";
 import type { ControlConnection } from "../../src/ports.ts";
-import { takePlace, withLife } from "../../src/supernode/membership/lives.ts";
+import { CLAIM_PATIENCE_MS, takePlace, withLife } from "../../src/supernode/membership/lives.ts";
 import { GenerationGuard } from "../../src/supernode/recovery/generation-guard.ts";
 import { SecurityMode } from "../../src/wire/access-messages.ts";
 import type { ClusterMap } from "../../src/wire/messages.ts";

@@ -1,9 +1,8 @@
 /** A SuperNode that starts with a directory that may be a copy (P36). */
 import { expect, test } from "bun:test";
 import { openSnapshot } from "../../src/cluster/snapshot.ts";
-import { CLAIM_PATIENCE_MS } from "../../src/limits.ts";
 import type { ControlConnection } from "../../src/ports.ts";
-import { replacedBy, takePlace, withLife } from "../../src/supernode/membership/lives.ts";
+import { CLAIM_PATIENCE_MS, replacedBy, takePlace, withLife } from "../../src/supernode/membership/lives.ts";
 import type { ClusterMap } from "../../src/wire/messages.ts";
 import type { StatusReply } from "../../src/wire/status-messages.ts";
 import { testMap } from "../client/fakes.ts";

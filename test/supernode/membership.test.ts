@@ -1,6 +1,7 @@
 import { describe, expect, test } from "bun:test";
+import { FLAP_MEMORY_MS } from "../../src/cluster/flap-damping.ts";
 import { NO_ADDRESS } from "../../src/cluster/map.ts";
-import { FLAP_HOLD_MS, FLAP_MEMORY_MS, FLAPS_FREE, FREE_BYTES_MIN, PARTITIONS } from "../../src/limits.ts";
+import { FLAP_HOLD_MS, FLAPS_FREE, FREE_BYTES_MIN, PARTITIONS } from "../../src/limits.ts";
 import { LeaveStep } from "../../src/wire/leave-messages.ts";
 import type { Run } from "../../src/wire/lineage-messages.ts";
 import type { JoinRequest } from "../../src/wire/membership-messages.ts";

@@ -1,14 +1,14 @@
 import { describe, expect, test } from "bun:test";
 import { assert } from "../../src/base/errors.ts";
+import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
 import {
   ADAPTIVE_CALM_MS,
   ADAPTIVE_CONFIRM_MS,
   ADAPTIVE_DWELL_MS,
   ADAPTIVE_MOVES_PER_HOUR_MAX,
   ADAPTIVE_MOVES_RESERVED,
-} from "../../src/limits.ts";
-import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
-import { QuorumController } from "../../src/supernode/rebalancing/quorum-controller.ts";
+  QuorumController,
+} from "../../src/supernode/rebalancing/quorum-controller.ts";
 import type { QuorumChangeEnd, QuorumChanger } from "../../src/supernode-ports.ts";
 import { SecurityMode } from "../../src/wire/access-messages.ts";
 import type { HeartbeatRequest } from "../../src/wire/membership-messages.ts";

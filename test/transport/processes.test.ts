@@ -2,10 +2,10 @@
 import { afterAll, expect, setDefaultTimeout, test } from "bun:test";
 import { join } from "node:path";
 import { codeOf } from "../../src/base/errors.ts";
-import { SESSION_STALL_MS } from "../../src/limits.ts";
 import type { Session } from "../../src/ports.ts";
 import { realRuntime } from "../../src/runtime/runtime.ts";
 import { WebSocketSessionDialer } from "../../src/transport/http/web-socket-session.ts";
+import { SESSION_STALL_MS } from "../../src/transport/session/watch.ts";
 import { readOf, TestCounter } from "../conformance/session.ts";
 import { until } from "../patience.ts";
 

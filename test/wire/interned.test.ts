@@ -2,8 +2,8 @@
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import protobuf from "protobufjs";
-import { INTERNED_MAX } from "../../src/limits.ts";
 import { codecOf, mapCodec } from "../../src/wire/codec.ts";
+import { INTERNED_MAX } from "../../src/wire/interned.ts";
 import type { ClusterMap, Configuration } from "../../src/wire/messages.ts";
 import { mapOf } from "../cluster/maps.ts";
 import { refusalOf } from "../refusal.ts";

@@ -3,7 +3,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import { assert, QdfsError } from "../../base/errors.ts";
 import type { Clock } from "../../ports.ts";
-import { BENCH_CLOCK_QUESTIONS } from "../../tool-limits.ts";
+
 import type { FleetJob, LoadEnd, LoadProcess } from "../../verify/bench/fleet.ts";
 import { LoadCounts } from "../../verify/bench/load-counts.ts";
 import type { Emit } from "../../verify/bench/meter.ts";
@@ -14,6 +14,8 @@ import { ClockBounds } from "./clock-bounds.ts";
 import type { Source } from "./records.ts";
 import { BENCH_CHILD_ENV, type ChildWord, childWord, type ParentWord } from "./words.ts";
 
+/** How often each client process is asked for its clock. The narrowest answer bounds the error of its times. */
+const BENCH_CLOCK_QUESTIONS = 30;
 /** How often the parent checks whether the run is to end early. */
 const STOP_POLL_MS = 50;
 

@@ -1,11 +1,14 @@
 /** The client processes of `qdfs bench --procs K`. They are children of this process and never outlive it. */
 import { QdfsError } from "../../base/errors.ts";
 import type { Clock } from "../../ports.ts";
-import { BENCH_PROCESS_START_MS } from "../../tool-limits.ts";
+
 import type { Fleet, FleetJob } from "../../verify/bench/fleet.ts";
 import { within } from "../time-limit.ts";
 import { BenchChild } from "./child-process.ts";
 import { closeAll, namelessFile, replay } from "./records.ts";
+
+/** Time limit for client processes to start and connect, when all of them start at once. */
+const BENCH_PROCESS_START_MS = 60_000;
 
 export interface FleetOptions {
   /** Flags for every process, such as the addresses of the cluster. */

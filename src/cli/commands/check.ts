@@ -1,7 +1,7 @@
 import { Command, Option } from "clipanion";
 import { codeOf, Exit, messageOf, QdfsError } from "../../base/errors.ts";
 import { formatCount } from "../../base/units.ts";
-import { CHECK_RECORDS_MAX } from "../../tool-limits.ts";
+
 import type { RecordedListing, RecordedOperation } from "../../verify/check/history.ts";
 import { parseHistoryLine } from "../../verify/check/history-file.ts";
 import { judge } from "../../verify/check/judge.ts";
@@ -10,6 +10,9 @@ import { QdfsCommand } from "../base-command.ts";
 import { readLines } from "../local/line-file.ts";
 import type { Output } from "../output/output.ts";
 import { failureOf } from "../output/verdict.ts";
+
+/** Operations and entries of listings that `qdfs check` accepts. They are held in memory, about 300 bytes each. */
+const CHECK_RECORDS_MAX = 5_000_000;
 
 export class CheckCommand extends QdfsCommand {
   static override paths = [["check"]];

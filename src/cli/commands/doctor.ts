@@ -11,10 +11,13 @@ import { answering, type Facts } from "../../doctor/facts.ts";
 import type { Finding } from "../../doctor/finding.ts";
 import { headline } from "../../doctor/headline.ts";
 import { type HealthRow, type HostRow, healthRows, hostRows } from "../../doctor/health-rows.ts";
-import { DOCTOR_FILES_DEFAULT } from "../../tool-limits.ts";
+
 import { MACHINE_COLUMNS, SERVER_COLUMNS } from "../../views/servers.ts";
 import { ClientCommand } from "../base-command.ts";
 import { type Output, table } from "../output/output.ts";
+
+/** Files whose replicas are compared by default, which takes about two seconds. */
+const DOCTOR_FILES_DEFAULT = 10_000;
 
 export class DoctorCommand extends ClientCommand {
   static override paths = [["doctor"]];

@@ -2,7 +2,11 @@
 import { Option } from "clipanion";
 import { QdfsError } from "../../base/errors.ts";
 import { parseDuration, parseSeconds } from "../../base/units.ts";
-import { SCRUB_PERIOD_MS_MAX, SCRUB_PERIOD_MS_MIN } from "../../limits.ts";
+
+/** The shortest period of a scrub. */
+const SCRUB_PERIOD_MS_MIN = 1_000;
+/** One year. This keeps a period in ms exact, and longer ones make no sense. */
+const SCRUB_PERIOD_MS_MAX = 365 * 24 * 3_600_000;
 
 export function scrubPeriodOption() {
   return Option.String("--scrub-period", {

@@ -2,7 +2,7 @@
 import { codeOf } from "../../base/errors.ts";
 import type { NodeNumber } from "../../base/ids.ts";
 import { isNewerMap } from "../../cluster/map.ts";
-import { DOCTOR_ANSWER_MS } from "../../tool-limits.ts";
+import { DOCTOR_ANSWER_MS } from "../../limits.ts";
 import type { ClusterMap } from "../../wire/messages.ts";
 import { EventQueue } from "../cluster/event-queue.ts";
 import type { ReadPorts } from "../files/read.ts";

@@ -6,8 +6,8 @@ import { codeOf, messageOf } from "../../base/errors.ts";
 import { type NodeNumber, nodeName } from "../../base/ids.ts";
 import { isNewerMap } from "../../cluster/map.ts";
 import { answering, type Facts, type FileFacts, type ServerAnswer, type ServerFacts } from "../../doctor/facts.ts";
+import { DOCTOR_ANSWER_MS } from "../../limits.ts";
 import type { Clock, SuperNodeApi } from "../../ports.ts";
-import { DOCTOR_ANSWER_MS, DOCTOR_CLOCK_QUESTIONS } from "../../tool-limits.ts";
 import { type ClusterMap, ListKind, type MapReply } from "../../wire/messages.ts";
 import type { StatusReply } from "../../wire/status-messages.ts";
 import { EventQueue } from "../cluster/event-queue.ts";
@@ -16,6 +16,9 @@ import { Listing } from "../files/listing.ts";
 import type { ReadPorts } from "../files/read.ts";
 import { accounts } from "./accounts.ts";
 import { fileHealth } from "./file-health.ts";
+
+/** How often a server is asked for its clock. The fastest answer gives the best bound. */
+const DOCTOR_CLOCK_QUESTIONS = 3;
 
 export interface ExaminePorts extends ReadPorts {
   readonly superNodes: SuperNodes;

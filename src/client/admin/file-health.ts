@@ -14,12 +14,16 @@ import { QUORUM_PATIENCE_MS, RETRY_BASE_MS, RETRY_MAX_MS } from "../../limits.ts
 import { compareBallots, isAbsent, sameBallot } from "../../register/ballot.ts";
 import { confirmsOf } from "../../register/holdings.ts";
 import { decodeHeld } from "../../register/reader.ts";
-import { DOCTOR_FILES_IN_FLIGHT, DOCTOR_LOOK_AGAIN_MS } from "../../tool-limits.ts";
+
 import { chunkId } from "../../wire/extents.ts";
 import { type Held, type Version, Want } from "../../wire/messages.ts";
 import type { Listing } from "../files/listing.ts";
 import type { ReadPorts } from "../files/read.ts";
 
+/** Files whose replicas are compared at a time. */
+const DOCTOR_FILES_IN_FLIGHT = 256;
+/** A replica that is behind is checked again after this long, because the write may still have been on its way. */
+export const DOCTOR_LOOK_AGAIN_MS = 1_500;
 /** A replica that does not get the new map in this many rounds counts as silent. */
 const STALE_TRIES_MAX = 3;
 

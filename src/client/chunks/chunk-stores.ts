@@ -4,13 +4,17 @@ import { codeOf } from "../../base/errors.ts";
 import { type NodeNumber, nodeName, type Path } from "../../base/ids.ts";
 import { sleep } from "../../base/sleep.ts";
 import { nodeOf } from "../../cluster/map.ts";
-import { CHUNK_LAGGARD_MS, CLOSE_PATIENCE_MS } from "../../limits.ts";
+
 import type { BulkClient, ChunkId, ChunkRequest, Random, Receipt, Runtime } from "../../ports.ts";
 import { NodeState } from "../../wire/messages.ts";
 import type { MapHolder } from "../cluster/map-holder.ts";
 import type { Peers } from "../cluster/peers.ts";
 import type { TransferLimits } from "./transfer-limits.ts";
 
+/** A DataNode that exceeded CHUNK_STRAGGLE_MS gets chunks only where W needs it, for this long. Repair brings it the others. */
+const CHUNK_LAGGARD_MS = 10_000;
+/** How long a closing client waits for the remaining copies of chunks that are durable at W. */
+const CLOSE_PATIENCE_MS = 1_000;
 /** The weight of the latest transfer in the smoothed time. */
 const WEIGHT = 1 / 4;
 /** Assumed time of a store that was never read from. */

@@ -11,7 +11,6 @@ import { type NodeNumber, nodeName, type Path } from "../../base/ids.ts";
 import { sleep } from "../../base/sleep.ts";
 import { replicasOf } from "../../cluster/map.ts";
 import {
-  CHUNK_HEDGE_MS,
   CHUNKS_IN_FLIGHT,
   RETRY_BASE_MS,
   RETRY_MAX_MS,
@@ -25,6 +24,9 @@ import type { BadCopyReports } from "../cluster/bad-copy-reports.ts";
 import { EventQueue } from "../cluster/event-queue.ts";
 import type { MapHolder } from "../cluster/map-holder.ts";
 import type { ChunkStores } from "./chunk-stores.ts";
+
+/** A chunk read that is unanswered for this long, or four times the usual time if longer, is repeated at another replica. */
+const CHUNK_HEDGE_MS = 500;
 
 export interface DownloadPorts {
   readonly stores: ChunkStores;

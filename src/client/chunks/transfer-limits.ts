@@ -1,8 +1,11 @@
 import { Slots } from "../../base/slots.ts";
-import { CHUNKS_AHEAD_MAX, CHUNKS_SENT_MAX } from "../../limits.ts";
+import { CHUNKS_SENT_MAX } from "../../limits.ts";
 import type { Timers } from "../../ports.ts";
 import type { MapHolder } from "../cluster/map-holder.ts";
 import { UploadMemory } from "./upload-memory.ts";
+
+/** Chunks that a client fetches before they are needed, for all its downloads together. */
+const CHUNKS_AHEAD_MAX = 16;
 
 /** What all transfers of a client share. In a gateway, this includes those for the owners of S3 keys. */
 export class TransferLimits {

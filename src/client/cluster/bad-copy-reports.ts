@@ -4,10 +4,12 @@
  * nothing waits for them. Their rate is limited, because under load a reader often meets a replica that is a moment behind.
  */
 import type { NodeNumber, Path } from "../../base/ids.ts";
-import { BAD_COPY_REPORTS_PER_SEC, PROBE_MS } from "../../limits.ts";
+import { PROBE_MS } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import type { Peers } from "./peers.ts";
 
+/** Reports per second that a client sends about replicas that are merely behind. Under load, these are common. */
+const BAD_COPY_REPORTS_PER_SEC = 10;
 /** The same report is not repeated within this time. */
 const REPEAT_MS = 2_000;
 const REMEMBERED_MAX = 1_000;

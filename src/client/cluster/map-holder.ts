@@ -9,13 +9,19 @@ import { messageOf, QdfsError } from "../../base/errors.ts";
 import type { NodeNumber, Path } from "../../base/ids.ts";
 import { sleep } from "../../base/sleep.ts";
 import { chunkPartitionOf, configurationOf, isNewerMap, partitionOf } from "../../cluster/map.ts";
-import { HEDGE_MS, LOAD_HINT_HALF_LIFE_MS, MAP_MAX_AGE_MS, REACH_CLUSTER_MS, RETRY_MAX_MS } from "../../limits.ts";
+import { HEDGE_MS, RETRY_MAX_MS } from "../../limits.ts";
 import type { ChunkId, ControlConnection, Grant, LamportCounter, Runtime } from "../../ports.ts";
 import type { ClusterMap, Configuration, MapReply, NodeLoad } from "../../wire/messages.ts";
 import type { ControlServers } from "./control-servers.ts";
 import { EventQueue } from "./event-queue.ts";
 import type { MapCache } from "./map-cache.ts";
 
+/** A client that uses a cluster map older than this fetches it again in the background, with the load hints. */
+export const MAP_MAX_AGE_MS = 5_000;
+/** Half-life of a load hint. The client's own measurements gradually replace it. */
+const LOAD_HINT_HALF_LIFE_MS = 3_000;
+/** How long a client tries to reach a cluster before it reports CLUSTER_UNREACHABLE. Users wait for that less than 5 s. */
+const REACH_CLUSTER_MS = 4_500;
 /** How long a new client waits for a new cluster to have enough DataNodes. */
 const FIRST_NODES_MS = 2 * REACH_CLUSTER_MS;
 

@@ -3,11 +3,14 @@ import { otherCluster } from "../../access/token.ts";
 import { backoffMs } from "../../base/backoff.ts";
 import { codeOf, type ErrorCode, messageOf, QdfsError } from "../../base/errors.ts";
 import { sleep } from "../../base/sleep.ts";
-import { REACH_SUPERNODE_MS, RETRY_BASE_MS, RETRY_MAX_MS } from "../../limits.ts";
+import { RETRY_BASE_MS, RETRY_MAX_MS } from "../../limits.ts";
 import type { Runtime, SuperNodeApi } from "../../ports.ts";
 import type { ControlServers } from "./control-servers.ts";
 import { EventQueue } from "./event-queue.ts";
 import type { MapHolder } from "./map-holder.ts";
+
+/** How long a client that has the map looks for a SuperNode. A live one answers a listing within LISTING_WAIT_MS. */
+export const REACH_SUPERNODE_MS = 4_300;
 
 type Told<Answer> = { readonly answer: Answer } | { readonly error: unknown };
 

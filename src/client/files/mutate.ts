@@ -20,14 +20,7 @@ import { typedName } from "../../base/path.ts";
 import { shellCommand } from "../../base/shell.ts";
 import { formatDuration } from "../../base/units.ts";
 import { nodeOf, replicasOf } from "../../cluster/map.ts";
-import {
-  BUSY_PATIENCE_MS,
-  HEDGE_MS,
-  QUORUM_PATIENCE_MS,
-  RETRY_BASE_MS,
-  RETRY_MAX_MS,
-  UNAVAILABLE_PATIENCE_MS,
-} from "../../limits.ts";
+import { HEDGE_MS, QUORUM_PATIENCE_MS, RETRY_BASE_MS, RETRY_MAX_MS, UNAVAILABLE_PATIENCE_MS } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import type { HeardCounter } from "../../register/heard-counter.ts";
 import { Tally, writeNeed } from "../../register/quorum.ts";
@@ -39,6 +32,9 @@ import type { Peers } from "../cluster/peers.ts";
 import type { Router } from "../cluster/router.ts";
 import { Attempts } from "./attempts.ts";
 import { alreadyExists, versionDiffers } from "./preconditions.ts";
+
+/** HEDGE_MS if the coordinator answers other requests. It may have many earlier writers of the file to serve. */
+export const BUSY_PATIENCE_MS = 1_000;
 
 /** A coordinator that is asked at the last moment still needs time to reach its own time limit. */
 const GIVE_UP_MS = UNAVAILABLE_PATIENCE_MS + 2 * QUORUM_PATIENCE_MS;

@@ -5,8 +5,12 @@
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
 import { sleep } from "../../base/sleep.ts";
-import { CONFLICT_BACKOFF_BASE_MS, CONFLICT_BACKOFF_MAX_MS, QUORUM_PATIENCE_MS } from "../../limits.ts";
+import { QUORUM_PATIENCE_MS } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
+
+/** Backoff after a conflict: random between 0 and base × 2^tries, up to the maximum. */
+const CONFLICT_BACKOFF_BASE_MS = 2;
+const CONFLICT_BACKOFF_MAX_MS = 200;
 
 export class Attempt {
   readonly path: Path;

@@ -2,11 +2,15 @@
  * The changes of a file that are proposed together (P38): the one whose turn it is, and those of writers that wait behind it.
  * Each is decided on the head that the one before it makes. They become chosen together, or not at all.
  */
-import { COMBINED_BYTES_MAX } from "../../limits.ts";
+
+import { KIB } from "../../limits.ts";
 import { type Decision, isInline } from "../../register/head.ts";
 import type { Proposed } from "../../register/proposer.ts";
 import type { Head } from "../../wire/messages.ts";
 import type { Attempt } from "./attempt.ts";
+
+/** Inline bytes of combined changes (P38) in one accept, not counting those of the first. */
+const COMBINED_BYTES_MAX = 256 * KIB;
 
 /** A decision that is carried out by proposing its head. */
 export type Change = Exclude<Decision, { kind: "recorded" | "stale" }>;

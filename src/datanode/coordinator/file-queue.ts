@@ -4,7 +4,10 @@
  */
 import { QdfsError } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
-import { COORDINATOR_OPERATIONS_MAX, FILE_QUEUE_MAX } from "../../limits.ts";
+import { FILE_QUEUE_MAX, KIB } from "../../limits.ts";
+
+/** Operations in progress at one coordinator. */
+const COORDINATOR_OPERATIONS_MAX = 16 * KIB;
 
 interface Task<Change> {
   readonly start: () => Promise<void>;

@@ -4,9 +4,12 @@
  * dropped first.
  */
 import type { Path } from "../../base/ids.ts";
-import { HEADS_CACHE_BYTES } from "../../limits.ts";
+import { MIB } from "../../limits.ts";
 import { sameBallot } from "../../register/ballot.ts";
 import type { Ballot, Head } from "../../wire/messages.ts";
+
+/** Encoded size of the heads that a coordinator caches in decoded form, which take several times as much. */
+const HEADS_CACHE_BYTES = 4 * MIB;
 
 interface Entry {
   readonly ballot: Ballot;

@@ -36,7 +36,7 @@ import { isUpload } from "../../base/register-name.ts";
 import { chunkPartitionOf } from "../../cluster/map.ts";
 import { orphanAgeMs } from "../../cluster/retention.ts";
 import type { ChunkRow, NodeStore, OwnedChunk } from "../../datanode-ports.ts";
-import { GARBAGE_OWNERS_PER_SEC, ORPHANS_WATCHED_MAX, SCAN_PAGE_MAX } from "../../limits.ts";
+import { GARBAGE_OWNERS_PER_SEC, KIB, SCAN_PAGE_MAX } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import { ownedIn } from "../../register/holdings.ts";
 import { partsOfId } from "../../wire/extents.ts";
@@ -51,6 +51,9 @@ import type { Peers } from "../membership/peers.ts";
 import type { Replica } from "../replica/replica.ts";
 import { GarbageRounds } from "./garbage-rounds.ts";
 import { RecentPuts } from "./recent-puts.ts";
+
+/** Uploads with unreferenced chunks that a store watches at a time. The others are found in a later round. */
+const ORPHANS_WATCHED_MAX = 16 * KIB;
 
 export interface ChunkCollectorParts {
   readonly runtime: Runtime;

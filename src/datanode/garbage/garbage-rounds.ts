@@ -1,6 +1,10 @@
 /** Repeats a search for garbage until it is stopped. The shorter garbage is kept, the more often the search runs. */
-import { GARBAGE_LOOK_MS_MAX, GARBAGE_LOOK_MS_MIN } from "../../limits.ts";
+
 import type { Cancel, Runtime } from "../../ports.ts";
+
+/** How often a DataNode looks for garbage: every quarter of the time that garbage is left alone, within these bounds. */
+const GARBAGE_LOOK_MS_MIN = 200;
+export const GARBAGE_LOOK_MS_MAX = 600_000;
 
 export interface GarbageRoundsParts {
   readonly runtime: Runtime;

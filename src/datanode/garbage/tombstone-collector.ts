@@ -26,16 +26,7 @@ import { levelOf, VERSIONS_LEVEL } from "../../cluster/format-level.ts";
 import { replicasOf } from "../../cluster/map.ts";
 import { tombstoneGraceMs } from "../../cluster/retention.ts";
 import type { NodeStore, StoredChange } from "../../datanode-ports.ts";
-import {
-  CATCH_UP_BATCH,
-  COMPLETE_MS,
-  ERASE_FILES_PER_SEC,
-  OPERATION_BUDGET_MS,
-  QUORUM_PATIENCE_MS,
-  TOMBSTONE_WATCH_MS,
-  TOMBSTONES_WATCHED_MAX,
-  UPLOAD_KEPT_MS,
-} from "../../limits.ts";
+import { CATCH_UP_BATCH, COMPLETE_MS, KIB, OPERATION_BUDGET_MS, QUORUM_PATIENCE_MS, UPLOAD_KEPT_MS } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import { isAbsent, sameBallot } from "../../register/ballot.ts";
 import { newestStamp, sameOperation } from "../../register/head.ts";
@@ -48,6 +39,13 @@ import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
 import type { Replica } from "../replica/replica.ts";
 import { GarbageRounds } from "./garbage-rounds.ts";
+
+/** Tombstones that a DataNode watches at a time. The others wait in its change log. */
+const TOMBSTONES_WATCHED_MAX = 64 * KIB;
+/** A tombstone's home watches it for at least this long, or the grace time if that is shorter, because clocks may be wrong. */
+const TOMBSTONE_WATCH_MS = 3_600_000;
+/** Files that one DataNode erases per second. Collecting garbage is a background job. */
+const ERASE_FILES_PER_SEC = 200;
 
 export interface TombstoneCollectorParts {
   readonly runtime: Runtime;

@@ -5,9 +5,12 @@
 import { QdfsError } from "../../base/errors.ts";
 import { formatSize } from "../../base/units.ts";
 import type { AlarmKind } from "../../cluster/alarm.ts";
-import { ALARMS_MAX, FREE_BYTES_MIN } from "../../limits.ts";
+import { FREE_BYTES_MIN } from "../../limits.ts";
 import type { Log } from "../../ports.ts";
 import type { Alarm } from "../../wire/membership-messages.ts";
+
+/** Items that an alarm lists one by one. */
+export const ALARMS_MAX = 20;
 
 const RESERVE_WORDS = `new data is refused until ${formatSize(FREE_BYTES_MIN)} are free`;
 

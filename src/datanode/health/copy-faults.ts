@@ -4,8 +4,11 @@
  */
 import type { Path } from "../../base/ids.ts";
 import type { AlarmKind } from "../../cluster/alarm.ts";
-import { FINDINGS_MAX } from "../../limits.ts";
+
 import type { Alarms } from "./alarms.ts";
+
+/** Recent findings of damage that a DataNode remembers for reports, about 300 bytes each. */
+const FINDINGS_MAX = 200;
 
 /** A damaged, missing or outdated part of a file on this node. */
 export interface CopyFault {

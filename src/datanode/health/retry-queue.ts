@@ -2,8 +2,12 @@
  * A queue of repairs. Each key is in it once, and a few run at a time. A failed repair is tried again after a growing pause.
  * Callers that report mere suspicions limit their number themselves. Known damage is never dropped.
  */
-import { REPAIR_RETRY_BASE_MS, REPAIR_RETRY_MAX_MS } from "../../limits.ts";
+
 import type { Cancel, Runtime } from "../../ports.ts";
+
+/** Pause before searching for a good copy again: random between half and all of base × 2^tries, up to the maximum. */
+const REPAIR_RETRY_BASE_MS = 1_000;
+export const REPAIR_RETRY_MAX_MS = 30_000;
 
 interface Entry {
   tries: number;

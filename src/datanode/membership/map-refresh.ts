@@ -6,12 +6,15 @@ import { NO_BYTES } from "../../base/bytes.ts";
 import { codeOf, messageOf } from "../../base/errors.ts";
 import { type NodeNumber, nodeName } from "../../base/ids.ts";
 import { isNewerMap } from "../../cluster/map.ts";
-import { PROBE_MS, SEEK_PAUSE_MS } from "../../limits.ts";
+import { PROBE_MS } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import type { MapAsk, MapAt } from "../../wire/change-messages.ts";
 import { mapCodec } from "../../wire/codec.ts";
 import type { AdoptedMap } from "./adopted-map.ts";
 import type { Peers } from "./peers.ts";
+
+/** Pause after a search for a newer map that found none. */
+const SEEK_PAUSE_MS = 50;
 
 export class MapRefresh {
   readonly #runtime: Runtime;

@@ -4,10 +4,13 @@ import type { NodeNumber } from "../../base/ids.ts";
 import { sleep } from "../../base/sleep.ts";
 import { isNewerMap } from "../../cluster/map.ts";
 import type { NodeStore } from "../../datanode-ports.ts";
-import { JOIN_REMINDER_MS, RECONNECT_BASE_MS, RECONNECT_MAX_MS } from "../../limits.ts";
+import { RECONNECT_BASE_MS, RECONNECT_MAX_MS } from "../../limits.ts";
 import type { ControlConnection, ControlDialer, Runtime, SuperNodeApi } from "../../ports.ts";
 import type { ClusterMap } from "../../wire/messages.ts";
 import { isAhead } from "./adopted-map.ts";
+
+/** How often a DataNode says that it still waits to be admitted. */
+export const JOIN_REMINDER_MS = 30_000;
 
 /** Sends calls to a SuperNode that answers. */
 export class SuperNodes {

@@ -7,10 +7,15 @@
  * the migration slows down at once. Otherwise it speeds up gradually. Several migrations share the capacity in this way without
  * communicating. The baseline rises slowly, so a network that has become slower for good is accepted after a while.
  */
-import { MIGRATION_BYTES_PER_SEC, MIGRATION_FILES_PER_SEC, MIGRATION_SHARE_FIRST, MIGRATION_SHARE_MIN } from "../../limits.ts";
+import { MIGRATION_BYTES_PER_SEC, MIGRATION_FILES_PER_SEC } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import { Pace } from "../health/pace.ts";
 
+/**
+ * Share of the limits per second at which copying begins (25 files per second), and its minimum however slow everything is (8).
+ */
+export const MIGRATION_SHARE_FIRST = 1 / 80;
+export const MIGRATION_SHARE_MIN = 1 / 250;
 /** Number of settles in a window. */
 const WINDOW = 16;
 /** This share of a window must be about as quick as the baseline, or the migration slows down. */

@@ -22,16 +22,7 @@ import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName, type Path } from "../../base/ids.ts";
 import { several } from "../../base/parallel.ts";
 import { sleep } from "../../base/sleep.ts";
-import {
-  COMPLETE_MS,
-  INVENTORY_AGAIN_MS,
-  MIGRATION_FILES_IN_FLIGHT,
-  MIGRATION_RETRY_MS,
-  OPERATION_BUDGET_MS,
-  QUORUM_PATIENCE_MS,
-  TAKE_CHUNKS_MAX,
-  TAKE_MS,
-} from "../../limits.ts";
+import { COMPLETE_MS, OPERATION_BUDGET_MS, QUORUM_PATIENCE_MS, TAKE_CHUNKS_MAX, TAKE_MS } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import { ballotIn, isAbsent } from "../../register/ballot.ts";
 import { reachesIn, writeNeed } from "../../register/quorum.ts";
@@ -43,6 +34,13 @@ import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
 import { type Change, changeOf, takeInventory } from "./inventory.ts";
 import { MigrationThrottle } from "./migration-throttle.ts";
+
+/** Files and groups of chunks that one DataNode copies at a time for a change. */
+const MIGRATION_FILES_IN_FLIGHT = 8;
+/** Pause before a file or chunk that could not be copied is tried again. */
+const MIGRATION_RETRY_MS = 300;
+/** If chunks are still missing after this long, the inventory is taken again. They may have been collected as garbage. */
+const INVENTORY_AGAIN_MS = 5_000;
 
 /** The migration of one partition. */
 interface Job {

@@ -10,7 +10,7 @@ import { checksumOf } from "../../base/checksum.ts";
 import { codeOf, messageOf } from "../../base/errors.ts";
 import { chunkPartitionOf, configurationOf, nodeOf, replicasOf } from "../../cluster/map.ts";
 import type { ChunkRow, NodeStore } from "../../datanode-ports.ts";
-import { CHUNK_REPAIRS_IN_FLIGHT } from "../../limits.ts";
+
 import type { BulkClient, ChunkId, Runtime } from "../../ports.ts";
 import { ownedIn, roleForChunk } from "../../register/holdings.ts";
 import type { ChunkAt } from "../../wire/change-messages.ts";
@@ -23,6 +23,9 @@ import { RetryQueue } from "../health/retry-queue.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
 import type { Replica } from "../replica/replica.ts";
+
+/** Chunks that a DataNode repairs at a time. Repair is a background job. */
+const CHUNK_REPAIRS_IN_FLIGHT = 2;
 
 export interface ChunkRepairParts {
   readonly runtime: Runtime;

@@ -8,7 +8,7 @@ import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
 import { sleep } from "../../base/sleep.ts";
 import { isReplica, partitionOf } from "../../cluster/map.ts";
-import { CATCH_UP_GRACE_MS, CHUNK_LOOKUPS, FILE_REPAIRS_IN_FLIGHT, SUSPECTED_FILES_MAX } from "../../limits.ts";
+import { CATCH_UP_GRACE_MS, SUSPECTED_FILES_MAX } from "../../limits.ts";
 import type { ChunkId } from "../../ports.ts";
 import { holdingsOf, roleIn, versionsOf } from "../../register/holdings.ts";
 import { readableHead } from "../../wire/codec.ts";
@@ -19,6 +19,11 @@ import { RetryQueue } from "../health/retry-queue.ts";
 import type { ChunkRepair } from "./chunk-repair.ts";
 import { otherCopies } from "./other-copies.ts";
 import { RegisterRepair, type RegisterRepairParts } from "./register-repair.ts";
+
+/** Files that a DataNode repairs at a time. Repair is a background job. */
+const FILE_REPAIRS_IN_FLIGHT = 4;
+/** Chunks looked up in the index at a time, about 10 µs each. A huge file has tens of thousands. */
+const CHUNK_LOOKUPS = 256;
 
 export interface FileRepairParts extends RegisterRepairParts {
   readonly chunkRepair: ChunkRepair;

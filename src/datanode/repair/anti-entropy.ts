@@ -25,19 +25,7 @@ import { several } from "../../base/parallel.ts";
 import { Pauses } from "../../base/sleep.ts";
 import { nodeOf } from "../../cluster/map.ts";
 import type { NodeStore } from "../../datanode-ports.ts";
-import {
-  COMPARE_AGAIN_MS,
-  COMPARE_BUSY_FACTOR,
-  COMPARE_BYTES_PER_SEC,
-  COMPARE_FAN_OUT,
-  COMPARE_PAGE,
-  COMPARE_PAUSE_MS,
-  COMPARE_REPAIRS_IN_FLIGHT,
-  COMPARE_RETRY_MS,
-  COMPARE_RETURN_PER_SEC,
-  COMPARE_STEADY_PER_SEC,
-  CONTROL_CALL_MS,
-} from "../../limits.ts";
+import { CONTROL_CALL_MS, KIB, MIB } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import { ABSENT, ballotIn } from "../../register/ballot.ts";
 import type { Compared, HeldRange } from "../../wire/entropy-messages.ts";
@@ -49,6 +37,23 @@ import type { Peers } from "../membership/peers.ts";
 import type { AntiEntropyRepair, Repaired } from "../reconciler/anti-entropy-repair.ts";
 import { Findings } from "./anti-entropy-findings.ts";
 import type { Range, RangeDigests } from "./range-digests.ts";
+
+/** Files or chunks in the ranges that are compared first, and the number of parts that a differing range is split into. */
+export const COMPARE_PAGE = 4 * KIB;
+export const COMPARE_FAN_OUT = 16;
+/** Names per second that a DataNode compares: RETURN once with its peers after a restart, STEADY all the time from then on. */
+const COMPARE_RETURN_PER_SEC = 4_000;
+const COMPARE_STEADY_PER_SEC = 500;
+/** Slowdown while clients are active. 500 names per second double the p99 latency of a light load on five DataNodes. */
+const COMPARE_BUSY_FACTOR = 8;
+/** A difference is checked again after this long, because the file may just have been written. */
+export const COMPARE_AGAIN_MS = 2_000;
+/** Differences examined at a time, and bytes per second that are fetched to repair them. */
+const COMPARE_REPAIRS_IN_FLIGHT = 8;
+const COMPARE_BYTES_PER_SEC = 32 * MIB;
+/** Pause between two comparisons with all peers, and before an interrupted comparison continues. */
+export const COMPARE_PAUSE_MS = 30_000;
+const COMPARE_RETRY_MS = 5_000;
 
 export interface AntiEntropyParts {
   readonly runtime: Runtime;

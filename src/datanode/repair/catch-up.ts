@@ -15,14 +15,7 @@ import { sleep } from "../../base/sleep.ts";
 import { isReplica, nodeOf, partitionOf } from "../../cluster/map.ts";
 import { distinctSets } from "../../cluster/replica-sets.ts";
 import type { NodeStore } from "../../datanode-ports.ts";
-import {
-  CATCH_UP_BATCH,
-  CATCH_UP_GRACE_MS,
-  CATCH_UP_IN_FLIGHT,
-  CONTROL_CALL_MS,
-  RECONNECT_BASE_MS,
-  SUSPECTED_FILES_MAX,
-} from "../../limits.ts";
+import { CATCH_UP_BATCH, CATCH_UP_GRACE_MS, CONTROL_CALL_MS, RECONNECT_BASE_MS, SUSPECTED_FILES_MAX } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import { compareBallots, isAbsent } from "../../register/ballot.ts";
 import { reachesIn, readNeed } from "../../register/quorum.ts";
@@ -33,6 +26,9 @@ import type { Peers } from "../membership/peers.ts";
 import type { Reconciler } from "../reconciler/reconciler.ts";
 import type { Replica } from "../replica/replica.ts";
 import type { Freshness } from "./freshness.ts";
+
+/** Files that a DataNode fetches at a time to catch up. */
+const CATCH_UP_IN_FLIGHT = 16;
 
 export class CatchUp {
   readonly #runtime: Runtime;

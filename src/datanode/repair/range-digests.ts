@@ -15,20 +15,22 @@ import { compareUtf8 } from "../../base/utf8-order.ts";
 import { chunkPartitionOf, isNewerMap, partitionOf } from "../../cluster/map.ts";
 import { staleError } from "../../cluster/stale.ts";
 import type { ChunkRow, HeldFile, NodeStore, OwnedChunk } from "../../datanode-ports.ts";
-import {
-  BATCH_BYTES_MAX,
-  COMPARE_ANSWER_MS,
-  COMPARE_LOOK_MAX,
-  COMPARE_RANGES_MAX,
-  COMPARE_SLICE,
-  COMPARE_TURN,
-} from "../../limits.ts";
+import { BATCH_BYTES_MAX, KIB } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import type { Compare, Compared, HeldRange } from "../../wire/entropy-messages.ts";
 import { placeOf, rowName } from "../../wire/owned-chunk.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Replica } from "../replica/replica.ts";
 import { chunkDigest, DigestSum, fileDigest } from "./held-digest.ts";
+
+/** Names that a replica examines for one question, and ranges in its answer. */
+export const COMPARE_LOOK_MAX = 4 * KIB;
+export const COMPARE_RANGES_MAX = 64;
+/** Time for one such answer. Each step waits for the current commit, and the asking side waits only for CONTROL_CALL_MS. */
+export const COMPARE_ANSWER_MS = 1_000;
+/** Names that are read at a time, and files examined in one turn of the event loop, which takes about a millisecond. */
+const COMPARE_SLICE = 256;
+const COMPARE_TURN = 24;
 
 /** A range of file or chunk names, after `after` and up to `through` ("" means to the end). */
 export interface Range {

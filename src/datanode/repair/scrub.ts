@@ -15,19 +15,7 @@ import { Pauses } from "../../base/sleep.ts";
 import { formatDuration } from "../../base/units.ts";
 import { chunkPartitionOf, configurationOf, partitionOf, replicasOf } from "../../cluster/map.ts";
 import type { NodeStore, StoredRow } from "../../datanode-ports.ts";
-import {
-  CONTROL_CALL_MS,
-  SCRUB_AIM_SHARE,
-  SCRUB_ASIDE_MS,
-  SCRUB_BUSY_SHARE,
-  SCRUB_CHUNKS,
-  SCRUB_FORCED_RATE_BYTES,
-  SCRUB_RATE_MAX_BYTES,
-  SCRUB_RATE_MIN_BYTES,
-  SCRUB_ROWS,
-  SCRUB_SAVE_MS,
-  SCRUB_STEP_BYTES,
-} from "../../limits.ts";
+import { CONTROL_CALL_MS, MIB } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import { isInline } from "../../register/head.ts";
 import { confirmsOf, versionsOf } from "../../register/holdings.ts";
@@ -43,6 +31,25 @@ import type { FileRepair } from "../reconciler/file-repair.ts";
 import { contentFlaw, headFlaw } from "../reconciler/register-repair.ts";
 import type { Replica } from "../replica/replica.ts";
 import { formatScrubState, newPass, parseScrubState, type ScrubState } from "./scrub-state.ts";
+
+/** A pass aims to finish after this share of the period. Until then it yields to client load; afterwards it keeps its pace. */
+const SCRUB_AIM_SHARE = 0.5;
+/** Bounds of the scrub rate, bytes per second. A small store is soon done, and a disk reads ten times the maximum. */
+const SCRUB_RATE_MIN_BYTES = 1 * MIB;
+const SCRUB_RATE_MAX_BYTES = 32 * MIB;
+/** Largest share of the time for a scrub while clients are active, and its rate otherwise if requested by hand. */
+const SCRUB_BUSY_SHARE = 0.05;
+const SCRUB_FORCED_RATE_BYTES = 256 * MIB;
+/** Database rows read at a time. This blocks the event loop for well under 10 ms. */
+const SCRUB_ROWS = 32;
+/** Bytes of chunk files read before the next pause, approximately. */
+const SCRUB_STEP_BYTES = 4 * MIB;
+/** Rows of the chunk index read at a time. Their files are read one by one. */
+const SCRUB_CHUNKS = 64;
+/** How often the scrub saves its position. After a crash it reads everything since then again. */
+const SCRUB_SAVE_MS = 10_000;
+/** How long the scrub waits when it yields to client load. */
+const SCRUB_ASIDE_MS = 1_000;
 
 export interface ScrubParts {
   readonly runtime: Runtime;

@@ -2,9 +2,14 @@
  * The entries that wait for a replica's next batches (replica.ts), in order of arrival. Their number and their bytes are bounded.
  */
 import type { Path } from "../../base/ids.ts";
-import { COMMIT_REQUESTS_MAX, REPLICA_QUEUE_BYTES_MAX, REPLICA_QUEUE_MAX } from "../../limits.ts";
+import { COMMIT_REQUESTS_MAX, KIB, MIB } from "../../limits.ts";
 import { storedBytes } from "../../wire/stored-bytes.ts";
 import { type Entry, writtenBy } from "./commit-batch.ts";
+
+/** Requests that wait for the next batches of a replica. Further ones are refused with OVERLOADED. */
+const REPLICA_QUEUE_MAX = 64 * KIB;
+/** Heads and inline bytes of the waiting requests. A stalled disk must not fill the memory with new writes. */
+export const REPLICA_QUEUE_BYTES_MAX = 128 * MIB;
 
 export class CommitQueue {
   readonly #entries: Entry[] = [];

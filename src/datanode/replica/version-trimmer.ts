@@ -6,9 +6,12 @@
 import { codeOf, messageOf } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
 import type { NodeStore, Trim } from "../../datanode-ports.ts";
-import { SUPERSEDED_MAX } from "../../limits.ts";
+import { KIB } from "../../limits.ts";
 import type { Log } from "../../ports.ts";
 import { operationsNamed, versionsNamed } from "../../wire/head-summary.ts";
+
+/** Overwritten files that a replica remembers, to trim old versions when the new one is known to be chosen. */
+const SUPERSEDED_MAX = 64 * KIB;
 
 export class VersionTrimmer {
   readonly #store: NodeStore;

@@ -14,7 +14,7 @@ import type {
   StoredRegister,
   StoredRow,
 } from "../../datanode-ports.ts";
-import { NODE_CHECKPOINT_BYTES, YOUNG_ROWS_MAX } from "../../limits.ts";
+import { KIB, MIB } from "../../limits.ts";
 import type { ChunkId } from "../../ports.ts";
 import { sameBallot } from "../../register/ballot.ts";
 import type { Ballot } from "../../wire/messages.ts";
@@ -33,6 +33,11 @@ import { NodeFacts } from "./node-facts.ts";
 import { NODE_MIGRATIONS, type NodeStatements, nodeStatements, type RegisterRow } from "./node-schema.ts";
 import { PathIndex } from "./path-index.ts";
 import { type CachedRegister, RegisterCache } from "./register-cache.ts";
+
+/** A longer write-ahead log is checkpointed after a commit. That takes about 10 ms, and later commits wait for the disk. */
+const NODE_CHECKPOINT_BYTES = 16 * MIB;
+/** Recent accepts whose entries in the path index are kept in memory. They are written to disk together. */
+const YOUNG_ROWS_MAX = 4 * KIB;
 
 export interface NodeStoreOptions {
   /** Passed to the path index. */

@@ -6,8 +6,11 @@
  * Paths are never removed. Once it would need more than PATH_FILTER_BYTES, it holds every path.
  */
 import type { Path } from "../../base/ids.ts";
-import { PATH_FILTER_BYTES } from "../../limits.ts";
 
+import { MIB } from "../../limits.ts";
+
+/** Size of a DataNode's in-memory filter of the paths in its path index: enough for 16 million files. */
+const PATH_FILTER_BYTES = 64 * MIB;
 const FIRST_PATHS = 2 ** 16;
 const BITS_PER_PATH = 16;
 const PROBES = 4;

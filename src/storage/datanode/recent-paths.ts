@@ -1,7 +1,11 @@
 /** The newest part of the change log, in memory: the files of the last accepts, by sequence. */
 import { assert } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
-import { RECENT_ACCEPTS } from "../../limits.ts";
+
+import { KIB } from "../../limits.ts";
+
+/** Recent accepts whose files a DataNode keeps in memory (up to twice as many) for readers that follow its log closely. */
+const RECENT_ACCEPTS = 32 * KIB;
 
 export class RecentPaths {
   /** The first sequence that is kept. Sequences rise by 1. */

@@ -7,7 +7,11 @@
  */
 import type { Path } from "../../base/ids.ts";
 import type { StoredRegister } from "../../datanode-ports.ts";
-import { REGISTER_CACHE_BYTES } from "../../limits.ts";
+
+import { MIB } from "../../limits.ts";
+
+/** Accepted values that are cached in decoded form: heads, and inline bytes once they were read or written. */
+const REGISTER_CACHE_BYTES = 64 * MIB;
 
 export interface CachedRegister extends StoredRegister {
   chosen: boolean;

@@ -11,13 +11,19 @@ import { dirname } from "node:path";
 import { assert, type ErrorCode, messageOf, QdfsError } from "../../base/errors.ts";
 import { Histogram } from "../../base/histogram.ts";
 import { STORE_LEVEL } from "../../cluster/store-level.ts";
-import { PAGE_CACHE_BYTES, WAL_BYTES_MAX, WAL_CHECKPOINT_BYTES } from "../../limits.ts";
+import { MIB } from "../../limits.ts";
 import { syncDirectoryNow } from "../files/directory-sync.ts";
 import { refusesBytes } from "../files/disk-space.ts";
 import { isOutOfSpace } from "../files/file-failure.ts";
 import type { SealingKey } from "../files/sealing-key.ts";
 import { type Connection, type DriverStatement, openConnection } from "./driver.ts";
 
+/** A longer write-ahead log is checkpointed while no request waits. This takes 50-100 ms. */
+export const WAL_CHECKPOINT_BYTES = 32 * MIB;
+/** If the server was never idle and the log is longer than this, a commit makes a checkpoint itself. This bounds the log. */
+export const WAL_BYTES_MAX = 128 * MIB;
+/** SQLite's page cache. It must be small, because each commit walks its table. The operating system caches the rest. */
+const PAGE_CACHE_BYTES = 16 * MIB;
 /** For small rows in random order: a commit writes nearly one page per row. */
 export const SMALL_PAGE_BYTES = 4096;
 /**

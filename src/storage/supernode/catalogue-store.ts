@@ -4,7 +4,7 @@ import { assert } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
 import { PageCache } from "../../base/page-cache.ts";
 import { isMarker, isOwn, markerOf } from "../../base/register-name.ts";
-import { DIRECTORIES_CACHED } from "../../limits.ts";
+import { KIB } from "../../limits.ts";
 import { compareBallots } from "../../register/ballot.ts";
 import type {
   CatalogueFile,
@@ -50,6 +50,9 @@ import {
   type FileRow,
   type ListedRow,
 } from "./catalogue-schema.ts";
+
+/** Directory ids that the catalogue caches. A directory that was written to is likely to be written to again. */
+const DIRECTORIES_CACHED = 64 * KIB;
 
 export class SqliteCatalogueStore implements CatalogueStore {
   readonly #database: Database;

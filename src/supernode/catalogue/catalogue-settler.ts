@@ -12,21 +12,24 @@
 import { codeOf } from "../../base/errors.ts";
 import type { NodeNumber } from "../../base/ids.ts";
 import { configurationOf, replicasOf } from "../../cluster/map.ts";
-import {
-  HEAD_FETCH_AFTER_MS,
-  HEAD_FETCH_FOR_LISTING_MS,
-  QUORUM_PATIENCE_MS,
-  SETTLE_BACKOFF_MAX_MS,
-  SETTLE_FOR_LISTING_MS,
-  SETTLES_IN_FLIGHT,
-  UNSETTLED_AFTER_MS,
-} from "../../limits.ts";
+import { QUORUM_PATIENCE_MS } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import { type Configuration, Want } from "../../wire/messages.ts";
 import type { Nodes } from "../membership/nodes.ts";
 import type { Catalogue } from "./catalogue.ts";
 import type { Candidate, PendingFile } from "./pending-file.ts";
 
+/** If fewer than W replicas report a change for this long, the SuperNode has it settled (P20). */
+export const UNSETTLED_AFTER_MS = 1_000;
+/** UNSETTLED_AFTER_MS while a listing waits for the change. */
+export const SETTLE_FOR_LISTING_MS = 150;
+/** If the coordinator's log has not delivered a chosen change's head after this long, ask for it. Sooner if a listing waits. */
+const HEAD_FETCH_AFTER_MS = 250;
+const HEAD_FETCH_FOR_LISTING_MS = 30;
+/** A file that could not be settled is tried again after UNSETTLED_AFTER_MS × 2^tries, up to the maximum. */
+const SETTLE_BACKOFF_MAX_MS = 30_000;
+/** Settles and head reads of the SuperNode in progress, as a background job. */
+const SETTLES_IN_FLIGHT = 64;
 /** Time limit for a coordinator, and how much longer to wait for its answer. */
 const SETTLE_BUDGET_MS = 2 * QUORUM_PATIENCE_MS;
 const ANSWER_SLACK_MS = 500;

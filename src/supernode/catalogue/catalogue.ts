@@ -12,7 +12,7 @@ import { codeOf } from "../../base/errors.ts";
 import type { NodeNumber, Path } from "../../base/ids.ts";
 import { isMultipart, isOwn, isRegisterName } from "../../base/register-name.ts";
 import { configurationOf, partitionOf } from "../../cluster/map.ts";
-import { CATALOGUE_COMMIT_MS, CHANGES_MAX, PENDING_CHANGES_MAX, RECENT_LISTED_MAX } from "../../limits.ts";
+import { CHANGES_MAX, KIB } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import { compareBallots, formatBallot, isAbsent } from "../../register/ballot.ts";
 import type { CatalogueStore, CatalogueWrites, ListedFile } from "../../supernode-ports.ts";
@@ -22,6 +22,13 @@ import type { Ballot, ChangeBatch, ClusterMap } from "../../wire/messages.ts";
 import { FollowedLog } from "./followed-log.ts";
 import { PendingFile } from "./pending-file.ts";
 import { RecentBallots } from "./recent-ballots.ts";
+
+/** Pause between two commits of the catalogue while no listing waits. */
+const CATALOGUE_COMMIT_MS = 400;
+/** Changes of one DataNode that were read but not listed, about 300 bytes each. At this limit, reading its log pauses. */
+const PENDING_CHANGES_MAX = 32 * KIB;
+/** Listed files whose ballot is cached, so that a late replica's report needs no look-up. About 200 bytes each. */
+const RECENT_LISTED_MAX = 32 * KIB;
 
 export class Catalogue {
   readonly #runtime: Runtime;

@@ -17,12 +17,17 @@ import { andList } from "../../base/words.ts";
 import { followNeed } from "../../cluster/generation.ts";
 import { isAnotherLife } from "../../cluster/lineage.ts";
 import { distinctSets } from "../../cluster/replica-sets.ts";
-import { LISTING_ANSWER_MS, LISTING_WAIT_MS } from "../../limits.ts";
+
 import type { Cancel, Runtime } from "../../ports.ts";
 import { chosenNeed, type Need } from "../../register/quorum.ts";
 import type { ReplicaSet, SequenceAt } from "../../wire/messages.ts";
 import type { Nodes } from "../membership/nodes.ts";
 import type { Catalogue } from "./catalogue.ts";
+
+/** How long a listing waits for the change logs before it reports what may be missing. */
+export const LISTING_WAIT_MS = 3_000;
+/** If a DataNode has not reported the current sequence of its log after this long, a listing treats it as unreachable. */
+export const LISTING_ANSWER_MS = 1_000;
 
 /**
  * Number of logs needed from a set. They meet every W of it. They also meet every group of followers with which another

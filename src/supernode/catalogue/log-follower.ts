@@ -8,18 +8,14 @@ import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName } from "../../base/ids.ts";
 import { Pauses } from "../../base/sleep.ts";
 import { isAnotherLife } from "../../cluster/lineage.ts";
-import {
-  CHANGES_MAX,
-  CHANGES_WAIT_MS,
-  FOLLOW_PAUSE_MS,
-  QUORUM_PATIENCE_MS,
-  RECONNECT_BASE_MS,
-  RECONNECT_MAX_MS,
-} from "../../limits.ts";
+import { CHANGES_MAX, CHANGES_WAIT_MS, QUORUM_PATIENCE_MS, RECONNECT_BASE_MS, RECONNECT_MAX_MS } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import type { Node } from "../../wire/messages.ts";
 import type { Nodes } from "../membership/nodes.ts";
 import type { Catalogue } from "./catalogue.ts";
+
+/** Pause between two reads of a change log while no listing waits. A few large batches are cheap. */
+const FOLLOW_PAUSE_MS = 80;
 
 /** Nobody answers at the address, or another server does. */
 const NOT_REACHED: ReadonlySet<string> = new Set(["NODE_UNREACHABLE", "NODE_SILENT", "WRONG_CLUSTER", "ACCESS_DENIED"]);

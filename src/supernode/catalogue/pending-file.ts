@@ -4,11 +4,14 @@
  * never become invalid: a replica that later reports a higher ballot has still accepted the lower one.
  */
 import type { NodeNumber, Path } from "../../base/ids.ts";
-import { CANDIDATES_MAX } from "../../limits.ts";
+
 import { compareBallots } from "../../register/ballot.ts";
 import { reaches, writeNeed } from "../../register/quorum.ts";
 import type { ListedFile } from "../../supernode-ports.ts";
 import type { Ballot, Configuration } from "../../wire/messages.ts";
+
+/** Ballots of one file that wait to be listed. The lowest is dropped first, because a higher one will supersede it. */
+const CANDIDATES_MAX = 16;
 
 /** A ballot that was reported and is not listed yet. */
 export interface Candidate {

@@ -12,10 +12,13 @@ import { areRuns, isId } from "../../cluster/lineage.ts";
 import { isUntouched, refuseLaterSnapshot } from "../../cluster/snapshot.ts";
 import { standingOf } from "../../cluster/standing.ts";
 import { refuseOlderServer, storeLevelOf } from "../../cluster/store-level.ts";
-import { NODE_NUMBERS_LOST_MAX, ZONE_CHARS_MAX } from "../../limits.ts";
+import { ZONE_CHARS_MAX } from "../../limits.ts";
 import type { JoinRequest } from "../../wire/membership-messages.ts";
 import { type ClusterMap, type Node, Standing } from "../../wire/messages.ts";
 import { declaredDead, removedForGood, requireCluster } from "./membership.ts";
+
+/** More DataNode numbers than a SuperNode that lost its disk can have assigned without anyone else hearing of them. */
+const NODE_NUMBERS_LOST_MAX = 1_000;
 
 export interface Applicant {
   readonly request: JoinRequest;

@@ -28,11 +28,14 @@ import { nodeOf } from "../../cluster/map.ts";
 import { distinctSets } from "../../cluster/replica-sets.ts";
 import { areOfTwoRestores } from "../../cluster/snapshot.ts";
 import { standingOf } from "../../cluster/standing.ts";
-import { CLAIM_PATIENCE_MS, PROBE_MS, RECOVERY_RETRY_MS } from "../../limits.ts";
+import { PROBE_MS, RECOVERY_RETRY_MS } from "../../limits.ts";
 import type { ControlConnection, ControlDialer, Runtime } from "../../ports.ts";
 import { type ClusterMap, type ReplicaSet, Standing } from "../../wire/messages.ts";
 import { askToFollow, Followers } from "./followers.ts";
 import { copied, outdated, stillServed, superseded } from "./replaced.ts";
+
+/** How long a starting SuperNode waits for enough DataNodes of every replica set (P36). */
+export const CLAIM_PATIENCE_MS = 5_000;
 
 export interface LifeParts {
   readonly runtime: Runtime;

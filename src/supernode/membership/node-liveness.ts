@@ -1,7 +1,7 @@
 /** What the SuperNode knows of a DataNode from its heartbeats: whether it is up, and whether it stays up. Kept in memory only. */
 import { FlapDamping } from "../../cluster/flap-damping.ts";
-import { PhiDetector } from "../../cluster/phi-detector.ts";
-import { DOWN_PHI, FREE_BYTES_MIN, SUSPECT_PHI } from "../../limits.ts";
+import { DOWN_PHI, PhiDetector, SUSPECT_PHI } from "../../cluster/phi-detector.ts";
+import { FREE_BYTES_MIN } from "../../limits.ts";
 import type { HeartbeatRequest } from "../../wire/membership-messages.ts";
 import { type Node, NodeState } from "../../wire/messages.ts";
 

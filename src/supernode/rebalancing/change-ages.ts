@@ -1,8 +1,11 @@
 /** How long partitions have been joint, and whether anything moves: tells a long change from a stuck one. In memory only. */
-import { JOINT_SHOWN_MAX } from "../../limits.ts";
+
 import type { Rebalance } from "../../wire/change-messages.ts";
 import type { ClusterMap } from "../../wire/messages.ts";
 import type { Joint } from "../../wire/status-messages.ts";
+
+/** Changing partitions that a status lists. */
+const JOINT_SHOWN_MAX = 20;
 
 export class ChangeAges {
   /** For each partition, its joint configuration and when it was first seen. */

@@ -7,7 +7,7 @@ import { QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName } from "../../base/ids.ts";
 import { dismissed, leavePlan, regarded, requireMember, type Transfer, withoutEmptyDead } from "../../cluster/leave.ts";
 import { placeable, standingOf } from "../../cluster/standing.ts";
-import { LEAVING_LOOK_MS, REPLACE_AFTER_MS } from "../../limits.ts";
+import { REPLACE_AFTER_MS } from "../../limits.ts";
 import type { Cancel, Runtime } from "../../ports.ts";
 import type { CatalogueTotals } from "../../supernode-ports.ts";
 import { type LeaveReply, type LeaveRequest, LeaveStep } from "../../wire/leave-messages.ts";
@@ -15,6 +15,9 @@ import { type ClusterMap, NodeState, Standing } from "../../wire/messages.ts";
 import { type MapInForce, storedOrLogged } from "../membership/map-in-force.ts";
 import type { Membership } from "../membership/membership.ts";
 import { expectedMs, type Rates } from "./move-rates.ts";
+
+/** How often the SuperNode checks which DataNodes to replace, and which dead ones hold nothing any more. */
+const LEAVING_LOOK_MS = 1_000;
 
 export interface LeavingParts {
   readonly runtime: Runtime;

@@ -17,13 +17,16 @@ import { isInForce } from "../../cluster/quorum-in-force.ts";
 import { ADAPTIVE, checkedQuorum, formatQuorum, type QuorumSpec } from "../../cluster/quorum-spec.ts";
 import { distinctSets } from "../../cluster/replica-sets.ts";
 import { placeable } from "../../cluster/standing.ts";
-import { QUORUM_CHANGE_PATIENCE_MS, REBALANCE_LOOK_MS } from "../../limits.ts";
+import { REBALANCE_LOOK_MS } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import type { CatalogueTotals, QuorumChangeEnd, QuorumChanger } from "../../supernode-ports.ts";
 import type { Rebalance, SetQuorumReply, SetQuorumRequest } from "../../wire/change-messages.ts";
 import { type ClusterMap, NodeState, type Policy } from "../../wire/messages.ts";
 import type { MapInForce } from "../membership/map-in-force.ts";
 import { expectedMs, type Rates } from "./move-rates.ts";
+
+/** An automatic change of the quorum is taken back if it makes no progress for this long. */
+const QUORUM_CHANGE_PATIENCE_MS = 30_000;
 
 export interface LiveQuorumParts {
   readonly runtime: Runtime;

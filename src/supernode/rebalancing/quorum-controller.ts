@@ -15,23 +15,29 @@ import { isInForce } from "../../cluster/quorum-in-force.ts";
 import { ADAPTIVE } from "../../cluster/quorum-spec.ts";
 import { distinctSets } from "../../cluster/replica-sets.ts";
 import { upIn } from "../../cluster/up-nodes.ts";
-import {
-  ADAPTIVE_CALM_MS,
-  ADAPTIVE_CONFIRM_MS,
-  ADAPTIVE_DWELL_MS,
-  ADAPTIVE_GAIN_MIN,
-  ADAPTIVE_MIX_HALF_LIFE_MS,
-  ADAPTIVE_MOVES_PER_HOUR_MAX,
-  ADAPTIVE_MOVES_RESERVED,
-  ADAPTIVE_OPERATIONS_MIN,
-  ADAPTIVE_REVIEW_MS,
-} from "../../limits.ts";
+
 import type { Cancel, Runtime } from "../../ports.ts";
 import type { QuorumChangeEnd, QuorumChanger } from "../../supernode-ports.ts";
 import type { HeartbeatRequest } from "../../wire/membership-messages.ts";
 import type { ClusterMap } from "../../wire/messages.ts";
 import type { AdaptiveStatus } from "../../wire/status-messages.ts";
 
+/** How often the controller checks the load, and the half-life of the shares of reads and writes that it uses. */
+const ADAPTIVE_REVIEW_MS = 1_000;
+const ADAPTIVE_MIX_HALF_LIFE_MS = 10_000;
+/** Decayed count of operations below which the mix says nothing. */
+const ADAPTIVE_OPERATIONS_MIN = 100;
+/** A move must save at least this share of the current cost of an operation. */
+const ADAPTIVE_GAIN_MIN = 0.05;
+/** The saving must last for this long without interruption. */
+export const ADAPTIVE_CONFIRM_MS = 5_000;
+/** Time between two moves or attempts. A move settles and copies every file, so it needs time to pay off. */
+export const ADAPTIVE_DWELL_MS = 60_000;
+/** Moves per hour, and how many of them are reserved for failures of nodes. */
+export const ADAPTIVE_MOVES_PER_HOUR_MAX = 12;
+export const ADAPTIVE_MOVES_RESERVED = 4;
+/** A setting that needs every replica may be entered after all of them were up for this long. */
+export const ADAPTIVE_CALM_MS = 300_000;
 const HOUR_MS = 3_600_000;
 
 /** The controller's view of the cluster. */

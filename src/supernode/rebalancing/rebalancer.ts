@@ -20,14 +20,7 @@ import { replicasOf } from "../../cluster/map.ts";
 import { begun, finished, joiningIn, type Move, movesOf, type Redirect, redirectsOf } from "../../cluster/moves.ts";
 import { deadOf, placeable } from "../../cluster/standing.ts";
 import { steadyIn, upIn, writableIn } from "../../cluster/up-nodes.ts";
-import {
-  PARTITIONS_CHANGING_MAX,
-  QUORUM_PATIENCE_MS,
-  REBALANCE_CALM_MS,
-  REBALANCE_IDLE_MS,
-  REBALANCE_LOOK_MS,
-  REBALANCE_STEP_MS,
-} from "../../limits.ts";
+import { PARTITIONS_CHANGING_MAX, QUORUM_PATIENCE_MS, REBALANCE_LOOK_MS } from "../../limits.ts";
 import type { Cancel, Runtime } from "../../ports.ts";
 import { barrierNeed, reachesIn, readNeed, writeNeed } from "../../register/quorum.ts";
 import type { Carried, Rebalance } from "../../wire/change-messages.ts";
@@ -35,6 +28,13 @@ import type { ClusterMap, Configuration, ReplicaSet } from "../../wire/messages.
 import type { MapInForce } from "../membership/map-in-force.ts";
 import type { Nodes } from "../membership/nodes.ts";
 import { type Rates, ratesOf } from "./move-rates.ts";
+
+/** After a change of the plan, such as a new DataNode, rebalancing waits this long, because several often come together. */
+const REBALANCE_CALM_MS = 2_000;
+/** How often the SuperNode checks whether a change can begin, if there is none. */
+const REBALANCE_IDLE_MS = 1_000;
+/** Minimum time between two maps while partitions move, because every server reads, checks and stores each map. */
+const REBALANCE_STEP_MS = 5_000;
 
 export interface RebalancerParts {
   readonly runtime: Runtime;

@@ -21,12 +21,15 @@ import { followNeed, GENERATION_MAX, openGeneration } from "../../cluster/genera
 import { isNewerMap } from "../../cluster/map.ts";
 import { distinctSets } from "../../cluster/replica-sets.ts";
 import { refuseOlderServer, STORE_LEVEL } from "../../cluster/store-level.ts";
-import { GENERATION_LEAP_MAX, RECOVERY_ANSWER_MS, RECOVERY_RETRY_MS } from "../../limits.ts";
+import { GENERATION_LEAP_MAX, RECOVERY_RETRY_MS } from "../../limits.ts";
 import type { Cancel, ControlConnection, ControlDialer, Runtime } from "../../ports.ts";
 import type { FollowReply } from "../../wire/membership-messages.ts";
 import type { ClusterMap, ReplicaSet } from "../../wire/messages.ts";
 import { askToFollow, Followers } from "../membership/followers.ts";
 import { requireEnded } from "../membership/lives.ts";
+
+/** How long one try of a recovery waits for answers. Later answers count for the next try. */
+const RECOVERY_ANSWER_MS = 1_000;
 
 export interface RecoveryParts {
   readonly runtime: Runtime;

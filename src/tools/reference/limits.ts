@@ -21,13 +21,16 @@ import {
   PATH_BYTES_MAX,
   REPLACE_AFTER_MS,
   REPLICAS_MAX,
+  S3_IDLE_MS,
+  S3_PRESIGNED_SEC_MAX,
+  S3_SILENT_MS,
+  S3_SKEW_MS_MAX,
   SCRUB_PERIOD_MS,
   TOMBSTONE_GRACE_DEFAULT_MS,
   UPLOAD_BYTES_MAX,
   UPLOAD_KEPT_MS,
   ZONE_CHARS_MAX,
 } from "../../limits.ts";
-import { S3_IDLE_MS, S3_PRESIGNED_SEC_MAX, S3_SILENT_MS, S3_SKEW_MS_MAX } from "../../tool-limits.ts";
 import { type Block, markdownTable, wrap } from "../markdown.ts";
 
 const [count, size] = [formatCount, formatRoundSize];

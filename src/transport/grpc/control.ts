@@ -13,12 +13,15 @@ import {
 } from "@grpc/grpc-js";
 import { QdfsError } from "../../base/errors.ts";
 import { Slots } from "../../base/slots.ts";
-import { CONNECT_MS, CONTROL_CALL_MS, CONTROL_CALLS_MAX, CONTROL_REPLY_BYTES_MAX } from "../../limits.ts";
+import { CONNECT_MS, CONTROL_CALL_MS, CONTROL_REPLY_BYTES_MAX } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import { type ControlApi, servedMethods } from "../control-methods.ts";
 import type { CallerOf } from "./callers.ts";
 import { asItIs, clientOf, methodDefinition } from "./options.ts";
 import { errorFromStatus, reasonOf, statusOf } from "./status.ts";
+
+/** Control calls in progress on one gRPC connection. Further ones wait. */
+const CONTROL_CALLS_MAX = 2;
 
 const CONTROL_CHANNEL_OPTIONS = { "grpc.max_receive_message_length": CONTROL_REPLY_BYTES_MAX };
 

@@ -9,8 +9,12 @@ import {
   type ServerOptions,
   setLogVerbosity,
 } from "@grpc/grpc-js";
-import { KEEPALIVE_MS, KEEPALIVE_TIMEOUT_MS, MESSAGE_BYTES_MAX } from "../../limits.ts";
+import { MESSAGE_BYTES_MAX } from "../../limits.ts";
 import type { Link } from "../links.ts";
+
+/** The time between pings on a gRPC connection, and how long to wait for the answer before it is closed. */
+const KEEPALIVE_MS = 10_000;
+const KEEPALIVE_TIMEOUT_MS = 5_000;
 
 // We report errors ourselves. grpc-js would also print them to stderr.
 setLogVerbosity(logVerbosity.NONE);

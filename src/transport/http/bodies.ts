@@ -1,9 +1,11 @@
 /** Receives the bodies of HTTP requests, within limits. A client may leave before it has sent everything. */
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
-import { BODIES_WHOLE_BYTES_MAX } from "../../limits.ts";
+import { MIB } from "../../limits.ts";
 import type { Caller } from "../../ports.ts";
 import { Slots } from "../slots.ts";
 
+/** Chunk bodies that a DataNode receives in one piece at a time. Beyond this limit they arrive in small pieces. */
+export const BODIES_WHOLE_BYTES_MAX = 64 * MIB;
 /** Maximum number of large bodies that are received at a time. Each takes up to 2 MiB before it is complete. */
 export const LARGE_BODIES_MAX = 512;
 /** Smaller bodies are always received. So nobody can keep heartbeats out by sending slowly. */

@@ -5,13 +5,16 @@
 import { isSuperNode } from "../../access/server-names.ts";
 import { QdfsError } from "../../base/errors.ts";
 import { formatDuration } from "../../base/units.ts";
-import { CONNECT_MS, CONTROL_CALL_MS, CONTROL_REQUEST_BYTES_MAX } from "../../limits.ts";
+import { CONNECT_MS, CONTROL_CALL_MS, MIB } from "../../limits.ts";
 import type { Caller, ControlConnection, ControlDialer, Credentials, Runtime } from "../../ports.ts";
 import { type ControlApi, calledApi, servedMethods } from "../control-methods.ts";
 import { HttpRequests, HttpTimeout, httpFailure } from "../http-requests.ts";
 import { ask, findLink, type Link } from "../links.ts";
 import { receivedBytes } from "./bodies.ts";
 import { errorIn } from "./errors.ts";
+
+/** Size of the request of a control call over HTTP: a repair call with the longest paths takes 110 KB. */
+const CONTROL_REQUEST_BYTES_MAX = 1 * MIB;
 
 /** The paths of all control calls begin like this. */
 export const CONTROL_PREFIX = "/qdfs.v1.";

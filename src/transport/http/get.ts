@@ -4,10 +4,13 @@
  * collector then has to find. With bodies of 4 MiB, four at a time, fetch reaches 1.5 GiB/s and this reaches 2.4 GiB/s.
  */
 import { messageOf, QdfsError } from "../../base/errors.ts";
-import { HTTP_HEAD_BYTES_MAX, HTTP_KEPT_CONNECTIONS_MAX } from "../../limits.ts";
+import { HTTP_HEAD_BYTES_MAX } from "../../limits.ts";
 import { unlessAborted } from "../http-requests.ts";
 import type { Link } from "../links.ts";
 import { connectTcp, type TcpSocket } from "../tcp.ts";
+
+/** Idle connections to one DataNode that are kept for the next GET. */
+const HTTP_KEPT_CONNECTIONS_MAX = 8;
 
 export interface HttpReply {
   readonly status: number;

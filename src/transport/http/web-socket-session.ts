@@ -3,7 +3,7 @@
  * says why in a text message. Other programs and older servers use gRPC (grpc/session.ts).
  */
 import { QdfsError } from "../../base/errors.ts";
-import { BATCH_BYTES_MAX, WEB_SOCKET_LOOK_MS } from "../../limits.ts";
+import { BATCH_BYTES_MAX } from "../../limits.ts";
 import type { Cancel, Credentials, DiskWitness, LamportCounter, Runtime } from "../../ports.ts";
 import type { Hello } from "../../wire/messages.ts";
 import { httpFailure, UNTRUSTED } from "../http-requests.ts";
@@ -11,6 +11,9 @@ import { findLink, type Link } from "../links.ts";
 import { SessionPool } from "../session/pool.ts";
 import type { Wire, WireEvents } from "../session/wire.ts";
 import { parseError } from "./errors.ts";
+
+/** How often a client checks whether the socket has taken the last batches. The standard WebSocket has no event for this. */
+const WEB_SOCKET_LOOK_MS = 1;
 
 export const SESSION_TARGET = "/session";
 

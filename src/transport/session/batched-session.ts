@@ -13,13 +13,11 @@ import type { NodeNumber } from "../../base/ids.ts";
 import { formatDuration } from "../../base/units.ts";
 import {
   BATCH_BYTES_MAX,
+  KIB,
   MESSAGE_BYTES_MAX,
   RECONNECT_BASE_MS,
   RECONNECT_MAX_MS,
   SESSION_BUFFER_BYTES_MAX,
-  SESSION_IN_FLIGHT_MAX,
-  SILENT_MS,
-  UNUSED_DIALS_MAX,
 } from "../../limits.ts";
 import type { Cancel, Session, SessionState } from "../../ports.ts";
 import { errorOf } from "../../wire/failure.ts";
@@ -30,6 +28,12 @@ import { SessionOutbox } from "./outbox.ts";
 import { type PendingCall, PendingCalls } from "./pending-calls.ts";
 import { SessionWatch } from "./watch.ts";
 
+/** Requests in flight on one session. Further ones fail with OVERLOADED at the sender. */
+export const SESSION_IN_FLIGHT_MAX = 64 * KIB;
+/** A session is silent if a request is unanswered and nothing has arrived for this long. Others are then asked first. */
+export const SILENT_MS = 200;
+/** A session stops dialing an address after this many failures in a row (about 45 s) if no request needed it meanwhile. */
+const UNUSED_DIALS_MAX = 60;
 /** The weight of the latest answer in the smoothed latency. */
 const LATENCY_WEIGHT = 1 / 8;
 

@@ -10,7 +10,7 @@ import { noteAnswer } from "../../access/deeds.ts";
 import { kindOf, refusalOf } from "../../access/table.ts";
 import { assert, QdfsError } from "../../base/errors.ts";
 import { nodeName } from "../../base/ids.ts";
-import { BATCH_BYTES_MAX, MESSAGE_BYTES_MAX, SLOW_READER_MS } from "../../limits.ts";
+import { BATCH_BYTES_MAX, MESSAGE_BYTES_MAX } from "../../limits.ts";
 import type { Caller, Cancel, Runtime } from "../../ports.ts";
 import { batchCodec } from "../../wire/codec.ts";
 import { failureAnswer } from "../../wire/failure.ts";
@@ -18,6 +18,9 @@ import type { Answer, AnswerBody, Batch, Hello, Request } from "../../wire/messa
 import { answerSizeBytes, reservedBytes } from "./batch-size.ts";
 import { RequestIds } from "./request-ids.ts";
 import type { ServerWire, SessionService } from "./wire.ts";
+
+/** A client loses its session if the buffer is full and it reads none of the waiting answers for this long. */
+const SLOW_READER_MS = 10_000;
 
 const STOPPING = new QdfsError("SHUTTING_DOWN", "the server is stopping");
 const HELLO_MISSING = new QdfsError("BAD_REQUEST", "a session must begin with a hello");

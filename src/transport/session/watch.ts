@@ -4,9 +4,14 @@
  * is silent after SILENT_MS and given up after SESSION_STALL_MS. An idle session has no timer.
  */
 import type { QdfsError } from "../../base/errors.ts";
-import { SESSION_PING_MS, SESSION_STALL_MS } from "../../limits.ts";
+
 import type { Cancel, Runtime } from "../../ports.ts";
 import type { PendingCall, PendingCalls } from "./pending-calls.ts";
+
+/** A session sends a ping if a request is unanswered and nothing has arrived for this long. */
+export const SESSION_PING_MS = 100;
+/** If pings are not answered for this long, the session is closed and opened again (a stalled runtime, a frozen peer). */
+export const SESSION_STALL_MS = 4_000;
 
 export interface Watched {
   timedOut(call: PendingCall): QdfsError;

@@ -1,11 +1,15 @@
 /** Keeps the history of a run for `--check`, in memory and within limits, and has it checked at the end. */
 
-import { BENCH_HISTORY_MAX, BENCH_LISTED_ENTRIES_MAX } from "../../tool-limits.ts";
 import type { RecordedListing, RecordedOperation } from "../check/history.ts";
 import { type Judgement, judge } from "../check/judge.ts";
 import type { CheckOptions } from "../check/linearizability.ts";
 import { roleOf } from "../check/model.ts";
 import { type Observer, type Operation, recordOf } from "./observer.ts";
+
+/** Operations that `--check` keeps in memory, about 150 bytes each. */
+const BENCH_HISTORY_MAX = 2_000_000;
+/** Entries of listings that it keeps, about 100 bytes each. */
+const BENCH_LISTED_ENTRIES_MAX = 1_000_000;
 
 export interface BenchCheck extends Judgement {
   /** Operations that did not fit into the history. If there are any, the verdict is at best `unknown`. */

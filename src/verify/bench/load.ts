@@ -1,12 +1,15 @@
 /** The part of a run's load that one process produces: all of it, or its share. */
 import { sleep } from "../../base/sleep.ts";
 import type { Cancel, Runtime } from "../../ports.ts";
-import { BENCH_SERIES_ROWS_MAX } from "../../tool-limits.ts";
+
 import { drive } from "./drive.ts";
 import { type Emit, Meter } from "./meter.ts";
 import type { Operations } from "./operations.ts";
 import type { BenchPlan } from "./plan.ts";
 import type { Share } from "./share.ts";
+
+/** Rows in a run's time series: one per second for up to an hour, longer intervals for longer runs. */
+const BENCH_SERIES_ROWS_MAX = 3_600;
 
 export interface LoadOptions {
   readonly plan: BenchPlan;

@@ -1,11 +1,18 @@
 /** The checked settings of one run. */
 import { QdfsError } from "../../base/errors.ts";
 import { parseCount, parseSeconds } from "../../base/units.ts";
-import { BENCH_FILES_MAX, BENCH_IN_FLIGHT_MAX, BENCH_PROCESSES_MAX } from "../../tool-limits.ts";
+import { KIB } from "../../limits.ts";
 import { isKeys, KEYS, type Keys } from "./keys.ts";
 import { isMixName, isSingle, MIXES, type Mix, parseOperations, SINGLES } from "./mix.ts";
 import { minBytesOf, parseSizes, type Sizes } from "./sizes.ts";
 import { VALUE_ID_BYTES } from "./values.ts";
+
+/** Operations in progress in one bench process. Below the session's limit, so that the bench never measures its own refusals. */
+const BENCH_IN_FLIGHT_MAX = 16 * KIB;
+/** Files of a run. Their paths are held in memory, about 100 bytes each. */
+const BENCH_FILES_MAX = 10_000_000;
+/** Client processes of one run (`--procs`). Each takes about 60 MB and a connection to every node. */
+const BENCH_PROCESSES_MAX = 128;
 
 export interface BenchPlan {
   readonly mix: Mix;

@@ -2,7 +2,7 @@
 import { assert, codeOf, QdfsError } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
 import type { Runtime } from "../../ports.ts";
-import { BENCH_PRELOAD_IN_FLIGHT, BENCH_START_LEAD_MS } from "../../tool-limits.ts";
+
 import { KeptHistory } from "./check.ts";
 import type { Fleet, FleetJob, LoadEnd, LoadProcess } from "./fleet.ts";
 import { intervalMsOf, runLoad } from "./load.ts";
@@ -18,6 +18,11 @@ import { ALL } from "./share.ts";
 import { meanBytesOf } from "./sizes.ts";
 import type { BenchTarget } from "./target.ts";
 import { contentBlock, Values } from "./values.ts";
+
+/** Files that the preload writes at a time: enough to fill group commits. */
+const BENCH_PRELOAD_IN_FLIGHT = 64;
+/** The start time is announced this long in advance, so that all client processes begin at the same moment. */
+const BENCH_START_LEAD_MS = 50;
 
 export interface BenchPorts {
   readonly origin: Origin;

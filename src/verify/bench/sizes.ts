@@ -1,7 +1,11 @@
 /** Sizes of contents: one size, a range, or a mix that resembles real files. */
 import { QdfsError } from "../../base/errors.ts";
 import { formatSize, parseSize } from "../../base/units.ts";
-import { BENCH_SIZE_BYTES_MAX } from "../../tool-limits.ts";
+
+import { KIB, MIB } from "../../limits.ts";
+
+/** Content size of one operation. Each operation in progress holds its content in memory. */
+const BENCH_SIZE_BYTES_MAX = 64 * MIB;
 
 export type Sizes =
   | { readonly kind: "fixed"; readonly bytes: number }
@@ -15,9 +19,6 @@ interface SizeClass {
   readonly minBytes: number;
   readonly maxBytes: number;
 }
-
-const KIB = 1024;
-const MIB = 1024 * KIB;
 
 /**
  * In this mix most files are small, and most bytes are in large files. The median is 4.4 KiB, the mean 164 KiB. It follows the

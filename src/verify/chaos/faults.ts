@@ -80,7 +80,7 @@ const SHARES: Readonly<Record<FaultKind, number>> = {
 /** On average, a fault every 1.7 s. Some hit a server that is already down and do nothing, but an hour still has a thousand. */
 const PAUSE_MS_MIN = 400;
 const PAUSE_MS_MAX = 3_000;
-/** Most faults are short. One in ten lasts longer than it takes to declare a session stalled and a node down (limits.ts). */
+/** Most faults are short. One in ten lasts longer than it takes to declare a session stalled and a node down. */
 const SHORT_MS_MIN = 100;
 const SHORT_MS_MAX = 2_200;
 const LONG_MS_MIN = 4_000;

@@ -2,13 +2,19 @@
  * Decides whether the operations in a history are linearizable. This holds for a history if and only if it holds for each file
  * separately (Herlihy and Wing 1990), so each file is searched on its own.
  */
-import { CHECK_FILE_STEPS_MAX, CHECK_MEMORY_CHARACTERS_MAX, CHECK_STEPS_MAX, CHECK_VIOLATIONS_MAX } from "../../tool-limits.ts";
+import { CHECK_VIOLATIONS_MAX, MIB } from "../../limits.ts";
 import { contradictionOf } from "./contradiction.ts";
 import { searchOrder } from "./file-search.ts";
 import type { RecordedOperation } from "./history.ts";
 import { roleOf } from "./model.ts";
 import { smallestCore } from "./shrink.ts";
 import type { Verdict, Violation } from "./verdict.ts";
+
+/** Steps beyond one per operation that may be spent on judging one file, and all files of a history: seconds, not hours. */
+const CHECK_FILE_STEPS_MAX = 1_000_000;
+const CHECK_STEPS_MAX = 5_000_000;
+/** Characters of visited positions that the search of one file remembers. */
+const CHECK_MEMORY_CHARACTERS_MAX = 64 * MIB;
 
 export interface CheckOptions {
   /** This many versions before the current one are certainly kept, so a read of them must succeed. Default 0. */

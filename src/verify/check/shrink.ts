@@ -4,10 +4,14 @@
  * read its version. So only its times and its answer are forgotten. With fewer operations, the history becomes weaker. So the
  * result is a contradiction whatever the other operations did.
  */
-import { CHECK_SHRINK_STEPS_MAX, CHECK_SHRINK_TRIES_MAX } from "../../tool-limits.ts";
+
 import { type SearchOptions, searchOrder } from "./file-search.ts";
 import type { RecordedOperation } from "./history.ts";
 import { roleOf } from "./model.ts";
+
+/** Steps per attempt to leave operations out of a violation, and number of attempts. What remains is shown as it is. */
+const CHECK_SHRINK_STEPS_MAX = 20_000;
+const CHECK_SHRINK_TRIES_MAX = 300;
 
 /**
  * Returns a subset from which no single operation can be removed, in order of call. If there are several, returns the one about

@@ -1,10 +1,11 @@
 import { expect, spyOn, test } from "bun:test";
 import { codeOf, QdfsError } from "../../../src/base/errors.ts";
-import { SESSION_STALL_MS, SILENT_MS } from "../../../src/limits.ts";
 import { FakeRuntime } from "../../../src/runtime/fake-runtime.ts";
 import { MemoryNetwork } from "../../../src/transport/memory/network.ts";
 import { MemorySessionDialer } from "../../../src/transport/memory/session.ts";
+import { SILENT_MS } from "../../../src/transport/session/batched-session.ts";
 import { SessionPool } from "../../../src/transport/session/pool.ts";
+import { SESSION_STALL_MS } from "../../../src/transport/session/watch.ts";
 import { readOf, type SessionWorld, serviceOf, sessionConformance, TestCounter } from "../../conformance/session.ts";
 
 async function memoryWorld(): Promise<SessionWorld> {

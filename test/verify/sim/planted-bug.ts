@@ -28,9 +28,17 @@ export interface PartBug extends Mistake {
 }
 
 /** Almost no room for promises, so they are evicted all the time. This is harmless, not a bug by itself. */
-export const FEW_PROMISES: Edit = { file: "src/limits.ts", find: "PROMISES_MAX = 64 * KIB", replace: "PROMISES_MAX = 1" };
+export const FEW_PROMISES: Edit = {
+  file: "src/register/promises.ts",
+  find: "PROMISES_MAX = 64 * KIB",
+  replace: "PROMISES_MAX = 1",
+};
 /** Heads remember three operations only, so stamps are forgotten all the time. */
-export const SHORT_WINDOW: Edit = { file: "src/limits.ts", find: "WINDOW_OPERATIONS = 32", replace: "WINDOW_OPERATIONS = 3" };
+export const SHORT_WINDOW: Edit = {
+  file: "src/register/head.ts",
+  find: "WINDOW_OPERATIONS = 32",
+  replace: "WINDOW_OPERATIONS = 3",
+};
 /** Turns off next promises (P7), for bugs whose seeds need the order of messages without them. Harmless, too. */
 export const NO_NEXT_PROMISES: Edit = {
   file: "src/datanode/coordinator/file-change.ts",

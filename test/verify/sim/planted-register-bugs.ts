@@ -227,7 +227,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
       FEW_PROMISES,
       { file: "src/register/promises.ts", find: "{ ...oldest[1], configuration: 0 }", replace: "oldest[1]" },
       { file: "src/register/promises.ts", find: "{ ...evicted, configuration }", replace: "evicted" },
-      { file: "src/limits.ts", find: "PROMISE_BUCKETS = 4096", replace: "PROMISE_BUCKETS = 1" },
+      { file: "src/register/promises.ts", find: "PROMISE_BUCKETS = 4096", replace: "PROMISE_BUCKETS = 1" },
     ],
     recipe: "grow",
     seed: 6,
