@@ -1,9 +1,10 @@
 /** The interfaces between a DataNode and its disk. The ports that every process has are in ports.ts. */
+
 import type { Histogram } from "./base/histogram.ts";
-import type { Path } from "./base/ids.ts";
-import type { ChunkId, SealedBlob } from "./ports.ts";
-import type { HeardDisk, Run } from "./wire/lineage-messages.ts";
-import type { Ballot, ClusterMap } from "./wire/messages.ts";
+import type { ChunkId, Path } from "./base/ids.ts";
+import type { SealedBlob } from "./ports.ts";
+import type { Ballot, ClusterMap, HeardDisk, Run } from "./wire/messages.ts";
+import type { OwnedChunk } from "./wire/owned-chunk.ts";
 
 export interface StoredRegister {
   /** Its position in the change log. */
@@ -35,12 +36,6 @@ export interface VersionBytes {
   /** A head with only this version, so that the bytes can be verified on disk. */
   readonly head: Uint8Array;
   readonly content: Uint8Array;
-}
-
-/** A chunk and a file that owns it. The chunk's bytes are stored once, whoever owns them (wire/owned-chunk.ts). */
-export interface OwnedChunk {
-  readonly chunk: ChunkId;
-  readonly owner: Path;
 }
 
 export interface ChunkRow extends OwnedChunk {

@@ -5,49 +5,59 @@
  */
 
 import type { QdfsError } from "./base/errors.ts";
-import type { NodeNumber, Path } from "./base/ids.ts";
+import type { ChunkId, NodeNumber, Path } from "./base/ids.ts";
 import type {
   AccountReply,
   AddAccountRequest,
-  EnrollReply,
-  EnrollRequest,
-  RemoveAccountRequest,
-  SetSecurityRequest,
-  SigningKeysReply,
-  SigningKeysRequest,
-} from "./wire/access-messages.ts";
-import type { AuditPage, AuditRequest } from "./wire/audit-messages.ts";
-import type { SetQuorumReply, SetQuorumRequest } from "./wire/change-messages.ts";
-import type { EventsReply, EventsRequest, HistoryReply, HistoryRequest } from "./wire/history-messages.ts";
-import type { LeaveReply, LeaveRequest } from "./wire/leave-messages.ts";
-import type { RepairReply, RepairRequest, ScrubReport, ScrubRequest } from "./wire/maintenance-messages.ts";
-import type {
-  FollowReply,
-  FollowRequest,
-  HeartbeatReply,
-  HeartbeatRequest,
-  JoinReply,
-  JoinRequest,
-  RaiseStoreLevelRequest,
-} from "./wire/membership-messages.ts";
-import type {
   AnswerBody,
+  AuditPage,
+  AuditRequest,
   BackupReply,
   Chosen,
   ClusterMap,
+  EnrollReply,
+  EnrollRequest,
+  EventsReply,
+  EventsRequest,
+  FollowReply,
+  FollowRequest,
+  Grant as GrantMessage,
+  HeartbeatReply,
+  HeartbeatRequest,
   Hello,
+  HistoryReply,
+  HistoryRequest,
+  JoinReply,
+  JoinRequest,
+  LeaveReply,
+  LeaveRequest,
   ListReply,
   ListRequest,
   MapReply,
+  NamePage,
+  NamesRequest,
+  PurgeReply,
+  PurgeRequest,
+  RaiseStoreLevelRequest,
+  RemoveAccountRequest,
+  RepairReply,
+  RepairRequest,
   Request,
   RequestBody,
+  ScrubReport,
+  ScrubRequest,
+  SetQuorumReply,
+  SetQuorumRequest,
+  SetSecurityRequest,
+  SigningKeysReply,
+  SigningKeysRequest,
+  StatusReply,
+  StatusRequest,
   UsageReply,
   UsageRequest,
+  WatchReply,
+  WatchRequest,
 } from "./wire/messages.ts";
-import type { NamePage, NamesRequest } from "./wire/name-messages.ts";
-import type { PurgeReply, PurgeRequest } from "./wire/purge-messages.ts";
-import type { StatusReply, StatusRequest } from "./wire/status-messages.ts";
-import type { WatchReply, WatchRequest } from "./wire/watch-messages.ts";
 
 // ----------------------------------------------------------------------------------------- time, chance, words
 
@@ -236,18 +246,8 @@ export interface Deed {
   readonly isRead?: boolean | undefined;
 }
 
-/**
- * People and services are readers, writers or admins. A gateway also speaks for the owners of S3 keys. A newcomer may only become
- * a DataNode.
- */
-export type Role = "reader" | "writer" | "admin" | "gateway" | "datanode" | "supernode" | "newcomer";
-
-export interface Grant {
-  /** The name of a person, a service or a server, as in "dn-3". */
-  readonly name: string;
-  readonly role: Role;
-  /** The directories to which it applies, with everything below them. "/" is everything. */
-  readonly prefixes: readonly Path[];
+/** What a caller may do, with what only servers need to know. */
+export interface Grant extends GrantMessage {
   /** Unix epoch. 0 and undefined: for ever. */
   readonly untilMs?: number;
   /** Its account ends with the former cluster key. So it must not create accounts that outlive that key. */
@@ -405,9 +405,6 @@ export interface ControlDialer {
 }
 
 // -------------------------------------------------------------------------------------------------- bulk plane
-
-/** `<upload>-<index>`: 16 hex digits, a dash, a decimal number. */
-export type ChunkId = string;
 
 export interface Receipt {
   readonly chunk: ChunkId;

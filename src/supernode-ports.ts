@@ -1,11 +1,22 @@
 /** The interfaces between a SuperNode and the outside world, besides those that every process has (ports.ts). */
 
 import type { Path } from "./base/ids.ts";
-import type { LastSeen } from "./wire/access-messages.ts";
-import type { ClusterEvent, EventsRequest } from "./wire/history-messages.ts";
-import type { Heard } from "./wire/lineage-messages.ts";
-import type { Ballot, ClusterMap, Kind, ListEntry, ListKind } from "./wire/messages.ts";
-import type { NamePage, NamesRequest } from "./wire/name-messages.ts";
+import type {
+  Ballot,
+  ClusterEvent,
+  ClusterMap,
+  EventsRequest,
+  HeardDisk,
+  Kind,
+  LastSeen,
+  ListEntry,
+  ListKind,
+  NamePage,
+  NamesRequest,
+} from "./wire/messages.ts";
+
+/** A run of a disk, and the highest commit count that it has reported. */
+export type Heard = Pick<HeardDisk, "run" | "commits">;
 
 // -------------------------------------------------------------------------------------- stable storage
 

@@ -63,7 +63,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   "ports.ts": ["base", "wire"],
   "supernode-ports.ts": ["base", "wire"],
   "datanode-ports.ts": ["base", "wire", "ports.ts"],
-  wire: ["base", "limits.ts", ...PORTS],
+  wire: ["base", "limits.ts"],
   cluster: ["base", "limits.ts", ...PORTS, "wire"],
   access: ["base", "limits.ts", "ports.ts", "wire"],
   routing: ["base", "limits.ts", "ports.ts"],

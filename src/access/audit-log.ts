@@ -13,7 +13,7 @@ import { messageOf, QdfsError } from "../base/errors.ts";
 import { isoTime } from "../base/units.ts";
 import { PATH_BYTES_MAX } from "../limits.ts";
 import type { AuditFiles, Caller, Cancel, Deed, Runtime } from "../ports.ts";
-import type { AuditPage, AuditRequest, Seal } from "../wire/audit-messages.ts";
+import type { AuditPage, AuditRequest, Seal } from "../wire/messages.ts";
 import { anchorLine, Batch, BEGINNING, lastSealIn, removedLine } from "./audit-chain.ts";
 import { lineOf } from "./audit-entry.ts";
 import { GatheredReads } from "./audit-reads.ts";

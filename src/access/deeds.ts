@@ -2,8 +2,8 @@
 import { codeOf } from "../base/errors.ts";
 import { isUpload, isWebhook } from "../base/register-name.ts";
 import type { Caller, Deed } from "../ports.ts";
+import type { Mutate } from "../wire/messages.ts";
 import { type AnswerBody, type RequestBody, Want } from "../wire/messages.ts";
-import type { Mutate } from "../wire/mutate-messages.ts";
 import { changeIn, kindOf } from "./table.ts";
 
 /** Does what the caller wants, and notes the outcome. Rejects as `work` does. `deed`: undefined if there is nothing to note. */

@@ -1,8 +1,7 @@
 /** Makes the keys of a new secure cluster, and its first accounts. Keys and certificates are in PEM. */
 import { createPrivateKey, createPublicKey, type KeyObject } from "node:crypto";
 import type { Random, Runtime } from "../ports.ts";
-import type { Account, Security, SecurityMode } from "../wire/access-messages.ts";
-import type { ClusterMap } from "../wire/messages.ts";
+import type { Account, ClusterMap, Security, SecurityMode } from "../wire/messages.ts";
 import { makeCaCertificate, makeServerCertificate } from "./certificates.ts";
 import { keyFromSeed, newTlsKey, pemOf, publicPartOf, SEED_BYTES } from "./keys.ts";
 import { formatRecoveryKey, RECOVERY_BYTES, sealedForRecovery } from "./recovery-key.ts";

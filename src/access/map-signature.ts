@@ -8,9 +8,8 @@
 import { createHash } from "node:crypto";
 import { NO_BYTES } from "../base/bytes.ts";
 import { QdfsError } from "../base/errors.ts";
-import type { MapSignature } from "../wire/access-messages.ts";
 import { mapCodec } from "../wire/codec.ts";
-import type { ClusterMap } from "../wire/messages.ts";
+import type { ClusterMap, MapSignature } from "../wire/messages.ts";
 import { StrictReader } from "../wire/strict-reader.ts";
 
 /** Field 1000 of ClusterMap, with the wire type of a message. */

@@ -7,7 +7,7 @@
 import { createHmac, hkdfSync, type KeyObject } from "node:crypto";
 import { assert } from "../base/errors.ts";
 import type { Random } from "../ports.ts";
-import type { Account, S3Key, SigningKey } from "../wire/access-messages.ts";
+import type { Account, S3Key, SigningKey } from "../wire/messages.ts";
 import { NONCE_BYTES, sealed, unsealed } from "./sealing.ts";
 
 const DAY_MS = 24 * 3_600_000;

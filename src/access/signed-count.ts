@@ -4,7 +4,7 @@
  * sees by its own signature that they are right, and a compromised DataNode cannot end another one.
  */
 import { createPrivateKey } from "node:crypto";
-import type { HeardDisk } from "../wire/lineage-messages.ts";
+import type { HeardDisk } from "../wire/messages.ts";
 import { isSigned, publicPartOf, signatureOf } from "./keys.ts";
 
 /** If a disk loses only the commits of its last tenth of a second, there may be no proof of that. */

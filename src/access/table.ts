@@ -4,12 +4,11 @@
  */
 
 import { QdfsError } from "../base/errors.ts";
-import type { Path } from "../base/ids.ts";
+import type { Path, Role } from "../base/ids.ts";
 import { ACCESS_KEYS, fileOf, isAtOrBelow, isPolicy, isWebhook } from "../base/register-name.ts";
 import { shellCommand } from "../base/shell.ts";
-import type { Caller, Clock, Grant, Role } from "../ports.ts";
-import type { RequestBody } from "../wire/messages.ts";
-import type { Mutate } from "../wire/mutate-messages.ts";
+import type { Caller, Clock, Grant } from "../ports.ts";
+import type { Mutate, RequestBody } from "../wire/messages.ts";
 
 const READERS = ["reader", "writer", "admin", "gateway", "datanode", "supernode"] as const;
 const WRITERS = ["writer", "admin"] as const;

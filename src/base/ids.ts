@@ -9,6 +9,15 @@ export type NodeNumber = number & { readonly [brand]?: "node" };
 /** The name of a register, exactly as it is stored (base/register-name.ts), or of a directory. */
 export type Path = string & { readonly [brand]?: "path" };
 
+/** `<upload>-<index>`: 16 hex digits, a dash, a decimal number. */
+export type ChunkId = string;
+
+/**
+ * People and services are readers, writers or admins. A gateway also speaks for the owners of S3 keys. A newcomer may only become
+ * a DataNode.
+ */
+export type Role = "reader" | "writer" | "admin" | "gateway" | "datanode" | "supernode" | "newcomer";
+
 export function nodeName(node: number): string {
   return `dn-${node}`;
 }

@@ -25,7 +25,7 @@ import { storeLevelOf } from "../cluster/store-level.ts";
 import type { Periods } from "../cluster/versioning.ts";
 import { SETTINGS_KNOWN_MS } from "../limits.ts";
 import type { Runtime } from "../ports.ts";
-import type { NameEntry } from "../wire/name-messages.ts";
+import type { NameEntry } from "../wire/messages.ts";
 import { BucketError } from "./bucket-error.ts";
 import { isBucketName } from "./bucket-name.ts";
 import { BucketSizes } from "./bucket-sizes.ts";

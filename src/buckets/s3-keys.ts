@@ -7,7 +7,7 @@ import type { Client } from "../client/client.ts";
 import { isOpen, requireUnusedName, validateAccountName } from "../cluster/accounts.ts";
 import { ACCOUNTS_MAX } from "../limits.ts";
 import type { Runtime } from "../ports.ts";
-import type { Account } from "../wire/access-messages.ts";
+import type { Account } from "../wire/messages.ts";
 import { type AccessKey, changeOpenKeys, drawKey, isSameKey, type OpenKey, readOpenKeys } from "./open-keys.ts";
 
 export type WantedKey = Omit<Account, "key" | "madeAtMs">;

@@ -5,9 +5,8 @@ import { formatDuration, formatFiles, formatMany, formatSize } from "../base/uni
 import type { Client } from "../client/client.ts";
 import { standingOf } from "../cluster/standing.ts";
 import { rebalanceWords } from "../views/cluster.ts";
-import type { LeaveReply } from "../wire/leave-messages.ts";
+import type { LeaveReply, StatusReply } from "../wire/messages.ts";
 import { Standing } from "../wire/messages.ts";
-import type { StatusReply } from "../wire/status-messages.ts";
 import { adviseIfInterrupted } from "./entry/signals.ts";
 import { renewed } from "./output/live.ts";
 import type { Output } from "./output/output.ts";

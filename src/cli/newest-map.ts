@@ -1,6 +1,5 @@
 import type { Client } from "../client/connect.ts";
-import type { ClusterMap } from "../wire/messages.ts";
-import type { StatusReply } from "../wire/status-messages.ts";
+import type { ClusterMap, StatusReply } from "../wire/messages.ts";
 
 /** The map to which a status belongs, or a newer one. A command may have begun with an older map from its cache. */
 export async function newestMap(client: Client, { mapVersion }: StatusReply): Promise<ClusterMap> {

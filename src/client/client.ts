@@ -7,14 +7,24 @@ import { ROOT } from "../base/path.ts";
 import { checkedDirectory, checkedName, markerOf } from "../base/register-name.ts";
 import { requireMember } from "../cluster/leave.ts";
 import type { Facts, KnownAccount } from "../doctor/facts.ts";
-import type { Account, SecurityMode, SigningKey } from "../wire/access-messages.ts";
-import type { SetQuorumReply, SetQuorumRequest } from "../wire/change-messages.ts";
-import type { ClusterEvent, EventsRequest, HistoryReply, HistoryRequest } from "../wire/history-messages.ts";
-import type { LeaveReply, LeaveRequest } from "../wire/leave-messages.ts";
+import type {
+  Account,
+  Attributes,
+  ClusterEvent,
+  EventsRequest,
+  HistoryReply,
+  HistoryRequest,
+  LeaveReply,
+  LeaveRequest,
+  NamePage,
+  SecurityMode,
+  SetQuorumReply,
+  SetQuorumRequest,
+  SigningKey,
+  StatusReply,
+  StatusRequest,
+} from "../wire/messages.ts";
 import { type BackupReply, type ClusterMap, ListKind, type UsageReply, type Version } from "../wire/messages.ts";
-import type { Attributes } from "../wire/mutate-messages.ts";
-import type { NamePage } from "../wire/name-messages.ts";
-import type { StatusReply, StatusRequest } from "../wire/status-messages.ts";
 import { accounts } from "./admin/accounts.ts";
 import { type IsEnough, untilAnswering } from "./admin/answering.ts";
 import { auditEntries, type CheckedLog, checkedLogs, type OnMissing } from "./admin/audit.ts";

@@ -11,7 +11,7 @@ import { HttpBulkClient } from "../transport/http/bulk-client.ts";
 import { HttpControlDialer } from "../transport/http/control.ts";
 import { askCertificate } from "../transport/http/introduction.ts";
 import { WebSocketSessionDialer } from "../transport/http/web-socket-session.ts";
-import { SecurityMode } from "../wire/access-messages.ts";
+import { SecurityMode } from "../wire/messages.ts";
 import { assemble, type Connections } from "./assemble.ts";
 import { HeapFriendlyBulkClient } from "./chunks/heap-friendly-bulk.ts";
 import type { Client } from "./client.ts";
@@ -20,7 +20,7 @@ import { noMapCache } from "./cluster/map-cache.ts";
 import { defaultCacheDir, FileMapCache } from "./cluster/map-cache-files.ts";
 import type { ConnectOptions } from "./types.ts";
 
-export type { Finding } from "../wire/maintenance-messages.ts";
+export type { Finding } from "../wire/messages.ts";
 export type { NodeRepair, NodeScrub } from "./admin/maintenance.ts";
 export { Client } from "./client.ts";
 

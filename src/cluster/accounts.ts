@@ -4,8 +4,7 @@ import { nodeName } from "../base/ids.ts";
 import { shellCommand } from "../base/shell.ts";
 import { andList } from "../base/words.ts";
 import { ACCOUNTS_MAX } from "../limits.ts";
-import { type Account, type Insecure, SecurityMode } from "../wire/access-messages.ts";
-import { type ClusterMap, type Node, Standing } from "../wire/messages.ts";
+import { type Account, type ClusterMap, type Insecure, type Node, SecurityMode, Standing } from "../wire/messages.ts";
 import { standingOf } from "./standing.ts";
 
 /** The modes by their names in `qdfs security`. */

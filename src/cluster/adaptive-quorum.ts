@@ -24,7 +24,7 @@
  */
 import type { NodeNumber } from "../base/ids.ts";
 
-import type { PeerTimes } from "../wire/membership-messages.ts";
+import type { PeerTimes } from "../wire/messages.ts";
 import { majority } from "./quorum-spec.ts";
 
 /** Copies that every acknowledged put has, whatever the load (or N, if that is less). */

@@ -3,8 +3,7 @@
  * and the log treat all kinds alike; `src/doctor/storage.ts` says how to fix each. Pure.
  */
 import type { NodeNumber } from "../base/ids.ts";
-import type { Alarm } from "../wire/membership-messages.ts";
-import type { StatusReply } from "../wire/status-messages.ts";
+import type { Alarm, StatusReply } from "../wire/messages.ts";
 
 export const ALARM_KINDS = {
   /** Raised by DataNodes. */

@@ -9,8 +9,8 @@
  */
 import { nodeName } from "../base/ids.ts";
 import type { NodeWrites } from "../datanode-ports.ts";
-import type { Heard, Run } from "../wire/lineage-messages.ts";
-import type { ClusterMap, Node } from "../wire/messages.ts";
+import type { Heard } from "../supernode-ports.ts";
+import type { ClusterMap, Node, Run } from "../wire/messages.ts";
 import { NO_ADDRESS } from "./map.ts";
 
 /** Enough for a DataNode that was away while another one restarted often. The list is sent with every session. */

@@ -1,9 +1,9 @@
 /** Reads a cluster map: partitions, configurations and nodes. Pure. */
 import { assert, QdfsError } from "../base/errors.ts";
+import type { ChunkId } from "../base/ids.ts";
 import { type NodeNumber, nodeName, type Path } from "../base/ids.ts";
 import { fileOf } from "../base/register-name.ts";
 import { xxHash32 } from "../base/xxhash.ts";
-import type { ChunkId } from "../ports.ts";
 import { type ClusterMap, type Configuration, type Node, NodeState } from "../wire/messages.ts";
 
 /** The part of a map that decides the number of partitions. This number never changes in the life of a cluster. */

@@ -9,8 +9,7 @@
 import { QdfsError } from "../base/errors.ts";
 import { nodeName } from "../base/ids.ts";
 import { formatMany } from "../base/units.ts";
-import type { JoinRequest } from "../wire/membership-messages.ts";
-import type { ClusterMap, Configuration, Node, ReplicaSet } from "../wire/messages.ts";
+import type { ClusterMap, Configuration, JoinRequest, Node, ReplicaSet } from "../wire/messages.ts";
 import { NodeState } from "../wire/messages.ts";
 import { openGeneration } from "./generation.ts";
 

@@ -3,7 +3,7 @@ import { codeOf } from "../base/errors.ts";
 import { nodeNamed } from "../base/ids.ts";
 import type { Client } from "../client/client.ts";
 import { responseTimes, timesAsSeenBy, timesWith } from "../views/response-times.ts";
-import type { ClusterEvent } from "../wire/history-messages.ts";
+import type { ClusterEvent } from "../wire/messages.ts";
 import { capital } from "./capital.ts";
 import type { AskedReplica, ExplainedRead, QuorumPlan, QuorumTimes, ResponseTimes, Scrub } from "./model.ts";
 

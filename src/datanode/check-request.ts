@@ -17,13 +17,21 @@ import {
   TAKE_CHUNKS_MAX,
 } from "../limits.ts";
 import type { Caller } from "../ports.ts";
-import type { Take } from "../wire/change-messages.ts";
 import { extentsFlaw } from "../wire/extents.ts";
-import type { Release } from "../wire/garbage-messages.ts";
 import { operationsNamed } from "../wire/head-summary.ts";
-import type { FollowRequest } from "../wire/membership-messages.ts";
-import type { Accept, ClusterMap, Confirm, Policy, Request, Version } from "../wire/messages.ts";
-import type { Mutate, Put } from "../wire/mutate-messages.ts";
+import type {
+  Accept,
+  ClusterMap,
+  Confirm,
+  FollowRequest,
+  Mutate,
+  Policy,
+  Put,
+  Release,
+  Request,
+  Take,
+  Version,
+} from "../wire/messages.ts";
 
 const CHECKSUM = /^xxh3:[0-9a-f]{16}$/;
 

@@ -10,10 +10,21 @@ import { isJoining } from "../cluster/moves.ts";
 import { CEILING_STEP, DRAIN_MS } from "../limits.ts";
 import type { Caller, DataNodeApi, DiskWitness, SessionHandler } from "../ports.ts";
 import type { BallotCounter } from "../register/counter.ts";
-import type { RepairReply, RepairRequest, ScrubReport, ScrubRequest } from "../wire/maintenance-messages.ts";
-import type { FollowReply, FollowRequest } from "../wire/membership-messages.ts";
-import type { Chosen, ClusterMap, Hello, MapReply, Request } from "../wire/messages.ts";
-import type { PurgeReply, PurgeRequest } from "../wire/purge-messages.ts";
+import type {
+  Chosen,
+  ClusterMap,
+  FollowReply,
+  FollowRequest,
+  Hello,
+  MapReply,
+  PurgeReply,
+  PurgeRequest,
+  RepairReply,
+  RepairRequest,
+  Request,
+  ScrubReport,
+  ScrubRequest,
+} from "../wire/messages.ts";
 import { type Assembled, assemble, type DataNodeParts } from "./assemble.ts";
 import { checkFollow } from "./check-request.ts";
 import type { ChunkStore } from "./chunks/chunk-store.ts";

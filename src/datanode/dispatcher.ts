@@ -8,7 +8,7 @@ import { OPERATION_BUDGET_MS } from "../limits.ts";
 import type { Caller, Runtime } from "../ports.ts";
 import type { BallotCounter } from "../register/counter.ts";
 import { failureAnswer } from "../wire/failure.ts";
-import type { HeardDisk } from "../wire/lineage-messages.ts";
+import type { HeardDisk } from "../wire/messages.ts";
 import { type Accept, type Request, type RequestBody, Want } from "../wire/messages.ts";
 import {
   authored,

@@ -12,7 +12,7 @@ import type { BulkHandler, Caller, DiskWitness, LamportCounter, Runtime, Session
 import { endProcess } from "../runtime/runtime.ts";
 import type { HttpServerOptions } from "../transport/http/server.ts";
 import { SessionBudget } from "../transport/session/budget.ts";
-import { type PurgeReply, type PurgeRequest, PurgeStep } from "../wire/purge-messages.ts";
+import { type PurgeReply, type PurgeRequest, PurgeStep } from "../wire/messages.ts";
 import type { DataNode } from "./datanode.ts";
 
 export class LateNode implements SessionHandler, LamportCounter, DiskWitness {

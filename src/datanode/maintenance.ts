@@ -5,7 +5,7 @@ import { checkedName } from "../base/register-name.ts";
 import { sleep } from "../base/sleep.ts";
 import { REPAIR_PATHS_MAX } from "../limits.ts";
 import type { MaintenanceApi, Runtime } from "../ports.ts";
-import type { Finding, RepairReply, RepairRequest, ScrubReport, ScrubRequest } from "../wire/maintenance-messages.ts";
+import type { Finding, RepairReply, RepairRequest, ScrubReport, ScrubRequest } from "../wire/messages.ts";
 import type { ChunkStore } from "./chunks/chunk-store.ts";
 import type { CopyFaults } from "./health/copy-faults.ts";
 import type { Repairs } from "./repair/repairs.ts";

@@ -27,7 +27,7 @@ import { type PageHandler, portOf, startHttpServer } from "../transport/http/ser
 import { WebSocketSessionDialer } from "../transport/http/web-socket-session.ts";
 import { ownHosts } from "../transport/own-hosts.ts";
 import { headCodec } from "../wire/codec.ts";
-import type { JoinRequest } from "../wire/membership-messages.ts";
+import type { JoinRequest } from "../wire/messages.ts";
 import { DataNode } from "./datanode.ts";
 import { LateNode } from "./late-node.ts";
 import { generationOf, lifeOf } from "./membership/adopted-map.ts";

@@ -8,7 +8,7 @@ import { sleep } from "../base/sleep.ts";
 import { nodeOf } from "../cluster/map.ts";
 import { PROBE_MS } from "../limits.ts";
 import type { Runtime } from "../ports.ts";
-import type { JoinRequest } from "../wire/membership-messages.ts";
+import type { JoinRequest } from "../wire/messages.ts";
 import type { Alarms } from "./health/alarms.ts";
 import type { AdoptedMap } from "./membership/adopted-map.ts";
 import type { Heartbeats } from "./membership/heartbeats.ts";

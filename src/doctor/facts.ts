@@ -5,9 +5,7 @@
 
 import type { NodeNumber, Path } from "../base/ids.ts";
 import { alarmAbout } from "../cluster/alarm.ts";
-import type { Account } from "../wire/access-messages.ts";
-import type { ClusterMap } from "../wire/messages.ts";
-import type { StatusReply } from "../wire/status-messages.ts";
+import type { Account, ClusterMap, StatusReply } from "../wire/messages.ts";
 
 /** The answer of one server that was asked directly. */
 export interface ServerAnswer {

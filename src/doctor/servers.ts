@@ -8,9 +8,8 @@ import { alarmAbout, alarmWords } from "../cluster/alarm.ts";
 import { awaitedIn } from "../cluster/format-level.ts";
 import { partitionsOf } from "../cluster/leave.ts";
 import { deadOf, placeable, standingOf } from "../cluster/standing.ts";
-
+import type { NodeStatus } from "../wire/messages.ts";
 import { type ClusterMap, NodeState, Standing } from "../wire/messages.ts";
-import type { NodeStatus } from "../wire/status-messages.ts";
 import type { Facts, ServerAnswer, ServerFacts } from "./facts.ts";
 import { addition, type Finding, finding, nodeList, nodeStart, recovery, superNodeStart } from "./finding.ts";
 

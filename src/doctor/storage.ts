@@ -5,9 +5,8 @@ import { shellCommand } from "../base/shell.ts";
 import { formatSize } from "../base/units.ts";
 import { ALARM_KINDS, type AlarmKind, alarmWords } from "../cluster/alarm.ts";
 import { FREE_BYTES_MIN, LOW_SPACE_BYTES } from "../limits.ts";
-
+import type { NodeAlarm, NodeStatus } from "../wire/messages.ts";
 import { NodeState } from "../wire/messages.ts";
-import type { NodeAlarm, NodeStatus } from "../wire/status-messages.ts";
 import type { Facts } from "./facts.ts";
 import { addition, type Finding, finding, type Severity } from "./finding.ts";
 

@@ -9,8 +9,8 @@ import { isLocked, mayRelock, unlocked } from "../cluster/locks.ts";
 import { isKept, type Periods } from "../cluster/versioning.ts";
 import { HEADERS_BYTES_MAX, KIB } from "../limits.ts";
 import { extentsBytes, plainExtents } from "../wire/extents.ts";
+import type { Mutate, Precondition } from "../wire/messages.ts";
 import { type Head, Kind, type OperationId, type Outcome, type Version } from "../wire/messages.ts";
-import type { Mutate, Precondition } from "../wire/mutate-messages.ts";
 import {
   ARCHIVED_RANGES_MAX,
   archivedUpTo,

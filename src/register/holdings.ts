@@ -1,10 +1,9 @@
 /** What a node should hold of a file. The reconciler, `doctor`, `qdfs repair` and the simulator all ask here. Pure. */
 import { CHECKSUM_BYTES } from "../base/checksum.ts";
-import type { NodeNumber, Path } from "../base/ids.ts";
+import type { ChunkId, NodeNumber, Path } from "../base/ids.ts";
 import { isUpload } from "../base/register-name.ts";
 import { chunkPartitionOf, configurationOf, isReplica, type Partitioned, partitionOf, replicasOf } from "../cluster/map.ts";
 import { isJoining } from "../cluster/moves.ts";
-import type { ChunkId } from "../ports.ts";
 import { chunkId, chunkIn, chunksOf, type NamedChunk, partsOfId, sizedExtents } from "../wire/extents.ts";
 import type { ClusterMap, Configuration, Confirm, Extent, Head, Version } from "../wire/messages.ts";
 import { isInline, isLive } from "./head.ts";

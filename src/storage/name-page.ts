@@ -2,7 +2,7 @@
 import { behindPrefix, compareUtf8, LAST_CHARACTER } from "../base/utf8-order.ts";
 import { PATH_BYTES_MAX } from "../limits.ts";
 import type { FoundNames, NamesQuery } from "../supernode-ports.ts";
-import type { NameEntry } from "../wire/name-messages.ts";
+import type { NameEntry } from "../wire/messages.ts";
 
 /** It sorts after every name. */
 const BEHIND_ALL = LAST_CHARACTER.repeat(PATH_BYTES_MAX / 4 + 1);

@@ -3,8 +3,7 @@ import { codeOf, messageOf } from "../base/errors.ts";
 import { checkedMap } from "../cluster/check-map.ts";
 import type { Followed } from "../datanode-ports.ts";
 import { mapCodec } from "../wire/codec.ts";
-import type { HeardDisk, Run } from "../wire/lineage-messages.ts";
-import type { Ballot, ClusterMap } from "../wire/messages.ts";
+import type { Ballot, ClusterMap, HeardDisk, Run } from "../wire/messages.ts";
 import { damaged } from "./sqlite/sqlite.ts";
 
 const UINT32_MAX = 2 ** 32 - 1;

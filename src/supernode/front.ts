@@ -14,28 +14,40 @@ import type { Caller, Log, SuperNodeApi } from "../ports.ts";
 import type {
   AccountReply,
   AddAccountRequest,
+  AuditPage,
+  AuditRequest,
+  BackupReply,
   EnrollReply,
   EnrollRequest,
+  EventsReply,
+  EventsRequest,
+  HeartbeatReply,
+  HeartbeatRequest,
+  HistoryReply,
+  HistoryRequest,
+  JoinReply,
+  JoinRequest,
+  LeaveReply,
+  LeaveRequest,
+  ListReply,
+  ListRequest,
+  MapReply,
+  NamePage,
+  NamesRequest,
+  RaiseStoreLevelRequest,
   RemoveAccountRequest,
+  SetQuorumReply,
+  SetQuorumRequest,
   SetSecurityRequest,
   SigningKeysReply,
   SigningKeysRequest,
-} from "../wire/access-messages.ts";
-import type { AuditPage, AuditRequest } from "../wire/audit-messages.ts";
-import type { SetQuorumReply, SetQuorumRequest } from "../wire/change-messages.ts";
-import type { EventsReply, EventsRequest, HistoryReply, HistoryRequest } from "../wire/history-messages.ts";
-import type { LeaveReply, LeaveRequest } from "../wire/leave-messages.ts";
-import type {
-  HeartbeatReply,
-  HeartbeatRequest,
-  JoinReply,
-  JoinRequest,
-  RaiseStoreLevelRequest,
-} from "../wire/membership-messages.ts";
-import type { BackupReply, ListReply, ListRequest, MapReply, UsageReply, UsageRequest } from "../wire/messages.ts";
-import type { NamePage, NamesRequest } from "../wire/name-messages.ts";
-import type { StatusReply, StatusRequest } from "../wire/status-messages.ts";
-import type { WatchReply, WatchRequest } from "../wire/watch-messages.ts";
+  StatusReply,
+  StatusRequest,
+  UsageReply,
+  UsageRequest,
+  WatchReply,
+  WatchRequest,
+} from "../wire/messages.ts";
 import type { LastSeenAccounts } from "./membership/last-seen.ts";
 import { statusWithoutNames, withoutNames } from "./without-names.ts";
 

@@ -2,8 +2,8 @@
 import { metric } from "../base/exposition.ts";
 import { nodeName } from "../base/ids.ts";
 import { failuresTolerated, PARTITION_STATES, partitionStates } from "../register/redundancy.ts";
+import type { AdaptiveStatus, NodeStatus, StatusReply } from "../wire/messages.ts";
 import { type ClusterMap, NodeState } from "../wire/messages.ts";
-import type { AdaptiveStatus, NodeStatus, StatusReply } from "../wire/status-messages.ts";
 
 export function gauges(status: StatusReply, map: ClusterMap, pendingFiles: number): string {
   const { state, mapVersion, files, bytes, nodes, raised, policy, adaptive, rebalance } = status;

@@ -14,27 +14,39 @@ import type { Caller, SuperNodeApi } from "../ports.ts";
 import type {
   AccountReply,
   AddAccountRequest,
+  BackupReply,
+  ClusterMap,
   EnrollReply,
   EnrollRequest,
+  EventsReply,
+  EventsRequest,
+  HeartbeatReply,
+  HeartbeatRequest,
+  HistoryReply,
+  HistoryRequest,
+  JoinReply,
+  JoinRequest,
+  LeaveReply,
+  LeaveRequest,
+  ListReply,
+  ListRequest,
+  MapReply,
+  NamePage,
+  NamesRequest,
+  RaiseStoreLevelRequest,
   RemoveAccountRequest,
+  SetQuorumReply,
+  SetQuorumRequest,
   SetSecurityRequest,
   SigningKeysReply,
   SigningKeysRequest,
-} from "../wire/access-messages.ts";
-import type { SetQuorumReply, SetQuorumRequest } from "../wire/change-messages.ts";
-import type { EventsReply, EventsRequest, HistoryReply, HistoryRequest } from "../wire/history-messages.ts";
-import type { LeaveReply, LeaveRequest } from "../wire/leave-messages.ts";
-import type {
-  HeartbeatReply,
-  HeartbeatRequest,
-  JoinReply,
-  JoinRequest,
-  RaiseStoreLevelRequest,
-} from "../wire/membership-messages.ts";
-import type { BackupReply, ClusterMap, ListReply, ListRequest, MapReply, UsageReply, UsageRequest } from "../wire/messages.ts";
-import type { NamePage, NamesRequest } from "../wire/name-messages.ts";
-import type { StatusReply, StatusRequest } from "../wire/status-messages.ts";
-import type { WatchReply, WatchRequest } from "../wire/watch-messages.ts";
+  StatusReply,
+  StatusRequest,
+  UsageReply,
+  UsageRequest,
+  WatchReply,
+  WatchRequest,
+} from "../wire/messages.ts";
 import { type Assembled, assemble, type SuperNodeParts } from "./assemble.ts";
 import { enrolledAs, withoutStrangers } from "./membership/accounts.ts";
 import { requireCluster } from "./membership/membership.ts";

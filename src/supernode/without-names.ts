@@ -6,7 +6,7 @@ import { covers } from "../access/table.ts";
 import { nodeName } from "../base/ids.ts";
 import { type AlarmKind, alarmWords } from "../cluster/alarm.ts";
 import type { Grant } from "../ports.ts";
-import type { StatusReply } from "../wire/status-messages.ts";
+import type { StatusReply } from "../wire/messages.ts";
 
 /** Alarms whose words are only about the DataNode. */
 const NAMELESS: readonly string[] = [

@@ -1,20 +1,22 @@
 /**
- * `npm run codecs`: writes src/wire/generated/codecs.ts, the code that reads and writes the messages of proto/qdfs/v1. If a
- * command read the .proto files itself, it would take much longer to start.
+ * `npm run codecs`: writes the types of the messages of proto/qdfs/v1, and the code that reads and writes them. If a command read
+ * the .proto files itself, it would take much longer to start. With --check, it writes nothing, and fails if a file is stale.
  */
-import { writeFileSync } from "node:fs";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import protobuf from "protobufjs";
 import { assert } from "../base/errors.ts";
-import { messageTypes } from "./protos.ts";
+import { typeSource } from "./codecs-types.ts";
+import { messageTypes, root } from "./protos.ts";
 import { ROOT } from "./repository.ts";
 
-export const GENERATED = "src/wire/generated/codecs.ts";
+const NOTICE = "// Made by `npm run codecs` from proto/qdfs/v1. Do not edit.\n";
 
 const IMPORTS = Object.entries({
   "../as-received.ts": "asReceived",
   "../direct-writer.ts": "type DirectWriter",
   "../interned.ts": "interned, type MessageType",
+  "../messages.ts": "type MessageName, type Messages",
   "../strict-reader.ts": "NO_BYTES, type StrictReader",
 }).map(([file, names]) => `import { ${names} } from ${JSON.stringify(file)};\n`);
 
@@ -23,16 +25,29 @@ const SPECIAL: Readonly<Record<string, string>> = { Configuration: "interned", C
 const [VARINT, FIXED64, DELIMITED] = [0, 1, 2];
 const DEFAULTS: Readonly<Record<string, string>> = { string: '""', bytes: "NO_BYTES", bool: "false" };
 
-/** The source text of the codecs. */
-export function codecSource(): string {
-  const types = messageTypes();
+/** The text of each generated file, by its path in the repository. */
+export function generate(protos: protobuf.Root): Readonly<Record<string, string>> {
+  return {
+    "src/wire/messages.ts": NOTICE + typeSource(protos),
+    "src/wire/generated/codecs.ts": NOTICE + codecSource(messageTypes(protos)),
+  };
+}
+
+/** The generated files that do not match these definitions. */
+export function staleFiles(protos: protobuf.Root): readonly string[] {
+  return Object.entries(generate(protos))
+    .filter(([file, text]) => !existsSync(join(ROOT, file)) || readFileSync(join(ROOT, file), "utf8") !== text)
+    .map(([file]) => file);
+}
+
+function codecSource(types: readonly protobuf.Type[]): string {
   const table = types.map(({ name }) => (SPECIAL[name] ? `  ${name},\n` : `  ${name}: ${pairOf(name)},\n`));
   return [
-    `// Made by \`npm run codecs\` from proto/qdfs/v1. Do not edit.\n${IMPORTS.join("")}`,
-    "type Message = Record<string, any>;\n",
+    IMPORTS.join(""),
+    "// The types of messages.ts come from the same definitions as these functions.\ntype Message = any;\n",
     ...types.flatMap((type) => [readerOf(type), writerOf(type)]),
     ...Object.entries(SPECIAL).map(([name, how]) => `const ${name} = ${how}(${pairOf(name)});\n`),
-    `export const MESSAGES = {\n${table.join("")}} satisfies Record<string, MessageType>;\n`,
+    `export const MESSAGES: { readonly [Name in MessageName]: MessageType<Messages[Name]> } = {\n${table.join("")}};\n`,
   ].join("\n");
 }
 
@@ -148,4 +163,11 @@ function writeOne(field: protobuf.Field, value: string): string {
   return `{ w.uint32(${tagOf(field)}).fork(); ${functionOf("write", field)}(w, ${value}); w.ldelim(); }`;
 }
 
-if (import.meta.main) writeFileSync(join(ROOT, GENERATED), codecSource());
+if (import.meta.main && process.argv.includes("--check")) {
+  for (const file of staleFiles(root)) {
+    process.stderr.write(`${file} does not match proto/qdfs/v1. Run \`npm run codecs\`.\n`);
+    process.exitCode = 1;
+  }
+} else if (import.meta.main) {
+  for (const [file, text] of Object.entries(generate(root))) writeFileSync(join(ROOT, file), text);
+}

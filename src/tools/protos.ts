@@ -1,4 +1,14 @@
-/** The message types of qdfs.v1 as protobufjs reads them from the .proto files. codecs.ts generates code from them. */
+/**
+ * The messages of qdfs.v1 as protobufjs reads them from the .proto files. codecs.ts generates code from them.
+ *
+ * Tags in the comment of a field say what proto3 cannot. Options would make every outside compiler need their definitions.
+ *
+ *   `@optional`  A message to be encoded may leave the field out. So may the fields of a oneof.
+ *   `@required`  The sub-message is never null: the decoder refuses a message that lacks it.
+ *   `@assumed`   The type says that the sub-message is never null, but the decoder leaves the check to its caller.
+ *   `@Path`      The field has this type of base/ids.ts, or any other that is named so. `@Role|""` also allows the default.
+ *                Fields named `path` and `node`, and lists named `paths` and `nodes`, need no tag.
+ */
 import protobuf from "protobufjs";
 import clusterText from "../../proto/qdfs/v1/cluster.proto" with { type: "text" };
 import headText from "../../proto/qdfs/v1/head.proto" with { type: "text" };
@@ -6,59 +16,44 @@ import maintenanceText from "../../proto/qdfs/v1/maintenance.proto" with { type:
 import sessionText from "../../proto/qdfs/v1/session.proto" with { type: "text" };
 import { assert } from "../base/errors.ts";
 
-/**
- * Sub-messages that must be present. proto3 cannot express this, so the decoder refuses a message that lacks one, and the
- * types of messages.ts are right. The operation of a Version is not listed here, because thin clients leave it to the
- * coordinator. wire/codec.ts checks it in heads.
- */
-const REQUIRED: Readonly<Record<string, readonly string[]>> = {
-  Head: ["current"],
-  Outcome: ["operation"],
-  Chosen: ["ballot"],
-  Prepare: ["ballot"],
-  Accept: ["ballot"],
-  Mutate: ["operation"],
-  Put: ["version"],
-  Promised: ["ballot"],
-  Refused: ["floor"],
-  Held: ["ballot"],
-  Mutated: ["outcome"],
-  Settled: ["ballot"],
-  Change: ["ballot"],
-  Complete: ["ballot"],
-  Take: ["of"],
-  Remember: ["of"],
-  Erase: ["ballot"],
-  Carried: ["of"],
-  ClusterMap: ["policy"],
-  MapReply: ["map"],
-  AddAccountRequest: ["account"],
-  AccountReply: ["account"],
-  JoinReply: ["map"],
-  FollowReply: ["map"],
-  HeartbeatRequest: ["load"],
-  StatusReply: ["policy"],
-  SetQuorumReply: ["before", "after"],
-  NodeStatus: ["node"],
-  NodeAlarm: ["alarm"],
-};
+export const TAG = /(?<=^|\s)@([A-Za-z]\S*)\s*/g;
+const KNOWN_TAG = /^(optional|required|assumed|[A-Z]\w*(\|"")?)$/;
 
-/** All message types of qdfs.v1, with field names in camelCase. */
-export const root = new protobuf.Root();
-for (const text of [headText, sessionText, clusterText, maintenanceText]) protobuf.parse(text, root);
-for (const [name, fields] of Object.entries(REQUIRED)) {
-  const type = root.lookupType(`qdfs.v1.${name}`);
-  for (const field of fields) {
-    const required = type.fields[field];
-    assert(required !== undefined, `${name} has ${field}`);
-    Object.assign(required, { rule: "required" }); // a rule of proto2, which the type does not mention
-  }
+/** The tags of a field, without "@". */
+export function tagsOf({ comment }: protobuf.Field): readonly string[] {
+  return [...(comment ?? "").matchAll(TAG)].map(([, tag = ""]) => tag);
 }
-root.resolveAll();
 
-/** The message types of qdfs.v1, in the order of the .proto files. */
-export function messageTypes(): readonly protobuf.Type[] {
-  const all = root.lookup("qdfs.v1");
+/** Parses the files of qdfs.v1, with their comments. Field names are in camelCase. */
+export function parseProtos(texts: readonly string[]): protobuf.Root {
+  const parsed = new protobuf.Root();
+  for (const text of texts) protobuf.parse(text, parsed, { alternateCommentMode: true });
+  const fields = messageTypes(parsed).flatMap(({ fieldsArray }) => fieldsArray);
+  for (const field of fields) {
+    for (const tag of tagsOf(field)) assert(KNOWN_TAG.test(tag), `@${tag} of ${field.fullName} is a tag that protos.ts explains`);
+    // A rule of proto2, which the type does not mention.
+    if (tagsOf(field).includes("required")) Object.assign(field, { rule: "required" });
+  }
+  const written = texts.flatMap((text) => text.match(TAG) ?? []);
+  assert(written.length === fields.flatMap(tagsOf).length, "tags stand in the one comment of a field, above it or after it");
+  parsed.resolveAll();
+  for (const field of fields.filter((any) => tagsOf(any).some((tag) => tag === "required" || tag === "assumed"))) {
+    const isSingle = field.resolvedType instanceof protobuf.Type && !field.repeated && field.partOf === null;
+    assert(isSingle, `${field.fullName} is a single sub-message, as its tag demands`);
+  }
+  return parsed;
+}
+
+export const PROTO_TEXTS: readonly string[] = [headText, sessionText, clusterText, maintenanceText];
+export const root = parseProtos(PROTO_TEXTS);
+
+/** The messages, enums and services of qdfs.v1, in the order of the .proto files. */
+export function definitions(of: protobuf.Root): readonly protobuf.ReflectionObject[] {
+  const all = of.lookup("qdfs.v1");
   assert(all instanceof protobuf.Namespace, "qdfs.v1 is a package");
-  return all.nestedArray.filter((nested) => nested instanceof protobuf.Type);
+  return all.nestedArray;
+}
+
+export function messageTypes(of: protobuf.Root = root): readonly protobuf.Type[] {
+  return definitions(of).filter((nested) => nested instanceof protobuf.Type);
 }

@@ -4,46 +4,20 @@ import { withoutAccounts } from "../access/map-signature.ts";
 import { callRefusalOf } from "../access/table.ts";
 import { checkedMap } from "../cluster/check-map.ts";
 import type { AuditApi, Caller, ClusterApi, Credentials, DataNodeApi, SuperNodeApi } from "../ports.ts";
-import type {
-  AccountReply,
-  AddAccountRequest,
-  EnrollReply,
-  EnrollRequest,
-  RemoveAccountRequest,
-  SetSecurityRequest,
-  SigningKeysReply,
-  SigningKeysRequest,
-} from "../wire/access-messages.ts";
-import type { AuditPage, AuditRequest } from "../wire/audit-messages.ts";
-import type { SetQuorumReply, SetQuorumRequest } from "../wire/change-messages.ts";
 import { type Codec, codecOf, PARTS_MAX } from "../wire/codec.ts";
-import type { EventsReply, EventsRequest, HistoryReply, HistoryRequest } from "../wire/history-messages.ts";
 import { KnownPages, pageEncoder } from "../wire/known-pages.ts";
-import type { LeaveReply, LeaveRequest } from "../wire/leave-messages.ts";
-import type { RepairReply, RepairRequest, ScrubReport, ScrubRequest } from "../wire/maintenance-messages.ts";
 import type {
-  FollowReply,
-  FollowRequest,
-  HeartbeatReply,
-  HeartbeatRequest,
-  JoinReply,
-  JoinRequest,
-  RaiseStoreLevelRequest,
-} from "../wire/membership-messages.ts";
-import type {
-  BackupReply,
   ClusterMap,
-  GetMapRequest,
   ListReply,
   ListRequest,
   MapReply,
-  UsageReply,
-  UsageRequest,
+  MessageName,
+  Messages,
+  NamePage,
+  NamesRequest,
+  SigningKeysReply,
+  SigningKeysRequest,
 } from "../wire/messages.ts";
-import type { NamePage, NamesRequest } from "../wire/name-messages.ts";
-import type { PurgeReply, PurgeRequest } from "../wire/purge-messages.ts";
-import type { StatusReply, StatusRequest } from "../wire/status-messages.ts";
-import type { WatchReply, WatchRequest } from "../wire/watch-messages.ts";
 
 interface Method<Q, A> {
   /** The service and the method. */
@@ -53,57 +27,41 @@ interface Method<Q, A> {
   readonly answer: Codec<A>;
 }
 
-function method<Q, A>(path: string, request: string, answer: string): Method<Q, A> {
+function method<Q extends MessageName, A extends MessageName>(
+  path: string,
+  request: Q,
+  answer: A,
+): Method<Messages[Q], Messages[A]> {
   return { name: path, path: `/qdfs.v1.${path}`, request: codecOf(request, PARTS_MAX), answer: codecOf(answer) };
 }
 
-const GET_MAP = method<GetMapRequest, MapReply>("Cluster/GetMap", "GetMapRequest", "MapReply");
-const AUDIT = method<AuditRequest, AuditPage>("Cluster/Audit", "AuditRequest", "AuditPage");
-const FOLLOW = method<FollowRequest, FollowReply>("Member/Follow", "FollowRequest", "FollowReply");
-const JOIN = method<JoinRequest, JoinReply>("SuperNode/Join", "JoinRequest", "JoinReply");
-const HEARTBEAT = method<HeartbeatRequest, HeartbeatReply>("SuperNode/Heartbeat", "HeartbeatRequest", "HeartbeatReply");
-const LIST = method<ListRequest, ListReply>("SuperNode/List", "ListRequest", "ListReply");
-const NAMES = method<NamesRequest, NamePage>("SuperNode/Names", "NamesRequest", "NamePage");
-const WATCH = method<WatchRequest, WatchReply>("SuperNode/Watch", "WatchRequest", "WatchReply");
-const USAGE = method<UsageRequest, UsageReply>("SuperNode/Usage", "UsageRequest", "UsageReply");
-const STATUS = method<StatusRequest, StatusReply>("SuperNode/Status", "StatusRequest", "StatusReply");
-const HISTORY = method<HistoryRequest, HistoryReply>("SuperNode/History", "HistoryRequest", "HistoryReply");
-const EVENTS = method<EventsRequest, EventsReply>("SuperNode/Events", "EventsRequest", "EventsReply");
-const LEAVE = method<LeaveRequest, LeaveReply>("SuperNode/Leave", "LeaveRequest", "LeaveReply");
-const SET_QUORUM = method<SetQuorumRequest, SetQuorumReply>("SuperNode/SetQuorum", "SetQuorumRequest", "SetQuorumReply");
+const GET_MAP = method("Cluster/GetMap", "GetMapRequest", "MapReply");
+const AUDIT = method("Cluster/Audit", "AuditRequest", "AuditPage");
+const FOLLOW = method("Member/Follow", "FollowRequest", "FollowReply");
+const JOIN = method("SuperNode/Join", "JoinRequest", "JoinReply");
+const HEARTBEAT = method("SuperNode/Heartbeat", "HeartbeatRequest", "HeartbeatReply");
+const LIST = method("SuperNode/List", "ListRequest", "ListReply");
+const NAMES = method("SuperNode/Names", "NamesRequest", "NamePage");
+const WATCH = method("SuperNode/Watch", "WatchRequest", "WatchReply");
+const USAGE = method("SuperNode/Usage", "UsageRequest", "UsageReply");
+const STATUS = method("SuperNode/Status", "StatusRequest", "StatusReply");
+const HISTORY = method("SuperNode/History", "HistoryRequest", "HistoryReply");
+const EVENTS = method("SuperNode/Events", "EventsRequest", "EventsReply");
+const LEAVE = method("SuperNode/Leave", "LeaveRequest", "LeaveReply");
+const SET_QUORUM = method("SuperNode/SetQuorum", "SetQuorumRequest", "SetQuorumReply");
 
-const ENROLL = method<EnrollRequest, EnrollReply>("SuperNode/Enroll", "EnrollRequest", "EnrollReply");
-const ADD_ACCOUNT = method<AddAccountRequest, AccountReply>("SuperNode/AddAccount", "AddAccountRequest", "AccountReply");
-const REMOVE_ACCOUNT = method<RemoveAccountRequest, AccountReply>(
-  "SuperNode/RemoveAccount",
-  "RemoveAccountRequest",
-  "AccountReply",
-);
-const SIGNING_KEYS = method<SigningKeysRequest, SigningKeysReply>(
-  "SuperNode/SigningKeys",
-  "SigningKeysRequest",
-  "SigningKeysReply",
-);
-const SET_SECURITY = method<SetSecurityRequest, Record<string, never>>(
-  "SuperNode/SetSecurity",
-  "SetSecurityRequest",
-  "SetSecurityReply",
-);
-const RAISE_STORE_LEVEL = method<RaiseStoreLevelRequest, Record<string, never>>(
-  "SuperNode/RaiseStoreLevel",
-  "RaiseStoreLevelRequest",
-  "RaiseStoreLevelReply",
-);
-const REQUIRE_ENCRYPTION = method<Record<string, never>, Record<string, never>>(
-  "SuperNode/RequireEncryption",
-  "RequireEncryptionRequest",
-  "RequireEncryptionReply",
-);
-const BACKUP = method<Record<string, never>, BackupReply>("SuperNode/Backup", "BackupRequest", "BackupReply");
+const ENROLL = method("SuperNode/Enroll", "EnrollRequest", "EnrollReply");
+const ADD_ACCOUNT = method("SuperNode/AddAccount", "AddAccountRequest", "AccountReply");
+const REMOVE_ACCOUNT = method("SuperNode/RemoveAccount", "RemoveAccountRequest", "AccountReply");
+const SIGNING_KEYS = method("SuperNode/SigningKeys", "SigningKeysRequest", "SigningKeysReply");
+const SET_SECURITY = method("SuperNode/SetSecurity", "SetSecurityRequest", "SetSecurityReply");
+const RAISE_STORE_LEVEL = method("SuperNode/RaiseStoreLevel", "RaiseStoreLevelRequest", "RaiseStoreLevelReply");
+const REQUIRE_ENCRYPTION = method("SuperNode/RequireEncryption", "RequireEncryptionRequest", "RequireEncryptionReply");
+const BACKUP = method("SuperNode/Backup", "BackupRequest", "BackupReply");
 
-const SCRUB = method<ScrubRequest, ScrubReport>("Maintenance/Scrub", "ScrubRequest", "ScrubReport");
-const REPAIR = method<RepairRequest, RepairReply>("Maintenance/Repair", "RepairRequest", "RepairReply");
-const PURGE = method<PurgeRequest, PurgeReply>("Maintenance/Purge", "PurgeRequest", "PurgeReply");
+const SCRUB = method("Maintenance/Scrub", "ScrubRequest", "ScrubReport");
+const REPAIR = method("Maintenance/Repair", "RepairRequest", "RepairReply");
+const PURGE = method("Maintenance/Purge", "PurgeRequest", "PurgeReply");
 
 /** The calls of an API as a server handles them: each also gets its caller. */
 export type Handled<Api> = {
@@ -137,9 +95,9 @@ function served<Q, A>(
   };
 }
 
-const encodeList = pageEncoder<ListReply>("ListReply");
-const encodeNames = pageEncoder<NamePage>("NamePage");
-const encodeSigningKeys = pageEncoder<SigningKeysReply>("SigningKeysReply");
+const encodeList = pageEncoder(codecOf("ListReply"));
+const encodeNames = pageEncoder(codecOf("NamePage"));
+const encodeSigningKeys = pageEncoder(codecOf("SigningKeysReply"));
 
 /** Says what the caller may do. Only servers and admins need to know who else has an account. */
 function shownTo({ grant }: Caller, reply: MapReply): MapReply {

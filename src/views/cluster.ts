@@ -6,10 +6,8 @@ import { formatCount, formatDuration, formatFiles, formatMany, formatPhi, format
 import { NO_ADDRESS } from "../cluster/map.ts";
 import { standingOf } from "../cluster/standing.ts";
 import { STATE_NAMES } from "../cluster/state-names.ts";
-import type { Rebalance } from "../wire/change-messages.ts";
-import type { Garbage } from "../wire/garbage-messages.ts";
+import type { AdaptiveStatus, Garbage, NodeStatus, Rebalance, StatusReply } from "../wire/messages.ts";
 import { type Node, NodeState, type Policy, Standing } from "../wire/messages.ts";
-import type { AdaptiveStatus, NodeStatus, StatusReply } from "../wire/status-messages.ts";
 import { badCopies } from "./copies.ts";
 
 const STANDING_NAMES: Readonly<Record<Standing, string>> = {

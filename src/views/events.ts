@@ -2,7 +2,7 @@
 import { nodeName } from "../base/ids.ts";
 import { formatTime } from "../base/units.ts";
 import { oneLine } from "../base/words.ts";
-import type { ClusterEvent } from "../wire/history-messages.ts";
+import type { ClusterEvent } from "../wire/messages.ts";
 
 export interface EventRow {
   readonly serial: number;

@@ -8,9 +8,8 @@ import { medianOf } from "../base/median.ts";
 import { costMs, type QuorumSize, type TimesSeen } from "../cluster/adaptive-quorum.ts";
 import { firstAssignment } from "../cluster/placement.ts";
 import { placeable } from "../cluster/standing.ts";
-import type { PeerTimes } from "../wire/membership-messages.ts";
+import type { NodeStatus, PeerTimes } from "../wire/messages.ts";
 import { type ClusterMap, NodeState } from "../wire/messages.ts";
-import type { NodeStatus } from "../wire/status-messages.ts";
 
 /** Recent means in ms. Null: nothing was measured. */
 export interface ResponseTimes {

@@ -4,10 +4,8 @@ import { formatCount, formatFiles, formatMany, formatSize } from "../base/units.
 import { exposures, stoppedBy } from "../doctor/exposure.ts";
 import { type Headline, headline } from "../doctor/headline.ts";
 import { canHoldBytes } from "../doctor/storage.ts";
-import type { Rebalance } from "../wire/change-messages.ts";
-import type { ClusterEvent, HistoryReply } from "../wire/history-messages.ts";
+import type { ClusterEvent, HistoryReply, Rebalance, StatusReply } from "../wire/messages.ts";
 import { type ClusterMap, NodeState } from "../wire/messages.ts";
-import type { StatusReply } from "../wire/status-messages.ts";
 import { nodeRow } from "./cluster.ts";
 import { type EventRow, eventLine, eventRow } from "./events.ts";
 import { type HistoryRow, historyRows, rateWords, timeWords } from "./history.ts";

@@ -7,8 +7,8 @@
 import type { MessageType } from "./interned.ts";
 
 /** For types with a field `signature`. */
-export function asReceived({ read, write }: MessageType): MessageType {
-  const received = new WeakMap<object, Uint8Array>();
+export function asReceived<T extends object>({ read, write }: MessageType<T>): MessageType<T> {
+  const received = new WeakMap<T, Uint8Array>();
   return {
     read(reader, outer) {
       const { pos: start, len: end } = reader;

@@ -1,14 +1,10 @@
-/**
- * Encodes and decodes messages. Only this file casts types: the objects that the generated codecs read have the shapes of
- * messages.ts.
- */
-import { assert, codeOf, messageOf, QdfsError } from "../base/errors.ts";
+/** Encodes and decodes messages. */
+import { codeOf, messageOf, QdfsError } from "../base/errors.ts";
 import { DirectWriter } from "./direct-writer.ts";
 import { extentsFlaw } from "./extents.ts";
 import { MESSAGES } from "./generated/codecs.ts";
 import { writeHead } from "./head-writer.ts";
-import type { MessageType } from "./interned.ts";
-import type { Batch, ClusterMap, Head, Version } from "./messages.ts";
+import type { Batch, ClusterMap, Head, MessageName, Messages, Version } from "./messages.ts";
 import { StrictReader } from "./strict-reader.ts";
 
 export interface Codec<T> {
@@ -21,25 +17,22 @@ export interface Codec<T> {
 /** The most sub-messages in a message from a stranger. A batch of the smallest prepares and hints has 40,000. */
 export const PARTS_MAX = 65_536;
 
-const TYPES: Readonly<Record<string, MessageType>> = MESSAGES;
-
 /**
  * The codec of a message type of qdfs.v1, by its name in the .proto file. `partsMax` is for messages from strangers, because an
  * empty part takes 2 bytes there, and a hundred times as much when it is decoded.
  */
-export function codecOf<T>(name: string, partsMax?: number): Codec<T> {
-  const type = TYPES[name];
-  assert(type !== undefined, `the .proto files define ${name}`);
+export function codecOf<Name extends MessageName>(name: Name, partsMax?: number): Codec<Messages[Name]> {
+  const type = MESSAGES[name];
   return {
     encode: (message, sizeBytes) => {
       const writer = new DirectWriter(sizeBytes);
-      type.write(writer, message as object);
+      type.write(writer, message);
       return writer.finish();
     },
     decode: (bytes) => {
       try {
         const reader = new StrictReader(bytes, partsMax);
-        return type.read(reader, reader.len) as T;
+        return type.read(reader, reader.len);
       } catch (error) {
         throw new QdfsError("BAD_REQUEST", `not a ${name} message: ${messageOf(error)}`);
       }
@@ -47,7 +40,7 @@ export function codecOf<T>(name: string, partsMax?: number): Codec<T> {
   };
 }
 
-const plainHead: Codec<Head> = codecOf("Head");
+const plainHead = codecOf("Head");
 
 export const headCodec: Codec<Head> = {
   encode: writeHead,

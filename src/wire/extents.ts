@@ -1,7 +1,7 @@
 /** The bytes of a version as a list of extents, each from an upload of its own. */
 import { CHECKSUM_BYTES, formatChecksum, parseChecksum } from "../base/checksum.ts";
+import type { ChunkId } from "../base/ids.ts";
 import { CHUNK_BYTES_MAX, CHUNKS_MAX, EXTENT_BYTES, EXTENTS_MAX } from "../limits.ts";
-import type { ChunkId } from "../ports.ts";
 import type { Extent, Version } from "./messages.ts";
 
 export interface NamedChunk {

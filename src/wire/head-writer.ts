@@ -38,13 +38,13 @@ export function writeHead({ current, history, window, forgotten, older, combined
 }
 
 /** Writes a sub-message with its tag and length. */
-function part(writer: DirectWriter, field: number, message: object, type: MessageType): void {
+function part<T>(writer: DirectWriter, field: number, message: T, type: MessageType<T>): void {
   writer.uint32(tag(field, DELIMITED)).fork();
   type.write(writer, message);
   writer.ldelim();
 }
 
-function known<T extends object>(parts: WeakMap<T, Uint8Array>, field: number, message: T, type: MessageType): Uint8Array {
+function known<T extends object>(parts: WeakMap<T, Uint8Array>, field: number, message: T, type: MessageType<T>): Uint8Array {
   let bytes = parts.get(message);
   if (bytes === undefined) {
     const writer = new DirectWriter();

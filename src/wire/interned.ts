@@ -17,16 +17,16 @@ export const INTERNED_MAX = 4 * KIB;
 const INTERNED_BYTES_MAX = 128;
 
 /** Reads and writes the messages of one type. */
-export interface MessageType {
+export interface MessageType<T> {
   /** Reads up to `reader.len`, then sets that to `outer`, the end of the enclosing message. */
-  read(reader: StrictReader, outer: number): object;
-  write(writer: DirectWriter, message: object): void;
+  read(reader: StrictReader, outer: number): T;
+  write(writer: DirectWriter, message: T): void;
 }
 
 /** Returns the same object for the same bytes. */
-export function interned({ read, write }: MessageType): MessageType {
-  const decoded = new Map<string, object>();
-  const encoded = new WeakMap<object, Uint8Array>();
+export function interned<T extends object>({ read, write }: MessageType<T>): MessageType<T> {
+  const decoded = new Map<string, T>();
+  const encoded = new WeakMap<T, Uint8Array>();
   return {
     read(reader, outer) {
       if (reader.len - reader.pos > INTERNED_BYTES_MAX) return read(reader, outer);

@@ -8,7 +8,7 @@
  */
 import { sha256 } from "../base/checksum.ts";
 import { PageCache } from "../base/page-cache.ts";
-import { codecOf } from "./codec.ts";
+import type { Codec } from "./codec.ts";
 
 interface Entries {
   readonly entries: readonly unknown[];
@@ -25,9 +25,8 @@ interface PageRequest {
 }
 
 /** Encodes the pages of a server. The entries are encoded once, as long as the server has the same list of them. */
-export function pageEncoder<Page extends TaggedPage>(name: string): (page: Page, request: PageRequest) => Buffer {
-  const codec = codecOf<Page>(name);
-  const alone = codecOf<Entries>(name);
+export function pageEncoder<Page extends TaggedPage>(codec: Codec<Page>): (page: Page, request: PageRequest) => Buffer {
+  const alone: Codec<Entries> = codec; // a writer skips the fields that are left out
   const encoded = new WeakMap<Entries["entries"], { readonly bytes: Buffer; readonly tag: string }>();
   return (page, { known }) => {
     const { entries } = page;

@@ -1,163 +1,171 @@
+// Made by `npm run codecs` from proto/qdfs/v1. Do not edit.
 /**
- * The messages of proto/qdfs/v1 as TypeScript types, one for each. In a decoded message, every scalar is set (to
- * protobuf's default if it was absent), an absent list is an empty array, and an absent sub-message is null, or undefined
- * if it belongs to a oneof. A message to be encoded may leave out the optional fields. These types are written by hand: change
- * them together with the .proto files.
+ * The messages of proto/qdfs/v1 as types. In a decoded message, every scalar is set (to protobuf's default if it was absent), an
+ * absent list is an empty array, and an absent sub-message is null, or undefined if it belongs to a oneof. A message to be
+ * encoded may leave out the optional fields.
  */
-
-import type { NodeNumber, Path } from "../base/ids.ts";
-import type { Grant } from "../ports.ts";
-import type { Account, LastSeen, MapSignature, Security } from "./access-messages.ts";
-import type { Complete, Completed, MapAsk, MapAt, Rescan, Rescanned, Scan, Scanned, Take, Taken } from "./change-messages.ts";
-import type { Compare, Compared } from "./entropy-messages.ts";
-import type { Erase, Erased, Reclaimable, Release, Remember, Remembered } from "./garbage-messages.ts";
-import type { HeardDisk, Run } from "./lineage-messages.ts";
-import type { Mutate } from "./mutate-messages.ts";
-
-// ---------------------------------------------------------------------------------------------------- head.proto
+import type { NodeNumber, Path, Role } from "../base/ids.ts";
 
 /** Identifies one operation of one client. All attempts carry the same id (P12). */
 export interface OperationId {
+  /** the Lamport counter that the client knew when it began */
   readonly stamp: number;
+  /** 16 hex digits, drawn once per operation */
   readonly random: string;
 }
 
+/** Consecutive chunks of one upload: the bytes of a version, or a part of them. */
 export interface Extent {
+  /** 16 hex digits; chunk i is named "<upload>-<i>" */
   readonly upload: string;
+  /** size of every chunk but the last */
   readonly chunkSizeBytes: number;
+  /** xxh3-64, big endian, 8 bytes per chunk, in order */
   readonly checksums: Uint8Array;
-  /** Index of the first chunk in its upload. */
+  /** index of the first chunk in its upload */
   readonly first: number;
-  /** 0: the rest of the version. Only the last extent has this. */
+  /** 0: the rest of the version. Only the last extent has this */
   readonly sizeBytes: number;
 }
 
-/** LINK: a symbolic link. Its content is its target. DELETED: a tombstone in the archive. */
-export const Kind = { FILE: 0, LINK: 1, DELETED: 2 } as const;
+/**
+ * LINK: a symbolic link. Its content is its target. DELETED: a tombstone in the archive, where it has a register of its own
+ * (format level 4).
+ */
+export const Kind = {
+  FILE: 0,
+  LINK: 1,
+  DELETED: 2,
+} as const;
 export type Kind = (typeof Kind)[keyof typeof Kind];
 
+/** One version of a file. A file's versions are numbered without gaps: 1, 2, 3 … */
 export interface Version {
   readonly version: number;
+  /** this version means "deleted" */
   readonly tombstone: boolean;
+  /**
+   * The operation that created it; also names its inline bytes. Thin clients leave it to the coordinator, so it is only checked
+   * in heads (src/wire/codec.ts).
+   */
   readonly operation: OperationId;
   readonly sizeBytes: number;
+  /** modification time of the source file, Unix epoch */
   readonly modifiedAtMs: number;
+  /** The writer's wall clock, Unix epoch. People see it, and it decides how long old versions and deleted files are kept. */
   readonly writtenAtMs: number;
+  /** "xxh3:" and 16 hex digits, over the whole content. Empty if the content was assembled from parts (format level 3). */
   readonly checksum: string;
   readonly contentType: string;
   readonly metadata: Readonly<Record<string, string>>;
+  /** permission bits; 0: unknown */
   readonly mode: number;
+  /** who wrote it */
   readonly by: string;
-  /** Where the bytes are, in order (extents.ts). None: they are inline. */
+  /**
+   * Where the bytes are, in order (src/wire/extents.ts). None: they are inline, in the replica's own row of that version.
+   * Programs that write only format level 1 know a single extent with `first` 0.
+   */
   readonly extents: readonly Extent[];
   readonly kind: Kind;
-  /** To be added to `modifiedAtMs`. */
+  /** to be added to modified_at_ms */
   readonly modifiedNs: number;
-  /** HTTP headers that S3 clients get with this version, in lower case. */
+  /** HTTP headers that S3 clients get with this version, in lower case (format level 3) */
   readonly headers: Readonly<Record<string, string>>;
 }
 
+/** The recorded outcome of an operation. Later attempts get it as their answer. */
 export interface Outcome {
   readonly operation: OperationId;
+  /** empty: applied; otherwise an error code (ALREADY_EXISTS, VERSION_DIFFERS, NOT_FOUND) */
   readonly refusal: string;
+  /** the version that it created, or the current one when it was refused */
   readonly version: number;
 }
 
-/** What a file still knows of versions that are not in its head. */
+/** What a file still knows of versions that are not in its head (format level 4). */
 export interface Older {
-  /** The highest number that a version of the file ever had. */
+  /** the highest number that a version of the file ever had */
   readonly last: number;
-  /** Numbers of archived versions (archive.ts): first and last number of each range, ascending. */
+  /** The archive: numbers of versions that have registers of their own. First and last number of each range, ascending. */
   readonly archived: readonly number[];
-  /** Bytes of the archived versions in one copy. Too high if discarding one was interrupted. */
+  /** Sizes of the archived versions in one copy, added up. Too high if discarding one was interrupted. */
   readonly storedBytes: number;
 }
 
 export interface Head {
   readonly current: Version;
+  /** earlier versions that are kept, newest first */
   readonly history: readonly Version[];
+  /** the list of recent operations: their outcomes, oldest first */
   readonly window: readonly Outcome[];
+  /** the highest stamp that has ever left the list */
   readonly forgotten: number;
-  /** Absent: the current version is the newest ever, and the archive is empty. */
+  /** absent: the current version is the newest ever, and the archive is empty */
   readonly older?: Older | null;
-  /** This many of the newest earlier versions were proposed together with the current one (P38). */
+  /** P38: this many of the newest earlier versions were proposed together with the current one. */
   readonly combined?: number;
 }
 
-// ------------------------------------------------------------------------------------------------- session.proto
-
-/** Compared as (configuration, counter, node). register/ballot.ts has the comparison and ABSENT. */
+/**
+ * Compared as (configuration, counter, node). All zero means absent: the lowest ballot, which counts as chosen
+ * (src/register/ballot.ts).
+ */
 export interface Ballot {
   readonly configuration: number;
   readonly counter: number;
-  readonly node: number;
+  readonly node: NodeNumber;
 }
 
-export interface Prepare {
+export interface Batch {
+  /** the sender's Lamport counter */
+  readonly counter: number;
+  /** only in the first batch of each direction */
+  readonly hello?: Hello | null;
+  readonly requests?: readonly Request[];
+  readonly answers?: readonly Answer[];
+  /** one-way hints, never answered */
+  readonly chosen?: readonly Chosen[];
+  /** the commit count of a DataNode's disk (P34) */
+  readonly commits?: number;
+  /** why a DataNode that connects refuses the disk of the one that answers (P33, P34) */
+  readonly refusal?: string;
+  /** what the refused DataNode had signed (src/access/signed-count.ts) */
+  readonly refusalProof?: string;
+  /** the sender's own signed count, sent whenever it has signed a new one */
+  readonly signedCommits?: string;
+}
+
+export interface Hello {
+  /** empty: a client that does not know it yet */
+  readonly clusterId: string;
+  /** 0: not a DataNode */
+  readonly node: NodeNumber;
+  /** the program's version */
+  readonly version: string;
+  /** the runs of a DataNode's disk, oldest first; the last one is the sender (P33) */
+  readonly runs?: readonly Run[];
+  /** the id of that disk */
+  readonly diskId?: string;
+  /** the highest store level that a DataNode knows (P45) */
+  readonly storeLevel?: number;
+}
+
+/** One start of a server on its data directory (src/cluster/lineage.ts). */
+export interface Run {
+  readonly id: string;
+  /** the disk's commit count when the run began */
+  readonly from: number;
+  /** it began at another address, and first copied what its disk may lack (P35) */
+  readonly moved?: boolean;
+}
+
+export interface Chosen {
   readonly path: Path;
   readonly ballot: Ballot;
 }
-export interface Accept {
-  readonly path: Path;
-  readonly ballot: Ballot;
-  readonly head: Uint8Array;
-  readonly content: Uint8Array;
-  readonly random: string;
-  readonly inline: boolean;
-  /** Folded phase 1 (P24): only a replica that would promise `ballot` and has accepted nothing above `base` takes the accept. */
-  readonly base?: Ballot | null;
-  /** With `base`: the `forgotten` of that head (P14). */
-  readonly forgotten?: number;
-  /** The counter of the coordinator's next ballot, which is promised along with the accept (P7); 0: none. */
-  readonly next?: number;
-  /** The inline bytes of the versions that are proposed together with the current one, newest first (P38). */
-  readonly combined?: readonly Uint8Array[];
-}
-export const Want = { BALLOT: 0, HEAD: 1, CONTENT: 2 } as const;
-export type Want = (typeof Want)[keyof typeof Want];
-export interface Read {
-  readonly path: Path;
-  readonly want: Want;
-  /** With CONTENT: the version whose inline bytes are requested; 0: the current one. */
-  readonly version: number;
-  /** The answer must say how old it may be. */
-  readonly age?: boolean;
-}
-export interface Fetch {
-  readonly path: Path;
-  readonly random: string;
-}
-export interface Settle {
-  readonly path: Path;
-  readonly budgetMs: number;
-  /** Accept the value at a new ballot in any case (P22). */
-  readonly anew?: boolean;
-}
-export interface Confirm {
-  readonly path: Path;
-  readonly upload: string;
-  readonly indexes: readonly number[];
-  /** For each index, the sender's configuration number of that chunk's partition. */
-  readonly configurations: readonly number[];
-  /** First make the file an owner of those chunks that this other register owns. Empty or undefined: do not. */
-  readonly from?: Path;
-}
-export interface Changes {
-  readonly after: number;
-  readonly limit: number;
-  readonly waitMs: number;
-  readonly heads: boolean;
-}
-export interface Sequence {
-  /** A DataNode. The answer also says what the receiver has heard of its disk (P34). */
-  readonly about?: NodeNumber;
-}
-/** Another node found the file missing, outdated or damaged at the receiver. */
-export interface Suspect {
-  readonly path: Path;
-}
 
-/** Exactly one field is set, besides `trace`. */
+/** Exactly one of the sub-messages is set. */
 export interface RequestBody {
   readonly prepare?: Prepare | null;
   readonly accept?: Accept | null;
@@ -178,95 +186,285 @@ export interface RequestBody {
   readonly erase?: Erase | null;
   readonly remember?: Remember | null;
   readonly release?: Release | null;
-  /** Only with traced operations: a `traceparent` (base/trace-context.ts). Callers may send anything. */
-  readonly trace?: string | undefined;
+  /**
+   * Where the request belongs in a trace: a `traceparent` (W3C Trace Context). Only sent with traced operations. Callers may send
+   * anything.
+   */
+  readonly trace?: string;
 }
+
 export interface Request extends RequestBody {
-  /** Unique among the requests in flight on one session; set by the transport. */
-  id: number;
+  /** unique among the requests in flight on one session; set by the transport */
+  readonly id: number;
+  /** the sender's configuration number of the partition; 0: the request is not about a partition */
   readonly configuration: number;
 }
 
-export interface Failure {
-  readonly code: string;
-  readonly message: string;
-  readonly details: string;
-}
-export interface Promised {
-  readonly ballot: Ballot;
-  readonly head: Uint8Array;
-  readonly chosen: boolean;
-  readonly forgotten: number;
-}
-export type Accepted = Readonly<Record<never, never>>;
-export interface Refused {
-  readonly floor: Ballot;
-}
-export interface Held {
-  readonly ballot: Ballot;
-  readonly head: Uint8Array;
-  readonly chosen: boolean;
-  readonly content: Uint8Array;
-  readonly contentHeld: boolean;
-  readonly ageKnown?: boolean;
-  /** If known: the answer shows every put that was acknowledged at least this long ago. */
-  readonly ageMs?: number;
-  /** If nothing is held: the newest stamp that was erased with files of the partition (P14). */
-  readonly forgotten?: number;
-}
-export interface Fetched {
-  readonly content: Uint8Array;
-  readonly held: boolean;
-}
-export interface Mutated {
-  readonly outcome: Outcome;
-  /** The version that was created; null if the operation was refused. */
-  readonly version: Version | null;
-  /** Replicas that are known to have it on disk. */
-  readonly acks: number;
-  /** The outcome is final. It is not yet if the answer came before W replicas of every set had accepted it. */
-  readonly chosen: boolean;
-}
-export interface Settled {
-  readonly ballot: Ballot;
-  readonly head: Uint8Array;
-}
-export interface Confirmed {
-  readonly missing: readonly number[];
-}
-export interface Change {
-  readonly sequence: number;
+export interface Prepare {
   readonly path: Path;
   readonly ballot: Ballot;
-  readonly chosen: boolean;
-  readonly head: Uint8Array;
-  /** The tombstone of this ballot was erased. */
-  readonly erased?: boolean;
-}
-export interface ChangeBatch {
-  readonly changes: readonly Change[];
-  readonly diskId: string;
-  /** The node's current (committed) sequence number. */
-  readonly current: number;
-  /** Everything up to here has been reported. Use it as the next `after`. */
-  readonly through: number;
-  /** The generation of the SuperNode that the node follows (P17). */
-  readonly generation: number;
-  /** The life of the SuperNode that the node follows (P36). */
-  readonly life?: string;
-  /** The run of the node, and the commit count of its disk (P34). */
-  readonly run?: string;
-  readonly commits?: number;
-}
-export interface SequenceAt {
-  readonly diskId: string;
-  readonly current: number;
-  readonly generation: number;
-  readonly life?: string;
-  readonly heard?: HeardDisk | null;
 }
 
-/** Exactly one field is set. */
+export interface Accept {
+  readonly path: Path;
+  readonly ballot: Ballot;
+  readonly head: Uint8Array;
+  /** inline bytes of the head's current version */
+  readonly content: Uint8Array;
+  /** the operation that created that version; its bytes are stored under this name */
+  readonly random: string;
+  /** the version has inline bytes, possibly none (an empty file) */
+  readonly inline: boolean;
+  /**
+   * Folded phase 1 (P24). If present, the accept also asks for the promise of `ballot`. A replica takes it only if it would give
+   * that promise and has accepted nothing above `base`. A replica without the file refuses it, too, if it remembers a higher
+   * stamp than `forgotten`, the one that the base knows of (P14).
+   */
+  readonly base?: Ballot | null;
+  readonly forgotten?: number;
+  /** P7: the counter of the coordinator's next ballot, which is promised along with the accept. 0: none. */
+  readonly next?: number;
+  /** P38: the inline bytes of the versions that are proposed together with the current one, newest first. */
+  readonly combined?: readonly Uint8Array[];
+}
+
+export const Want = {
+  BALLOT: 0,
+  HEAD: 1,
+  CONTENT: 2,
+} as const;
+export type Want = (typeof Want)[keyof typeof Want];
+
+export interface Read {
+  readonly path: Path;
+  readonly want: Want;
+  /** with CONTENT: the version whose inline bytes are requested; 0: the current one */
+  readonly version: number;
+  /** the answer must say how old it may be */
+  readonly age?: boolean;
+}
+
+/** Returns the inline bytes of the version that operation `random` created. */
+export interface Fetch {
+  readonly path: Path;
+  readonly random: string;
+}
+
+export interface Precondition {
+  readonly absent: boolean;
+  /** 0: any */
+  readonly version: number;
+  /** with `version`: the operation that created it, because an erased file may be created again */
+  readonly random: string;
+}
+
+export interface Mutate {
+  readonly path: Path;
+  readonly operation: OperationId;
+  /** 1: the operation has not been sent anywhere before */
+  readonly attempt: number;
+  readonly budgetMs: number;
+  /** answer after this many accepts; 0: the policy's W */
+  readonly ack: number;
+  readonly precondition?: Precondition | null;
+  readonly put?: Put | null;
+  readonly remove?: Remove | null;
+  readonly restore?: Restore | null;
+  readonly copy?: Copy | null;
+  readonly amend?: Amend | null;
+  readonly discard?: Discard | null;
+}
+
+export interface Put {
+  /** the coordinator fills in its number and operation */
+  readonly version: Version;
+  readonly content: Uint8Array;
+  /** The register of the upload that owns the chunks so far; empty: the file owns them. */
+  readonly upload?: Path;
+}
+
+export interface Remove {
+  readonly writtenAtMs: number;
+  readonly by: string;
+  /** write a tombstone even if there is no file (format level 4) */
+  readonly always?: boolean;
+}
+
+export interface Restore {
+  readonly version: number;
+  readonly writtenAtMs: number;
+  readonly by: string;
+}
+
+/** The content, metadata and times of version `version` of `from`, which operation `random` created (format level 2). */
+export interface Copy {
+  readonly from: Path;
+  readonly version: number;
+  readonly random: string;
+  readonly writtenAtMs: number;
+  readonly by: string;
+  /** Content type, metadata, headers and time in place of those of the source (format level 3). */
+  readonly facts?: Version | null;
+}
+
+/** Changes headers of version `version`, which operation `random` created, in place (format level 3). */
+export interface Amend {
+  readonly version: number;
+  readonly random: string;
+  /** an empty value removes a header. The others stay */
+  readonly headers: Readonly<Record<string, string>>;
+  /** also weaken a lock in governance mode */
+  readonly bypass?: boolean;
+  /** if given, these replace those of the version (format level 4) */
+  readonly attributes?: Attributes | null;
+}
+
+/** What a file system knows of a file besides its name and content. The fields are as in Version. */
+export interface Attributes {
+  readonly modifiedAtMs: number;
+  readonly modifiedNs: number;
+  readonly mode: number;
+}
+
+/** Deletes version `version`, which operation `random` created, for good (format level 4). */
+export interface Discard {
+  readonly version: number;
+  readonly random: string;
+  /** delete it even if it is locked in governance mode */
+  readonly bypass?: boolean;
+}
+
+export interface Settle {
+  readonly path: Path;
+  readonly budgetMs: number;
+  /** Accept the value at a new ballot in any case, even if it is known to be chosen or absent (P22). */
+  readonly anew?: boolean;
+}
+
+export interface Confirm {
+  readonly path: Path;
+  readonly upload: string;
+  readonly indexes: readonly number[];
+  /** for each index, the sender's configuration number of that chunk's partition */
+  readonly configurations: readonly number[];
+  /** First make the file an owner of those chunks that this other register owns (format level 2). Empty: do not. */
+  readonly from?: Path;
+}
+
+/** Answered as soon as there are entries after `after`, or after wait_ms. */
+export interface Changes {
+  readonly after: number;
+  readonly limit: number;
+  readonly waitMs: number;
+  readonly heads: boolean;
+}
+
+export interface Sequence {
+  /** A DataNode. The answer also says what the receiver has heard of its disk (P34). */
+  readonly about?: NodeNumber;
+}
+
+/** Another node found the file missing, outdated or damaged at the receiver, which checks and repairs its copy. */
+export interface Suspect {
+  readonly path: Path;
+}
+
+/**
+ * Lists what a replica holds of these partitions, page by page: files or chunks. It must have adopted these very configurations.
+ */
+export interface Scan {
+  readonly of: readonly Moving[];
+  readonly chunks: boolean;
+  readonly after: string;
+  readonly limit: number;
+}
+
+/**
+ * Fetch whatever is missing here of the file's accepted value at `ballot` or above, with the inline bytes of all its versions.
+ */
+export interface Complete {
+  readonly path: Path;
+  readonly ballot: Ballot;
+}
+
+/** Fetch these chunks of one partition from its other replicas. */
+export interface Take {
+  readonly of: Moving;
+  readonly chunks: readonly ChunkAt[];
+}
+
+/** Asks for the receiver's map, and names the sender's. */
+export interface MapAsk {
+  readonly generation: number;
+  readonly version: number;
+  /** the full ClusterMap if the sender has just issued it, else empty */
+  readonly map?: Uint8Array;
+}
+
+/** Copy everything of these partitions to their new replica sets, or report the progress. */
+export interface Rescan {
+  readonly of: readonly Moving[];
+}
+
+/** Tells a replica that joins a partition what was forgotten of its absent files (P14). */
+export interface Remember {
+  readonly of: Moving;
+  readonly forgotten: number;
+}
+
+/**
+ * Asks whether the receiver is ready to erase this tombstone: it holds exactly this ballot, or it holds nothing and refuses all
+ * ballots up to it from now on (P14).
+ */
+export interface Erase {
+  readonly path: Path;
+  /** the tombstone's ballot */
+  readonly ballot: Ballot;
+  /** the newest stamp in the tombstone's head */
+  readonly forgotten: number;
+  /** all replicas are ready, so erase it */
+  readonly remove: boolean;
+}
+
+/**
+ * A hint that the file may not need the chunks of these uploads any more. Readers get `afterMs`. Then the receiver collects those
+ * that no version names (P22).
+ */
+export interface Release {
+  readonly path: Path;
+  readonly uploads: readonly string[];
+  readonly afterMs: number;
+}
+
+/** One configuration of a partition, by number. */
+export interface Moving {
+  readonly partition: number;
+  readonly number: number;
+}
+
+export interface ChunkAt {
+  readonly chunk: string;
+  readonly owner: Path;
+  readonly checksum: string;
+}
+
+/**
+ * Asks for digests of the files or chunks in the partitions that the receiver shares with `node`, whose map has this generation
+ * and version. They cover the names after `after`, up to `through` (empty: to the end), in ranges of `size` names.
+ */
+export interface Compare {
+  /** the sender */
+  readonly node: NodeNumber;
+  readonly generation: number;
+  readonly version: number;
+  /** compare chunks instead of files */
+  readonly chunks: boolean;
+  readonly after: string;
+  readonly through: string;
+  readonly size: number;
+}
+
+/** Exactly one of the sub-messages is set. */
 export interface AnswerBody {
   readonly failure?: Failure | null;
   readonly promised?: Promised | null;
@@ -284,189 +482,754 @@ export interface AnswerBody {
   readonly taken?: Taken | null;
   readonly map?: MapAt | null;
   readonly rescanned?: Rescanned | null;
-  readonly noted?: Readonly<Record<never, never>> | null;
+  readonly noted?: Noted | null;
   readonly compared?: Compared | null;
   readonly erased?: Erased | null;
   readonly remembered?: Remembered | null;
 }
+
 export interface Answer extends AnswerBody {
-  id: number;
+  readonly id: number;
 }
 
-export interface Hello {
-  readonly clusterId: string;
-  readonly node: number;
-  readonly version: string;
-  /** The runs of a DataNode's disk, oldest first. The last one is the sender (P33). */
-  readonly runs?: readonly Run[];
-  readonly diskId?: string;
-  /** See Node. */
-  readonly storeLevel?: number | undefined;
+export interface Failure {
+  /** an ErrorCode of src/base/errors.ts, which also says what the code guarantees and what to do */
+  readonly code: string;
+  readonly message: string;
+  /** JSON, for people and programs */
+  readonly details: string;
 }
-export interface Chosen {
+
+export interface Promised {
+  readonly ballot: Ballot;
+  readonly head: Uint8Array;
+  readonly chosen: boolean;
+  readonly forgotten: number;
+}
+
+export type Accepted = Readonly<Record<never, never>>;
+
+export interface Refused {
+  readonly floor: Ballot;
+}
+
+export interface Held {
+  readonly ballot: Ballot;
+  readonly head: Uint8Array;
+  readonly chosen: boolean;
+  readonly content: Uint8Array;
+  readonly contentHeld: boolean;
+  readonly ageKnown?: boolean;
+  /** if known: the answer shows every put that was acknowledged at least this long ago */
+  readonly ageMs?: number;
+  /** if nothing is held: the newest stamp erased with files of the partition (P14) */
+  readonly forgotten?: number;
+}
+
+export interface Fetched {
+  readonly content: Uint8Array;
+  readonly held: boolean;
+}
+
+export interface Mutated {
+  readonly outcome: Outcome;
+  /** the version that was created; absent: the operation was refused */
+  readonly version: Version | null;
+  /** replicas that are known to have it on disk */
+  readonly acks: number;
+  /** The outcome is final. It is not yet if the answer came before W replicas of every set had accepted it (Mutate.ack). */
+  readonly chosen: boolean;
+}
+
+export interface Settled {
+  readonly ballot: Ballot;
+  readonly head: Uint8Array;
+}
+
+export interface Confirmed {
+  readonly missing: readonly number[];
+}
+
+export interface Change {
+  readonly sequence: number;
   readonly path: Path;
   readonly ballot: Ballot;
+  readonly chosen: boolean;
+  readonly head: Uint8Array;
+  /** the tombstone of this ballot was erased */
+  readonly erased?: boolean;
 }
-export interface Batch {
-  readonly counter: number;
-  readonly hello?: Hello | null;
-  readonly requests?: readonly Request[];
-  readonly answers?: readonly Answer[];
-  readonly chosen?: readonly Chosen[];
-  /** The commit count of a DataNode's disk (P34). */
+
+export interface ChangeBatch {
+  readonly changes: readonly Change[];
+  readonly diskId: string;
+  /** the node's current (committed) sequence number */
+  readonly current: number;
+  /** everything up to here has been reported. Use it as the next `after` */
+  readonly through: number;
+  /** of the SuperNode that the node follows (P17). If the reader is another one, it was replaced */
+  readonly generation: number;
+  /** of that SuperNode (P36) */
+  readonly life?: string;
+  /** the node's run */
+  readonly run?: string;
+  /** the commit count of its disk (P34) */
   readonly commits?: number;
-  /** Why a DataNode that connects refuses the disk of the one that answers (P33, P34). */
-  readonly refusal?: string;
-  /** What the refused DataNode had signed (access/signed-count.ts). */
-  readonly refusalProof?: string;
-  /** The sender's own signed count, sent whenever it has signed a new one. */
-  readonly signedCommits?: string;
 }
 
-// ------------------------------------------------------------------------------------------------- cluster.proto
+export type Noted = Readonly<Record<never, never>>;
 
-export const NodeState = { UP: 0, SUSPECT: 1, DOWN: 2 } as const;
+export interface SequenceAt {
+  readonly diskId: string;
+  readonly current: number;
+  readonly generation: number;
+  readonly life?: string;
+  readonly heard?: HeardDisk | null;
+}
+
+/** The latest news of another node's disk (P34). */
+export interface HeardDisk {
+  readonly node: NodeNumber;
+  /** two disks can have the same number for a while, if a lost SuperNode had given it to the first */
+  readonly diskId: string;
+  /** its latest run */
+  readonly run: string;
+  /** the highest commit count that this run has reported */
+  readonly commits: number;
+  /** the latest count that it has signed (src/access/signed-count.ts) */
+  readonly signed?: string;
+}
+
+export interface Scanned {
+  readonly paths: readonly Path[];
+  readonly chunks: readonly ChunkAt[];
+  /** the `after` of the next page; empty: this was the last page */
+  readonly next: string;
+  /** for each partition, what the replica has forgotten of absent files (P14) */
+  readonly memories?: readonly Memory[];
+}
+
+export interface Memory {
+  readonly partition: number;
+  readonly forgotten: number;
+}
+
+export interface Completed {
+  /** inline bytes that were fetched */
+  readonly sizeBytes: number;
+  /** versions whose bytes no replica holds any more */
+  readonly lost: number;
+}
+
+/** Chunks that the node could not get. */
+export interface Taken {
+  /** none of the replicas that answered has an intact copy, but one that may have it did not answer */
+  readonly missing: readonly string[];
+  /** no replica has an intact copy. All others have answered */
+  readonly lost: readonly string[];
+  readonly sizeBytes: number;
+}
+
+/** The adopted map. `map` is the full ClusterMap if it is newer than the sender's, else empty. */
+export interface MapAt {
+  readonly generation: number;
+  readonly version: number;
+  readonly map: Uint8Array;
+}
+
+export interface Carried {
+  readonly of: Moving;
+  /** W replicas of the new set, and every replica that joins, hold everything */
+  readonly done: boolean;
+  readonly files: number;
+  readonly chunks: number;
+  /** bytes copied */
+  readonly sizeBytes: number;
+  /** why it makes no progress, as text; empty: nothing holds it up */
+  readonly waitsFor: string;
+}
+
+export interface Rescanned {
+  readonly carried: readonly Carried[];
+}
+
+/** Ranges in order, without gaps. `end`: they reach the requested `through`. */
+export interface Compared {
+  readonly ranges: readonly HeldRange[];
+  readonly end: boolean;
+}
+
+/**
+ * What is held after the previous range, up to `through`: the number of names, and the exclusive or of their 8-byte digests. The
+ * fields from `ballot` on are set only for ranges of one name.
+ */
+export interface HeldRange {
+  readonly through: string;
+  readonly count: number;
+  readonly digest: Uint8Array;
+  /** of a file, with whether it is known to be chosen and its position in the change log */
+  readonly ballot?: Ballot | null;
+  readonly chosen?: boolean;
+  readonly sequence?: number;
+  /** of a chunk */
+  readonly owner?: Path;
+  readonly checksum?: string;
+}
+
+/** `ready`: it holds exactly that tombstone, or holds nothing and will take nothing at or below its ballot. */
+export interface Erased {
+  readonly ready: boolean;
+}
+
+export type Remembered = Readonly<Record<never, never>>;
+
+export const NodeState = {
+  UP: 0,
+  SUSPECT: 1,
+  DOWN: 2,
+} as const;
 export type NodeState = (typeof NodeState)[keyof typeof NodeState];
-/** Whether partitions are placed on a node. Independent of its state (cluster/standing.ts). */
-export const Standing = { MEMBER: 0, DRAINING: 1, REPLACED: 2, DEAD: 3 } as const;
+
+/** Whether partitions are placed on a node. Independent of its state (src/cluster/standing.ts). */
+export const Standing = {
+  MEMBER: 0,
+  /** its partitions move to other nodes, because an operator wants it empty */
+  DRAINING: 1,
+  /** its partitions move to other nodes until it returns, because it was down for too long */
+  REPLACED: 2,
+  /** its partitions move to other nodes for good: an operator vouches that it will never act again */
+  DEAD: 3,
+} as const;
 export type Standing = (typeof Standing)[keyof typeof Standing];
 
 export interface Node {
+  /** never reused; shown as "dn-<number>" */
   readonly number: NodeNumber;
-  /** HOST:PORT by which servers and clients know the node. transport/server-hints.ts finds its HTTP port from that. */
+  /** HOST:PORT by which servers and clients know it. HTTP requests are redirected to its HTTP port */
   readonly grpc: string;
-  /** HOST:PORT for chunks. */
+  /** HOST:PORT for chunks */
   readonly http: string;
   readonly zone: string;
   readonly weight: number;
   readonly state: NodeState;
   readonly diskId: string;
-  /** Undefined: MEMBER. */
   readonly standing?: Standing;
-  /** The node serves, but others are preferred until it has been steady for a while (cluster/flap-damping.ts). */
-  readonly held?: boolean;
-  /** Its disk is full: it serves reads and deletes, but refuses new data. So others are preferred for writes. */
-  readonly full?: boolean;
-  /** It is not up, and its disk was refused (P33, P34). Only for display. */
-  readonly refused?: boolean;
-  /** The latest run of its disk that is known (P33). A later one may have begun. None: no run was reported yet. */
+  /** The latest run of its disk that is known; a later one may have begun (P33). Absent: none was reported yet. */
   readonly run?: Run | null;
-  /** The node moved in the map of this version and does not vote yet (P35). Undefined or 0: it votes. */
+  /** it moved in the map of this version and does not vote yet (P35); 0: it votes */
   readonly entering?: number;
-  /** The machine that it runs on. Empty or absent: unknown, and counted as a machine of its own. */
-  readonly hostId?: string;
-  /** The highest format level that it reads and writes, as last reported; 0 or absent: 1 (cluster/format-level.ts). */
+  /**
+   * It keeps vanishing and returning: it serves, but other nodes are preferred until it is steady (src/cluster/flap-damping.ts).
+   */
+  readonly held?: boolean;
+  /** Its disk is full: it serves reads and deletes, but other nodes are preferred for new data. */
+  readonly full?: boolean;
+  /** the highest format level that it reads and writes, as last reported; 0: 1 */
   readonly format?: number;
-  /** The highest store level that it knows, as last reported (P45). */
-  readonly storeLevel?: number | undefined;
-  /** It has reported that its data directory is encrypted. */
-  readonly encrypted?: boolean | undefined;
+  /** the highest store level that it knows, as last reported (P45) */
+  readonly storeLevel?: number;
+  /** it is not up, and its disk was refused (P33, P34). Only for display */
+  readonly refused?: boolean;
+  /** it has reported that its data directory is encrypted */
+  readonly encrypted?: boolean;
+  /** the machine that it runs on; empty: unknown, and counted as a machine of its own */
+  readonly hostId?: string;
 }
+
 /** A DataNode that was removed. Its number and its disk are refused for ever. */
 export interface Gone {
   readonly number: NodeNumber;
   readonly diskId: string;
 }
+
 export interface Policy {
   readonly n: number;
   readonly w: number;
   readonly r: number;
+  /** the name that was given, or "custom" */
   readonly name: string;
   readonly chunkSizeBytes: number;
   readonly inlineLimitBytes: number;
   readonly keepVersions: number;
-  /** 0: the default (cluster/retention.ts). The same goes for the next field. */
+  /** how long a deleted file stays in the trash; 0: the default (src/cluster/retention.ts) */
   readonly tombstoneGraceMs: number;
+  /** how long a chunk that no version names is left alone; 0: the default */
   readonly orphanAgeMs: number;
-  /** How long a superseded version is kept; 0 or absent: its age does not matter. */
+  /** how long a superseded version is kept; 0: its age does not matter */
   readonly keepForMs?: number;
-  /** Since when all partitions have this quorum, Unix epoch; 0 or absent: not all have it yet. */
+  /** since when all partitions have this quorum, Unix epoch; 0: not all have it yet */
   readonly sinceMs?: number;
 }
-/** The replicas of one partition, home first, and the quorum sizes that are counted in this set. */
+
+/** The replicas of one partition, and the quorum sizes that are counted in this set. */
 export interface ReplicaSet {
+  /** home first */
   readonly nodes: readonly NodeNumber[];
   readonly w: number;
   readonly r: number;
-  /** For each node, the configuration with which it joined the partition, empty (P15). None: all were there from the start. */
+  /** For each node, the configuration with which it joined without data (P15). None: all were there from the start. */
   readonly since?: readonly number[];
 }
+
 export interface Configuration {
   readonly number: number;
+  /** one; two while joint, and then every count is needed in both */
   readonly sets: readonly ReplicaSet[];
-  /** Joint, and found by a recovery (P17): it ends in the second set and is never taken back (cluster/moves.ts). */
+  /** Joint, and found by a recovery (P17): it ends in the second set and is never taken back. */
   readonly recovered?: boolean;
 }
+
 export interface ClusterMap {
   readonly clusterId: string;
   readonly generation: number;
   readonly version: number;
   readonly policy: Policy;
   readonly nodes: readonly Node[];
+  /** index = partition; empty until N DataNodes have joined */
   readonly partitions: readonly Configuration[];
+  /** HOST:PORT */
   readonly supernodes: readonly string[];
+  /** what the cluster waits for, as text; empty: nothing */
   readonly waitingFor: string;
-  /** The number of the next new DataNode. Numbers are never reused, not even those of removed DataNodes. */
+  /** the number of the next new DataNode; 0: the map is older than this field */
   readonly nextNode: number;
   readonly gone?: readonly Gone[];
-  /** The lives of this generation, oldest first (P36). The last one issued the map. `from`: the version before its first map. */
+  /** The lives of this generation, oldest first; the last one issued the map (P36). `from`: the version before its first map. */
   readonly lives?: readonly Run[];
-  /** The generation in which all disks were restored from a snapshot; undefined or 0: never. */
+  /** the generation in which all disks were restored from a snapshot; 0: never */
   readonly restored?: number;
+  /** the format level in force (src/cluster/format-level.ts); 0: 1 */
+  readonly format?: number;
+  /** absent: the cluster is open, and callers prove nothing */
+  readonly security?: Security | null;
   /** The life of the SuperNode that restored them. Two restores of one snapshot begin the same generation. */
   readonly restoredBy?: string;
-  /** The format level in force; 0 or absent: 1 (cluster/format-level.ts). */
-  readonly format?: number;
-  /** The store level in force (P45). It binds servers only. */
+  /** the store level in force (P45). It binds servers only */
   readonly storeLevel?: number;
-  /** All DataNodes are encrypted, and no other may join (cluster/encryption.ts). */
+  /** all DataNodes are encrypted, and no other may join (store level 1) */
   readonly encrypted?: boolean;
-  /** None: the cluster is open, and callers prove nothing. */
-  readonly security?: Security | null;
+  /** Only in a secure cluster. It covers the fields before it, which have lower numbers. */
   readonly signature?: MapSignature | null;
-  /** Who may use a secure cluster. Readers and writers get the map without them. */
+  /** who may use a secure cluster. Readers and writers get the map without them */
   readonly accounts?: readonly Account[];
 }
+
+export interface Security {
+  /** the cluster key, encrypted with the recovery key */
+  readonly recovery: Uint8Array;
+  readonly mode: SecurityMode;
+  /** former keys of DataNodes. Nobody trusts the certificates that name them */
+  readonly revoked?: readonly Uint8Array[];
+  /**
+   * The certificate of the former cluster key, in PEM. While it is here, accounts and DataNodes from before the change go on
+   * working.
+   */
+  readonly former?: string;
+}
+
+/** Proves that a map comes from the SuperNode (src/access/map-signature.ts). */
+export interface MapSignature {
+  /** SHA-256 of all that follows the signature in the map */
+  readonly accounts: Uint8Array;
+  /** signed with the cluster key */
+  readonly value: Uint8Array;
+  /** Signed with the former cluster key, if there is Security.former, for those who do not know the new key yet. */
+  readonly former?: Uint8Array;
+}
+
+/** Whether servers demand TLS, and a proof from every caller. */
+export const SecurityMode = {
+  /** yes */
+  SECURE: 0,
+  /** no, but they have keys and use them among themselves: the cluster is becoming secure or open */
+  MIXED: 1,
+  /** no, and they do not use their keys after their next start */
+  OPEN: 2,
+} as const;
+export type SecurityMode = (typeof SecurityMode)[keyof typeof SecurityMode];
+
+export interface SetSecurityRequest {
+  readonly mode: SecurityMode;
+}
+
+export type SetSecurityReply = Readonly<Record<never, never>>;
+
+/** Puts at least this store level in force (P45). It is refused unless all servers know the level. */
+export interface RaiseStoreLevelRequest {
+  readonly level: number;
+}
+
+export type RaiseStoreLevelReply = Readonly<Record<never, never>>;
+
+/** Sets ClusterMap.encrypted, for good. It is refused unless all DataNodes are encrypted. */
+export type RequireEncryptionRequest = Readonly<Record<never, never>>;
+
+export type RequireEncryptionReply = Readonly<Record<never, never>>;
+
+export interface Account {
+  /** the name of a DataNode ("dn-3"), a person or a service */
+  readonly name: string;
+  /** public key in SPKI, DER */
+  readonly key: Uint8Array;
+  /** see src/base/ids.ts */
+  readonly role: Role;
+  /** directories, for readers, writers and admins */
+  readonly prefixes: readonly Path[];
+  /** Unix epoch; 0: for ever */
+  readonly untilMs: number;
+  readonly madeAtMs: number;
+  /** for S3 clients. Then `key` is the access key, with which nobody can prove anything */
+  readonly s3?: S3Key | null;
+  /** made under the former cluster key, and ends with it */
+  readonly former?: boolean;
+  /** an S3 key that may change the policies of its buckets (store level 1) */
+  readonly policies?: boolean;
+  /** an S3 key that may sign with version 2, so gateways get its secret (store level 1) */
+  readonly signatureV2?: boolean;
+}
+
+export interface S3Key {
+  readonly accessKey: string;
+  /** encrypted with the cluster key (src/access/s3-keys.ts) */
+  readonly secret: Uint8Array;
+}
+
+export interface AddAccountRequest {
+  readonly account: Account;
+  /** of a new S3 key, whose `secret` is still empty. The SuperNode encrypts it */
+  readonly secretKey?: string;
+}
+
+export interface RemoveAccountRequest {
+  readonly name: string;
+}
+
+export interface AccountReply {
+  readonly account: Account;
+}
+
+/** A newcomer asks to be a DataNode. */
+export interface EnrollRequest {
+  /** the public key for its account, in SPKI, DER */
+  readonly key: Uint8Array;
+  /** the public key for its certificate, in SPKI, DER */
+  readonly tlsKey: Uint8Array;
+  /** a member without keys keeps its number */
+  readonly diskId: string;
+  /** the cluster to which its disk belongs; empty: none */
+  readonly clusterId: string;
+  /** shows that it has `key` itself: its signature for "qdfs TLS key\n" and `tlsKey` */
+  readonly proof: Uint8Array;
+}
+
+/** The newcomer's name, and its certificate in PEM. */
+export interface EnrollReply {
+  readonly server: string;
+  readonly certificate: string;
+}
+
+export interface SigningKeysRequest {
+  /** as in ListRequest */
+  readonly known?: string;
+}
+
+/** The keys with which an S3 gateway checks signatures. */
+export interface SigningKeysReply {
+  readonly entries: readonly SigningKey[];
+  /** as in ListReply */
+  readonly tag?: string;
+}
+
+export interface SigningKey {
+  readonly accessKey: string;
+  /** the name of the account */
+  readonly owner: string;
+  readonly days: readonly DayKey[];
+  /** this and the next two: as in Account. An older SuperNode sends none */
+  readonly role: Role | "";
+  readonly prefixes: readonly Path[];
+  readonly policies: boolean;
+  /** only for an account with signature_v2 */
+  readonly secretKey: string;
+  /** as in Account */
+  readonly untilMs: number;
+}
+
+/** `day`: as in 20130524. */
+export interface DayKey {
+  readonly day: string;
+  readonly key: Uint8Array;
+}
+
 export interface NodeLoad {
   readonly number: NodeNumber;
   readonly opsPerSec: number;
   readonly inFlight: number;
 }
+
 export type GetMapRequest = Readonly<Record<never, never>>;
+
 export interface MapReply {
   readonly map: ClusterMap;
   readonly loads: readonly NodeLoad[];
   readonly counter: number;
-  /** The server's clock when it answered, and its program version. */
+  /** the server's clock when it answered */
   readonly wallMs: number;
+  /** the server's program version */
   readonly version: string;
-  /** What the caller may do. None: everything, because the cluster is open. */
+  /** what the caller may do; absent: everything, because the cluster is open */
   readonly grant?: Grant | null;
-  /** Only for admins, and only from a SuperNode. */
+  /** only for admins, and only from a SuperNode */
   readonly lastSeen?: LastSeen | null;
 }
-export interface BackupReply {
-  readonly file: Uint8Array;
+
+/** When accounts were last used, to within about an hour. Nothing is known before `sinceMs`. */
+export interface LastSeen {
+  readonly sinceMs: number;
+  readonly accounts: readonly Seen[];
+}
+
+/** `keyId`: see src/access/keys.ts. `atMs`: by the SuperNode's clock, Unix epoch. */
+export interface Seen {
+  readonly keyId: string;
+  readonly atMs: number;
+}
+
+/** What a caller may do. */
+export interface Grant {
+  /** of a person, a service or a server, as in "dn-3" */
+  readonly name: string;
+  readonly role: Role;
+  /** the directories to which it applies, with everything below them; "/" is everything */
+  readonly prefixes: readonly Path[];
+}
+
+/**
+ * A SuperNode that was rebuilt asks to be followed before it issues a map (P17). From its answer on, the DataNode refuses maps of
+ * older generations, and refuses this generation to any other SuperNode. It writes this to disk before it answers.
+ */
+export interface FollowRequest {
   readonly clusterId: string;
   readonly generation: number;
-  readonly mapVersion: number;
-  readonly nodes: number;
+  /** identifies that SuperNode (P17, P36) */
+  readonly life: string;
+  /** HOST:PORT of the SuperNode */
+  readonly supernode: string;
+  /** of this generation, oldest first (P36); empty: this SuperNode opens the generation */
+  readonly lives?: readonly Run[];
+  /** only answer whether you would follow */
+  readonly dryRun?: boolean;
+  /** the highest store level that this SuperNode knows (P45) */
+  readonly storeLevel?: number;
 }
-export const ListKind = { FILES: 0, TRASH: 1 } as const;
+
+export interface FollowReply {
+  /** the newest map that the DataNode has adopted */
+  readonly map: ClusterMap;
+  readonly number: NodeNumber;
+  readonly diskId: string;
+}
+
+export interface JoinRequest {
+  /** empty: not a member of any cluster yet */
+  readonly clusterId: string;
+  /** 0: not a member yet */
+  readonly number: NodeNumber;
+  readonly diskId: string;
+  readonly grpc: string;
+  readonly http: string;
+  readonly zone: string;
+  readonly weight: number;
+  readonly capacityBytes: number;
+  readonly version: string;
+  /** the generation that it follows; 0: none yet */
+  readonly mapGeneration: number;
+  /** the version of its map */
+  readonly mapVersion?: number;
+  /** the first set of each partition in its map (P39) */
+  readonly replicas?: readonly ReplicaSet[];
+  /** the runs of its disk, oldest first; the last one is the sender (P33) */
+  readonly runs: readonly Run[];
+  /** the previous run has certainly ended (P35) */
+  readonly alone: boolean;
+  /** when the newest file on the disk was written, Unix epoch; 0: it has none */
+  readonly writtenAtMs?: number;
+  /** the SuperNode's life that it follows (P36); empty: none yet */
+  readonly life?: string;
+  /** `entering` from the map, once it has fetched what the others hold (P35) */
+  readonly entered?: number;
+  /** as in Node */
+  readonly hostId?: string;
+  /** as in Node */
+  readonly format: number;
+  /** it joins again after greeting the other DataNodes, if the map lacks its run (P33) */
+  readonly tentative?: boolean;
+  /** as in Node */
+  readonly storeLevel?: number;
+  /** as in Node */
+  readonly encrypted?: boolean;
+}
+
+export interface JoinReply {
+  readonly number: NodeNumber;
+  readonly map: ClusterMap;
+}
+
+export interface HeartbeatRequest {
+  readonly clusterId: string;
+  readonly load: NodeLoad;
+  readonly mapVersion: number;
+  readonly mapGeneration: number;
+  readonly usedBytes: number;
+  readonly capacityBytes: number;
+  readonly freeBytes: number;
+  /** shutting down on purpose */
+  readonly leaving: boolean;
+  /** changes that it still has to fetch from peers; 0: up to date */
+  readonly catchingUp: number;
+  /** strong reads that began here since the process started */
+  readonly reads: number;
+  /** operations coordinated since the process started */
+  readonly writes: number;
+  /** response times of the replicas that it asks, including its own */
+  readonly peers: readonly PeerTimes[];
+  /** copies found damaged, missing or outdated since the process started */
+  readonly badCopiesFound: number;
+  /** of these, copies that were replaced or are no longer needed */
+  readonly badCopiesRepaired: number;
+  /** what an operator should know: disk full, corrupt copies … */
+  readonly alarms: readonly Alarm[];
+  /** the program's version */
+  readonly version: string;
+  /** the current run of its disk (P33) */
+  readonly run: string;
+  /** the commit count of its disk (P34) */
+  readonly commits: number;
+  /** the SuperNode's life that it follows (P36) */
+  readonly life?: string;
+  /** as in Node */
+  readonly format: number;
+  /** as in Node */
+  readonly storeLevel?: number;
+  /** the store level of its map */
+  readonly mapStoreLevel?: number;
+  /** as in Node */
+  readonly encrypted?: boolean;
+  /** `encrypted` of its map */
+  readonly mapEncrypted?: boolean;
+  /** the last batch of its audit log that is on disk; absent: it keeps none */
+  readonly audit?: Seal | null;
+  /** addresses of clients that prove nothing, while the cluster becomes secure */
+  readonly strangers?: readonly string[];
+  readonly garbage?: Garbage | null;
+  /** ids of keys (src/access/keys.ts) that were used here, each about once an hour */
+  readonly callers?: readonly string[];
+  /**
+   * How many reads and changes took how long, since the process started: the counts of src/base/histogram.ts. As these are not
+   * increments, a heartbeat that is lost or arrives twice does no harm.
+   */
+  readonly readTimes?: readonly number[];
+  readonly writeTimes?: readonly number[];
+}
+
+/** A batch of an audit log. */
+export interface Seal {
+  /** counted from 1 */
+  readonly batch: number;
+  /** SHA-256 in hex that covers all batches up to it (src/access/audit-chain.ts); empty before the first. */
+  readonly hash: string;
+}
+
+/** The audit log of a server, page by page. `from`: `next` of the page before; empty: the first page. */
+export interface AuditRequest {
+  readonly from: string;
+  /** leave out files that were last written to before this time, Unix epoch; 0: none */
+  readonly sinceMs: number;
+}
+
+export interface AuditPage {
+  /** NDJSON; a line can continue on the next page */
+  readonly lines: Uint8Array;
+  /** empty: this was the last page */
+  readonly next: string;
+  /** the last batch of the log, as the server remembers it */
+  readonly written: Seal | null;
+}
+
+/** Garbage on a node's disk, and what was collected since the process started. */
+export interface Garbage {
+  /** chunks that no version named when they were last checked */
+  readonly orphanChunks: number;
+  readonly orphanBytes: number;
+  /** of these, chunks that are marked for deletion */
+  readonly doomedChunks: number;
+  readonly doomedBytes: number;
+  /** tombstones that wait to be erased */
+  readonly tombstones: number;
+  readonly collectedChunks: number;
+  readonly collectedBytes: number;
+  /** tombstones that this node erased as the home of their files */
+  readonly erasedTombstones: number;
+  /** what delays erasing, as text */
+  readonly waitsFor: string;
+  /** chunks that unfinished uploads owned when they were last checked */
+  readonly uploadChunks: number;
+  readonly uploadBytes: number;
+}
+
+/** A problem on a node. There is at most one alarm per kind. It disappears with the next heartbeat after the repair. */
+export interface Alarm {
+  /** src/cluster/alarm.ts */
+  readonly kind: string;
+  /** number of copies, files, … concerned, at least 1 */
+  readonly count: number;
+  /** descriptions of all of them, or of some examples */
+  readonly words: readonly string[];
+}
+
+/** Response times of one replica, as another one measures them. */
+export interface PeerTimes {
+  readonly number: NodeNumber;
+  /** mean time of requests that need no disk; 0: not measured */
+  readonly lookUpMs: number;
+  /** mean time of accepts, including the write to disk; 0: not measured */
+  readonly acceptMs: number;
+  /** mean deviation */
+  readonly lookUpDeviationMs: number;
+  readonly acceptDeviationMs: number;
+}
+
+export interface HeartbeatReply {
+  /** only if it is newer than the node's map */
+  readonly map: ClusterMap | null;
+  readonly loads: readonly NodeLoad[];
+}
+
+/** What a listing shows. */
+export const ListKind = {
+  FILES: 0,
+  TRASH: 1,
+} as const;
 export type ListKind = (typeof ListKind)[keyof typeof ListKind];
+
 export interface ListRequest {
+  /** the name of a directory, "/" for all */
   readonly prefix: Path;
   readonly recursive: boolean;
-  readonly node: number;
+  /** 0: any */
+  readonly node: NodeNumber;
   readonly limit: number;
   readonly after: string;
+  /** do not wait for the change logs */
   readonly eventual: boolean;
   readonly kind: ListKind;
-  /** Only known-pages.ts sets and reads this field, and the tag of the answer. */
+  /** the tag of an earlier answer that the client still has (src/wire/known-pages.ts) */
   readonly known?: string;
 }
+
 export interface ListEntry {
-  readonly path: string;
+  /** in a recursive listing, a directory's path ends with "/" */
+  readonly path: Path;
   readonly directory: boolean;
   readonly sizeBytes: number;
   readonly version: number;
@@ -474,22 +1237,108 @@ export interface ListEntry {
   readonly writtenAtMs: number;
   readonly by: string;
   readonly checksum: string;
-  /** A symbolic link. */
+  /** a symbolic link */
   readonly link: boolean;
 }
+
 export interface ListReply {
   readonly entries: readonly ListEntry[];
+  /** ask again with `after` set to the last path */
   readonly more: boolean;
+  /** what may be missing, as text; empty: every acknowledged put is included */
   readonly incomplete: string;
+  /** if eventual: how old the answer may be */
   readonly ageMs: number;
+  /** the prefix is a file, which is the only entry */
   readonly prefixIsFile: boolean;
+  /** identifies the entries. If it is `known`, they are left out */
   readonly tag?: string;
 }
+
+/** Names by prefix and delimiter, as S3 lists them. */
+export interface NamesRequest {
+  /** any text, not only a directory */
+  readonly prefix: string;
+  /**
+   * If it occurs in a name after the prefix, the name up to there is a common prefix. Each common prefix is one entry. Empty:
+   * every name is an entry.
+   */
+  readonly delimiter: string;
+  /** Only names after this one, in byte order. After a common prefix, names that begin with it are left out, too. */
+  readonly after: string;
+  /** 0: as many as one page can have */
+  readonly limit: number;
+  /** also list deleted files */
+  readonly deleted: boolean;
+  /** do not wait for the change logs */
+  readonly eventual: boolean;
+  /** as in ListRequest */
+  readonly known?: string;
+}
+
+export interface NameEntry {
+  readonly name: Path;
+  /** a common prefix, which stands for all names that begin with it. The other fields are empty */
+  readonly group: boolean;
+  readonly deleted: boolean;
+  readonly sizeBytes: number;
+  readonly version: number;
+  readonly writtenAtMs: number;
+  readonly modifiedAtMs: number;
+  readonly checksum: string;
+  readonly etag: string;
+}
+
+export interface NamePage {
+  /** in byte order of the names */
+  readonly entries: readonly NameEntry[];
+  /** ask again with `after` set to the last name */
+  readonly more: boolean;
+  /** What may be missing, as text. Empty: every acknowledged put is included, or the request was `eventual`. */
+  readonly incomplete: string;
+  /** as in ListReply */
+  readonly tag?: string;
+}
+
+/** Asks for new versions of files. */
+export interface WatchRequest {
+  /** a directory, or a file */
+  readonly prefix: Path;
+  /** the position of an earlier answer; empty: from now on; "start": first everything that is kept */
+  readonly after: string;
+}
+
+/** A file that has new versions. The fields are about the newest one. */
+export interface WatchedFile {
+  readonly path: Path;
+  readonly version: number;
+  /** The versions from this one on are new; 0: all that are kept, because nothing was promised about earlier ones. */
+  readonly first: number;
+  readonly deleted: boolean;
+  readonly sizeBytes: number;
+  readonly modifiedAtMs: number;
+  readonly writtenAtMs: number;
+  readonly by: string;
+  readonly checksum: string;
+  readonly link: boolean;
+  /** where to resume when the file and all before it have been processed */
+  readonly position: string;
+}
+
+export interface WatchReply {
+  readonly files: readonly WatchedFile[];
+  /** ask again with this */
+  readonly position: string;
+  /** what may be missing here, as text; empty: nothing. An answer with a gap has no files */
+  readonly gap: string;
+}
+
 export interface UsageRequest {
   readonly prefix: Path;
-  /** Also report what is kept only for a while, and what is about to be freed. */
+  /** also report what is kept only for a while, and what is about to be freed */
   readonly reclaimable?: boolean;
 }
+
 export interface UsageReply {
   readonly files: number;
   readonly sizeBytes: number;
@@ -497,3 +1346,550 @@ export interface UsageReply {
   readonly incomplete: string;
   readonly reclaimable?: readonly Reclaimable[];
 }
+
+/** Bytes of all copies that are only kept for a while, or are about to be freed. `why`, `when`: text. */
+export interface Reclaimable {
+  readonly why: string;
+  readonly count: number;
+  readonly sizeBytes: number;
+  readonly when: string;
+}
+
+export type BackupRequest = Readonly<Record<never, never>>;
+
+export interface BackupReply {
+  /** a backup for `qdfs restore-backup` (src/storage/supernode/map-store.ts) */
+  readonly file: Uint8Array;
+  readonly clusterId: string;
+  readonly generation: number;
+  readonly mapVersion: number;
+  readonly nodes: number;
+}
+
+export interface StatusRequest {
+  readonly eventual: boolean;
+  /** also report files per partition */
+  readonly partitions?: boolean;
+  /** also report how quickly the DataNodes answer each other */
+  readonly peers?: boolean;
+}
+
+export interface NodeStatus {
+  readonly node: Node;
+  readonly files: number;
+  readonly bytes: number;
+  readonly capacityBytes: number;
+  readonly leads: number;
+  readonly opsPerSec: number;
+  readonly catchingUp: number;
+  readonly usedBytes: number;
+  /** partitions that it is a replica of */
+  readonly partitions: number;
+  /** since its process started */
+  readonly badCopiesFound: number;
+  readonly badCopiesRepaired: number;
+  /** phi, the suspicion level: a heartbeat that is this late still arrives in 1 of 10^phi cases */
+  readonly suspicion: number;
+  /** how often it vanished lately */
+  readonly flaps: number;
+  /** how much longer it must be steady before it is no longer held back; 0: it is not held back */
+  readonly heldForMs: number;
+  readonly freeBytes: number;
+  /** the program's version; empty: unknown */
+  readonly version: string;
+  /** if requested: response times of the replicas that it asks, including its own */
+  readonly peers: readonly PeerTimes[];
+}
+
+export interface NodeAlarm {
+  readonly node: NodeNumber;
+  readonly alarm: Alarm;
+}
+
+export interface StatusReply {
+  readonly clusterId: string;
+  readonly mapVersion: number;
+  readonly policy: Policy;
+  /** ok | degraded | unavailable */
+  readonly state: string;
+  readonly files: number;
+  readonly bytes: number;
+  readonly nodes: readonly NodeStatus[];
+  readonly alarms: readonly string[];
+  readonly waitingFor: string;
+  readonly incomplete: string;
+  /** absent: every partition is where it belongs */
+  readonly rebalance: Rebalance | null;
+  /** sum over all DataNodes that report; absent: none does */
+  readonly garbage?: Garbage | null;
+  /** absent: the quorum is fixed */
+  readonly adaptive: AdaptiveStatus | null;
+  /** the quorums in use, the most common first */
+  readonly quorums: readonly QuorumShare[];
+  /** the alarms of single nodes that `alarms` has as text */
+  readonly raised: readonly NodeAlarm[];
+  /** the SuperNode's program version */
+  readonly version: string;
+  /** files per partition, if requested */
+  readonly partitionFiles: readonly number[];
+  /** partitions that are changing, the oldest change first, at most JOINT_SHOWN_MAX */
+  readonly joint: readonly Joint[];
+  /** how long nothing has been copied for them */
+  readonly standstillMs: number;
+  /** When a backup was last handed out, by the SuperNode's clock, Unix epoch; 0: never, as far as it knows. */
+  readonly backedUpAtMs: number;
+  /** absent: the cluster is open or secure, and not between the two */
+  readonly insecure?: Insecure | null;
+}
+
+/** Who has no keys, or only old ones, and would be locked out of a secure cluster. */
+export interface Insecure {
+  /** DataNodes without keys, or with old ones */
+  readonly nodes: readonly NodeNumber[];
+  /** Addresses of clients that came without a token in the last minutes. Empty while there are such DataNodes. */
+  readonly clients: readonly string[];
+  /** the former cluster key is still trusted. `nodes`: those that depend on it */
+  readonly former?: boolean;
+}
+
+/** A partition in a joint configuration. `forMs`: for how long this SuperNode has seen it in that state. */
+export interface Joint {
+  readonly partition: number;
+  readonly number: number;
+  readonly forMs: number;
+}
+
+/** The state of the controller of an adaptive quorum. */
+export interface AdaptiveStatus {
+  /** the quorum that the controller wants now */
+  readonly wantedW: number;
+  readonly wantedR: number;
+  /** why, as text */
+  readonly reason: string;
+  readonly readsPerSec: number;
+  readonly writesPerSec: number;
+  /** quorum changes completed since the process started */
+  readonly moves: number;
+  /** quorum changes that began and were not completed */
+  readonly failed: number;
+}
+
+/** What the cluster has done lately. The SuperNode remembers it only as long as it runs. */
+export interface HistoryRequest {
+  /** how far back. Up to 15 minutes: in steps of 5 seconds. Up to a day: in steps of a minute */
+  readonly spanMs: number;
+  /** also return the series of each DataNode */
+  readonly nodes: boolean;
+}
+
+export interface HistoryReply {
+  readonly stepMs: number;
+  /** when the last step ended, Unix epoch */
+  readonly endMs: number;
+  /** the first series is about the whole cluster */
+  readonly series: readonly Series[];
+}
+
+/** One value for each step, the oldest first. All lists of a reply are equally long. */
+export interface Series {
+  /** 0: the whole cluster */
+  readonly node: NodeNumber;
+  /** reads that were answered in this step */
+  readonly reads: readonly number[];
+  /** changes that ended in this step */
+  readonly writes: readonly number[];
+  /** half of the reads took at most this long at their DataNode; 0: there was none */
+  readonly readP50Us: readonly number[];
+  readonly readP99Us: readonly number[];
+  readonly writeP50Us: readonly number[];
+  readonly writeP99Us: readonly number[];
+}
+
+export interface EventsRequest {
+  /** only events with a higher serial number */
+  readonly after: number;
+  /** only events since then, Unix epoch */
+  readonly sinceMs: number;
+  /** of these, only the newest; 0: all that are kept */
+  readonly limit: number;
+}
+
+/** The oldest first. */
+export interface EventsReply {
+  readonly events: readonly ClusterEvent[];
+}
+
+export interface ClusterEvent {
+  /** from 1, without gaps */
+  readonly serial: number;
+  /** Unix epoch */
+  readonly atMs: number;
+  /** src/cluster/event.ts */
+  readonly kind: string;
+  /** 0: it is not about a single DataNode */
+  readonly node: NodeNumber;
+  /** what happened, as one sentence */
+  readonly words: string;
+  /** note | warning | critical */
+  readonly severity: string;
+}
+
+/** Steps for a DataNode that leaves, or stays after all. */
+export const LeaveStep = {
+  DRAIN: 0,
+  CANCEL: 1,
+  REMOVE: 2,
+  REMOVE_DEAD: 3,
+  /** it has moved and may vote now, because its old process has certainly ended (P35) */
+  VOUCH: 4,
+} as const;
+export type LeaveStep = (typeof LeaveStep)[keyof typeof LeaveStep];
+
+export interface LeaveRequest {
+  readonly node: NodeNumber;
+  readonly step: LeaveStep;
+  /** only report the consequences */
+  readonly dryRun: boolean;
+  /** with REMOVE_DEAD: continue although acknowledged writes may be lost */
+  readonly acceptLoss: boolean;
+}
+
+export interface LeaveReply {
+  /** partitions that move to other nodes; with CANCEL: partitions that stay */
+  readonly partitions: number;
+  /** files in these partitions */
+  readonly files: number;
+  /** to be copied, approximately */
+  readonly sizeBytes: number;
+  /** how long this takes at the current rate, approximately */
+  readonly expectedMs: number;
+  /** partitions of which only dead replicas may hold acknowledged or read data */
+  readonly losing: number;
+  /** nodes that get partitions afterwards */
+  readonly remaining: readonly NodeNumber[];
+}
+
+/** Partitions that are moving to other replicas or quorums. */
+export interface Rebalance {
+  /** partitions that are joint now */
+  readonly moving: number;
+  /** partitions that wait to begin */
+  readonly waiting: number;
+  /** partitions that are done */
+  readonly moved: number;
+  /** files copied */
+  readonly files: number;
+  readonly chunks: number;
+  /** bytes copied */
+  readonly sizeBytes: number;
+  /** what delays it, as text */
+  readonly waitsFor: readonly string[];
+}
+
+/** Partitions that use the same quorum now. */
+export interface QuorumShare {
+  readonly n: number;
+  readonly w: number;
+  readonly r: number;
+  readonly partitions: number;
+  /** they are joint: besides this quorum, they need the policy's or an earlier one */
+  readonly changing: boolean;
+}
+
+/** The new quorum of all partitions. The cluster keeps serving while it changes. */
+export interface SetQuorumRequest {
+  readonly n: number;
+  readonly w: number;
+  readonly r: number;
+  readonly name: string;
+  readonly dryRun: boolean;
+}
+
+export interface SetQuorumReply {
+  readonly before: Policy;
+  /** the policy from now on; with dry_run: what it would be */
+  readonly after: Policy;
+  /** partitions that change */
+  readonly partitions: number;
+  /** copies of partitions that are new on their node */
+  readonly placements: number;
+  /** files that must be scanned, because more or other replicas have to hold them */
+  readonly files: number;
+  /** to be copied, approximately */
+  readonly sizeBytes: number;
+  /** how long this takes at least */
+  readonly aboutMs: number;
+}
+
+/** Data of a file that was damaged or missing. */
+export interface Finding {
+  /** chunk | content | head | version */
+  readonly what: string;
+  readonly path: Path;
+  /** a chunk's id; for content, the version, as in "@3"; otherwise empty */
+  readonly name: string;
+  readonly why: string;
+  readonly repaired: boolean;
+}
+
+/** `start`: begin a new pass now. The report describes the latest pass. */
+export interface ScrubRequest {
+  readonly start: boolean;
+}
+
+export interface ScrubReport {
+  /** number of the pass on this disk; 0: none yet */
+  readonly pass: number;
+  readonly running: boolean;
+  readonly forced: boolean;
+  /** it is yielding to client load */
+  readonly aside: boolean;
+  readonly startedAtMs: number;
+  /** 0: not finished */
+  readonly finishedAtMs: number;
+  readonly periodMs: number;
+  readonly bytes: number;
+  /** approximate */
+  readonly bytesTotal: number;
+  readonly files: number;
+  readonly contents: number;
+  readonly chunks: number;
+  /** damaged or missing copies found in this pass */
+  readonly found: number;
+  readonly repaired: number;
+  /** copies that are damaged or missing now */
+  readonly unrepaired: number;
+  /** copies being checked or repaired for the first time, so more may be found */
+  readonly untried: number;
+  /** the latest ones */
+  readonly findings: readonly Finding[];
+}
+
+/** Compares everything that this node holds of the files with their heads and with the other replicas, and repairs it. */
+export interface RepairRequest {
+  /** at most REPAIR_PATHS_MAX */
+  readonly paths: readonly Path[];
+  /** `since` of the previous reply; 0: the first call */
+  readonly since: number;
+}
+
+export interface RepairReply {
+  readonly findings: readonly Finding[];
+  /** not finished: ask again with these paths and `since` */
+  readonly pending: readonly Path[];
+  /** could not be repaired yet; the node keeps trying */
+  readonly unrepaired: readonly Path[];
+  readonly since: number;
+}
+
+/** All DataNodes finish a step before any begins the next (src/datanode/garbage/purge.ts). */
+export const PurgeStep = {
+  BEGIN: 0,
+  HEADS: 1,
+  CHUNKS: 2,
+  TOMBSTONES: 3,
+} as const;
+export type PurgeStep = (typeof PurgeStep)[keyof typeof PurgeStep];
+
+/** Begins a step, or asks for its progress. A purge ends if nobody asks for ten seconds. */
+export interface PurgeRequest {
+  /** 16 hex digits, the same in all requests of one purge */
+  readonly id: string;
+  readonly step: PurgeStep;
+  /** a file, or a directory with everything below it. With "/" at its end, only the directory */
+  readonly prefix: Path;
+  /** only what was deleted, replaced or begun by then, Unix epoch */
+  readonly beforeMs: number;
+  readonly trash: boolean;
+  readonly versions: boolean;
+  readonly uploads: boolean;
+  /** directories of buckets that are purged although they have versioning */
+  readonly versioned: readonly Path[];
+  readonly dryRun: boolean;
+  /** DataNodes that do not take part. The next replica sees to the files whose home they are. */
+  readonly absent: readonly NodeNumber[];
+}
+
+/** What this DataNode has done in all steps so far. */
+export interface PurgeReply {
+  /** the step has ended */
+  readonly done: boolean;
+  /** deleted files that have left the trash */
+  readonly trashFiles: number;
+  /** the size of their versions */
+  readonly trashBytes: number;
+  /** old versions that were dropped from files that exist */
+  readonly oldVersions: number;
+  readonly oldVersionBytes: number;
+  readonly abortedUploads: number;
+  /** versions that stay, because they are locked */
+  readonly lockedVersions: number;
+  /** of the chunks that were deleted from disks */
+  readonly freedBytes: number;
+  /** of the chunks that stay on disks, because their upload is not finished */
+  readonly unfinishedBytes: number;
+  /** deleted files without versions whose tombstone waits for a replica (P14) */
+  readonly waitingTombstones: number;
+  /** files and uploads that could not be purged */
+  readonly failures: number;
+  /** directories of buckets that were left alone, because they have versioning */
+  readonly skipped: readonly Path[];
+  /** why something waits or has failed, as text. Only the first few causes */
+  readonly causes: readonly string[];
+}
+
+/** The type of each message, by its name in the .proto files. */
+export interface Messages {
+  readonly OperationId: OperationId;
+  readonly Extent: Extent;
+  readonly Version: Version;
+  readonly Outcome: Outcome;
+  readonly Older: Older;
+  readonly Head: Head;
+  readonly Ballot: Ballot;
+  readonly Batch: Batch;
+  readonly Hello: Hello;
+  readonly Run: Run;
+  readonly Chosen: Chosen;
+  readonly Request: Request;
+  readonly Prepare: Prepare;
+  readonly Accept: Accept;
+  readonly Read: Read;
+  readonly Fetch: Fetch;
+  readonly Precondition: Precondition;
+  readonly Mutate: Mutate;
+  readonly Put: Put;
+  readonly Remove: Remove;
+  readonly Restore: Restore;
+  readonly Copy: Copy;
+  readonly Amend: Amend;
+  readonly Attributes: Attributes;
+  readonly Discard: Discard;
+  readonly Settle: Settle;
+  readonly Confirm: Confirm;
+  readonly Changes: Changes;
+  readonly Sequence: Sequence;
+  readonly Suspect: Suspect;
+  readonly Scan: Scan;
+  readonly Complete: Complete;
+  readonly Take: Take;
+  readonly MapAsk: MapAsk;
+  readonly Rescan: Rescan;
+  readonly Remember: Remember;
+  readonly Erase: Erase;
+  readonly Release: Release;
+  readonly Moving: Moving;
+  readonly ChunkAt: ChunkAt;
+  readonly Compare: Compare;
+  readonly Answer: Answer;
+  readonly Failure: Failure;
+  readonly Promised: Promised;
+  readonly Accepted: Accepted;
+  readonly Refused: Refused;
+  readonly Held: Held;
+  readonly Fetched: Fetched;
+  readonly Mutated: Mutated;
+  readonly Settled: Settled;
+  readonly Confirmed: Confirmed;
+  readonly Change: Change;
+  readonly ChangeBatch: ChangeBatch;
+  readonly Noted: Noted;
+  readonly SequenceAt: SequenceAt;
+  readonly HeardDisk: HeardDisk;
+  readonly Scanned: Scanned;
+  readonly Memory: Memory;
+  readonly Completed: Completed;
+  readonly Taken: Taken;
+  readonly MapAt: MapAt;
+  readonly Carried: Carried;
+  readonly Rescanned: Rescanned;
+  readonly Compared: Compared;
+  readonly HeldRange: HeldRange;
+  readonly Erased: Erased;
+  readonly Remembered: Remembered;
+  readonly Node: Node;
+  readonly Gone: Gone;
+  readonly Policy: Policy;
+  readonly ReplicaSet: ReplicaSet;
+  readonly Configuration: Configuration;
+  readonly ClusterMap: ClusterMap;
+  readonly Security: Security;
+  readonly MapSignature: MapSignature;
+  readonly SetSecurityRequest: SetSecurityRequest;
+  readonly SetSecurityReply: SetSecurityReply;
+  readonly RaiseStoreLevelRequest: RaiseStoreLevelRequest;
+  readonly RaiseStoreLevelReply: RaiseStoreLevelReply;
+  readonly RequireEncryptionRequest: RequireEncryptionRequest;
+  readonly RequireEncryptionReply: RequireEncryptionReply;
+  readonly Account: Account;
+  readonly S3Key: S3Key;
+  readonly AddAccountRequest: AddAccountRequest;
+  readonly RemoveAccountRequest: RemoveAccountRequest;
+  readonly AccountReply: AccountReply;
+  readonly EnrollRequest: EnrollRequest;
+  readonly EnrollReply: EnrollReply;
+  readonly SigningKeysRequest: SigningKeysRequest;
+  readonly SigningKeysReply: SigningKeysReply;
+  readonly SigningKey: SigningKey;
+  readonly DayKey: DayKey;
+  readonly NodeLoad: NodeLoad;
+  readonly GetMapRequest: GetMapRequest;
+  readonly MapReply: MapReply;
+  readonly LastSeen: LastSeen;
+  readonly Seen: Seen;
+  readonly Grant: Grant;
+  readonly FollowRequest: FollowRequest;
+  readonly FollowReply: FollowReply;
+  readonly JoinRequest: JoinRequest;
+  readonly JoinReply: JoinReply;
+  readonly HeartbeatRequest: HeartbeatRequest;
+  readonly Seal: Seal;
+  readonly AuditRequest: AuditRequest;
+  readonly AuditPage: AuditPage;
+  readonly Garbage: Garbage;
+  readonly Alarm: Alarm;
+  readonly PeerTimes: PeerTimes;
+  readonly HeartbeatReply: HeartbeatReply;
+  readonly ListRequest: ListRequest;
+  readonly ListEntry: ListEntry;
+  readonly ListReply: ListReply;
+  readonly NamesRequest: NamesRequest;
+  readonly NameEntry: NameEntry;
+  readonly NamePage: NamePage;
+  readonly WatchRequest: WatchRequest;
+  readonly WatchedFile: WatchedFile;
+  readonly WatchReply: WatchReply;
+  readonly UsageRequest: UsageRequest;
+  readonly UsageReply: UsageReply;
+  readonly Reclaimable: Reclaimable;
+  readonly BackupRequest: BackupRequest;
+  readonly BackupReply: BackupReply;
+  readonly StatusRequest: StatusRequest;
+  readonly NodeStatus: NodeStatus;
+  readonly NodeAlarm: NodeAlarm;
+  readonly StatusReply: StatusReply;
+  readonly Insecure: Insecure;
+  readonly Joint: Joint;
+  readonly AdaptiveStatus: AdaptiveStatus;
+  readonly HistoryRequest: HistoryRequest;
+  readonly HistoryReply: HistoryReply;
+  readonly Series: Series;
+  readonly EventsRequest: EventsRequest;
+  readonly EventsReply: EventsReply;
+  readonly Event: ClusterEvent;
+  readonly LeaveRequest: LeaveRequest;
+  readonly LeaveReply: LeaveReply;
+  readonly Rebalance: Rebalance;
+  readonly QuorumShare: QuorumShare;
+  readonly SetQuorumRequest: SetQuorumRequest;
+  readonly SetQuorumReply: SetQuorumReply;
+  readonly Finding: Finding;
+  readonly ScrubRequest: ScrubRequest;
+  readonly ScrubReport: ScrubReport;
+  readonly RepairRequest: RepairRequest;
+  readonly RepairReply: RepairReply;
+  readonly PurgeRequest: PurgeRequest;
+  readonly PurgeReply: PurgeReply;
+}
+
+export type MessageName = keyof Messages;

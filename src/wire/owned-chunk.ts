@@ -3,7 +3,13 @@
  * go through the rows in the order of these names. A chunk alone, as programs before format level 2 name a row, is a place after
  * all rows of the chunk.
  */
-import type { OwnedChunk } from "../datanode-ports.ts";
+import type { ChunkId, Path } from "../base/ids.ts";
+
+/** A chunk and a file that owns it. The chunk's bytes are stored once, whoever owns them. */
+export interface OwnedChunk {
+  readonly chunk: ChunkId;
+  readonly owner: Path;
+}
 
 /** After every path. */
 const LAST_OWNER = "\u{10ffff}";

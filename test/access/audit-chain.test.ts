@@ -2,7 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { Anchors, anchorLine, Batch, BEGINNING, ChainCheck, lastSealIn, removedLine } from "../../src/access/audit-chain.ts";
-import type { Seal } from "../../src/wire/audit-messages.ts";
+import type { Seal } from "../../src/wire/messages.ts";
 
 const TIME = "2026-10-01T12:00:00.000Z";
 const SERVER = "dn-1";

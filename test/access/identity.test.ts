@@ -13,9 +13,9 @@ import { parseAddresses } from "../../src/base/units.ts";
 import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
 import { seededRandom } from "../../src/runtime/seeded-random.ts";
 import { newSuperNodeKeys, signerOf } from "../../src/supernode/secure-start.ts";
-import { type Account, SecurityMode } from "../../src/wire/access-messages.ts";
 import { mapCodec } from "../../src/wire/codec.ts";
 import type { ClusterMap } from "../../src/wire/messages.ts";
+import { type Account, SecurityMode } from "../../src/wire/messages.ts";
 import { testMap } from "../client/fakes.ts";
 import { refusalOf } from "../refusal.ts";
 

@@ -9,7 +9,7 @@ import { seededRandom } from "../../src/runtime/seeded-random.ts";
 import { lastSeenFile } from "../../src/storage/files/last-seen-file.ts";
 import { LastSeenAccounts } from "../../src/supernode/membership/last-seen.ts";
 import { newSuperNodeKeys } from "../../src/supernode/secure-start.ts";
-import { SecurityMode } from "../../src/wire/access-messages.ts";
+import { SecurityMode } from "../../src/wire/messages.ts";
 import { temporaryDirs } from "../temporary-dirs.ts";
 
 const HOUR_MS = 3_600_000;

@@ -4,10 +4,8 @@ import { createHash } from "node:crypto";
 import protobuf from "protobufjs";
 import { isSigned, newTlsKey, publicPartOf, signatureOf } from "../../src/access/keys.ts";
 import { checkSignature, signedMap, withoutAccounts } from "../../src/access/map-signature.ts";
-import type { Account, MapSignature } from "../../src/wire/access-messages.ts";
 import { codecOf, mapCodec } from "../../src/wire/codec.ts";
-import type { JoinReply } from "../../src/wire/membership-messages.ts";
-import type { ClusterMap } from "../../src/wire/messages.ts";
+import type { Account, ClusterMap } from "../../src/wire/messages.ts";
 import { testMap } from "../client/fakes.ts";
 import { refusalOf } from "../refusal.ts";
 
@@ -19,7 +17,7 @@ const SIGNED = sent(signedMap(testMap({ accounts: [anna] }), (text) => signature
 
 /** The map as the receiver of a message has it. */
 function sent(map: ClusterMap): ClusterMap {
-  const codec = codecOf<JoinReply>("JoinReply");
+  const codec = codecOf("JoinReply");
   return codec.decode(codec.encode({ number: 1, map })).map;
 }
 
@@ -64,7 +62,7 @@ describe("a signed map", () => {
     const behind = at + 3 + (encoded[at + 2] ?? 0);
     const signature = encoded.subarray(at + 3, behind);
     const unknown = (sizeBytes: number) => Buffer.concat([Buffer.of(0x7a, sizeBytes), Buffer.alloc(sizeBytes)]); // field 15
-    const admin = codecOf<Account>("Account").encode(mallory);
+    const admin = codecOf("Account").encode(mallory);
     const added = Buffer.concat([Buffer.of(0x18, 99, 0xca, 0x3e, admin.length), admin]);
     const end = Buffer.of(0x7a, 1, 0x0c);
     const between = unknown(10);
@@ -98,7 +96,7 @@ describe("a signed map", () => {
     const known = Buffer.concat([mapCodec.encode(testMap({ accounts: [] })), field(900, Buffer.from("later"))]);
     const accounts = sha256(Buffer.alloc(0));
     const value = signatureOf(Buffer.concat([Buffer.from("qdfs cluster map\n"), sha256(known), accounts]), KEY);
-    const bytes = Buffer.concat([known, field(1000, codecOf<MapSignature>("MapSignature").encode({ accounts, value }))]);
+    const bytes = Buffer.concat([known, field(1000, codecOf("MapSignature").encode({ accounts, value }))]);
     const received = sent(mapCodec.decode(bytes));
     expect(refusal(received)).toBeUndefined();
     expect(mapCodec.encode(received).equals(bytes)).toBe(true);

@@ -11,7 +11,7 @@ import { seededRandom } from "../../src/runtime/seeded-random.ts";
 import { parseRequest } from "../../src/s3/request.ts";
 import { verifySignature } from "../../src/s3/signature.ts";
 import { newSuperNodeKeys } from "../../src/supernode/secure-start.ts";
-import { type Account, SecurityMode } from "../../src/wire/access-messages.ts";
+import { type Account, SecurityMode } from "../../src/wire/messages.ts";
 import { testMap } from "../client/fakes.ts";
 import { refusalOf } from "../refusal.ts";
 

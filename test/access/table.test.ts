@@ -2,9 +2,9 @@
 import { describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { callRefusalOf, checkChunk, covers, kindOf, refusalOf } from "../../src/access/table.ts";
-import type { Caller, Role } from "../../src/ports.ts";
-import type { RequestBody } from "../../src/wire/messages.ts";
-import type { Mutate } from "../../src/wire/mutate-messages.ts";
+import type { Role } from "../../src/base/ids.ts";
+import type { Caller } from "../../src/ports.ts";
+import type { Mutate, RequestBody } from "../../src/wire/messages.ts";
 import { ANYONE } from "../client/fakes.ts";
 
 const ROLES = ["reader", "writer", "admin", "gateway", "datanode", "supernode", "newcomer"] as const;

@@ -3,8 +3,8 @@ import { expect, test } from "bun:test";
 import { QdfsError } from "../../src/base/errors.ts";
 import { untilEmpty } from "../../src/cli/leave.ts";
 import { Output } from "../../src/cli/output/output.ts";
+import type { StatusReply } from "../../src/wire/messages.ts";
 import { Standing } from "../../src/wire/messages.ts";
-import type { StatusReply } from "../../src/wire/status-messages.ts";
 import { factsOf } from "../doctor/fakes.ts";
 
 /** dn-4 is being drained. */

@@ -2,7 +2,7 @@
 import { NO_BYTES } from "../../src/base/bytes.ts";
 import { checksumOf, sha256 } from "../../src/base/checksum.ts";
 import { QdfsError } from "../../src/base/errors.ts";
-import type { NodeNumber, Path } from "../../src/base/ids.ts";
+import type { ChunkId, NodeNumber, Path } from "../../src/base/ids.ts";
 import { assemble } from "../../src/client/assemble.ts";
 import type { Client } from "../../src/client/client.ts";
 import { type MapCache, noMapCache } from "../../src/client/cluster/map-cache.ts";
@@ -11,7 +11,6 @@ import { PARTITIONS } from "../../src/limits.ts";
 import type {
   BulkClient,
   Caller,
-  ChunkId,
   ChunkRequest,
   ControlConnection,
   ControlDialer,
@@ -30,11 +29,11 @@ import type {
   Configuration,
   Head,
   MapReply,
+  Mutate,
   Node,
   RequestBody,
   Version,
 } from "../../src/wire/messages.ts";
-import type { Mutate } from "../../src/wire/mutate-messages.ts";
 
 export function testNode(number: NodeNumber, state: Node["state"] = 0): Node {
   const grpc = `n${number}:1`;

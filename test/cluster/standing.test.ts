@@ -6,8 +6,7 @@ import { leavePlan, regarded } from "../../src/cluster/leave.ts";
 import { begun, finished, joiningIn, movesOf, redirectsOf, takenBack } from "../../src/cluster/moves.ts";
 import { losesWrites, survivorsOf } from "../../src/cluster/standing.ts";
 import { barrierNeed } from "../../src/register/quorum.ts";
-import { LeaveStep } from "../../src/wire/leave-messages.ts";
-import { type ClusterMap, NodeState, type ReplicaSet, Standing } from "../../src/wire/messages.ts";
+import { type ClusterMap, LeaveStep, NodeState, type ReplicaSet, Standing } from "../../src/wire/messages.ts";
 import { mapOf, POLICY } from "./maps.ts";
 
 const PARTITIONS = 256;

@@ -4,8 +4,7 @@ import { QdfsError } from "../../src/base/errors.ts";
 import { CONNECT_MS, CONTROL_CALL_MS, PARTITIONS } from "../../src/limits.ts";
 import type { Caller, ControlDialer, Runtime, SuperNodeApi } from "../../src/ports.ts";
 import type { ControlApi, Handled } from "../../src/transport/control-methods.ts";
-import type { FollowReply, FollowRequest } from "../../src/wire/membership-messages.ts";
-import type { ClusterMap, ListRequest } from "../../src/wire/messages.ts";
+import type { ClusterMap, FollowReply, FollowRequest, ListRequest } from "../../src/wire/messages.ts";
 import { atOnceMs } from "../patience.ts";
 
 export interface ControlWorld {

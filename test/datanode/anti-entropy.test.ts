@@ -15,8 +15,7 @@ import { absentHead } from "../../src/register/head.ts";
 import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
 import { MemoryNodeStore } from "../../src/storage/memory/memory-node-store.ts";
 import { batchCodec, headCodec } from "../../src/wire/codec.ts";
-import type { Compare } from "../../src/wire/entropy-messages.ts";
-import type { ClusterMap, Configuration, RequestBody } from "../../src/wire/messages.ts";
+import type { ClusterMap, Compare, Configuration, RequestBody } from "../../src/wire/messages.ts";
 
 const [US, PEER] = [1, 2];
 const set = (...nodes: number[]) => ({ nodes, w: 1, r: nodes.length });

@@ -5,8 +5,7 @@ import { configurationOf, partitionOf } from "../../src/cluster/map.ts";
 import { HOUSEKEEPING_MS } from "../../src/datanode/housekeeping.ts";
 import { WINDOW_OPERATIONS } from "../../src/register/head.ts";
 import { headCodec } from "../../src/wire/codec.ts";
-import type { AnswerBody, OperationId } from "../../src/wire/messages.ts";
-import type { Mutate } from "../../src/wire/mutate-messages.ts";
+import type { AnswerBody, Mutate, OperationId } from "../../src/wire/messages.ts";
 import { ANYONE, testVersion } from "../client/fakes.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
 

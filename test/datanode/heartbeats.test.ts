@@ -4,7 +4,7 @@ import { AdoptedMap } from "../../src/datanode/membership/adopted-map.ts";
 import { Heartbeats } from "../../src/datanode/membership/heartbeats.ts";
 import { SuperNodes } from "../../src/datanode/membership/supernodes.ts";
 import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
-import type { JoinRequest } from "../../src/wire/membership-messages.ts";
+import type { JoinRequest } from "../../src/wire/messages.ts";
 import { quickMapDisk, ScriptedControl, testMap } from "../client/fakes.ts";
 import { heartbeat, joinRequest } from "../supernode/scripted-cluster.ts";
 

@@ -3,7 +3,7 @@ import { admit } from "../../src/datanode/membership/joining.ts";
 import { SuperNodes } from "../../src/datanode/membership/supernodes.ts";
 import type { ControlConnection } from "../../src/ports.ts";
 import { MemoryNodeStore } from "../../src/storage/memory/memory-node-store.ts";
-import type { JoinRequest } from "../../src/wire/membership-messages.ts";
+import type { JoinRequest } from "../../src/wire/messages.ts";
 import { writes } from "../conformance/node-writes.ts";
 import { heartbeat, joinRequest, refusal, ScriptedCluster } from "../supernode/scripted-cluster.ts";
 

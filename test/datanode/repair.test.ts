@@ -3,12 +3,12 @@
  */
 import { beforeAll, describe, expect, test } from "bun:test";
 import { checksumOf, warmUpChecksums } from "../../src/base/checksum.ts";
+import type { ChunkId } from "../../src/base/ids.ts";
 import { parseFilePath } from "../../src/base/path.ts";
 import type { Client } from "../../src/client/client.ts";
 import { chunkPartitionOf, configurationOf, partitionOf } from "../../src/cluster/map.ts";
 import { COMPARE_PAUSE_MS } from "../../src/datanode/repair/anti-entropy.ts";
 import { CATCH_UP_GRACE_MS, QUORUM_PATIENCE_MS } from "../../src/limits.ts";
-import type { ChunkId } from "../../src/ports.ts";
 import { decodeHeld } from "../../src/register/reader.ts";
 import { SCRUB_PERIOD_MS } from "../../src/verify/sim/data-host.ts";
 import { headCodec } from "../../src/wire/codec.ts";

@@ -1,10 +1,10 @@
 /** Files that share chunks: copies, new versions that differ in part, and uploads that go on (P21, P22). */
 import { expect, test } from "bun:test";
 import { checksumOf, warmUpChecksums } from "../../src/base/checksum.ts";
+import type { ChunkId } from "../../src/base/ids.ts";
 import type { Client } from "../../src/client/client.ts";
 import { configurationOf, partitionOf } from "../../src/cluster/map.ts";
 import { GARBAGE_LOOK_MS_MAX } from "../../src/datanode/garbage/garbage-rounds.ts";
-import type { ChunkId } from "../../src/ports.ts";
 import { extentsOf } from "../../src/wire/extents.ts";
 import type { AnswerBody, Version } from "../../src/wire/messages.ts";
 import { ANYONE } from "../client/fakes.ts";

@@ -5,8 +5,7 @@ import { QdfsError } from "../../src/base/errors.ts";
 import { Witness } from "../../src/datanode/replica/witness.ts";
 import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
 import { MemoryNodeStore } from "../../src/storage/memory/memory-node-store.ts";
-import type { Run } from "../../src/wire/lineage-messages.ts";
-import type { ClusterMap, Hello } from "../../src/wire/messages.ts";
+import type { ClusterMap, Hello, Run } from "../../src/wire/messages.ts";
 import { testMap } from "../client/fakes.ts";
 
 const ORIGINAL: Run = { id: "original", from: 0 };

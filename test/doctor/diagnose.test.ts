@@ -1,6 +1,7 @@
 /** Diagnoses of made-up facts: the findings, their severity, and the suggested repairs. */
 import { describe, expect, test } from "bun:test";
 import { NO_BYTES } from "../../src/base/bytes.ts";
+import type { Role } from "../../src/base/ids.ts";
 import { NO_ADDRESS } from "../../src/cluster/map.ts";
 import { backupAge } from "../../src/doctor/backup.ts";
 import { STANDSTILL_MS } from "../../src/doctor/changes.ts";
@@ -11,10 +12,8 @@ import type { Finding } from "../../src/doctor/finding.ts";
 import { DOCTOR_EXAMPLES_MAX } from "../../src/doctor/finding.ts";
 import { healthRows, hostRows } from "../../src/doctor/health-rows.ts";
 import { FREE_BYTES_MIN, LOW_SPACE_BYTES } from "../../src/limits.ts";
-import type { Role } from "../../src/ports.ts";
 import { statusReply } from "../../src/supernode/status.ts";
-import { SecurityMode } from "../../src/wire/access-messages.ts";
-import { NodeState } from "../../src/wire/messages.ts";
+import { NodeState, SecurityMode } from "../../src/wire/messages.ts";
 import { factsOf, mapOf, single, type World } from "./fakes.ts";
 
 const findings = (world: World) => diagnose(factsOf(world));

@@ -1,7 +1,7 @@
 /** Facts about a healthy cluster. Tests change them for the worse. */
 import type { Facts, ServerAnswer } from "../../src/doctor/facts.ts";
+import type { NodeStatus, StatusReply } from "../../src/wire/messages.ts";
 import { type ClusterMap, type Configuration, NodeState } from "../../src/wire/messages.ts";
-import type { NodeStatus, StatusReply } from "../../src/wire/status-messages.ts";
 
 export interface World {
   readonly nodes?: number;

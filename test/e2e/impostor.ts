@@ -10,10 +10,10 @@ import { readServerKeys } from "../../src/storage/files/server-keys.ts";
 import { GrpcServer } from "../../src/transport/grpc/server.ts";
 import { startHttpServer } from "../../src/transport/http/server.ts";
 import { SessionBudget } from "../../src/transport/session/budget.ts";
-import { type Account, SecurityMode } from "../../src/wire/access-messages.ts";
 import { mapCodec } from "../../src/wire/codec.ts";
 import { failureAnswer } from "../../src/wire/failure.ts";
 import type { ClusterMap } from "../../src/wire/messages.ts";
+import { type Account, SecurityMode } from "../../src/wire/messages.ts";
 
 const runtime = realRuntime("quiet");
 const REFUSAL = new QdfsError("NOT_ALLOWED", "the impostor does not do this");

@@ -14,10 +14,9 @@ import { HttpBulkClient } from "../../src/transport/http/bulk-client.ts";
 import { HttpControlDialer } from "../../src/transport/http/control.ts";
 import { askCertificate } from "../../src/transport/http/introduction.ts";
 import { WebSocketSessionDialer } from "../../src/transport/http/web-socket-session.ts";
-import { SecurityMode } from "../../src/wire/access-messages.ts";
 import { mapCodec } from "../../src/wire/codec.ts";
-import { LeaveStep } from "../../src/wire/leave-messages.ts";
 import type { Ballot, ClusterMap, Held, RequestBody } from "../../src/wire/messages.ts";
+import { LeaveStep, SecurityMode } from "../../src/wire/messages.ts";
 import { codeFrom } from "../refusal.ts";
 import { heartbeat, joinRequest } from "../supernode/scripted-cluster.ts";
 

@@ -7,19 +7,19 @@ import { join } from "node:path";
 import { credentialsOf } from "../../src/access/credentials.ts";
 import { keyFromSeed } from "../../src/access/keys.ts";
 import { tokenIn } from "../../src/access/token.ts";
+import type { Role } from "../../src/base/ids.ts";
 import { newToken } from "../../src/cli/places/new-token.ts";
 import { serveUpS3 } from "../../src/cli/serve/up-s3.ts";
 import { connect } from "../../src/client/connect.ts";
 import { openPageServer, serveConsole } from "../../src/console/serve.ts";
 import { serveDataNode } from "../../src/datanode/serve.ts";
 import { SCRUB_PERIOD_MS } from "../../src/limits.ts";
-import type { Role } from "../../src/ports.ts";
 import { realRuntime } from "../../src/runtime/runtime.ts";
 import { serveSuperNode } from "../../src/supernode/serve.ts";
 import { askCertificate } from "../../src/transport/http/introduction.ts";
 import { startHttpServer } from "../../src/transport/http/server.ts";
 import { findLink } from "../../src/transport/links.ts";
-import { SecurityMode } from "../../src/wire/access-messages.ts";
+import { SecurityMode } from "../../src/wire/messages.ts";
 
 /** A server, and what members of the cluster say to it. */
 export interface Door {

@@ -12,7 +12,7 @@ import { answerSizeBytes, requestSizeBytes } from "../../src/transport/session/b
 import { codecOf, headCodec, mapCodec } from "../../src/wire/codec.ts";
 import { errorOf, failureOf } from "../../src/wire/failure.ts";
 import { operationsNamed, summarizeHead } from "../../src/wire/head-summary.ts";
-import { type ClusterMap, type Failure, type Head, Kind } from "../../src/wire/messages.ts";
+import { type ClusterMap, type Head, Kind } from "../../src/wire/messages.ts";
 import { fuzzing, outcomeOf, valueOr } from "./fuzz.ts";
 import {
   anyFields,
@@ -48,7 +48,7 @@ function expectWhole(type: protobuf.Type, message: object): void {
 
 function decode(name: string, bytes: Uint8Array): object | undefined {
   const message = valueOr(
-    outcomeOf(() => codecOf<object>(name).decode(bytes)),
+    outcomeOf(() => codecOf(name).decode(bytes)),
     "BAD_REQUEST",
   );
   if (message !== undefined) expectWhole(root.lookupType(`qdfs.v1.${name}`), message);
@@ -62,7 +62,7 @@ fuzz(
     const message = decode(name, bytes);
     if (message === undefined) return;
     const estimate = name === "Request" ? requestSizeBytes(message) : answerSizeBytes(message);
-    expect(codecOf<object>(name).encode(message).length).toBeLessThanOrEqual(estimate);
+    expect(codecOf(name).encode(message).length).toBeLessThanOrEqual(estimate);
   },
   { runs: 500 },
 );
@@ -91,7 +91,7 @@ describe("any message type", () => {
   fuzz("what was decoded is encoded and decoded to the same", anything, ([name, bytes]) => {
     const message = decode(name, bytes);
     if (message === undefined) return;
-    const again = codecOf<object>(name).decode(codecOf<object>(name).encode(message));
+    const again = codecOf(name).decode(codecOf(name).encode(message));
     expect(again).toEqual(message);
   });
 });
@@ -202,7 +202,7 @@ describe("failures", () => {
     "a failure comes out as it went in",
     fc.tuple(anyText, fc.dictionary(anyText, fc.jsonValue(), { noNullPrototype: true })),
     ([message, details]) => {
-      const codec = codecOf<Failure>("Failure");
+      const codec = codecOf("Failure");
       const error = errorOf(codec.decode(codec.encode(failureOf(new QdfsError("QUORUM_UNAVAILABLE", message, details)))));
       expect(error).toMatchObject({ code: "QUORUM_UNAVAILABLE", message: message.toWellFormed() });
       expect(JSON.parse(JSON.stringify(error.details))).toEqual(JSON.parse(JSON.stringify(details)));

@@ -14,8 +14,7 @@ import {
   WINDOW_OPERATIONS,
 } from "../../src/register/head.ts";
 import { headCodec } from "../../src/wire/codec.ts";
-import type { Extent, Head, OperationId, Version } from "../../src/wire/messages.ts";
-import type { Amend, Mutate } from "../../src/wire/mutate-messages.ts";
+import type { Amend, Extent, Head, Mutate, OperationId, Version } from "../../src/wire/messages.ts";
 
 let drawn = 0;
 function id(stamp = 1_000): OperationId {

@@ -3,7 +3,7 @@ import { expect, setDefaultTimeout, test } from "bun:test";
 import { serveUpS3 } from "../../src/cli/serve/up-s3.ts";
 import { realRuntime } from "../../src/runtime/runtime.ts";
 import { serveS3 } from "../../src/s3/serve.ts";
-import { SecurityMode } from "../../src/wire/access-messages.ts";
+import { SecurityMode } from "../../src/wire/messages.ts";
 import { ServedS3 } from "./served.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file

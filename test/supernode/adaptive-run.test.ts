@@ -11,7 +11,7 @@ import { warmUpChecksums } from "../../src/base/checksum.ts";
 import type { QuorumSize } from "../../src/cluster/adaptive-quorum.ts";
 import { ADAPTIVE, formatQuorum } from "../../src/cluster/quorum-spec.ts";
 import { ADAPTIVE_CALM_MS, QuorumController } from "../../src/supernode/rebalancing/quorum-controller.ts";
-import type { HeartbeatRequest } from "../../src/wire/membership-messages.ts";
+import type { HeartbeatRequest } from "../../src/wire/messages.ts";
 import { LONG } from "../long.ts";
 import { SlowedCluster } from "../routing/slowed-cluster.ts";
 

@@ -2,8 +2,7 @@
 import { expect, test } from "bun:test";
 import { SuperNodeFront } from "../../src/supernode/front.ts";
 import { GenerationGuard, refuseIfReplaced, refuseIfServed } from "../../src/supernode/recovery/generation-guard.ts";
-import type { JoinRequest } from "../../src/wire/membership-messages.ts";
-import type { ClusterMap } from "../../src/wire/messages.ts";
+import type { ClusterMap, JoinRequest } from "../../src/wire/messages.ts";
 import { ANYONE } from "../client/fakes.ts";
 import { codeFrom } from "../refusal.ts";
 import { EVERYTHING, heartbeat, joinRequest, ScriptedCluster, ScriptedNode } from "./scripted-cluster.ts";

@@ -5,8 +5,7 @@ import { DOWN_AFTER_MS_MAX } from "../../src/cluster/phi-detector.ts";
 import { standingOf } from "../../src/cluster/standing.ts";
 import { REPLACE_AFTER_MS } from "../../src/limits.ts";
 import { SuperNodeFront } from "../../src/supernode/front.ts";
-import { LeaveStep } from "../../src/wire/leave-messages.ts";
-import { Standing } from "../../src/wire/messages.ts";
+import { LeaveStep, Standing } from "../../src/wire/messages.ts";
 import { heartbeat, joinRequest, refusal, ScriptedCluster } from "./scripted-cluster.ts";
 
 const MOVED_MS = 300_000;

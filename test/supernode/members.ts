@@ -5,8 +5,7 @@ import { AdoptedMap } from "../../src/datanode/membership/adopted-map.ts";
 import type { ControlConnection, ControlDialer } from "../../src/ports.ts";
 import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
 import { recoverMap } from "../../src/supernode/recovery/recovery.ts";
-import type { FollowReply, FollowRequest } from "../../src/wire/membership-messages.ts";
-import type { ClusterMap } from "../../src/wire/messages.ts";
+import type { ClusterMap, FollowReply, FollowRequest } from "../../src/wire/messages.ts";
 import { quickMapDisk, ScriptedControl, testMap } from "../client/fakes.ts";
 
 const PATIENCE_MS = 5_000;

@@ -10,10 +10,8 @@ import {
   QuorumController,
 } from "../../src/supernode/rebalancing/quorum-controller.ts";
 import type { QuorumChangeEnd, QuorumChanger } from "../../src/supernode-ports.ts";
-import { SecurityMode } from "../../src/wire/access-messages.ts";
-import type { HeartbeatRequest } from "../../src/wire/membership-messages.ts";
-import { type ClusterMap, NodeState } from "../../src/wire/messages.ts";
-import type { AdaptiveStatus } from "../../src/wire/status-messages.ts";
+import type { AdaptiveStatus, HeartbeatRequest } from "../../src/wire/messages.ts";
+import { type ClusterMap, NodeState, SecurityMode } from "../../src/wire/messages.ts";
 import { testMap, testNode } from "../client/fakes.ts";
 import { heartbeat } from "./scripted-cluster.ts";
 

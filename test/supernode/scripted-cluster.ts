@@ -16,9 +16,8 @@ import { MemoryCatalogueStore, MemoryEventStore, MemoryMapStore } from "../../sr
 import { firstMap } from "../../src/supernode/membership/first-map.ts";
 import { SuperNode } from "../../src/supernode/supernode.ts";
 import type { CatalogueStore, MapStore } from "../../src/supernode-ports.ts";
-import type { Carried, Moving } from "../../src/wire/change-messages.ts";
 import { headCodec } from "../../src/wire/codec.ts";
-import type { HeartbeatRequest, JoinRequest } from "../../src/wire/membership-messages.ts";
+import type { Carried, HeartbeatRequest, JoinRequest, Moving } from "../../src/wire/messages.ts";
 import {
   type AnswerBody,
   type Ballot,

@@ -4,7 +4,7 @@ import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
 import { MemoryCatalogueStore } from "../../src/storage/memory/memory-super-store.ts";
 import { WATCH_WAIT_MS, Watching } from "../../src/supernode/catalogue/watching.ts";
 import { SuperNodeFront } from "../../src/supernode/front.ts";
-import type { WatchReply } from "../../src/wire/watch-messages.ts";
+import type { WatchReply } from "../../src/wire/messages.ts";
 import { LONG } from "../long.ts";
 import { codeFrom } from "../refusal.ts";
 import { ballot, deletedHead, head, ScriptedCluster } from "./scripted-cluster.ts";

@@ -22,7 +22,7 @@ import { askCertificate, askIntroduction } from "../../src/transport/http/introd
 import { portOf, startHttpServer } from "../../src/transport/http/server.ts";
 import { WebSocketSessionDialer } from "../../src/transport/http/web-socket-session.ts";
 import { Slots } from "../../src/transport/slots.ts";
-import { SecurityMode } from "../../src/wire/access-messages.ts";
+import { SecurityMode } from "../../src/wire/messages.ts";
 import { testMap } from "../client/fakes.ts";
 import { readOf, serviceOf, TestCounter } from "../conformance/session.ts";
 import { until } from "../patience.ts";

@@ -1,7 +1,7 @@
 /** What `qdfs top` shows, from the numbers to the lines. */
 import { expect, test } from "bun:test";
 import { orderAfter, topLines, topOf } from "../../src/views/top.ts";
-import type { Series } from "../../src/wire/history-messages.ts";
+import type { Series } from "../../src/wire/messages.ts";
 import { factsOf } from "../doctor/fakes.ts";
 
 const GIB = 2 ** 30;

@@ -5,7 +5,6 @@ import { BATCH_BYTES_MAX, HEADERS_BYTES_MAX } from "../../src/limits.ts";
 import { messageTypes } from "../../src/tools/protos.ts";
 import { requestSizeBytes } from "../../src/transport/session/batch-size.ts";
 import { batchCodec, codecOf, headCodec } from "../../src/wire/codec.ts";
-import type { UsageRequest, Version } from "../../src/wire/messages.ts";
 import { someBytes, testVersion } from "../client/fakes.ts";
 import { refusalOf } from "../refusal.ts";
 
@@ -66,14 +65,14 @@ describe("a decoder", () => {
   });
 
   test("refuses a head in which a version lacks its operation", () => {
-    const nameless = codecOf<Partial<Version>>("Version").encode({ version: 1 });
+    const nameless = codecOf("Version").encode({ version: 1 });
     expect(refusalOf(() => headCodec.decode(protobuf.Writer.create().uint32(10).bytes(nameless).finish()))).toBe("BAD_REQUEST");
   });
 
   test("refuses a head whose chunks do not add up to its size", () => {
     const extent = { upload: "0123456789abcdef", chunkSizeBytes: 10, checksums: new Uint8Array(16), first: 0, sizeBytes: 0 };
     const operation = { stamp: 1, random: "" };
-    const codec = codecOf<{ current: Partial<Version> }>("Head");
+    const codec = codecOf("Head");
     const headOf = (sizeBytes: number, some: object = {}) =>
       codec.encode({ current: { operation, sizeBytes, extents: [{ ...extent, ...some }] } });
     expect(headCodec.decode(headOf(11)).current.extents[0]?.chunkSizeBytes).toBe(10);
@@ -98,7 +97,7 @@ describe("a decoder", () => {
     const above = counter([0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x10]);
     const most = counter([255, 255, 255, 255, 255, 255, 255, 255, 255, 1]);
     for (const bytes of [above, most]) expect(refusalOf(() => batchCodec.decode(bytes))).toBe("BAD_REQUEST");
-    const version = codecOf<Partial<Version>>("Version");
+    const version = codecOf("Version");
     const lowest = version.encode({ modifiedAtMs: Number.MIN_SAFE_INTEGER });
     expect(version.decode(lowest).modifiedAtMs).toBe(Number.MIN_SAFE_INTEGER);
     const below = Uint8Array.of(40, 255, 255, 255, 255, 255, 255, 255, 255, 128, 1);
@@ -131,7 +130,7 @@ describe("a decoder", () => {
   });
 
   test("refuses a string that is not valid UTF-8, in any kind of buffer", () => {
-    const codec = codecOf<UsageRequest>("UsageRequest");
+    const codec = codecOf("UsageRequest");
     for (const bad of [[0xff], [0xed, 0xa0, 0x80], [0xf0, 0x9f, 0x98], [0xc0, 0xaf]]) {
       const bytes = Buffer.of(10, bad.length, ...bad);
       for (const same of [bytes, new Uint8Array(bytes)]) expect(refusalOf(() => codec.decode(same))).toBe("BAD_REQUEST");
@@ -140,7 +139,7 @@ describe("a decoder", () => {
   });
 
   test("refuses a string that is cut off, in any kind of buffer", () => {
-    const codec = codecOf<UsageRequest>("UsageRequest");
+    const codec = codecOf("UsageRequest");
     const whole = codec.encode({ prefix: "/photos" });
     for (const bytes of [whole, new Uint8Array(whole)]) {
       expect(codec.decode(bytes).prefix).toBe("/photos");

@@ -1,11 +1,8 @@
 /** The generated codecs write and read what protobufjs writes and reads with the .proto files. */
 import { describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
-import { join } from "node:path";
 import fc from "fast-check";
-import { codecSource, GENERATED } from "../../src/tools/codecs.ts";
 import { messageTypes } from "../../src/tools/protos.ts";
-import { ROOT } from "../../src/tools/repository.ts";
 import { codecOf } from "../../src/wire/codec.ts";
 import { anyFields, anyMessage } from "../fuzz/messages.ts";
 import { refusalOf } from "../refusal.ts";
@@ -26,11 +23,6 @@ test("no call has the name of a message, which other compilers would not find th
   expect(calls.filter((call) => messages.has(call))).toEqual([]);
 });
 
-test("the codecs match the .proto files", () => {
-  const current = readFileSync(join(ROOT, GENERATED), "utf8") === codecSource();
-  if (!current) throw new Error(`${GENERATED} does not match proto/qdfs/v1. Run \`npm run codecs\`.`);
-});
-
 describe("protobufjs writes the same of any", () => {
   test.each(TYPES)("%s", (name, type) => {
     const sizes = fc.constantFrom(undefined, 1, 5_000);
@@ -42,7 +34,7 @@ describe("protobufjs writes the same of any", () => {
         } catch {
           return; // a required part is missing
         }
-        expect(codecOf<object>(name).encode(fields, sizeBytes).equals(theirs)).toBe(true);
+        expect(codecOf(name).encode(fields, sizeBytes).equals(theirs)).toBe(true);
       }),
       { numRuns: 60 },
     );
@@ -55,7 +47,7 @@ describe("protobufjs reads the same of any", () => {
       fc.property(anyMessage(name), (bytes) => {
         if (refusalOf(() => codecOf(name).decode(bytes)) !== undefined) return; // a part is missing, or a number is too large
         const theirs = type.toObject(type.decode(bytes), { defaults: true, longs: Number });
-        expect(codecOf<object>(name).decode(bytes)).toEqual(theirs);
+        expect(codecOf(name).decode(bytes)).toEqual(theirs);
       }),
       { numRuns: 60 },
     );

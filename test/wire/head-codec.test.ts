@@ -2,10 +2,9 @@
 import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { codecOf, headCodec } from "../../src/wire/codec.ts";
-import type { Head } from "../../src/wire/messages.ts";
 import { head } from "../fuzz/messages.ts";
 
-const plain = codecOf<Partial<Head>>("Head");
+const plain = codecOf("Head");
 
 test("a head is written like any other message, also from parts that were written before", () => {
   fc.assert(

@@ -43,9 +43,9 @@ describe("a configuration within a map", () => {
   });
 
   test("is decoded as if it stood alone when default values are left out", () => {
-    const alone = codecOf<Configuration>("Configuration").decode(Buffer.alloc(0));
+    const alone = codecOf("Configuration").decode(Buffer.alloc(0));
     expect(alone).toEqual({ number: 0, sets: [], recovered: false });
-    const inMap = codecOf<ClusterMap>("ClusterMap");
+    const inMap = codecOf("ClusterMap");
     const bytes = protobuf.Writer.create()
       .uint32((4 << 3) | 2)
       .bytes(codecOf("Policy").encode({}))

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { codecOf } from "../../src/wire/codec.ts";
 import { KnownPages, pageEncoder } from "../../src/wire/known-pages.ts";
-import type { NameEntry, NamePage, NamesRequest } from "../../src/wire/name-messages.ts";
+import type { NameEntry, NamePage, NamesRequest } from "../../src/wire/messages.ts";
 
 const REQUEST: NamesRequest = { prefix: "/", delimiter: "", after: "", limit: 0, deleted: false, eventual: false };
 
@@ -13,12 +13,12 @@ function entry(name: string): NameEntry {
 
 /** A client of a server that has these names. `sizes` collects the sizes of the answers. */
 function clientOf(names: () => readonly string[], sizes: number[]) {
-  const encode = pageEncoder<NamePage>("NamePage");
+  const encode = pageEncoder(codecOf("NamePage"));
   const known = new KnownPages<NamesRequest, NamePage>();
   const answer = async (request: NamesRequest) => {
     const bytes = encode({ entries: names().map(entry), more: false, incomplete: "" }, request);
     sizes.push(bytes.length);
-    return codecOf<NamePage>("NamePage").decode(bytes);
+    return codecOf("NamePage").decode(bytes);
   };
   return async (prefix = "/") => (await known.ask({ ...REQUEST, prefix }, answer)).entries.map(({ name }) => name);
 }

@@ -3,8 +3,7 @@ import { Exit } from "../../base/errors.ts";
 import { type NodeNumber, nodeName, nodeNamed } from "../../base/ids.ts";
 import type { Client } from "../../client/client.ts";
 import { alarmAbout } from "../../cluster/alarm.ts";
-import { LeaveStep } from "../../wire/leave-messages.ts";
-import { NodeState } from "../../wire/messages.ts";
+import { LeaveStep, NodeState } from "../../wire/messages.ts";
 import { ClientCommand } from "../base-command.ts";
 import type { Output } from "../output/output.ts";
 

@@ -3,7 +3,7 @@ import { Exit } from "../../base/errors.ts";
 import { tableLines } from "../../base/table.ts";
 import { withOldNames } from "../../client/old-names.ts";
 import { nodeColumns, nodeNews, nodeRow, rebalanceWords } from "../../views/cluster.ts";
-import type { StatusReply } from "../../wire/status-messages.ts";
+import type { StatusReply } from "../../wire/messages.ts";
 import { ClientCommand } from "../base-command.ts";
 import { watchFlag } from "../flags/options.ts";
 import { type Moment, show } from "../output/live.ts";

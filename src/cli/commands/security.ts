@@ -3,7 +3,7 @@ import { Exit, QdfsError } from "../../base/errors.ts";
 import { andList } from "../../base/words.ts";
 import type { Client } from "../../client/connect.ts";
 import { SECURITY_MODES } from "../../cluster/accounts.ts";
-import { SecurityMode } from "../../wire/access-messages.ts";
+import { SecurityMode } from "../../wire/messages.ts";
 import { ClientCommand } from "../base-command.ts";
 import type { Output } from "../output/output.ts";
 

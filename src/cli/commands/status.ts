@@ -16,8 +16,8 @@ import {
   quorumWords,
   rebalanceWords,
 } from "../../views/cluster.ts";
+import type { StatusReply } from "../../wire/messages.ts";
 import { type ClusterMap, NodeState } from "../../wire/messages.ts";
-import type { StatusReply } from "../../wire/status-messages.ts";
 import { ClientCommand } from "../base-command.ts";
 import { watchFlag } from "../flags/options.ts";
 import { newestMap } from "../newest-map.ts";

@@ -6,7 +6,7 @@ import { addressesIn } from "../../access/token.ts";
 import { type Exit, QdfsError } from "../../base/errors.ts";
 import { shellCommand } from "../../base/shell.ts";
 import { isLoopback, parseAddresses, parseCount, parseDuration, parseSeconds } from "../../base/units.ts";
-import { SecurityMode } from "../../wire/access-messages.ts";
+import { SecurityMode } from "../../wire/messages.ts";
 import { secretOfFlag } from "../config/small-file.ts";
 import { auditOf } from "../flags/audit-flags.ts";
 import { keyFilesOf } from "../flags/encryption-flags.ts";

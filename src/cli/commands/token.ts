@@ -9,7 +9,7 @@ import type { AccessKey } from "../../buckets/open-keys.ts";
 import type { S3Keys, WantedKey } from "../../buckets/s3-keys.ts";
 import type { Client } from "../../client/connect.ts";
 import { requireUnusedName } from "../../cluster/accounts.ts";
-import type { Account } from "../../wire/access-messages.ts";
+import type { Account } from "../../wire/messages.ts";
 import { ClientCommand } from "../base-command.ts";
 import { secretOfVariable } from "../config/small-file.ts";
 import { type Output, table } from "../output/output.ts";

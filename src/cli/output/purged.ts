@@ -2,7 +2,7 @@
 import { QdfsError } from "../../base/errors.ts";
 import { formatMany, formatSize } from "../../base/units.ts";
 import type { Purged } from "../../client/admin/purge.ts";
-import type { PurgeScope } from "../../wire/purge-messages.ts";
+import type { PurgeScope } from "../../wire/purge.ts";
 
 export function formatPurged(purged: Purged, kinds: Pick<PurgeScope, "trash" | "versions" | "uploads">, dryRun: boolean): string {
   const parts = [

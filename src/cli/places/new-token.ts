@@ -4,7 +4,7 @@ import { formatToken, tokenIn } from "../../access/token.ts";
 import { assert } from "../../base/errors.ts";
 import type { AccessKey } from "../../buckets/open-keys.ts";
 import type { Client } from "../../client/connect.ts";
-import type { Account } from "../../wire/access-messages.ts";
+import type { Account } from "../../wire/messages.ts";
 
 export interface NewToken {
   readonly account: Account;

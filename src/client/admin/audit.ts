@@ -6,7 +6,7 @@ import { QdfsError } from "../../base/errors.ts";
 import { nodeName } from "../../base/ids.ts";
 import { isOpen, openCluster } from "../../cluster/accounts.ts";
 import type { ControlConnection } from "../../ports.ts";
-import type { Seal } from "../../wire/audit-messages.ts";
+import type { Seal } from "../../wire/messages.ts";
 import type { MapHolder } from "../cluster/map-holder.ts";
 
 /** Called for each server whose log, or the rest of it, cannot be read. */

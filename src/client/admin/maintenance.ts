@@ -4,7 +4,7 @@ import { type NodeNumber, nodeName, type Path } from "../../base/ids.ts";
 import { nodeOf } from "../../cluster/map.ts";
 import { OPERATION_BUDGET_MS, REPAIR_PATHS_MAX } from "../../limits.ts";
 import { holdersOf } from "../../register/holdings.ts";
-import type { Finding, ScrubReport } from "../../wire/maintenance-messages.ts";
+import type { Finding, ScrubReport } from "../../wire/messages.ts";
 import { type ReadPorts, readStrong } from "../files/read.ts";
 
 export interface NodeScrub extends ScrubReport {

@@ -4,7 +4,8 @@ import { type NodeNumber, nodeName, type Path } from "../../base/ids.ts";
 import { sleep } from "../../base/sleep.ts";
 import { nodeOf, replicasOf } from "../../cluster/map.ts";
 import { RETRY_MAX_MS } from "../../limits.ts";
-import { type PurgeCounts, type PurgeReply, type PurgeRequest, type PurgeScope, PurgeStep } from "../../wire/purge-messages.ts";
+import { type PurgeReply, type PurgeRequest, PurgeStep } from "../../wire/messages.ts";
+import type { PurgeCounts, PurgeScope } from "../../wire/purge.ts";
 import type { ReadPorts } from "../files/read.ts";
 import { clocks } from "./examine.ts";
 

@@ -6,8 +6,9 @@
  * Only SHA-256 decides that bytes are the same. The checksum in the head only says which chunks are worth comparing.
  */
 import { checksumOf } from "../../base/checksum.ts";
+import type { ChunkId } from "../../base/ids.ts";
 import { CHUNKS_IN_FLIGHT, EXTENTS_MAX } from "../../limits.ts";
-import type { ChunkId, Random } from "../../ports.ts";
+import type { Random } from "../../ports.ts";
 import { chunkId, chunksOf, type NamedChunk, partsOfId } from "../../wire/extents.ts";
 import type { Version } from "../../wire/messages.ts";
 import type { Comparison } from "./chunk-stores.ts";

@@ -4,11 +4,11 @@
  */
 import { backoffMs } from "../../base/backoff.ts";
 import { codeOf, ERRORS, messageOf, QdfsError } from "../../base/errors.ts";
-import type { NodeNumber, Path } from "../../base/ids.ts";
+import type { ChunkId, NodeNumber, Path } from "../../base/ids.ts";
 import { sleep } from "../../base/sleep.ts";
 import { replicasOf } from "../../cluster/map.ts";
 import { CHUNK_STRAGGLE_MS, RETRY_BASE_MS, RETRY_MAX_MS, UNAVAILABLE_PATIENCE_MS } from "../../limits.ts";
-import type { ChunkId, Runtime } from "../../ports.ts";
+import type { Runtime } from "../../ports.ts";
 import { reaches, Tally, writeNeed } from "../../register/quorum.ts";
 import type { Configuration } from "../../wire/messages.ts";
 import type { ChunkStores } from "./chunk-stores.ts";

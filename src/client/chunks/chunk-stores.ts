@@ -1,11 +1,11 @@
 /** The DataNodes as stores of chunks, with this client's measurements of each: which to read from first, and which to spare. */
 import { sha256 } from "../../base/checksum.ts";
 import { codeOf } from "../../base/errors.ts";
+import type { ChunkId } from "../../base/ids.ts";
 import { type NodeNumber, nodeName, type Path } from "../../base/ids.ts";
 import { sleep } from "../../base/sleep.ts";
 import { nodeOf } from "../../cluster/map.ts";
-
-import type { BulkClient, ChunkId, ChunkRequest, Random, Receipt, Runtime } from "../../ports.ts";
+import type { BulkClient, ChunkRequest, Random, Receipt, Runtime } from "../../ports.ts";
 import { NodeState } from "../../wire/messages.ts";
 import type { MapHolder } from "../cluster/map-holder.ts";
 import type { Peers } from "../cluster/peers.ts";

@@ -1,7 +1,7 @@
 /** Chunk transfers that keep the heap small (base/heap-collector.ts). */
 import { HeapCollector } from "../../base/heap-collector.ts";
-import type { Path } from "../../base/ids.ts";
-import type { BulkClient, ChunkId, ChunkRequest, Clock, Receipt } from "../../ports.ts";
+import type { ChunkId, Path } from "../../base/ids.ts";
+import type { BulkClient, ChunkRequest, Clock, Receipt } from "../../ports.ts";
 
 export class HeapFriendlyBulkClient implements BulkClient {
   readonly #bulk: BulkClient;

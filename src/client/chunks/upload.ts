@@ -6,10 +6,10 @@
 import { NO_BYTES } from "../../base/bytes.ts";
 import { checksumOf, streamingChecksum } from "../../base/checksum.ts";
 import { assert, QdfsError } from "../../base/errors.ts";
-import type { Path } from "../../base/ids.ts";
+import type { ChunkId, Path } from "../../base/ids.ts";
 import { replicasOf } from "../../cluster/map.ts";
 import { CHUNK_BYTES_MAX, CHUNK_STRAGGLE_MS, CHUNKS_IN_FLIGHT, CHUNKS_MAX, TRANSFER_BUFFER_BYTES_MAX } from "../../limits.ts";
-import type { ChunkId, Runtime } from "../../ports.ts";
+import type { Runtime } from "../../ports.ts";
 import { extentsOf, type NamedChunk } from "../../wire/extents.ts";
 import type { Extent, Version } from "../../wire/messages.ts";
 import { EventQueue } from "../cluster/event-queue.ts";

@@ -6,11 +6,11 @@
 import { pathFlaw } from "../../access/table.ts";
 import { otherCluster } from "../../access/token.ts";
 import { messageOf, QdfsError } from "../../base/errors.ts";
-import type { NodeNumber, Path } from "../../base/ids.ts";
+import type { ChunkId, NodeNumber, Path } from "../../base/ids.ts";
 import { sleep } from "../../base/sleep.ts";
 import { chunkPartitionOf, configurationOf, isNewerMap, partitionOf } from "../../cluster/map.ts";
 import { HEDGE_MS, RETRY_MAX_MS } from "../../limits.ts";
-import type { ChunkId, ControlConnection, Grant, LamportCounter, Runtime } from "../../ports.ts";
+import type { ControlConnection, Grant, LamportCounter, Runtime } from "../../ports.ts";
 import type { ClusterMap, Configuration, MapReply, NodeLoad } from "../../wire/messages.ts";
 import type { ControlServers } from "./control-servers.ts";
 import { EventQueue } from "./event-queue.ts";

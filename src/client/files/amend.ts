@@ -4,7 +4,7 @@ import { archivedName } from "../../base/register-name.ts";
 import { OBJECTS_LEVEL, VERSIONS_LEVEL } from "../../cluster/format-level.ts";
 import { OPERATION_BUDGET_MS } from "../../limits.ts";
 import { isArchived } from "../../register/archived.ts";
-import type { Amend } from "../../wire/mutate-messages.ts";
+import type { Amend } from "../../wire/messages.ts";
 import { checkedHeaders } from "../check-options.ts";
 import type { LockOptions, VersionId } from "../objects.ts";
 import type { ChangeResult } from "../types.ts";

@@ -18,8 +18,7 @@ import { CHUNKS_MAX, EXTENTS_MAX, FILES_IN_FLIGHT, OPERATION_BUDGET_MS, PARTS_MA
 import { headAlone, isLive } from "../../register/head.ts";
 import { headCodec } from "../../wire/codec.ts";
 import { chunkCountOf, sizedExtents } from "../../wire/extents.ts";
-import type { Version } from "../../wire/messages.ts";
-import type { NamePage } from "../../wire/name-messages.ts";
+import type { NamePage, Version } from "../../wire/messages.ts";
 import { upload } from "../chunks/upload.ts";
 import type { NamesOptions, ObjectFacts } from "../objects.ts";
 import type { Content, PutOptions, PutResult } from "../types.ts";

@@ -1,7 +1,6 @@
 import { QdfsError } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
-import type { Version } from "../../wire/messages.ts";
-import type { Precondition } from "../../wire/mutate-messages.ts";
+import type { Precondition, Version } from "../../wire/messages.ts";
 import type { ExpectedVersion, PutOptions } from "../types.ts";
 
 /** @throws QdfsError BAD_USAGE if the version number is invalid */

@@ -1,7 +1,7 @@
 import { useState } from "preact/hooks";
 import { formatCount, formatMany, formatSize } from "../../base/units.ts";
 import { badCopies } from "../../views/copies.ts";
-import type { ClusterEvent } from "../../wire/history-messages.ts";
+import type { ClusterEvent } from "../../wire/messages.ts";
 import type { Moves, Node, Scrub, Severity, Status } from "../model.ts";
 import { Gauge, Mark } from "./parts.tsx";
 import { ask, useAnswer } from "./server.ts";

@@ -3,7 +3,7 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import { nodeName } from "../../base/ids.ts";
 import { formatCount } from "../../base/units.ts";
 import { chartSvg, type Frame } from "../../views/chart.ts";
-import type { ClusterEvent, HistoryReply, Series } from "../../wire/history-messages.ts";
+import type { ClusterEvent, HistoryReply, Series } from "../../wire/messages.ts";
 import { ask, type Query, useAnswer } from "./server.ts";
 import { timeOfDay } from "./words.ts";
 

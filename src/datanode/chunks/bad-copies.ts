@@ -6,9 +6,11 @@
  * rows there. The new copy is stored for all of them.
  */
 import { messageOf } from "../../base/errors.ts";
+import type { ChunkId } from "../../base/ids.ts";
 import { chunkPartitionOf } from "../../cluster/map.ts";
-import type { ChunkFiles, ChunkRow, NodeStore, OwnedChunk } from "../../datanode-ports.ts";
-import type { ChunkId, Runtime } from "../../ports.ts";
+import type { ChunkFiles, ChunkRow, NodeStore } from "../../datanode-ports.ts";
+import type { Runtime } from "../../ports.ts";
+import type { OwnedChunk } from "../../wire/owned-chunk.ts";
 import type { CopyFault, CopyFaults } from "../health/copy-faults.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 

@@ -7,14 +7,14 @@
  */
 import { checksumOf } from "../../base/checksum.ts";
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
-import type { Path } from "../../base/ids.ts";
+import type { ChunkId, Path } from "../../base/ids.ts";
 import { chunkPartitionOf } from "../../cluster/map.ts";
-import type { ChunkFiles, ChunkRow, NodeStore, OwnedChunk } from "../../datanode-ports.ts";
+import type { ChunkFiles, ChunkRow, NodeStore } from "../../datanode-ports.ts";
 import { CHUNK_BYTES_MAX } from "../../limits.ts";
-import type { BulkHandler, ChunkId, OpenedChunk, Receipt, Runtime } from "../../ports.ts";
-import type { ChunkAt } from "../../wire/change-messages.ts";
+import type { BulkHandler, OpenedChunk, Receipt, Runtime } from "../../ports.ts";
 import { chunkId } from "../../wire/extents.ts";
-import type { Confirm } from "../../wire/messages.ts";
+import type { ChunkAt, Confirm } from "../../wire/messages.ts";
+import type { OwnedChunk } from "../../wire/owned-chunk.ts";
 import { rowName } from "../../wire/owned-chunk.ts";
 import type { Alarms } from "../health/alarms.ts";
 import type { CopyFaults } from "../health/copy-faults.ts";

@@ -23,8 +23,7 @@ import { OPERATION_BUDGET_MS } from "../../limits.ts";
 import type { Random } from "../../ports.ts";
 import { archivedBelow, fromArchive, toArchive } from "../../register/archived.ts";
 import { isInline, isLive } from "../../register/head.ts";
-import type { Head, OperationId, Version } from "../../wire/messages.ts";
-import type { Discard, Mutate } from "../../wire/mutate-messages.ts";
+import type { Discard, Head, Mutate, OperationId, Version } from "../../wire/messages.ts";
 import { type Settlers, settledHead } from "./settled-head.ts";
 
 export interface Archived {

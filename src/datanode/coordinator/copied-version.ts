@@ -8,8 +8,7 @@ import { unlocked } from "../../cluster/locks.ts";
 import { configurationOf, partitionOf } from "../../cluster/map.ts";
 import { isInline } from "../../register/head.ts";
 import { versionsOf } from "../../register/holdings.ts";
-import type { Version } from "../../wire/messages.ts";
-import type { Copy, Put } from "../../wire/mutate-messages.ts";
+import type { Copy, Put, Version } from "../../wire/messages.ts";
 import type { ContentSource } from "./content-source.ts";
 import { type Settlers, settledHead } from "./settled-head.ts";
 

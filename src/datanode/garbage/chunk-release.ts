@@ -11,8 +11,7 @@ import { orphanAgeMs } from "../../cluster/retention.ts";
 import { QUORUM_PATIENCE_MS } from "../../limits.ts";
 import { confirmsOf } from "../../register/holdings.ts";
 import { readableHead } from "../../wire/codec.ts";
-import type { Release } from "../../wire/garbage-messages.ts";
-import type { Version } from "../../wire/messages.ts";
+import type { Release, Version } from "../../wire/messages.ts";
 import type { Backlog } from "./backlog.ts";
 import type { ChunkCollector, ChunkCollectorParts } from "./chunk-collector.ts";
 

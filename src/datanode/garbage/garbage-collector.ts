@@ -3,7 +3,7 @@
  * what a bucket's lifecycle rules delete (lifecycle-collector.ts). Some garbage does not wait for these: what is purged
  * (purge.ts), discarded (chunk-release.ts), or in a bucket without a trash (no-trash-collector.ts).
  */
-import type { Garbage } from "../../wire/garbage-messages.ts";
+import type { Garbage } from "../../wire/messages.ts";
 import type { ChunkStore } from "../chunks/chunk-store.ts";
 import { Backlog } from "./backlog.ts";
 import { ChunkCollector, type ChunkCollectorParts } from "./chunk-collector.ts";

@@ -2,7 +2,7 @@
 import { codeOf, QdfsError } from "../../base/errors.ts";
 import { checkedName, isOwn, markerOf } from "../../base/register-name.ts";
 import { Pauses } from "../../base/sleep.ts";
-import { type PurgeReply, type PurgeRequest, PurgeStep } from "../../wire/purge-messages.ts";
+import { type PurgeReply, type PurgeRequest, PurgeStep } from "../../wire/messages.ts";
 import type { Backlog } from "./backlog.ts";
 import { Purge, type PurgeParts } from "./purge.ts";
 

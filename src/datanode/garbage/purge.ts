@@ -19,7 +19,7 @@ import { archivedAt, archivedCount, newestArchived } from "../../register/archiv
 import { isLive } from "../../register/head.ts";
 import { readableHead } from "../../wire/codec.ts";
 import type { Head, Version } from "../../wire/messages.ts";
-import { NOTHING_PURGED, type PurgeCounts, type PurgeScope } from "../../wire/purge-messages.ts";
+import { NOTHING_PURGED, type PurgeCounts, type PurgeScope } from "../../wire/purge.ts";
 import { bucketOf } from "../coordinator/bucket-settings.ts";
 import { settledHead } from "../coordinator/settled-head.ts";
 import { bytesIn, type ChunkCollector, type ChunkCollectorParts, type Group } from "./chunk-collector.ts";

@@ -7,7 +7,7 @@ import { formatSize } from "../../base/units.ts";
 import type { AlarmKind } from "../../cluster/alarm.ts";
 import { FREE_BYTES_MIN } from "../../limits.ts";
 import type { Log } from "../../ports.ts";
-import type { Alarm } from "../../wire/membership-messages.ts";
+import type { Alarm } from "../../wire/messages.ts";
 
 /** Items that an alarm lists one by one. */
 export const ALARMS_MAX = 20;

@@ -28,8 +28,7 @@ import { refuseOlderServer, STORE_LEVEL, storeLevelOf } from "../../cluster/stor
 import type { Followed } from "../../datanode-ports.ts";
 import type { Credentials } from "../../ports.ts";
 import { mapCodec } from "../../wire/codec.ts";
-import type { Run } from "../../wire/lineage-messages.ts";
-import type { ClusterMap, Configuration } from "../../wire/messages.ts";
+import type { ClusterMap, Configuration, Run } from "../../wire/messages.ts";
 
 /** Writes the adopted map and the followed generation to disk. */
 export interface MapDisk {

@@ -2,7 +2,7 @@
 import { newMemberKey, newTlsKey, pemOf, publicPartOf, type ServerKeys, signatureOf, textForTlsKey } from "../../access/keys.ts";
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import type { Runtime, SuperNodeApi } from "../../ports.ts";
-import type { EnrollReply, EnrollRequest } from "../../wire/access-messages.ts";
+import type { EnrollReply, EnrollRequest } from "../../wire/messages.ts";
 import { patiently, type SuperNodes } from "./supernodes.ts";
 
 /**

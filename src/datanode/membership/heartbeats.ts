@@ -8,8 +8,7 @@ import type { NodeNumber } from "../../base/ids.ts";
 import { storeLevelOf } from "../../cluster/store-level.ts";
 import { HEARTBEAT_MS } from "../../limits.ts";
 import type { Cancel, Runtime } from "../../ports.ts";
-import type { HeartbeatRequest, JoinRequest } from "../../wire/membership-messages.ts";
-import type { NodeLoad } from "../../wire/messages.ts";
+import type { HeartbeatRequest, JoinRequest, NodeLoad } from "../../wire/messages.ts";
 import type { AdoptedMap } from "./adopted-map.ts";
 import { isStranger, type SuperNodes } from "./supernodes.ts";
 

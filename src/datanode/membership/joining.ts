@@ -2,8 +2,7 @@
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import type { NodeStore } from "../../datanode-ports.ts";
 import type { Runtime, SuperNodeApi } from "../../ports.ts";
-import type { JoinReply, JoinRequest } from "../../wire/membership-messages.ts";
-import type { ClusterMap } from "../../wire/messages.ts";
+import type { ClusterMap, JoinReply, JoinRequest } from "../../wire/messages.ts";
 import { isAway, patiently, type SuperNodes } from "./supernodes.ts";
 
 /**

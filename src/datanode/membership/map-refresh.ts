@@ -8,8 +8,8 @@ import { type NodeNumber, nodeName } from "../../base/ids.ts";
 import { isNewerMap } from "../../cluster/map.ts";
 import { PROBE_MS } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
-import type { MapAsk, MapAt } from "../../wire/change-messages.ts";
 import { mapCodec } from "../../wire/codec.ts";
+import type { MapAsk, MapAt } from "../../wire/messages.ts";
 import type { AdoptedMap } from "./adopted-map.ts";
 import type { Peers } from "./peers.ts";
 

@@ -10,8 +10,7 @@ import type { Hedging, Replicas } from "../../register/proposer.ts";
 import { ReplicaChoice } from "../../routing/replica-choice.ts";
 import { Smoothed } from "../../routing/smoothed.ts";
 import { errorOf } from "../../wire/failure.ts";
-import type { PeerTimes } from "../../wire/membership-messages.ts";
-import type { AnswerBody, Chosen, RequestBody } from "../../wire/messages.ts";
+import type { AnswerBody, Chosen, PeerTimes, RequestBody } from "../../wire/messages.ts";
 import type { AdoptedMap } from "./adopted-map.ts";
 
 /** This node's own replica, called without a session or serialisation. */

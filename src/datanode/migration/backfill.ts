@@ -5,8 +5,7 @@
 import { partitionOf } from "../../cluster/map.ts";
 import { TAKE_MS } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
-import type { Complete, Completed, Take, Taken } from "../../wire/change-messages.ts";
-import type { Remember } from "../../wire/garbage-messages.ts";
+import type { Complete, Completed, Remember, Take, Taken } from "../../wire/messages.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { ChunkRepair } from "../reconciler/chunk-repair.ts";
 import type { Reconciler } from "../reconciler/reconciler.ts";

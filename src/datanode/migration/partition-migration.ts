@@ -26,8 +26,7 @@ import { COMPLETE_MS, OPERATION_BUDGET_MS, QUORUM_PATIENCE_MS, TAKE_CHUNKS_MAX, 
 import type { Runtime } from "../../ports.ts";
 import { ballotIn, isAbsent } from "../../register/ballot.ts";
 import { reachesIn, writeNeed } from "../../register/quorum.ts";
-import type { Carried, ChunkAt, Moving, Rescanned } from "../../wire/change-messages.ts";
-import type { AnswerBody } from "../../wire/messages.ts";
+import type { AnswerBody, Carried, ChunkAt, Moving, Rescanned } from "../../wire/messages.ts";
 import { rowName } from "../../wire/owned-chunk.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";

@@ -6,10 +6,11 @@
 import { codeOf, messageOf } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
 import { chunkPartitionOf, partitionOf } from "../../cluster/map.ts";
-import type { NodeStore, NodeWrites, OwnedChunk } from "../../datanode-ports.ts";
+import type { NodeStore, NodeWrites } from "../../datanode-ports.ts";
 import { LEFT_PARTITION_MS, SCAN_PAGE_MAX } from "../../limits.ts";
 import type { Cancel, Runtime } from "../../ports.ts";
 import type { ClusterMap } from "../../wire/messages.ts";
+import type { OwnedChunk } from "../../wire/owned-chunk.ts";
 import { rowName } from "../../wire/owned-chunk.ts";
 import type { ChunkStore } from "../chunks/chunk-store.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";

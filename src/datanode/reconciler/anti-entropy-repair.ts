@@ -16,10 +16,10 @@
  * names belongs to an upload under way, or is garbage.
  */
 import { codeOf, QdfsError } from "../../base/errors.ts";
-import type { Path } from "../../base/ids.ts";
+import type { ChunkId, Path } from "../../base/ids.ts";
 import type { NodeStore } from "../../datanode-ports.ts";
 import { CONTROL_CALL_MS, QUORUM_PATIENCE_MS } from "../../limits.ts";
-import type { ChunkId, Runtime } from "../../ports.ts";
+import type { Runtime } from "../../ports.ts";
 import { compareBallots } from "../../register/ballot.ts";
 import { namedIn, roleIn } from "../../register/holdings.ts";
 import { decodeHeld } from "../../register/reader.ts";

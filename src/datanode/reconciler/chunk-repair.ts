@@ -8,12 +8,12 @@
  */
 import { checksumOf } from "../../base/checksum.ts";
 import { codeOf, messageOf } from "../../base/errors.ts";
+import type { ChunkId } from "../../base/ids.ts";
 import { chunkPartitionOf, configurationOf, nodeOf, replicasOf } from "../../cluster/map.ts";
 import type { ChunkRow, NodeStore } from "../../datanode-ports.ts";
-
-import type { BulkClient, ChunkId, Runtime } from "../../ports.ts";
+import type { BulkClient, Runtime } from "../../ports.ts";
 import { ownedIn, roleForChunk } from "../../register/holdings.ts";
-import type { ChunkAt } from "../../wire/change-messages.ts";
+import type { ChunkAt } from "../../wire/messages.ts";
 import { faultOf } from "../chunks/bad-copies.ts";
 import type { ChunkStore } from "../chunks/chunk-store.ts";
 import { anyHead } from "../coordinator/settled-head.ts";

@@ -5,11 +5,10 @@
  * If this node has left the file's partition, it will drop the register. Then that is not checked, and its alarms end.
  */
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
-import type { Path } from "../../base/ids.ts";
+import type { ChunkId, Path } from "../../base/ids.ts";
 import { sleep } from "../../base/sleep.ts";
 import { isReplica, partitionOf } from "../../cluster/map.ts";
 import { CATCH_UP_GRACE_MS, SUSPECTED_FILES_MAX } from "../../limits.ts";
-import type { ChunkId } from "../../ports.ts";
 import { holdingsOf, roleIn, versionsOf } from "../../register/holdings.ts";
 import { readableHead } from "../../wire/codec.ts";
 import { chunksOf } from "../../wire/extents.ts";

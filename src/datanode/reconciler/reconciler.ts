@@ -18,8 +18,8 @@ import { ballotIn, compareBallots, isAbsent, sameBallot } from "../../register/b
 import { headAlone, isInline } from "../../register/head.ts";
 import { holdingsOf } from "../../register/holdings.ts";
 import { decodeHeld } from "../../register/reader.ts";
-import type { Complete, Completed } from "../../wire/change-messages.ts";
 import { headCodec, readableHead } from "../../wire/codec.ts";
+import type { Complete, Completed } from "../../wire/messages.ts";
 import { type Ballot, type Configuration, type Head, type Settled, type Version, Want } from "../../wire/messages.ts";
 import type { ContentSource } from "../coordinator/content-source.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";

@@ -28,7 +28,7 @@ import type { NodeStore } from "../../datanode-ports.ts";
 import { CONTROL_CALL_MS, KIB, MIB } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import { ABSENT, ballotIn } from "../../register/ballot.ts";
-import type { Compared, HeldRange } from "../../wire/entropy-messages.ts";
+import type { Compared, HeldRange } from "../../wire/messages.ts";
 import { placeOf } from "../../wire/owned-chunk.ts";
 import type { Alarms } from "../health/alarms.ts";
 import { Pace } from "../health/pace.ts";

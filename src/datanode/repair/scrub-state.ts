@@ -1,6 +1,7 @@
 /** The position of a DataNode's scrub. It is stored in the database as JSON, so that a restart continues there. */
+
+import type { ChunkId } from "../../base/ids.ts";
 import { BEFORE_ALL_ROWS } from "../../datanode-ports.ts";
-import type { ChunkId } from "../../ports.ts";
 
 export interface ScrubState {
   /** Counts the passes of this disk, from 1. */

@@ -4,8 +4,7 @@ import type { Path } from "../../base/ids.ts";
 import type { AcceptWrite, ContentWrite, ErasedFile, ErasureWrite, NodeWrites, Trim } from "../../datanode-ports.ts";
 import { ABSENT } from "../../register/ballot.ts";
 import type { BallotCounter } from "../../register/counter.ts";
-import type { Erase } from "../../wire/garbage-messages.ts";
-import type { Accept, AnswerBody, Ballot, Fetch, Prepare, Read, RequestBody } from "../../wire/messages.ts";
+import type { Accept, AnswerBody, Ballot, Erase, Fetch, Prepare, Read, RequestBody } from "../../wire/messages.ts";
 
 const OPERATIONS_LOGGED_MAX = 20;
 

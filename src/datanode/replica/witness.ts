@@ -13,8 +13,7 @@ import { areRuns, flawOf, flawWords, heardOf, isId } from "../../cluster/lineage
 import { nodeOf } from "../../cluster/map.ts";
 import type { NodeStore, NodeWrites } from "../../datanode-ports.ts";
 import type { DiskWitness, Runtime } from "../../ports.ts";
-import type { HeardDisk, Run } from "../../wire/lineage-messages.ts";
-import type { ClusterMap, Hello } from "../../wire/messages.ts";
+import type { ClusterMap, HeardDisk, Hello, Run } from "../../wire/messages.ts";
 
 /** Minimum time between two commits that also store what was heard. Each of them writes one more page to the log. */
 const KEEP_EVERY_MS = 1_000;

@@ -10,7 +10,7 @@ import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import type { Caller } from "../../buckets/policy/decide.ts";
 import type { Client } from "../../client/client.ts";
 import type { Cancel, Clock, Timers } from "../../ports.ts";
-import type { SigningKey } from "../../wire/access-messages.ts";
+import type { SigningKey } from "../../wire/messages.ts";
 import type { Secret } from "../secrets.ts";
 
 export interface KnownKey extends Caller {

@@ -3,7 +3,7 @@
 import { hasBegun, NULL, ownId, storedId } from "../../buckets/versions.ts";
 import type { Periods } from "../../cluster/versioning.ts";
 import { FILES_IN_FLIGHT } from "../../limits.ts";
-import type { NameEntry } from "../../wire/name-messages.ts";
+import type { NameEntry } from "../../wire/messages.ts";
 import { etagOf, OWNER } from "../facts.ts";
 import { invalidValue } from "../s3-error.ts";
 import { type XmlElements, xml } from "../xml.ts";

@@ -1,7 +1,7 @@
 /** Lists objects. S3 cannot mark a listing as incomplete, so an incomplete one is an error. */
 import { isUtf8 } from "node:buffer";
 import { requireComplete } from "../../buckets/buckets.ts";
-import type { NameEntry } from "../../wire/name-messages.ts";
+import type { NameEntry } from "../../wire/messages.ts";
 import { etagOf, OWNER } from "../facts.ts";
 import { invalidValue } from "../s3-error.ts";
 import { isTrue, oneOf } from "../values.ts";

@@ -5,7 +5,7 @@ import { ROOT } from "../../base/path.ts";
 import { markerOf } from "../../base/register-name.ts";
 import { compareUtf8 } from "../../base/utf8-order.ts";
 import type { Client } from "../../client/client.ts";
-import type { NameEntry } from "../../wire/name-messages.ts";
+import type { NameEntry } from "../../wire/messages.ts";
 import type { RemoteObject } from "./listing.ts";
 
 /** Which objects are imported, and where they go. */

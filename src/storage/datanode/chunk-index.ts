@@ -1,6 +1,8 @@
 /** The table of chunks on a DataNode's disk. */
-import type { ChunkRow, OwnedChunk } from "../../datanode-ports.ts";
-import type { ChunkId } from "../../ports.ts";
+
+import type { ChunkId } from "../../base/ids.ts";
+import type { ChunkRow } from "../../datanode-ports.ts";
+import type { OwnedChunk } from "../../wire/owned-chunk.ts";
 import { placeOf } from "../../wire/owned-chunk.ts";
 import type { NodeStatements } from "./node-schema.ts";
 

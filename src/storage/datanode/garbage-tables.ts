@@ -3,9 +3,10 @@
  */
 import { NO_BYTES } from "../../base/bytes.ts";
 import type { Path } from "../../base/ids.ts";
-import type { Erasure, NodeWrites, OwnedChunk, StoredChange } from "../../datanode-ports.ts";
+import type { Erasure, NodeWrites, StoredChange } from "../../datanode-ports.ts";
 import { KIB } from "../../limits.ts";
 import type { Ballot } from "../../wire/messages.ts";
+import type { OwnedChunk } from "../../wire/owned-chunk.ts";
 import type { Database } from "../sqlite/sqlite.ts";
 import { storedBallot, storedCount } from "../stored-values.ts";
 import type { ErasedRow, NodeStatements } from "./node-schema.ts";

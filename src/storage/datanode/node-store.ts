@@ -1,7 +1,7 @@
 /** A DataNode's registers, change log, inline bytes and chunk index in SQLite. node-schema.ts defines the format. */
 import { assert, codeOf, type QdfsError } from "../../base/errors.ts";
 import type { Histogram } from "../../base/histogram.ts";
-import type { Path } from "../../base/ids.ts";
+import type { ChunkId, Path } from "../../base/ids.ts";
 import type {
   ChunkRow,
   DiskFacts,
@@ -9,15 +9,14 @@ import type {
   HeldFile,
   NodeStore,
   NodeWrites,
-  OwnedChunk,
   StoredChange,
   StoredRegister,
   StoredRow,
 } from "../../datanode-ports.ts";
 import { KIB, MIB } from "../../limits.ts";
-import type { ChunkId } from "../../ports.ts";
 import { sameBallot } from "../../register/ballot.ts";
 import type { Ballot } from "../../wire/messages.ts";
+import type { OwnedChunk } from "../../wire/owned-chunk.ts";
 import { rowName } from "../../wire/owned-chunk.ts";
 import { highestSequence } from "../commit-rules.ts";
 import type { SealingKey } from "../files/sealing-key.ts";

@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { LastSeenFile } from "../../supernode-ports.ts";
-import type { LastSeen } from "../../wire/access-messages.ts";
+import type { LastSeen } from "../../wire/messages.ts";
 import { fileFailure } from "./file-failure.ts";
 import { replaceSmallFile } from "./small-file.ts";
 

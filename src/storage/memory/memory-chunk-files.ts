@@ -1,8 +1,8 @@
 /** Chunk files in memory, for tests and the simulator. */
 import { checksumOf } from "../../base/checksum.ts";
 import { QdfsError } from "../../base/errors.ts";
+import type { ChunkId } from "../../base/ids.ts";
 import type { ChunkFiles } from "../../datanode-ports.ts";
-import type { ChunkId } from "../../ports.ts";
 import { checkChunkId } from "../datanode/chunk-files.ts";
 
 export class MemoryChunkFiles implements ChunkFiles {

@@ -6,7 +6,7 @@
  */
 import { assert, QdfsError } from "../../base/errors.ts";
 import { Histogram } from "../../base/histogram.ts";
-import type { Path } from "../../base/ids.ts";
+import type { ChunkId, Path } from "../../base/ids.ts";
 import { compareUtf8 } from "../../base/utf8-order.ts";
 import { withRun } from "../../cluster/lineage.ts";
 import type {
@@ -16,13 +16,13 @@ import type {
   HeldFile,
   NodeStore,
   NodeWrites,
-  OwnedChunk,
   StoredChange,
   StoredRow,
 } from "../../datanode-ports.ts";
-import type { ChunkId, Timers } from "../../ports.ts";
+import type { Timers } from "../../ports.ts";
 import { sameBallot } from "../../register/ballot.ts";
 import type { Ballot } from "../../wire/messages.ts";
+import type { OwnedChunk } from "../../wire/owned-chunk.ts";
 import { placeOf, rowName } from "../../wire/owned-chunk.ts";
 import { factsAfter, writeRows } from "../commit-rules.ts";
 import { JournaledMap } from "../journaled-map.ts";

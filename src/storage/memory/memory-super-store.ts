@@ -15,14 +15,13 @@ import type {
   CatalogueWrites,
   EventStore,
   FoundNames,
+  Heard,
   ListedChange,
   MapStore,
   NamesQuery,
 } from "../../supernode-ports.ts";
-import type { ClusterEvent, EventsRequest } from "../../wire/history-messages.ts";
-import type { Heard } from "../../wire/lineage-messages.ts";
+import type { ClusterEvent, EventsRequest, NameEntry } from "../../wire/messages.ts";
 import { type ClusterMap, Kind, type ListEntry, ListKind } from "../../wire/messages.ts";
-import type { NameEntry } from "../../wire/name-messages.ts";
 import { firstAfter, type Logged, noteErased, noteListed, type Steps, sequenceOf } from "../catalogue-log.ts";
 import { namePage, nameRange } from "../name-page.ts";
 

@@ -17,13 +17,13 @@ import type {
   CatalogueWrites,
   ErasedFile,
   FoundNames,
+  Heard,
   ListedChange,
   ListedFile,
   NamesQuery,
 } from "../../supernode-ports.ts";
-import type { Heard } from "../../wire/lineage-messages.ts";
+import type { NameEntry } from "../../wire/messages.ts";
 import { Kind } from "../../wire/messages.ts";
-import type { NameEntry } from "../../wire/name-messages.ts";
 import {
   firstAfter,
   type LogDraft,

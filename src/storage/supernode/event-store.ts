@@ -7,7 +7,7 @@
  */
 import { EVENTS_KEPT_MAX } from "../../limits.ts";
 import type { EventStore } from "../../supernode-ports.ts";
-import type { ClusterEvent, EventsRequest } from "../../wire/history-messages.ts";
+import type { ClusterEvent, EventsRequest } from "../../wire/messages.ts";
 import type { SealingKey } from "../files/sealing-key.ts";
 import { openReplaceable } from "../sqlite/replaceable.ts";
 import { Database, SMALL_PAGE_BYTES } from "../sqlite/sqlite.ts";

@@ -4,7 +4,7 @@ import { checkedDirectory, isMarker } from "../../base/register-name.ts";
 import { partitionsOf, requireMember } from "../../cluster/leave.ts";
 import { LIST_PAGE_MAX } from "../../limits.ts";
 import type { CatalogueFile, CatalogueStore } from "../../supernode-ports.ts";
-import type { Garbage } from "../../wire/garbage-messages.ts";
+import type { Garbage, NamePage, NamesRequest } from "../../wire/messages.ts";
 import {
   type ClusterMap,
   Kind,
@@ -15,7 +15,6 @@ import {
   type UsageReply,
   type UsageRequest,
 } from "../../wire/messages.ts";
-import type { NamePage, NamesRequest } from "../../wire/name-messages.ts";
 import type { ListingWait } from "./listing-wait.ts";
 import { reclaimable } from "./reclaimable.ts";
 

@@ -3,8 +3,7 @@ import { formatDuration } from "../../base/units.ts";
 import { orphanAgeMs, tombstoneGraceMs } from "../../cluster/retention.ts";
 import { UPLOAD_KEPT_MS } from "../../limits.ts";
 import type { CatalogueTotals, CatalogueUsage } from "../../supernode-ports.ts";
-import type { Garbage, Reclaimable } from "../../wire/garbage-messages.ts";
-import type { Policy } from "../../wire/messages.ts";
+import type { Garbage, Policy, Reclaimable } from "../../wire/messages.ts";
 
 export interface ReclaimableFacts {
   readonly policy: Policy;

@@ -20,8 +20,8 @@ import { QdfsError } from "../../base/errors.ts";
 import { checkedDirectory, isAtOrBelow } from "../../base/register-name.ts";
 import type { Cancel, Runtime } from "../../ports.ts";
 import type { CatalogueFile, CatalogueStore, ListedChange } from "../../supernode-ports.ts";
+import type { WatchedFile, WatchReply, WatchRequest } from "../../wire/messages.ts";
 import { Kind } from "../../wire/messages.ts";
-import type { WatchedFile, WatchReply, WatchRequest } from "../../wire/watch-messages.ts";
 import type { Catalogue } from "./catalogue.ts";
 
 /** Entries of the log in one answer. */

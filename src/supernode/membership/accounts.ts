@@ -29,17 +29,19 @@ import { standingOf } from "../../cluster/standing.ts";
 import { withStoreLevel } from "../../cluster/store-level.ts";
 import { ACCOUNTS_MAX, HEARTBEAT_MS } from "../../limits.ts";
 import type { Caller, Clock } from "../../ports.ts";
+import type { HeartbeatRequest } from "../../wire/messages.ts";
 import {
   type Account,
   type AddAccountRequest,
+  type ClusterMap,
   type EnrollReply,
   type EnrollRequest,
   type Insecure,
+  type Node,
   SecurityMode,
   type SigningKey,
-} from "../../wire/access-messages.ts";
-import type { HeartbeatRequest } from "../../wire/membership-messages.ts";
-import { type ClusterMap, type Node, Standing } from "../../wire/messages.ts";
+  Standing,
+} from "../../wire/messages.ts";
 import type { MapInForce } from "./map-in-force.ts";
 
 const ROLES: readonly string[] = ["reader", "writer", "admin", "gateway", "newcomer"];

@@ -14,7 +14,7 @@ import { isUntouched } from "../../cluster/snapshot.ts";
 import { standingOf } from "../../cluster/standing.ts";
 import { storeLevelOf } from "../../cluster/store-level.ts";
 import { NODE_WEIGHT_MAX } from "../../limits.ts";
-import type { JoinReply, JoinRequest } from "../../wire/membership-messages.ts";
+import type { JoinReply, JoinRequest } from "../../wire/messages.ts";
 import { type ClusterMap, type Node, NodeState, Standing } from "../../wire/messages.ts";
 import { type Applicant, applicantIn } from "./applicant.ts";
 import { renumberedFor } from "./fencing.ts";

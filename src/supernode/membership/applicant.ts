@@ -13,7 +13,7 @@ import { isUntouched, refuseLaterSnapshot } from "../../cluster/snapshot.ts";
 import { standingOf } from "../../cluster/standing.ts";
 import { refuseOlderServer, storeLevelOf } from "../../cluster/store-level.ts";
 import { ZONE_CHARS_MAX } from "../../limits.ts";
-import type { JoinRequest } from "../../wire/membership-messages.ts";
+import type { JoinRequest } from "../../wire/messages.ts";
 import { type ClusterMap, type Node, Standing } from "../../wire/messages.ts";
 import { declaredDead, removedForGood, requireCluster } from "./membership.ts";
 

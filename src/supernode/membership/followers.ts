@@ -4,8 +4,7 @@ import { QdfsError } from "../../base/errors.ts";
 import { nodeName } from "../../base/ids.ts";
 import { STORE_LEVEL } from "../../cluster/store-level.ts";
 import type { ControlConnection } from "../../ports.ts";
-import type { FollowReply, FollowRequest } from "../../wire/membership-messages.ts";
-import type { Node } from "../../wire/messages.ts";
+import type { FollowReply, FollowRequest, Node } from "../../wire/messages.ts";
 
 export class Followers {
   readonly #known = new Set<string>();

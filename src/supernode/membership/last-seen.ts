@@ -3,7 +3,7 @@ import type { Gatekeeper } from "../../access/gatekeeper.ts";
 import { messageOf, QdfsError } from "../../base/errors.ts";
 import type { Cancel, Runtime } from "../../ports.ts";
 import type { LastSeenFile } from "../../supernode-ports.ts";
-import type { LastSeen } from "../../wire/access-messages.ts";
+import type { LastSeen } from "../../wire/messages.ts";
 
 const SAVE_MS = 60_000;
 

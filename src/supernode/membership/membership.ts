@@ -20,7 +20,7 @@ import { STATE_NAMES } from "../../cluster/state-names.ts";
 import { canRaiseStoreLevel, refuseOlderServer, storeLevelOf, withStoreLevel } from "../../cluster/store-level.ts";
 import { HEARTBEAT_MS } from "../../limits.ts";
 import type { Cancel, Runtime } from "../../ports.ts";
-import type { HeartbeatReply, HeartbeatRequest } from "../../wire/membership-messages.ts";
+import type { HeartbeatReply, HeartbeatRequest } from "../../wire/messages.ts";
 import { type ClusterMap, type Node, type NodeLoad, NodeState, Standing } from "../../wire/messages.ts";
 import type { EventLog } from "../monitoring/event-log.ts";
 import { fenceOf, requireFence } from "./fencing.ts";

@@ -2,7 +2,7 @@
 import { FlapDamping } from "../../cluster/flap-damping.ts";
 import { DOWN_PHI, PhiDetector, SUSPECT_PHI } from "../../cluster/phi-detector.ts";
 import { FREE_BYTES_MIN } from "../../limits.ts";
-import type { HeartbeatRequest } from "../../wire/membership-messages.ts";
+import type { HeartbeatRequest } from "../../wire/messages.ts";
 import { type Node, NodeState } from "../../wire/messages.ts";
 
 export interface NodeLiveness {

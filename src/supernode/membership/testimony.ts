@@ -10,8 +10,8 @@ import { accountsIn, isOpen } from "../../cluster/accounts.ts";
 import { flawOf, flawWords, heardOf } from "../../cluster/lineage.ts";
 import { PROBE_MS } from "../../limits.ts";
 import type { SessionDialer } from "../../ports.ts";
-import type { CatalogueStore } from "../../supernode-ports.ts";
-import type { Heard, HeardDisk, Run } from "../../wire/lineage-messages.ts";
+import type { CatalogueStore, Heard } from "../../supernode-ports.ts";
+import type { HeardDisk, Run } from "../../wire/messages.ts";
 import { type ClusterMap, type Node, NodeState, type SequenceAt } from "../../wire/messages.ts";
 import type { Membership } from "./membership.ts";
 

@@ -8,8 +8,7 @@
 import { addCounts, BUCKETS, quantileOf, totalOf } from "../../base/histogram.ts";
 import type { NodeNumber } from "../../base/ids.ts";
 import type { Clock } from "../../ports.ts";
-import type { HistoryReply, HistoryRequest, Series } from "../../wire/history-messages.ts";
-import type { HeartbeatRequest } from "../../wire/membership-messages.ts";
+import type { HeartbeatRequest, HistoryReply, HistoryRequest, Series } from "../../wire/messages.ts";
 
 const FINE = { stepMs: 5_000, stepsMax: 180 };
 const COARSE = { stepMs: 60_000, stepsMax: 1_440 };

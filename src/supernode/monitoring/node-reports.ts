@@ -4,7 +4,7 @@ import { formatCount } from "../../base/units.ts";
 import { ALARM_KINDS, type AlarmKind } from "../../cluster/alarm.ts";
 import { LOW_SPACE_BYTES } from "../../limits.ts";
 import type { Clock } from "../../ports.ts";
-import type { HeartbeatRequest } from "../../wire/membership-messages.ts";
+import type { HeartbeatRequest } from "../../wire/messages.ts";
 import type { EventLog } from "./event-log.ts";
 
 /** Copies are often repaired one by one. One event covers all repairs in this period. */

@@ -1,8 +1,6 @@
 /** How long partitions have been joint, and whether anything moves: tells a long change from a stuck one. In memory only. */
 
-import type { Rebalance } from "../../wire/change-messages.ts";
-import type { ClusterMap } from "../../wire/messages.ts";
-import type { Joint } from "../../wire/status-messages.ts";
+import type { ClusterMap, Joint, Rebalance } from "../../wire/messages.ts";
 
 /** Changing partitions that a status lists. */
 const JOINT_SHOWN_MAX = 20;

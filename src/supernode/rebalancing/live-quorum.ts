@@ -20,7 +20,7 @@ import { placeable } from "../../cluster/standing.ts";
 import { REBALANCE_LOOK_MS } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import type { CatalogueTotals, QuorumChangeEnd, QuorumChanger } from "../../supernode-ports.ts";
-import type { Rebalance, SetQuorumReply, SetQuorumRequest } from "../../wire/change-messages.ts";
+import type { Rebalance, SetQuorumReply, SetQuorumRequest } from "../../wire/messages.ts";
 import { type ClusterMap, NodeState, type Policy } from "../../wire/messages.ts";
 import type { MapInForce } from "../membership/map-in-force.ts";
 import { expectedMs, type Rates } from "./move-rates.ts";

@@ -18,9 +18,7 @@ import { upIn } from "../../cluster/up-nodes.ts";
 
 import type { Cancel, Runtime } from "../../ports.ts";
 import type { QuorumChangeEnd, QuorumChanger } from "../../supernode-ports.ts";
-import type { HeartbeatRequest } from "../../wire/membership-messages.ts";
-import type { ClusterMap } from "../../wire/messages.ts";
-import type { AdaptiveStatus } from "../../wire/status-messages.ts";
+import type { AdaptiveStatus, ClusterMap, HeartbeatRequest } from "../../wire/messages.ts";
 
 /** How often the controller checks the load, and the half-life of the shares of reads and writes that it uses. */
 const ADAPTIVE_REVIEW_MS = 1_000;

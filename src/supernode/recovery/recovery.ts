@@ -23,8 +23,7 @@ import { distinctSets } from "../../cluster/replica-sets.ts";
 import { refuseOlderServer, STORE_LEVEL } from "../../cluster/store-level.ts";
 import { GENERATION_LEAP_MAX, RECOVERY_RETRY_MS } from "../../limits.ts";
 import type { Cancel, ControlConnection, ControlDialer, Runtime } from "../../ports.ts";
-import type { FollowReply } from "../../wire/membership-messages.ts";
-import type { ClusterMap, ReplicaSet } from "../../wire/messages.ts";
+import type { ClusterMap, FollowReply, ReplicaSet } from "../../wire/messages.ts";
 import { askToFollow, Followers } from "../membership/followers.ts";
 import { requireEnded } from "../membership/lives.ts";
 

@@ -5,10 +5,9 @@ import { Metadata, type ServiceError, status } from "@grpc/grpc-js";
 import { codeOf, ERRORS, type QdfsError } from "../../base/errors.ts";
 import { codecOf } from "../../wire/codec.ts";
 import { errorOf, failureOf } from "../../wire/failure.ts";
-import type { Failure } from "../../wire/messages.ts";
 
 const FAILURE_KEY = "qdfs-failure-bin";
-const failureCodec = codecOf<Failure>("Failure");
+const failureCodec = codecOf("Failure");
 
 /** How a handler of grpc-js reports an error. */
 export interface Status {

@@ -1,9 +1,9 @@
 /** The client side of chunk transfers over HTTP. Connections are kept and shared: by the runtime, and for GETs by HttpGetter. */
 import { QdfsError } from "../../base/errors.ts";
-import type { Path } from "../../base/ids.ts";
+import type { ChunkId, Path } from "../../base/ids.ts";
 import { formatDuration } from "../../base/units.ts";
 import { CHUNK_BYTES_DEFAULT, CHUNK_BYTES_MAX, CHUNK_STALL_MS, CONNECT_MS, HTTP_FAILURE_BYTES_MAX } from "../../limits.ts";
-import type { BulkClient, ChunkId, ChunkRequest, Credentials, Receipt, Runtime } from "../../ports.ts";
+import type { BulkClient, ChunkRequest, Credentials, Receipt, Runtime } from "../../ports.ts";
 import { type Asked, HttpRequests, HttpTimeout, httpFailure, unlessAborted, type Within } from "../http-requests.ts";
 import { ask, findLink, type Link, openLink } from "../links.ts";
 import { CHECKSUM_HEADER, chunkTarget, OWNER_HEADER, parseReceipt } from "./bulk-wire.ts";

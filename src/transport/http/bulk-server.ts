@@ -4,10 +4,10 @@
 import { checkChunk } from "../../access/table.ts";
 import { sha256 } from "../../base/checksum.ts";
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
-import type { Path } from "../../base/ids.ts";
+import type { ChunkId, Path } from "../../base/ids.ts";
 import { checkedName } from "../../base/register-name.ts";
 import { Slots } from "../../base/slots.ts";
-import type { BulkHandler, Caller, ChunkId, OpenedChunk, SealedBlob } from "../../ports.ts";
+import type { BulkHandler, Caller, OpenedChunk, SealedBlob } from "../../ports.ts";
 import { traffic } from "../../telemetry/traffic.ts";
 import { receivedPieces } from "./bodies.ts";
 import { CHECKSUM_HEADER, OWNER_HEADER, parseChunkPath, parseRange } from "./bulk-wire.ts";

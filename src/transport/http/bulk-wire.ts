@@ -1,5 +1,6 @@
 /** What client and server of the bulk plane share: paths, headers, ranges and receipts. */
-import type { ChunkId, Receipt } from "../../ports.ts";
+import type { ChunkId } from "../../base/ids.ts";
+import type { Receipt } from "../../ports.ts";
 
 /** The path of the file that owns the chunk, percent-encoded. */
 export const OWNER_HEADER = "x-qdfs-owner";

@@ -2,9 +2,9 @@
 import { checkChunk } from "../../access/table.ts";
 import { sha256 } from "../../base/checksum.ts";
 import { QdfsError } from "../../base/errors.ts";
-import type { Path } from "../../base/ids.ts";
+import type { ChunkId, Path } from "../../base/ids.ts";
 import { CHUNK_STALL_MS } from "../../limits.ts";
-import type { BulkClient, BulkHandler, ChunkId, ChunkRequest, Receipt, Runtime } from "../../ports.ts";
+import type { BulkClient, BulkHandler, ChunkRequest, Receipt, Runtime } from "../../ports.ts";
 import { exchange } from "./exchange.ts";
 import type { MemoryNetwork } from "./network.ts";
 

@@ -3,10 +3,9 @@ import { QdfsError } from "../../base/errors.ts";
 import type { Runtime } from "../../ports.ts";
 import { codecOf } from "../../wire/codec.ts";
 import { errorOf, failureOf } from "../../wire/failure.ts";
-import type { Failure } from "../../wire/messages.ts";
 import type { MemoryNetwork, MemoryServices } from "./network.ts";
 
-const failureCodec = codecOf<Failure>("Failure");
+const failureCodec = codecOf("Failure");
 
 export interface Exchange<S, T> {
   readonly from: string;

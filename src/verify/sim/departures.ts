@@ -5,8 +5,7 @@ import { nodeName } from "../../base/ids.ts";
 import { FORMAT_LEVEL } from "../../cluster/format-level.ts";
 import { placeable, standingOf } from "../../cluster/standing.ts";
 import { STORE_LEVEL } from "../../cluster/store-level.ts";
-import { LeaveStep } from "../../wire/leave-messages.ts";
-import { Standing } from "../../wire/messages.ts";
+import { LeaveStep, Standing } from "../../wire/messages.ts";
 import type { DataHost, SimCluster } from "./cluster.ts";
 import type { Trace } from "./trace.ts";
 

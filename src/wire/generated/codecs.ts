@@ -2,9 +2,11 @@
 import { asReceived } from "../as-received.ts";
 import { type DirectWriter } from "../direct-writer.ts";
 import { interned, type MessageType } from "../interned.ts";
+import { type MessageName, type Messages } from "../messages.ts";
 import { NO_BYTES, type StrictReader } from "../strict-reader.ts";
 
-type Message = Record<string, any>;
+// The types of messages.ts come from the same definitions as these functions.
+type Message = any;
 
 function readOperationId(r: StrictReader, outer: number): Message {
   const m: Message = { stamp: 0, random: "" };
@@ -3459,7 +3461,7 @@ const Configuration = interned({ read: readConfiguration, write: writeConfigurat
 
 const ClusterMap = asReceived({ read: readClusterMap, write: writeClusterMap });
 
-export const MESSAGES = {
+export const MESSAGES: { readonly [Name in MessageName]: MessageType<Messages[Name]> } = {
   OperationId: { read: readOperationId, write: writeOperationId },
   Extent: { read: readExtent, write: writeExtent },
   Version: { read: readVersion, write: writeVersion },
@@ -3610,4 +3612,4 @@ export const MESSAGES = {
   RepairReply: { read: readRepairReply, write: writeRepairReply },
   PurgeRequest: { read: readPurgeRequest, write: writePurgeRequest },
   PurgeReply: { read: readPurgeReply, write: writePurgeReply },
-} satisfies Record<string, MessageType>;
+};

@@ -1,11 +1,12 @@
 import { nodeName, type Path } from "../../../base/ids.ts";
 import { chunkPartitionOf, configurationOf, partitionOf, replicasOf } from "../../../cluster/map.ts";
 import { joiningIn } from "../../../cluster/moves.ts";
-import type { AcceptWrite, NodeWrites, OwnedChunk } from "../../../datanode-ports.ts";
+import type { AcceptWrite, NodeWrites } from "../../../datanode-ports.ts";
 import { compareBallots, formatBallot, highestBallot } from "../../../register/ballot.ts";
 import { absentHead } from "../../../register/head.ts";
 import { namedIn, roleForChunk } from "../../../register/holdings.ts";
 import type { Ballot, ClusterMap, Head, OperationId } from "../../../wire/messages.ts";
+import type { OwnedChunk } from "../../../wire/owned-chunk.ts";
 import { rowName } from "../../../wire/owned-chunk.ts";
 import type { Disk } from "../disk.ts";
 import type { Violations } from "../violation.ts";

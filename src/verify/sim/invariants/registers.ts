@@ -18,7 +18,7 @@
 import { nodeName, type Path } from "../../../base/ids.ts";
 import { isArchivedName } from "../../../base/register-name.ts";
 import { chunkPartitionOf, configurationOf, partitionOf, replicasOf } from "../../../cluster/map.ts";
-import type { AcceptWrite, NodeWrites, OwnedChunk } from "../../../datanode-ports.ts";
+import type { AcceptWrite, NodeWrites } from "../../../datanode-ports.ts";
 import { lastNumber } from "../../../register/archived.ts";
 import { compareBallots, formatBallot } from "../../../register/ballot.ts";
 import { sameOperation } from "../../../register/head.ts";
@@ -35,6 +35,7 @@ import type {
   OperationId,
   Request,
 } from "../../../wire/messages.ts";
+import type { OwnedChunk } from "../../../wire/owned-chunk.ts";
 import { rowName } from "../../../wire/owned-chunk.ts";
 import type { Disk } from "../disk.ts";
 import type { Violations } from "../violation.ts";
