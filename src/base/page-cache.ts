@@ -1,36 +1,12 @@
 /** Caches pages of listings by request, in bounded memory. */
-
 import { LIST_PAGE_MAX } from "../limits.ts";
+import { BoundedCache } from "./bounded-cache.ts";
 
-/** Entries on the pages that the catalogue and its clients cache, about 300 bytes each. At least one page fits. */
-const LISTED_CACHED = 4 * LIST_PAGE_MAX;
+/** Entries on the pages that the catalogue and its clients cache, about 300 bytes each. At least three full pages stay. */
+const LISTED_CACHED = 6 * LIST_PAGE_MAX;
 
-export class PageCache<Page extends { readonly entries: readonly unknown[] }> {
-  readonly #pages = new Map<string, Page>();
-  #size = 0;
-
-  get(key: string): Page | undefined {
-    return this.#pages.get(key);
+export class PageCache<Page extends { readonly entries: readonly unknown[] }> extends BoundedCache<string, Page> {
+  constructor() {
+    super(LISTED_CACHED, ({ entries }) => 1 + entries.length); // an empty page takes memory, too
   }
-
-  /** If there is no room for the new page, the cache is cleared first. */
-  set(key: string, page: Page): void {
-    const before = this.#pages.get(key);
-    this.#size += sizeOf(page) - (before === undefined ? 0 : sizeOf(before));
-    if (this.#size > LISTED_CACHED) {
-      this.clear();
-      this.#size = sizeOf(page);
-    }
-    this.#pages.set(key, page);
-  }
-
-  clear(): void {
-    this.#pages.clear();
-    this.#size = 0;
-  }
-}
-
-/** An empty page takes memory, too. */
-function sizeOf({ entries }: { readonly entries: readonly unknown[] }): number {
-  return 1 + entries.length;
 }

@@ -1,3 +1,4 @@
+import { BoundedCache } from "../base/bounded-cache.ts";
 import type { Clock } from "../ports.ts";
 
 const KNOWN_MAX = 10_000;
@@ -6,7 +7,7 @@ const KNOWN_MAX = 10_000;
 export class Recent<Value> {
   readonly #clock: Clock;
   readonly #knownMs: number;
-  readonly #known = new Map<string, { readonly value: Promise<Value>; readonly untilMs: number }>();
+  readonly #known = new BoundedCache<string, { readonly value: Promise<Value>; readonly untilMs: number }>(KNOWN_MAX);
 
   constructor(clock: Clock, knownMs: number) {
     this.#clock = clock;
@@ -18,7 +19,6 @@ export class Recent<Value> {
     const known = this.#known.get(name);
     if (known !== undefined && nowMs < known.untilMs) return known.value;
     const value = read();
-    if (this.#known.size >= KNOWN_MAX) this.#known.clear();
     this.#known.set(name, { value, untilMs: nowMs + this.#knownMs });
     value.catch(() => this.#known.get(name)?.value === value && this.forget(name));
     return value;

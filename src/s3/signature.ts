@@ -2,8 +2,10 @@
  * Checks signatures of version 4 in headers and presigned URLs. Client and gateway both sign a canonical form of the request,
  * with a key that they derive from the secret key, the date and the region.
  */
+
 import { createHash, createHmac } from "node:crypto";
 import { dayKeyOf } from "../access/s3-keys.ts";
+import { BoundedCache } from "../base/bounded-cache.ts";
 import { isSameSecret } from "../base/same-secret.ts";
 import { uriEncoded } from "../base/uri.ts";
 import { S3_PRESIGNED_SEC_MAX, S3_SKEW_MS_MAX } from "../limits.ts";
@@ -123,9 +125,9 @@ export function signerOf(
   return { accessKey, scope, sign: (text) => hmac(key, text).toString("hex") };
 }
 
+const SIGNING_KEYS_MAX = 2_000;
 /** Caches signing keys by day key and scope. A client uses the same signing key all day. */
-const signingKeys = new Map<string, Buffer>();
-const SIGNING_KEYS_MAX = 1_000;
+const signingKeys = new BoundedCache<string, Buffer>(SIGNING_KEYS_MAX);
 
 function signingKey(secret: Secret, scope: string): Buffer {
   const [day = "", ...rest] = scope.split("/");
@@ -138,7 +140,6 @@ function signingKey(secret: Secret, scope: string): Buffer {
   const known = signingKeys.get(name);
   if (known !== undefined) return known;
   const key = rest.reduce(hmac, Buffer.from(dayKey));
-  if (signingKeys.size >= SIGNING_KEYS_MAX) signingKeys.clear();
   signingKeys.set(name, key);
   return key;
 }

@@ -7,6 +7,7 @@
  * in messages.ts is readonly).
  */
 
+import { BoundedCache } from "../base/bounded-cache.ts";
 import { KIB } from "../limits.ts";
 import { DirectWriter } from "./direct-writer.ts";
 import type { StrictReader } from "./strict-reader.ts";
@@ -25,7 +26,7 @@ export interface MessageType<T> {
 
 /** Returns the same object for the same bytes. */
 export function interned<T extends object>({ read, write }: MessageType<T>): MessageType<T> {
-  const decoded = new Map<string, T>();
+  const decoded = new BoundedCache<string, T>(INTERNED_MAX);
   const encoded = new WeakMap<T, Uint8Array>();
   return {
     read(reader, outer) {
@@ -38,7 +39,6 @@ export function interned<T extends object>({ read, write }: MessageType<T>): Mes
         return known;
       }
       const message = read(reader, outer);
-      if (decoded.size >= INTERNED_MAX) decoded.clear();
       decoded.set(bytes, message);
       return message;
     },

@@ -5,7 +5,9 @@
  * Two things about a policy are in the bucket's settings, for older programs (settings.ts): whether it denies something, and
  * whether it grants something to callers without a key.
  */
+
 import { isDeepStrictEqual } from "node:util";
+import { BoundedCache } from "../../base/bounded-cache.ts";
 import { codeOf, QdfsError } from "../../base/errors.ts";
 import { policyName } from "../../base/register-name.ts";
 import { sleep } from "../../base/sleep.ts";
@@ -28,7 +30,7 @@ const POLICY_LEVEL = 1;
 /** How often a change is tried while others change the same policy. */
 const TRIES_MAX = 10;
 /** Parsed policies that are kept. Each has up to 20 KiB of text. */
-const PARSED_MAX = 1_000;
+const PARSED_MAX = 2_000;
 
 export interface StoredPolicy extends Policy {
   readonly text: string;
@@ -89,7 +91,7 @@ export class Policies {
   readonly #runtime: Pick<Runtime, "clock" | "timers" | "random">;
   readonly #buckets: Buckets;
   readonly #known: Recent<StoredPolicy | undefined>;
-  readonly #parsed = new Map<string, StoredPolicy>();
+  readonly #parsed = new BoundedCache<string, StoredPolicy>(PARSED_MAX);
 
   constructor(client: Client, runtime: Pick<Runtime, "clock" | "timers" | "random">, buckets: Buckets) {
     this.#client = client;
@@ -140,7 +142,6 @@ export class Policies {
       forKeys: statements.filter((statement) => !allowsAnonymous(statement)),
       needsTags: statements.some(({ conditions }) => conditions.some(({ key }) => key.startsWith(EXISTING_TAG))),
     };
-    if (this.#parsed.size >= PARSED_MAX) this.#parsed.clear();
     this.#parsed.set(bucket, parsed);
     return parsed;
   }

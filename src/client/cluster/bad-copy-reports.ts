@@ -3,6 +3,7 @@
  * repairs it in the background. (A read that needs a settle for its guarantee waits for that itself.) Reports are best effort and
  * nothing waits for them. Their rate is limited, because under load a reader often meets a replica that is a moment behind.
  */
+import { BoundedCache } from "../../base/bounded-cache.ts";
 import type { NodeNumber, Path } from "../../base/ids.ts";
 import { PROBE_MS } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
@@ -17,7 +18,7 @@ const REMEMBERED_MAX = 1_000;
 export class BadCopyReports {
   readonly #runtime: Runtime;
   readonly #peers: Peers;
-  readonly #told = new Map<string, number>();
+  readonly #told = new BoundedCache<string, number>(REMEMBERED_MAX);
   #windowMs = 0;
   #inWindow = 0;
 
@@ -31,7 +32,6 @@ export class BadCopyReports {
     const nowMs = this.#runtime.clock.monotonicMs();
     const key = `${node} ${path}`;
     if (nowMs - (this.#told.get(key) ?? Number.NEGATIVE_INFINITY) < REPEAT_MS) return;
-    if (this.#told.size >= REMEMBERED_MAX) this.#told.clear();
     this.#told.set(key, nowMs);
     this.#runtime.log.debug("a copy is missing, outdated or damaged", { node, path });
     this.#peers

@@ -3,6 +3,7 @@
  * lifecycle rules. A coordinator reads them before a head drops a version, and then caches them briefly. Whoever changes the
  * settings waits that long before answering.
  */
+import { BoundedCache } from "../../base/bounded-cache.ts";
 import { NO_BYTES } from "../../base/bytes.ts";
 import { codeOf, messageOf } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
@@ -43,7 +44,7 @@ export class BucketSettings {
   readonly #settlers: Settlers;
   readonly #contents: ContentSource;
   readonly #runtime: Runtime;
-  readonly #known = new Map<Path, Known>();
+  readonly #known = new BoundedCache<Path, Known>(BUCKETS_KNOWN_MAX);
   readonly #reading = new Map<Path, Promise<void>>();
   /** Buckets that had no trash when their settings were last read. */
   readonly #withoutTrash = new Set<Path>();
@@ -124,7 +125,6 @@ export class BucketSettings {
       log.debug("the settings of a bucket cannot be read now", { bucket, why: messageOf(error) });
       sinceMs = clock.monotonicMs();
     }
-    if (this.#known.size >= BUCKETS_KNOWN_MAX) this.#known.clear();
     this.#known.set(bucket, { settings, untilMs: sinceMs + SETTINGS_KNOWN_MS });
     if (settings?.hasNoTrash === false) this.#withoutTrash.delete(bucket);
     if (settings?.hasNoTrash !== true || this.#withoutTrash.has(bucket)) return;

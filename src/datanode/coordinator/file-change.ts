@@ -257,7 +257,7 @@ export class FileChange implements WaitingChange {
     const proposed = await rounds.propose(attempt, { ...at, next }, value, onAccept, folding);
     if (proposed.kind === "chosen") {
       if (next !== undefined) queues.hand(path, { ballot: { ...at.ballot, counter: next }, head: changes.head });
-      rounds.heads.set(path, at.ballot, changes.proposedHead, value.head.length);
+      rounds.heads.set(path, { ballot: at.ballot, head: changes.proposedHead, sizeBytes: value.head.length });
       changes.chosen(proposed.acks);
       this.#reportDropped();
       return "done";

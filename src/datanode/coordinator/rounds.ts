@@ -2,13 +2,14 @@
  * The two phases of the protocol, as every operation of the coordinator uses them: new ballots, promises, accepts, and what to do
  * when they fail. A step that did not succeed returns "retry": it must be repeated with a new ballot.
  */
+import { BoundedCache } from "../../base/bounded-cache.ts";
 import { NO_BYTES } from "../../base/bytes.ts";
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import type { NodeNumber, Path } from "../../base/ids.ts";
 import { replicasOf } from "../../cluster/map.ts";
-import { HEAD_BYTES_MAX, QUORUM_PATIENCE_MS } from "../../limits.ts";
+import { HEAD_BYTES_MAX, MIB, QUORUM_PATIENCE_MS } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
-import { isAbsent } from "../../register/ballot.ts";
+import { isAbsent, sameBallot } from "../../register/ballot.ts";
 import { broughtBy } from "../../register/combined.ts";
 import type { BallotCounter } from "../../register/counter.ts";
 import { stillHolds } from "../../register/erased.ts";
@@ -30,7 +31,16 @@ import type { Peers } from "../membership/peers.ts";
 import type { Replica } from "../replica/replica.ts";
 import type { Attempt } from "./attempt.ts";
 import type { ContentSource } from "./content-source.ts";
-import { HeadCache } from "./head-cache.ts";
+
+/** Encoded size of the heads that a coordinator caches in decoded form, which take several times as much. */
+const HEADS_CACHE_BYTES = 4 * MIB;
+
+interface ProposedHead {
+  readonly ballot: Ballot;
+  readonly head: Head;
+  /** Encoded. */
+  readonly sizeBytes: number;
+}
 
 export type Promises = Extract<Prepared, { kind: "promised" }>;
 type FoundHead = Pick<Promises, "head" | "forgotten" | "knownChosen">;
@@ -60,7 +70,11 @@ export class Rounds {
   readonly #replica: Replica;
   readonly #peers: Peers;
   readonly #contents: ContentSource;
-  readonly heads = new HeadCache();
+  /**
+   * The heads that this coordinator proposed recently. If phase 1 shows the same ballot again, the next operation need not decode
+   * the bytes, because one ballot has one value (I3).
+   */
+  readonly heads = new BoundedCache<Path, ProposedHead>(HEADS_CACHE_BYTES, ({ sizeBytes }) => sizeBytes);
   /** Counts the runs of phase 2 by outcome. refused: another coordinator was working on the file. */
   readonly proposals: Record<Proposed["kind"], number> = { chosen: 0, refused: 0, undecided: 0, failed: 0 };
 
@@ -134,7 +148,8 @@ export class Rounds {
    */
   headFound(path: Path, accepted: Ballot, { head, forgotten, knownChosen }: FoundHead): Head {
     if (isAbsent(accepted)) return absentHead(forgotten);
-    const found = this.heads.get(path, accepted) ?? decoded(path, head);
+    const cached = this.heads.get(path);
+    const found = cached !== undefined && sameBallot(cached.ballot, accepted) ? cached.head : decoded(path, head);
     return knownChosen && found.combined ? { ...found, combined: 0 } : found;
   }
 

@@ -3,9 +3,11 @@
  * which policy. The session's access key and secret are derived from the token and from its key's secret, so every gateway knows
  * them, a changed token has others, and they end with the key.
  */
+
 import { createHmac } from "node:crypto";
 import * as v from "valibot";
 import { dayKeyOf } from "../../access/s3-keys.ts";
+import { BoundedCache } from "../../base/bounded-cache.ts";
 import { isSameSecret } from "../../base/same-secret.ts";
 import { EXISTING_TAG } from "../../buckets/policy/conditions.ts";
 import { ACCOUNT, type Policy, parsePolicy } from "../../buckets/policy/parse.ts";
@@ -18,7 +20,7 @@ import { type AccessKeys, hasExpired, type KnownKey } from "./access-keys.ts";
 export const SESSION_SEC = { min: 900, usual: 3_600, max: 7 * 24 * 3_600 } as const;
 /** Without the spaces between its tokens. The token is sent with each request, and a request's head has 16 KiB. */
 export const SESSION_POLICY_BYTES_MAX = 4_096;
-const KNOWN_MAX = 1_000;
+const KNOWN_MAX = 2_000;
 /** There are no roles, and no policy can name a session's tags or source. So these change nothing. */
 const WITHOUT_EFFECT =
   /^(?:Action|Version|RoleArn|RoleSessionName|ExternalId|SourceIdentity|(?:Tags|TransitiveTagKeys)(?:\..*)?)$/;
@@ -52,7 +54,7 @@ export type Signer = Identity & Pick<Signed, "algorithm" | "place">;
 export class Sessions {
   readonly #keys: AccessKeys;
   /** By their tokens. Only tokens that were verified are kept. */
-  readonly #known = new Map<string, Session>();
+  readonly #known = new BoundedCache<string, Session>(KNOWN_MAX);
 
   constructor(keys: AccessKeys) {
     this.#keys = keys;
@@ -75,7 +77,6 @@ export class Sessions {
       const needsTags =
         policy?.statements.some(({ conditions }) => conditions.some(({ key }) => key.startsWith(EXISTING_TAG))) ?? false;
       session = { untilMs: said.untilMs, policy, needsTags };
-      if (this.#known.size >= KNOWN_MAX) this.#known.clear();
       this.#known.set(token, session);
     }
     return { key, secret: derived.secretKey, session };

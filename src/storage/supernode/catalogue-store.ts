@@ -1,5 +1,7 @@
 /** The catalogue in SQLite. catalogue-schema.ts defines its format. */
+
 import { randomBytes } from "node:crypto";
+import { BoundedCache } from "../../base/bounded-cache.ts";
 import { assert } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
 import { PageCache } from "../../base/page-cache.ts";
@@ -22,8 +24,7 @@ import type {
   ListedFile,
   NamesQuery,
 } from "../../supernode-ports.ts";
-import type { NameEntry } from "../../wire/messages.ts";
-import { Kind } from "../../wire/messages.ts";
+import { Kind, type NameEntry } from "../../wire/messages.ts";
 import {
   firstAfter,
   type LogDraft,
@@ -58,7 +59,7 @@ export class SqliteCatalogueStore implements CatalogueStore {
   readonly #database: Database;
   readonly #sql: ReturnType<typeof catalogueStatements>;
   /** Ids of directories. An id stays the same as long as the directory exists. */
-  readonly #ids = new Map<DirectoryPath, number>();
+  readonly #ids = new BoundedCache<DirectoryPath, number>(DIRECTORIES_CACHED);
   readonly #totals: Map<number, CatalogueTotals>;
   readonly #cursors: Map<string, number>;
   #log: CatalogueLog;
@@ -119,7 +120,6 @@ export class SqliteCatalogueStore implements CatalogueStore {
     }
     for (const [partition, count] of counts.partitions) this.#totals.set(partition, sumOf(this.#totals.get(partition), count));
     for (const { diskId, sequence } of writes.cursors ?? []) this.#cursors.set(diskId, sequence);
-    if (this.#ids.size > DIRECTORIES_CACHED) this.#ids.clear();
     const isFirst = !this.#hasLeapt && log.sequence > this.#log.sequence;
     this.#log = log;
     if (!isFirst) return;

@@ -8,6 +8,7 @@
  * the entries. So a restart loses nothing (I11).
  */
 
+import { BoundedCache } from "../../base/bounded-cache.ts";
 import { codeOf } from "../../base/errors.ts";
 import type { NodeNumber, Path } from "../../base/ids.ts";
 import { isMultipart, isOwn, isRegisterName } from "../../base/register-name.ts";
@@ -20,7 +21,6 @@ import { type HeadSummary, summarizeHead } from "../../wire/head-summary.ts";
 import type { Ballot, ChangeBatch, ClusterMap } from "../../wire/messages.ts";
 import { FollowedLog } from "./followed-log.ts";
 import { PendingFile } from "./pending-file.ts";
-import { RecentBallots } from "./recent-ballots.ts";
 
 /** Pause between two commits of the catalogue while no listing waits. */
 const CATALOGUE_COMMIT_MS = 400;
@@ -41,7 +41,7 @@ export class Catalogue {
   /** Erased tombstones whose entries are removed with the next commit (P14, P19). */
   readonly #erased = new Map<Path, Ballot>();
   /** Ballots of recently listed files. Most reports of the slowest replica need no more than this. */
-  readonly #recent = new RecentBallots(RECENT_LISTED_MAX);
+  readonly #recent = new BoundedCache<Path, Ballot>(RECENT_LISTED_MAX);
   /** Logs whose `resolved` is ahead of the stored cursor. */
   readonly #moved = new Set<FollowedLog>();
   /** What disks have reported about themselves since the last transaction. */
