@@ -42,7 +42,7 @@ export async function assemble(assembly: Assembly): Promise<Client> {
     const { bulk } = connections;
     const dialer = connections.sessions(counter, () => holder.clusterId);
     const peers = new Peers(dialer, holder);
-    const stores = new ChunkStores(bulk, peers, holder, runtime, limits);
+    const stores = new ChunkStores(bulk, peers, holder, runtime);
     const close = async () => {
       await stores.finishCopies();
       dialer.close();
@@ -52,7 +52,7 @@ export async function assemble(assembly: Assembly): Promise<Client> {
     const router = new Router(peers, holder, runtime);
     const badCopies = new BadCopyReports(runtime, peers);
     const superNodes = new SuperNodes(holder, servers, runtime, assembly.absentMs);
-    return { holder, peers, router, counter, runtime, stores, badCopies, superNodes, traceparent, close };
+    return { holder, peers, router, counter, runtime, stores, limits, badCopies, superNodes, traceparent, close };
   };
   const own = portsOver(assembly, servers);
   const others = new Set<ClientPorts>();

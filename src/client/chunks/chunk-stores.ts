@@ -1,15 +1,13 @@
 /** The DataNodes as stores of chunks, with this client's measurements of each: which to read from first, and which to spare. */
 import { sha256 } from "../../base/checksum.ts";
 import { codeOf } from "../../base/errors.ts";
-import type { ChunkId } from "../../base/ids.ts";
-import { type NodeNumber, nodeName, type Path } from "../../base/ids.ts";
+import { type ChunkId, type NodeNumber, nodeName, type Path } from "../../base/ids.ts";
 import { sleep } from "../../base/sleep.ts";
 import { nodeOf } from "../../cluster/map.ts";
 import type { BulkClient, ChunkRequest, Random, Receipt, Runtime } from "../../ports.ts";
 import { NodeState } from "../../wire/messages.ts";
 import type { MapHolder } from "../cluster/map-holder.ts";
 import type { Peers } from "../cluster/peers.ts";
-import type { TransferLimits } from "./transfer-limits.ts";
 
 /** A DataNode that exceeded CHUNK_STRAGGLE_MS gets chunks only where W needs it, for this long. Repair brings it the others. */
 const CHUNK_LAGGARD_MS = 10_000;
@@ -40,19 +38,17 @@ export class ChunkStores {
   #measured = new Map<NodeNumber, Measured>();
   /** The `traceparent` of the operation that moves the chunks; undefined: it is not traced. */
   #trace: string | undefined;
-  readonly limits: TransferLimits;
 
-  constructor(bulk: BulkClient, peers: Peers, holder: MapHolder, runtime: Runtime, limits: TransferLimits) {
+  constructor(bulk: BulkClient, peers: Peers, holder: MapHolder, runtime: Runtime) {
     this.#bulk = bulk;
     this.#peers = peers;
     this.#holder = holder;
     this.#runtime = runtime;
-    this.limits = limits;
   }
 
   /** The same stores, for one traced operation. */
   within(trace: string): ChunkStores {
-    const stores = new ChunkStores(this.#bulk, this.#peers, this.#holder, this.#runtime, this.limits);
+    const stores = new ChunkStores(this.#bulk, this.#peers, this.#holder, this.#runtime);
     stores.#copies = this.#copies;
     stores.#measured = this.#measured;
     stores.#trace = trace;

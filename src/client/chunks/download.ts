@@ -3,6 +3,7 @@
  * before any of it is passed on (I10). If a copy is missing, slow or corrupt, the next replica is asked, and the store with the
  * bad copy is told.
  */
+
 import { backoffMs } from "../../base/backoff.ts";
 import { BufferPool } from "../../base/buffer-pool.ts";
 import { checksumOf } from "../../base/checksum.ts";
@@ -24,12 +25,14 @@ import type { BadCopyReports } from "../cluster/bad-copy-reports.ts";
 import { EventQueue } from "../cluster/event-queue.ts";
 import type { MapHolder } from "../cluster/map-holder.ts";
 import type { ChunkStores } from "./chunk-stores.ts";
+import type { TransferLimits } from "./transfer-limits.ts";
 
 /** A chunk read that is unanswered for this long, or four times the usual time if longer, is repeated at another replica. */
 const CHUNK_HEDGE_MS = 500;
 
 export interface DownloadPorts {
   readonly stores: ChunkStores;
+  readonly limits: TransferLimits;
   readonly holder: MapHolder;
   readonly runtime: Runtime;
   readonly badCopies: BadCopyReports;
@@ -75,7 +78,7 @@ export async function* download(
   const abort = new AbortController();
   const wanted = chunksWithin(path, version, start, end);
   const fetching: { readonly startByte: number; readonly bytes: Promise<Uint8Array>; readonly isAhead: boolean }[] = [];
-  const { readAhead } = ports.stores.limits;
+  const { readAhead } = ports.limits;
   try {
     for (;;) {
       while (fetching.length < ahead) {

@@ -3,6 +3,7 @@
  * replicas before the head that names it may be proposed (I6). Memory use does not depend on the size: a fixed set of buffers is
  * filled, sent to all replicas of a chunk, and reused when every copy has ended.
  */
+
 import { NO_BYTES } from "../../base/bytes.ts";
 import { checksumOf, streamingChecksum } from "../../base/checksum.ts";
 import { assert, QdfsError } from "../../base/errors.ts";
@@ -19,9 +20,11 @@ import { ChunkChooser } from "./chunk-chooser.ts";
 import { abandonStragglers, ChunkPut } from "./chunk-put.ts";
 import type { ChunkStores, Comparison } from "./chunk-stores.ts";
 import { ContentReader } from "./content-reader.ts";
+import type { TransferLimits } from "./transfer-limits.ts";
 
 export interface UploadPorts {
   readonly stores: ChunkStores;
+  readonly limits: TransferLimits;
   readonly holder: MapHolder;
   readonly runtime: Runtime;
 }
@@ -206,18 +209,18 @@ class Uploading {
 
   /** Sends a chunk to its stores. Resolves when it is durable. */
   async #send(index: number, chunk: NamedChunk, bytes: Uint8Array, buffer: Uint8Array): Promise<void> {
-    const { stores, holder, runtime } = this.#ports;
+    const { stores, limits, holder, runtime } = this.#ports;
     const { path } = this.#request;
     const configuration = await holder.configurationOfChunk(chunk.chunk);
     const what = `chunk ${index} of ${path}`;
-    if (!stores.limits.sending.take()) await stores.limits.sending.wait();
-    if (this.#failure !== undefined) stores.limits.sending.give();
+    if (!limits.sending.take()) await limits.sending.wait();
+    if (this.#failure !== undefined) limits.sending.give();
     this.#check();
     const put = new ChunkPut(stores, runtime, { ...chunk, owner: this.#owner, bytes, configuration, what });
-    const sent = () => stores.limits.sending.give();
+    const sent = () => limits.sending.give();
     put.durable.then(sent, sent);
     this.#puts.add(put);
-    stores.limits.memory.lend(put);
+    limits.memory.lend(put);
     void put.ended.then((clean) => {
       this.#puts.delete(put);
       this.#give(buffer, clean); // an aborted transfer may still read it
@@ -231,7 +234,7 @@ class Uploading {
     for (;;) {
       this.#check();
       if (this.#buffers > 0) {
-        const { memory } = this.#ports.stores.limits;
+        const { memory } = this.#ports.limits;
         const buffer = memory.take(this.#chunkSizeBytes) ?? (await memory.wait(this.#chunkSizeBytes, this.#failed));
         this.#buffers -= 1;
         this.#taken.add(buffer);
@@ -244,7 +247,7 @@ class Uploading {
   }
 
   #give(buffer: Uint8Array, isIdle: boolean): void {
-    if (this.#taken.delete(buffer)) this.#ports.stores.limits.memory.give(buffer, isIdle);
+    if (this.#taken.delete(buffer)) this.#ports.limits.memory.give(buffer, isIdle);
   }
 
   #fail(error: unknown): void {

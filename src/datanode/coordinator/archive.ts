@@ -15,16 +15,19 @@
  * **Discarding a version.** First its register is deleted, then the head forgets the number. A number without a register
  * counts as discarded. So a crash in between leaves nothing to clean up.
  */
+
 import { NO_BYTES } from "../../base/bytes.ts";
 import { codeOf } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
 import { archivedName } from "../../base/register-name.ts";
 import { OPERATION_BUDGET_MS } from "../../limits.ts";
-import type { Random } from "../../ports.ts";
+import type { Runtime } from "../../ports.ts";
 import { archivedBelow, fromArchive, toArchive } from "../../register/archived.ts";
 import { isInline, isLive } from "../../register/head.ts";
-import type { Discard, Head, Mutate, OperationId, Version } from "../../wire/messages.ts";
-import { type Settlers, settledHead } from "./settled-head.ts";
+import type { Discard, Head, Mutate, Mutated, OperationId, Version } from "../../wire/messages.ts";
+import type { AdoptedMap } from "../membership/adopted-map.ts";
+import type { ContentSource } from "./content-source.ts";
+import type { Settler } from "./settler.ts";
 
 export interface Archived {
   readonly version: Version;
@@ -32,13 +35,20 @@ export interface Archived {
   readonly content: Uint8Array;
 }
 
-export class Archive {
-  readonly #settlers: Settlers;
-  readonly #random: Random;
+interface ArchiveParts {
+  readonly runtime: Runtime;
+  readonly maps: AdoptedMap;
+  readonly contents: ContentSource;
+  readonly settler: Settler;
+  /** A register of the archive is changed like any file. */
+  readonly mutate: (mutate: Mutate) => Promise<Mutated>;
+}
 
-  constructor(settlers: Settlers, random: Random) {
-    this.#settlers = settlers;
-    this.#random = random;
+export class Archive {
+  readonly #parts: ArchiveParts;
+
+  constructor(parts: ArchiveParts) {
+    this.#parts = parts;
   }
 
   /**
@@ -58,14 +68,15 @@ export class Archive {
   }
 
   async #contentOf(register: Path, version: Version): Promise<Uint8Array> {
-    return isInline(version) ? await this.#settlers.coordinator.inlineBytes(register, version) : NO_BYTES;
+    const { contents, maps } = this.#parts;
+    return isInline(version) ? await contents.inlineBytes(register, maps.configurationOf(register), version) : NO_BYTES;
   }
 
   /** Returns the refusal, if there is one. */
   async #change(register: Path, operation: OperationId, change: Pick<Mutate, "put" | "remove" | "discard">): Promise<string> {
     const mutate = { path: register, operation, attempt: 1, budgetMs: OPERATION_BUDGET_MS, ack: 0, ...change };
     try {
-      return (await this.#settlers.coordinator.mutate(mutate)).outcome.refusal;
+      return (await this.#parts.mutate(mutate)).outcome.refusal;
     } catch (error) {
       if (codeOf(error) === "STALE_STAMP") return "STALE_STAMP";
       throw error;
@@ -74,7 +85,7 @@ export class Archive {
 
   /** An archived version as its register holds it. Undefined: it has no register. */
   async stored(path: Path, version: number): Promise<Version | undefined> {
-    const head = await settledHead(this.#settlers, archivedName(path, version), "settle");
+    const head = await this.#parts.settler.settledHead(archivedName(path, version), "settle");
     return isLive(head) ? head.current : undefined;
   }
 
@@ -105,7 +116,7 @@ export class Archive {
     counter: number,
     isLeftover: boolean,
   ): Promise<boolean> {
-    const operation = { stamp: counter, random: this.#random.hex(16) };
+    const operation = { stamp: counter, random: this.#parts.runtime.random.hex(16) };
     const change = isLeftover
       ? { remove: { writtenAtMs: stored.writtenAtMs, by: "" } } // a version that is archived after all keeps its time
       : { discard: { version: stored.version, random: stored.operation.random, bypass } };

@@ -3,6 +3,7 @@
  * lifecycle rules. A coordinator reads them before a head drops a version, and then caches them briefly. Whoever changes the
  * settings waits that long before answering.
  */
+
 import { BoundedCache } from "../../base/bounded-cache.ts";
 import { NO_BYTES } from "../../base/bytes.ts";
 import { codeOf, messageOf } from "../../base/errors.ts";
@@ -16,8 +17,9 @@ import type { Periods } from "../../cluster/versioning.ts";
 import { OPERATION_BUDGET_MS, QUORUM_PATIENCE_MS, SETTINGS_KNOWN_MS } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import { isInline, isLive } from "../../register/head.ts";
+import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { ContentSource } from "./content-source.ts";
-import { type Settlers, settledHead } from "./settled-head.ts";
+import type { Settler } from "./settler.ts";
 
 const BUCKETS_KNOWN_MAX = 10_000;
 /** A change does not wait longer than this for the settings. */
@@ -41,7 +43,8 @@ interface Known {
 }
 
 export class BucketSettings {
-  readonly #settlers: Settlers;
+  readonly #settler: Settler;
+  readonly #maps: AdoptedMap;
   readonly #contents: ContentSource;
   readonly #runtime: Runtime;
   readonly #known = new BoundedCache<Path, Known>(BUCKETS_KNOWN_MAX);
@@ -53,8 +56,9 @@ export class BucketSettings {
   #onUnchecked: (delayMs: number, check: () => Promise<void>) => void = () => undefined;
   #onNoTrash: (bucket: Path) => void = () => undefined;
 
-  constructor(settlers: Settlers, contents: ContentSource, runtime: Runtime) {
-    this.#settlers = settlers;
+  constructor(settler: Settler, maps: AdoptedMap, contents: ContentSource, runtime: Runtime) {
+    this.#settler = settler;
+    this.#maps = maps;
     this.#contents = contents;
     this.#runtime = runtime;
   }
@@ -134,9 +138,9 @@ export class BucketSettings {
   }
 
   async #read(register: Path, patienceMs: number): Promise<Settings> {
-    const head = await settledHead(this.#settlers, register, "settle", patienceMs);
+    const head = await this.#settler.settledHead(register, "settle", patienceMs);
     if (!isLive(head)) return NONE;
-    const { map } = this.#settlers.maps;
+    const { map } = this.#maps;
     const configuration = configurationOf(map, partitionOf(map, register));
     const { current } = head;
     const bytes = isInline(current) ? await this.#contents.inlineBytes(register, configuration, current) : NO_BYTES;

@@ -1,17 +1,22 @@
 /**
  * The coordinator proposes the operations that clients send to this DataNode. Operations of one file wait in a queue
- * (file-queue.ts). Each repeats the two phases (rounds.ts) until its outcome is known or its time is up (attempt.ts).
+ * (file-queue.ts). Each repeats the two phases (rounds.ts) until its outcome is known or its time is up (attempt.ts). Settles use
+ * the same queues and phases (settler.ts).
  */
+
+import { NO_BYTES } from "../../base/bytes.ts";
 import { QdfsError } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
-import { replicasOf } from "../../cluster/map.ts";
+import { levelOf, SHARING_LEVEL } from "../../cluster/format-level.ts";
+import { unlocked } from "../../cluster/locks.ts";
+import { configurationOf, partitionOf, replicasOf } from "../../cluster/map.ts";
 import type { Runtime } from "../../ports.ts";
 import { newestArchived } from "../../register/archived.ts";
 import type { BallotCounter } from "../../register/counter.ts";
 import { isInline, keptVersion, mustStay } from "../../register/head.ts";
+import { versionsOf } from "../../register/holdings.ts";
 import type { NextPromise } from "../../register/next-promise.ts";
-import { headCodec } from "../../wire/codec.ts";
-import type { Copy, Head, Mutate, Mutated, Precondition, Settled, Version } from "../../wire/messages.ts";
+import type { Copy, Head, Mutate, Mutated, Precondition, Put, Settled, Version } from "../../wire/messages.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
 import type { Replica } from "../replica/replica.ts";
@@ -21,29 +26,28 @@ import { BucketSettings } from "./bucket-settings.ts";
 import { ChunkConfirmer } from "./chunk-confirmer.ts";
 import type { WaitingChange } from "./combined-changes.ts";
 import { ContentSource } from "./content-source.ts";
-import { copiedVersion } from "./copied-version.ts";
 import type { Dropped } from "./decider.ts";
 import { FileChange, type FileChangeParts } from "./file-change.ts";
 import { FileQueues } from "./file-queue.ts";
 import { encodeValue, Rounds } from "./rounds.ts";
+import { Settler } from "./settler.ts";
 
 export class Coordinator {
   readonly #parts: FileChangeParts;
   readonly #rounds: Rounds;
+  readonly #settler: Settler;
   readonly buckets: BucketSettings;
   readonly archive: Archive;
   readonly #queues = new FileQueues<NextPromise, WaitingChange>();
-  /** The settle of each file that has not begun yet. Readers of the file share it (P11). */
-  readonly #settles = new Map<Path, Promise<Settled>>();
   #onDropped: (path: Path, dropped: Dropped) => void = () => undefined;
 
   constructor(runtime: Runtime, maps: AdoptedMap, counter: BallotCounter, replica: Replica, peers: Peers) {
     const contents = new ContentSource(replica, peers);
     const parts = { runtime, maps, counter, replica, peers, contents };
-    const settlers = { maps, peers, coordinator: this };
-    this.buckets = new BucketSettings(settlers, contents, runtime);
-    this.archive = new Archive(settlers, runtime.random);
     this.#rounds = new Rounds(parts);
+    this.#settler = new Settler(runtime, maps, peers, this.#queues, this.#rounds);
+    this.buckets = new BucketSettings(this.#settler, maps, contents, runtime);
+    this.archive = new Archive({ ...parts, settler: this.#settler, mutate: (mutate) => this.mutate(mutate) });
     this.#parts = {
       ...parts,
       queues: this.#queues,
@@ -95,51 +99,20 @@ export class Coordinator {
   }
 
   async #copying({ path, operation, attempt, budgetMs, ack, precondition }: Mutate, copy: Copy): Promise<Mutate> {
-    const { contents, maps, peers } = this.#parts;
-    const put = await copiedVersion({ maps, peers, coordinator: this }, contents, copy);
+    const put = await copiedVersion(this.#parts, this.#settler, copy);
     return { path, operation, attempt, budgetMs, ack, precondition, put, copy };
   }
 
-  /** Makes the file's current value chosen and returns it (P11). @throws as mutate, but never OUTCOME_UNKNOWN */
   settle(path: Path, budgetMs: number, trace?: string): Promise<Settled> {
-    const waiting = this.#settles.get(path);
-    if (waiting !== undefined) return waiting;
-    const attempt = new Attempt(this.#parts.runtime, path, budgetMs, trace);
-    let begun = false; // true at once if the queue of the file is empty
-    const settled = this.#queues.run(path, () => {
-      begun = true;
-      this.#settles.delete(path); // later readers need a new settle, which sees later writes
-      return this.#rounds.untilDone(attempt, async (at) => {
-        const prepared = await this.#rounds.prepare(attempt, at);
-        if (prepared === "retry") return "retry";
-        if (prepared.knownChosen) return { ballot: prepared.accepted, head: prepared.head };
-        const outcome = await this.#rounds.settle(attempt, at, prepared);
-        return outcome === "chosen" ? { ballot: at.ballot, head: prepared.head } : "retry";
-      });
-    });
-    if (begun) return settled;
-    this.#settles.set(path, settled);
-    // It may fail before it begins, if the queue is full.
-    settled.catch(() => this.#settles.get(path) === settled && this.#settles.delete(path));
-    return settled;
+    return this.#settler.settle(path, budgetMs, trace);
   }
 
-  /**
-   * As `settle`, but the value is accepted at a new ballot even if it is known to be chosen. For an absent file, a head without
-   * versions is accepted (P22). After that, a proposal whose phase 1 ended earlier can no longer become chosen, unless the
-   * returned head shows it.
-   */
   settleAnew(path: Path, budgetMs: number, trace?: string): Promise<Settled> {
-    const attempt = new Attempt(this.#parts.runtime, path, budgetMs, trace);
-    return this.#queues.run(path, () =>
-      this.#rounds.untilDone(attempt, async (at) => {
-        const prepared = await this.#rounds.prepare(attempt, at);
-        if (prepared === "retry") return "retry";
-        const head = headCodec.encode(this.#rounds.headFound(path, prepared.accepted, prepared));
-        const outcome = await this.#rounds.settle(attempt, at, prepared);
-        return outcome === "chosen" ? { ballot: at.ballot, head } : "retry";
-      }),
-    );
+    return this.#settler.settleAnew(path, budgetMs, trace);
+  }
+
+  settledHead(path: Path, how: "settle" | "settleAnew", elsewhereMs?: number): Promise<Head> {
+    return this.#settler.settledHead(path, how, elsewhereMs);
   }
 
   /** Whether versions of the file must be kept until somebody discards them. @throws QdfsError QUORUM_UNAVAILABLE … */
@@ -211,4 +184,26 @@ export class Coordinator {
 
 function isCurrent({ version, operation: { random } }: Version): Precondition {
   return { absent: false, version, random };
+}
+
+/**
+ * The put that makes the copy. The chunks stay where they are, and get another owner (P21). The coordinator reads the
+ * version itself, and never takes a list of chunks from a client.
+ * @throws QdfsError NOT_FOUND if the version is not kept any more, CONFIGURATION_STALE, and as settledHead
+ */
+async function copiedVersion({ maps: { map }, contents }: FileChangeParts, settler: Settler, copy: Copy): Promise<Put> {
+  const { from, version: number, random, writtenAtMs, by, facts } = copy;
+  if (levelOf(map) < SHARING_LEVEL)
+    throw new QdfsError("CONFIGURATION_STALE", "the format level that a copy needs is not known here yet");
+  const head = await settler.settledHead(from, "settle");
+  const version = versionsOf(head).find((one) => one.version === number && one.operation.random === random);
+  if (version === undefined) throw new QdfsError("NOT_FOUND", `${from}@${number} is not kept any more`, { path: from });
+  const configuration = configurationOf(map, partitionOf(map, from));
+  const content = isInline(version) ? await contents.inlineBytes(from, configuration, version) : NO_BYTES;
+  const own = facts ? replacedBy(facts) : { headers: unlocked(version.headers) };
+  return { version: { ...version, ...own, writtenAtMs, by }, content };
+}
+
+function replacedBy({ contentType, metadata, headers, modifiedAtMs, modifiedNs }: Version): Partial<Version> {
+  return { contentType, metadata, headers, modifiedAtMs, modifiedNs };
 }

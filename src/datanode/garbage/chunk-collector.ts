@@ -41,11 +41,10 @@ import type { Runtime } from "../../ports.ts";
 import { ownedIn } from "../../register/holdings.ts";
 import { partsOfId } from "../../wire/extents.ts";
 import type { Head } from "../../wire/messages.ts";
-import type { OwnedChunk } from "../../wire/owned-chunk.ts";
-import { rowName } from "../../wire/owned-chunk.ts";
+import { type OwnedChunk, rowName } from "../../wire/owned-chunk.ts";
 import type { ChunkStore } from "../chunks/chunk-store.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
-import { anyHead, settledHead } from "../coordinator/settled-head.ts";
+import { anyHead } from "../coordinator/settler.ts";
 import { Pace } from "../health/pace.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
@@ -254,7 +253,7 @@ export class ChunkCollector {
       const rows = suspected.filter(({ chunk }) => store.rowsOfChunk(chunk).some((row) => row.owner === owner));
       if (rows.length === 0) return;
       await chunks.doom(rows);
-      const isOwned = ownedIn(owner, await settledHead(this.#parts, owner, "settleAnew"));
+      const isOwned = ownedIn(owner, await this.#parts.coordinator.settledHead(owner, "settleAnew"));
       await chunks.spare(rows.filter(({ chunk }) => isOwned(chunk)));
       for (const { chunk, sizeBytes } of await chunks.dropDoomed(rows.filter((row) => !isOwned(row.chunk)))) {
         if (chunks.held(chunk).length > 0) continue; // another owner keeps its bytes

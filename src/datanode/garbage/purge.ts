@@ -21,7 +21,6 @@ import { readableHead } from "../../wire/codec.ts";
 import type { Head, Version } from "../../wire/messages.ts";
 import { NOTHING_PURGED, type PurgeCounts, type PurgeScope } from "../../wire/purge.ts";
 import { bucketOf } from "../coordinator/bucket-settings.ts";
-import { settledHead } from "../coordinator/settled-head.ts";
 import { bytesIn, type ChunkCollector, type ChunkCollectorParts, type Group } from "./chunk-collector.ts";
 import type { ChunkRelease } from "./chunk-release.ts";
 import type { TombstoneCollector } from "./tombstone-collector.ts";
@@ -152,7 +151,8 @@ export class Purge {
 
   /** A part stays as long as its upload does. */
   async #removePart(part: Path, head: Head): Promise<void> {
-    if (this.#scope.dryRun || !isLive(head) || isLive(await settledHead(this.#parts, uploadOfPart(part), "settle"))) return;
+    if (this.#scope.dryRun || !isLive(head) || isLive(await this.#parts.coordinator.settledHead(uploadOfPart(part), "settle")))
+      return;
     await this.#parts.coordinator.remove(part, OPERATION_BUDGET_MS, head.current);
   }
 
@@ -258,7 +258,7 @@ export class Purge {
       if (replicasOf(maps.configurationOf(name)).find((node) => !absent.includes(node)) !== maps.self) return;
       const stored = store.register(name);
       if (stored === undefined) return;
-      await work(name, readableHead(stored.head) ?? (await settledHead(this.#parts, name, "settle")));
+      await work(name, readableHead(stored.head) ?? (await this.#parts.coordinator.settledHead(name, "settle")));
     };
     await this.#each(names, (name) => name, withHead);
   }

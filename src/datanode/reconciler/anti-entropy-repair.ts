@@ -25,7 +25,6 @@ import { namedIn, roleIn } from "../../register/holdings.ts";
 import { decodeHeld } from "../../register/reader.ts";
 import { type Ballot, type Configuration, type Version, Want } from "../../wire/messages.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
-import { settledHead } from "../coordinator/settled-head.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
 import type { Replica } from "../replica/replica.ts";
@@ -146,7 +145,7 @@ export class AntiEntropyRepair {
       if (row.checksum === checksum) return NOTHING;
       return { kind: "damaged", what: `two replicas hold chunk ${chunk} of ${owner} with different checksums`, sizeBytes: 0 };
     }
-    const named = namedIn(await settledHead(this.#parts, owner, "settle", CONTROL_CALL_MS))(chunk);
+    const named = namedIn(await this.#parts.coordinator.settledHead(owner, "settle", CONTROL_CALL_MS))(chunk);
     if (named === undefined) return NOTHING;
     const taken = await chunkRepair.take({ ...named, owner });
     if (taken === "held") return NOTHING;

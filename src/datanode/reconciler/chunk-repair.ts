@@ -16,7 +16,7 @@ import { ownedIn, roleForChunk } from "../../register/holdings.ts";
 import type { ChunkAt } from "../../wire/messages.ts";
 import { faultOf } from "../chunks/bad-copies.ts";
 import type { ChunkStore } from "../chunks/chunk-store.ts";
-import { anyHead } from "../coordinator/settled-head.ts";
+import { anyHead } from "../coordinator/settler.ts";
 import type { Alarms } from "../health/alarms.ts";
 import type { CopyFaults } from "../health/copy-faults.ts";
 import { RetryQueue } from "../health/retry-queue.ts";

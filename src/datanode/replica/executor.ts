@@ -2,14 +2,18 @@
  * Executes one request at the replica. The acceptor decides it against the committed data plus the writes that its batch has
  * staged. What it writes is staged, too, and an answer that depends on a staged write waits for the commit (replica.ts).
  */
+
 import { NO_BYTES } from "../../base/bytes.ts";
 import { assert, QdfsError } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
-import type { AcceptWrite, Erasure, NodeStore } from "../../datanode-ports.ts";
+import type { AcceptWrite, Erasure, NodeStore, VersionBytes } from "../../datanode-ports.ts";
 import { Acceptor } from "../../register/acceptor.ts";
 import { compareBallots, isAbsent, sameBallot } from "../../register/ballot.ts";
+import { broughtBy } from "../../register/combined.ts";
 import type { BallotCounter } from "../../register/counter.ts";
 import { Erasures } from "../../register/erased.ts";
+import { headAlone, keptVersion } from "../../register/head.ts";
+import { headCodec } from "../../wire/codec.ts";
 import { failureAnswer } from "../../wire/failure.ts";
 import { type Accept, type AnswerBody, type Fetch, type Prepare, type Read, Want } from "../../wire/messages.ts";
 import {
@@ -22,7 +26,6 @@ import {
   NOTHING,
 } from "./commit-batch.ts";
 import { EraseExecutor, type ReplicaMaps } from "./erase-executor.ts";
-import { combinedBytes, inlineBytes } from "./inline-bytes.ts";
 import type { VersionTrimmer } from "./version-trimmer.ts";
 
 export interface ExecutorParts {
@@ -247,4 +250,27 @@ export class Executor {
   #erasureAt(path: Path): Erasure {
     return this.erasures.of(this.#maps.partitionOf(path));
   }
+}
+
+/**
+ * The inline bytes of version `number` for an answer to a read. 0 is the current version. Undefined if this replica does not hold
+ * them.
+ */
+function inlineBytes(store: NodeStore, path: Path, { ballot, head }: Accepted, number: number): Uint8Array | undefined {
+  if (isAbsent(ballot)) return undefined;
+  if (number === 0) return store.current(path)?.content ?? undefined;
+  const version = keptVersion(headCodec.decode(head), number);
+  return version === undefined ? undefined : store.content(path, version.operation.random);
+}
+
+/** The inline bytes that an accept brings for earlier versions, oldest first (P38). */
+function combinedBytes({ head, inline, combined = [] }: Accept): readonly VersionBytes[] {
+  if (combined.length === 0) return [];
+  const versions = broughtBy(headCodec.decode(head)).slice(inline ? 1 : 0);
+  const found = versions.flatMap((version, at) => {
+    const content = combined[at];
+    const { random } = version.operation;
+    return content === undefined ? [] : [{ random, head: headCodec.encode(headAlone(version)), content }];
+  });
+  return found.reverse();
 }

@@ -7,12 +7,13 @@
  * committed. Then it waits behind it. A prepare also waits if it needs a higher ceiling on disk (P3). So uncommitted data is
  * never shown, the promise check and the write are one step, and no request waits for the fsync of another file.
  */
+
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import { Histogram } from "../../base/histogram.ts";
 import type { Path } from "../../base/ids.ts";
 import type { Erasure, NodeStore, NodeWrites } from "../../datanode-ports.ts";
 import { COMMIT_REQUESTS_MAX } from "../../limits.ts";
-import type { Runtime } from "../../ports.ts";
+import type { Runtime, Span, Tracer } from "../../ports.ts";
 import type { BallotCounter } from "../../register/counter.ts";
 import { errorOf, failureAnswer } from "../../wire/failure.ts";
 import type { Chosen, RequestBody } from "../../wire/messages.ts";
@@ -28,10 +29,11 @@ import {
   type Reply,
 } from "./commit-batch.ts";
 import { CommitQueue } from "./commit-queue.ts";
-import { commitSpans, endAll } from "./commit-spans.ts";
 import type { ReplicaMaps } from "./erase-executor.ts";
 import { Executor } from "./executor.ts";
 import { VersionTrimmer } from "./version-trimmer.ts";
+
+const NO_SPANS: readonly Span[] = [];
 
 /** The batch of requests that only read. Nothing is ever staged in it. */
 const LOOK = new CommitBatch();
@@ -335,4 +337,18 @@ export class Replica {
     if (batch.ceiling === undefined && this.#counter.wantsRoom) batch.ceiling = this.#counter.ceilingFor(this.#counter.ceiling);
     return batch.writes(this.#trimmer.takeTrims(), this.#counter.ceiling);
   }
+}
+
+/** A commit is a step of every traced request that waits for it. */
+function commitSpans(tracer: Tracer | undefined, { waiting }: CommitBatch): readonly Span[] {
+  if (tracer === undefined) return NO_SPANS;
+  return waiting.flatMap(({ entry: { trace } }) => {
+    if (!trace) return [];
+    const facts = { "qdfs.requests": waiting.length };
+    return tracer.begin({ name: "commit", kind: "internal", parent: trace, facts }) ?? [];
+  });
+}
+
+function endAll(spans: readonly Span[], outcome: string): void {
+  for (const span of spans) span.end(outcome);
 }

@@ -1,11 +1,15 @@
 /** Reads the change log of a DataNode: the newest entries from memory, older ones from the rows of `accepted` and `erased`. */
+import { assert } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
 import type { StoredChange, StoredRegister } from "../../datanode-ports.ts";
+import { KIB } from "../../limits.ts";
 import type { Database } from "../sqlite/sqlite.ts";
 import type { GarbageTables } from "./garbage-tables.ts";
 import type { NodeStatements, RegisterRow } from "./node-schema.ts";
 import type { PathIndex } from "./path-index.ts";
-import { RecentPaths } from "./recent-paths.ts";
+
+/** Recent accepts whose files a DataNode keeps in memory (up to twice as many) for readers that follow its log closely. */
+const RECENT_ACCEPTS = 32 * KIB;
 
 /** How the store reads the value behind a log entry. */
 interface Registers {
@@ -82,5 +86,36 @@ export class LoggedChanges {
       else if (register === undefined) changes.push(...this.#database.reading(() => this.#garbage.erasedAt(at)));
     }
     return changes;
+  }
+}
+
+/** The newest part of the change log, in memory: the files of the last accepts, by sequence. */
+class RecentPaths {
+  /** The first sequence that is kept. Sequences rise by 1. */
+  #from: number;
+  #paths: Path[] = [];
+
+  /** `last` is the last sequence before this start. */
+  constructor(last: number) {
+    this.#from = last + 1;
+  }
+
+  push(path: Path): void {
+    this.#paths.push(path);
+    if (this.#paths.length < 2 * RECENT_ACCEPTS) return;
+    this.#paths = this.#paths.slice(RECENT_ACCEPTS);
+    this.#from += RECENT_ACCEPTS;
+  }
+
+  /** True if everything after `sequence` is kept. */
+  covers(sequence: number): boolean {
+    return sequence + 1 >= this.#from;
+  }
+
+  /** The file of this sequence, which must be covered. */
+  at(sequence: number): Path {
+    const path = this.#paths[sequence - this.#from];
+    assert(path !== undefined, "only covered sequences are looked up");
+    return path;
   }
 }

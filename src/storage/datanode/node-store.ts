@@ -1,4 +1,5 @@
 /** A DataNode's registers, change log, inline bytes and chunk index in SQLite. node-schema.ts defines the format. */
+
 import { assert, codeOf, type QdfsError } from "../../base/errors.ts";
 import type { Histogram } from "../../base/histogram.ts";
 import type { ChunkId, Path } from "../../base/ids.ts";
@@ -16,11 +17,9 @@ import type {
 import { KIB, MIB } from "../../limits.ts";
 import { sameBallot } from "../../register/ballot.ts";
 import type { Ballot } from "../../wire/messages.ts";
-import type { OwnedChunk } from "../../wire/owned-chunk.ts";
-import { rowName } from "../../wire/owned-chunk.ts";
+import { type OwnedChunk, rowName } from "../../wire/owned-chunk.ts";
 import { highestSequence } from "../commit-rules.ts";
 import type { SealingKey } from "../files/sealing-key.ts";
-import { logBytesOf } from "../sqlite/commit-size.ts";
 import { Database, damaged, LARGE_PAGE_BYTES } from "../sqlite/sqlite.ts";
 import { storedBallot, storedCount } from "../stored-values.ts";
 import { ChosenMarks } from "./chosen-marks.ts";
@@ -400,4 +399,13 @@ export class SqliteNodeStore implements NodeStore {
 
 function hasContent(register: CachedRegister): register is CachedRegister & { readonly content: Uint8Array | null } {
   return register.content !== undefined;
+}
+
+/** Approximate growth of the write-ahead log: the accepted data, and a page for each trim and chunk. */
+function logBytesOf({ accepts, trims, chunks, contents = [], dropped = [], erased = [] }: NodeWrites, pageBytes: number): number {
+  let bytes = (2 + trims.length + chunks.length + dropped.length + 2 * (contents.length + erased.length)) * pageBytes;
+  for (const { head, content } of contents) bytes += head.length + content.length;
+  for (const { head, content, earlier = [] } of accepts)
+    for (const row of [{ head, content }, ...earlier]) bytes += row.head.length + (row.content?.length ?? 0);
+  return bytes;
 }

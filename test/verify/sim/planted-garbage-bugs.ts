@@ -49,8 +49,9 @@ export const GARBAGE_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "src/datanode/garbage/chunk-collector.ts",
-        find: 'ownedIn(owner, await settledHead(this.#parts, owner, "settleAnew"))',
-        replace: 'ownedIn(owner, (await anyHead(this.#parts, owner)) ?? (await settledHead(this.#parts, owner, "settle")))',
+        find: 'ownedIn(owner, await this.#parts.coordinator.settledHead(owner, "settleAnew"))',
+        replace:
+          'ownedIn(owner, (await anyHead(this.#parts, owner)) ?? (await this.#parts.coordinator.settledHead(owner, "settle")))',
       },
     ],
     recipe: "garbage",

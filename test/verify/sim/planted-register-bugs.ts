@@ -199,7 +199,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
     wrong: "a settle is answered with the result of an earlier one of the same file (P11)",
     edits: [
       {
-        file: "src/datanode/coordinator/coordinator.ts",
+        file: "src/datanode/coordinator/settler.ts",
         find: "if (begun) return settled;",
         replace: "",
       },

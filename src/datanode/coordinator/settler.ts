@@ -1,0 +1,123 @@
+/** Settles files (P11), here or at another replica. The coordinator reads other files through this while it changes one. */
+import { codeOf, QdfsError } from "../../base/errors.ts";
+import type { Path } from "../../base/ids.ts";
+import { configurationOf, partitionOf, replicasOf } from "../../cluster/map.ts";
+import { OPERATION_BUDGET_MS, QUORUM_PATIENCE_MS } from "../../limits.ts";
+import type { Runtime } from "../../ports.ts";
+import { isAbsent } from "../../register/ballot.ts";
+import { absentHead } from "../../register/head.ts";
+import type { NextPromise } from "../../register/next-promise.ts";
+import { decodeHeld } from "../../register/reader.ts";
+import { headCodec } from "../../wire/codec.ts";
+import { type Head, type Settled, Want } from "../../wire/messages.ts";
+import type { AdoptedMap } from "../membership/adopted-map.ts";
+import type { Peers } from "../membership/peers.ts";
+import { Attempt } from "./attempt.ts";
+import type { WaitingChange } from "./combined-changes.ts";
+import type { FileQueues } from "./file-queue.ts";
+import type { Rounds } from "./rounds.ts";
+
+export class Settler {
+  readonly #runtime: Runtime;
+  readonly #maps: AdoptedMap;
+  readonly #peers: Peers;
+  readonly #queues: FileQueues<NextPromise, WaitingChange>;
+  readonly #rounds: Rounds;
+  /** The settle of each file that has not begun yet. Readers of the file share it (P11). */
+  readonly #settles = new Map<Path, Promise<Settled>>();
+
+  constructor(runtime: Runtime, maps: AdoptedMap, peers: Peers, queues: FileQueues<NextPromise, WaitingChange>, rounds: Rounds) {
+    this.#runtime = runtime;
+    this.#maps = maps;
+    this.#peers = peers;
+    this.#queues = queues;
+    this.#rounds = rounds;
+  }
+
+  /** Makes the file's current value chosen and returns it (P11). @throws as Coordinator.mutate, but never OUTCOME_UNKNOWN */
+  settle(path: Path, budgetMs: number, trace?: string): Promise<Settled> {
+    const waiting = this.#settles.get(path);
+    if (waiting !== undefined) return waiting;
+    const attempt = new Attempt(this.#runtime, path, budgetMs, trace);
+    let begun = false; // true at once if the queue of the file is empty
+    const settled = this.#queues.run(path, () => {
+      begun = true;
+      this.#settles.delete(path); // later readers need a new settle, which sees later writes
+      return this.#rounds.untilDone(attempt, async (at) => {
+        const prepared = await this.#rounds.prepare(attempt, at);
+        if (prepared === "retry") return "retry";
+        if (prepared.knownChosen) return { ballot: prepared.accepted, head: prepared.head };
+        const outcome = await this.#rounds.settle(attempt, at, prepared);
+        return outcome === "chosen" ? { ballot: at.ballot, head: prepared.head } : "retry";
+      });
+    });
+    if (begun) return settled;
+    this.#settles.set(path, settled);
+    // It may fail before it begins, if the queue is full.
+    settled.catch(() => this.#settles.get(path) === settled && this.#settles.delete(path));
+    return settled;
+  }
+
+  /**
+   * As `settle`, but the value is accepted at a new ballot even if it is known to be chosen. For an absent file, a head without
+   * versions is accepted (P22). After that, a proposal whose phase 1 ended earlier can no longer become chosen, unless the
+   * returned head shows it.
+   */
+  settleAnew(path: Path, budgetMs: number, trace?: string): Promise<Settled> {
+    const attempt = new Attempt(this.#runtime, path, budgetMs, trace);
+    return this.#queues.run(path, () =>
+      this.#rounds.untilDone(attempt, async (at) => {
+        const prepared = await this.#rounds.prepare(attempt, at);
+        if (prepared === "retry") return "retry";
+        const head = headCodec.encode(this.#rounds.headFound(path, prepared.accepted, prepared));
+        const outcome = await this.#rounds.settle(attempt, at, prepared);
+        return outcome === "chosen" ? { ballot: at.ballot, head } : "retry";
+      }),
+    );
+  }
+
+  /**
+   * Has the file settled, here or by another replica, and returns the head. If the file is absent, the head names no version.
+   * `elsewhereMs`: how long each other replica may take.
+   * @throws QdfsError if no replica could settle it now
+   */
+  async settledHead(path: Path, how: "settle" | "settleAnew", elsewhereMs = OPERATION_BUDGET_MS): Promise<Head> {
+    const [maps, peers] = [this.#maps, this.#peers];
+    if (maps.numberOf(path) !== undefined) return headOf(await this[how](path, OPERATION_BUDGET_MS));
+    const configuration = configurationOf(maps.map, partitionOf(maps.map, path));
+    const settle = { path, budgetMs: elsewhereMs, anew: how === "settleAnew" };
+    let failure: unknown = new QdfsError("QUORUM_UNAVAILABLE", `no replica of ${path} could settle it`);
+    for (const node of peers.inOrder(replicasOf(configuration))) {
+      try {
+        const { settled } = await peers.call(node, configuration.number, { settle }, elsewhereMs);
+        if (settled) return headOf(settled);
+      } catch (error) {
+        if (codeOf(error) === undefined) throw error;
+        failure = error;
+      }
+    }
+    throw failure;
+  }
+}
+
+/** The head that any replica holds; the quickest is asked first. The head may be old. Undefined if no replica answers. */
+export async function anyHead(
+  { maps, peers }: { readonly maps: AdoptedMap; readonly peers: Peers },
+  path: Path,
+): Promise<Head | undefined> {
+  const configuration = configurationOf(maps.map, partitionOf(maps.map, path));
+  for (const node of peers.inOrder(replicasOf(configuration))) {
+    try {
+      const read = { path, want: Want.HEAD, version: 0 };
+      const { held } = await peers.call(node, configuration.number, { read }, QUORUM_PATIENCE_MS);
+      if (held) return isAbsent(held.ballot) ? absentHead(0) : decodeHeld(held.head);
+    } catch (error) {
+      if (codeOf(error) === undefined) throw error;
+    }
+  }
+  return undefined;
+}
+
+function headOf({ head }: Settled): Head {
+  return head.length === 0 ? absentHead(0) : decodeHeld(head);
+}
