@@ -3,6 +3,7 @@ import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { Anchors, anchorLine, Batch, BEGINNING, ChainCheck, lastSealIn, removedLine } from "../../src/access/audit-chain.ts";
 import type { Seal } from "../../src/wire/messages.ts";
+import { codePoint } from "../fuzz/texts.ts";
 
 const TIME = "2026-10-01T12:00:00.000Z";
 const SERVER = "dn-1";
@@ -36,7 +37,10 @@ function flawsIn(lines: readonly string[], ...known: readonly Seal[]): readonly 
   return check.report().flaws;
 }
 
-const batches = fc.array(fc.array(fc.string({ unit: "binary" }), { minLength: 1, maxLength: 4 }), { minLength: 1, maxLength: 5 });
+const batches = fc.array(fc.array(fc.string({ unit: codePoint }), { minLength: 1, maxLength: 4 }), {
+  minLength: 1,
+  maxLength: 5,
+});
 
 describe("an audit log", () => {
   test("is sound as it was written", () => {

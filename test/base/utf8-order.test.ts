@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { compareUtf8 } from "../../src/base/utf8-order.ts";
+import { codePoint } from "../fuzz/texts.ts";
 
 const byBytes = (a: string, b: string): number => Math.sign(Buffer.compare(Buffer.from(a), Buffer.from(b)));
 
@@ -23,7 +24,7 @@ test("texts are ordered by their UTF-8 bytes, with astral characters after the b
 });
 
 test("any two texts are ordered by their UTF-8 bytes", () => {
-  const text = fc.string({ unit: "binary", maxLength: 6 });
+  const text = fc.string({ unit: codePoint, maxLength: 6 });
   fc.assert(
     fc.property(text, text, text, (head, a, b) => Math.sign(compareUtf8(head + a, head + b)) === byBytes(head + a, head + b)),
   );

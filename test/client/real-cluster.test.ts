@@ -1,4 +1,5 @@
 /** The client library against a real cluster in this process: sockets, SQLite and files. Only the executable is missing. */
+
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -8,6 +9,7 @@ import { type ServedDataNode, serveDataNode } from "../../src/datanode/serve.ts"
 import { SCRUB_PERIOD_MS } from "../../src/limits.ts";
 import { realRuntime } from "../../src/runtime/runtime.ts";
 import { type ServedSuperNode, serveSuperNode } from "../../src/supernode/serve.ts";
+import { LONG } from "../long.ts";
 import { codeFrom } from "../refusal.ts";
 import { collect, inPieces, someBytes } from "./fakes.ts";
 
@@ -127,7 +129,7 @@ test("weaker operations state their guarantee", async () => {
   expect((await client.read("/weak", { consistency: "eventual" })).guarantee).toBe("eventual");
 });
 
-test(
+test.if(LONG)(
   "without a DataNode and the SuperNode files can still be used, and the cached map leads to the cluster",
   async () => {
     const bytes = someBytes(5 * MIB);
@@ -149,7 +151,7 @@ test(
   PATIENCE_MS,
 );
 
-test(
+test.if(LONG)(
   "with two of three DataNodes down the error soon gives the numbers, and an eventual read still answers",
   async () => {
     const [gone] = nodes.splice(0, 1);

@@ -1,10 +1,12 @@
 /** Lifecycle rules of buckets. */
+
 import { expect, test } from "bun:test";
 import { warmUpChecksums } from "../../src/base/checksum.ts";
 import { bucketName } from "../../src/base/register-name.ts";
 import type { LifecycleRule } from "../../src/cluster/lifecycle.ts";
 import { LOCK } from "../../src/cluster/locks.ts";
 import { SETTINGS_KNOWN_MS } from "../../src/limits.ts";
+import { LONG } from "../long.ts";
 import { codeFrom } from "../refusal.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
 
@@ -85,7 +87,7 @@ test("a file with the highest name in its bucket does not stop the search", asyn
   expect(await until(codeFrom(client.stat("/c/f")))).toBe("NOT_FOUND");
 }, 60_000);
 
-test("a rule that was removed discards nothing more", async () => {
+test.if(LONG)("a rule that was removed discards nothing more", async () => {
   await warmUpChecksums(8);
   const cluster = new MemoryCluster({ n: 3, w: 2, r: 2 });
   const client = await cluster.client();

@@ -1,4 +1,5 @@
 /** Files that share chunks: copies, new versions that differ in part, and uploads that go on (P21, P22). */
+
 import { expect, test } from "bun:test";
 import { checksumOf, warmUpChecksums } from "../../src/base/checksum.ts";
 import type { ChunkId } from "../../src/base/ids.ts";
@@ -8,6 +9,7 @@ import { GARBAGE_LOOK_MS_MAX } from "../../src/datanode/garbage/garbage-rounds.t
 import { extentsOf } from "../../src/wire/extents.ts";
 import type { AnswerBody, Version } from "../../src/wire/messages.ts";
 import { ANYONE } from "../client/fakes.ts";
+import { LONG } from "../long.ts";
 import { codeFrom } from "../refusal.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
 
@@ -165,7 +167,7 @@ test("an interrupted upload of a changed file still shares what has not changed"
   expect((await bytesAt(cluster, client, "/a")).equals(bytes)).toBe(true);
 });
 
-test("an interrupted upload with which nobody goes on is removed after a week", async () => {
+test.if(LONG)("an interrupted upload with which nobody goes on is removed after a week", async () => {
   const { cluster, client } = await made();
   async function* broken(): AsyncGenerator<Uint8Array> {
     yield content(1, 2, 3, 4, 5);

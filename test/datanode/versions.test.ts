@@ -339,28 +339,31 @@ test("a coordinator that does not know yet that buckets can have versioning drop
   expect(kept.at(-1)).toBe(1);
 });
 
-test("while the settings of a bucket cannot be read, a full head refuses changes, and takes them again later", async () => {
-  await warmUpChecksums(8);
-  const cluster = new MemoryCluster({ n: 3, w: 2, r: 2, nodes: 7 });
-  const client = await cluster.client();
-  const until: MemoryCluster["until"] = (promise) => cluster.until(promise);
-  const replicasFor = (path: string) => replicasOf(configurationOf(cluster.map, partitionOf(cluster.map, path)));
-  const down = replicasFor(bucketName("/b")).slice(0, 2);
-  const names = Array.from({ length: 100 }, (_, index) => `/b/${index}`);
-  const path = names.find((name) => !replicasFor(name).some((node) => down.includes(node))) ?? "";
-  const metadata = { long: "x".repeat(METADATA_BYTES_MAX - 100) };
-  const writeAll = async (count: number) => {
-    for (let more = 0; more < count; more += 1) await until(client.put(path, contentOf(1), { metadata }));
-  };
-  await writeAll(5);
-  for (const node of down) cluster.crash(node);
-  cluster.runtime.advance(2 * SETTINGS_KNOWN_MS);
-  expect(await codeFrom(writeAll(Math.ceil((1.5 * HEAD_BYTES_MAX) / METADATA_BYTES_MAX)))).toBe("QUORUM_UNAVAILABLE");
-  for (const node of down) cluster.restart(node);
-  cluster.runtime.advance(5_000);
-  await writeAll(5);
-  expect(await until(client.versions(path))).toHaveLength(KEPT + 1);
-});
+test.if(LONG)(
+  "while the settings of a bucket cannot be read, a full head refuses changes, and takes them again later",
+  async () => {
+    await warmUpChecksums(8);
+    const cluster = new MemoryCluster({ n: 3, w: 2, r: 2, nodes: 7 });
+    const client = await cluster.client();
+    const until: MemoryCluster["until"] = (promise) => cluster.until(promise);
+    const replicasFor = (path: string) => replicasOf(configurationOf(cluster.map, partitionOf(cluster.map, path)));
+    const down = replicasFor(bucketName("/b")).slice(0, 2);
+    const names = Array.from({ length: 100 }, (_, index) => `/b/${index}`);
+    const path = names.find((name) => !replicasFor(name).some((node) => down.includes(node))) ?? "";
+    const metadata = { long: "x".repeat(METADATA_BYTES_MAX - 100) };
+    const writeAll = async (count: number) => {
+      for (let more = 0; more < count; more += 1) await until(client.put(path, contentOf(1), { metadata }));
+    };
+    await writeAll(5);
+    for (const node of down) cluster.crash(node);
+    cluster.runtime.advance(2 * SETTINGS_KNOWN_MS);
+    expect(await codeFrom(writeAll(Math.ceil((1.5 * HEAD_BYTES_MAX) / METADATA_BYTES_MAX)))).toBe("QUORUM_UNAVAILABLE");
+    for (const node of down) cluster.restart(node);
+    cluster.runtime.advance(5_000);
+    await writeAll(5);
+    expect(await until(client.versions(path))).toHaveLength(KEPT + 1);
+  },
+);
 
 test("a locked version stays even if the clocks of DataNodes are behind the time at which versioning began", async () => {
   await warmUpChecksums(8);

@@ -120,7 +120,7 @@ describe("qdfs chaos", () => {
     300_000 + MARGIN_MS,
   );
 
-  test(
+  test.if(LONG)(
     "ends early on a signal without leaving processes, and `qdfs check` judges its history again and sees when a read goes back",
     async () => {
       using dir = scratch();

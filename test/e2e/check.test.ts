@@ -67,53 +67,56 @@ test("`qdfs check` judges the history in the same way, and shows the violation a
   expect(stdout.toString()).toContain(`${last?.path}: a stale read: it returned version 1 after`);
 });
 
-test("deletes, conditional puts, restores and listings are in the history and judged, while a DataNode is killed", async () => {
-  using dir = scratch();
-  const file = join(dir.path, "history");
-  const load = [
-    "--operations",
-    "get=3,put,rm=3,create=2,replace,restore,ls", // so often that a few hundred operations have every kind and refusal
-    "--files",
-    "20",
-    "--clients",
-    "8",
-    "--in-flight",
-    "2",
-  ];
-  const run = checked(...load, "--duration", "3s", "--history", file);
-  await Bun.sleep(1_000);
-  await cluster.node(0).stop("SIGKILL");
-  await Bun.sleep(500);
-  await cluster.node(0).start();
-  const { check, operations } = await run;
-  expect(check).toMatchObject({ verdict: "ok", files: 20, violations: [] });
-  expect(check?.listingsChecked).toBe(operations.ls.count);
+test.if(LONG)(
+  "deletes, conditional puts, restores and listings are in the history and judged, while a DataNode is killed",
+  async () => {
+    using dir = scratch();
+    const file = join(dir.path, "history");
+    const load = [
+      "--operations",
+      "get=3,put,rm=3,create=2,replace,restore,ls", // so often that a few hundred operations have every kind and refusal
+      "--files",
+      "20",
+      "--clients",
+      "8",
+      "--in-flight",
+      "2",
+    ];
+    const run = checked(...load, "--duration", "3s", "--history", file);
+    await Bun.sleep(1_000);
+    await cluster.node(0).stop("SIGKILL");
+    await Bun.sleep(500);
+    await cluster.node(0).start();
+    const { check, operations } = await run;
+    expect(check).toMatchObject({ verdict: "ok", files: 20, violations: [] });
+    expect(check?.listingsChecked).toBe(operations.ls.count);
 
-  const lines = readFileSync(file, "utf8").trim().split("\n");
-  const history = lines.map(parseHistoryLine);
-  const has = (what: Partial<RecordedOperation>) => expect(history).toContainEqual(expect.objectContaining(what));
-  has({ kind: "rm", outcome: "ok" });
-  has({ kind: "rm", outcome: "fail", refusal: "not-found" });
-  has({ kind: "put", outcome: "ok", precondition: { absent: true } });
-  has({ kind: "put", outcome: "fail", precondition: { absent: true }, refusal: "exists" });
-  has({ kind: "put", outcome: "ok", precondition: { version: expect.any(Number) } });
-  has({ kind: "restore", outcome: "ok", of: expect.any(Number) });
-  const [judged] = await cluster.rows<Judgement>(["check", file]);
-  expect(judged).toMatchObject({ verdict: "ok", files: 20, listingsChecked: operations.ls.count });
+    const lines = readFileSync(file, "utf8").trim().split("\n");
+    const history = lines.map(parseHistoryLine);
+    const has = (what: Partial<RecordedOperation>) => expect(history).toContainEqual(expect.objectContaining(what));
+    has({ kind: "rm", outcome: "ok" });
+    has({ kind: "rm", outcome: "fail", refusal: "not-found" });
+    has({ kind: "put", outcome: "ok", precondition: { absent: true } });
+    has({ kind: "put", outcome: "fail", precondition: { absent: true }, refusal: "exists" });
+    has({ kind: "put", outcome: "ok", precondition: { version: expect.any(Number) } });
+    has({ kind: "restore", outcome: "ok", of: expect.any(Number) });
+    const [judged] = await cluster.rows<Judgement>(["check", file]);
+    expect(judged).toMatchObject({ verdict: "ok", files: 20, listingsChecked: operations.ls.count });
 
-  const lying = history.findIndex((line) => line.kind === "restore" && line.outcome === "ok");
-  writeFileSync(
-    file,
-    lines
-      .with(
-        lying,
-        (lines[lying] ?? "").replace(/"version":(\d+)/, (_, made) => `"version":${made - 1}`),
-      )
-      .join("\n"),
-  );
-  const { stdout } = await fails(cluster, Exit.VIOLATION, ["check", file]);
-  expect(stdout.toString()).toStartWith("VIOLATED: 1 file not linearizable");
-});
+    const lying = history.findIndex((line) => line.kind === "restore" && line.outcome === "ok");
+    writeFileSync(
+      file,
+      lines
+        .with(
+          lying,
+          (lines[lying] ?? "").replace(/"version":(\d+)/, (_, made) => `"version":${made - 1}`),
+        )
+        .join("\n"),
+    );
+    const { stdout } = await fails(cluster, Exit.VIOLATION, ["check", file]);
+    expect(stdout.toString()).toStartWith("VIOLATED: 1 file not linearizable");
+  },
+);
 
 // chaos.test.ts does the same with `qdfs chaos`.
 test.if(LONG)("it stays linearizable while DataNodes are killed, frozen and started again", async () => {

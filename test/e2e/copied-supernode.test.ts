@@ -17,9 +17,8 @@ setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 const { QDFS_SEED } = process.env;
 /** One with short pauses. */
-const FEW = [57];
-const MANY = Array.from({ length: 24 }, (_, at) => at + 1);
-const SEEDS = QDFS_SEED !== undefined ? [Number(QDFS_SEED)] : LONG ? MANY : FEW;
+const MANY = [57, ...Array.from({ length: 24 }, (_, at) => at + 1)];
+const SEEDS = QDFS_SEED !== undefined ? [Number(QDFS_SEED)] : LONG ? MANY : [];
 const ENDS_WITHIN_MS = 180_000;
 
 test.each(SEEDS)("one of two SuperNodes with the same directory survives (QDFS_SEED=%d)", async (seed) => {
@@ -73,7 +72,7 @@ test("a copy of all directories of a running cluster ends when it is started, an
   expect([supernode, ...nodes].map(({ running }) => running)).toEqual([true, true, true, true]);
 });
 
-test("a SuperNode whose directory was restored to an older state is refused", async () => {
+test.if(LONG)("a SuperNode whose directory was restored to an older state is refused", async () => {
   await using cluster = await startCluster();
   const { supernode, dir } = cluster;
   cpSync(join(dir, "super"), join(dir, "before"), { recursive: true });

@@ -55,28 +55,31 @@ else if (LONG) {
   for (let at = 0; at < VARIANTS; at++) playSeed(first + at);
 } else for (const [name, variant] of Object.entries(USUAL)) test.concurrent(name, () => play(variant));
 
-test.concurrent("an older disk is refused by a SuperNode that was away, however much it has written meanwhile", async () => {
-  await using cluster = await startCluster();
-  const [first, second, third] = [cluster.node(0), cluster.node(1), cluster.node(2)];
-  const [disk, backup] = [join(cluster.dir, "dn1"), join(cluster.dir, "backup")];
-  await putText(cluster, "/f", "one");
-  await third.stop();
-  first.signal("SIGSTOP");
-  cpSync(disk, backup, { recursive: true });
-  first.signal("SIGCONT");
-  for (const text of ["two", "three"]) await putText(cluster, "/f", text);
-  await cluster.ok(["ls", "/"]);
-  await Promise.all([cluster.supernode, first, second].map((server) => server.stop()));
-  rmSync(disk, { recursive: true });
-  renameSync(backup, disk);
+test.concurrent.if(LONG)(
+  "an older disk is refused by a SuperNode that was away, however much it has written meanwhile",
+  async () => {
+    await using cluster = await startCluster();
+    const [first, second, third] = [cluster.node(0), cluster.node(1), cluster.node(2)];
+    const [disk, backup] = [join(cluster.dir, "dn1"), join(cluster.dir, "backup")];
+    await putText(cluster, "/f", "one");
+    await third.stop();
+    first.signal("SIGSTOP");
+    cpSync(disk, backup, { recursive: true });
+    first.signal("SIGCONT");
+    for (const text of ["two", "three"]) await putText(cluster, "/f", text);
+    await cluster.ok(["ls", "/"]);
+    await Promise.all([cluster.supernode, first, second].map((server) => server.stop()));
+    rmSync(disk, { recursive: true });
+    renameSync(backup, disk);
 
-  // Nobody who knows better runs now.
-  await Promise.all([first.start(), third.start()]);
-  for (let file = 0; file < 8; file += 1)
-    await cluster.ok(["put", "-", `/other-${file}`, "--supernode", third.ready.grpc], { stdin: "x" });
-  await cluster.supernode.start();
-  await until(() => !first.running, "the older disk is refused");
-  expect(first.stderr()).toContain("put back to an older copy");
-  await second.start();
-  expect(await textOf(cluster, "/f")).toBe("three");
-});
+    // Nobody who knows better runs now.
+    await Promise.all([first.start(), third.start()]);
+    for (let file = 0; file < 8; file += 1)
+      await cluster.ok(["put", "-", `/other-${file}`, "--supernode", third.ready.grpc], { stdin: "x" });
+    await cluster.supernode.start();
+    await until(() => !first.running, "the older disk is refused");
+    expect(first.stderr()).toContain("put back to an older copy");
+    await second.start();
+    expect(await textOf(cluster, "/f")).toBe("three");
+  },
+);

@@ -65,42 +65,45 @@ function only<Item>(items: readonly Item[], is: (item: Item) => boolean): Item {
   return found;
 }
 
-test("a DataNode that is killed restarts, but not without its data, the others continue, and SIGTERM drains all", async () => {
-  const dirs = dirsOf("d1", "d2", "d3", "d4");
-  const ready = await serve(dirs);
-  expect(ready.map(({ dataDir }) => dataDir).toSorted()).toEqual(dirs);
-  const nodes = await cluster.rows<{ id: string; hostId: string }>(["nodes"]);
-  expect(nodes).toHaveLength(4);
-  expect(new Set(nodes.map(({ hostId }) => hostId)).size).toBe(1);
+test.if(LONG)(
+  "a DataNode that is killed restarts, but not without its data, the others continue, and SIGTERM drains all",
+  async () => {
+    const dirs = dirsOf("d1", "d2", "d3", "d4");
+    const ready = await serve(dirs);
+    expect(ready.map(({ dataDir }) => dataDir).toSorted()).toEqual(dirs);
+    const nodes = await cluster.rows<{ id: string; hostId: string }>(["nodes"]);
+    expect(nodes).toHaveLength(4);
+    expect(new Set(nodes.map(({ hostId }) => hostId)).size).toBe(1);
 
-  const [victim, ...others] = ready;
-  if (victim === undefined) throw new Error("a DataNode is missing");
-  process.kill(victim.pid, "SIGKILL");
-  await putText(cluster, "/a", "written meanwhile");
-  const restarted = await again(victim);
-  expect(restarted.id).toBe(victim.id);
-  expect(server.stderr()).toContain(`${victim.id} in ${victim.dataDir} ended (SIGKILL); restarting it in`);
+    const [victim, ...others] = ready;
+    if (victim === undefined) throw new Error("a DataNode is missing");
+    process.kill(victim.pid, "SIGKILL");
+    await putText(cluster, "/a", "written meanwhile");
+    const restarted = await again(victim);
+    expect(restarted.id).toBe(victim.id);
+    expect(server.stderr()).toContain(`${victim.id} in ${victim.dataDir} ended (SIGKILL); restarting it in`);
 
-  // A directory without its data is not taken for a new disk, because it may just not be mounted.
-  const { dataDir } = victim;
-  renameSync(dataDir, `${dataDir}.elsewhere`);
-  mkdirSync(dataDir);
-  process.kill(restarted.pid, "SIGKILL");
-  await awaited(() => server.stderr().includes("is its disk mounted?"), "a refusal");
-  renameSync(`${dataDir}.elsewhere`, dataDir);
-  const back = await again(restarted);
-  expect(back.id).toBe(victim.id);
-  expect((await cluster.status()).nodes).toHaveLength(4);
-  expect(others.map(({ pid }) => isRunning(pid))).toEqual([true, true, true]);
-  expect(await textOf(cluster, "/a")).toBe("written meanwhile");
+    // A directory without its data is not taken for a new disk, because it may just not be mounted.
+    const { dataDir } = victim;
+    renameSync(dataDir, `${dataDir}.elsewhere`);
+    mkdirSync(dataDir);
+    process.kill(restarted.pid, "SIGKILL");
+    await awaited(() => server.stderr().includes("is its disk mounted?"), "a refusal");
+    renameSync(`${dataDir}.elsewhere`, dataDir);
+    const back = await again(restarted);
+    expect(back.id).toBe(victim.id);
+    expect((await cluster.status()).nodes).toHaveLength(4);
+    expect(others.map(({ pid }) => isRunning(pid))).toEqual([true, true, true]);
+    expect(await textOf(cluster, "/a")).toBe("written meanwhile");
 
-  expect(await server.stop("SIGTERM")).toBe(Exit.DONE);
-  const said = server.stderr();
-  for (const { id, pid } of [back, ...others]) {
-    expect(isRunning(pid)).toBe(false);
-    expect(said).toContain(`${id}: SIGTERM, draining`);
-  }
-});
+    expect(await server.stop("SIGTERM")).toBe(Exit.DONE);
+    const said = server.stderr();
+    for (const { id, pid } of [back, ...others]) {
+      expect(isRunning(pid)).toBe(false);
+      expect(said).toContain(`${id}: SIGTERM, draining`);
+    }
+  },
+);
 
 test.if(LONG)("a disk that was restored to an older state is not started again, and the others continue", async () => {
   const [victim] = await serve(dirsOf("d1", "d2", "d3", "d4"));

@@ -103,7 +103,7 @@ describe("qdfs doctor", () => {
     await diagnosed(cluster, ({ healthy }) => healthy);
   });
 
-  test.concurrent("a disk that fills up is reported before it is full, and with what cannot be written then", () =>
+  test.concurrent.if(LONG)("a disk that fills up is reported before it is full, and with what cannot be written then", () =>
     onSmallDisk(256 * 2 ** 20, async (disk) => {
       await using cluster = await startCluster({ dataDirs: { 0: join(disk.path, "dn1") } });
       const filling = await diagnosed(cluster, ({ kinds }) => kinds.includes("disk-filling"));
@@ -122,7 +122,8 @@ describe("qdfs doctor", () => {
       expect(findings[0]?.what).toMatch(/^1,024 partitions .* cannot be written: .* have room \(dn-1 is full\)/);
       disk.empty();
       await diagnosed(cluster, ({ kinds }) => !kinds.includes("disk-full") && !kinds.includes("unwritable"));
-    }));
+    }),
+  );
 
   // The simulator covers this, too (recipe `flap`).
   test.if(LONG)("a node that dies again and again is held back for a while, however it is restarted", async () => {

@@ -2,12 +2,14 @@
  * Processes die, freeze and come back. Disks fill up, and their data rots. Acknowledged writes stay, and refused ones never
  * appear.
  */
+
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Exit } from "../../src/base/errors.ts";
 import { treeOf } from "../../src/tools/file-trees.ts";
 import type { ClusterStatus, LocalCluster } from "../../src/tools/local-cluster.ts";
+import { LONG } from "../long.ts";
 import { onSmallDisk } from "../small-disk.ts";
 import { allowedMs, bytesOf, fails, makeTree, putText, scratch, startCluster, textOf, until } from "./harness.ts";
 
@@ -59,42 +61,45 @@ describe("DataNodes", () => {
   });
 
   // Concurrent tests mostly wait.
-  test.concurrent("one may be killed or frozen at any time, two cause an honest error, and all catch up afterwards", async () => {
-    await using cluster = await startCluster();
-    await putText(cluster, "/a", "one");
-    await cluster.node(0).stop("SIGKILL");
-    await putText(cluster, "/a", "two");
-    await putText(cluster, "/b", "new while one is down");
-    expect(await textOf(cluster, "/a")).toBe("two");
-    await cluster.node(1).stop("SIGKILL");
-    const refused = [
-      ["put", "-", "/a"],
-      ["cat", "/a"],
-      ["put", "-", "/never"],
-    ].map(async (args) => {
-      const { stderr } = await fails(cluster, Exit.UNAVAILABLE, args, { stdin: "three" });
-      expect(stderr).toContain("QUORUM_UNAVAILABLE");
-      expect(stderr).toContain("2 of 3");
-    });
-    await Promise.all(refused);
-    await Promise.all([cluster.node(0).start(), cluster.node(1).start()]);
-    await cluster.waitFor(({ state }) => state === "ok");
-    expect(await textOf(cluster, "/a")).toBe("two");
-    await fails(cluster, Exit.NOT_FOUND, ["cat", "/never"]);
-    await caughtUp(cluster, "/a");
-    await caughtUp(cluster, "/b");
+  test.concurrent.if(LONG)(
+    "one may be killed or frozen at any time, two cause an honest error, and all catch up afterwards",
+    async () => {
+      await using cluster = await startCluster();
+      await putText(cluster, "/a", "one");
+      await cluster.node(0).stop("SIGKILL");
+      await putText(cluster, "/a", "two");
+      await putText(cluster, "/b", "new while one is down");
+      expect(await textOf(cluster, "/a")).toBe("two");
+      await cluster.node(1).stop("SIGKILL");
+      const refused = [
+        ["put", "-", "/a"],
+        ["cat", "/a"],
+        ["put", "-", "/never"],
+      ].map(async (args) => {
+        const { stderr } = await fails(cluster, Exit.UNAVAILABLE, args, { stdin: "three" });
+        expect(stderr).toContain("QUORUM_UNAVAILABLE");
+        expect(stderr).toContain("2 of 3");
+      });
+      await Promise.all(refused);
+      await Promise.all([cluster.node(0).start(), cluster.node(1).start()]);
+      await cluster.waitFor(({ state }) => state === "ok");
+      expect(await textOf(cluster, "/a")).toBe("two");
+      await fails(cluster, Exit.NOT_FOUND, ["cat", "/never"]);
+      await caughtUp(cluster, "/a");
+      await caughtUp(cluster, "/b");
 
-    const mostMs = await allowedMs(cluster, 1_500);
-    cluster.node(2).signal("SIGSTOP");
-    const beganMs = performance.now();
-    for (let index = 0; index < 2; index++) {
-      await putText(cluster, `/frozen/${index}`, String(index));
-      expect(await textOf(cluster, `/frozen/${index}`)).toBe(String(index));
-    }
-    expect(performance.now() - beganMs).toBeLessThan(4 * mostMs);
-    cluster.node(2).signal("SIGCONT");
-    await caughtUp(cluster, "/frozen/1");
-  });
+      const mostMs = await allowedMs(cluster, 1_500);
+      cluster.node(2).signal("SIGSTOP");
+      const beganMs = performance.now();
+      for (let index = 0; index < 2; index++) {
+        await putText(cluster, `/frozen/${index}`, String(index));
+        expect(await textOf(cluster, `/frozen/${index}`)).toBe(String(index));
+      }
+      expect(performance.now() - beganMs).toBeLessThan(4 * mostMs);
+      cluster.node(2).signal("SIGCONT");
+      await caughtUp(cluster, "/frozen/1");
+    },
+  );
 });
 
 describe("the SuperNode", () => {
@@ -136,7 +141,7 @@ describe("the SuperNode", () => {
     ]);
   });
 
-  test.concurrent("when frozen is reported within five seconds, and answers again when it continues", async () => {
+  test.concurrent.if(LONG)("when frozen is reported within five seconds, and answers again when it continues", async () => {
     await using cluster = await startCluster();
     await putText(cluster, "/a", "x"); // this caches the map, which lists the other servers
     const mostMs = await allowedMs(cluster, 5_000);
@@ -167,7 +172,7 @@ describe("the SuperNode", () => {
 });
 
 describe("disks", () => {
-  test.concurrent("chunk files that were damaged or deleted by hand are read elsewhere and restored", async () => {
+  test.concurrent.if(LONG)("chunk files that were damaged or deleted by hand are read elsewhere and restored", async () => {
     await using cluster = await startCluster();
     const bytes = bytesOf(9 * 2 ** 20, 3);
     await cluster.ok(["put", "-", "/big"], { stdin: bytes });

@@ -1,4 +1,5 @@
 /** What the commands for files say and do when something is not as the user thought, with the compiled executable. */
+
 import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
 import {
   lstatSync,
@@ -14,6 +15,7 @@ import {
 import { join } from "node:path";
 import { Exit } from "../../src/base/errors.ts";
 import type { LocalCluster } from "../../src/tools/local-cluster.ts";
+import { LONG } from "../long.ts";
 import { onSmallDisk } from "../small-disk.ts";
 import { BINARY, bytesOf, fails, makeTree, PATIENCE_MS, putText, scratch, startCluster, textOf, until } from "./harness.ts";
 
@@ -338,7 +340,7 @@ describe("Ctrl-C in a transfer", () => {
     expect(readdirSync(dir.path)).toEqual([]);
   });
 
-  test("says how to move or restore the rest of a directory", async () => {
+  test.if(LONG)("says how to move or restore the rest of a directory", async () => {
     using dir = scratch();
     makeTree(dir.path, 3_000); // they take longer than it takes to press Ctrl-C
     await cluster.ok(["put", "-r", dir.path, "/inbox/many"]);

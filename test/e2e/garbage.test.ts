@@ -27,7 +27,7 @@ async function usage(cluster: LocalCluster): Promise<Usage> {
 }
 
 // Concurrent tests mostly wait.
-test.concurrent("a node that missed a deletion delays the erase, and brings nothing back when it returns", async () => {
+test.concurrent.if(LONG)("a node that missed a deletion delays the erase, and brings nothing back when it returns", async () => {
   await using cluster = await startCluster({ superFlags: SOON });
   using files = scratch();
   writeFileSync(join(files.path, "large"), bytesOf(LARGE_BYTES, 3));

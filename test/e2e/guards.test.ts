@@ -1,4 +1,5 @@
 /** A server starts only on a directory and in a cluster where it belongs. It does not change what it refuses. */
+
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -7,6 +8,7 @@ import { treeOf } from "../../src/tools/file-trees.ts";
 import type { LocalCluster } from "../../src/tools/local-cluster.ts";
 import type { CommandResult } from "../../src/tools/run-command.ts";
 import { ServerProcess } from "../../src/tools/server-process.ts";
+import { LONG } from "../long.ts";
 import { BINARY, PATIENCE_MS, putText, startCluster, textOf, until } from "./harness.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
@@ -70,7 +72,7 @@ test("a member that is refused only later ends with the exit code of that refusa
 });
 
 // A client waits for a new cluster to have enough DataNodes, and the next tests run meanwhile.
-test.concurrent("a cluster with too few DataNodes says what it waits for", async () => {
+test.concurrent.if(LONG)("a cluster with too few DataNodes says what it waits for", async () => {
   await using small = await startCluster({ nodes: 0, wait: false });
   await small.addNode().start();
   const { exit, stderr } = await small.run(["put", "-", "/x"], { stdin: "x" });

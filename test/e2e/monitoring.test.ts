@@ -8,7 +8,7 @@ import { BINARY, fails, follow, putText, startCluster, until } from "./harness.t
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
-test("the load is remembered, and who was killed also by the next SuperNode", async () => {
+test.concurrent("the load is remembered, and who was killed also by the next SuperNode", async () => {
   await using cluster = await startCluster();
   const busy = async () => {
     await putText(cluster, "/a", "x");
@@ -39,7 +39,7 @@ interface Listed {
   readonly gone?: boolean;
 }
 
-test("--watch shows what changes, also after the SuperNode was away, and renews the screen of a terminal", async () => {
+test.concurrent("--watch shows what changes, also after the SuperNode was away, and renews the screen of a terminal", async () => {
   await using cluster = await startCluster();
   await putText(cluster, "/in/a", "1");
   const listed: string[] = [];

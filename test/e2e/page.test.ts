@@ -81,7 +81,7 @@ describe.if(BROWSER !== undefined)("the page", () => {
   const looks: readonly Look[] = [{ width: 390, colours: "dark" }, {}, { colours: "dark" }, { width: 390 }];
   test.each(LONG ? looks : looks.slice(0, 1))("can be used by everybody: %j", async (look) => {
     await putText(cluster, "/notes/a.txt", "one");
-    for (const place of VIEWS) {
+    for (const place of LONG ? VIEWS : VIEWS.slice(0, 2)) {
       const page = await browser.open(cluster.supernode.ready.http, place, look);
       expect([place, await flawsOf(page), await isTooWide(page)]).toEqual([place, [], false]);
       await page.context().close();
@@ -128,7 +128,7 @@ describe.if(BROWSER !== undefined)("the page", () => {
     expect(browser.complaints).toEqual([]);
   });
 
-  test("shows a large directory page by page, and finds files in it by their first letters", async () => {
+  test.if(LONG)("shows a large directory page by page, and finds files in it by their first letters", async () => {
     using dir = scratch();
     for (let index = 100; index < 220; index++) await Bun.write(join(dir.path, `IMG_${index}`), "x");
     await cluster.ok(["put", "-r", dir.path, "/camera"]);
@@ -174,29 +174,32 @@ describe.if(BROWSER !== undefined)("the page", () => {
     expect(browser.complaints).toEqual([]);
   });
 
-  test("shows what changes, goes on at a DataNode while the SuperNode is down, and shows a killed DataNode within three seconds", async () => {
-    const page = await browser.open(cluster.node(0).ready.http);
-    await page.getByRole("heading", { name: "All files can be read and written." }).waitFor();
-    await page.getByRole("img", { name: /^Writes: .*\/s$/ }).waitFor();
-    await putText(cluster, "/news", "so the numbers move");
-    await page.locator("small", { hasText: `${(await cluster.status()).files} file` }).waitFor();
-    const withinMs = await allowedMs(cluster, 3_000);
-    await cluster.node(2).stop("SIGKILL");
-    const timeout = { timeout: withinMs };
-    await page.getByRole("heading", { name: "All files can be read and written, but dn-3 does not answer." }).waitFor(timeout);
-    expect(await page.title()).toBe("All files can be read and written, but dn-3 does not answer.");
-    await cluster.node(2).start();
-    await page.getByRole("heading", { name: "All files can be read and written." }).waitFor();
+  test.if(LONG)(
+    "shows what changes, goes on at a DataNode while the SuperNode is down, and shows a killed DataNode within three seconds",
+    async () => {
+      const page = await browser.open(cluster.node(0).ready.http);
+      await page.getByRole("heading", { name: "All files can be read and written." }).waitFor();
+      await page.getByRole("img", { name: /^Writes: .*\/s$/ }).waitFor();
+      await putText(cluster, "/news", "so the numbers move");
+      await page.locator("small", { hasText: `${(await cluster.status()).files} file` }).waitFor();
+      const withinMs = await allowedMs(cluster, 3_000);
+      await cluster.node(2).stop("SIGKILL");
+      const timeout = { timeout: withinMs };
+      await page.getByRole("heading", { name: "All files can be read and written, but dn-3 does not answer." }).waitFor(timeout);
+      expect(await page.title()).toBe("All files can be read and written, but dn-3 does not answer.");
+      await cluster.node(2).start();
+      await page.getByRole("heading", { name: "All files can be read and written." }).waitFor();
 
-    await cluster.supernode.stop("SIGKILL");
-    await page
-      .getByRole("heading", { name: "All files can be read and written, but not listed: no SuperNode answers." })
-      .waitFor();
-    await cluster.supernode.start();
-    await page.getByRole("heading", { name: "All files can be read and written." }).waitFor();
-    // Chromium reports each answer that says that no SuperNode is there.
-    expect(browser.complaints.filter((one) => !one.includes("Failed to load resource"))).toEqual([]);
-  });
+      await cluster.supernode.stop("SIGKILL");
+      await page
+        .getByRole("heading", { name: "All files can be read and written, but not listed: no SuperNode answers." })
+        .waitFor();
+      await cluster.supernode.start();
+      await page.getByRole("heading", { name: "All files can be read and written." }).waitFor();
+      // Chromium reports each answer that says that no SuperNode is there.
+      expect(browser.complaints.filter((one) => !one.includes("Failed to load resource"))).toEqual([]);
+    },
+  );
 
   test("shows a secure cluster with the rights of the person who runs `qdfs console`, until the token is revoked", async () => {
     await using own = await TestBrowser.start(); // it will complain about what is refused

@@ -98,45 +98,48 @@ async function waitForMaps(cluster: LocalCluster): Promise<void> {
   }, "every DataNode has the newest map");
 }
 
-test("an impossible recovery is refused, and once it is possible a SuperNode that hung is replaced and ends", async () => {
-  await using cluster = await startCluster();
-  await using other = await startCluster({ nodes: 1, quorum: "n=1,w=1,r=1" });
-  const recover = (from: string, data: string) => [
-    "supernode",
-    ...["--port", "0", "--http-port", "0", "--data", join(cluster.dir, data), "--recover-from", from, "--timeout", "1s"],
-  ];
-  const [one, two] = [cluster.node(0).ready.grpc, cluster.node(1).ready.grpc];
-  await waitForMaps(cluster);
-  await cluster.supernode.stop("SIGKILL");
-  expect((await fails(cluster, Exit.UNAVAILABLE, recover("127.0.0.1:1", "a"))).stderr).toContain("no DataNode answers");
-  expect((await fails(cluster, Exit.USAGE, recover(`${one},${other.node(0).ready.grpc}`, "b"))).stderr).toContain(
-    "WRONG_CLUSTER",
-  );
-  expect((await fails(cluster, Exit.USAGE, recover("127.0.0.1:port", "c"))).stderr).toContain("HOST:PORT");
-  expect((await fails(cluster, Exit.LOCAL, recover(one, "super"))).stderr).toContain(`not empty: it holds the map of cluster`);
-  await cluster.node(1).stop("SIGKILL");
-  await cluster.node(2).stop("SIGKILL");
-  const short = await fails(cluster, Exit.UNAVAILABLE, recover(`${one},${two}`, "d"));
-  expect(short.stderr).toMatch(
-    /QUORUM_UNAVAILABLE: .*of dn-1, dn-2 and dn-3 \(1024 partitions, w=2, r=2\) 2 are needed, and 1 follows \(dn-\d: no server/,
-  );
-  // An aborted recovery has not replaced anyone. The old SuperNode continues, and reports which node follows another one.
-  await cluster.supernode.start();
-  await cluster.node(1).start();
-  await cluster.node(2).start();
-  await cluster.waitFor(({ alarms }) => alarms.some((alarm) => alarm.includes("it follows generation 2 of another SuperNode")));
-  const { stderr } = await fails(cluster, Exit.DENIED, recover(one, "d"));
-  expect(stderr).toContain(`is still running at ${cluster.supernode.ready.grpc}. To replace it with this one, stop it first`);
-  cluster.supernode.signal("SIGSTOP");
-  await using rebuilt = new OtherSuperNode(cluster, "d", "--recover-from", one); // it resumes the aborted recovery
-  await rebuilt.start();
-  cluster.supernode.signal("SIGCONT");
-  await until(() => !cluster.supernode.running, "the SuperNode that was replaced ends");
-  expect(await cluster.supernode.stop()).toBe(Exit.DENIED);
-  expect(cluster.supernode.stderr()).toContain('"code":"SUPERSEDED"');
-  await putText(cluster, "/b", "y");
-  expect(await listed(cluster)).toContain('"/b"');
-});
+test.if(LONG)(
+  "an impossible recovery is refused, and once it is possible a SuperNode that hung is replaced and ends",
+  async () => {
+    await using cluster = await startCluster();
+    await using other = await startCluster({ nodes: 1, quorum: "n=1,w=1,r=1" });
+    const recover = (from: string, data: string) => [
+      "supernode",
+      ...["--port", "0", "--http-port", "0", "--data", join(cluster.dir, data), "--recover-from", from, "--timeout", "1s"],
+    ];
+    const [one, two] = [cluster.node(0).ready.grpc, cluster.node(1).ready.grpc];
+    await waitForMaps(cluster);
+    await cluster.supernode.stop("SIGKILL");
+    expect((await fails(cluster, Exit.UNAVAILABLE, recover("127.0.0.1:1", "a"))).stderr).toContain("no DataNode answers");
+    expect((await fails(cluster, Exit.USAGE, recover(`${one},${other.node(0).ready.grpc}`, "b"))).stderr).toContain(
+      "WRONG_CLUSTER",
+    );
+    expect((await fails(cluster, Exit.USAGE, recover("127.0.0.1:port", "c"))).stderr).toContain("HOST:PORT");
+    expect((await fails(cluster, Exit.LOCAL, recover(one, "super"))).stderr).toContain(`not empty: it holds the map of cluster`);
+    await cluster.node(1).stop("SIGKILL");
+    await cluster.node(2).stop("SIGKILL");
+    const short = await fails(cluster, Exit.UNAVAILABLE, recover(`${one},${two}`, "d"));
+    expect(short.stderr).toMatch(
+      /QUORUM_UNAVAILABLE: .*of dn-1, dn-2 and dn-3 \(1024 partitions, w=2, r=2\) 2 are needed, and 1 follows \(dn-\d: no server/,
+    );
+    // An aborted recovery has not replaced anyone. The old SuperNode continues, and reports which node follows another one.
+    await cluster.supernode.start();
+    await cluster.node(1).start();
+    await cluster.node(2).start();
+    await cluster.waitFor(({ alarms }) => alarms.some((alarm) => alarm.includes("it follows generation 2 of another SuperNode")));
+    const { stderr } = await fails(cluster, Exit.DENIED, recover(one, "d"));
+    expect(stderr).toContain(`is still running at ${cluster.supernode.ready.grpc}. To replace it with this one, stop it first`);
+    cluster.supernode.signal("SIGSTOP");
+    await using rebuilt = new OtherSuperNode(cluster, "d", "--recover-from", one); // it resumes the aborted recovery
+    await rebuilt.start();
+    cluster.supernode.signal("SIGCONT");
+    await until(() => !cluster.supernode.running, "the SuperNode that was replaced ends");
+    expect(await cluster.supernode.stop()).toBe(Exit.DENIED);
+    expect(cluster.supernode.stderr()).toContain('"code":"SUPERSEDED"');
+    await putText(cluster, "/b", "y");
+    expect(await listed(cluster)).toContain('"/b"');
+  },
+);
 
 /** Other findings are ignored, because nodes come and go in this test. */
 async function doctorOf(

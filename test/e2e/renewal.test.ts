@@ -1,4 +1,5 @@
 /** Keys of real servers are replaced because somebody else may have them. */
+
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { existsSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
@@ -10,6 +11,7 @@ import { realRuntime } from "../../src/runtime/runtime.ts";
 import { readServerKeys } from "../../src/storage/files/server-keys.ts";
 import type { ServerProcess } from "../../src/tools/server-process.ts";
 import { HttpControlDialer } from "../../src/transport/http/control.ts";
+import { LONG } from "../long.ts";
 import { codeFrom } from "../refusal.ts";
 import { fails, PATIENCE_MS, putText, startCluster, textOf, until } from "./harness.ts";
 import { credentialsIn, stolenFrom } from "./intruder.ts";
@@ -69,7 +71,7 @@ function nameOf({ ready }: ServerProcess): string {
   return keys === undefined ? "" : certifiedNameOf(keys);
 }
 
-test("each DataNode gets new keys under load, keeps its number and its files, and no operation fails", async () => {
+test.if(LONG)("each DataNode gets new keys under load, keeps its number and its files, and no operation fails", async () => {
   await using cluster = await startCluster({ superFlags: ["--secure"] });
   // The remaining two must both answer, which can take long on a busy machine.
   const patient = { addresses: [cluster.address], cacheDir: null, timeoutMs: PATIENCE_MS / 4 };
@@ -154,7 +156,7 @@ test("a secure cluster gets a new key under load, and no operation fails; then t
   await Promise.all([...oldClients, ...newClients].map((client) => client.close()));
 });
 
-test("after a leak of the SuperNode's directory, the whole cluster gets new keys and keeps its files", async () => {
+test.if(LONG)("after a leak of the SuperNode's directory, the whole cluster gets new keys and keeps its files", async () => {
   await using cluster = await startCluster({ superFlags: ["--secure"] });
   await putText(cluster, "/a", "kept");
   const { supernode } = cluster;

@@ -1,9 +1,11 @@
 /** A scrub or a repair finds data that is damaged or missing on one disk, and restores it. No client has to read it first. */
+
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Exit } from "../../src/base/errors.ts";
 import type { LocalCluster } from "../../src/tools/local-cluster.ts";
+import { LONG } from "../long.ts";
 import { bytesOf, fails, putText, startCluster, until } from "./harness.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
@@ -130,7 +132,7 @@ test.concurrent("`repair PATH` repairs all copies of that file and reports it, o
   await fails(cluster, Exit.USAGE, ["scrub", "--node", "here"]);
 });
 
-test.concurrent("a scrub checks everything in every period by itself, even after restarts", async () => {
+test.concurrent.if(LONG)("a scrub checks everything in every period by itself, even after restarts", async () => {
   await using cluster = await startCluster({ nodes: 2, quorum: "n=3,w=2,r=2", wait: false });
   const third = cluster.addNode("--scrub-period", "3s");
   await third.start();

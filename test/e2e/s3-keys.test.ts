@@ -1,8 +1,10 @@
 /** S3 keys in a secure cluster of real processes: what each of them opens, and what it does not. */
+
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { createHmac } from "node:crypto";
 import { Exit } from "../../src/base/errors.ts";
 import type { LocalCluster } from "../../src/tools/local-cluster.ts";
+import { LONG } from "../long.ts";
 import { bytesOf, fails, PATIENCE_MS, putText, startCluster, textOf, until } from "./harness.ts";
 import { S3Gateway } from "./s3-gateway.ts";
 
@@ -135,7 +137,7 @@ test("only the token of a gateway starts one, and S3 keys are for whole buckets"
   expect((await cluster.ok(["token", "ls"])).stdout.toString()).toMatch(/^backup .* minioadmin$/m);
 });
 
-test("a gateway goes on without a SuperNode", async () => {
+test.if(LONG)("a gateway goes on without a SuperNode", async () => {
   await cluster.supernode.stop("SIGKILL");
   await writer.bucket("photos").write("dark", "still here");
   expect(await reader.bucket("photos").file("dark").text()).toBe("still here");

@@ -203,7 +203,7 @@ test("whatever conditional requests are told is linearizable, through all gatewa
   expect(refusals).toEqual(new Set([undefined, "exists", "version-differs", "not-found"]));
 });
 
-test("objects are put and read without a SuperNode and with a dead DataNode", async () => {
+test.if(LONG)("objects are put and read without a SuperNode and with a dead DataNode", async () => {
   const [gateway] = gateways;
   await cluster.supernode.stop("SIGKILL");
   await cluster.node(1).stop("SIGKILL");

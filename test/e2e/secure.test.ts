@@ -1,4 +1,5 @@
 /** Secure clusters of real processes: who gets in, and who sees what. For attacks, see intruders.test.ts. */
+
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
@@ -16,6 +17,7 @@ import type { LocalCluster } from "../../src/tools/local-cluster.ts";
 import { runCommand } from "../../src/tools/run-command.ts";
 import { ServerProcess } from "../../src/tools/server-process.ts";
 import { Want } from "../../src/wire/messages.ts";
+import { LONG } from "../long.ts";
 import { codeFrom } from "../refusal.ts";
 import { BINARY, fails, PATIENCE_MS, putText, scratch, startCluster, textOf, until } from "./harness.ts";
 import { Intruder, stolenFrom } from "./intruder.ts";
@@ -155,7 +157,7 @@ test("a new token does not end another one of the same name, unless that has exp
   await cluster.ok(["ls"], as(await tokenFor("--name", "former-laptop")));
 });
 
-test("a token that expires is refused on open connections, too", async () => {
+test.if(LONG)("a token that expires is refused on open connections, too", async () => {
   const client = await connect({ addresses: [await tokenFor("--name", "visitor", "--ttl", "5s")], cacheDir: null });
   expect((await client.read("/secret/a")).bytes.length).toBeGreaterThan(0);
   await until(async () => (await codeFrom(client.read("/secret/a"))) !== undefined, "the token expires");

@@ -1,8 +1,10 @@
 /** All disks of a cluster are restored from a snapshot that was not taken at a single moment. */
+
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { cpSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import type { ClusterStatus } from "../../src/tools/local-cluster.ts";
+import { LONG } from "../long.ts";
 import { putText, startCluster, textOf } from "./harness.ts";
 import { RegisterLoad } from "./register-load.ts";
 
@@ -42,27 +44,31 @@ test("a cluster whose disks were restored from a snapshot starts again, and says
   await cluster.waitFor(({ state }) => state === "ok");
 });
 
-test("a SuperNode from before a rebalance does not restore the cluster, and the advice brings back every file", async () => {
-  await using cluster = await startCluster();
-  const [directory, saved] = [join(cluster.dir, "super"), join(cluster.dir, "saved")];
-  await cluster.supernode.stop();
-  cpSync(directory, saved, { recursive: true });
-  await cluster.supernode.start();
-  await Promise.all([cluster.addNode(), cluster.addNode(), cluster.addNode()].map((node) => node.start()));
-  const isSpread = ({ nodes, rebalance }: ClusterStatus) => rebalance === null && nodes.every(({ partitions }) => partitions > 0);
-  await cluster.waitFor(isSpread, 180_000);
-  await putText(cluster, "/later", "kept");
-  await Promise.all([cluster.supernode, ...cluster.nodes].map((server) => server.stop()));
-  rmSync(directory, { recursive: true });
-  cpSync(saved, directory, { recursive: true });
+test.if(LONG)(
+  "a SuperNode from before a rebalance does not restore the cluster, and the advice brings back every file",
+  async () => {
+    await using cluster = await startCluster();
+    const [directory, saved] = [join(cluster.dir, "super"), join(cluster.dir, "saved")];
+    await cluster.supernode.stop();
+    cpSync(directory, saved, { recursive: true });
+    await cluster.supernode.start();
+    await Promise.all([cluster.addNode(), cluster.addNode(), cluster.addNode()].map((node) => node.start()));
+    const isSpread = ({ nodes, rebalance }: ClusterStatus) =>
+      rebalance === null && nodes.every(({ partitions }) => partitions > 0);
+    await cluster.waitFor(isSpread, 180_000);
+    await putText(cluster, "/later", "kept");
+    await Promise.all([cluster.supernode, ...cluster.nodes].map((server) => server.stop()));
+    rmSync(directory, { recursive: true });
+    cpSync(saved, directory, { recursive: true });
 
-  await cluster.supernode.start("--restored");
-  await expect(cluster.node(0).start()).rejects.toThrow("the directory of the SuperNode is too old");
+    await cluster.supernode.start("--restored");
+    await expect(cluster.node(0).start()).rejects.toThrow("the directory of the SuperNode is too old");
 
-  await cluster.supernode.stop();
-  rmSync(directory, { recursive: true });
-  await Promise.all(cluster.nodes.map((node) => node.start()));
-  await cluster.supernode.start("--recover-from", cluster.node(0).ready.grpc);
-  await cluster.waitFor(({ state }) => state === "ok");
-  expect(await textOf(cluster, "/later")).toBe("kept");
-});
+    await cluster.supernode.stop();
+    rmSync(directory, { recursive: true });
+    await Promise.all(cluster.nodes.map((node) => node.start()));
+    await cluster.supernode.start("--recover-from", cluster.node(0).ready.grpc);
+    await cluster.waitFor(({ state }) => state === "ok");
+    expect(await textOf(cluster, "/later")).toBe("kept");
+  },
+);

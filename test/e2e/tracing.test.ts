@@ -1,6 +1,8 @@
 /** Traces and logs of real processes, from the client to the disks. */
+
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { Exit } from "../../src/base/errors.ts";
+import { LONG } from "../long.ts";
 import { type CollectedSpan, Collector, factOf } from "../telemetry/collector.ts";
 import { bytesOf, fails, putText, startCluster, until } from "./harness.ts";
 import { S3Gateway } from "./s3-gateway.ts";
@@ -9,7 +11,7 @@ setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 const CALLER = "00f067aa0ba902b7";
 
-test("a put is one trace from the client to the disks, and the logs name the one that failed", async () => {
+test.if(LONG)("a put is one trace from the client to the disks, and the logs name the one that failed", async () => {
   using collector = new Collector();
   const env = { OTEL_EXPORTER_OTLP_ENDPOINT: collector.url };
   const json = ["--log-format", "json"];

@@ -51,7 +51,7 @@ test("it starts with a SuperNode that was restored from a backup", async () => {
   expect(await cluster.run(["ls", "/"])).toBe("/later\n");
 });
 
-test("an old copy of a cluster that has moved since does the cluster no harm", async () => {
+test.if(LONG)("an old copy of a cluster that has moved since does the cluster no harm", async () => {
   using files = scratch();
   await using cluster = clusterIn(files.path, PORT);
   await cluster.start();
@@ -71,7 +71,7 @@ test("an old copy of a cluster that has moved since does the cluster no harm", a
   expect(await moved.run(["cat", "/a"])).toBe("new");
 });
 
-test("it starts with directories that were all restored from a snapshot", async () => {
+test.if(LONG)("it starts with directories that were all restored from a snapshot", async () => {
   using files = scratch();
   await using cluster = clusterIn(files.path, PORT);
   await cluster.start();

@@ -1,8 +1,10 @@
 /** `qdfs watch` on real processes, while clients write and everything is killed in turn. */
+
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { Exit } from "../../src/base/errors.ts";
 import { endWithThisProcess } from "../../src/tools/children.ts";
 import type { LocalCluster } from "../../src/tools/local-cluster.ts";
+import { LONG } from "../long.ts";
 import { BINARY, fails, follow, putText, startCluster, until } from "./harness.ts";
 import { expectAllInOrder, SteadyWriters } from "./steady-writers.ts";
 
@@ -92,7 +94,7 @@ test("a watcher can begin with everything that is kept, and is told what is not"
   expect(seen()).toEqual(["/a@6", "/a@7"]);
 });
 
-test("a watcher can be started before the servers, but not with an address that was never right", async () => {
+test.if(LONG)("a watcher can be started before the servers, but not with an address that was never right", async () => {
   await using cluster = await startCluster({ nodes: 1, quorum: "n=1,w=1,r=1" });
   await putText(cluster, "/a", "x");
   for (const servers of [[cluster.supernode], [cluster.supernode, cluster.node(0)]]) {

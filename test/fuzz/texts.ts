@@ -60,10 +60,13 @@ const NASTY = [
 
 export const nasty = fc.constantFrom(...NASTY);
 
+/** Any code point but a surrogate. The unit "binary" of fast-check is the same, but takes a second to prepare. */
+export const codePoint = fc.nat(0x10ffff - 0x800).map((index) => String.fromCodePoint(index < 0xd800 ? index : index + 0x800));
+
 /** Any text: letters, any UTF-16 units, and known trouble-makers. */
 export const anyText = fc.oneof(
   fc.string(),
-  fc.string({ unit: "binary" }),
+  fc.string({ unit: codePoint }),
   fc.string({ unit: fc.integer({ min: 0, max: 0xffff }).map((unit) => String.fromCharCode(unit)) }),
   nasty,
   fc.array(fc.oneof(nasty, fc.string({ maxLength: 3 })), { maxLength: 6 }).map((parts) => parts.join("")),

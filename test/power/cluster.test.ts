@@ -123,7 +123,7 @@ const FLUSHES = [
   ["the name of a chunk", /dn1.*chunks\/..$/, 200_000],
 ] as const;
 
-test.skipIf(!canLosePower)("a server whose flush fails ends before it acknowledges anything", async () => {
+test.skipIf(!canLosePower || !LONG)("a server whose flush fails ends before it acknowledges anything", async () => {
   await using disks = new PowerDisks();
   await using cluster = await startOn(disks, ["dn1"], "n=1,w=1,r=1");
   const node = cluster.node(0);

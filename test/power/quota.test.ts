@@ -1,9 +1,11 @@
 /** Servers on disks that count their room in an odd way: with a quota, and with blocks of two sizes. */
+
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { join } from "node:path";
 import { Exit } from "../../src/base/errors.ts";
 import { diskSpace } from "../../src/storage/files/disk-space.ts";
 import { bytesOf, fails, putText, startCluster, textOf } from "../e2e/harness.ts";
+import { LONG } from "../long.ts";
 import { canLosePower, PowerDisks } from "./power-disks.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
@@ -20,7 +22,7 @@ test.if(canLosePower)("the size of a disk and its free space are those that df s
   expect(diskSpace(path)).toEqual({ sizeBytes, freeBytes });
 });
 
-test.if(canLosePower)("a quota that is used up refuses new data and ends no server", async () => {
+test.if(canLosePower && LONG)("a quota that is used up refuses new data and ends no server", async () => {
   await using disks = new PowerDisks();
   const [superDataDir, dataDir] = ["super", "dn1"].map((disk) => join(disks.add(disk), "data"));
   await using cluster = await startCluster({ nodes: 1, quorum: "n=1,w=1,r=1", superDataDir, dataDirs: [dataDir] });

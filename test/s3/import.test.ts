@@ -1,10 +1,12 @@
 /** Imports from another S3 service. Here, both buckets are in one cluster. */
+
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { realRuntime } from "../../src/runtime/runtime.ts";
 import { copyVersion, missingVersions } from "../../src/s3/import/objects.ts";
 import { pairsOf } from "../../src/s3/import/pairing.ts";
 import { RemoteBucket } from "../../src/s3/import/remote-bucket.ts";
 import { SettingsImport } from "../../src/s3/import/settings.ts";
+import { LONG } from "../long.ts";
 import { ServedS3 } from "./served.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
@@ -94,7 +96,7 @@ test("versions are imported in their order, and never twice", async () => {
   expect((await contents(b)).at(-1)).toBe("back");
 });
 
-test("locks and lifecycle rules are imported, too", async () => {
+test.if(LONG)("locks and lifecycle rules are imported, too", async () => {
   const until = new Date(Date.now() + 3_600_000).toISOString();
   const lock = { "x-amz-object-lock-mode": "COMPLIANCE", "x-amz-object-lock-retain-until-date": until };
   await s3.send("PUT", "/old/locked", "text", lock);

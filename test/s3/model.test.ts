@@ -3,6 +3,7 @@ import { afterAll, beforeAll, expect, test } from "bun:test";
 import { HARMLESS_HEADERS } from "../../src/s3/gateway/demands.ts";
 import { OPERATIONS } from "../../src/s3/gateway/operations.ts";
 import { xml } from "../../src/s3/xml.ts";
+import { LONG } from "../long.ts";
 import { itemOf, MODEL, membersOf } from "./amazon-model.ts";
 import { ServedS3 } from "./served.ts";
 
@@ -153,7 +154,10 @@ test("every other operation is refused, and changes nothing", async () => {
   expect((await s3.send("HEAD", "/empty")).status).toBe(200);
 });
 
-test.each(served.map((operation) => [operation.name, operation]))("%s honours or refuses every input", async (_, operation) => {
+/** An operation that changes a bucket needs a new bucket for each of its inputs, which takes long. */
+const tried = served.filter(({ hasKey, method }) => LONG || hasKey || method === "GET");
+
+test.each(tried.map((operation) => [operation.name, operation]))("%s honours or refuses every input", async (_, operation) => {
   const { answer: valid } = await attempt(operation);
   // A setting that was never made is not found.
   expect(valid.status < 300 || (operation.name.startsWith("Get") && valid.status === 404), valid.text).toBe(true);

@@ -1,8 +1,10 @@
 /** Buckets notify webhooks: real gateways, a real cluster, and a real web server that is away for a while. */
+
 import { afterAll, beforeAll, beforeEach, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { createHmac } from "node:crypto";
 import { serveUpS3 } from "../../src/cli/serve/up-s3.ts";
 import { realRuntime } from "../../src/runtime/runtime.ts";
+import { LONG } from "../long.ts";
 import { until } from "../patience.ts";
 import { Receiver } from "./receiver.ts";
 import { ServedS3 } from "./served.ts";
@@ -226,7 +228,7 @@ describe("the configuration of a bucket", () => {
   });
 });
 
-test("works in a secure cluster, where the gateway writes nothing else in its own name", async () => {
+test.if(LONG)("works in a secure cluster, where the gateway writes nothing else in its own name", async () => {
   await using secure = await ServedS3.start({}, (admin) =>
     serveUpS3(realRuntime("warn"), admin, 0, { webhooks: [{ name: "index", url: receiver.url }] }),
   );

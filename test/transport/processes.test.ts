@@ -1,4 +1,5 @@
 /** Sessions to a process that is killed, restarted, stopped and continued. */
+
 import { afterAll, expect, setDefaultTimeout, test } from "bun:test";
 import { join } from "node:path";
 import { codeOf } from "../../src/base/errors.ts";
@@ -7,6 +8,7 @@ import { realRuntime } from "../../src/runtime/runtime.ts";
 import { WebSocketSessionDialer } from "../../src/transport/http/web-socket-session.ts";
 import { SESSION_STALL_MS } from "../../src/transport/session/watch.ts";
 import { readOf, TestCounter } from "../conformance/session.ts";
+import { LONG } from "../long.ts";
 import { until } from "../patience.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
@@ -88,7 +90,7 @@ test.concurrent("a stopped server is silent, its calls time out, and it answers 
   expect(session.state).toBe("ready");
 });
 
-test.concurrent("a server that stays stopped becomes unreachable, and is found again once it continues", async () => {
+test.concurrent.if(LONG)("a server that stays stopped becomes unreachable, and is found again once it continues", async () => {
   const { child, address } = await startChild();
   const session = sessionTo(address);
   await session.call(1, readOf("/warm"), LONG_MS);

@@ -204,7 +204,7 @@ describe.each(LONG ? ["healthy", "failing"] : ["healthy"])("on a %s cluster", (s
     expect(attributes.ObjectParts?.Parts?.map(({ Size }) => Size)).toEqual([PART_BYTES, PART_BYTES]);
   });
 
-  test("a bucket notifies a webhook, whichever gateway does the work", async () => {
+  test.if(LONG)("a bucket notifies a webhook, whichever gateway does the work", async () => {
     const Filter = { Key: { FilterRules: [{ Name: "prefix" as const, Value: "told/" }] } };
     const rule = { Id: "told", QueueArn: "arn:minio:sqs::index:webhook", Events: ["s3:ObjectCreated:*" as const], Filter };
     const configure = (QueueConfigurations: (typeof rule)[]) =>

@@ -9,7 +9,7 @@ setDefaultTimeout(600_000);
 
 const ROOT = join(import.meta.dir, "..", "..", "..");
 const SEEDS = LONG ? [1, 2, 3, 4, 5, 6] : [1, 2];
-const SWEEP = LONG ? 4 : 2;
+const SWEEP = LONG ? 4 : 1;
 
 beforeAll(() => warmUpChecksums(32));
 
