@@ -23,8 +23,7 @@ interface SourceFile {
 
 const transpilers = { ts: new Bun.Transpiler({ loader: "ts" }), tsx: new Bun.Transpiler({ loader: "tsx" }) };
 
-function read(file: string): SourceFile {
-  const text = readFileSync(join(ROOT, file), "utf8");
+function parse(file: string, text: string): SourceFile {
   const transpiler = file.endsWith("x") ? transpilers.tsx : transpilers.ts;
   const specifiers = [...text.matchAll(/(?:^|[\s}*])(?:from|import)\s*\(?\s*"([^"]+)"/gm)].map((match) => match[1] ?? "");
   const local = (specifier: string) => relative(ROOT, join(ROOT, dirname(file), specifier));
@@ -45,7 +44,7 @@ function read(file: string): SourceFile {
 const find = (pattern: string) => [...new Bun.Glob(pattern).scanSync({ cwd: ROOT })].sort();
 const sources = find("src/**/*.{ts,tsx}")
   .filter((file) => !file.endsWith(".d.ts"))
-  .map(read);
+  .map((file) => parse(file, readFileSync(join(ROOT, file), "utf8")));
 
 const ROLES = ["supernode", "datanode", "client"];
 /** Parts that test and measure qdfs. A running cluster does not use them. */
@@ -134,6 +133,10 @@ function cyclesOf(needs: ReadonlyMap<string, Iterable<string>>): string[] {
   return cycles;
 }
 
+function importCycles(files: readonly SourceFile[]): string[] {
+  return cyclesOf(new Map(files.map(({ file, imports }) => [file, imports])));
+}
+
 function offenders(broken: (source: SourceFile) => readonly string[]): string[] {
   return sources.flatMap((source) => broken(source).map((what) => `${source.file}: ${what}`));
 }
@@ -153,13 +156,25 @@ describe("imports", () => {
     expect([...parts].filter((part) => MAY_IMPORT[part] === undefined)).toEqual([]);
   });
 
-  test("make no cycles", () => {
-    expect(cyclesOf(new Map(sources.map(({ file, loads }) => [file, loads])))).toEqual([]);
+  test("make no cycles, not even with types or with files that are loaded later", () => {
+    expect(importCycles(sources)).toEqual([]);
   });
 
-  test("make no cycles between the folders of a role or of the storage, even with types", () => {
+  test.each([
+    'import { a } from "./a.ts";',
+    'import type {\n  A,\n} from "./a.ts";',
+    'import "./a.ts";',
+    'export type { A } from "./a.ts";',
+    'const { a } = await import("./a.ts");',
+    'type A = typeof import("./a.ts");',
+  ])("a cycle that is closed by %j is found", (text) => {
+    const files = [parse("src/a.ts", 'import { b } from "./x/b.ts";'), parse("src/x/b.ts", 'import { c } from "../c.ts";')];
+    expect(importCycles([...files, parse("src/c.ts", text)])).toEqual(["src/a.ts → src/x/b.ts → src/c.ts → src/a.ts"]);
+  });
+
+  test("make no cycles between folders, outside the command line, the tools and the simulator", () => {
     const needs = new Map<string, Set<string>>();
-    for (const { file, imports } of sources.filter((source) => [...ROLES, "storage"].includes(partOf(source.file)))) {
+    for (const { file, imports } of sources.filter((source) => !["cli", "tools", "verify/sim"].includes(partOf(source.file)))) {
       const room = roomOf(file);
       const others = imports.map(roomOf).filter((other) => other !== room);
       needs.set(room, new Set([...(needs.get(room) ?? []), ...others]));
@@ -215,7 +230,7 @@ describe("imports", () => {
       "src/main.ts",
     ];
     expect([...loaded].filter((file) => file.endsWith(".ts")).sort()).toEqual(few);
-    expect(sources.filter(({ file }) => few.includes(file)).flatMap(({ packages }) => packages)).toEqual(["clipanion"]);
+    expect(sources.filter(({ file }) => few.includes(file)).flatMap(({ packages }) => packages)).toEqual([]);
   });
 });
 

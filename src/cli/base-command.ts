@@ -2,6 +2,7 @@
  * The base classes of all commands: common flags, the connection to a cluster, the time limit. If a flag takes a value, its
  * description begins with the value's name in capitals; `qdfs help` shows it after the flag.
  */
+
 import { hostname } from "node:os";
 import { Command, Option } from "clipanion";
 import { codeOf, type Exit, QdfsError } from "../base/errors.ts";
@@ -11,6 +12,7 @@ import type { ConnectOptions } from "../client/types.ts";
 import { RETRY_MAX_MS } from "../limits.ts";
 import { secretOfVariable } from "./config/small-file.ts";
 import { adviceIfInterrupted } from "./entry/signals.ts";
+import type { CommandContext } from "./entry/verb.ts";
 import { parseLogFormat } from "./flags/log-format-flag.ts";
 import { Output } from "./output/output.ts";
 import { addressesOf, type Place } from "./places/clusters.ts";
@@ -28,7 +30,7 @@ const TIMEOUT_GRACE_MS = 500;
 /** Without --wait, a command reports after this long that no SuperNode is running. */
 const ABSENT_MS = 1_000;
 
-export abstract class QdfsCommand extends Command {
+export abstract class QdfsCommand extends Command<CommandContext> {
   readonly json = Option.Boolean("--json", false, { description: "print results as NDJSON, one object per line" });
   readonly quiet = Option.Boolean("-q,--quiet", false, { description: "print nothing but errors" });
   readonly verbose = Option.Boolean("-v,--verbose", false, { description: "print details on stderr" });

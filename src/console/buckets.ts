@@ -2,7 +2,7 @@
 import { QdfsError } from "../base/errors.ts";
 import { applyOptions, optionsOf, parseOptions } from "../buckets/bucket-options.ts";
 import type { Bucket as StoredBucket } from "../buckets/buckets.ts";
-import type { Asked } from "./calls.ts";
+import type { Asked } from "./call.ts";
 import type { Bucket, MeasuredBucket } from "./model.ts";
 
 export async function listBuckets({ buckets }: Asked): Promise<readonly Bucket[]> {

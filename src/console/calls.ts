@@ -1,30 +1,14 @@
 /** The calls of the page, by method and name. */
+
 import { QdfsError } from "../base/errors.ts";
 import { parseCount } from "../base/units.ts";
-import type { Buckets } from "../buckets/buckets.ts";
-import type { Client } from "../client/client.ts";
 import { REPLICAS_MAX } from "../limits.ts";
-import type { Runtime } from "../ports.ts";
 import { changeBucket, createBucket, listBuckets, oneBucket, removeBucket, validateBucket } from "./buckets.ts";
+import type { Call } from "./call.ts";
 import { copies, download, folder, namesIn, preview, trash, versions } from "./files.ts";
 import { events, explain, planQuorum, quorumTimes, responseTimesOf, scrubs } from "./insight.ts";
-import { createKey, createLink, listKeys, type OwnGateway, revokeKey, sharing } from "./keys.ts";
+import { createKey, createLink, listKeys, revokeKey, sharing } from "./keys.ts";
 import { completeUpload, put, putPart } from "./uploads.ts";
-
-export interface Asked {
-  readonly client: Client;
-  readonly buckets: Buckets;
-  readonly runtime: Runtime;
-  readonly gateway: OwnGateway | undefined;
-  readonly query: URLSearchParams;
-  readonly body: AsyncIterable<Uint8Array>;
-  readonly sizeBytes: number;
-  /** The author of changes. */
-  readonly by: string;
-}
-
-/** An object is sent as JSON. */
-export type Call = (asked: Asked) => Promise<object>;
 
 export const CALLS: ReadonlyMap<string, Call> = new Map<string, Call>([
   ["GET files", ({ client, query }) => folder(client, path(query), query.get("after") ?? "")],

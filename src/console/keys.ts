@@ -2,7 +2,6 @@
 import { codeOf, QdfsError } from "../base/errors.ts";
 import { sleep } from "../base/sleep.ts";
 import { parseDuration } from "../base/units.ts";
-import type { AccessKey } from "../buckets/open-keys.ts";
 import { Recent } from "../buckets/recent.ts";
 import { type ListedKey, S3Keys } from "../buckets/s3-keys.ts";
 import { shareLink } from "../buckets/share-link.ts";
@@ -10,14 +9,8 @@ import type { Client } from "../client/client.ts";
 import { isOpen } from "../cluster/accounts.ts";
 import type { Runtime } from "../ports.ts";
 import { validateBucket } from "./buckets.ts";
-import type { Asked } from "./calls.ts";
+import type { Asked } from "./call.ts";
 import type { Keys, Link, NewKey, Sharing } from "./model.ts";
-
-/** The gateway that runs beside the page, and the key with which browsers sign in. */
-export interface OwnGateway extends AccessKey {
-  readonly endpoint: string;
-  readonly region: string;
-}
 
 /** An access key and its secret, with every character encoded. */
 export const KEY_FORM_BYTES_MAX = 4_096;

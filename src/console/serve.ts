@@ -10,8 +10,9 @@ import { receivedBytes, receivedPieces } from "../transport/http/bodies.ts";
 import { errorResponse } from "../transport/http/errors.ts";
 import { startHttpServer } from "../transport/http/server.ts";
 import { listenFailure } from "../transport/listen-failure.ts";
+import type { OwnGateway } from "./call.ts";
 import { KeySignIn } from "./key-sign-in.ts";
-import { KEY_FORM_BYTES_MAX, type OwnGateway } from "./keys.ts";
+import { KEY_FORM_BYTES_MAX } from "./keys.ts";
 import { type Entrance, PageServer, type PageServerOptions } from "./page-server.ts";
 import { SignIn } from "./sign-in.ts";
 

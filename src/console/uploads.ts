@@ -6,7 +6,7 @@ import { codeOf, QdfsError } from "../base/errors.ts";
 import { parseCount } from "../base/units.ts";
 import type { Buckets } from "../buckets/buckets.ts";
 import { PARTS_MAX } from "../limits.ts";
-import type { Asked } from "./calls.ts";
+import type { Asked } from "./call.ts";
 
 /** Stores a file that has arrived in one piece. */
 export async function put({ client, buckets, body, sizeBytes, by }: Asked, path: string): Promise<object> {

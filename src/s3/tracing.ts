@@ -2,7 +2,6 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { checkedTraceparent } from "../base/trace-context.ts";
 import type { Tracer } from "../ports.ts";
-import type { Answer } from "./gateway/gateway.ts";
 
 const contexts = new AsyncLocalStorage<string>();
 
@@ -12,7 +11,7 @@ export function currentTraceparent(): string | undefined {
 }
 
 /** `traceparent`: the header of the request. Without one, a trace begins here, if there is a collector. */
-export async function traced(
+export async function traced<Answer extends { readonly status: number }>(
   tracer: Tracer | undefined,
   method: string,
   traceparent: string | undefined,

@@ -1,6 +1,8 @@
 /** What our HTTP clients share: a time limit for each request, no proxy, and descriptions of failures. */
+
 import { messageOf } from "../base/errors.ts";
 import type { Runtime } from "../ports.ts";
+import type { Asked, TlsOptions } from "./fetch-options.ts";
 
 /** Sets a new time limit for the rest of a request. */
 export type Within = (ms: number) => void;
@@ -64,21 +66,6 @@ export class HttpTimeout extends Error {
     super("timed out");
     this.afterMs = afterMs;
   }
-}
-
-export interface Asked {
-  readonly method: "GET" | "POST" | "PUT";
-  readonly headers?: Readonly<Record<string, string>>;
-  readonly body?: Uint8Array;
-  readonly signal: AbortSignal;
-}
-
-/** The TLS options that fetch, WebSocket and sockets have in common. */
-export interface TlsOptions {
-  readonly ca?: string;
-  /** The name to verify. */
-  readonly serverName?: string;
-  readonly rejectUnauthorized: boolean;
 }
 
 /** As fetch, with TLS options also on Node.js. Follows no redirects, and ignores the proxy of the environment. */

@@ -8,12 +8,15 @@
  *
  * With credentials, an open server is only used while the cluster becomes secure, and gets no proof.
  */
+
 import { partsOf, tlsNameOf } from "../access/server-names.ts";
 import { LOGIN_ADVICE } from "../access/table.ts";
 import { QdfsError } from "../base/errors.ts";
 import type { Credentials } from "../ports.ts";
-import { type Asked, fetchFrom, type TlsOptions } from "./http-requests.ts";
+import type { Asked } from "./fetch-options.ts";
+import { fetchFrom } from "./http-requests.ts";
 import { findHttpPort } from "./server-hints.ts";
+import type { LinkTls } from "./tcp.ts";
 
 export interface Link {
   /** HOST:PORT of the HTTP port. */
@@ -25,13 +28,6 @@ export interface Link {
   /** The name that TLS verifies, as in "dn-3". Undefined in an open cluster. */
   readonly server?: string;
   readonly tls?: LinkTls;
-}
-
-export interface LinkTls extends TlsOptions {
-  readonly ca: string;
-  readonly serverName: string;
-  /** Otherwise an environment variable could switch verification off. */
-  readonly rejectUnauthorized: true;
 }
 
 /**

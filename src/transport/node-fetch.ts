@@ -1,6 +1,6 @@
 /** Requests over TLS on Node.js, whose fetch accepts no CA. Connections are kept by Node's agent, separately for each server. */
 import { request } from "node:https";
-import type { Asked, TlsOptions } from "./http-requests.ts";
+import type { Asked, TlsOptions } from "./fetch-options.ts";
 
 /** Rejects like fetch. Does not follow redirects. */
 export function fetchOnNode(url: string, { body, ...asked }: Asked, tls: TlsOptions): Promise<Response> {

@@ -1,7 +1,15 @@
 /** TCP connections, with or without TLS: Bun's sockets or, on Node.js, those of node:net and node:tls. */
+
 import { connect } from "node:net";
 import { CONNECT_MS } from "../limits.ts";
-import type { LinkTls } from "./links.ts";
+import type { TlsOptions } from "./fetch-options.ts";
+
+export interface LinkTls extends TlsOptions {
+  readonly ca: string;
+  readonly serverName: string;
+  /** Otherwise an environment variable could switch verification off. */
+  readonly rejectUnauthorized: true;
+}
 
 export interface TcpEvents {
   /** `bytes` may be overwritten after the call. */

@@ -1,8 +1,9 @@
 /** What people type who know other programs, and the answer that they get. */
+
 import { expect, test } from "bun:test";
 import { QdfsError } from "../../src/base/errors.ts";
 import { OTHER_NAMES, unknownCommand } from "../../src/cli/entry/other-names.ts";
-import { findVerb } from "../../src/cli/entry/verbs.ts";
+import { findVerb, VERBS } from "../../src/cli/entry/verbs.ts";
 import { withAdvice } from "../../src/cli/places/advice.ts";
 
 test.each([
@@ -14,13 +15,13 @@ test.each([
   ["gateway", "qdfs has no command `gateway`: use `qdfs s3`"],
   ["frobnicate", 'unknown command "frobnicate"'],
 ])("%s: %s", (typed, answer) => {
-  expect(unknownCommand(typed)).toMatchObject({ code: "BAD_USAGE", message: answer });
+  expect(unknownCommand(typed, VERBS)).toMatchObject({ code: "BAD_USAGE", message: answer });
 });
 
 test("what people try first has an answer", () => {
   const typed = `copy copyto move delete rmdir mirror lsl lsf lsd size rcat listremotes config mb rb undo head info
     alias touch remotes ncdu dir type download upload link serve mount`;
-  expect(typed.split(/\s+/).filter((name) => unknownCommand(name).message.startsWith("unknown"))).toEqual([]);
+  expect(typed.split(/\s+/).filter((name) => unknownCommand(name, VERBS).message.startsWith("unknown"))).toEqual([]);
 });
 
 test("every other name is there once, is no command itself, and leads to a command that exists", () => {

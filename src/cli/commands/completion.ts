@@ -6,7 +6,7 @@ import { pathWords } from "../../views/files.ts";
 import { ClientCommand } from "../base-command.ts";
 import { arrange, valueFlagsOf, verbFirst } from "../entry/arguments.ts";
 import { TOPICS } from "../entry/topics.ts";
-import { findVerb, VERBS, type Verb } from "../entry/verbs.ts";
+import type { CommandContext, Verb } from "../entry/verb.ts";
 import type { Output } from "../output/output.ts";
 import { type Place, parsePlace, readClusters, TAKE_PLACES } from "../places/clusters.ts";
 
@@ -92,13 +92,14 @@ export class CompletionCommand extends ClientCommand {
 
   /** The completions of `word`, given the words before it. If there are none, the shell offers local files. */
   async #candidates(before: readonly string[], word: string): Promise<readonly string[]> {
+    const { verbs } = this.context;
     const [name, ...words] = before;
     const starting = (found: readonly string[]) => found.filter((one) => one.startsWith(word));
     const flag = before.at(-1) ?? "";
     if (CLUSTER_FLAGS.includes(flag)) return starting([...readClusters().keys()]);
-    if (name === undefined || name.startsWith("-")) return starting(VERBS.map((verb) => verb.name));
-    if (name === "help") return starting([...VERBS, ...TOPICS].map((one) => one.name));
-    const verb = findVerb(name);
+    if (name === undefined || name.startsWith("-")) return starting(verbs.map((verb) => verb.name));
+    if (name === "help") return starting([...verbs, ...TOPICS].map((one) => one.name));
+    const verb = verbs.find((one) => one.name === name);
     if (verb === undefined) return [];
     if (flag === "--node") return starting(await this.#nodes());
     const { flags, valueFlags } = await flagsOf(verb);
@@ -136,7 +137,7 @@ function placeAt(before: readonly string[], word: string): { readonly place: Pla
 }
 
 async function flagsOf(verb: Verb) {
-  const cli = new Cli({ binaryName: "qdfs" });
+  const cli = new Cli<CommandContext>({ binaryName: "qdfs" });
   cli.register(await verb.load());
   const definitions = cli.definitions();
   const flags = definitions.flatMap(({ options }) =>

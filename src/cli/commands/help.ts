@@ -4,7 +4,6 @@ import { QdfsCommand } from "../base-command.ts";
 import { commandHelp } from "../entry/help.ts";
 import { unknownCommand } from "../entry/other-names.ts";
 import { TOPICS } from "../entry/topics.ts";
-import { findVerb } from "../entry/verbs.ts";
 import type { Output } from "../output/output.ts";
 
 export class HelpCommand extends QdfsCommand {
@@ -20,9 +19,10 @@ export class HelpCommand extends QdfsCommand {
   readonly topic = Option.String({ name: "COMMAND|TOPIC" });
 
   override async run(output: Output): Promise<Exit> {
-    const verb = findVerb(this.topic);
+    const { verbs } = this.context;
+    const verb = verbs.find(({ name }) => name === this.topic);
     const topic = TOPICS.find(({ name }) => name === this.topic);
-    if (verb === undefined && topic === undefined) throw unknownCommand(this.topic);
+    if (verb === undefined && topic === undefined) throw unknownCommand(this.topic, verbs);
     output.text(verb === undefined ? ((await topic?.load()) ?? "") : await commandHelp(verb));
     return Exit.DONE;
   }

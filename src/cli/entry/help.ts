@@ -1,6 +1,6 @@
 /** The help of commands, and the layout of all texts of `qdfs help`. */
 import { Cli, type CommandClass } from "clipanion";
-import type { Verb } from "./verbs.ts";
+import type { Verb } from "./verb.ts";
 
 const WIDTH = 100;
 const TERM_WIDTH_MAX = 28;

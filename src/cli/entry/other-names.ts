@@ -5,7 +5,8 @@
 
 import { QdfsError } from "../../base/errors.ts";
 import { shellCommand } from "../../base/shell.ts";
-import { nearestVerb } from "./verbs.ts";
+import { nearestOf } from "./nearest.ts";
+import type { Verb } from "./verb.ts";
 
 export interface OtherName {
   readonly names: readonly string[];
@@ -107,13 +108,16 @@ export function instead({ cannot, use }: OtherName): string {
 }
 
 /** The error for a command that does not exist. It names the one that does the job. */
-export function unknownCommand(name: string): QdfsError {
+export function unknownCommand(name: string, verbs: readonly Verb[]): QdfsError {
   const known = OTHER_NAMES.find(({ names }) => names.includes(name.toLowerCase()));
   if (known !== undefined) {
     const missing = known.cannot === undefined ? `qdfs has no command \`${name}\`: use ` : "";
     return new QdfsError("BAD_USAGE", `${missing}${instead(known)}`, { hint: known.note });
   }
-  const near = nearestVerb(name);
+  const near = nearestOf(
+    name,
+    verbs.map((verb) => verb.name),
+  );
   const hint = near === undefined ? "`qdfs help` lists the commands" : `did you mean \`${shellCommand`qdfs ${near}`}\`?`;
   return new QdfsError("BAD_USAGE", `unknown command ${JSON.stringify(name)}`, { hint });
 }

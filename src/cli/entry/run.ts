@@ -19,7 +19,8 @@ import { overview } from "./overview.ts";
 import { watchSignals } from "./signals.ts";
 import { refuseEmpty, refuseGarbledFlags, withHome } from "./slips.ts";
 import { asUsageError } from "./usage-error.ts";
-import { findVerb, type Verb } from "./verbs.ts";
+import type { CommandContext, Verb } from "./verb.ts";
+import { findVerb, VERBS } from "./verbs.ts";
 
 /** Their `http://db:7000` and `db:7000` are addresses, not places in the clusters `http` and `db`. */
 const TAKE_ADDRESSES: readonly string[] = ["cluster", "health", "login"];
@@ -61,7 +62,7 @@ async function dispatch(argv: readonly string[], flags: readonly string[]): Prom
   if (name === undefined || name === "--help" || name === "-h" || (name === "help" && rest.length === 0))
     return print(overview());
   const verb = findVerb(name);
-  if (verb === undefined) throw unknownCommand(name);
+  if (verb === undefined) throw unknownCommand(name, VERBS);
   const habitual = HABITUAL[name] ?? [];
   if (flags.includes("--help") || (flags.includes("-h") && !habitual.includes("-h"))) return print(await commandHelp(verb));
   const current = withoutOldFlags(name, rest);
@@ -105,7 +106,7 @@ async function parse(verb: Verb, rest: readonly string[]): Promise<{ command: Qd
   refuseEmpty(verb.name, places);
   const words = [...TAKE_PLACES, ...TAKE_ADDRESSES].includes(verb.name) ? arranged : withoutClusters(arranged);
   try {
-    const command = cli.process([verb.name, ...words], {});
+    const command = cli.process([verb.name, ...words], { verbs: VERBS });
     assert(command instanceof QdfsCommand, "every command is a QdfsCommand");
     return { command, places };
   } catch (error) {
@@ -113,8 +114,8 @@ async function parse(verb: Verb, rest: readonly string[]): Promise<{ command: Qd
   }
 }
 
-async function cliOf(verb: Verb): Promise<Cli> {
-  const cli = new Cli({ binaryName: "qdfs" });
+async function cliOf(verb: Verb): Promise<Cli<CommandContext>> {
+  const cli = new Cli<CommandContext>({ binaryName: "qdfs" });
   cli.register(await verb.load());
   return cli;
 }

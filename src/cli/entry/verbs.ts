@@ -2,18 +2,7 @@
  * Every command: its name, its line in `qdfs help`, and its module. The module is loaded only when the command is called, so that
  * `qdfs get` does not have to load servers, SQLite or histograms.
  */
-import type { CommandClass } from "clipanion";
-
-export type Category = "Files" | "Cluster" | "Servers" | "Measuring" | "Help";
-
-export interface Verb {
-  readonly name: string;
-  readonly category: Category;
-  readonly summary: string;
-  /** Its arguments, if the library cannot name them. */
-  readonly args?: string;
-  readonly load: () => Promise<CommandClass>;
-}
+import type { Category, Verb } from "./verb.ts";
 
 export const CATEGORIES: readonly Category[] = ["Files", "Cluster", "Servers", "Measuring", "Help"];
 
@@ -356,33 +345,4 @@ export const VERBS: readonly Verb[] = [
 
 export function findVerb(name: string): Verb | undefined {
   return VERBS.find((verb) => verb.name === name);
-}
-
-/** The most similar command, if any is similar enough. */
-export function nearestVerb(name: string): string | undefined {
-  const names = VERBS.map((verb) => verb.name);
-  return nearestOf(name, names);
-}
-
-/** The most similar of the names, if any is similar enough. */
-export function nearestOf(typed: string, names: readonly string[]): string | undefined {
-  const near = names
-    .map((name) => ({ name, edits: editDistance(typed.toLowerCase(), name) }))
-    .filter(({ name, edits }) => edits <= Math.max(1, Math.floor(name.length / 3)))
-    .sort((a, b) => a.edits - b.edits);
-  return near[0]?.name;
-}
-
-/** The Levenshtein distance. */
-function editDistance(a: string, b: string): number {
-  let previous = Array.from({ length: b.length + 1 }, (_, index) => index);
-  for (let i = 1; i <= a.length; i++) {
-    const current = [i];
-    for (let j = 1; j <= b.length; j++) {
-      const replaced = (previous[j - 1] ?? 0) + (a[i - 1] === b[j - 1] ? 0 : 1);
-      current.push(Math.min(replaced, (previous[j] ?? 0) + 1, (current[j - 1] ?? 0) + 1));
-    }
-    previous = current;
-  }
-  return previous[b.length] ?? 0;
 }

@@ -13,7 +13,8 @@ import { FILES_IN_FLIGHT } from "../../limits.ts";
 import { concernsAllFiles } from "../local/local-failure.ts";
 import { asFailure, failureLine, failureText, worseOf } from "./failure.ts";
 import { type Output, StdoutClosed } from "./output.ts";
-import { printAside, startProgress } from "./progress.ts";
+import { startProgress } from "./progress.ts";
+import { printAside } from "./stderr.ts";
 
 /** Does the work for each item in turn, or for `count` at a time. With a single item, its failure is that of the command. */
 export async function inTurn<Item extends { readonly path: string }>(

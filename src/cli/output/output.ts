@@ -8,7 +8,7 @@ import { type Column, tableLines } from "../../base/table.ts";
 import { harmless } from "../../base/words.ts";
 import { localFailure, systemCodeOf } from "../local/local-failure.ts";
 import { parseJson } from "./failure.ts";
-import { printAside } from "./progress.ts";
+import { printAside } from "./stderr.ts";
 
 /** Text is written when the buffer has this many characters. A write per line would take most of the time of a long listing. */
 const BUFFER_CHARACTERS = 32 * 1024;

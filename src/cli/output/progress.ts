@@ -1,16 +1,12 @@
-/**
- * What people see on standard error: messages, and below them a line that shows the progress. That line is plain text. It changes
- * no setting of the terminal, so nothing has to be restored, however the process ends.
- */
+/** Counts how much of a command's work is done, for the progress line (stderr.ts). */
 
 import { formatCount, formatDuration, formatSize } from "../../base/units.ts";
-import { harmless, oneLine } from "../../base/words.ts";
+import { oneLine } from "../../base/words.ts";
 import type { Content } from "../../client/types.ts";
 import type { Output } from "./output.ts";
+import { showProgress, stopProgress } from "./stderr.ts";
 
-const DRAW_MS = 125;
 const BAR_WIDTH = 20;
-const CLEAR_LINE = "\r\u001b[2K";
 /** Until this much time has passed, the speed would only be a guess. */
 const SPEED_MS_MIN = 1_000;
 /** Items that are read ahead of the work. They take about 20 MB. */
@@ -40,26 +36,6 @@ const NONE: Progress = {
   spare: () => {},
   stop: () => {},
 };
-
-/** The line on the screen; empty if there is none. */
-let line = "";
-let drawing: ReturnType<typeof setInterval> | undefined;
-
-/** Prints lines on stderr, above the progress. */
-export function printAside(lines: string): void {
-  process.stderr.write(`${line === "" ? "" : CLEAR_LINE}${harmless(lines)}\n${line}`);
-}
-
-/** Removes the progress line, if there is one. */
-export function stopProgress(): void {
-  clearInterval(drawing);
-  draw("");
-}
-
-function draw(text: string): void {
-  if (text !== line) process.stderr.write(`${CLEAR_LINE}${text}`);
-  line = text;
-}
 
 export interface Reached {
   readonly done: number;
@@ -112,14 +88,11 @@ export function startProgress(output: Output, label: string, unit: Unit, total?:
     advance(content.length);
     return content;
   }
-  const show = (): void => {
+  showProgress(() => {
     const elapsedMs = Math.max(0, performance.now() - beganMs);
     const words = progressWords(unit, { done, total: isAllFound ? found : undefined, elapsedMs });
-    // A line that wraps could not be cleared.
-    draw(Bun.sliceAnsi(`${words}  ${oneLine(label)}`, 0, (process.stderr.columns || 80) - 1));
-  };
-  drawing = setInterval(show, DRAW_MS);
-  show();
+    return `${words}  ${oneLine(label)}`;
+  });
   return {
     ahead: (items, amountOf) =>
       readAhead(items, (item) => {

@@ -1,61 +1,16 @@
-/**
- * Access control lists. There are two: the owner may do everything, and with `public-read` everybody may also read the object, or
- * list the bucket. An object's list is a stored header. It has the id of the bucket's public grants, and ends with them.
- */
+/** The operations on access control lists (canned-acl.ts). */
+
 import { aclsInForce, type BucketSettings, withGrants } from "../../buckets/settings.ts";
-import type { FileVersion } from "../../client/types.ts";
-import { OWNER, PUBLIC_ACL } from "../facts.ts";
+import { PUBLIC_ACL } from "../facts.ts";
 import { XmlNode } from "../parse-xml.ts";
-import { refused, S3Error } from "../s3-error.ts";
-import { xml } from "../xml.ts";
-import { type Call, header, type S3Response, targetOf } from "./call.ts";
+import { S3Error } from "../s3-error.ts";
+import type { Call, S3Response } from "./call.ts";
+import { aclXml, cannedAclIn, isPublicAcl, isPublicObject } from "./canned-acl.ts";
+import { header, targetOf } from "./target.ts";
 import { amendObject, requiredVersion } from "./versions.ts";
 
-export const PUBLIC_READ = "public-read";
-/** With these, only the owner has access. An object always has the same owner as its bucket. */
-const OWNER_ONLY = ["private", "bucket-owner-full-control", "bucket-owner-read"];
-const ALL_USERS = "http://acs.amazonaws.com/groups/global/AllUsers";
-const ONLY_THESE = " The ACLs are private and public-read. A bucket policy can grant more.";
 /** For a request whose list is in its header. */
 export const NO_DOCUMENT = new XmlNode("");
-
-const grantee = (type: string): string => `Grantee xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance" xsi:type="${type}"`;
-
-function aclXml(isPublic: boolean): string {
-  const everybody = isPublic ? { [grantee("Group")]: { URI: ALL_USERS }, Permission: "READ" } : undefined;
-  const Grant = [{ [grantee("CanonicalUser")]: OWNER, Permission: "FULL_CONTROL" }, everybody];
-  return xml("AccessControlPolicy", { Owner: OWNER, AccessControlList: { Grant } });
-}
-
-export function isPublicObject(settings: BucketSettings, { headers }: FileVersion): boolean {
-  return headers[PUBLIC_ACL] !== undefined && headers[PUBLIC_ACL] === aclsInForce(settings)?.id;
-}
-
-/** The name of the list in a document. @throws S3Error NotImplemented: it has no name */
-export function cannedAclIn(document: XmlNode): string {
-  const grants = (document.first("AccessControlList")?.all("Grant") ?? []).map((grant) => {
-    const named = grant.first("Grantee")?.children.filter(({ name, text }) => name !== "DisplayName" && text !== "") ?? [];
-    return [...named.map(({ text }) => text), grant.textOf("Permission")].join(" ");
-  });
-  const everybody = `${ALL_USERS} READ`;
-  const isKnown = grants.every((grant) => grant === everybody || grant === `${OWNER.ID} FULL_CONTROL`);
-  if (!isKnown || (document.first("Owner")?.textOf("ID") ?? OWNER.ID) !== OWNER.ID)
-    throw refused("other owners and grants", ONLY_THESE);
-  return grants.includes(everybody) ? PUBLIC_READ : "private";
-}
-
-/**
- * Whether the list is public.
- * @throws S3Error NotImplemented; AccessDenied, AccessControlListNotSupported: the bucket forbids it
- */
-export function isPublicAcl(acl: string | undefined, { ownership, publicAccessBlock }: Partial<BucketSettings>): boolean {
-  if (OWNER_ONLY.includes(acl || "private")) return false;
-  if (acl !== PUBLIC_READ) throw refused(`x-amz-acl: ${acl}`, ONLY_THESE);
-  if (ownership === "BucketOwnerEnforced") throw new S3Error("AccessControlListNotSupported", "The bucket does not allow ACLs.");
-  if (publicAccessBlock?.blockPublicAcls)
-    throw new S3Error("AccessDenied", "The public access block of the bucket forbids a public ACL.");
-  return true;
-}
 
 /** The stored header for the list of a new object, if it needs one. The first such object of a bucket takes a second. */
 export async function aclHeaders(

@@ -5,8 +5,9 @@ import { checksumElements, checksumHeaders, etagOf, PARTS, partSizes, STORAGE_CL
 import { partChecksums } from "../part-checksums.ts";
 import { invalidValue } from "../s3-error.ts";
 import { xml } from "../xml.ts";
-import { type Call, header, type S3Response, targetOf } from "./call.ts";
+import type { Call, S3Response } from "./call.ts";
 import { checkConditions } from "./conditions.ts";
+import { header, targetOf } from "./target.ts";
 import { versionHeaders } from "./versioning.ts";
 import { requiredVersion } from "./versions.ts";
 

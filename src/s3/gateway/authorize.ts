@@ -16,11 +16,11 @@ import type { FileVersion } from "../../client/types.ts";
 import type { S3Request } from "../request.ts";
 import { S3Error } from "../s3-error.ts";
 import { hasExpired, type KnownKey } from "./access-keys.ts";
-import { isPublicObject } from "./acl.ts";
-import { nameOf, type Store, type Target } from "./call.ts";
+import { isPublicObject } from "./canned-acl.ts";
 import { type Circumstances, conditionValues } from "./condition-values.ts";
-import type { Owners } from "./owners.ts";
-import { versionIfAny } from "./versions.ts";
+import { versionIfAny } from "./find-version.ts";
+import type { Owners, Store } from "./owners.ts";
+import { nameOf, type Target } from "./target.ts";
 
 /** Something that a request wants to do. The key of a bucket is "". */
 export interface Need extends Target {

@@ -7,10 +7,11 @@ import { XmlNode } from "../parse-xml.ts";
 import { invalidValue, type S3Code, S3Error } from "../s3-error.ts";
 import { isTrue, oneOf } from "../values.ts";
 import { xml } from "../xml.ts";
-import { isPublicAcl } from "./acl.ts";
-import { type Call, type Handler, header, type S3Response } from "./call.ts";
+import type { Call, Handler, S3Response } from "./call.ts";
+import { isPublicAcl } from "./canned-acl.ts";
 import { limitIn, nameInToken, tokenOf } from "./listing.ts";
 import { bucketTagsIn } from "./tags.ts";
+import { header } from "./target.ts";
 
 const BUCKETS_LISTED_MAX = 10_000;
 

@@ -3,11 +3,12 @@ import { readXml, type XmlNode } from "../parse-xml.ts";
 import { validateXml } from "../xml-shape.ts";
 import { NO_DOCUMENT } from "./acl.ts";
 import { Authorizer } from "./authorize.ts";
-import type { Call, S3Response, Store } from "./call.ts";
+import type { Call, S3Response } from "./call.ts";
 import type { Arrival } from "./condition-values.ts";
 import { ENCRYPTION, encryptionHeaders, honourEncryption } from "./encryption.ts";
 import { needsOf } from "./needs.ts";
 import { operationOf } from "./operations.ts";
+import type { Store } from "./owners.ts";
 
 export type Received = Omit<Call, keyof Store | "authorizer" | "document" | "by">;
 

@@ -21,11 +21,12 @@ import { withPartChecksums } from "../part-checksums.ts";
 import { S3Error } from "../s3-error.ts";
 import { oneOf } from "../values.ts";
 import { xml } from "../xml.ts";
-import { type Call, header, nameOf, type S3Response } from "./call.ts";
+import type { Call, S3Response } from "./call.ts";
 import { conditionally, untilUnchanged } from "./conditions.ts";
 import { ALGORITHM, CONDITION, inUpload, uploadId, usualType } from "./multipart.ts";
 import { doneHeaders } from "./objects.ts";
 import { requireRoom } from "./quota.ts";
+import { header, nameOf } from "./target.ts";
 import { writtenHeaders } from "./versioning.ts";
 
 const PART_BYTES_MIN = 5 * 1024 * 1024;

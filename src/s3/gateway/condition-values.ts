@@ -6,10 +6,10 @@ import { TAGGING, tagsIn, tagsOf } from "../facts.ts";
 import type { XmlNode } from "../parse-xml.ts";
 import type { S3Request } from "../request.ts";
 import { parseTime } from "../values.ts";
-import { cannedAclIn } from "./acl.ts";
-import { copySource, nameOf, type Target } from "./call.ts";
+import { cannedAclIn } from "./canned-acl.ts";
 import type { Signer } from "./sessions.ts";
 import type { Origin } from "./source.ts";
+import { copySource, nameOf, type Target } from "./target.ts";
 
 /** How a request arrived. */
 export interface Arrival extends Origin {

@@ -8,7 +8,8 @@ import type { FileVersion } from "../../client/types.ts";
 import { OVERTAKEN_TRIES_MAX } from "../../limits.ts";
 import { etagOf, validatorsOf } from "../facts.ts";
 import { invalidValue, refused, S3Error } from "../s3-error.ts";
-import { type Call, header } from "./call.ts";
+import type { Call } from "./call.ts";
+import { header } from "./target.ts";
 
 /** True if `list` contains the ETag, as "etag" or W/"etag", or is "*". */
 function names(list: string, etag: string): boolean {

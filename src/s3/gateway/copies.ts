@@ -24,12 +24,13 @@ import { S3Error } from "../s3-error.ts";
 import { oneOf } from "../values.ts";
 import { xml } from "../xml.ts";
 import { aclHeaders } from "./acl.ts";
-import { type Call, copySource, header, nameOf, type S3Response, type Target } from "./call.ts";
+import type { Call, S3Response } from "./call.ts";
 import { checkConditions, conditionally, untilUnchanged } from "./conditions.ts";
 import { ENCRYPTION } from "./encryption.ts";
 import { lockOf } from "./locks.ts";
 import { doneHeaders } from "./objects.ts";
 import { requireRoom } from "./quota.ts";
+import { copySource, header, nameOf, type Target } from "./target.ts";
 import { requiredVersion } from "./versions.ts";
 
 interface Source {

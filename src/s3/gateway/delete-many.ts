@@ -6,9 +6,10 @@ import { asS3Error, S3Error } from "../s3-error.ts";
 import { isTrue } from "../values.ts";
 import { type XmlElements, xml } from "../xml.ts";
 import { notSigned } from "./authorize.ts";
-import { BYPASS, type Call, header, type S3Response } from "./call.ts";
+import { BYPASS, type Call, type S3Response } from "./call.ts";
 import { needsOf } from "./needs.ts";
 import { deleteObject } from "./objects.ts";
+import { header } from "./target.ts";
 
 const KEYS_MAX = 1_000;
 const HEADERS: ReadonlySet<string> = new Set([BYPASS]);

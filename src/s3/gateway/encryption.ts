@@ -6,7 +6,8 @@ import { codeOf, messageOf } from "../../base/errors.ts";
 import { invalidValue, refused, S3Error } from "../s3-error.ts";
 import { isTrue } from "../values.ts";
 import { xml } from "../xml.ts";
-import type { Call, S3Response, Store } from "./call.ts";
+import type { Call, S3Response } from "./call.ts";
+import type { Store } from "./owners.ts";
 
 export const ENCRYPTION = "x-amz-server-side-encryption";
 const AES256 = "AES256";

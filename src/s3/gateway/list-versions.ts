@@ -7,10 +7,10 @@ import type { NameEntry } from "../../wire/messages.ts";
 import { etagOf, OWNER } from "../facts.ts";
 import { invalidValue } from "../s3-error.ts";
 import { type XmlElements, xml } from "../xml.ts";
-import { type Call, nameOf, type S3Response } from "./call.ts";
+import type { Call, S3Response } from "./call.ts";
+import { parseId, type ShownVersion, shownVersions, storedAs } from "./find-version.ts";
 import { encoder, etagIn, limitIn, NAMES_MAX, pageOf } from "./listing.ts";
-import { parseId } from "./versioning.ts";
-import { type ShownVersion, shownVersions, storedAs } from "./versions.ts";
+import { nameOf } from "./target.ts";
 
 /** A version, a delete marker or a common prefix. */
 interface Item {

@@ -6,7 +6,8 @@ import { DAY_MS } from "../../cluster/lifecycle.ts";
 import { LOCK } from "../../cluster/locks.ts";
 import { invalidValue, S3Error } from "../s3-error.ts";
 import { parseTime } from "../values.ts";
-import { type Call, header } from "./call.ts";
+import type { Call } from "./call.ts";
+import { header } from "./target.ts";
 
 export const MODES: readonly string[] = ["GOVERNANCE", "COMPLIANCE"];
 

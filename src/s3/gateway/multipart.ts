@@ -12,12 +12,13 @@ import { invalidValue, S3Error } from "../s3-error.ts";
 import { oneOf } from "../values.ts";
 import { xml } from "../xml.ts";
 import { aclHeaders } from "./acl.ts";
-import { type Call, copySource, header, nameOf, partNumber, type S3Response } from "./call.ts";
+import { type Call, partNumber, type S3Response } from "./call.ts";
 import { writeConditions } from "./conditions.ts";
 import { sourceVersion } from "./copies.ts";
 import { encoder, limitIn, NAMES_MAX } from "./listing.ts";
 import { lockOf } from "./locks.ts";
 import { requireRoom, withinQuota } from "./quota.ts";
+import { copySource, header, nameOf } from "./target.ts";
 
 export const ALGORITHM = "x-amz-checksum-algorithm";
 /** Before the name of a condition that came with the beginning of an upload, and holds for its completion. */

@@ -4,9 +4,10 @@ import { LOCK } from "../../cluster/locks.ts";
 import { TAGGING } from "../facts.ts";
 import type { S3Request } from "../request.ts";
 import { isTrue } from "../values.ts";
-import { PUBLIC_READ } from "./acl.ts";
 import type { Need } from "./authorize.ts";
-import { BYPASS, copySource, type Target, targetOf } from "./call.ts";
+import { BYPASS } from "./call.ts";
+import { PUBLIC_READ } from "./canned-acl.ts";
+import { copySource, type Target, targetOf } from "./target.ts";
 
 function needOf(action: Action, target: Target): Need {
   return { ...target, action: target.versionId === undefined ? action : (OF_VERSION[action] ?? action) };

@@ -6,12 +6,13 @@ import type { PutResult } from "../../client/types.ts";
 import type { Periods } from "../../cluster/versioning.ts";
 import { checksumHeaders, etagOf, factsIn, MADE_BY, UPLOAD } from "../facts.ts";
 import { aclHeaders } from "./acl.ts";
-import { type Call, header, lockOptions, nameOf, type S3Response, targetOf } from "./call.ts";
+import { type Call, lockOptions, type S3Response } from "./call.ts";
 import { checkConditions, conditionally } from "./conditions.ts";
+import { storedAs } from "./find-version.ts";
 import { lockOf } from "./locks.ts";
 import { withinQuota } from "./quota.ts";
+import { header, nameOf, targetOf } from "./target.ts";
 import { deletedHeaders, versionHeaders, writtenHeaders } from "./versioning.ts";
-import { storedAs } from "./versions.ts";
 
 /** The headers of an answer to a completed write. */
 export function doneHeaders(periods: Periods, done: PutResult): Record<string, string> {

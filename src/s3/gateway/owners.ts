@@ -12,7 +12,13 @@ import type { Client } from "../../client/client.ts";
 import type { Runtime } from "../../ports.ts";
 import { noSuchKey } from "../secrets.ts";
 import { type AccessKeys, hasExpired, type KnownKey } from "./access-keys.ts";
-import type { Store } from "./call.ts";
+
+/** The cluster, with somebody's rights. */
+export interface Store {
+  readonly client: Client;
+  readonly buckets: Buckets;
+  readonly policies: Policies;
+}
 
 export class Owners {
   /** Has the rights of the gateway itself. It may only read, and only what it needs before it knows who is asking. */

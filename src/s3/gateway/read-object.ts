@@ -5,8 +5,9 @@ import type { FileVersion, GetResult, ReadOptions } from "../../client/types.ts"
 import { CHECKSUM_TYPE, headersOf, PARTS, partSizes } from "../facts.ts";
 import { partChecksums } from "../part-checksums.ts";
 import { invalidValue, S3Error } from "../s3-error.ts";
-import { type Call, header, nameOf, partNumber, type S3Response, targetOf } from "./call.ts";
+import { type Call, partNumber, type S3Response } from "./call.ts";
 import { checkConditions, fitsIfRange } from "./conditions.ts";
+import { header, nameOf, targetOf } from "./target.ts";
 import { versionHeaders } from "./versioning.ts";
 import { missing, requiredVersion } from "./versions.ts";
 

@@ -3,17 +3,9 @@ import { idOf, NULL, ownId, statusOf } from "../../buckets/versions.ts";
 import type { VersionId } from "../../client/objects.ts";
 import type { FileVersion } from "../../client/types.ts";
 import type { Periods } from "../../cluster/versioning.ts";
-import { invalidValue, refused, S3Error } from "../s3-error.ts";
+import { refused, S3Error } from "../s3-error.ts";
 import { xml } from "../xml.ts";
 import type { Call, S3Response } from "./call.ts";
-
-/** Undefined: the null version. @throws S3Error InvalidArgument */
-export function parseId(id: string, name = "versionId"): VersionId | undefined {
-  if (id === NULL) return undefined;
-  const [, version, random] = /^(\d{1,15})-([0-9a-f]{16})$/.exec(id) ?? [];
-  if (random === undefined) throw invalidValue(name, id);
-  return { version: Number(version), random };
-}
 
 /** The headers of an answer about a stored version. */
 export function versionHeaders(periods: Periods, version: FileVersion): Record<string, string> {

@@ -2,7 +2,8 @@
 import { SERVERS, settingsOf } from "../../cli/config/settings.ts";
 import { syntaxOf, type Term } from "../../cli/entry/help.ts";
 import { TOPICS } from "../../cli/entry/topics.ts";
-import { CATEGORIES, VERBS, type Verb } from "../../cli/entry/verbs.ts";
+import type { Verb } from "../../cli/entry/verb.ts";
+import { CATEGORIES, VERBS } from "../../cli/entry/verbs.ts";
 import { type Block, code, escapeText, markdownTable, wrap } from "../markdown.ts";
 
 interface Command {

@@ -17,7 +17,7 @@ import { compareBallots } from "../../register/ballot.ts";
 import { isInline } from "../../register/head.ts";
 import { headCodec } from "../../wire/codec.ts";
 import type { Disk } from "./disk.ts";
-import type { DiskView } from "./invariants/registers.ts";
+import type { DiskView } from "./invariants/disk-view.ts";
 
 interface Loss {
   readonly what: string;

@@ -12,7 +12,7 @@ import { isLive } from "../../../register/head.ts";
 import { holdingsOf, roleForRegister, roleIn } from "../../../register/holdings.ts";
 import { headCodec } from "../../../wire/codec.ts";
 import type { Head, ListEntry } from "../../../wire/messages.ts";
-import type { DiskView } from "./registers.ts";
+import type { DiskView } from "./disk-view.ts";
 
 /** Describes how the replicas of a file disagree. Undefined if they agree. Wiped disks do not count. */
 export function disagreement(view: DiskView, paths: readonly Path[]): string | undefined {

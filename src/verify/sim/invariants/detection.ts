@@ -10,7 +10,7 @@ import type { Clock } from "../../../ports.ts";
 import { type ClusterMap, type Node, NodeState } from "../../../wire/messages.ts";
 import type { Violations } from "../violation.ts";
 import type { DetectionObserver } from "../watched-super-node.ts";
-import type { DiskView } from "./registers.ts";
+import type { DiskView } from "./disk-view.ts";
 
 interface Seen {
   vanished: number;

@@ -11,7 +11,7 @@ import { rowName } from "../../../wire/owned-chunk.ts";
 import type { Disk } from "../disk.ts";
 import type { Violations } from "../violation.ts";
 import { agreedHead } from "./convergence.ts";
-import type { DiskView } from "./registers.ts";
+import type { DiskView } from "./disk-view.ts";
 
 interface Chosen {
   readonly ballot: Ballot;

@@ -15,6 +15,7 @@
  * - I8: No disk accepts a ballot of an older configuration than the one that it has adopted.
  * - I9: No disk accepts or learns a ballot at or below one that it has erased for the same file.
  */
+
 import { nodeName, type Path } from "../../../base/ids.ts";
 import { isArchivedName } from "../../../base/register-name.ts";
 import { chunkPartitionOf, configurationOf, partitionOf, replicasOf } from "../../../cluster/map.ts";
@@ -35,10 +36,10 @@ import type {
   OperationId,
   Request,
 } from "../../../wire/messages.ts";
-import type { OwnedChunk } from "../../../wire/owned-chunk.ts";
-import { rowName } from "../../../wire/owned-chunk.ts";
+import { type OwnedChunk, rowName } from "../../../wire/owned-chunk.ts";
 import type { Disk } from "../disk.ts";
 import type { Violations } from "../violation.ts";
+import type { DiskView } from "./disk-view.ts";
 import { GarbageInvariants } from "./garbage.ts";
 
 interface Value {
@@ -54,17 +55,6 @@ interface Register {
   readonly values: Map<string, Value>;
   /** In rising order of ballots. */
   readonly chain: Value[];
-}
-
-/** The current disks of the nodes. */
-export interface DiskView {
-  readonly map: ClusterMap;
-  /** The disk of a member of the map, or undefined if it was wiped. */
-  diskOfNode(node: number): Disk | undefined;
-  /** A configuration of any map that ever existed. */
-  configuration(partition: number, number: number): Configuration | undefined;
-  /** The last three configurations of each generation. */
-  latestOf(partition: number): readonly Configuration[];
 }
 
 export class RegisterInvariants {

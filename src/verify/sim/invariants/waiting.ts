@@ -1,7 +1,7 @@
 /** Conditions under which operations may still have to wait after the faults. */
 import { placeable, standingOf } from "../../../cluster/standing.ts";
 import { NodeState, Standing } from "../../../wire/messages.ts";
-import type { DiskView } from "./registers.ts";
+import type { DiskView } from "./disk-view.ts";
 
 /**
  * True if a partition has no quorum because disks of its replicas are gone, but will get one. There are three reasons:

@@ -1,0 +1,36 @@
+/**
+ * What people see on standard error: messages, and below them a line that shows the progress. That line is plain text. It changes
+ * no setting of the terminal, so nothing has to be restored, however the process ends.
+ */
+import { harmless } from "../../base/words.ts";
+
+const DRAW_MS = 125;
+const CLEAR_LINE = "\r\u001b[2K";
+
+/** The line on the screen; empty if there is none. */
+let line = "";
+let drawing: ReturnType<typeof setInterval> | undefined;
+
+/** Shows the progress line, and renews it until `stopProgress`. */
+export function showProgress(text: () => string): void {
+  // A line that wraps could not be cleared.
+  const show = () => draw(Bun.sliceAnsi(text(), 0, (process.stderr.columns || 80) - 1));
+  drawing = setInterval(show, DRAW_MS);
+  show();
+}
+
+/** Prints lines on stderr, above the progress. */
+export function printAside(lines: string): void {
+  process.stderr.write(`${line === "" ? "" : CLEAR_LINE}${harmless(lines)}\n${line}`);
+}
+
+/** Removes the progress line, if there is one. */
+export function stopProgress(): void {
+  clearInterval(drawing);
+  draw("");
+}
+
+function draw(text: string): void {
+  if (text !== line) process.stderr.write(`${CLEAR_LINE}${text}`);
+  line = text;
+}

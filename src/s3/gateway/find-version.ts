@@ -1,0 +1,73 @@
+/** Finds the versions of objects by the ids that S3 gives them. */
+
+import type { Path } from "../../base/ids.ts";
+import type { Buckets } from "../../buckets/buckets.ts";
+import { currentVersion, hasBegun, idOf, keptVersions, NULL, type Store, storedVersions } from "../../buckets/versions.ts";
+import type { VersionId } from "../../client/objects.ts";
+import type { FileVersion } from "../../client/types.ts";
+import type { Periods } from "../../cluster/versioning.ts";
+import { invalidValue } from "../s3-error.ts";
+import { nameOf, type Target } from "./target.ts";
+
+/** Undefined: the null version. @throws S3Error InvalidArgument */
+export function parseId(id: string, name = "versionId"): VersionId | undefined {
+  if (id === NULL) return undefined;
+  const [, version, random] = /^(\d{1,15})-([0-9a-f]{16})$/.exec(id) ?? [];
+  if (random === undefined) throw invalidValue(name, id);
+  return { version: Number(version), random };
+}
+
+/** The versions without an id of their own, newest first. S3 knows only the first one. */
+async function* nullVersions(store: Store, path: Path, periods: Periods): AsyncGenerator<FileVersion, undefined> {
+  for await (const version of storedVersions(store, path)) {
+    if (idOf(periods, version) !== NULL) continue;
+    if (version.tombstone && !hasBegun(periods, version.writtenAtMs)) return;
+    yield version;
+  }
+}
+
+export interface ShownVersion {
+  readonly id: string;
+  /** It may be a delete marker. */
+  readonly version: FileVersion;
+  readonly isLatest: boolean;
+}
+
+/** The versions that S3 knows, newest first. `below`: only those with a lower number. */
+export async function* shownVersions(
+  store: Store,
+  path: Path,
+  periods: Periods,
+  below?: number,
+): AsyncGenerator<ShownVersion, undefined> {
+  let isLatest = below === undefined;
+  let shownNull: number | undefined;
+  for await (const version of storedVersions(store, path, below)) {
+    const id = idOf(periods, version);
+    if (id === NULL) shownNull ??= (await nullVersions(store, path, periods).next()).value?.version ?? 0;
+    if (id !== NULL || version.version === shownNull) yield { id, version, isLatest };
+    isLatest = false;
+  }
+}
+
+/**
+ * The version or delete marker with this id, then older versions that S3 does not know, but that would inherit the id.
+ * @throws S3Error InvalidArgument
+ */
+export async function* storedAs(store: Store, path: Path, periods: Periods, id: string): AsyncGenerator<FileVersion, undefined> {
+  const named = parseId(id);
+  if (named === undefined) return yield* nullVersions(store, path, periods);
+  const [found] = await keptVersions(store, path, { below: named.version + 1, limit: 1 });
+  if (found?.version === named.version && found.operation.random === named.random) yield found;
+}
+
+/** Undefined: there is no such object or version, or it is a delete marker. */
+export async function versionIfAny(
+  store: Store & { readonly buckets: Buckets },
+  target: Target,
+): Promise<FileVersion | undefined> {
+  const path = nameOf(target);
+  if (target.versionId === undefined) return await currentVersion(store, path);
+  const { value } = await storedAs(store, path, await store.buckets.versioned(target.bucket), target.versionId).next();
+  return value?.tombstone ? undefined : value;
+}
