@@ -6,58 +6,8 @@
 
 import type { QdfsError } from "./base/errors.ts";
 import type { ChunkId, NodeNumber, Path } from "./base/ids.ts";
-import type {
-  AccountReply,
-  AddAccountRequest,
-  AnswerBody,
-  AuditPage,
-  AuditRequest,
-  BackupReply,
-  Chosen,
-  ClusterMap,
-  EnrollReply,
-  EnrollRequest,
-  EventsReply,
-  EventsRequest,
-  FollowReply,
-  FollowRequest,
-  Grant as GrantMessage,
-  HeartbeatReply,
-  HeartbeatRequest,
-  Hello,
-  HistoryReply,
-  HistoryRequest,
-  JoinReply,
-  JoinRequest,
-  LeaveReply,
-  LeaveRequest,
-  ListReply,
-  ListRequest,
-  MapReply,
-  NamePage,
-  NamesRequest,
-  PurgeReply,
-  PurgeRequest,
-  RaiseStoreLevelRequest,
-  RemoveAccountRequest,
-  RepairReply,
-  RepairRequest,
-  Request,
-  RequestBody,
-  ScrubReport,
-  ScrubRequest,
-  SetQuorumReply,
-  SetQuorumRequest,
-  SetSecurityRequest,
-  SigningKeysReply,
-  SigningKeysRequest,
-  StatusReply,
-  StatusRequest,
-  UsageReply,
-  UsageRequest,
-  WatchReply,
-  WatchRequest,
-} from "./wire/messages.ts";
+import type { AnswerOf, Api, CallName, RequestOf, SuperNodeCall } from "./wire/calls.ts";
+import type { AnswerBody, Chosen, ClusterMap, Grant as GrantMessage, Hello, Request, RequestBody } from "./wire/messages.ts";
 
 // ----------------------------------------------------------------------------------------- time, chance, words
 
@@ -328,72 +278,17 @@ export interface AuditFiles {
 
 // ----------------------------------------------------------------------------------------------- control plane
 
-export interface ClusterApi {
-  getMap(): Promise<MapReply>;
-}
+// The calls are declared in the .proto files, and access/control-calls.ts says who may make them.
 
-/** Servers of both kinds have an audit log in a secure cluster. */
-export interface AuditApi {
-  /** The next part of the log. @throws QdfsError NOT_ALLOWED: this server keeps none */
-  audit(request: AuditRequest): Promise<AuditPage>;
-}
+export type SuperNodeApi = Api<SuperNodeCall>;
 
-/** The control calls of a DataNode. */
-export interface MemberApi extends ClusterApi {
-  /**
-   * Durable when it resolves (P17).
-   * @throws QdfsError WRONG_CLUSTER; SUPERSEDED: it follows another SuperNode, details `generation`
-   */
-  follow(request: FollowRequest): Promise<FollowReply>;
-}
-
-export interface SuperNodeApi extends ClusterApi {
-  join(request: JoinRequest): Promise<JoinReply>;
-  heartbeat(request: HeartbeatRequest): Promise<HeartbeatReply>;
-  list(request: ListRequest): Promise<ListReply>;
-  names(request: NamesRequest): Promise<NamePage>;
-  /** New versions of files, as soon as there are some. */
-  watch(request: WatchRequest): Promise<WatchReply>;
-  usage(request: UsageRequest): Promise<UsageReply>;
-  status(request: StatusRequest): Promise<StatusReply>;
-  /** The load of the last minutes or hours. */
-  history(request: HistoryRequest): Promise<HistoryReply>;
-  /** What has happened to the cluster. */
-  events(request: EventsRequest): Promise<EventsReply>;
-  leave(request: LeaveRequest): Promise<LeaveReply>;
-  setQuorum(request: SetQuorumRequest): Promise<SetQuorumReply>;
-  /** A file with the state that this SuperNode must not forget. */
-  backup(): Promise<BackupReply>;
-  /** Makes a newcomer a DataNode of a secure cluster. */
-  enroll(request: EnrollRequest): Promise<EnrollReply>;
-  /** Adds or replaces the account of a person or a service. */
-  addAccount(request: AddAccountRequest): Promise<AccountReply>;
-  removeAccount(request: RemoveAccountRequest): Promise<AccountReply>;
-  /** The secrets that an S3 gateway needs to verify signatures. */
-  signingKeys(request: SigningKeysRequest): Promise<SigningKeysReply>;
-  /** Decides whether callers must prove who they are. */
-  setSecurity(request: SetSecurityRequest): Promise<Record<string, never>>;
-  /** Puts at least this store level in force (P45). @throws QdfsError WRONG_STATE: a server does not know it */
-  raiseStoreLevel(request: RaiseStoreLevelRequest): Promise<Record<string, never>>;
-  /** From now on, only encrypted DataNodes may join. @throws QdfsError WRONG_STATE: a member is not encrypted */
-  requireEncryption(request: Record<string, never>): Promise<Record<string, never>>;
-}
-
-/** Calls about the copies on a DataNode. */
-export interface MaintenanceApi {
-  /** Starts a scrub pass if requested, and reports the progress of the latest one. */
-  scrub(request: ScrubRequest): Promise<ScrubReport>;
-  /** Compares this node's data of the given files with their heads and with the other replicas, and repairs it. */
-  repair(request: RepairRequest): Promise<RepairReply>;
-  /** Begins a step of a purge, or reports its progress. */
-  purge(request: PurgeRequest): Promise<PurgeReply>;
-}
-
-/** All control calls of a DataNode. */
-export type DataNodeApi = MemberApi & MaintenanceApi;
+/** Calls as a server handles them. A handler rejects with QdfsError. */
+export type Handlers<Names extends CallName> = {
+  readonly [Name in Names]: (request: RequestOf<Name>, caller: Caller) => Promise<AnswerOf<Name>>;
+};
 
 /** A server of either kind. Calls that it does not serve fail with NOT_ALLOWED. */
-export interface ControlConnection extends SuperNodeApi, DataNodeApi, AuditApi {
+export interface ControlConnection extends Api<CallName> {
   /** The name of the server that gave the last answer, as in "dn-3". Only servers of a secure cluster prove it. */
   readonly server?: string | undefined;
   close(): void;

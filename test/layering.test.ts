@@ -64,7 +64,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   "datanode-ports.ts": ["base", "wire", "ports.ts"],
   wire: ["base", "limits.ts"],
   cluster: ["base", "limits.ts", ...PORTS, "wire"],
-  access: ["base", "limits.ts", "ports.ts", "wire"],
+  access: ["base", "limits.ts", "ports.ts", "wire", "cluster"],
   routing: ["base", "limits.ts", "ports.ts"],
   register: ["base", "limits.ts", ...PORTS, "wire", "cluster"],
   doctor: ["base", "limits.ts", "ports.ts", "wire", "cluster", "register"],

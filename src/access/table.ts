@@ -1,6 +1,7 @@
 /**
- * Who may ask a server for what. The table holds for all planes, and each server applies it to every request before it does
- * anything. What is not in it is refused. In an open cluster callers prove nothing, so everything is allowed.
+ * Who may ask a server for what on sessions, and about chunks; control-calls.ts has the control plane. Each server applies the
+ * tables to every request before it does anything. What is not in them is refused. In an open cluster callers prove nothing, so
+ * everything is allowed.
  */
 
 import { QdfsError } from "../base/errors.ts";
@@ -10,16 +11,17 @@ import { shellCommand } from "../base/shell.ts";
 import type { Caller, Clock, Grant } from "../ports.ts";
 import type { Mutate, RequestBody } from "../wire/messages.ts";
 
-const READERS = ["reader", "writer", "admin", "gateway", "datanode", "supernode"] as const;
-const WRITERS = ["writer", "admin"] as const;
-const ADMINS = ["admin"] as const;
-const GATEWAYS = ["gateway"] as const;
+export const READERS = ["reader", "writer", "admin", "gateway", "datanode", "supernode"] as const;
+export const WRITERS = ["writer", "admin"] as const;
+export const ADMINS = ["admin"] as const;
 const SERVERS = ["datanode", "supernode"] as const;
-const DATANODES = ["datanode"] as const;
-const SUPERNODES = ["supernode"] as const;
-const NEWCOMERS = ["newcomer"] as const;
+export const DATANODES = ["datanode"] as const;
+export const SUPERNODES = ["supernode"] as const;
 
-/** Requests on sessions, the most frequent first. Some kinds have a second form, which only servers need. */
+/**
+ * Requests on sessions, the most frequent first. Some kinds have a second form, which only servers need. Their handlers are in
+ * datanode/dispatcher.ts.
+ */
 const REQUESTS = {
   read: READERS,
   mutate: WRITERS,
@@ -43,40 +45,11 @@ const REQUESTS = {
   erase: DATANODES,
   remember: DATANODES,
   release: DATANODES,
-} as const satisfies Readonly<Record<Kind | Special, readonly Role[]>>;
+} as const satisfies Readonly<Record<RequestField | Special, readonly Role[]>>;
 
-type Kind = Exclude<keyof RequestBody, "trace">;
+export type RequestField = Exclude<keyof RequestBody, "trace">;
 type Special = "mutate a webhook" | "settle anew" | "confirm and share";
 export type RequestKind = keyof typeof REQUESTS;
-
-/** Calls of the control plane. */
-const CALLS: Readonly<Record<string, readonly Role[]>> = {
-  "Cluster/GetMap": READERS,
-  "Cluster/Audit": ADMINS,
-  "Member/Follow": SUPERNODES,
-  "Maintenance/Scrub": ADMINS,
-  "Maintenance/Repair": ADMINS,
-  "Maintenance/Purge": ADMINS,
-  "SuperNode/Join": DATANODES,
-  "SuperNode/Heartbeat": DATANODES,
-  "SuperNode/List": READERS,
-  "SuperNode/Names": READERS,
-  "SuperNode/Watch": READERS,
-  "SuperNode/Usage": READERS,
-  "SuperNode/Status": READERS,
-  "SuperNode/History": READERS,
-  "SuperNode/Events": READERS,
-  "SuperNode/Leave": ADMINS,
-  "SuperNode/SetQuorum": ADMINS,
-  "SuperNode/Backup": ADMINS,
-  "SuperNode/Enroll": NEWCOMERS,
-  "SuperNode/AddAccount": ADMINS,
-  "SuperNode/RemoveAccount": ADMINS,
-  "SuperNode/SigningKeys": GATEWAYS,
-  "SuperNode/SetSecurity": ADMINS,
-  "SuperNode/RaiseStoreLevel": [...WRITERS, "gateway"], // whoever first uses a feature that needs it
-  "SuperNode/RequireEncryption": [...WRITERS, "gateway"], // whoever first asks for encryption
-};
 
 /** For people who have no token, or one that is worthless. */
 export const LOGIN_ADVICE = "Log in with a token: qdfs login TOKEN. An administrator gets one from qdfs token create";
@@ -84,7 +57,7 @@ export const LOGIN_ADVICE = "Log in with a token: qdfs login TOKEN. An administr
 /** Requests about a chunk. Its owners are registers of files. */
 const CHUNKS = { store: WRITERS, read: READERS } as const;
 
-const KINDS = Object.keys(REQUESTS).filter((kind): kind is Kind => !kind.includes(" "));
+const FIELDS = Object.keys(REQUESTS).filter((kind): kind is RequestField => !kind.includes(" "));
 
 const CHANGES = ["put", "remove", "restore", "copy", "amend", "discard"] as const satisfies readonly (keyof Mutate)[];
 export type ChangeKind = (typeof CHANGES)[number] | "unknown";
@@ -94,9 +67,15 @@ export function changeIn(mutate: Mutate): ChangeKind {
   return "unknown"; // a change from a newer version
 }
 
+/** The field that holds what is asked for. Undefined: this version does not know it. */
+export function fieldOf(request: RequestBody): RequestField | undefined {
+  for (const field of FIELDS) if (request[field]) return field;
+  return undefined;
+}
+
 /** Undefined: this version does not know what is asked for. */
 export function kindOf(request: RequestBody): RequestKind | undefined {
-  const kind = KINDS.find((known) => request[known]);
+  const kind = fieldOf(request);
   if (kind === "mutate" && isWebhook(request.mutate?.path ?? "")) return "mutate a webhook";
   if (kind === "settle" && request.settle?.anew) return "settle anew";
   if (kind === "confirm" && request.confirm?.from) return "confirm and share";
@@ -127,9 +106,9 @@ export function checkChunk(what: keyof typeof CHUNKS, owners: readonly Path[], {
   if (why !== undefined) throw new QdfsError("ACCESS_DENIED", why);
 }
 
-/** `call`: the service and the method. */
-export function callRefusalOf(call: string, { grant }: Caller): QdfsError | undefined {
-  const why = grant && roleFlaw(call, CALLS[call] ?? [], grant);
+/** Undefined: the caller has one of the roles that may do `what`. */
+export function roleRefusalOf(what: string, allowed: readonly Role[], { grant }: Caller): QdfsError | undefined {
+  const why = grant && roleFlaw(what, allowed, grant);
   return why === undefined ? undefined : new QdfsError("ACCESS_DENIED", why);
 }
 

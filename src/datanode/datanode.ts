@@ -8,8 +8,9 @@ import { sleep } from "../base/sleep.ts";
 import { isReplica } from "../cluster/map.ts";
 import { isJoining } from "../cluster/moves.ts";
 import { CEILING_STEP, DRAIN_MS } from "../limits.ts";
-import type { Caller, DataNodeApi, DiskWitness, SessionHandler } from "../ports.ts";
+import type { Caller, DiskWitness, Handlers, SessionHandler } from "../ports.ts";
 import type { BallotCounter } from "../register/counter.ts";
+import type { DataNodeCall } from "../wire/calls.ts";
 import type {
   Chosen,
   ClusterMap,
@@ -32,7 +33,7 @@ import { knownSuperNodes } from "./membership/supernodes.ts";
 import type { Repairs } from "./repair/repairs.ts";
 import type { Reply } from "./replica/commit-batch.ts";
 
-export class DataNode implements SessionHandler, DataNodeApi {
+export class DataNode implements SessionHandler, Handlers<Exclude<DataNodeCall, "audit">> {
   readonly #given: DataNodeParts;
   readonly #parts: Assembled;
   readonly counter: BallotCounter;

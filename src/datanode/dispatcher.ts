@@ -1,5 +1,6 @@
 /** Dispatches the requests of a DataNode: checks them, and passes each kind to the part that answers it. */
 
+import { fieldOf, type RequestField } from "../access/table.ts";
 import { AssertionFailed, messageOf, QdfsError } from "../base/errors.ts";
 import { type NodeNumber, nodeName, type Path } from "../base/ids.ts";
 import { checkedName, isBucket } from "../base/register-name.ts";
@@ -9,7 +10,7 @@ import type { Caller, Runtime } from "../ports.ts";
 import type { BallotCounter } from "../register/counter.ts";
 import { failureAnswer } from "../wire/failure.ts";
 import type { HeardDisk } from "../wire/messages.ts";
-import { type Accept, type Request, type RequestBody, Want } from "../wire/messages.ts";
+import { type Accept, type Mutate, type Prepare, type Request, type RequestBody, type Settle, Want } from "../wire/messages.ts";
 import {
   authored,
   ballotFlaw,
@@ -63,6 +64,18 @@ export interface DispatcherParts {
   readonly onFatal: (error: unknown) => void;
 }
 
+/** A request without what only its session needs. */
+type Body = Omit<Request, "id">;
+
+interface Handler<Asked> {
+  /** Runs first, unless this node has sent the request to itself. @throws QdfsError */
+  readonly admit?: (asked: Asked, body: Body) => void;
+  /** Replies once, now or later, or throws QdfsError. */
+  readonly run: (asked: Asked, reply: Reply, body: Body) => void;
+}
+
+type Handlers = { readonly [Field in RequestField]: Handler<NonNullable<RequestBody[Field]>> };
+
 export class Dispatcher {
   readonly #parts: DispatcherParts;
   /** Strong reads and mutations received. */
@@ -70,12 +83,14 @@ export class Dispatcher {
   writes = 0;
   readonly operations: OperationMeter;
   readonly #leaps: StampLeaps;
+  readonly #handlers: Handlers;
   #stopping = false;
 
   constructor(parts: DispatcherParts) {
     this.#parts = parts;
     this.operations = new OperationMeter(parts.runtime);
     this.#leaps = new StampLeaps(parts.runtime.clock);
+    this.#handlers = this.#handlersOf(parts);
   }
 
   /** Accepts no more operations. Requests to this node's replica are still answered. */
@@ -113,7 +128,7 @@ export class Dispatcher {
       const { map } = this.#parts.maps;
       const flaw = outsiderFlaw(request, caller, map) ?? olderCallerError(request, caller, map);
       if (flaw !== undefined) throw flaw;
-      this.#dispatch(request, answer);
+      this.#dispatch(fieldOf(request), request, answer, false);
     } catch (error) {
       if (mayWait && isBehind(error)) void this.#withNewerMap().then(() => this.#answer(request, answer, caller, false));
       else answer(this.#failed(error));
@@ -131,45 +146,121 @@ export class Dispatcher {
     });
   }
 
-  #dispatch(request: Request, answer: Reply): void {
-    const { mutate, settle, configuration } = request;
-    const coordinated = mutate ?? settle;
-    if (coordinated) {
-      if (this.#stopping) throw new QdfsError("SHUTTING_DOWN", `${nodeName(this.#parts.maps.self)} is stopping`);
-      this.#parts.maps.check(coordinated.path, configuration);
-      this.#parts.load.count();
-    }
-    if (mutate) {
-      this.writes += 1;
-      const { counter } = this.#parts;
-      checkMutate(mutate, this.#parts.maps.map.policy);
-      this.#leaps.allow(mutate.operation.stamp, counter.current());
-      counter.observe(mutate.operation.stamp); // otherwise new operations could have lower stamps than old ones (P12)
-      this.#answerLater(this.#parts.coordinator.mutate(mutate, request.trace), (mutated) => answer({ mutated }), answer);
-    } else if (settle) {
-      const budgetMs = Math.min(settle.budgetMs || OPERATION_BUDGET_MS, OPERATION_BUDGET_MS);
-      const settling = settle.anew
-        ? this.#parts.coordinator.settleAnew(settle.path, budgetMs, request.trace)
-        : this.#parts.coordinator.settle(settle.path, budgetMs, request.trace);
-      this.#answerLater(settling, (settled) => answer({ settled }), answer);
-    } else if (request.rescan) {
-      answer({ rescanned: this.#parts.migration.order(request.rescan.of) });
-    } else {
-      const { prepare, accept, read, fetch, confirm } = request;
-      const about = prepare ?? accept ?? read ?? fetch ?? request.erase;
-      if (about) {
-        this.#parts.maps.check(about.path, configuration);
-        if (accept) checkAccept(accept);
-        if (read) {
-          this.#parts.load.count();
+  #dispatch<Field extends RequestField>(field: Field | undefined, body: Body, reply: Reply, isOwn: boolean): void {
+    const fields: RequestBody = body;
+    const asked = field === undefined ? undefined : fields[field];
+    if (field === undefined || !asked) throw new QdfsError("BAD_REQUEST", "this version does not know the type of the request");
+    const handler: Handlers[Field] = this.#handlers[field];
+    if (!isOwn) handler.admit?.(asked, body);
+    handler.run(asked, reply, body);
+  }
+
+  /** A handler for each kind of request. Who may send it is in access/table.ts. */
+  #handlersOf(parts: DispatcherParts): Handlers {
+    const { maps, replica, coordinator, counter, chunks, changes, backfill, repairs, alarms, load } = parts;
+    const checkConfiguration = ({ path }: { readonly path: Path }, body: Body): void => {
+      maps.check(path, body.configuration);
+    };
+    // P5: only ballots of the adopted configuration are allowed, also from our own coordinator.
+    const checkBallot = ({ path, ballot }: Prepare | Accept): void => {
+      maps.check(path, ballot.configuration);
+    };
+    const beginOperation = (asked: Mutate | Settle, body: Body): void => {
+      if (this.#stopping) throw new QdfsError("SHUTTING_DOWN", `${nodeName(maps.self)} is stopping`);
+      checkConfiguration(asked, body);
+      load.count();
+    };
+    return {
+      mutate: {
+        run: (mutate, reply, body) => {
+          beginOperation(mutate, body);
+          this.writes += 1;
+          checkMutate(mutate, maps.map.policy);
+          this.#leaps.allow(mutate.operation.stamp, counter.current());
+          counter.observe(mutate.operation.stamp); // otherwise new operations could have lower stamps than old ones (P12)
+          this.#answerLater(coordinator.mutate(mutate, body.trace), (mutated) => reply({ mutated }), reply);
+        },
+      },
+      settle: {
+        run: (settle, reply, body) => {
+          beginOperation(settle, body);
+          const budgetMs = Math.min(settle.budgetMs || OPERATION_BUDGET_MS, OPERATION_BUDGET_MS);
+          const settling = settle.anew
+            ? coordinator.settleAnew(settle.path, budgetMs, body.trace)
+            : coordinator.settle(settle.path, budgetMs, body.trace);
+          this.#answerLater(settling, (settled) => reply({ settled }), reply);
+        },
+      },
+      prepare: {
+        admit: checkConfiguration,
+        run: (prepare, reply, body) => {
+          checkBallot(prepare);
+          replica.submit(body, reply);
+        },
+      },
+      accept: {
+        admit: (accept, body) => {
+          checkConfiguration(accept, body);
+          checkAccept(accept);
+        },
+        run: (accept, reply, body) => {
+          checkBallot(accept);
+          if (alarms.databaseFull && this.#addsBytes(accept)) alarms.requireRoom();
+          replica.submit(body, reply);
+        },
+      },
+      read: {
+        admit: (read, body) => {
+          checkConfiguration(read, body);
+          load.count();
           // Count a strong read once: only one of its R requests asks for more than the ballot.
           if (read.want !== Want.BALLOT && !read.age) this.reads += 1;
-        }
-      }
-      if (confirm) checkConfirm(confirm);
-      if (request.take) checkTake(request.take);
-      this.#local(request, read?.age ? this.#withAge(read.path, answer) : answer);
-    }
+        },
+        run: (read, reply, body) => replica.submit(body, read.age ? this.#withAge(read.path, reply) : reply),
+      },
+      fetch: { admit: checkConfiguration, run: (_, reply, body) => replica.submit(body, reply) },
+      erase: {
+        admit: checkConfiguration,
+        run: (erase, reply, { configuration }) => replica.erase({ ...erase, configuration }, reply),
+      },
+      confirm: {
+        admit: checkConfirm,
+        run: (confirm, reply) => {
+          if (confirm.from) this.#answerLater(chunks.share(confirm), (missing) => reply({ confirmed: { missing } }), reply);
+          else reply({ confirmed: { missing: chunks.missing(confirm) } });
+        },
+      },
+      changes: { run: (asked, reply) => changes.answer(asked, reply) },
+      sequence: { run: ({ about }, reply) => reply(changes.sequence(parts.heardOf(about ?? 0))) },
+      map: { run: (asked, reply) => this.#answerLater(parts.mapRefresh.answer(asked), (map) => reply({ map }), reply) },
+      rescan: { run: ({ of }, reply) => reply({ rescanned: parts.migration.order(of) }) },
+      scan: { run: (scan, reply) => parts.inventory.answer(scan, reply) },
+      complete: {
+        run: (complete, reply, { configuration }) =>
+          this.#answerLater(backfill.complete(complete, configuration), (completed) => reply({ completed }), reply),
+      },
+      remember: { run: (asked, reply) => this.#answerLater(backfill.remember(asked), () => reply({ remembered: {} }), reply) },
+      take: {
+        admit: checkTake,
+        run: (take, reply) => this.#answerLater(backfill.take(take), (taken) => reply({ taken }), reply),
+      },
+      compare: {
+        run: (compare, reply) => this.#answerLater(repairs.ranges.answer(compare), (compared) => reply({ compared }), reply),
+      },
+      suspect: {
+        run: ({ path }, reply) => {
+          repairs.files.suspect(checkedName(path));
+          reply({ noted: {} });
+        },
+      },
+      release: {
+        run: (release, reply) => {
+          checkRelease(release);
+          parts.garbage.release.receive(release);
+          reply({ noted: {} });
+        },
+      },
+    };
   }
 
   #withAge(path: Path, answer: Reply): Reply {
@@ -180,44 +271,11 @@ export class Dispatcher {
   }
 
   /** Answers a request that this node has sent to itself. */
-  own(body: Omit<Request, "id">, reply: Reply): void {
+  own(body: Body, reply: Reply): void {
     if (body.trace) {
       const { request, reply: answer } = this.#step(body, reply);
-      this.#local(request, answer);
-    } else this.#local(body, reply);
-  }
-
-  /** Answers requests that need no coordinator. */
-  #local(body: Omit<Request, "id">, reply: Reply): void {
-    const { confirm, accept, prepare, complete } = body;
-    const proposal = prepare ?? accept;
-    // P5: only ballots of the adopted configuration are allowed, also from our own coordinator.
-    if (proposal) this.#parts.maps.check(proposal.path, proposal.ballot.configuration);
-    if (accept && this.#parts.alarms.databaseFull && this.#addsBytes(accept)) this.#parts.alarms.requireRoom();
-    if (this.#parts.replica.submit(body, reply)) return;
-    if (confirm?.from)
-      this.#answerLater(this.#parts.chunks.share(confirm), (missing) => reply({ confirmed: { missing } }), reply);
-    else if (confirm) reply({ confirmed: { missing: this.#parts.chunks.missing(confirm) } });
-    else if (body.changes) this.#parts.changes.answer(body.changes, reply);
-    else if (body.sequence) reply(this.#parts.changes.sequence(this.#parts.heardOf(body.sequence.about ?? 0)));
-    else if (complete)
-      this.#answerLater(this.#parts.backfill.complete(complete, body.configuration), (completed) => reply({ completed }), reply);
-    else if (body.erase) this.#parts.replica.erase({ ...body.erase, configuration: body.configuration }, reply);
-    else if (body.remember)
-      this.#answerLater(this.#parts.backfill.remember(body.remember), () => reply({ remembered: {} }), reply);
-    else if (body.scan) this.#parts.inventory.answer(body.scan, reply);
-    else if (body.compare)
-      this.#answerLater(this.#parts.repairs.ranges.answer(body.compare), (compared) => reply({ compared }), reply);
-    else if (body.take) this.#answerLater(this.#parts.backfill.take(body.take), (taken) => reply({ taken }), reply);
-    else if (body.map) this.#answerLater(this.#parts.mapRefresh.answer(body.map), (map) => reply({ map }), reply);
-    else if (body.suspect) {
-      this.#parts.repairs.files.suspect(checkedName(body.suspect.path));
-      reply({ noted: {} });
-    } else if (body.release) {
-      checkRelease(body.release);
-      this.#parts.garbage.release.receive(body.release);
-      reply({ noted: {} });
-    } else throw new QdfsError("BAD_REQUEST", "this version does not know the type of the request");
+      this.#dispatch(fieldOf(request), request, answer, true);
+    } else this.#dispatch(fieldOf(body), body, reply, true);
   }
 
   /**

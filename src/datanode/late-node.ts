@@ -4,16 +4,22 @@
  */
 
 import { type AuditLog, pageOf } from "../access/audit-log.ts";
+import { audited } from "../access/control-calls.ts";
 import { noting } from "../access/deeds.ts";
 import { pathFlaw } from "../access/table.ts";
 import { QdfsError } from "../base/errors.ts";
 import { HeapCollector } from "../base/heap-collector.ts";
-import type { BulkHandler, Caller, DiskWitness, LamportCounter, Runtime, SessionHandler } from "../ports.ts";
+import type { BulkHandler, Caller, DiskWitness, Handlers, LamportCounter, Runtime, SessionHandler } from "../ports.ts";
 import { endProcess } from "../runtime/runtime.ts";
 import type { HttpServerOptions } from "../transport/http/server.ts";
 import { SessionBudget } from "../transport/session/budget.ts";
+import { type AnswerOf, DATANODE_CALLS, forEachCall, type RequestOf } from "../wire/calls.ts";
 import { type PurgeReply, type PurgeRequest, PurgeStep } from "../wire/messages.ts";
 import type { DataNode } from "./datanode.ts";
+
+/** The calls that the node answers. The audit log is there before it. */
+const SERVED_CALLS = DATANODE_CALLS.filter((name) => name !== "audit");
+type ServedCall = (typeof SERVED_CALLS)[number];
 
 export class LateNode implements SessionHandler, LamportCounter, DiskWitness {
   #node: DataNode | undefined;
@@ -34,17 +40,23 @@ export class LateNode implements SessionHandler, LamportCounter, DiskWitness {
         budget: new SessionBudget((sizeBytes) => this.#collector.moved(sizeBytes)),
       },
       control: {
-        getMap: async () => await this.served().getMap(),
-        follow: async (request) => await this.served().follow(request),
-        // Both are also asked for their progress, again and again.
-        scrub: (request, caller) =>
-          noting(caller, request.start ? { what: "scrub" } : undefined, async () => await this.served().scrub(request)),
-        repair: (request, caller) =>
-          noting(caller, request.since === 0 ? { what: "repair" } : undefined, async () => await this.served().repair(request)),
+        ...forEachCall(
+          SERVED_CALLS,
+          <Name extends ServedCall>(name: Name) =>
+            (request: RequestOf<Name>, caller: Caller) =>
+              this.#handle(name, request, caller),
+        ),
         purge: (request, caller) => this.#purge(request, caller),
         audit: (request, caller) => pageOf(audit, request, caller),
       },
     };
+  }
+
+  #handle<Name extends ServedCall>(name: Name, request: RequestOf<Name>, caller: Caller): Promise<AnswerOf<Name>> {
+    return audited(name, request, caller, () => {
+      const node: Handlers<ServedCall> = this.served();
+      return node[name](request, caller);
+    });
   }
 
   /** An admin may be limited to some directories. The audit log gets each purge once, and every refusal. */

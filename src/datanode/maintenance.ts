@@ -4,7 +4,7 @@ import type { Path } from "../base/ids.ts";
 import { checkedName } from "../base/register-name.ts";
 import { sleep } from "../base/sleep.ts";
 import { REPAIR_PATHS_MAX } from "../limits.ts";
-import type { MaintenanceApi, Runtime } from "../ports.ts";
+import type { Handlers, Runtime } from "../ports.ts";
 import type { Finding, RepairReply, RepairRequest, ScrubReport, ScrubRequest } from "../wire/messages.ts";
 import type { ChunkStore } from "./chunks/chunk-store.ts";
 import type { CopyFaults } from "./health/copy-faults.ts";
@@ -21,7 +21,7 @@ export interface MaintenanceParts {
   readonly onFatal: (error: unknown) => void;
 }
 
-export class Maintenance implements Omit<MaintenanceApi, "purge"> {
+export class Maintenance implements Handlers<"scrub" | "repair"> {
   readonly #parts: MaintenanceParts;
   /** Repairs under way, and the results of finished ones until they are reported. */
   readonly #repairs = new Map<Path, { repaired: boolean | undefined }>();

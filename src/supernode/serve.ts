@@ -127,11 +127,11 @@ export async function serveSuperNode(options: SuperNodeOptions): Promise<ServedS
     const metrics = () => front.metrics();
     const ownCluster = () => dataDir.identity.clusterId;
     let isServing = false;
-    const served = { control: front, clusterId: ownCluster, isServing: () => isServing, metrics, page, gate };
+    const served = { control: front.calls, clusterId: ownCluster, isServing: () => isServing, metrics, page, gate };
     const http = startHttpServer(runtime, { host, port: httpPort, ...served });
     undo.push(() => http.stop());
     const redirect = options.advertiseHttp ?? portOf(http.address);
-    const grpc = new GrpcServer(runtime, { host, port: options.port, control: front, http: redirect, gate });
+    const grpc = new GrpcServer(runtime, { host, port: options.port, control: front.calls, http: redirect, gate });
     grpc.setServing(false);
     const address = await grpc.start();
     undo.push(() => grpc.stop());

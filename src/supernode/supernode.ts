@@ -10,7 +10,7 @@ import { withEncryption } from "../cluster/encryption.ts";
 import { withRetention } from "../cluster/retention.ts";
 import { isUntouched } from "../cluster/snapshot.ts";
 import { withStoreLevel } from "../cluster/store-level.ts";
-import type { Caller, SuperNodeApi } from "../ports.ts";
+import type { Caller } from "../ports.ts";
 import type {
   AccountReply,
   AddAccountRequest,
@@ -48,6 +48,7 @@ import type {
   WatchRequest,
 } from "../wire/messages.ts";
 import { type Assembled, assemble, type SuperNodeParts } from "./assemble.ts";
+import type { SuperNodeCalls } from "./front.ts";
 import { enrolledAs, withoutStrangers } from "./membership/accounts.ts";
 import { requireCluster } from "./membership/membership.ts";
 import { gauges } from "./metrics.ts";
@@ -57,7 +58,7 @@ import { type StatusFacts, statusReply } from "./status.ts";
 /** Who may use the cluster. */
 export type Access = Pick<ClusterMap, "security" | "accounts">;
 
-export class SuperNode implements SuperNodeApi {
+export class SuperNode implements SuperNodeCalls {
   readonly #given: SuperNodeParts;
   readonly #parts: Assembled;
   #stopped = false;

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import protobuf from "protobufjs";
 import { assert } from "../base/errors.ts";
 import { typeSource } from "./codecs-types.ts";
-import { messageTypes, root } from "./protos.ts";
+import { definitions, messageTypes, root } from "./protos.ts";
 import { ROOT } from "./repository.ts";
 
 const NOTICE = "// Made by `npm run codecs` from proto/qdfs/v1. Do not edit.\n";
@@ -30,6 +30,7 @@ export function generate(protos: protobuf.Root): Readonly<Record<string, string>
   return {
     "src/wire/messages.ts": NOTICE + typeSource(protos),
     "src/wire/generated/codecs.ts": NOTICE + codecSource(messageTypes(protos)),
+    "src/wire/generated/rpcs.ts": NOTICE + rpcSource(protos),
   };
 }
 
@@ -38,6 +39,20 @@ export function staleFiles(protos: protobuf.Root): readonly string[] {
   return Object.entries(generate(protos))
     .filter(([file, text]) => !existsSync(join(ROOT, file)) || readFileSync(join(ROOT, file), "utf8") !== text)
     .map(([file]) => file);
+}
+
+/** The unary methods of all services. Code calls them by their names alone, so the type checker refuses a name used twice. */
+function rpcSource(protos: protobuf.Root): string {
+  const services = definitions(protos).filter((nested) => nested instanceof protobuf.Service);
+  const rows = services.flatMap(({ name: service, methodsArray }) =>
+    methodsArray
+      .filter(({ requestStream, responseStream }) => !requestStream && !responseStream)
+      .map(({ name, requestType, responseType }) => {
+        const row = `service: "${service}", method: "${name}", request: "${requestType}", answer: "${responseType}"`;
+        return `  ${name.charAt(0).toLowerCase()}${name.slice(1)}: { ${row} },\n`;
+      }),
+  );
+  return `export const RPCS = {\n${rows.join("")}} as const;\n`;
 }
 
 function codecSource(types: readonly protobuf.Type[]): string {

@@ -24,6 +24,17 @@ interface PageRequest {
   readonly known?: string;
 }
 
+/** Both sides of a call whose answers are tagged pages. */
+export interface Paging<Request, Page> {
+  readonly encoder: (codec: Codec<Page>) => (page: Page, request: Request) => Buffer;
+  /** One for each connection. */
+  readonly cache: () => { readonly ask: (request: Request, call: (request: Request) => Promise<Page>) => Promise<Page> };
+}
+
+export function taggedPages<Request extends PageRequest, Page extends TaggedPage>(): Paging<Request, Page> {
+  return { encoder: pageEncoder, cache: () => new KnownPages() };
+}
+
 /** Encodes the pages of a server. The entries are encoded once, as long as the server has the same list of them. */
 export function pageEncoder<Page extends TaggedPage>(codec: Codec<Page>): (page: Page, request: PageRequest) => Buffer {
   const alone: Codec<Entries> = codec; // a writer skips the fields that are left out

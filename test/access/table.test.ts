@@ -1,9 +1,13 @@
 /** Who may ask a server for what. */
 import { describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
-import { callRefusalOf, checkChunk, covers, kindOf, refusalOf } from "../../src/access/table.ts";
+import { CONTROL_CALLS, callRefusalOf } from "../../src/access/control-calls.ts";
+import { checkChunk, covers, kindOf, refusalOf } from "../../src/access/table.ts";
 import type { Role } from "../../src/base/ids.ts";
 import type { Caller } from "../../src/ports.ts";
+import { root } from "../../src/tools/protos.ts";
+import { CALL_NAMES, type CallName, methodOf } from "../../src/wire/calls.ts";
+import { RPCS } from "../../src/wire/generated/rpcs.ts";
 import type { Mutate, RequestBody } from "../../src/wire/messages.ts";
 import { ANYONE } from "../client/fakes.ts";
 
@@ -114,17 +118,17 @@ test("a grant for a directory covers everything that belongs to it", () => {
 });
 
 test("people are told which token they need", () => {
-  const refused = (call: string, role: Role) => callRefusalOf(call, caller(role))?.message;
-  expect(refused("SuperNode/Backup", "writer")).toEndWith(
+  const refused = (call: CallName, role: Role) => callRefusalOf(call, caller(role))?.message;
+  expect(refused("backup", "writer")).toEndWith(
     "may not do this. An administrator makes a token that allows it: qdfs token create --role admin",
   );
   expect(refusalOf("mutate", removal("/a"), caller("reader"), CLOCK)?.message).toEndWith("qdfs token create --role writer");
-  expect(refused("Cluster/GetMap", "newcomer")).toContain("is for `qdfs datanode`, and for nothing else. Log in with a token");
-  expect(refused("Member/Follow", "admin")).toBe("alice is an admin, and may not do this (Member/Follow)");
+  expect(refused("getMap", "newcomer")).toContain("is for `qdfs datanode`, and for nothing else. Log in with a token");
+  expect(refused("follow", "admin")).toBe("alice is an admin, and may not do this (Member/Follow)");
 });
 
 test("only gateways get the signing keys of S3 clients", () => {
-  expect(ROLES.filter((role) => callRefusalOf("SuperNode/SigningKeys", caller(role)) === undefined)).toEqual(["gateway"]);
+  expect(ROLES.filter((role) => callRefusalOf("signingKeys", caller(role)) === undefined)).toEqual(["gateway"]);
 });
 
 test("a chunk is stored by writers of its file, and read by readers of any file that owns it", () => {
@@ -136,9 +140,15 @@ test("a chunk is stored by writers of its file, and read by readers of any file 
 test("every control call has a row in the table", () => {
   const protos = ["cluster", "maintenance"].map((name) => readFileSync(`proto/qdfs/v1/${name}.proto`, "utf8")).join("\n");
   const calls = [...protos.matchAll(/^service (\w+) {(.*?)^}/gms)].flatMap(([, service, methods = ""]) =>
-    [...methods.matchAll(/rpc (\w+)/g)].map(([, method]) => `${service}/${method}`),
+    [...methods.matchAll(/^ +rpc (\w+)/gm)].map(([, method]) => `${service}/${method}`),
   );
   expect(calls).toContain("SuperNode/Join");
-  expect(calls.filter((call) => ROLES.every((role) => callRefusalOf(call, caller(role)) !== undefined))).toEqual([]);
-  expect(callRefusalOf("SuperNode/Other", caller("admin"))?.code).toBe("ACCESS_DENIED");
+  expect(CALL_NAMES.map(methodOf)).toEqual(calls);
+  expect(CALL_NAMES.filter((call) => ROLES.every((role) => callRefusalOf(call, caller(role)) !== undefined))).toEqual([]);
+});
+
+test("every control call that answers with a map has it checked", () => {
+  const hasMap = (call: CallName) => root.lookupType(RPCS[call].answer).fieldsArray.some(({ type }) => type === "ClusterMap");
+  expect(CALL_NAMES.filter(hasMap)).toContain("getMap");
+  expect(CALL_NAMES.filter((call) => hasMap(call) && CONTROL_CALLS[call].mapIn === undefined)).toEqual([]);
 });

@@ -1,4 +1,5 @@
 /** A scripted cluster for the client's tests. Every node answers as its script says, in virtual time. */
+
 import { NO_BYTES } from "../../src/base/bytes.ts";
 import { checksumOf, sha256 } from "../../src/base/checksum.ts";
 import { QdfsError } from "../../src/base/errors.ts";
@@ -21,6 +22,7 @@ import type {
   SessionState,
 } from "../../src/ports.ts";
 import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
+import { CALL_NAMES, forEachCall } from "../../src/wire/calls.ts";
 import { headCodec } from "../../src/wire/codec.ts";
 import type {
   AnswerBody,
@@ -231,6 +233,7 @@ export class ScriptedControl implements ControlDialer {
       throw new QdfsError("CLUSTER_UNREACHABLE", `${address}: connection refused`);
     };
     return {
+      ...forEachCall(CALL_NAMES, () => refuse),
       getMap: async (): Promise<MapReply> => {
         this.asked.push(address);
         const answer = this.maps.get(address);
@@ -238,30 +241,6 @@ export class ScriptedControl implements ControlDialer {
           ? await refuse()
           : { map: await answer(), loads: [], counter: this.counter, wallMs: 0, version: "test" };
       },
-      audit: refuse,
-      follow: refuse,
-      join: refuse,
-      heartbeat: refuse,
-      list: refuse,
-      names: refuse,
-      watch: refuse,
-      usage: refuse,
-      status: refuse,
-      history: refuse,
-      events: refuse,
-      backup: refuse,
-      enroll: refuse,
-      addAccount: refuse,
-      removeAccount: refuse,
-      signingKeys: refuse,
-      setSecurity: refuse,
-      raiseStoreLevel: refuse,
-      requireEncryption: refuse,
-      scrub: refuse,
-      repair: refuse,
-      purge: refuse,
-      leave: refuse,
-      setQuorum: refuse,
       ...(this.maps.has(address) ? this.others : {}),
       close: () => {},
     };

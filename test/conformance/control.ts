@@ -1,9 +1,11 @@
 /** What every ControlDialer must do, together with its server side. */
+
 import { describe, expect, test } from "bun:test";
 import { QdfsError } from "../../src/base/errors.ts";
 import { CONNECT_MS, CONTROL_CALL_MS, PARTITIONS } from "../../src/limits.ts";
-import type { Caller, ControlDialer, Runtime, SuperNodeApi } from "../../src/ports.ts";
-import type { ControlApi, Handled } from "../../src/transport/control-methods.ts";
+import type { Caller, ControlDialer, Handlers, Runtime } from "../../src/ports.ts";
+import type { ControlApi } from "../../src/transport/control-methods.ts";
+import { forEachCall, SUPERNODE_CALLS, type SuperNodeCall } from "../../src/wire/calls.ts";
 import type { ClusterMap, FollowReply, FollowRequest, ListRequest } from "../../src/wire/messages.ts";
 import { atOnceMs } from "../patience.ts";
 
@@ -78,8 +80,9 @@ const refuse = async (): Promise<never> => {
   throw new QdfsError("NOT_FOUND", "nothing – 無", { asked: ["x"] });
 };
 
-function superNode(overrides: Partial<Handled<SuperNodeApi>> = {}): Handled<SuperNodeApi> {
+function superNode(overrides: Partial<Handlers<SuperNodeCall>> = {}): Handlers<SuperNodeCall> {
   return {
+    ...forEachCall(SUPERNODE_CALLS, () => refuse),
     getMap: async () => ({
       map: MAP,
       loads: [{ number: 1, opsPerSec: 0.5, inFlight: 2 }],
@@ -89,23 +92,8 @@ function superNode(overrides: Partial<Handled<SuperNodeApi>> = {}): Handled<Supe
     }),
     join: async (request) => ({ number: request.number + 1, map: MAP }),
     heartbeat: async () => ({ map: null, loads: [] }),
-    list: refuse,
-    names: refuse,
-    watch: refuse,
     usage: async () => ({ files: 1, sizeBytes: 2 ** 52, storedBytes: 3, incomplete: "" }),
     status: () => new Promise(() => {}),
-    history: refuse,
-    events: refuse,
-    backup: refuse,
-    enroll: refuse,
-    addAccount: refuse,
-    removeAccount: refuse,
-    signingKeys: refuse,
-    setSecurity: refuse,
-    raiseStoreLevel: refuse,
-    requireEncryption: refuse,
-    leave: refuse,
-    setQuorum: refuse,
     ...overrides,
   };
 }
@@ -186,7 +174,7 @@ export function controlConformance(name: string, makeWorld: () => ControlWorld):
     test("the server knows where a call comes from", async () => {
       const world = makeWorld();
       const callers: Caller[] = [];
-      const backup = (caller: Caller): Promise<never> => {
+      const backup = (_: unknown, caller: Caller): Promise<never> => {
         callers.push(caller);
         return refuse();
       };

@@ -33,9 +33,9 @@ test("a SuperNode ends when a member follows a newer generation, and answers no 
   const front = new SuperNodeFront(cluster.runtime.log);
   front.serve(cluster.superNode);
   for (const call of [
-    front.getMap(ANYONE),
-    front.join(joinRequest(cluster.node(1)), ANYONE),
-    front.events({ after: 0, sinceMs: 0, limit: 1 }),
+    front.calls.getMap({}, ANYONE),
+    front.calls.join(joinRequest(cluster.node(1)), ANYONE),
+    front.calls.events({ after: 0, sinceMs: 0, limit: 1 }, ANYONE),
   ])
     expect(await codeFrom(call)).toBe("SUPERSEDED");
 });

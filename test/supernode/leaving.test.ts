@@ -94,7 +94,7 @@ test("the log says who gave an operator's command", async () => {
   const served = new SuperNodeFront(cluster.runtime.log);
   served.serve(cluster.superNode);
   const operator = { address: "10.0.0.5:4242", node: 0 };
-  await cluster.until(served.leave({ node: 2, step: LeaveStep.DRAIN, dryRun: false, acceptLoss: false }, operator));
+  await cluster.until(served.calls.leave({ node: 2, step: LeaveStep.DRAIN, dryRun: false, acceptLoss: false }, operator));
   expect(cluster.runtime.lines.at(-1)).toContain("done: qdfs drain dn-2 from=10.0.0.5:4242");
 });
 

@@ -64,7 +64,7 @@ describe("a watcher", () => {
     const late = new SuperNodeFront(cluster.runtime.log);
     late.serve(cluster.superNode);
     const grant = { name: "anna", role: "reader" as const, prefixes: ["/photos"] };
-    const outcome = (prefix: string) => codeFrom(late.watch({ prefix, after: "" }, { address: "a:1", node: 0, grant }));
+    const outcome = (prefix: string) => codeFrom(late.calls.watch({ prefix, after: "" }, { address: "a:1", node: 0, grant }));
     expect(await Promise.all(["/photos", "/photos/may", "/", "/pho", "/music"].map(outcome))).toEqual([
       undefined,
       undefined,

@@ -7,8 +7,7 @@
  * committed. Then it waits behind it. A prepare also waits if it needs a higher ceiling on disk (P3). So uncommitted data is
  * never shown, the promise check and the write are one step, and no request waits for the fsync of another file.
  */
-
-import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
+import { assert, codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import { Histogram } from "../../base/histogram.ts";
 import type { Path } from "../../base/ids.ts";
 import type { Erasure, NodeStore, NodeWrites } from "../../datanode-ports.ts";
@@ -84,12 +83,11 @@ export class Replica {
     this.#executor = new Executor({ store, counter, maps, trimmer: this.#trimmer, postpone: (entry) => this.#queue.push(entry) });
   }
 
-  /** Executes a prepare, accept, read or fetch, and replies once the answer is durable (I1). False for any other request. */
-  submit(body: RequestBody, reply: Reply): boolean {
+  /** Executes a prepare, accept, read or fetch, and replies once the answer is durable (I1). */
+  submit(body: RequestBody, reply: Reply): void {
     const entry = entryOf(body, reply);
-    if (entry === undefined) return false;
+    assert(entry !== undefined, "only requests to a replica are submitted");
     this.#enqueue(entry);
-    return true;
   }
 
   /** Learns a value that is known to be chosen. Resolves when it is durable, or at once if this replica's value is as new. */

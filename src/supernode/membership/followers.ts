@@ -24,7 +24,7 @@ export class Followers {
 
 /**
  * Asks a DataNode to follow a SuperNode.
- * @throws QdfsError like MemberApi.follow; ACCESS_DENIED: it answers for another DataNode
+ * @throws QdfsError like Member/Follow; ACCESS_DENIED: it answers for another DataNode
  */
 export async function askToFollow(dataNode: ControlConnection, request: FollowRequest): Promise<FollowReply> {
   const reply = await dataNode.follow({ ...request, storeLevel: STORE_LEVEL });

@@ -27,9 +27,7 @@ export interface GrpcServerOptions {
   readonly port: number;
   /** Serves `DataNode.Session`. If undefined, that service is not available. */
   readonly sessions?: SessionService;
-  /**
-   * A ClusterApi adds the service Cluster. A DataNodeApi also adds Member and Maintenance, a SuperNodeApi also adds SuperNode.
-   */
+  /** The control calls that it serves. */
   readonly control?: ControlApi;
   /** Where HTTP/1 requests are redirected to: `HOST:PORT`, or `:PORT` on the same host. */
   readonly http?: string;

@@ -11,10 +11,10 @@ import { FORMAT_LEVEL } from "../../cluster/format-level.ts";
 import { isNewerMap } from "../../cluster/map.ts";
 import type { DataNode } from "../../datanode/datanode.ts";
 import type { NodeWrites } from "../../datanode-ports.ts";
-import type { BulkHandler, Grant, SessionHandler, SuperNodeApi } from "../../ports.ts";
+import type { BulkHandler, Grant, SessionHandler } from "../../ports.ts";
 import type { FakeRuntime } from "../../runtime/fake-runtime.ts";
 import { seededRandom } from "../../runtime/seeded-random.ts";
-import { SuperNodeFront } from "../../supernode/front.ts";
+import { type SuperNodeCalls, SuperNodeFront } from "../../supernode/front.ts";
 import type { SuperNode } from "../../supernode/supernode.ts";
 import { MemoryBulkClient } from "../../transport/memory/bulk.ts";
 import { MemoryControlDialer } from "../../transport/memory/control.ts";
@@ -78,7 +78,7 @@ export interface SuperHost extends Host, SuperDisk {
   /** Undefined if it is not serving yet, or not any more. */
   superNode: SuperNode | undefined;
   /** The SuperNode's API as callers see it. */
-  control: SuperNodeApi | undefined;
+  control: SuperNodeCalls | undefined;
 }
 
 export interface ClientHost extends Host {
@@ -317,7 +317,7 @@ export class SimCluster {
     const proc = this.#begin(host);
     const front = new SuperNodeFront(proc.log);
     const address = `${host.name}:1`;
-    host.listeners.push(this.network.listen(address, { control: front }));
+    host.listeners.push(this.network.listen(address, { control: front.calls }));
     proc.onDeath(() => {
       host.superNode = undefined;
       host.control = undefined;

@@ -150,7 +150,7 @@ export class Departures {
       commits,
       ...sizes,
     };
-    superHost.control?.heartbeat(said).catch((error) => {
+    superHost.control?.heartbeat(said, { address: "", node: 0 }).catch((error) => {
       if (codeOf(error) === undefined) throw error;
     });
   }

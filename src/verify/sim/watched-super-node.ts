@@ -1,7 +1,9 @@
 /** A SuperNode as its callers see it, with an observer that learns which DataNodes join and send heartbeats. */
+
 import type { NodeNumber } from "../../base/ids.ts";
-import type { Caller, Clock } from "../../ports.ts";
-import type { SuperNodeCalls } from "../../supernode/front.ts";
+import type { Caller, Clock, Handlers } from "../../ports.ts";
+import { SERVED_CALLS, type ServedCall, type SuperNodeCalls } from "../../supernode/front.ts";
+import { forEachCall, type RequestOf } from "../../wire/calls.ts";
 import type { ClusterMap } from "../../wire/messages.ts";
 
 /** Observes from outside the SuperNode whether DataNodes are present. */
@@ -24,9 +26,15 @@ export function watchedSuperNode(
   observer: DetectionObserver,
   counts: () => boolean,
 ): SuperNodeCalls {
+  const handlers: Handlers<ServedCall> = superNode;
   return {
-    getMap: () => superNode.getMap(),
-    join: async (request, caller?: Caller) => {
+    ...forEachCall(
+      SERVED_CALLS,
+      <Name extends ServedCall>(name: Name) =>
+        (request: RequestOf<Name>, caller: Caller) =>
+          handlers[name](request, caller),
+    ),
+    join: async (request, caller) => {
       const atMs = clock.monotonicMs();
       const reply = await superNode.join(request, caller);
       const member = reply.map.nodes.find(({ number }) => number === reply.number);
@@ -35,30 +43,13 @@ export function watchedSuperNode(
       if (counts() && isAdmitted) observer.joined(reply.number, run, atMs);
       return reply;
     },
-    heartbeat: async (request, caller?: Caller) => {
+    heartbeat: async (request, caller) => {
       const atMs = clock.monotonicMs();
       if (request.leaving && counts()) observer.left(request.load.number, request.run);
       const reply = await superNode.heartbeat(request, caller);
       if (!request.leaving && counts()) observer.heard(request.load.number, atMs);
       return reply;
     },
-    list: (request) => superNode.list(request),
-    names: (request) => superNode.names(request),
-    watch: (request) => superNode.watch(request),
-    usage: (request) => superNode.usage(request),
-    status: (request) => superNode.status(request),
-    history: (request) => superNode.history(request),
-    events: (request) => superNode.events(request),
-    leave: (request) => superNode.leave(request),
-    setQuorum: (request) => superNode.setQuorum(request),
-    backup: () => superNode.backup(),
-    enroll: (request) => superNode.enroll(request),
-    addAccount: (request) => superNode.addAccount(request),
-    removeAccount: (request) => superNode.removeAccount(request),
-    signingKeys: (request) => superNode.signingKeys(request),
-    setSecurity: (request) => superNode.setSecurity(request),
-    raiseStoreLevel: (request) => superNode.raiseStoreLevel(request),
-    requireEncryption: (request) => superNode.requireEncryption(request),
     metrics: () => superNode.metrics(),
     requireInPlace: () => superNode.requireInPlace(),
   };

@@ -1,0 +1,96 @@
+/**
+ * The table of the control plane: a row for each call of the .proto files. The carriers, the clients' stubs and the fronts of the
+ * servers are derived from it. A call is handled by the method of the same name of `SuperNode` or `DataNode`.
+ */
+import type { QdfsError } from "../base/errors.ts";
+import { nodeName, type Path, type Role } from "../base/ids.ts";
+import { SECURITY_MODES } from "../cluster/accounts.ts";
+import { formatQuorum } from "../cluster/quorum-spec.ts";
+import type { Caller, Deed } from "../ports.ts";
+import { type AnswerOf, type CallName, methodOf, type RequestOf } from "../wire/calls.ts";
+import { type Paging, taggedPages } from "../wire/known-pages.ts";
+import type { AddAccountRequest, ClusterMap } from "../wire/messages.ts";
+import { noting } from "./deeds.ts";
+import { ADMINS, DATANODES, READERS, roleRefusalOf, SUPERNODES, WRITERS } from "./table.ts";
+
+interface ControlCall<Request, Answer> {
+  /** Who may make the call in a secure cluster. */
+  readonly roles: readonly Role[];
+  /** What the audit log says about it, besides the outcome. Undefined: nothing. */
+  readonly audit?: (request: Request) => Omit<Deed, "outcome"> | undefined;
+  /** Instead of `audit`: the operator's command, which the SuperNode also logs. Undefined: this request changes nothing. */
+  readonly command?: (request: Request) => string | undefined;
+  /** The map in the answer. The caller checks it before anybody sees it. */
+  readonly mapIn?: (answer: Answer) => ClusterMap | null;
+  /** The entries of an answer are only sent if the caller does not have them. */
+  readonly paging?: Paging<Request, Answer>;
+}
+
+/** The commands by LeaveStep. */
+const LEAVE_COMMANDS = ["drain", "drain --cancel", "remove", "remove --dead", "admit"] as const;
+
+export const CONTROL_CALLS: { readonly [Name in CallName]: ControlCall<RequestOf<Name>, AnswerOf<Name>> } = {
+  // Both kinds of server
+  getMap: { roles: READERS, mapIn: ({ map }) => map },
+  audit: { roles: ADMINS },
+
+  // DataNodes. Scrubs and repairs are also asked for their progress, again and again.
+  follow: { roles: SUPERNODES, mapIn: ({ map }) => map },
+  scrub: { roles: ADMINS, audit: ({ start }) => (start ? { what: "scrub" } : undefined) },
+  repair: { roles: ADMINS, audit: ({ since }) => (since === 0 ? { what: "repair" } : undefined) },
+  purge: { roles: ADMINS }, // the DataNode audits it itself, because that depends on how far the purge is
+
+  // SuperNodes
+  join: { roles: DATANODES, mapIn: ({ map }) => map },
+  heartbeat: { roles: DATANODES, mapIn: ({ map }) => map },
+  list: { roles: READERS, audit: reading("list"), paging: taggedPages() },
+  names: { roles: READERS, audit: reading("list"), paging: taggedPages() },
+  watch: { roles: READERS, audit: reading("watch") },
+  usage: { roles: READERS, audit: reading("usage") },
+  status: { roles: READERS },
+  history: { roles: READERS },
+  events: { roles: READERS },
+  backup: { roles: ADMINS, command: () => "backup" },
+  leave: {
+    roles: ADMINS,
+    command: ({ dryRun, step, node }) => (dryRun ? undefined : `${LEAVE_COMMANDS[step]} ${nodeName(node)}`),
+  },
+  setQuorum: { roles: ADMINS, command: (request) => (request.dryRun ? undefined : `quorum set ${formatQuorum(request)}`) },
+  enroll: { roles: ["newcomer"] },
+  addAccount: { roles: ADMINS, command: formatTokenCreate },
+  removeAccount: { roles: ADMINS, command: ({ name }) => `token revoke ${name}` },
+  signingKeys: { roles: ["gateway"], paging: taggedPages() },
+  setSecurity: {
+    roles: ADMINS,
+    command: ({ mode }) => `security ${Object.keys(SECURITY_MODES).find((name) => SECURITY_MODES[name] === mode)}`,
+  },
+  // These two are made by whoever first uses a feature that needs them.
+  raiseStoreLevel: { roles: [...WRITERS, "gateway"], audit: ({ level }) => ({ what: `raise the store level to ${level}` }) },
+  requireEncryption: { roles: [...WRITERS, "gateway"], audit: () => ({ what: "let only encrypted DataNodes join" }) },
+};
+
+function reading(what: string): (request: { readonly prefix: Path }) => Omit<Deed, "outcome"> {
+  return ({ prefix }) => ({ what, path: prefix, isRead: true });
+}
+
+function formatTokenCreate({ account: { role, name, prefixes, s3 } }: AddAccountRequest): string {
+  const rights = `--role ${role} --prefix ${prefixes.join(" --prefix ")}`;
+  return `token create ${role === "newcomer" ? "--node" : `${s3 ? "--s3 " : ""}${rights}`} --name ${name}`;
+}
+
+/** Why the caller may not make this call; undefined: it may. */
+export function callRefusalOf(name: CallName, caller: Caller): QdfsError | undefined {
+  return roleRefusalOf(methodOf(name), CONTROL_CALLS[name].roles, caller);
+}
+
+/** Answers a call by `work`, and writes into the audit log what its row says. Rejects as `work` does. */
+export function audited<Name extends CallName, Answer>(
+  name: Name,
+  request: RequestOf<Name>,
+  caller: Caller,
+  work: () => Promise<Answer>,
+): Promise<Answer> {
+  const { audit, command } = CONTROL_CALLS[name];
+  const what = command?.(request);
+  return noting(caller, what === undefined ? audit?.(request) : { what }, work);
+}
