@@ -1,6 +1,8 @@
 /** Runs `qdfs bench` in the background while a tool changes its cluster. */
-import { readFileSync } from "node:fs";
+
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { Child } from "../cli/child.ts";
 import { endWithThisProcess } from "./children.ts";
 import type { LocalCluster } from "./local-cluster.ts";
 import type { LoadResult } from "./timeline.ts";
@@ -22,22 +24,16 @@ const FIRST_LINE_MS = 1000;
 export async function startLoad(cluster: LocalCluster, flags: readonly string[]): Promise<BackgroundLoad> {
   const [out, err] = [join(cluster.dir, "load.out"), join(cluster.dir, "load.err")];
   const said = () => readFileSync(err, "utf8");
-  const child = Bun.spawn([cluster.binary, "bench", ...flags, "--duration", "1h", "--json", "--verbose"], {
-    stdin: "ignore",
-    stdout: Bun.file(out),
-    stderr: Bun.file(err),
-    env: cluster.env,
-  });
+  for (const file of [out, err]) writeFileSync(file, "");
+  const command = [cluster.binary, "bench", ...flags, "--duration", "1h", "--json", "--verbose"];
+  const child = new Child(command, { env: cluster.env, stdout: out, stderr: err });
   endWithThisProcess(child);
-  while (!/^\s*\d+ ?s/m.test(said())) {
-    if (child.exitCode !== null) throw new Error(`the load ended: ${said().slice(-600)}`);
-    await Bun.sleep(100);
-  }
+  const progress = await child.until(() => /^\s*\d+ ?s/m.exec(said())?.[0]);
+  if (progress === undefined) throw new Error(`the load ended: ${said().slice(-600)}`);
   return {
     beganMs: performance.now() - FIRST_LINE_MS,
     end: async () => {
-      child.kill("SIGINT"); // makes it print the result so far
-      await child.exited;
+      await child.stop("SIGINT"); // makes it print the result so far
       const line = readFileSync(out, "utf8").split("\n").find(Boolean);
       if (line === undefined) throw new Error(`the load has no result: ${said().slice(-600)}`);
       return JSON.parse(line);

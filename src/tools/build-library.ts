@@ -3,11 +3,13 @@
  *
  * All other packages are in the bundle, so nothing else is installed.
  */
+
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { assert } from "../base/errors.ts";
 import { formatLicenses } from "./licenses.ts";
 import { DIST, ROOT } from "./repository.ts";
+import { run } from "./run-command.ts";
 
 const SOURCES = join(ROOT, "src");
 const TARGET = join(DIST, "library");
@@ -44,8 +46,7 @@ function declareTypes(): void {
     "esnext",
   ];
   const folders = ["--rootDir", SOURCES, "--outDir", TARGET];
-  const tsc = Bun.spawnSync([join(ROOT, "node_modules/.bin/tsc"), ...only, ...folders, ...files]);
-  assert(tsc.exitCode === 0, `tsc writes the types: ${tsc.stdout}`);
+  run([join(ROOT, "node_modules/.bin/tsc"), ...only, ...folders, ...files]);
   // tsc leaves the names of the sources in imports, which not every editor understands.
   for (const file of TYPED.map((name) => join(TARGET, `${name}.d.ts`)))
     writeFileSync(file, readFileSync(file, "utf8").replaceAll('.ts";', '.js";'));

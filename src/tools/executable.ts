@@ -1,9 +1,11 @@
 /** Compiles qdfs into a single self-contained executable, for this machine or for another platform. */
+
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { bundlePage } from "../console/bundle.ts";
 import { PUBLIC_PATH } from "../console/page-files.ts";
 import { DIST, ROOT } from "./repository.ts";
+import { run } from "./run-command.ts";
 
 export const ENTRY_POINTS: readonly string[] = ["src/main.ts", "src/s3/hash-worker.ts"];
 /** Machine code instead of JavaScript: commands start in half the time, and servers need no time to warm up. */
@@ -57,8 +59,7 @@ export async function compile(outfile: string, flags: readonly string[]): Promis
       ...["--loader=.gz:file", ...(await writePage(page))],
       ...["--outfile", outfile],
     ];
-    const { exitCode, stdout, stderr } = Bun.spawnSync(command, { cwd: ROOT });
-    if (exitCode !== 0) throw new Error(`bun build failed:\n${stdout}${stderr}`);
+    run(command, ROOT);
   } finally {
     rmSync(page, { recursive: true });
   }

@@ -34,3 +34,10 @@ export async function runCommand(binary: string, args: readonly string[], option
   if (late) throw new Error(`${binary} ${args.join(" ")} did not end within ${timeoutMs} ms: ${stderr.slice(-600)}`);
   return { exit: child.exitCode, stdout: Buffer.from(stdout), stderr };
 }
+
+/** Runs a program to its end, and returns its stdout. Throws with all that it said if it fails. */
+export function run(command: readonly string[], cwd?: string): string {
+  const { exitCode, stdout, stderr } = Bun.spawnSync([...command], { cwd });
+  if (exitCode !== 0) throw new Error(`${command.join(" ")} failed:\n${stdout}${stderr}`);
+  return stdout.toString();
+}

@@ -1,10 +1,11 @@
 /** A server of the executable as a real process: started, signalled and restarted. It is always ended by its process id. */
-import { closeSync, openSync, readFileSync } from "node:fs";
+
+import { readFileSync, writeFileSync } from "node:fs";
+import { Child } from "../cli/child.ts";
 import type { Ready } from "../cli/serve/serving.ts";
 import { endWithThisProcess } from "./children.ts";
 import { freePort } from "./free-port.ts";
 
-const POLL_MS = 25;
 const START_MS = 180_000;
 
 /** One server. It can be restarted with the same data and port. */
@@ -15,7 +16,7 @@ export class ServerProcess {
   readonly #args: (port: string) => readonly string[];
   readonly #log: string;
   readonly #env: Readonly<Record<string, string>>;
-  #child: Bun.Subprocess | undefined;
+  #child: Child | undefined;
   #ready: Ready | undefined;
 
   /** `args` receives the port, which is the same for every start. Output goes to `<log>.out` and `.err`. */
@@ -37,27 +38,18 @@ export class ServerProcess {
   async start(...more: readonly string[]): Promise<Ready> {
     // If the system chose the port, an outgoing connection could take it while the server is down.
     const port = this.#ready?.grpc.split(":").at(-1) ?? String(await freePort());
-    const [out, err] = [openSync(`${this.#log}.out`, "w"), openSync(`${this.#log}.err`, "a")];
-    const child = Bun.spawn([this.binary, this.role, ...this.#args(port), ...more, "--json"], {
-      stdin: "ignore",
-      stdout: out,
-      stderr: err,
-      env: this.#env,
-    });
-    closeSync(out);
-    closeSync(err);
+    const [stdout, stderr] = [`${this.#log}.out`, `${this.#log}.err`];
+    writeFileSync(stdout, ""); // without the ready line of the last start
+    const child = new Child([this.binary, this.role, ...this.#args(port), ...more, "--json"], { env: this.#env, stdout, stderr });
     this.#child = child;
     endWithThisProcess(child);
-    for (let waitedMs = 0; waitedMs < START_MS && child.exitCode === null && child.signalCode === null; waitedMs += POLL_MS) {
-      const ready = this.#readyLine();
-      if (ready !== undefined) {
-        this.#ready = ready;
-        return ready;
-      }
-      await Bun.sleep(POLL_MS);
+    const ready = await child.until(() => this.#readyLine(), START_MS);
+    if (ready !== undefined) {
+      this.#ready = ready;
+      return ready;
     }
     await this.stop();
-    throw new Error(`${this.role} did not start (exit ${child.exitCode}): ${this.stderr().slice(-600)}`);
+    throw new Error(`${this.role} did not start (${await child.exited}): ${this.stderr().slice(-600)}`);
   }
 
   /** The ready line of the last start. */
@@ -71,19 +63,18 @@ export class ServerProcess {
   }
 
   get running(): boolean {
-    return this.#child !== undefined && this.#child.exitCode === null && this.#child.signalCode === null;
+    return this.#child?.running ?? false;
   }
 
   signal(signal: NodeJS.Signals): void {
-    if (this.running) this.#child?.kill(signal);
+    this.#child?.kill(signal);
   }
 
   /**
    * Ends the process. Resolves with its exit code, or null if the signal ended it. A suspended process only reacts to SIGKILL.
    */
   async stop(signal: NodeJS.Signals = "SIGKILL"): Promise<number | null> {
-    this.signal(signal);
-    await this.#child?.exited;
+    await this.#child?.stop(signal);
     return this.#child?.exitCode ?? null;
   }
 

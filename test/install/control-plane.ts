@@ -2,8 +2,8 @@
 import { randomUUID } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { run } from "../../src/tools/release/run.ts";
 import { ROOT } from "../../src/tools/repository.ts";
+import { run } from "../../src/tools/run-command.ts";
 import type { Network } from "./containers.ts";
 import { bash, eventually, Running } from "./shell.ts";
 

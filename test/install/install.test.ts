@@ -23,7 +23,7 @@ import { dirname, join } from "node:path";
 import { Exit } from "../../src/base/errors.ts";
 import { VERSION } from "../../src/base/version.ts";
 import { bootstrapDebian, ImageStore } from "../../src/tools/release/image.ts";
-import { run } from "../../src/tools/release/run.ts";
+import { run } from "../../src/tools/run-command.ts";
 import { LONG } from "../long.ts";
 import { Container, type ContainerOptions, Network, unpackImage } from "./containers.ts";
 import { bash, block, eventually, get, getObjects, put, putObjects, Running } from "./shell.ts";

@@ -1,8 +1,8 @@
 /** Somebody with an empty home directory, on a machine with Node.js, npm and git, but without Bun, Python or a compiler. */
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
-import { run } from "../../src/tools/release/run.ts";
 import { ROOT } from "../../src/tools/repository.ts";
+import { run } from "../../src/tools/run-command.ts";
 import { bash, Running } from "./shell.ts";
 
 const ABSENT = /^(bun|qdfs|python|make|g?cc|[gc]\+\+|clang)/;

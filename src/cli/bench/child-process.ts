@@ -1,13 +1,12 @@
 /** The parent's view of one client process of `qdfs bench --procs K`. */
-import { type ChildProcess, spawn } from "node:child_process";
-import { createInterface } from "node:readline";
-import { assert, QdfsError } from "../../base/errors.ts";
-import type { Clock } from "../../ports.ts";
 
+import { QdfsError } from "../../base/errors.ts";
+import type { Clock } from "../../ports.ts";
 import type { FleetJob, LoadEnd, LoadProcess } from "../../verify/bench/fleet.ts";
 import { LoadCounts } from "../../verify/bench/load-counts.ts";
 import type { Emit } from "../../verify/bench/meter.ts";
 import type { Share } from "../../verify/bench/share.ts";
+import { Child } from "../child.ts";
 import { ENGINE_ENV, programArguments } from "../entry/long-lived.ts";
 import { parseFailureLine } from "../output/failure.ts";
 import { ClockBounds } from "./clock-bounds.ts";
@@ -33,10 +32,9 @@ export interface BenchChildOptions {
 export class BenchChild implements LoadProcess {
   readonly clock = new ClockBounds();
   readonly #options: BenchChildOptions;
-  readonly #process: ChildProcess;
+  readonly #process: Child;
   readonly #ready = Promise.withResolvers<void>();
   readonly #done = Promise.withResolvers<LoadEnd>();
-  readonly #ended: Promise<void>;
   #failure: QdfsError | undefined;
   #answered: (nowMs: number) => void = () => {};
   #take: Emit = () => {};
@@ -44,30 +42,20 @@ export class BenchChild implements LoadProcess {
   /** Starts the process. */
   constructor(options: BenchChildOptions) {
     this.#options = options;
-    const child = spawn(process.execPath, [...programArguments(), "bench", ...options.args, "--json"], {
-      // In its own session, so that Ctrl-C reaches only the parent, which then ends the run in order.
-      detached: true,
-      stdio: ["pipe", "pipe", "pipe", options.record ?? "ignore"],
+    this.#process = new Child([process.execPath, ...programArguments(), "bench", ...options.args, "--json"], {
+      endsWithInput: true,
       env: { ...process.env, ...ENGINE_ENV, [BENCH_CHILD_ENV]: "1" },
+      descriptor: options.record,
+      stdout: (line) => this.#heard(childWord(line)),
+      stderr: (line) => {
+        const failure = parseFailureLine(line);
+        if (failure === undefined) options.say(`${this.name}: ${line}`);
+        else this.#failure = failure;
+      },
     });
-    this.#process = child;
-    assert(child.stdout !== null && child.stderr !== null, "a child's streams are pipes");
     // Both are rejected when the child ends. The one that nobody awaits must not count as an unhandled rejection.
     for (const promise of [this.#ready.promise, this.#done.promise]) promise.catch(() => {});
-    child.stdin?.on("error", () => {});
-    createInterface({ input: child.stdout }).on("line", (line) => this.#heard(childWord(line)));
-    createInterface({ input: child.stderr }).on("line", (line) => {
-      const failure = parseFailureLine(line);
-      if (failure === undefined) options.say(`${this.name}: ${line}`);
-      else this.#failure = failure;
-    });
-    this.#ended = new Promise((resolve) => {
-      child.on("error", (error) => this.#lost(error.message));
-      child.on("close", (code, signal) => {
-        this.#lost(signal ?? `exit code ${code}`);
-        resolve();
-      });
-    });
+    void this.#process.exited.then((how) => this.#lost(how));
     const { job, share } = options;
     this.#say({ word: "job", job, share });
   }
@@ -121,8 +109,7 @@ export class BenchChild implements LoadProcess {
 
   /** Kills the process. Resolves when it has ended. */
   async end(): Promise<void> {
-    this.#process.kill("SIGKILL");
-    await this.#ended;
+    await this.#process.stop("SIGKILL");
   }
 
   #heard(said: ChildWord): void {
@@ -143,6 +130,6 @@ export class BenchChild implements LoadProcess {
   }
 
   #say(word: ParentWord): void {
-    this.#process.stdin?.write(`${JSON.stringify(word)}\n`);
+    this.#process.tell(JSON.stringify(word));
   }
 }

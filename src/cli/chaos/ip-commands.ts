@@ -3,9 +3,8 @@
  * process.
  */
 
-import { spawn } from "node:child_process";
-import { createInterface } from "node:readline";
 import { assert } from "../../base/errors.ts";
+import { Child } from "../child.ts";
 import { withAdminPath } from "./own-namespaces.ts";
 
 /** `ip` answers this command with one line that matches ANSWER. */
@@ -15,25 +14,28 @@ const ANSWER = /^\d+: lo:/;
 export class IpCommands {
   /** The process that keeps the namespace alive. */
   readonly pid: number;
-  readonly #stdin: NodeJS.WritableStream;
+  readonly #child: Child;
+  readonly #failed: (line: string) => void;
   readonly #waiting: (() => void)[] = [];
 
   /** `enter`: the command that starts `ip` in its namespace. `failed` receives the error messages of `ip`. */
   constructor(enter: readonly string[], failed: (line: string) => void) {
-    const [program = "", ...args] = [...enter, "ip", "-force", "-batch", "-"];
-    const child = spawn(program, args, { stdio: ["pipe", "pipe", "pipe"], env: withAdminPath(process.env), detached: true });
-    assert(child.pid !== undefined, "`ip` was there a moment ago");
-    this.pid = child.pid;
-    this.#stdin = child.stdin;
-    child.stdin.on("error", (error) => failed(error.message));
-    createInterface({ input: child.stderr }).on("line", failed);
-    createInterface({ input: child.stdout }).on("line", (line) => {
-      if (ANSWER.test(line)) this.#waiting.shift()?.();
+    this.#child = new Child([...enter, "ip", "-force", "-batch", "-"], {
+      endsWithInput: true,
+      env: withAdminPath(process.env),
+      stdout: (line) => {
+        if (ANSWER.test(line)) this.#waiting.shift()?.();
+      },
+      stderr: failed,
     });
+    assert(this.#child.pid !== undefined, "`ip` was there a moment ago");
+    this.pid = this.#child.pid;
+    this.#failed = failed;
   }
 
   run(...lines: readonly string[]): void {
-    for (const line of lines) this.#stdin.write(`${line}\n`);
+    if (!this.#child.running) this.#failed("`ip` has ended");
+    for (const line of lines) this.#child.tell(line);
   }
 
   /** Resolves when all commands so far have been executed. */
@@ -45,6 +47,6 @@ export class IpCommands {
   }
 
   close(): void {
-    this.#stdin.end();
+    this.#child.closeInput();
   }
 }

@@ -2,10 +2,10 @@
  * Runs a server as a child process, for commands that run several. The child's standard input is a pipe from its parent. When the
  * pipe closes, the child ends, so it never outlives its parent (serving.ts).
  */
-import { type ChildProcess, spawn } from "node:child_process";
-import { createInterface } from "node:readline";
+
 import { QdfsError } from "../../base/errors.ts";
 import { parseAddress } from "../../base/units.ts";
+import { Child } from "../child.ts";
 import { ENGINE_ENV, programArguments } from "../entry/long-lived.ts";
 import { parseFailureLine, parseJson } from "../output/failure.ts";
 import { PARENT_ENV, type ParentKind, type Ready } from "./serving.ts";
@@ -34,7 +34,7 @@ export interface ChildOptions {
 
 export class ChildServer {
   readonly #options: ChildOptions;
-  #process: ChildProcess | undefined;
+  #process: Child | undefined;
   #ended: Promise<void> = Promise.resolve();
   #ready: Ready | undefined;
   #serving: Ready | undefined;
@@ -76,38 +76,35 @@ export class ChildServer {
     const { role, args: usual, firstArgs = [] } = this.#options;
     const flags = this.#ready === undefined ? [...usual, ...firstArgs] : usual;
     const self = [process.execPath, ...programArguments(), role, ...this.#ports(), ...flags, "--json"];
-    const [program = "", ...args] = [...(this.#options.command ?? []), ...self];
-    const child = spawn(program, args, {
-      // In its own session, so that Ctrl-C reaches only the parent, which then stops its children in order.
-      detached: true,
-      stdio: ["pipe", "pipe", "pipe"],
+    const { command = [], parent, supernode, say, onDeath } = this.#options;
+    const readyLine = Promise.withResolvers<Ready>();
+    let failure: QdfsError | undefined;
+    const child = new Child([...command, ...self], {
+      endsWithInput: true,
       env: {
         ...process.env,
         ...ENGINE_ENV,
-        [PARENT_ENV]: this.#options.parent,
-        ...(this.#options.supernode && { QDFS_SUPERNODE: this.#options.supernode, QDFS_SUPERNODE_FILE: "" }),
+        [PARENT_ENV]: parent,
+        ...(supernode && { QDFS_SUPERNODE: supernode, QDFS_SUPERNODE_FILE: "" }),
+      },
+      stdout: (line) => {
+        const parsed = parseJson(line);
+        if (isReady(parsed)) readyLine.resolve(parsed);
+      },
+      stderr: (line) => {
+        const reported = parseFailureLine(line);
+        if (reported === undefined) say(line, this.name);
+        else failure = reported;
       },
     });
     this.#process = child;
-    child.stdin?.on("error", () => {});
-    let failure: QdfsError | undefined;
-    const lines = createInterface({ input: child.stderr });
-    lines.on("line", (line) => {
-      failure = parseFailureLine(line) ?? failure;
-      if (parseFailureLine(line) === undefined) this.#options.say(line, this.name);
+    this.#ended = child.exited.then((how) => {
+      const served = this.#serving !== undefined && this.#serving.pid === child.pid;
+      if (served) this.#serving = undefined;
+      if (this.#process === child) this.#process = undefined;
+      if (served && !this.#stopping) onDeath(this, failure === undefined ? how : `${how}, ${failure.message}`, failure);
     });
-    this.#ended = new Promise((resolve) => {
-      child.on("close", (code, signal) => {
-        const how = signal === null ? `exit code ${code}` : signal;
-        const served = this.#serving?.pid === child.pid;
-        if (served) this.#serving = undefined;
-        if (this.#process === child) this.#process = undefined;
-        resolve();
-        if (served && !this.#stopping)
-          this.#options.onDeath(this, failure === undefined ? how : `${how}, ${failure.message}`, failure);
-      });
-    });
-    const ready = await Promise.race([readyOf(child), this.#ended]);
+    const ready = await Promise.race([readyLine.promise, this.#ended]);
     if (ready === undefined) {
       throw failure ?? new QdfsError("NODE_UNREACHABLE", `${this.name} ended before it was ready`, { name: this.name });
     }
@@ -132,7 +129,7 @@ export class ChildServer {
 
   /** Writes a line to its standard input, if it is running. */
   tell(line: string): void {
-    this.#process?.stdin?.write(`${line}\n`);
+    this.#process?.tell(line);
   }
 
   #ports(): readonly string[] {
@@ -145,19 +142,6 @@ export class ChildServer {
 
 function portOf(address: string): string {
   return String(parseAddress(address).port);
-}
-
-/** Waits for the ready line; undefined: the output ended without one. */
-async function readyOf(child: ChildProcess): Promise<Ready | undefined> {
-  if (child.stdout === null) return undefined;
-  for await (const line of createInterface({ input: child.stdout })) {
-    const parsed = parseJson(line);
-    if (isReady(parsed)) {
-      child.stdout.resume();
-      return parsed;
-    }
-  }
-  return undefined;
 }
 
 function isReady(value: unknown): value is Ready {

@@ -1,6 +1,9 @@
 /** A server process that runs in a directory of its own, until the benchmark ends. */
-import { closeSync, mkdirSync, openSync } from "node:fs";
+
+import { mkdirSync } from "node:fs";
 import { join } from "node:path";
+import { assert } from "../../base/errors.ts";
+import { Child } from "../../cli/child.ts";
 import { endWithThisProcess } from "../children.ts";
 import { freePort } from "../free-port.ts";
 import type { Setup, StorageNode } from "./store.ts";
@@ -10,26 +13,27 @@ export async function freeAddress(): Promise<string> {
 }
 
 export class Daemon implements StorageNode {
-  readonly #spawn: () => Bun.Subprocess;
-  #child: Bun.Subprocess;
+  readonly #spawn: () => Child;
+  #child: Child;
 
   /** Starts the store's executable. */
   constructor(setup: Setup, name: string, args: readonly string[], variables: Readonly<Record<string, string>> = {}) {
     const cwd = join(setup.dataDir, name);
     mkdirSync(cwd, { recursive: true });
     const env = { PATH: process.env.PATH ?? "", HOME: setup.logDir, ...variables };
+    const log = join(setup.logDir, `${name}.log`);
     this.#spawn = () => {
-      const log = openSync(join(setup.logDir, `${name}.log`), "a");
-      const child = Bun.spawn([setup.executable, ...args], { cwd, env, stdin: "ignore", stdout: log, stderr: log });
-      closeSync(log);
+      const child = new Child([setup.executable, ...args], { cwd, env, stdout: log, stderr: log });
+      if (child.pid === undefined) throw new Error(`${setup.executable} cannot be started`);
       endWithThisProcess(child);
       return child;
     };
     this.#child = this.#spawn();
-    setup.cleanup.defer(() => this.#stop());
+    setup.cleanup.defer(() => this.#child.stop("SIGKILL"));
   }
 
   get pid(): number {
+    assert(this.#child.pid !== undefined, "a daemon has been started");
     return this.#child.pid;
   }
 
@@ -38,12 +42,7 @@ export class Daemon implements StorageNode {
   }
 
   async restart(): Promise<void> {
-    await this.#stop();
+    await this.#child.stop("SIGKILL");
     this.#child = this.#spawn();
-  }
-
-  async #stop(): Promise<void> {
-    this.#child.kill("SIGKILL");
-    await this.#child.exited;
   }
 }

@@ -4,7 +4,7 @@ import { dirname, join } from "node:path";
 import { VERSION } from "../../base/version.ts";
 import { LICENSES_FILE } from "../licenses.ts";
 import { DIST, ROOT } from "../repository.ts";
-import { run } from "./run.ts";
+import { run } from "../run-command.ts";
 
 const CONFIGURATION = "etc/qdfs/qdfs.toml";
 /** The maintainer scripts name them, too. */

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { assert } from "../../base/errors.ts";
 import { BYTECODE, compile, MACHINE_CODE } from "../executable.ts";
 import { ROOT } from "../repository.ts";
-import { run } from "./run.ts";
+import { run } from "../run-command.ts";
 
 export interface Platform {
   /** As in the names of a release's files. */

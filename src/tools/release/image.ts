@@ -8,7 +8,7 @@ import { VERSION } from "../../base/version.ts";
 import { currentCommit } from "../executable.ts";
 import { LICENSES_FILE } from "../licenses.ts";
 import { DIST, ROOT } from "../repository.ts";
-import { run } from "./run.ts";
+import { run } from "../run-command.ts";
 
 const NAME = `qdfs:${VERSION}`;
 const OCI = "application/vnd.oci.image";
