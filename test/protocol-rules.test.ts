@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { WEAK_RUNS } from "../src/tools/model-runs.ts";
+import { MODELS } from "../src/tools/model-runs.ts";
 import { PLANTED_BUGS } from "./verify/sim/planted-bugs.ts";
 import { PART_BUGS } from "./verify/sim/planted-part-bugs.ts";
 
@@ -40,7 +40,7 @@ test("every rule that is defined is cited in src", () => {
 });
 
 test("every file, planted bug and weakened rule that the document names exists", () => {
-  const known = new Set([...PLANTED_BUGS, ...PART_BUGS, ...WEAK_RUNS].map(({ name }) => name));
+  const known = new Set([...PLANTED_BUGS, ...PART_BUGS, ...MODELS.flatMap(({ weak }) => weak)].map(({ name }) => name));
   const quoted = (text: string) => [...text.matchAll(/`([^`]+)`/g)].map((match) => match[1] ?? "");
   const files = quoted(protocol).filter((name) => /^(src|proto|test|docs)\//.test(name));
   const guards = [...protocol.matchAll(/^\* Tests: (?:.+\n)+/gm)].flatMap(([tests]) => quoted(tests));

@@ -1,10 +1,9 @@
-/** Explores the model of the register. All rules must hold, and every weakened rule must be caught. */
+/** Explores a model. All rules must hold, and every weakened rule must be caught. */
 import { join } from "node:path";
 import type { ModelRun, SoundRun, WeakRun, Witness } from "./model-runs.ts";
 import { type Simulated, Specification } from "./quint.ts";
 import { ROOT } from "./repository.ts";
 
-const FILE = "src/register/model/scenarios.qnt";
 const INVARIANT = "safe";
 
 export interface Verdict {
@@ -25,20 +24,22 @@ export interface WeakVerdict extends Verdict {
 }
 
 export class Model {
+  readonly #file: string;
   readonly #specification: Specification;
 
-  private constructor(specification: Specification) {
+  private constructor(file: string, specification: Specification) {
+    this.#file = file;
     this.#specification = specification;
   }
 
-  static async load(): Promise<Model> {
-    return new Model(await Specification.load(join(ROOT, FILE)));
+  static async load(file: string): Promise<Model> {
+    return new Model(file, await Specification.load(join(ROOT, file)));
   }
 
   /** Fails if any run breaks a rule. */
   holds(run: SoundRun, runs: number, seed: number): SoundVerdict {
     const { violation, witnessed, ...made } = this.#simulate(run, runs, seed, run.witnesses);
-    const complaint = violation && `broken: ${violation.broken.join(", ")}; ${replayOf(run, violation.seed)}`;
+    const complaint = violation && `broken: ${violation.broken.join(", ")}; ${replayOf(this.#file, run, violation.seed)}`;
     return { ...made, complaint, came: new Map(run.witnesses.map(({ what }, index) => [what, witnessed[index] ?? 0])) };
   }
 
@@ -48,7 +49,7 @@ export class Model {
     if (violation === undefined) return { runs, steps, complaint: "not caught", broken: [] };
     const { broken } = violation;
     const others = broken.filter((rule) => !run.breaks.includes(rule.split(" ")[0] ?? rule));
-    const unlike = `broke rules that it should not break: ${others.join(", ")}; ${replayOf(run, violation.seed)}`;
+    const unlike = `broke rules that it should not break: ${others.join(", ")}; ${replayOf(this.#file, run, violation.seed)}`;
     return { runs, steps, complaint: others.length > 0 ? unlike : undefined, broken };
   }
 
@@ -69,6 +70,6 @@ export class Model {
 }
 
 /** The command that replays a run, state by state. */
-function replayOf({ init, step, stepsMax }: ModelRun, seed: bigint): string {
-  return `npx quint run --backend typescript --invariant ${INVARIANT} --init ${init} --step ${step} --max-steps ${stepsMax} --max-samples 1 --seed 0x${seed.toString(16)} ${FILE}`;
+function replayOf(file: string, { init, step, stepsMax }: ModelRun, seed: bigint): string {
+  return `npx quint run --backend typescript --invariant ${INVARIANT} --init '${init}' --step ${step} --max-steps ${stepsMax} --max-samples 1 --seed 0x${seed.toString(16)} ${file}`;
 }

@@ -1,4 +1,4 @@
-/** The runs of the register's model (src/register/model): rules that must hold, and weakened rules that must be caught. */
+/** The runs of the models: rules that must hold, and weakened rules that must be caught. */
 
 export interface ModelRun {
   readonly name: string;
@@ -14,6 +14,14 @@ export interface SoundRun extends ModelRun {
 export interface WeakRun extends ModelRun {
   /** The numbers of the rules and invariants that may be broken. */
   readonly breaks: readonly string[];
+}
+
+export interface ModelRuns {
+  readonly name: string;
+  /** Relative to the repository. */
+  readonly file: string;
+  readonly sound: readonly SoundRun[];
+  readonly weak: readonly WeakRun[];
 }
 
 /** Something that must occur in some run. Otherwise the exploration has missed it. */
@@ -46,7 +54,7 @@ function sound(name: string, init: string, stepsMax: number, ...witnesses: Witne
 }
 
 /** All of them mix policies (N 1 to 5), crashes, evictions, retries, reads and settles. */
-export const SOUND_RUNS: readonly SoundRun[] = [
+const SOUND_RUNS: readonly SoundRun[] = [
   sound("phase 1 in full", "init", 60),
   sound("folded phase 1 (P24)", "initFolded", 60, FOLDED),
   sound("folded on what the coordinator saw chosen (P24)", "initAhead", 60, FOLDED),
@@ -90,7 +98,7 @@ const DISTURBED: Focus = { step: "stepDisturbed" };
 const MOVING: Focus = { stepsMax: 100 };
 const MOVING_FIRST: Focus = { step: "stepMoving" };
 
-export const WEAK_RUNS: readonly WeakRun[] = [
+const WEAK_RUNS: readonly WeakRun[] = [
   // P24
   weak("home-first", LOSES),
   weak("base-unchecked", LOSES),
@@ -140,4 +148,55 @@ export const WEAK_RUNS: readonly WeakRun[] = [
   weak("erase-forgets-nothing", ["P12"], WRITING),
   weak("moves-without-memory", ["I3", "I5", "P12"], MOVING_FIRST),
   weak("fold-forgets", ["I3", "I5", "P12"], MOVING_FIRST),
+];
+
+/** `start` is an action of the model that takes the name of the weakened rule. */
+function weakVote(name: string, start: string, step = "stepVoting", breaks = ["I12", "I13"]): WeakRun {
+  return { name, init: `${start}("${name}")`, step, stepsMax: 60, breaks };
+}
+
+function soundVote(name: string, init: string, ...happened: string[]): SoundRun {
+  const witnesses = happened.map((what) => ({ what, holds: `s.happened.contains("${what}")` }));
+  return { name, init, step: "step", stepsMax: 80, witnesses };
+}
+
+const SUPERNODES: ModelRuns = {
+  name: "several SuperNodes",
+  file: "src/supernode/model/elections.qnt",
+  sound: [
+    soundVote("three voters (P25, P26)", "init", "take-over"),
+    { ...soundVote("old leaders refuse calls", "init", "take-over", "refused"), step: "stepRefusing" },
+    soundVote("five voters", "initFive", "take-over"),
+    soundVote("the voters change among three members (P29)", 'changingThree("")', "voters changed", "take-over amid a change"),
+    soundVote("the voters change among five members", 'changing("")', "voters changed", "take-over amid a change"),
+    soundVote("directories are put back", 'puttingBack("")', "take-over", "in force after a put-back"),
+    soundVote("one goes on alone, and the others come back (P32)", 'goingAlone("")', "alone", "ended"),
+  ],
+  weak: [
+    // P25
+    weakVote("vote-forgotten-in-a-crash", "weakened"),
+    weakVote("promise-forgotten-in-a-crash", "weakened"),
+    weakVote("accepted-below-a-promise", "weakened"),
+    weakVote("late-map-accepted", "weakened", "stepLate"),
+    weakVote("signed-before-chosen", "weakened", "step", ["I12", "I13", "I14"]),
+    weakVote("two-maps-of-one-version", "weakened"),
+    weakVote("refused-by-an-old-map", "weakened", "stepRefusing", ["I15"]),
+    // P26
+    weakVote("term-without-a-life", "weakened"),
+    weakVote("newest-by-version", "weakened"),
+    weakVote("only-old-voters-asked", "changingThree"),
+    weakVote("datanodes-not-asked", "puttingBack", "step"),
+    // P29
+    weakVote("voters-changed-at-once", "changingThree"),
+    weakVote("voters-changed-by-a-first-map", "changingThree"),
+    weakVote("voters-counted-over-the-union", "changingThree"),
+    // P32
+    weakVote("alone-from-its-own-map", "goingAlone", "step"),
+    weakVote("struck-off-member-leads", "goingAlone", "step"),
+  ],
+};
+
+export const MODELS: readonly ModelRuns[] = [
+  { name: "the register", file: "src/register/model/scenarios.qnt", sound: SOUND_RUNS, weak: WEAK_RUNS },
+  SUPERNODES,
 ];

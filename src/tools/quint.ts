@@ -45,9 +45,9 @@ export class Specification {
    * @throws Error with the positions if it does not parse or type-check
    */
   static async load(file: string): Promise<Specification> {
-    const loaded = (await load({ input: file })).mapLeft(complain).unwrap();
-    const parsed = (await parse(loaded)).mapLeft(complain).unwrap();
-    return new Specification((await typecheck(parsed)).mapLeft(complain).unwrap());
+    const loaded = (await load({ input: file })).unwrap(complain);
+    const parsed = (await parse(loaded)).unwrap(complain);
+    return new Specification((await typecheck(parsed)).unwrap(complain));
   }
 
   /** The same simulation always has the same result. @throws Error if an expression cannot be evaluated */

@@ -1,10 +1,10 @@
 /**
- * Explores the model of the register (src/register/model). It is a specification, so the default run leaves it out. The planted
- * bugs (verify/sim) break the same rules in the code.
+ * Explores the models of the register and of several SuperNodes. They are specifications, so the default run leaves them out. The
+ * planted bugs (verify/sim) break the same rules in the code.
  */
 import { beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
 import type { Model } from "../../src/tools/model-check.ts";
-import { SOUND_RUNS, WEAK_RUNS } from "../../src/tools/model-runs.ts";
+import { MODELS } from "../../src/tools/model-runs.ts";
 import { LONG } from "../long.ts";
 
 const SEED = 1;
@@ -13,16 +13,16 @@ const WEAK_RUNS_MAX = 400;
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
-describe.if(LONG)("the model", () => {
+describe.if(LONG).each(MODELS)("the model of $name", ({ file, sound, weak }) => {
   let model: Model;
   const came = new Map<string, number>();
 
   beforeAll(async () => {
-    model = await (await import("../../src/tools/model-check.ts")).Model.load(); // Quint takes long to load
+    model = await (await import("../../src/tools/model-check.ts")).Model.load(file); // Quint takes long to load
   });
 
   describe("breaks no rule", () => {
-    for (const run of SOUND_RUNS) {
+    for (const run of sound) {
       test(run.name, () => {
         const verdict = model.holds(run, RUNS, SEED);
         expect(verdict.complaint).toBeUndefined();
@@ -37,7 +37,7 @@ describe.if(LONG)("the model", () => {
   });
 
   describe("catches a weakened rule", () => {
-    for (const run of WEAK_RUNS) {
+    for (const run of weak) {
       test(run.name, () => {
         expect(model.catches(run, WEAK_RUNS_MAX, SEED).complaint).toBeUndefined();
       });
