@@ -130,6 +130,8 @@ export const PROBE_MS = 500;
 export const CHUNK_STRAGGLE_MS = 1_000;
 /** Time limit of a control call. */
 export const CONTROL_CALL_MS = 5_000;
+/** If there is nothing new, a watch is answered after this long, well within CONTROL_CALL_MS. */
+export const WATCH_WAIT_MS = 2_500;
 /** Time between two heartbeats of a DataNode. */
 export const HEARTBEAT_MS = 500;
 /** A DataNode may vanish this often before it is held back (cluster/flap-damping.ts). */

@@ -28,6 +28,7 @@ import { type BackupReply, type ClusterMap, ListKind, type UsageReply, type Vers
 import { accounts } from "./admin/accounts.ts";
 import { type IsEnough, untilAnswering } from "./admin/answering.ts";
 import { auditEntries, type CheckedLog, checkedLogs, type OnMissing } from "./admin/audit.ts";
+import { command, leave, removeAccount } from "./admin/commands.ts";
 import { type Clocks, clocks, examine } from "./admin/examine.ts";
 import { type Explanation, explain } from "./admin/explain.ts";
 import { chunkCopies } from "./admin/file-health.ts";
@@ -40,7 +41,7 @@ import { change } from "./files/change.ts";
 import { copy, move } from "./files/copy.ts";
 import { requireEncryption, requireLevel, requireStoreLevel } from "./files/format.ts";
 import { type FoundFile, get, readWhole } from "./files/get.ts";
-import { Listing } from "./files/listing.ts";
+import { isIncomplete, Listing } from "./files/listing.ts";
 import { MultipartUploads } from "./files/multipart.ts";
 import { type PastFile, pastFiles, versionAt } from "./files/past.ts";
 import { type PutPorts, put } from "./files/put.ts";
@@ -223,7 +224,7 @@ export class Client implements FileClient {
   async names(prefix: string, options: NamesOptions = {}): Promise<NamePage> {
     const { delimiter = "", after = "", limit = 0, deleted = false, eventual = false } = options;
     const request = { prefix, delimiter, after, limit, deleted, eventual };
-    return await this.#ports.superNodes.call((server) => server.names(request));
+    return await this.#ports.superNodes.call((server) => server.names(request), { isIncomplete });
   }
 
   trash(prefix: string, options: ListOptions = {}): Listing {
@@ -250,7 +251,7 @@ export class Client implements FileClient {
    */
   async usage(prefix: string, options: { readonly reclaimable?: boolean } = {}): Promise<UsageReply> {
     const directory = checkedDirectory(prefix);
-    return await this.#ports.superNodes.call((server) => server.usage({ prefix: directory, ...options }));
+    return await this.#ports.superNodes.call((server) => server.usage({ prefix: directory, ...options }), { isIncomplete });
   }
 
   /**
@@ -258,7 +259,7 @@ export class Client implements FileClient {
    * @throws QdfsError NOT_FOUND, WRONG_STATE, CLUSTER_WAITING, CLUSTER_UNREACHABLE
    */
   async leave(request: LeaveRequest): Promise<LeaveReply> {
-    return await this.#ports.superNodes.call((server) => server.leave(request));
+    return await leave(this.#ports, request);
   }
 
   /**
@@ -267,7 +268,7 @@ export class Client implements FileClient {
    * @throws QdfsError BAD_QUORUM; CLUSTER_WAITING: fewer DataNodes than n; CLUSTER_UNREACHABLE
    */
   async setQuorum(quorum: SetQuorumRequest): Promise<SetQuorumReply> {
-    return await this.#ports.superNodes.call((server) => server.setQuorum(quorum));
+    return await command(this.#ports, (server, ticket) => server.setQuorum({ ...quorum, ticket }));
   }
 
   /** `partitions`: also count the files of each partition. `peers`: also say how quickly the DataNodes answer each other. */
@@ -296,17 +297,17 @@ export class Client implements FileClient {
 
   /** `secretKey`: of an S3 key. @throws QdfsError BAD_REQUEST, WRONG_STATE, CLUSTER_UNREACHABLE */
   async addAccount(account: Account, secretKey?: string): Promise<Account> {
-    return (await this.#ports.superNodes.call((server) => server.addAccount({ account, secretKey }))).account;
+    return (await command(this.#ports, (server, ticket) => server.addAccount({ account, secretKey, ticket }))).account;
   }
 
   /** The secrets for verifying S3 signatures. Only gateways get them. @throws QdfsError CLUSTER_UNREACHABLE, ACCESS_DENIED */
   async signingKeys(timeoutMs?: number): Promise<readonly SigningKey[]> {
-    return (await this.#ports.superNodes.call((server) => server.signingKeys({}), timeoutMs)).entries;
+    return (await this.#ports.superNodes.call((server) => server.signingKeys({}), { reachMs: timeoutMs })).entries;
   }
 
   /** Returns the account as it was before. @throws QdfsError NOT_FOUND, WRONG_STATE, CLUSTER_UNREACHABLE */
   async removeAccount(name: string): Promise<Account> {
-    return (await this.#ports.superNodes.call((server) => server.removeAccount({ name }))).account;
+    return await removeAccount(this.#ports, name);
   }
 
   /**
@@ -327,7 +328,7 @@ export class Client implements FileClient {
    * @throws QdfsError WRONG_STATE: the cluster is open, or some DataNodes have no keys; ACCESS_DENIED, CLUSTER_UNREACHABLE
    */
   async setSecurity(mode: SecurityMode): Promise<void> {
-    await this.#ports.superNodes.call((server) => server.setSecurity({ mode }));
+    await command(this.#ports, (server, ticket) => server.setSecurity({ mode, ticket }));
   }
 
   /**

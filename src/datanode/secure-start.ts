@@ -48,7 +48,7 @@ async function newKeys(runtime: Runtime, token: Token, dataDir: DataDir, known: 
   const askCa = (): Promise<string> => askCertificate(runtime, token);
   const ca = await (known === undefined ? patiently(runtime, askCa) : askCa());
   const control = new HttpControlDialer(runtime, credentialsOf(ca, keyFromSeed(token.seed)));
-  const supernodes = new SuperNodes(control, token.addresses, []);
+  const supernodes = new SuperNodes(runtime, control, token.addresses, []);
   try {
     const enrolled = await enroll(runtime, supernodes, dataDir.identity, known === undefined);
     const keys = { ...enrolled, ca, tokens: [...(known?.tokens ?? []), idOf(token)] };

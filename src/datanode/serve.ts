@@ -128,7 +128,7 @@ export async function serveDataNode(options: DataNodeOptions): Promise<ServedDat
     const grpcAddress = await grpc.start();
     undo.push(() => grpc.stop());
 
-    const supernodes = new SuperNodes(new HttpControlDialer(runtime, credentials), asked, known);
+    const supernodes = new SuperNodes(runtime, new HttpControlDialer(runtime, credentials), asked, known);
     if (doubted !== undefined) await requireOlder(doubted, runtime, supernodes, dataDir.path);
     const reachable = await reachableHost(runtime, ownHosts, whereabouts);
     const at = (listening: string): string => formatAddress(reachable, parseAddress(listening).port);

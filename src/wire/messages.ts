@@ -850,6 +850,8 @@ export type SecurityMode = (typeof SecurityMode)[keyof typeof SecurityMode];
 
 export interface SetSecurityRequest {
   readonly mode: SecurityMode;
+  /** as in LeaveRequest */
+  readonly ticket?: string;
 }
 
 export type SetSecurityReply = Readonly<Record<never, never>>;
@@ -898,10 +900,14 @@ export interface AddAccountRequest {
   readonly account: Account;
   /** of a new S3 key, whose `secret` is still empty. The SuperNode encrypts it */
   readonly secretKey?: string;
+  /** as in LeaveRequest */
+  readonly ticket?: string;
 }
 
 export interface RemoveAccountRequest {
   readonly name: string;
+  /** as in LeaveRequest */
+  readonly ticket?: string;
 }
 
 export interface AccountReply {
@@ -1552,6 +1558,8 @@ export interface LeaveRequest {
   readonly dryRun: boolean;
   /** with REMOVE_DEAD: continue although acknowledged writes may be lost */
   readonly acceptLoss: boolean;
+  /** LIFE.ID: only the leader with this life carries it out, and only once (P46) */
+  readonly ticket?: string;
 }
 
 export interface LeaveReply {
@@ -1603,6 +1611,8 @@ export interface SetQuorumRequest {
   readonly r: number;
   readonly name: string;
   readonly dryRun: boolean;
+  /** as in LeaveRequest */
+  readonly ticket?: string;
 }
 
 export interface SetQuorumReply {

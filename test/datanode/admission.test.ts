@@ -20,12 +20,14 @@ test("a member that returns uses the map of its admission only once it is on dis
 
 test("a node that finds no SuperNode says so again and again, whatever address it has just tried", () => {
   const runtime = new FakeRuntime(1);
-  const supernodes = new SuperNodes(new ScriptedControl(), ["wrong:1", "wrong:2"], []);
+  const supernodes = new SuperNodes(runtime, new ScriptedControl(), ["wrong:1", "wrong:2"], []);
   void join(runtime, supernodes, joinRequest({ number: 0, diskId: "d", grpc: "a:1" }));
   runtime.advance(2.5 * JOIN_REMINDER_MS);
   expect(runtime.lines).toHaveLength(3);
   for (const line of runtime.lines)
-    expect(line).toMatch(/warn .* has admitted this DataNode yet why="wrong:[12]: connection refused"/);
+    expect(line).toMatch(
+      /warn .* has admitted this DataNode yet why="wrong:[12]: connection refused; wrong:[12]: connection refused"/,
+    );
 });
 
 test("a member that waits for its SuperNode learns from another member where it is now", async () => {
@@ -36,7 +38,7 @@ test("a member that waits for its SuperNode learns from another member where it 
   const newest = testMap({ version: 2, supernodes: ["now:1"] });
   control.maps.set(other?.grpc ?? "", () => newest).set("now:1", () => newest);
   control.others.join = async () => ({ number: 1, map: newest });
-  const supernodes = new SuperNodes(control, ["before:1"], known.supernodes);
+  const supernodes = new SuperNodes(runtime, control, ["before:1"], known.supernodes);
   const request = joinRequest({ number: 1, diskId: "d", grpc: own?.grpc ?? "" });
   expect((await runtime.until(join(runtime, supernodes, request, known), JOIN_REMINDER_MS)).map).toBe(newest);
   expect(runtime.lines).toEqual([]);

@@ -137,7 +137,7 @@ function nodeOf(number: number): DataNode {
     files: new MemoryChunkFiles(),
     sessions: (counter, hello) => new MemorySessionDialer(network, name, runtime, counter, hello),
     bulk: new MemoryBulkClient(network, name, runtime),
-    supernodes: new SuperNodes(new MemoryControlDialer(network, name, runtime), [], []),
+    supernodes: new SuperNodes(runtime, new MemoryControlDialer(network, name, runtime), [], []),
     joined: joinRequest({ number, diskId: diskOf(number), grpc: `${name}:1` }),
     self: number,
     diskId: diskOf(number),

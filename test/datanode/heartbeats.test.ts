@@ -32,9 +32,10 @@ function setUp(changes: Partial<JoinRequest>) {
   };
   const maps = new AdoptedMap(own.number, map, quickMapDisk(own.diskId));
   const joined = { ...joinRequest(own), http: own.http, ...changes };
-  const supernodes = new SuperNodes(control, ["super:1"], []);
+  const runtime = new FakeRuntime(1);
+  const supernodes = new SuperNodes(runtime, control, ["super:1"], []);
   const onRefused = (error: QdfsError) => superNode.refused.push(error.code);
-  const beats = new Heartbeats(new FakeRuntime(), supernodes, maps, joined, () => heartbeat(own.number), onRefused);
+  const beats = new Heartbeats(runtime, supernodes, maps, joined, () => heartbeat(own.number), onRefused);
   return { superNode, beats };
 }
 

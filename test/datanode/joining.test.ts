@@ -22,7 +22,7 @@ test("a DataNode that returns to its old address after an interrupted move waits
     return await superNode.join(asked);
   };
   const connection = { join, getMap: () => superNode.getMap(), close: () => {} } as ControlConnection;
-  const supernodes = new SuperNodes({ connect: () => connection }, ["super:1"], []);
+  const supernodes = new SuperNodes(runtime, { connect: () => connection }, ["super:1"], []);
   const map = await cluster.until(admit(runtime, supernodes, { request, store, admitted: () => {}, onFatal: () => {} }));
   expect(map.nodes[1]?.grpc).toBe(request.grpc);
   expect(map.nodes[1]?.entering).toBeGreaterThan(0);

@@ -1,8 +1,9 @@
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
+import { WATCH_WAIT_MS } from "../../src/limits.ts";
 import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
 import { MemoryCatalogueStore } from "../../src/storage/memory/memory-super-store.ts";
-import { WATCH_WAIT_MS, Watching } from "../../src/supernode/catalogue/watching.ts";
+import { Watching } from "../../src/supernode/catalogue/watching.ts";
 import { SuperNodeFront } from "../../src/supernode/front.ts";
 import type { WatchReply } from "../../src/wire/messages.ts";
 import { LONG } from "../long.ts";

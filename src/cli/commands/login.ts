@@ -1,5 +1,5 @@
 import { Command, Option } from "clipanion";
-import { type Token, tokenIn } from "../../access/token.ts";
+import { formatToken, type Token, tokenIn } from "../../access/token.ts";
 import { Exit, QdfsError } from "../../base/errors.ts";
 import { parseAddresses } from "../../base/units.ts";
 import { QdfsCommand } from "../base-command.ts";
@@ -35,12 +35,17 @@ export class LoginCommand extends QdfsCommand {
       throw new QdfsError("BAD_USAGE", "login takes a token, as in qdfs1-…@10.0.0.9:7000. An open cluster needs none");
     const { connect } = await import("../../client/connect.ts");
     const client = await connect({ addresses });
-    const { clusterId } = client.map;
+    const { clusterId, supernodes } = client.map;
     await client.close();
     const clusters = readClusters();
     const name = this.name ?? nameFor(token, clusters);
     const others = [...clusters].filter(([other]) => other !== name);
-    writeClusters(new Map([[name, addresses.join(",")], ...others])); // the first one is used if a command names none
+    // The token may be older than the other SuperNodes.
+    const saved = formatToken({
+      ...token,
+      addresses: [...new Set([...token.addresses, ...(supernodes.length > 1 ? supernodes : [])])],
+    });
+    writeClusters(new Map([[name, saved], ...others])); // the first one is used if a command names none
     const then = process.env.QDFS_SUPERNODE
       ? "Commands use it once you have unset QDFS_SUPERNODE"
       : "All commands use it from now on";

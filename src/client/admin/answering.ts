@@ -3,8 +3,8 @@ import { codeOf } from "../../base/errors.ts";
 import type { NodeNumber } from "../../base/ids.ts";
 import { isNewerMap } from "../../cluster/map.ts";
 import { DOCTOR_ANSWER_MS } from "../../limits.ts";
+import { EventQueue } from "../../routing/event-queue.ts";
 import type { ClusterMap } from "../../wire/messages.ts";
-import { EventQueue } from "../cluster/event-queue.ts";
 import type { ReadPorts } from "../files/read.ts";
 
 export type IsEnough = (map: ClusterMap, answering: ReadonlySet<NodeNumber>) => boolean;

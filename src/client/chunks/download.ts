@@ -19,10 +19,10 @@ import {
   UNAVAILABLE_PATIENCE_MS,
 } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
+import { EventQueue } from "../../routing/event-queue.ts";
 import { chunksOf, type NamedChunk } from "../../wire/extents.ts";
 import type { Version } from "../../wire/messages.ts";
 import type { BadCopyReports } from "../cluster/bad-copy-reports.ts";
-import { EventQueue } from "../cluster/event-queue.ts";
 import type { MapHolder } from "../cluster/map-holder.ts";
 import type { ChunkStores } from "./chunk-stores.ts";
 import type { TransferLimits } from "./transfer-limits.ts";

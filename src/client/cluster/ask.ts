@@ -3,7 +3,7 @@ import { type NodeNumber, nodeName } from "../../base/ids.ts";
 import { READ_HEDGE_MS } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import type { ReadPace } from "../../register/reader.ts";
-import { EventQueue } from "./event-queue.ts";
+import { EventQueue } from "../../routing/event-queue.ts";
 
 export interface Asking<Answer> {
   /** The nodes to ask, best first. */

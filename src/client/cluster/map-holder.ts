@@ -11,9 +11,9 @@ import { sleep } from "../../base/sleep.ts";
 import { chunkPartitionOf, configurationOf, isNewerMap, partitionOf } from "../../cluster/map.ts";
 import { HEDGE_MS, RETRY_MAX_MS } from "../../limits.ts";
 import type { ControlConnection, Grant, LamportCounter, Runtime } from "../../ports.ts";
+import { EventQueue } from "../../routing/event-queue.ts";
 import type { ClusterMap, Configuration, MapReply, NodeLoad } from "../../wire/messages.ts";
 import type { ControlServers } from "./control-servers.ts";
-import { EventQueue } from "./event-queue.ts";
 import type { MapCache } from "./map-cache.ts";
 
 /** A client that uses a cluster map older than this fetches it again in the background, with the load hints. */
@@ -52,6 +52,8 @@ export class MapHolder {
   /** Single servers that are being asked beside `#refreshing`, by their addresses. */
   readonly #asking = new Map<string, Promise<boolean>>();
   #keeping: Promise<void> = Promise.resolve();
+  /** The server that has sent the first map. So it was alive a moment ago, which a short-lived client knows of no other. */
+  firstHeard: string | undefined;
 
   /** `timeoutMs`: the caller's own time limit, if any. */
   constructor(
@@ -308,6 +310,7 @@ export class MapHolder {
       this.#runtime.log.warn("a server at a known address belongs to another cluster", { address, clusterId: map.clusterId });
       return false;
     }
+    this.firstHeard ??= address;
     this.#counter.observe(reply.counter);
     this.#denied = undefined;
     this.#grant = reply.grant ?? undefined;

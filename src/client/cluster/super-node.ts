@@ -1,23 +1,31 @@
-/** Sends requests that only a SuperNode can answer: listings, usage, status. Tries the known addresses, skipping DataNodes. */
+/**
+ * Sends requests that only a SuperNode can answer: listings, usage, status, commands. Tries the known addresses, skipping
+ * DataNodes. If the cluster has several SuperNodes, it does not wait for a silent one, and begins with the one that answered
+ * last.
+ */
 import { otherCluster } from "../../access/token.ts";
 import { backoffMs } from "../../base/backoff.ts";
 import { codeOf, type ErrorCode, messageOf, QdfsError } from "../../base/errors.ts";
-import { sleep } from "../../base/sleep.ts";
 import { RETRY_BASE_MS, RETRY_MAX_MS } from "../../limits.ts";
 import type { Runtime, SuperNodeApi } from "../../ports.ts";
+import { type Answered, Inquiry, SUPERNODE_HEDGE_MS } from "../../routing/inquiry.ts";
 import type { ControlServers } from "./control-servers.ts";
-import { EventQueue } from "./event-queue.ts";
 import type { MapHolder } from "./map-holder.ts";
 
 /** How long a client that has the map looks for a SuperNode. A live one answers a listing within LISTING_WAIT_MS. */
 export const REACH_SUPERNODE_MS = 4_300;
-
-type Told<Answer> = { readonly answer: Answer } | { readonly error: unknown };
+/** How long it goes on while several SuperNodes say that none of them leads. A take-over may need several tries. */
+export const LEADERLESS_MS = 10_000;
+/** The longest pause between two rounds over several SuperNodes. */
+const TAKE_OVER_RETRY_MS = 200;
+/** After an incomplete listing, the other SuperNodes have this long to give a complete one. */
+const SECOND_OPINION_MS = 1_000;
 
 /** Errors that mean "not a SuperNode, or not one that is serving": try the next address. */
 const PASSED_OVER: ReadonlySet<ErrorCode> = new Set([
   "CLUSTER_UNREACHABLE",
   "CLUSTER_WAITING",
+  "CONFIGURATION_STALE",
   "NOT_ALLOWED",
   "SHUTTING_DOWN",
   "SUPERSEDED",
@@ -26,6 +34,8 @@ const PASSED_OVER: ReadonlySet<ErrorCode> = new Set([
 
 /** Errors of a server that is starting, or that is going to start again. */
 const PASSING: ReadonlySet<ErrorCode> = new Set(["CLUSTER_WAITING", "SHUTTING_DOWN"]);
+/** What one of several SuperNodes says during a take-over. */
+const LEADERLESS: ReadonlySet<ErrorCode> = new Set(["SUPERSEDED", "CONFIGURATION_STALE"]);
 
 /**
  * A SuperNode that serves gives the counts (`need`) when it refuses for lack of DataNodes. That is a real answer. One that does
@@ -35,11 +45,24 @@ function isDecision(error: unknown): boolean {
   return error instanceof QdfsError && error.code === "CLUSTER_WAITING" && error.details.need !== undefined;
 }
 
+type Ask<Answer> = (server: SuperNodeApi) => Promise<Answer>;
+
+export interface CallOptions<Answer> {
+  /** The time limit. By default it depends on why no SuperNode answers. */
+  readonly reachMs?: number | undefined;
+  /** For a call that takes long: after how much silence another SuperNode is asked. */
+  readonly hedgeMs?: number;
+  /** Whether another SuperNode may have a better answer. This one may be cut off from some DataNodes. */
+  readonly isIncomplete?: (answer: Answer) => boolean;
+}
+
 export class SuperNodes {
   readonly #holder: MapHolder;
   readonly #servers: ControlServers;
   readonly #runtime: Runtime;
   readonly #absentMs: number;
+  /** The address that answered last. */
+  #preferred: string | undefined;
 
   /** `absentMs`: how long to try again while no SuperNode runs, because one may be about to start. */
   constructor(holder: MapHolder, servers: ControlServers, runtime: Runtime, absentMs = REACH_SUPERNODE_MS) {
@@ -49,60 +72,115 @@ export class SuperNodes {
     this.#absentMs = absentMs;
   }
 
+  /** For a series of calls that should stay with one SuperNode, wherever other calls go. It begins with the leader. */
+  pinned(): SuperNodes {
+    const pinned = new SuperNodes(this.#holder, this.#servers, this.#runtime, this.#absentMs);
+    pinned.#preferred = this.#holder.map.supernodes[0];
+    return pinned;
+  }
+
   /**
-   * The first answer. Tries all addresses again and again for `reachMs`, because a SuperNode may just be starting.
+   * The first answer. Tries all addresses again and again, because a SuperNode may just be starting or taking over. Only for
+   * requests that may safely be repeated.
    * @throws QdfsError CLUSTER_UNREACHABLE if no SuperNode answers in time; ACCESS_DENIED if one has other keys than our cluster;
    * or the error that a SuperNode answered
    */
-  async call<Answer>(
-    ask: (server: SuperNodeApi) => Promise<Answer>,
-    reachMs = Math.max(REACH_SUPERNODE_MS, this.#absentMs),
-  ): Promise<Answer> {
-    const { clock, timers, random } = this.#runtime;
+  async call<Answer>(ask: Ask<Answer>, options: CallOptions<Answer> = {}): Promise<Answer> {
+    const { clock, random } = this.#runtime;
+    const { reachMs } = options;
     const beganMs = clock.monotonicMs();
-    const deadlineMs = beganMs + reachMs;
+    const failures = new Failures();
+    const inquiry = new Inquiry({
+      runtime: this.#runtime,
+      ask: (address) => ask(this.#servers.at(address)),
+      onFailure: (error, address) => failures.add(error, address),
+    });
     for (let tries = 0; ; tries += 1) {
-      const causes: string[] = [];
-      let isAbsent = true;
-      let untrusted: string | undefined;
-      for (const address of this.#holder.superNodeAddresses()) {
-        const told = await this.#told(address, ask, deadlineMs - clock.monotonicMs());
-        if (told === undefined) {
-          causes.push(`${address} does not answer`);
-          break;
-        }
-        if ("answer" in told) return told.answer;
-        const code = codeOf(told.error);
-        if (code === undefined || !PASSED_OVER.has(code) || isDecision(told.error)) throw told.error;
-        isAbsent &&= !PASSING.has(code);
-        if (told.error instanceof QdfsError && told.error.details.isUntrusted) untrusted = address;
-        causes.push(code === "NOT_ALLOWED" ? `${address} is a DataNode` : messageOf(told.error));
+      const others = this.#holder.map.supernodes.length - 1;
+      const isSeveral = others > 0;
+      const hedgeMs = isSeveral ? Math.min(options.hedgeMs ?? SUPERNODE_HEDGE_MS, (reachMs ?? Infinity) / 2) : Infinity;
+      const usualMs = Math.max(REACH_SUPERNODE_MS, this.#absentMs) + (isSeveral ? others * hedgeMs : 0);
+      const deadlineMs = () => beganMs + (reachMs ?? Math.max(usualMs, isSeveral && failures.isLeaderless ? LEADERLESS_MS : 0));
+      const addresses = this.#addresses();
+      let answered = await inquiry.round(addresses, hedgeMs, deadlineMs());
+      if (answered === undefined) {
+        const isAbsent = inquiry.open.size === 0 && !failures.isPassing && !(isSeveral && failures.isLeaderless);
+        const endMs = isAbsent ? Math.min(deadlineMs(), beganMs + this.#absentMs) : deadlineMs();
+        const isLast = clock.monotonicMs() + RETRY_MAX_MS > endMs;
+        // The DataNodes may know of a SuperNode that was recovered elsewhere, has joined, or has taken over.
+        if (!isLast || inquiry.open.size > 0) void this.#holder.refresh();
+        const pauseMs = () => backoffMs(random, RETRY_BASE_MS, tries, isSeveral ? TAKE_OVER_RETRY_MS : RETRY_MAX_MS);
+        answered = isLast ? await inquiry.wait(endMs) : await inquiry.wait(clock.monotonicMs() + pauseMs(), () => true);
+        if (answered === undefined && isLast) throw failures.error(inquiry.open, isSeveral);
       }
-      const endMs = isAbsent ? Math.min(deadlineMs, beganMs + this.#absentMs) : deadlineMs;
-      if (clock.monotonicMs() + RETRY_MAX_MS > endMs) {
-        if (untrusted !== undefined) throw otherCluster(untrusted);
-        throw new QdfsError(
-          "CLUSTER_UNREACHABLE",
-          `no SuperNode answers (${causes.join("; ")}). Listings and status need one, reads and writes do not`,
-          { causes },
-        );
+      if (answered === undefined) continue;
+      const { isIncomplete } = options;
+      if (isSeveral && isIncomplete?.(answered.answer)) {
+        const untilMs = Math.min(deadlineMs(), clock.monotonicMs() + SECOND_OPINION_MS);
+        answered = (await this.#complete(inquiry, answered.address, isIncomplete, untilMs)) ?? answered;
       }
-      void this.#holder.refresh(); // a recovered SuperNode may have another address, which the DataNodes know
-      await sleep(timers, backoffMs(random, RETRY_BASE_MS, tries, RETRY_MAX_MS));
+      this.#preferred = answered.address;
+      return answered.answer;
     }
   }
 
-  /** The answer or error of the server at an address, or undefined if none comes within `patienceMs`. */
-  async #told<Answer>(
-    address: string,
-    ask: (server: SuperNodeApi) => Promise<Answer>,
-    patienceMs: number,
-  ): Promise<Told<Answer> | undefined> {
-    const events = new EventQueue<Told<Answer>>(this.#runtime.timers);
-    ask(this.#servers.at(address)).then(
-      (answer) => events.push({ answer }),
-      (error: unknown) => events.push({ error }),
+  /** Asks the other SuperNodes for an answer that is complete. */
+  async #complete<Answer>(
+    inquiry: Inquiry<Answer>,
+    asked: string,
+    isIncomplete: (answer: Answer) => boolean,
+    untilMs: number,
+  ): Promise<Answered<Answer> | undefined> {
+    const left = new Set(this.#holder.map.supernodes.filter((address) => address !== asked && !inquiry.open.has(address)));
+    for (;;) {
+      const answered = (await inquiry.round([...left], 0, untilMs)) ?? (await inquiry.wait(untilMs));
+      if (answered === undefined || !isIncomplete(answered.answer)) return answered;
+      left.delete(answered.address);
+    }
+  }
+
+  /** Every server that may be a SuperNode, the most promising first. */
+  #addresses(): readonly string[] {
+    const all = this.#holder.superNodeAddresses();
+    const { supernodes } = this.#holder.map;
+    if (supernodes.length <= 1) return all;
+    const { firstHeard } = this.#holder;
+    const first = this.#preferred ?? supernodes.find((address) => address === firstHeard);
+    return [...all.filter((address) => address === first), ...all.filter((address) => address !== first)];
+  }
+}
+
+/** The last failure at each address. */
+class Failures {
+  readonly #errors = new Map<string, QdfsError>();
+
+  /** @throws the error, unless another server may answer otherwise */
+  add(error: unknown, address: string): void {
+    if (!(error instanceof QdfsError) || !PASSED_OVER.has(error.code) || isDecision(error)) throw error;
+    this.#errors.set(address, error);
+  }
+
+  get isPassing(): boolean {
+    return [...this.#errors.values()].some(({ code }) => PASSING.has(code));
+  }
+
+  get isLeaderless(): boolean {
+    return [...this.#errors.values()].some(({ code }) => LEADERLESS.has(code));
+  }
+
+  /** `silent`: the servers that have not answered the last request. */
+  error(silent: ReadonlySet<string>, isSeveral: boolean): QdfsError {
+    const failed = [...this.#errors].filter(([address]) => !silent.has(address));
+    const [untrusted] = failed.findLast(([, { details }]) => details.isUntrusted) ?? [];
+    if (untrusted !== undefined) return otherCluster(untrusted);
+    const said = failed.map(([address, error]) =>
+      codeOf(error) === "NOT_ALLOWED" ? `${address} is a DataNode` : messageOf(error),
     );
-    return await events.next(Math.max(0, patienceMs));
+    const causes = [...new Set(said), ...[...silent].map((address) => `${address} does not answer`)];
+    const message =
+      isSeveral && this.isLeaderless
+        ? `no SuperNode leads (${causes.join("; ")}). Changes of the cluster need most of them, reads and writes do not`
+        : `no SuperNode answers (${causes.join("; ")}). Listings and status need one, reads and writes do not`;
+    return new QdfsError("CLUSTER_UNREACHABLE", message, { causes });
   }
 }

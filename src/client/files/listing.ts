@@ -4,6 +4,10 @@ import { type ListEntry, ListKind } from "../../wire/messages.ts";
 import type { SuperNodes } from "../cluster/super-node.ts";
 import type { ListOptions } from "../types.ts";
 
+export function isIncomplete({ incomplete }: { readonly incomplete: string }): boolean {
+  return incomplete !== "";
+}
+
 /**
  * The entries under a prefix, ordered by the bytes of their paths. Pages are fetched during iteration. `incomplete`, `ageMs` and
  * `prefixIsFile` are valid once the iteration has ended.
@@ -30,7 +34,7 @@ export class Listing implements AsyncIterable<ListEntry> {
   }
 
   async *[Symbol.asyncIterator](): AsyncGenerator<ListEntry, undefined> {
-    const { recursive = false, limit = Number.POSITIVE_INFINITY, eventual = false } = this.#options;
+    const { recursive = false, limit = Number.POSITIVE_INFINITY, eventual = false, reachMs } = this.#options;
     let after = this.#options.after ?? "";
     let left = limit;
     for (let more = true; more && left > 0; ) {
@@ -43,7 +47,7 @@ export class Listing implements AsyncIterable<ListEntry> {
         eventual,
         kind: this.#kind,
       };
-      const page = await this.#superNodes.call((server) => server.list(request), this.#options.reachMs);
+      const page = await this.#superNodes.call((server) => server.list(request), { reachMs, isIncomplete });
       this.incomplete ||= page.incomplete;
       this.ageMs = Math.max(this.ageMs, page.ageMs);
       this.prefixIsFile ||= page.prefixIsFile;

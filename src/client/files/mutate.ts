@@ -24,8 +24,8 @@ import { HEDGE_MS, QUORUM_PATIENCE_MS, RETRY_BASE_MS, RETRY_MAX_MS, UNAVAILABLE_
 import type { Runtime } from "../../ports.ts";
 import type { HeardCounter } from "../../register/heard-counter.ts";
 import { Tally, writeNeed } from "../../register/quorum.ts";
+import { EventQueue } from "../../routing/event-queue.ts";
 import type { Configuration, Mutate, Mutated, OperationId, Outcome, Precondition } from "../../wire/messages.ts";
-import { EventQueue } from "../cluster/event-queue.ts";
 import type { MapHolder } from "../cluster/map-holder.ts";
 import type { Peers } from "../cluster/peers.ts";
 import type { Router } from "../cluster/router.ts";

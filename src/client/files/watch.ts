@@ -1,9 +1,11 @@
 /** Follows the new versions of files. supernode/catalogue/watching.ts says what a position means. */
+
 import { backoffMs } from "../../base/backoff.ts";
 import { codeOf, QdfsError } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
 import { pause, sleep } from "../../base/sleep.ts";
-import { RETRY_BASE_MS } from "../../limits.ts";
+import { RETRY_BASE_MS, WATCH_WAIT_MS } from "../../limits.ts";
+import { SUPERNODE_HEDGE_MS } from "../../routing/inquiry.ts";
 import type { WatchedFile } from "../../wire/messages.ts";
 import { Kind } from "../../wire/messages.ts";
 import type { SuperNodes } from "../cluster/super-node.ts";
@@ -30,8 +32,10 @@ export async function* watch(ports: WatchPorts, prefix: Path, options: WatchOpti
   let position = options.after ?? "";
   let isPatient = options.onTrouble !== undefined;
   let markedMs = Number.NEGATIVE_INFINITY;
+  const superNodes = ports.superNodes.pinned(); // another SuperNode would repeat the last versions (P31)
+  const hedgeMs = WATCH_WAIT_MS + SUPERNODE_HEDGE_MS;
   while (!signal?.aborted) {
-    const ask = () => ports.superNodes.call((server) => server.watch({ prefix, after: position }));
+    const ask = () => superNodes.call((server) => server.watch({ prefix, after: position }), { hedgeMs });
     const reply = isPatient ? await patiently(ports, options, ask) : await ask();
     isPatient = true;
     if (reply === undefined) return;

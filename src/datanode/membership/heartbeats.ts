@@ -8,6 +8,7 @@ import type { NodeNumber } from "../../base/ids.ts";
 import { storeLevelOf } from "../../cluster/store-level.ts";
 import { HEARTBEAT_MS } from "../../limits.ts";
 import type { Cancel, Runtime } from "../../ports.ts";
+import { SUPERNODE_HEDGE_MS } from "../../routing/inquiry.ts";
 import type { HeartbeatRequest, JoinRequest, NodeLoad } from "../../wire/messages.ts";
 import type { AdoptedMap } from "./adopted-map.ts";
 import { isStranger, type SuperNodes } from "./supernodes.ts";
@@ -86,7 +87,7 @@ export class Heartbeats {
       leaving,
     };
     try {
-      const answer = await this.#supernodes.call((supernode) => supernode.heartbeat(request));
+      const answer = await this.#supernodes.call((supernode) => supernode.heartbeat(request), SUPERNODE_HEDGE_MS);
       this.loads = answer.loads;
       if (answer.map !== null) await this.#maps.adopt(answer.map);
       if (!leaving && this.#isTakenForMoved()) await this.#joinAgain();

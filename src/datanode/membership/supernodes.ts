@@ -1,4 +1,5 @@
-/** How a DataNode calls its SuperNode, which may have moved or been rebuilt elsewhere. */
+/** How a DataNode calls a SuperNode. There may be several, and one may have moved or been rebuilt elsewhere. */
+
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import type { NodeNumber } from "../../base/ids.ts";
 import { sleep } from "../../base/sleep.ts";
@@ -6,19 +7,25 @@ import { isNewerMap } from "../../cluster/map.ts";
 import type { NodeStore } from "../../datanode-ports.ts";
 import { RECONNECT_BASE_MS, RECONNECT_MAX_MS } from "../../limits.ts";
 import type { ControlConnection, ControlDialer, Runtime, SuperNodeApi } from "../../ports.ts";
+import { Inquiry } from "../../routing/inquiry.ts";
 import type { ClusterMap } from "../../wire/messages.ts";
 import { isAhead } from "./adopted-map.ts";
 
 /** How often a DataNode says that it still waits to be admitted. */
 export const JOIN_REMINDER_MS = 30_000;
 
+/** SUPERNODE_HEDGE_MS for a join, which may wait for probes of other servers. */
+const JOIN_HEDGE_MS = 2_000;
+
 /** Sends calls to a SuperNode that answers. */
 export class SuperNodes {
+  readonly #runtime: Pick<Runtime, "clock" | "timers">;
   readonly #dialer: ControlDialer;
   readonly #given: readonly string[];
   /** SuperNode addresses from the newest map, or from the SuperNode itself. */
   #known: readonly string[];
-  #connection: ControlConnection | undefined;
+  /** By address. `close` replaces them all. */
+  #connections = new Map<string, ControlConnection>();
   #next: number;
   #peersAsked = 0;
   #hasAnswered = false;
@@ -27,7 +34,13 @@ export class SuperNodes {
    * The first call goes to the address given by the operator. So a disk of another cluster is refused there (WRONG_CLUSTER), and
    * does not silently return to its own cluster. If no SuperNode answers there, and after `know`, the known addresses come first.
    */
-  constructor(dialer: ControlDialer, given: readonly string[], known: readonly string[]) {
+  constructor(
+    runtime: Pick<Runtime, "clock" | "timers">,
+    dialer: ControlDialer,
+    given: readonly string[],
+    known: readonly string[],
+  ) {
+    this.#runtime = runtime;
     this.#dialer = dialer;
     this.#given = given;
     this.#known = known;
@@ -48,26 +61,61 @@ export class SuperNodes {
   }
 
   /**
+   * Asks the SuperNode that answered last. If there are several, it asks the next when one is away, or silent for `hedgeMs`.
    * @throws QdfsError CLUSTER_UNREACHABLE, SUPERSEDED (another SuperNode took its place): the next call tries the next address.
    * CLUSTER_WAITING: it is being rebuilt, and will soon answer there. Or the error that the SuperNode returned
    */
-  async call<T>(run: (supernode: SuperNodeApi) => Promise<T>): Promise<T> {
+  async call<T>(run: (supernode: SuperNodeApi) => Promise<T>, hedgeMs = JOIN_HEDGE_MS): Promise<T> {
     const addresses = this.#addresses();
-    const address = addresses[this.#next % addresses.length];
+    const at = this.#next % addresses.length;
+    const address = addresses[at];
     if (address === undefined) throw new QdfsError("CLUSTER_UNREACHABLE", "no SuperNode is known");
-    const connection = this.#connection ?? this.#dialer.connect(address);
-    this.#connection = connection;
+    if (this.#known.length <= 1 && this.#given.length <= 1) return await this.#callAt(address, run);
+    return await this.#callAny([...addresses.slice(at), ...addresses.slice(0, at)], run, hedgeMs);
+  }
+
+  async #callAny<T>(addresses: readonly string[], run: (supernode: SuperNodeApi) => Promise<T>, hedgeMs: number): Promise<T> {
+    const connections = this.#connections;
+    const failures: unknown[] = [];
+    const inquiry = new Inquiry({
+      runtime: this.#runtime,
+      ask: (address) => this.#callAt(address, run),
+      onFailure: (error) => {
+        if (connections !== this.#connections || !(isAway(error) || codeOf(error) === "SHUTTING_DOWN")) throw error;
+        failures.push(error);
+      },
+    });
+    const isLeaderless = (): boolean => failures.some((error) => codeOf(error) === "SUPERSEDED");
+    // While none leads, a silent one is not worth waiting for. It is probably the former leader.
+    const answered =
+      (await inquiry.round(addresses, hedgeMs, Infinity)) ??
+      (await inquiry.wait(Infinity, () => inquiry.open.size > 0 && !isLeaderless()));
+    if (answered === undefined) {
+      const decided = failures.find((error) => error instanceof QdfsError && error.details.moved);
+      throw decided ?? new QdfsError("CLUSTER_UNREACHABLE", [...new Set(failures.map(messageOf))].join("; "));
+    }
+    if (connections === this.#connections) this.#next = this.#addresses().indexOf(answered.address);
+    return answered.answer;
+  }
+
+  async #callAt<T>(address: string, run: (supernode: SuperNodeApi) => Promise<T>): Promise<T> {
+    const connection = this.#connections.get(address) ?? this.#dialer.connect(address);
+    this.#connections.set(address, connection);
     try {
       const answer = await run(connection);
       this.#hasAnswered = true;
       return answer;
     } catch (error) {
       // Another server now uses our SuperNode's address. If the operator gave this address, the error is returned as it is.
-      const moved = isStranger(error) && !this.#given.includes(address);
+      // But not once another of several SuperNodes has answered.
+      const isGiven = this.#given.includes(address) && !(this.#hasAnswered && this.#known.length > 1);
+      const moved = isStranger(error) && !isGiven;
       const gone = moved || (isAway(error) && codeOf(error) !== "CLUSTER_WAITING");
-      if (gone && this.#connection === connection) {
-        this.close();
-        this.#next += 1;
+      if (gone && this.#connections.get(address) === connection) {
+        this.#connections.delete(address);
+        connection.close();
+        const addresses = this.#addresses();
+        if (addresses[this.#next % addresses.length] === address) this.#next += 1;
       }
       throw moved ? new QdfsError("CLUSTER_UNREACHABLE", `the SuperNode is not at ${address} any more`) : error;
     }
@@ -99,8 +147,8 @@ export class SuperNodes {
   }
 
   close(): void {
-    this.#connection?.close();
-    this.#connection = undefined;
+    for (const connection of this.#connections.values()) connection.close();
+    this.#connections = new Map();
   }
 }
 

@@ -16,8 +16,10 @@
  * One thing leaves no trace: a file that was written, deleted and erased while no SuperNode ran, for longer than the trash keeps
  * it.
  */
+
 import { QdfsError } from "../../base/errors.ts";
 import { checkedDirectory, isAtOrBelow } from "../../base/register-name.ts";
+import { WATCH_WAIT_MS } from "../../limits.ts";
 import type { Cancel, Runtime } from "../../ports.ts";
 import type { CatalogueFile, CatalogueStore, ListedChange } from "../../supernode-ports.ts";
 import type { WatchedFile, WatchReply, WatchRequest } from "../../wire/messages.ts";
@@ -26,8 +28,6 @@ import type { Catalogue } from "./catalogue.ts";
 
 /** Entries of the log in one answer. */
 const PAGE_MAX = 1_000;
-/** If there is nothing new, the answer comes after this long, well within CONTROL_CALL_MS. */
-export const WATCH_WAIT_MS = 2_500;
 /** How many requests may wait at once. Each commit of the catalogue that has something new wakes them all. */
 const WATCHERS_MAX = 1_000;
 

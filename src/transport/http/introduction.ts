@@ -2,10 +2,12 @@
  * The first thing that somebody with a token requests from a secure cluster: the certificate of its CA. Nobody is trusted yet.
  * The answer counts only if it has the fingerprint that is in the token. Nothing is sent before that.
  */
+
 import { certificateIn, otherCluster, type Token } from "../../access/token.ts";
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import { CONNECT_MS } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
+import { Inquiry, SUPERNODE_HEDGE_MS } from "../../routing/inquiry.ts";
 import { HttpRequests, httpFailure } from "../http-requests.ts";
 import { findHttpPort, introductionOf } from "../server-hints.ts";
 
@@ -20,8 +22,13 @@ export interface Introduction {
  * `address`: either port of a server. `fingerprint`: as in the token; undefined: the server's answer is self-authenticating.
  * @throws QdfsError CLUSTER_UNREACHABLE; ACCESS_DENIED: the cluster is open, or another one
  */
-export async function askIntroduction(runtime: Runtime, address: string, fingerprint?: Uint8Array): Promise<Introduction> {
-  const introduction = await new HttpRequests(runtime)
+export async function askIntroduction(
+  runtime: Runtime,
+  address: string,
+  fingerprint?: Uint8Array,
+  requests = new HttpRequests(runtime),
+): Promise<Introduction> {
+  const introduction = await requests
     .run(CONNECT_MS, (signal) => introductionAt(address, signal))
     .catch((error) => {
       if (error instanceof QdfsError) throw error;
@@ -40,13 +47,17 @@ export async function askIntroduction(runtime: Runtime, address: string, fingerp
  */
 export async function askCertificate(runtime: Runtime, { addresses, fingerprint }: Token): Promise<string> {
   let failure: unknown;
-  for (const address of addresses) {
-    try {
-      return (await askIntroduction(runtime, address, fingerprint)).ca;
-    } catch (error) {
+  const requests = new HttpRequests(runtime);
+  const inquiry = new Inquiry({
+    runtime,
+    ask: (address) => askIntroduction(runtime, address, fingerprint, requests),
+    onFailure: (error) => {
       failure = error;
-    }
-  }
+    },
+  });
+  const answered = (await inquiry.round(addresses, SUPERNODE_HEDGE_MS, Infinity)) ?? (await inquiry.wait(Infinity));
+  requests.close();
+  if (answered !== undefined) return answered.answer.ca;
   if (codeOf(failure) !== "CLUSTER_UNREACHABLE") throw failure;
   const way = "If this server is gone, write the address of another server of the cluster after the @ in the token";
   throw new QdfsError("CLUSTER_UNREACHABLE", `${messageOf(failure)}. ${way}`, { addresses });

@@ -42,7 +42,7 @@ export async function dataNodeOn(boot: DataNodeBoot): Promise<DataNode> {
   const store = storeOf(disk, proc);
   const runs = beginRun(store, place);
   const given = boot.supernode(store.facts.map !== undefined);
-  const supernodes = new SuperNodes(new MemoryControlDialer(network, place, proc), [given], knownSuperNodes(store));
+  const supernodes = new SuperNodes(proc, new MemoryControlDialer(network, place, proc), [given], knownSuperNodes(store));
   const joined = {
     clusterId: disk.number === 0 ? "" : boot.clusterId,
     number: disk.number,

@@ -1706,11 +1706,12 @@ function writeMapSignature(w: DirectWriter, m: Message): void {
   if (m.former != null) w.uint32(26).bytes(m.former);
 }
 function readSetSecurityRequest(r: StrictReader, outer: number): Message {
-  const m: Message = { mode: 0 };
+  const m: Message = { mode: 0, ticket: "" };
   while (r.pos < r.len) {
     const tag = r.uint32();
     switch (tag) {
       case 8: m.mode = r.int32(); break;
+      case 18: m.ticket = r.string(); break;
       default: r.skip(tag);
     }
   }
@@ -1719,6 +1720,7 @@ function readSetSecurityRequest(r: StrictReader, outer: number): Message {
 }
 function writeSetSecurityRequest(w: DirectWriter, m: Message): void {
   if (m.mode != null) w.uint32(8).int32(m.mode);
+  if (m.ticket != null) w.uint32(18).string(m.ticket);
 }
 function readSetSecurityReply(r: StrictReader, outer: number): Message {
   const m: Message = {  };
@@ -1834,12 +1836,13 @@ function writeS3Key(w: DirectWriter, m: Message): void {
   if (m.secret != null) w.uint32(18).bytes(m.secret);
 }
 function readAddAccountRequest(r: StrictReader, outer: number): Message {
-  const m: Message = { account: null, secretKey: "" };
+  const m: Message = { account: null, secretKey: "", ticket: "" };
   while (r.pos < r.len) {
     const tag = r.uint32();
     switch (tag) {
       case 10: m.account = readAccount(r, r.enter()); break;
       case 18: m.secretKey = r.string(); break;
+      case 26: m.ticket = r.string(); break;
       default: r.skip(tag);
     }
   }
@@ -1850,13 +1853,15 @@ function readAddAccountRequest(r: StrictReader, outer: number): Message {
 function writeAddAccountRequest(w: DirectWriter, m: Message): void {
   { w.uint32(10).fork(); writeAccount(w, m.account); w.ldelim(); }
   if (m.secretKey != null) w.uint32(18).string(m.secretKey);
+  if (m.ticket != null) w.uint32(26).string(m.ticket);
 }
 function readRemoveAccountRequest(r: StrictReader, outer: number): Message {
-  const m: Message = { name: "" };
+  const m: Message = { name: "", ticket: "" };
   while (r.pos < r.len) {
     const tag = r.uint32();
     switch (tag) {
       case 10: m.name = r.string(); break;
+      case 18: m.ticket = r.string(); break;
       default: r.skip(tag);
     }
   }
@@ -1865,6 +1870,7 @@ function readRemoveAccountRequest(r: StrictReader, outer: number): Message {
 }
 function writeRemoveAccountRequest(w: DirectWriter, m: Message): void {
   if (m.name != null) w.uint32(10).string(m.name);
+  if (m.ticket != null) w.uint32(18).string(m.ticket);
 }
 function readAccountReply(r: StrictReader, outer: number): Message {
   const m: Message = { account: null };
@@ -3115,7 +3121,7 @@ function writeEvent(w: DirectWriter, m: Message): void {
   if (m.severity != null) w.uint32(50).string(m.severity);
 }
 function readLeaveRequest(r: StrictReader, outer: number): Message {
-  const m: Message = { node: 0, step: 0, dryRun: false, acceptLoss: false };
+  const m: Message = { node: 0, step: 0, dryRun: false, acceptLoss: false, ticket: "" };
   while (r.pos < r.len) {
     const tag = r.uint32();
     switch (tag) {
@@ -3123,6 +3129,7 @@ function readLeaveRequest(r: StrictReader, outer: number): Message {
       case 16: m.step = r.int32(); break;
       case 24: m.dryRun = r.bool(); break;
       case 32: m.acceptLoss = r.bool(); break;
+      case 42: m.ticket = r.string(); break;
       default: r.skip(tag);
     }
   }
@@ -3134,6 +3141,7 @@ function writeLeaveRequest(w: DirectWriter, m: Message): void {
   if (m.step != null) w.uint32(16).int32(m.step);
   if (m.dryRun != null) w.uint32(24).bool(m.dryRun);
   if (m.acceptLoss != null) w.uint32(32).bool(m.acceptLoss);
+  if (m.ticket != null) w.uint32(42).string(m.ticket);
 }
 function readLeaveReply(r: StrictReader, outer: number): Message {
   const m: Message = { partitions: 0, files: 0, sizeBytes: 0, expectedMs: 0, losing: 0, remaining: [] };
@@ -3211,7 +3219,7 @@ function writeQuorumShare(w: DirectWriter, m: Message): void {
   if (m.changing != null) w.uint32(40).bool(m.changing);
 }
 function readSetQuorumRequest(r: StrictReader, outer: number): Message {
-  const m: Message = { n: 0, w: 0, r: 0, name: "", dryRun: false };
+  const m: Message = { n: 0, w: 0, r: 0, name: "", dryRun: false, ticket: "" };
   while (r.pos < r.len) {
     const tag = r.uint32();
     switch (tag) {
@@ -3220,6 +3228,7 @@ function readSetQuorumRequest(r: StrictReader, outer: number): Message {
       case 24: m.r = r.uint32(); break;
       case 34: m.name = r.string(); break;
       case 40: m.dryRun = r.bool(); break;
+      case 50: m.ticket = r.string(); break;
       default: r.skip(tag);
     }
   }
@@ -3232,6 +3241,7 @@ function writeSetQuorumRequest(w: DirectWriter, m: Message): void {
   if (m.r != null) w.uint32(24).uint32(m.r);
   if (m.name != null) w.uint32(34).string(m.name);
   if (m.dryRun != null) w.uint32(40).bool(m.dryRun);
+  if (m.ticket != null) w.uint32(50).string(m.ticket);
 }
 function readSetQuorumReply(r: StrictReader, outer: number): Message {
   const m: Message = { before: null, after: null, partitions: 0, placements: 0, files: 0, sizeBytes: 0, aboutMs: 0 };

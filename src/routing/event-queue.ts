@@ -1,4 +1,4 @@
-import type { Cancel, Timers } from "../../ports.ts";
+import type { Cancel, Timers } from "../ports.ts";
 
 /**
  * A queue of events from several running requests. The reader takes one at a time and limits how long it waits. Used for hedging.
@@ -24,12 +24,14 @@ export class EventQueue<Event> {
     deliver(event);
   }
 
-  /** The next event, or undefined if none comes within `waitMs`. Only one caller may wait at a time. */
+  /** The next event, or undefined if none comes within `waitMs`, which may be infinite. Only one caller may wait at a time. */
   next(waitMs: number): Promise<Event | undefined> {
     const event = this.#events.shift();
     if (event !== undefined) return Promise.resolve(event);
     return new Promise((resolve) => {
       this.#deliver = resolve;
+      this.#cancel = undefined;
+      if (waitMs === Infinity) return;
       this.#cancel = this.#timers.after(waitMs, () => {
         this.#deliver = undefined;
         resolve(undefined);

@@ -1,0 +1,76 @@
+/**
+ * An operator's commands that change the map. With several SuperNodes a command may be sent more than once, so it carries a
+ * ticket (P46).
+ */
+import { codeOf } from "../../base/errors.ts";
+import { accountsIn } from "../../cluster/accounts.ts";
+import { placeable, standingOf } from "../../cluster/standing.ts";
+import { formatTicket } from "../../cluster/ticket.ts";
+import type { Runtime, SuperNodeApi } from "../../ports.ts";
+import { type Account, type ClusterMap, type LeaveReply, type LeaveRequest, LeaveStep, Standing } from "../../wire/messages.ts";
+import type { MapHolder } from "../cluster/map-holder.ts";
+import type { SuperNodes } from "../cluster/super-node.ts";
+
+interface CommandPorts {
+  readonly holder: MapHolder;
+  readonly superNodes: SuperNodes;
+  readonly runtime: Runtime;
+}
+
+const ID_DIGITS = 16;
+
+/**
+ * A leader may die after it has carried out a command, and before it has answered. The next leader then finds nothing to do.
+ * Where it refuses for that reason, `answerFrom` makes the lost answer from the maps before and after. Undefined: it was not
+ * done.
+ * @throws QdfsError as SuperNodes.call
+ */
+export async function command<Answer>(
+  { holder, superNodes, runtime }: CommandPorts,
+  ask: (server: SuperNodeApi, ticket: string) => Promise<Answer>,
+  answerFrom?: (before: ClusterMap, after: ClusterMap) => Answer | undefined,
+): Promise<Answer> {
+  if (answerFrom !== undefined && holder.map.supernodes.length > 1) await holder.refreshAnew();
+  const before = holder.map;
+  const tickets = new Set<string>();
+  let id: string | undefined;
+  try {
+    return await superNodes.call((server) => {
+      if (holder.map.supernodes.length <= 1) return ask(server, "");
+      id ??= runtime.random.hex(ID_DIGITS);
+      const ticket = formatTicket(holder.map, id);
+      tickets.add(ticket);
+      return ask(server, ticket);
+    });
+  } catch (error) {
+    const mayBeDone = tickets.size > 1 && (codeOf(error) === "NOT_FOUND" || codeOf(error) === "WRONG_STATE");
+    const answer = mayBeDone ? answerFrom?.(before, holder.map) : undefined;
+    if (answer === undefined) throw error;
+    return answer;
+  }
+}
+
+/** See Client.leave. */
+export async function leave(ports: CommandPorts, request: LeaveRequest): Promise<LeaveReply> {
+  if (request.dryRun) return await ports.superNodes.call((server) => server.leave(request));
+  const answerFrom = (before: ClusterMap, after: ClusterMap): LeaveReply | undefined => {
+    const [was, is] = [before, after].map(({ nodes }) => nodes.find(({ number }) => number === request.node));
+    if (was === undefined) return undefined;
+    const isCancelled = standingOf(was) === Standing.DRAINING && is !== undefined && standingOf(is) === Standing.MEMBER;
+    const isRemoval = request.step === LeaveStep.REMOVE || request.step === LeaveStep.REMOVE_DEAD;
+    if (!(isRemoval ? is === undefined : request.step === LeaveStep.CANCEL && isCancelled)) return undefined;
+    const remaining = placeable(after).map(({ number }) => number);
+    return { partitions: 0, files: 0, sizeBytes: 0, expectedMs: 0, losing: 0, remaining };
+  };
+  return await command(ports, (server, ticket) => server.leave({ ...request, ticket }), answerFrom);
+}
+
+/** See Client.removeAccount. */
+export async function removeAccount(ports: CommandPorts, name: string): Promise<Account> {
+  const named = (map: ClusterMap): Account | undefined => accountsIn(map).find((account) => account.name === name);
+  return await command(
+    ports,
+    async (server, ticket) => (await server.removeAccount({ name, ticket })).account,
+    (before, after) => (named(after) === undefined ? named(before) : undefined),
+  );
+}

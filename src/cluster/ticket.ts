@@ -1,0 +1,12 @@
+/** The ticket of a command names the leader that may carry it out, by its life, and the command, by a random id (P46). */
+import type { ClusterMap } from "../wire/messages.ts";
+
+/** For the leader that has issued this map. */
+export function formatTicket({ lives }: ClusterMap, id: string): string {
+  return `${lives?.at(-1)?.id ?? ""}.${id}`;
+}
+
+/** Whether the ticket is for the leader that has issued this map. */
+export function isTicketOf(map: ClusterMap, ticket: string): boolean {
+  return ticket.startsWith(formatTicket(map, ""));
+}
