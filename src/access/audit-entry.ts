@@ -1,5 +1,7 @@
 /** A line of an audit log that says what somebody did. audit-chain.ts describes the other lines. */
+
 import type { Path } from "../base/ids.ts";
+import { parseJson } from "../base/json.ts";
 import { isAtOrBelow } from "../base/register-name.ts";
 import { placeOf } from "./table.ts";
 
@@ -29,12 +31,9 @@ export function lineOf(time: string, fields: object, times = 1): string {
 
 /** Empty for other kinds of lines and for torn lines. A line about reads has an entry for each file (audit-reads.ts). */
 export function entriesIn(line: string, server: string): readonly AuditEntry[] {
-  let fields: Record<string, unknown>;
-  try {
-    fields = Object(JSON.parse(line));
-  } catch {
-    return [];
-  }
+  const parsed = parseJson(line);
+  if (parsed === undefined) return [];
+  const fields: Record<string, unknown> = Object(parsed);
   const { paths, times } = fields;
   const each =
     Array.isArray(paths) && Array.isArray(times) ? paths.map((path, at) => ({ ...fields, path, times: times[at] })) : [fields];

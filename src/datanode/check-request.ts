@@ -132,7 +132,7 @@ export function authored(mutate: Mutate, { grant }: Caller): Mutate {
   return copy ? { ...mutate, copy: { ...copy, by } } : mutate;
 }
 
-/** How high the stamp may be depends on time (stamp-leaps.ts). @throws QdfsError BAD_PATH, BAD_REQUEST */
+/** How high the stamp may be depends on time (dispatcher.ts). @throws QdfsError BAD_PATH, BAD_REQUEST */
 export function checkMutate(mutate: Mutate, policy: Policy): void {
   checkedName(mutate.path);
   // Only the coordinator of the file moves versions into the archive, and discards them there. It checks locks (P37).

@@ -1,16 +1,25 @@
 /** Dispatches the requests of a DataNode: checks them, and passes each kind to the part that answers it. */
 
-import { fieldOf, type RequestField } from "../access/table.ts";
+import { changeIn, fieldOf, kindOf, type RequestField } from "../access/table.ts";
 import { AssertionFailed, messageOf, QdfsError } from "../base/errors.ts";
 import { type NodeNumber, nodeName, type Path } from "../base/ids.ts";
 import { checkedName, isBucket } from "../base/register-name.ts";
+import { checkedTraceparent } from "../base/trace-context.ts";
 import { isBehind } from "../cluster/stale.ts";
-import { OPERATION_BUDGET_MS } from "../limits.ts";
-import type { Caller, Runtime } from "../ports.ts";
+import { CEILING_STEP, OPERATION_BUDGET_MS } from "../limits.ts";
+import type { Caller, Clock, Runtime, Step, Tracer } from "../ports.ts";
 import type { BallotCounter } from "../register/counter.ts";
 import { failureAnswer } from "../wire/failure.ts";
-import type { HeardDisk } from "../wire/messages.ts";
-import { type Accept, type Mutate, type Prepare, type Request, type RequestBody, type Settle, Want } from "../wire/messages.ts";
+import {
+  type Accept,
+  type HeardDisk,
+  type Mutate,
+  type Prepare,
+  type Request,
+  type RequestBody,
+  type Settle,
+  Want,
+} from "../wire/messages.ts";
 import {
   authored,
   ballotFlaw,
@@ -27,7 +36,7 @@ import type { Coordinator } from "./coordinator/coordinator.ts";
 import type { GarbageCollector } from "./garbage/garbage-collector.ts";
 import type { Alarms } from "./health/alarms.ts";
 import type { LoadMeter } from "./health/load-meter.ts";
-import { OperationMeter } from "./health/operation-meter.ts";
+import { OperationMeter, outcomeOf } from "./health/operation-meter.ts";
 import type { AdoptedMap } from "./membership/adopted-map.ts";
 import type { MapRefresh } from "./membership/map-refresh.ts";
 import type { Backfill } from "./migration/backfill.ts";
@@ -37,8 +46,8 @@ import type { Repairs } from "./repair/repairs.ts";
 import type { ChangeLog } from "./replica/change-log.ts";
 import type { Reply } from "./replica/commit-batch.ts";
 import type { Replica } from "./replica/replica.ts";
-import { StampLeaps } from "./stamp-leaps.ts";
-import { step } from "./steps.ts";
+
+const LEAPS_PERIOD_MS = 1_000;
 
 /** How long a request that was sent under a newer map waits for that map to arrive. */
 export const MAP_WAIT_MS = 100;
@@ -297,5 +306,67 @@ export class Dispatcher {
     if (error instanceof AssertionFailed) this.#parts.onFatal(error);
     this.#parts.runtime.log.warn("a request failed because of a bug in qdfs", { why: messageOf(error) });
     return failureAnswer(new QdfsError("BUG", messageOf(error)));
+  }
+}
+
+function stepOf(request: RequestBody, parent: string, node: string): Step {
+  const { mutate, accept, prepare, read, fetch, settle } = request;
+  const path = (mutate ?? accept ?? prepare ?? read ?? fetch ?? settle)?.path;
+  const operation = mutate?.operation.random ?? accept?.random;
+  return {
+    name: mutate ? `coordinate ${changeIn(mutate)}` : (kindOf(request) ?? "unknown"),
+    kind: "server",
+    parent,
+    facts: { "qdfs.node": node, ...(path && { "qdfs.path": path }), ...(operation && { "qdfs.operation": operation }) },
+  };
+}
+
+/** A step begins with a traced request, and ends with the reply to it. What `request` causes belongs to this step. */
+function step<Asked extends RequestBody>(
+  tracer: Tracer | undefined,
+  node: string,
+  request: Asked,
+  reply: Reply,
+): { readonly request: Asked; readonly reply: Reply } {
+  const context = checkedTraceparent(request.trace);
+  const span = context && tracer?.begin(stepOf(request, context, node));
+  if (!span) return { request: { ...request, trace: context }, reply };
+  const ending: Reply = (answer) => {
+    span.end(outcomeOf(answer));
+    reply(answer);
+  };
+  return { request: { ...request, trace: span.context }, reply: ending };
+}
+
+/**
+ * Limits how far the stamps of clients raise the counter of this DataNode (P4). Without a limit, a client could use up all
+ * counters within a day, and then nothing could be written any more. With it, that takes centuries.
+ *
+ * A stamp is a counter that the client has heard from another DataNode. That node can be further ahead, because its counter rises
+ * by CEILING_STEP with each restart. Then the client tries again with the counter of this DataNode. It also does so if it has
+ * heard a wrong counter from a compromised node.
+ */
+class StampLeaps {
+  readonly #clock: Clock;
+  #beganMs = 0;
+  /** The sum of the leaps since `#beganMs`. */
+  #leaped = 0;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** @throws QdfsError STALE_STAMP: the clients have raised the counter by too much in this second. Detail: `counter` */
+  allow(stamp: number, counter: number): void {
+    if (stamp <= counter) return;
+    const nowMs = this.#clock.monotonicMs();
+    if (nowMs - this.#beganMs >= LEAPS_PERIOD_MS) {
+      this.#beganMs = nowMs;
+      this.#leaped = 0;
+    }
+    const leaped = this.#leaped + stamp - counter;
+    if (leaped > CEILING_STEP)
+      throw new QdfsError("STALE_STAMP", "the operation's stamp is far ahead of this DataNode; nothing was done", { counter });
+    this.#leaped = leaped;
   }
 }

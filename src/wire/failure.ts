@@ -1,5 +1,7 @@
 /** Converts operating failures for the wire: the receiver gets the same QdfsError. */
+
 import { type Details, isErrorCode, QdfsError } from "../base/errors.ts";
+import { parseJson } from "../base/json.ts";
 import type { AnswerBody, Failure } from "./messages.ts";
 
 /** Larger details are left out. */
@@ -16,12 +18,8 @@ function detailsText(details: Details): string {
 
 function parseDetails(text: string): Details {
   if (text === "" || text.length > DETAILS_CHARS_MAX) return {};
-  try {
-    const parsed: unknown = JSON.parse(text);
-    return typeof parsed === "object" && parsed !== null && !Array.isArray(parsed) ? { ...parsed } : {};
-  } catch {
-    return {};
-  }
+  const parsed = parseJson(text);
+  return typeof parsed === "object" && parsed !== null && !Array.isArray(parsed) ? { ...parsed } : {};
 }
 
 export function failureOf(error: QdfsError): Failure {

@@ -1,5 +1,8 @@
 /** `qdfs bench` when it measures: runs the load with a connected client, then prints, writes and judges the result. */
+import { availableParallelism, cpus, release, totalmem, type } from "node:os";
 import { Exit, QdfsError } from "../../base/errors.ts";
+import { shellCommand } from "../../base/shell.ts";
+import { VERSION } from "../../base/version.ts";
 import type { Client } from "../../client/connect.ts";
 import type { Runtime } from "../../ports.ts";
 import { realRuntime } from "../../runtime/runtime.ts";
@@ -9,13 +12,12 @@ import { type Observer, recordOf, traceLine } from "../../verify/bench/observer.
 import { pageOf } from "../../verify/bench/page.ts";
 import type { BenchPlan } from "../../verify/bench/plan.ts";
 import { reportOf, seriesLine } from "../../verify/bench/report.ts";
-import { type BenchResult, errorsOf } from "../../verify/bench/result.ts";
+import { type BenchResult, errorsOf, type Origin } from "../../verify/bench/result.ts";
 import { type BenchPorts, runBench } from "../../verify/bench/run.ts";
 import { historyLine } from "../../verify/check/history-file.ts";
 import { checkWritable, LineFile } from "../local/line-file.ts";
 import type { Output } from "../output/output.ts";
 import { failureOf } from "../output/verdict.ts";
-import { originOf } from "./machine.ts";
 import { startFleet } from "./start-fleet.ts";
 import { benchTargetOf } from "./target.ts";
 
@@ -130,4 +132,18 @@ function writePage(path: string, result: BenchResult): void {
   } finally {
     file.close();
   }
+}
+
+/** The version, command and machine of a measurement, which are part of every result. */
+function originOf(args: readonly string[]): Origin {
+  return {
+    version: VERSION,
+    command: shellCommand`qdfs ${args}`,
+    machine: {
+      cores: availableParallelism(),
+      cpu: cpus()[0]?.model.trim() || "unknown processor",
+      memoryBytes: totalmem(),
+      os: `${type()} ${release()}`,
+    },
+  };
 }

@@ -7,7 +7,7 @@ import { lineOf } from "../../base/table.ts";
 import { formatDuration, parseCount } from "../../base/units.ts";
 import { compareUtf8 } from "../../base/utf8-order.ts";
 import type { Client } from "../../client/connect.ts";
-import type { ListOptions } from "../../client/types.ts";
+import type { ListOptions, WatchEvent } from "../../client/types.ts";
 import { ENTRY_COLUMNS, pathWords } from "../../views/files.ts";
 import type { ListEntry } from "../../wire/messages.ts";
 import { ClientCommand } from "../base-command.ts";
@@ -18,7 +18,6 @@ import { entryRow } from "../output/file-rows.ts";
 import { type Row, show } from "../output/live.ts";
 import { type Output, sayIncomplete } from "../output/output.ts";
 import { hasScreen } from "../output/screen.ts";
-import { Changes } from "../places/changes.ts";
 import { refuseMissing } from "../places/existence.ts";
 import { expanded, typedItems } from "../places/patterns.ts";
 import { segmentsBelow } from "../places/targets.ts";
@@ -216,3 +215,31 @@ const DIRECTORY = {
   by: "",
   checksum: "",
 };
+
+/** Reports when something below a directory has changed. Until then, nobody has to list it again. */
+class Changes {
+  readonly #client: Client;
+  readonly #directory: Path;
+  #events: AsyncIterator<WatchEvent> | undefined;
+
+  constructor(client: Client, directory: Path) {
+    this.#client = client;
+    this.#directory = directory;
+  }
+
+  /** Starts to watch for changes. @throws QdfsError ACCESS_DENIED */
+  async begin(): Promise<void> {
+    const over = new AbortController();
+    const watching = this.#client.watch(this.#directory, { signal: over.signal, onTrouble: () => over.abort() });
+    this.#events = watching[Symbol.asyncIterator]();
+    await this.#events.next(); // the first event is only a position; none comes if no server can tell
+  }
+
+  /** Resolves when there is something new, and also if no server can tell: the next listing finds out why. */
+  async next(): Promise<void> {
+    for (;;) {
+      const next = await this.#events?.next();
+      if (next?.value?.kind !== "position") return;
+    }
+  }
+}

@@ -13,7 +13,6 @@ import { PARENT_ENV } from "../serve/serving.ts";
 import { endTracing } from "../tracing.ts";
 import { arrange, beforeDashes, valueFlagsOf, verbFirst, withoutClusters } from "./arguments.ts";
 import { commandHelp } from "./help.ts";
-import { withoutOldFlags } from "./old-flags.ts";
 import { unknownCommand } from "./other-names.ts";
 import { overview } from "./overview.ts";
 import { watchSignals } from "./signals.ts";
@@ -123,4 +122,13 @@ async function cliOf(verb: Verb): Promise<Cli<CommandContext>> {
 async function print(text: string): Promise<Exit> {
   await new Promise<void>((resolve) => process.stdout.write(`${text}\n`, () => resolve()));
   return Exit.DONE;
+}
+
+/**
+ * Flags that a release had in another form are rewritten before the parser sees them, and no help lists them. `scrub --wait`
+ * without a value means `--until-done`. With a value, it is the flag that all clients have.
+ */
+function withoutOldFlags(verb: string, words: readonly string[]): readonly string[] {
+  if (verb !== "scrub") return words;
+  return words.map((word, index) => (word === "--wait" && (words[index + 1] ?? "-").startsWith("-") ? "--until-done" : word));
 }

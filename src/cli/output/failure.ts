@@ -1,6 +1,7 @@
 /** Reports failures to the user: one line on stderr and an exit code. QDFS_DEBUG=1 adds the stack trace. */
 
 import { ERRORS, type ErrorCode, Exit, isErrorCode, messageOf, QdfsError } from "../../base/errors.ts";
+import { parseJson } from "../../base/json.ts";
 import { logLine } from "../../base/log-line.ts";
 import { redacted } from "../../base/redact.ts";
 import { harmless, oneLine } from "../../base/words.ts";
@@ -59,15 +60,6 @@ export function parseFailureLine(line: string): QdfsError | undefined {
   const { code, message } = error;
   if (typeof code !== "string" || typeof message !== "string" || !isErrorCode(code)) return undefined;
   return new QdfsError(code, message);
-}
-
-/** Undefined if it is not JSON. */
-export function parseJson(line: string): unknown {
-  try {
-    return JSON.parse(line);
-  } catch {
-    return undefined;
-  }
 }
 
 /** The failure as one line for people. */

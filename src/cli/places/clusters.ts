@@ -7,6 +7,7 @@ import { mkdirSync } from "node:fs";
 import { homedir } from "node:os";
 import { dirname, join } from "node:path";
 import { messageOf, QdfsError } from "../../base/errors.ts";
+import { parseJson } from "../../base/json.ts";
 import { isExact } from "../../base/path.ts";
 import { redacted } from "../../base/redact.ts";
 import { decodeText, readUpTo } from "../../base/saved-file.ts";
@@ -14,7 +15,6 @@ import { shellCommand } from "../../base/shell.ts";
 import { formatRoundSize, parseAddresses } from "../../base/units.ts";
 import { asLocalFailure, localFailure, systemCodeOf } from "../local/local-failure.ts";
 import { writeDurably } from "../local/replace-file.ts";
-import { parseJson } from "../output/failure.ts";
 
 /** In the order of the file. */
 export type Clusters = ReadonlyMap<string, string>;

@@ -4,10 +4,11 @@
  */
 
 import { QdfsError } from "../../base/errors.ts";
+import { parseJson } from "../../base/json.ts";
 import { parseAddress } from "../../base/units.ts";
 import { Child } from "../child.ts";
 import { ENGINE_ENV, programArguments } from "../entry/long-lived.ts";
-import { parseFailureLine, parseJson } from "../output/failure.ts";
+import { parseFailureLine } from "../output/failure.ts";
 import { PARENT_ENV, type ParentKind, type Ready } from "./serving.ts";
 
 export interface ChildOptions {

@@ -12,12 +12,13 @@ import { CHUNK_BYTES_DEFAULT, FILES_IN_FLIGHT } from "../../limits.ts";
 import { adviseIfInterrupted, RUN_AGAIN } from "../entry/signals.ts";
 import { type Output, sayIncomplete } from "../output/output.ts";
 import { type Progress, startProgress } from "../output/progress.ts";
+import { ifFound } from "../places/existence.ts";
 import { actionFor, isSameMode, type Pair, pairs, type Sameness } from "./compare.ts";
 import { extras } from "./extras.ts";
+import { withProgress } from "./large-file.ts";
 import { withLocalNames } from "./local-names.ts";
-import type { Sides, TreeItem } from "./side.ts";
+import type { Sides, TreeItem, TreeSide } from "./side.ts";
 import { TreeReport } from "./tree-report.ts";
-import { DRY_RUN, type TreeWriter, writerOf } from "./tree-writer.ts";
 
 /** Bytes of files in flight. Even with the buffers of one large upload, the process then stays under 200 MiB. */
 const BYTES_IN_FLIGHT = 16 * 2 ** 20;
@@ -177,3 +178,36 @@ async function* obstructed(items: AsyncIterable<TreeItem>, obstacles: ReadonlySe
 async function* asNew(items: AsyncIterable<TreeItem>): AsyncIterable<Pair> {
   for await (const item of items) yield { item, existing: undefined };
 }
+
+/** A copy between trees makes all its changes through a writer. In a dry run, the writer does nothing. */
+interface TreeWriter extends Pick<TreeSide, "remove" | "finish"> {
+  copyDirectory(item: TreeItem): Promise<unknown>;
+  /** Resolves with what the cluster said; undefined if the source no longer has the file. */
+  copyFile(item: TreeItem): Promise<object | undefined>;
+  /** Gives `existing` the mode and times of `item`. */
+  touch(item: TreeItem, existing: TreeItem): Promise<unknown>;
+}
+
+function writerOf({ source, target }: Sides, progress: Progress): TreeWriter {
+  return {
+    copyDirectory: (item) => source.read(item, (read) => target.write(item, read)),
+    copyFile: (item) =>
+      ifFound(
+        source.read(item, async (read) => {
+          const [content, large] = [progress.through(read.content), withProgress(read.large, progress)];
+          return (await target.write(item, { ...read, content, large })) ?? read.row ?? {};
+        }),
+      ),
+    touch: (item, existing) => ifFound(source.read(item, async ({ facts }) => facts && (await target.touch(existing, facts)))),
+    remove: (item) => target.remove(item),
+    finish: (failed) => target.finish(failed),
+  };
+}
+
+const DRY_RUN: TreeWriter = {
+  copyDirectory: async () => {},
+  copyFile: async () => ({}),
+  touch: async () => {},
+  remove: async () => true,
+  finish: async () => {},
+};

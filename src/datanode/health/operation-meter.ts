@@ -2,13 +2,19 @@
  * How long operations take at this DataNode, by outcome, and how many requests of each kind arrive. Every request from outside
  * passes here. Only operations are timed: the other requests are their steps, which `Peers` and `Replica` measure.
  */
+
 import { type ChangeKind, changeIn } from "../../access/table.ts";
+import { isFault } from "../../base/errors.ts";
 import { durations, metric } from "../../base/exposition.ts";
 import { addCounts, BUCKETS, Histogram } from "../../base/histogram.ts";
+import { LineLimit } from "../../base/line-limit.ts";
+import { parseTraceContext } from "../../base/trace-context.ts";
 import type { Caller, Clock, Runtime } from "../../ports.ts";
+import { errorOf } from "../../wire/failure.ts";
 import { type AnswerBody, type RequestBody, Want } from "../../wire/messages.ts";
 import type { Reply } from "../replica/commit-batch.ts";
-import { OperationLog, SLOW_OPERATION_MS } from "./operation-log.ts";
+
+const SLOW_OPERATION_MS = 1_000;
 
 /** The most frequent first. */
 const KINDS = ["read", "accept", "mutate", "prepare", "settle", "fetch", "confirm"] as const satisfies (keyof RequestBody)[];
@@ -98,5 +104,47 @@ export class OperationMeter {
       ),
       metric("qdfs_requests_total", "Requests received, by kind. An operation needs several.", requests),
     ].join("");
+  }
+}
+
+/**
+ * Logs operations that have failed, and those that were slow. The lines contain the id that is also in the client's error. So an
+ * operator can follow one operation through the logs of all servers.
+ */
+class OperationLog {
+  readonly #runtime: Pick<Runtime, "clock" | "log">;
+  readonly #failures = new LineLimit(10, 1_000);
+  /** If the machine is overloaded, all operations are slow. A line now and then is enough. */
+  readonly #slow = new LineLimit(1, 10_000);
+
+  constructor(runtime: Pick<Runtime, "clock" | "log">) {
+    this.#runtime = runtime;
+  }
+
+  /** `what` names the operation, for example "put". */
+  ended(
+    what: string,
+    { mutate, read, settle, trace }: RequestBody,
+    { failure }: AnswerBody,
+    tookMs: number,
+    caller: Caller,
+  ): void {
+    const error = failure ? errorOf(failure) : undefined;
+    const hasFailed = error !== undefined && isFault(error.code);
+    if (!hasFailed && tookMs < SLOW_OPERATION_MS) return;
+    const { clock, log } = this.#runtime;
+    const more = (hasFailed ? this.#failures : this.#slow).next(clock.monotonicMs());
+    if (more === undefined) return;
+    log.warn(hasFailed ? "an operation failed" : "an operation was slow", {
+      what,
+      path: (mutate ?? read ?? settle)?.path,
+      ...(mutate && { operation: mutate.operation.random }),
+      ...(trace && { trace: parseTraceContext(trace)?.traceId }),
+      from: caller.address,
+      ...(caller.grant && { by: caller.grant.name }),
+      tookMs: Math.round(tookMs),
+      ...(error && { code: error.code, why: error.message }),
+      ...more,
+    });
   }
 }

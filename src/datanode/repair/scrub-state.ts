@@ -1,6 +1,7 @@
 /** The position of a DataNode's scrub. It is stored in the database as JSON, so that a restart continues there. */
 
 import type { ChunkId } from "../../base/ids.ts";
+import { parseJson } from "../../base/json.ts";
 import { BEFORE_ALL_ROWS } from "../../datanode-ports.ts";
 
 export interface ScrubState {
@@ -55,12 +56,8 @@ const NUMBERS = [
 /** Undefined if there is no state or it is damaged. The scrub then begins again. */
 export function parseScrubState(text: string | undefined): ScrubState | undefined {
   if (text === undefined) return undefined;
-  try {
-    const value: unknown = JSON.parse(text);
-    return isState(value) ? value : undefined;
-  } catch {
-    return undefined;
-  }
+  const value = parseJson(text);
+  return isState(value) ? value : undefined;
 }
 
 function isState(value: unknown): value is ScrubState {

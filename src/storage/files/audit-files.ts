@@ -1,8 +1,9 @@
 /**
  * The audit log of a server, in `audit/` of its data directory: `000000000017.ndjson` begins with batch 17. When all files
  * together are too large, the oldest ones are removed. Only the server's user can read them. In an encrypted directory, the text
- * is sealed (sealed-lines.ts).
+ * is sealed (`sealedLines`).
  */
+
 import {
   closeSync,
   fdatasync,
@@ -25,8 +26,11 @@ import { QdfsError } from "../../base/errors.ts";
 import type { AuditFiles, Runtime } from "../../ports.ts";
 import { DirectorySync, syncDirectoryNow } from "./directory-sync.ts";
 import { fileFailure, systemCode } from "./file-failure.ts";
-import { openedLines, sealedLines } from "./sealed-lines.ts";
 import type { SealingKey } from "./sealing-key.ts";
+
+const LINE_BREAK = 10;
+/** Readers need whole lines, and read a MiB at a time. */
+const PART_BYTES_MAX = 2 ** 18;
 
 const FILE_BYTES_MAX = 64 * 2 ** 20;
 /** The log consists of at least this many files, so only a small part of it is deleted at a time. */
@@ -243,4 +247,23 @@ export class DiskAuditFiles implements AuditFiles {
 
 function flushed(descriptor: number): Promise<void> {
   return new Promise((resolve, reject) => fdatasync(descriptor, (error) => (error ? reject(error) : resolve())));
+}
+
+/**
+ * Text in an encrypted file that grows. Every part that is appended becomes a line of its own, sealed and in base64. It also
+ * begins with a line break, because a power loss may have torn the line before.
+ */
+function sealedLines(key: SealingKey, name: string, text: Uint8Array): Buffer {
+  let lines = "";
+  for (let start = 0; start < text.length; start += PART_BYTES_MAX)
+    lines += `\n${key.seal(name, text.subarray(start, start + PART_BYTES_MAX)).toString("base64")}\n`;
+  return Buffer.from(lines);
+}
+
+/** The text in the whole lines, and their size. Lines that were torn or changed are left out. */
+function openedLines(key: SealingKey, name: string, bytes: Buffer): { readonly text: Buffer; readonly sizeBytes: number } {
+  const sizeBytes = bytes.lastIndexOf(LINE_BREAK) + 1;
+  const lines = bytes.toString("latin1", 0, sizeBytes).split("\n");
+  const parts = lines.flatMap((line) => key.open(name, Buffer.from(line, "base64")) ?? []);
+  return { text: Buffer.concat(parts), sizeBytes };
 }

@@ -1,7 +1,9 @@
 /** `identity.json`: which server a data directory belongs to. */
+
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { QdfsError } from "../../base/errors.ts";
+import { parseJson } from "../../base/json.ts";
 import { systemCode } from "./file-failure.ts";
 import { replaceSmallFile } from "./small-file.ts";
 
@@ -50,12 +52,9 @@ export function writeIdentity(directory: string, identity: Identity): void {
 
 function parseIdentity(path: string, text: string): Identity {
   const damaged = () => new QdfsError("DATA_DIR_UNUSABLE", `${path} is damaged`, { path });
-  let fields: Record<string, unknown>;
-  try {
-    fields = Object(JSON.parse(text));
-  } catch {
-    throw damaged();
-  }
+  const parsed = parseJson(text);
+  if (parsed === undefined) throw damaged();
+  const fields: Record<string, unknown> = Object(parsed);
   const { format, role, clusterId, node, diskId, dataKey } = fields;
   if (typeof format === "number" && format > FORMAT) {
     const message = `${path} has format ${format} of a newer qdfs; this version supports formats up to ${FORMAT}`;

@@ -4,10 +4,12 @@
  * `admin-token`: the first token of an administrator, in the directory of the first SuperNode. Whoever can read it can read the
  * cluster key, too. In an encrypted directory, these files are sealed (sealing-key.ts).
  */
+
 import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import type { ServerKeys } from "../../access/keys.ts";
 import { QdfsError } from "../../base/errors.ts";
+import { parseJson } from "../../base/json.ts";
 import { systemCode } from "./file-failure.ts";
 import type { SealingKey } from "./sealing-key.ts";
 import { replaceSmallFile } from "./small-file.ts";
@@ -67,12 +69,7 @@ function write({ path, key }: SecretsPlace, name: string, text: string): void {
 }
 
 function parsed(text: string): ServerKeys | undefined {
-  let fields: Record<string, unknown>;
-  try {
-    fields = Object(JSON.parse(text));
-  } catch {
-    return undefined;
-  }
+  const fields: Record<string, unknown> = Object(parseJson(text));
   const { format, server, ca, certificate, tlsKey, key, tokens } = fields;
   if (format !== FORMAT || typeof server !== "string" || typeof ca !== "string" || typeof certificate !== "string")
     return undefined;

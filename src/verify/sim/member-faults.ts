@@ -1,6 +1,7 @@
 /** DataNodes that join and leave, and operators who change the quorum. */
+
 import { messageOf } from "../../base/errors.ts";
-import { anyQuorum } from "./any-quorum.ts";
+import { REPLICAS_MAX } from "../../limits.ts";
 import type { DataHost, SimCluster } from "./cluster.ts";
 import type { Departures } from "./departures.ts";
 import type { DiskFaults } from "./disk-faults.ts";
@@ -72,4 +73,16 @@ export class MemberFaults {
     this.#departures.die(host, sayAfterMs);
     return undefined;
   }
+}
+
+/**
+ * Returns any legal quorum. `now` is the current number of replicas, which is often kept. Otherwise there are at most as many
+ * replicas as `members`, or one more.
+ */
+export function anyQuorum([size, write, read, same]: PlannedFault["choices"], now: number, members: number) {
+  const n = same < 0.6 ? now : 1 + Math.floor(size * Math.min(REPLICAS_MAX, members + 1));
+  const w = 1 + Math.floor(write * n);
+  const least = n - w + 1;
+  const r = read < 0.6 ? least : least + Math.floor(((read - 0.6) / 0.4) * w);
+  return { n, w, r };
 }

@@ -1,8 +1,8 @@
 /** Processes that die, freeze, or come and go, and clocks that are wrong. */
+import type { Clock, Timers } from "../../ports.ts";
 import type { DataHost, Death, Host, SimCluster } from "./cluster.ts";
 import type { Heal, Inject } from "./network-faults.ts";
 import { type PlannedFault, pick } from "./plan.ts";
-import { repeatedly } from "./repeatedly.ts";
 
 const HOUR_MS = 3_600_000;
 /** A process uses its ports a few hundred times per second. */
@@ -96,4 +96,30 @@ export class ProcessFaults {
       come: () => cuts.healAll(reason),
     });
   }
+}
+
+/** Alternates between `go` and `come` for `forMs`. The returned function ends this, with `come` as the last step. */
+function repeatedly(
+  { clock, timers }: { readonly clock: Clock; readonly timers: Timers },
+  awayMs: number,
+  presentMs: number,
+  forMs: number,
+  { go, come }: { readonly go: () => void; readonly come: () => void },
+): () => void {
+  const endMs = clock.monotonicMs() + forMs;
+  let ended = false;
+  const step = (): void => {
+    if (ended || clock.monotonicMs() >= endMs) return;
+    go();
+    timers.after(awayMs, () => {
+      if (ended) return;
+      come();
+      timers.after(presentMs, step);
+    });
+  };
+  step();
+  return () => {
+    ended = true;
+    come();
+  };
 }
