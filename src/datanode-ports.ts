@@ -20,7 +20,7 @@ export interface AcceptWrite {
   readonly ballot: Ballot;
   readonly head: Uint8Array;
   /** The operation that created the head's current version. The inline bytes are stored under this name. */
-  readonly random: string;
+  readonly operationId: string;
   /** Inline bytes; null: the version is a tombstone or is stored in chunks. */
   readonly content: Uint8Array | null;
   /** The value is already known to be chosen (it was learned). */
@@ -32,7 +32,7 @@ export interface AcceptWrite {
 /** Inline bytes of an earlier version. */
 export interface VersionBytes {
   /** The operation that created the version. */
-  readonly random: string;
+  readonly operationId: string;
   /** A head with only this version, so that the bytes can be verified on disk. */
   readonly head: Uint8Array;
   readonly content: Uint8Array;
@@ -123,7 +123,7 @@ export interface NodeWrites {
 export interface Followed {
   readonly generation: number;
   /** Distinguishes it from other SuperNodes that may have asked for this generation. */
-  readonly life: string;
+  readonly incarnation: string;
   /** Its address, HOST:PORT. Until it issues a map, no other source has it. */
   readonly supernode: string;
 }
@@ -137,7 +137,7 @@ export interface ContentWrite extends VersionBytes {
 export interface StoredRow {
   readonly sequence: number;
   readonly path: Path;
-  readonly random: string;
+  readonly operationId: string;
   /** The head whose current version has its bytes in this row. */
   readonly head: Uint8Array;
   readonly content: Uint8Array | null;
@@ -149,14 +149,14 @@ export interface StoredRow {
 export const BEFORE_ALL_ROWS = Number.MIN_SAFE_INTEGER;
 
 /** What a disk says about itself and its cluster. */
-export interface DiskFacts {
+export interface DiskState {
   readonly ceiling: number;
   readonly map: ClusterMap | undefined;
   /** Undefined: no SuperNode has asked to be followed. */
   readonly followed: Followed | undefined;
   readonly scrub: string | undefined;
   /** The runs of this disk, oldest first (P33). */
-  readonly runs: readonly Run[];
+  readonly incarnations: readonly Run[];
   /** What it has heard of other disks (P34). */
   readonly heard: readonly HeardDisk[];
   /** The part of the commit count that does not come from the change log (P34). */
@@ -173,7 +173,7 @@ export interface NodeStore {
   /** Like `register`, with the inline bytes of the current version (null: none), in one look-up. */
   current(path: Path): (StoredRegister & { readonly content: Uint8Array | null }) | undefined;
   /** Committed inline bytes of the version that this operation created. */
-  content(path: Path, random: string): Uint8Array | undefined;
+  content(path: Path, operationId: string): Uint8Array | undefined;
   /**
    * Makes all writes durable (fsync) before it resolves. Only one commit at a time.
    * @throws QdfsError STORAGE_FULL (nothing was written), DATA_DIR_UNUSABLE (the disk fails, and the process must end)
@@ -204,9 +204,9 @@ export interface NodeStore {
   /** Like `pathsAfter`, for the rows of the chunk index, in the order of their names (wire/owned-chunk.ts). */
   chunksAfter(after: string, limit: number): readonly ChunkRow[];
   /** As of the last commit. The object does not change, so ask again after a commit. */
-  readonly facts: DiskFacts;
+  readonly diskState: DiskState;
   /** Durably adds a run. A DataNode does this before it sends anything. `from`: the current commit count. */
-  addRun(run: string, from: number): void;
+  addIncarnation(incarnation: string, from: number): void;
   /** The commit count (P34). Like `sequence`, it covers only committed writes. */
   readonly commits: number;
   /** What was erased, by partition. */

@@ -49,7 +49,7 @@ export interface Step {
   readonly kind: "internal" | "server" | "client";
   /** The valid `traceparent` of the step that has caused it (base/trace-context.ts). Undefined: a new trace begins. */
   readonly parent: string | undefined;
-  readonly facts: Readonly<Record<string, string | number>>;
+  readonly attributes: Readonly<Record<string, string | number>>;
 }
 
 /** A step of a traced operation. It has begun. */
@@ -178,11 +178,11 @@ export interface Caller {
    */
   readonly grant?: Grant | undefined;
   /** Writes into the audit log of this server what the caller has done, or was refused. Undefined: there is no such log. */
-  readonly note?: ((deed: Deed) => void) | undefined;
+  readonly note?: ((event: AuditEvent) => void) | undefined;
 }
 
 /** What a caller did, or wanted to do. */
-export interface Deed {
+export interface AuditEvent {
   /** As in "put" or "drain dn-3". */
   readonly what: string;
   readonly path?: Path | undefined;

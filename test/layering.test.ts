@@ -102,7 +102,7 @@ const ASSEMBLIES = [
   "supernode/secure-start",
   "datanode/serve",
   "datanode/secure-start",
-  "datanode/late-node",
+  "datanode/startup-gate",
 ].map((file) => `src/${file}.ts`);
 /** Parts that may use the real clock, timers and randomness. ASSEMBLIES may, too. */
 const WORLDLY = ["runtime", "transport", "telemetry", "storage", "console/page", "cli", "main.ts", "tools"];

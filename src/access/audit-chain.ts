@@ -116,9 +116,9 @@ export interface ChainReport {
 /** Reads a log from its beginning, and finds each batch in which a line was changed, added, removed or moved. */
 export class ChainCheck {
   readonly #anchors: ReadonlyMap<number, string>;
-  readonly #flaws: string[] = [];
+  readonly #problems: string[] = [];
   /** What is missing at the beginning. The server may have removed it. */
-  #missing: { readonly upTo: number; readonly flaw: string } | undefined;
+  #missing: { readonly upTo: number; readonly problem: string } | undefined;
   #batch = new Batch();
   #last = BEGINNING;
   #lines = 0;
@@ -157,18 +157,19 @@ export class ChainCheck {
     const before = { batch: batch - 1, hash: after };
     const last = this.#last;
     const at = `${this.#time} (batch ${batch})`;
-    if (this.#batch.sealAfter(before).seal.hash !== hash) this.#flaws.push(`lines were changed, added, removed or moved: ${at}`);
+    if (this.#batch.sealAfter(before).seal.hash !== hash)
+      this.#problems.push(`lines were changed, added, removed or moved: ${at}`);
     if (before.batch > last.batch) {
-      const flaw = `${before.batch - last.batch} batches are missing before ${at}`;
+      const problem = `${before.batch - last.batch} batches are missing before ${at}`;
       // Servers only remove the beginning. If one does so during this check, the next check is sound again.
-      if (last.batch === 0) this.#missing = { upTo: before.batch, flaw };
-      else this.#flaws.push(flaw);
+      if (last.batch === 0) this.#missing = { upTo: before.batch, problem };
+      else this.#problems.push(problem);
     } else if (before.batch < last.batch || after !== last.hash)
-      this.#flaws.push(`these lines do not follow those before them: ${at}`);
+      this.#problems.push(`these lines do not follow those before them: ${at}`);
     const anchor = this.#anchors.get(batch);
     if (anchor !== undefined && anchor !== hash && !this.#isForged) {
       this.#isForged = true; // so all later batches have other hashes, too
-      this.#flaws.push(`the log was rewritten, at least in part, up to ${at}`);
+      this.#problems.push(`the log was rewritten, at least in part, up to ${at}`);
     }
     this.#last = { batch, hash };
     this.#batch = new Batch();
@@ -180,9 +181,9 @@ export class ChainCheck {
     const end = this.#last.batch;
     let known = 0;
     for (const batch of this.#anchors.keys()) known = Math.max(known, batch);
-    const flaws = [...this.#flaws];
-    if (this.#missing && this.#missing.upTo > this.#removed) flaws.push(this.#missing.flaw);
-    if (known > end) flaws.push(`the end is missing: batch ${known} was written, but the last one here is ${end}`);
-    return { lines: this.#sealedLines, since: this.#since, removedAt: this.#removedAt, flaws };
+    const problems = [...this.#problems];
+    if (this.#missing && this.#missing.upTo > this.#removed) problems.push(this.#missing.problem);
+    if (known > end) problems.push(`the end is missing: batch ${known} was written, but the last one here is ${end}`);
+    return { lines: this.#sealedLines, since: this.#since, removedAt: this.#removedAt, flaws: problems };
   }
 }

@@ -3,7 +3,7 @@
 import type { Path } from "../base/ids.ts";
 import { parseJson } from "../base/json.ts";
 import { isAtOrBelow } from "../base/register-name.ts";
-import { placeOf } from "./table.ts";
+import { guardedPath } from "./table.ts";
 
 export interface AuditEntry {
   /** ISO 8601. */
@@ -51,5 +51,5 @@ function entryOf(fields: Record<string, unknown>, server: string): AuditEntry | 
 
 /** Whether the entry is about this directory, its settings as a bucket, or something below it. */
 export function isAbout({ path, source }: AuditEntry, directory: Path): boolean {
-  return [path, source].some((name) => name !== undefined && isAtOrBelow(placeOf(name), directory));
+  return [path, source].some((name) => name !== undefined && isAtOrBelow(guardedPath(name), directory));
 }

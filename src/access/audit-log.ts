@@ -12,7 +12,7 @@
 import { messageOf, QdfsError } from "../base/errors.ts";
 import { isoTime } from "../base/units.ts";
 import { PATH_BYTES_MAX } from "../limits.ts";
-import type { AuditFiles, Caller, Cancel, Deed, Runtime } from "../ports.ts";
+import type { AuditEvent, AuditFiles, Caller, Cancel, Runtime } from "../ports.ts";
 import type { AuditPage, AuditRequest, Seal } from "../wire/messages.ts";
 import { anchorLine, Batch, BEGINNING, lastSealIn, removedLine } from "./audit-chain.ts";
 import { lineOf } from "./audit-entry.ts";
@@ -81,19 +81,19 @@ export class AuditLog {
   }
 
   /** Never throws, and never waits. */
-  note(caller: Caller, deed: Deed): void {
-    const { what, version, outcome, isRead } = deed;
+  note(caller: Caller, event: AuditEvent): void {
+    const { what, version, outcome, isRead } = event;
     // DataNodes read all the time, to repair copies.
     if (isRead && outcome !== "ACCESS_DENIED" && (!this.#parts.reads || caller.node !== 0)) return;
     this.#sealLater();
-    const path = deed.path?.slice(0, PATH_BYTES_MAX); // it may be whatever a client has sent
+    const path = event.path?.slice(0, PATH_BYTES_MAX); // it may be whatever a client has sent
     if (isRead && outcome === "done") {
       this.#reads.add(caller, what, path);
       return;
     }
     const { address: from, grant } = caller;
     const who = grant?.name ?? "";
-    const fields = { who, from, what, path, source: deed.source?.slice(0, PATH_BYTES_MAX), version, outcome };
+    const fields = { who, from, what, path, source: event.source?.slice(0, PATH_BYTES_MAX), version, outcome };
     if (!isRead && (outcome === "done" || outcome === "OUTCOME_UNKNOWN")) this.#write(lineOf(this.#now(), fields));
     else this.#failures.add(`${who} ${from} ${what} ${outcome} ${path}`, fields, () => this.#now());
   }

@@ -3,21 +3,21 @@
  * servers are derived from it. A call is handled by the method of the same name of `SuperNode` or `DataNode`.
  */
 import type { QdfsError } from "../base/errors.ts";
-import { nodeName, type Path, type Role } from "../base/ids.ts";
+import { type AccessRole, nodeName, type Path } from "../base/ids.ts";
 import { SECURITY_MODES } from "../cluster/accounts.ts";
 import { formatQuorum } from "../cluster/quorum-spec.ts";
-import type { Caller, Deed } from "../ports.ts";
+import type { AuditEvent, Caller } from "../ports.ts";
 import { type AnswerOf, type CallName, methodOf, type RequestOf } from "../wire/calls.ts";
 import { type Paging, taggedPages } from "../wire/known-pages.ts";
 import type { AddAccountRequest, ClusterMap } from "../wire/messages.ts";
-import { noting } from "./deeds.ts";
+import { withAuditEvent } from "./audit-events.ts";
 import { ADMINS, DATANODES, READERS, roleRefusalOf, SUPERNODES, WRITERS } from "./table.ts";
 
 interface ControlCall<Request, Answer> {
   /** Who may make the call in a secure cluster. */
-  readonly roles: readonly Role[];
+  readonly roles: readonly AccessRole[];
   /** What the audit log says about it, besides the outcome. Undefined: nothing. */
-  readonly audit?: (request: Request) => Omit<Deed, "outcome"> | undefined;
+  readonly audit?: (request: Request) => Omit<AuditEvent, "outcome"> | undefined;
   /** Instead of `audit`: the operator's command, which the SuperNode also logs. Undefined: this request changes nothing. */
   readonly command?: (request: Request) => string | undefined;
   /** The map in the answer. The caller checks it before anybody sees it. */
@@ -69,7 +69,7 @@ export const CONTROL_CALLS: { readonly [Name in CallName]: ControlCall<RequestOf
   requireEncryption: { roles: [...WRITERS, "gateway"], audit: () => ({ what: "let only encrypted DataNodes join" }) },
 };
 
-function reading(what: string): (request: { readonly prefix: Path }) => Omit<Deed, "outcome"> {
+function reading(what: string): (request: { readonly prefix: Path }) => Omit<AuditEvent, "outcome"> {
   return ({ prefix }) => ({ what, path: prefix, isRead: true });
 }
 
@@ -92,5 +92,5 @@ export function audited<Name extends CallName, Answer>(
 ): Promise<Answer> {
   const { audit, command } = CONTROL_CALLS[name];
   const what = command?.(request);
-  return noting(caller, what === undefined ? audit?.(request) : { what }, work);
+  return withAuditEvent(caller, what === undefined ? audit?.(request) : { what }, work);
 }

@@ -10,12 +10,12 @@ import { type NodeNumber, parseNodeName } from "../base/ids.ts";
 import type { Caller, Clock, Gate, Grant } from "../ports.ts";
 import type { ClusterMap } from "../wire/messages.ts";
 import { type Account, type Security, SecurityMode } from "../wire/messages.ts";
+import { AnonymousCallers } from "./anonymous-callers.ts";
 import type { AuditLog } from "./audit-log.ts";
 import { certifiedNameOf, keyIdOf, publicPartOf, type ServerKeys } from "./keys.ts";
 import { RecentCallers } from "./last-seen.ts";
 import { ProofChecker, proofAndOwner } from "./proof.ts";
-import { Strangers } from "./strangers.ts";
-import { endFlaw, identityOf } from "./table.ts";
+import { identityOf, validateExpiry } from "./table.ts";
 
 interface Known {
   readonly key: Uint8Array;
@@ -37,7 +37,7 @@ export class Gatekeeper implements Gate {
   #known: ReadonlyMap<string, Known>;
   /** The owners of S3 keys, by their names. They have no key with which they could call us. */
   #owners: ReadonlyMap<string, Known> = new Map();
-  readonly #strangers = new Strangers();
+  readonly #anonymous = new AnonymousCallers();
   /** How many DataNodes have an account. */
   #enrolled = 0;
   /** Undefined until there is a map with accounts. */
@@ -68,7 +68,7 @@ export class Gatekeeper implements Gate {
     this.#known = new Map([...known, this.#supernode].map((one) => [one.keyId, one]));
     this.#owners = new Map(owners.map((owner) => [owner.name, knownAs(owner)]));
     const enrolled = accounts.filter(({ role }) => role === "datanode").length;
-    if (enrolled !== this.#enrolled) this.#strangers.forget(); // one of the strangers was a DataNode that has keys now
+    if (enrolled !== this.#enrolled) this.#anonymous.forget(); // one of the strangers was a DataNode that has keys now
     this.#enrolled = enrolled;
     this.#security = security;
   }
@@ -79,8 +79,8 @@ export class Gatekeeper implements Gate {
   }
 
   /** The addresses from which requests without a proof came in the last few minutes. */
-  get strangers(): readonly string[] {
-    return this.isMixed ? this.#strangers.list(this.#clock.monotonicMs()) : [];
+  get anonymousCallers(): readonly string[] {
+    return this.isMixed ? this.#anonymous.list(this.#clock.monotonicMs()) : [];
   }
 
   /** Whether this is the key of an account. */
@@ -102,7 +102,7 @@ export class Gatekeeper implements Gate {
     if (audit === undefined) return this.#callerOf(authorization, address);
     try {
       const caller = this.#callerOf(authorization, address);
-      return { ...caller, note: (deed) => audit.note(caller, deed) };
+      return { ...caller, note: (event) => audit.note(caller, event) };
     } catch (error) {
       if (codeOf(error) === "ACCESS_DENIED") audit.note({ address, node: 0 }, { what: "enter", outcome: "ACCESS_DENIED" });
       throw error;
@@ -112,7 +112,7 @@ export class Gatekeeper implements Gate {
   /** @throws QdfsError ACCESS_DENIED */
   #callerOf(authorization: string | null, address: string): Caller {
     if (authorization === null && this.isMixed) {
-      this.#strangers.saw(address, this.#clock.monotonicMs());
+      this.#anonymous.saw(address, this.#clock.monotonicMs());
       return { address, node: 0 };
     }
     const { proof, owner } = proofAndOwner(authorization);
@@ -140,8 +140,8 @@ export class Gatekeeper implements Gate {
 
   /** @throws QdfsError ACCESS_DENIED */
   #checkEnd({ grant }: Known): void {
-    const flaw = endFlaw(grant, this.#clock);
-    if (flaw !== undefined) throw new QdfsError("ACCESS_DENIED", flaw);
+    const problem = validateExpiry(grant, this.#clock);
+    if (problem !== undefined) throw new QdfsError("ACCESS_DENIED", problem);
   }
 
   /** @throws QdfsError CLUSTER_WAITING: a permanent refusal would make a DataNode exit */

@@ -5,7 +5,7 @@
 
 import { createHash } from "node:crypto";
 import { QdfsError } from "../base/errors.ts";
-import { unquoted } from "../base/words.ts";
+import { unquoted } from "../base/text.ts";
 import { sealed, unsealed } from "./sealing.ts";
 
 const PREFIX = "qdfs-recovery-";

@@ -20,7 +20,7 @@ const ACCESS_KEY = /^[\w.+@-]{3,128}$/;
 const SECRET = /^(?!\s)\P{C}{8,128}(?<!\s)$/u;
 
 /** Why the access key or its secret is invalid. Undefined if both are valid. */
-export function s3KeyFlaw(accessKey: string, secretKey: string): string | undefined {
+export function validateS3Key(accessKey: string, secretKey: string): string | undefined {
   if (!ACCESS_KEY.test(accessKey)) return "an access key has 3 to 128 letters, digits and - _ . + @";
   return SECRET.test(secretKey) ? undefined : "a secret key has 8 to 128 characters, and no space at either end";
 }

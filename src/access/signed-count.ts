@@ -48,9 +48,9 @@ export function signedCount(count: SignedCount, key: CountKey): string {
 
 /** Undefined: the key has not signed it. */
 export function countIn(signed: unknown, isSigned: CountKey["isSigned"]): SignedCount | undefined {
-  const [, run = "", commits, restoredBy = "", signature = ""] = SIGNED.exec(String(signed)) ?? [];
-  const count = { run, commits: Number(commits), restoredBy };
-  return run !== "" && isSigned(bytesOf(textOf(count)), Buffer.from(signature, "base64url")) ? count : undefined;
+  const [, incarnation = "", commits, restoredBy = "", signature = ""] = SIGNED.exec(String(signed)) ?? [];
+  const count = { run: incarnation, commits: Number(commits), restoredBy };
+  return incarnation !== "" && isSigned(bytesOf(textOf(count)), Buffer.from(signature, "base64url")) ? count : undefined;
 }
 
 export function isSignedCount(text: string): boolean {

@@ -5,7 +5,7 @@
  */
 
 import { QdfsError } from "../base/errors.ts";
-import type { Path, Role } from "../base/ids.ts";
+import type { AccessRole, Path } from "../base/ids.ts";
 import { ACCESS_KEYS, fileOf, isAtOrBelow, isPolicy, isWebhook } from "../base/register-name.ts";
 import { shellCommand } from "../base/shell.ts";
 import type { Caller, Clock, Grant } from "../ports.ts";
@@ -45,7 +45,7 @@ const REQUESTS = {
   erase: DATANODES,
   remember: DATANODES,
   release: DATANODES,
-} as const satisfies Readonly<Record<RequestField | Special, readonly Role[]>>;
+} as const satisfies Readonly<Record<RequestField | Special, readonly AccessRole[]>>;
 
 export type RequestField = Exclude<keyof RequestBody, "trace">;
 type Special = "mutate a webhook" | "settle anew" | "confirm and share";
@@ -87,7 +87,10 @@ export function refusalOf(kind: RequestKind, request: RequestBody, { grant }: Ca
   if (grant === undefined) return undefined;
   // A session may have begun long ago.
   const why =
-    endFlaw(grant, clock) ?? roleFlaw(kind, REQUESTS[kind], grant) ?? outside(request, grant) ?? policyRefusal(request, grant);
+    validateExpiry(grant, clock) ??
+    validateRole(kind, REQUESTS[kind], grant) ??
+    outside(request, grant) ??
+    policyRefusal(request, grant);
   if (why === undefined) return undefined;
   // An earlier attempt may have been carried out while the caller still had the right (P13).
   if (request.mutate && request.mutate.attempt > 1)
@@ -100,20 +103,20 @@ export function checkChunk(what: keyof typeof CHUNKS, owners: readonly Path[], {
   if (grant === undefined) return;
   const owner = owners.find((one) => covers(grant, one));
   const strange = owner === undefined ? `${grant.name} has no access to the file of this chunk` : undefined;
-  const why = roleFlaw(`${what} a chunk`, CHUNKS[what], grant) ?? strange;
+  const why = validateRole(`${what} a chunk`, CHUNKS[what], grant) ?? strange;
   const outcome = why === undefined ? "done" : "ACCESS_DENIED";
   note?.({ what: `${what} chunks`, path: owner ?? owners[0], outcome, isRead: true });
   if (why !== undefined) throw new QdfsError("ACCESS_DENIED", why);
 }
 
 /** Undefined: the caller has one of the roles that may do `what`. */
-export function roleRefusalOf(what: string, allowed: readonly Role[], { grant }: Caller): QdfsError | undefined {
-  const why = grant && roleFlaw(what, allowed, grant);
+export function roleRefusalOf(what: string, allowed: readonly AccessRole[], { grant }: Caller): QdfsError | undefined {
+  const why = grant && validateRole(what, allowed, grant);
   return why === undefined ? undefined : new QdfsError("ACCESS_DENIED", why);
 }
 
 /** Undefined: the token has not expired. */
-export function endFlaw({ name, untilMs = 0 }: Grant, clock: Clock): string | undefined {
+export function validateExpiry({ name, untilMs = 0 }: Grant, clock: Clock): string | undefined {
   if (untilMs === 0 || clock.wallMs() <= untilMs) return undefined;
   return `the token of ${name} has expired. An administrator makes a new one: qdfs token create`;
 }
@@ -123,7 +126,7 @@ export function identityOf({ name, role }: Grant): string {
   return `${name} is ${role === "admin" ? "an" : "a"} ${role}`;
 }
 
-function roleFlaw(what: string, allowed: readonly Role[], grant: Grant): string | undefined {
+function validateRole(what: string, allowed: readonly AccessRole[], grant: Grant): string | undefined {
   const { name, role } = grant;
   if (allowed.includes(role)) return undefined;
   if (role === "newcomer") return `the token ${name} is for \`qdfs datanode\`, and for nothing else. ${LOGIN_ADVICE}`;
@@ -139,8 +142,8 @@ function roleFlaw(what: string, allowed: readonly Role[], grant: Grant): string 
 /** People and services may be limited to some directories. Undefined: the request stays within them. */
 function outside({ mutate, read, fetch, settle, confirm, suspect }: RequestBody, grant: Grant): string | undefined {
   const about = mutate ?? read ?? fetch ?? settle ?? confirm ?? suspect;
-  const flaw = about ? pathFlaw(grant, about.path) : undefined;
-  return flaw ?? (mutate?.copy ? pathFlaw(grant, mutate.copy.from) : undefined);
+  const problem = about ? validatePathAccess(grant, about.path) : undefined;
+  return problem ?? (mutate?.copy ? validatePathAccess(grant, mutate.copy.from) : undefined);
 }
 
 /**
@@ -156,12 +159,12 @@ function policyRefusal({ mutate }: RequestBody, grant: Grant): string | undefine
 }
 
 /** Why the grant does not apply to this register; undefined: it does. */
-export function pathFlaw(grant: Grant, name: Path): string | undefined {
-  return covers(grant, name) ? undefined : `${grant.name} has no access to ${JSON.stringify(placeOf(name))}`;
+export function validatePathAccess(grant: Grant, name: Path): string | undefined {
+  return covers(grant, name) ? undefined : `${grant.name} has no access to ${JSON.stringify(guardedPath(name))}`;
 }
 
 /** The file or directory to which a register belongs. The settings and the policy of a bucket belong to its directory. */
-export function placeOf(name: Path): Path {
+export function guardedPath(name: Path): Path {
   return fileOf(name).replace(/^(?:bucket|policy) /, "");
 }
 
@@ -173,6 +176,6 @@ export function placeOf(name: Path): Path {
 export function covers({ role, prefixes }: Grant, name: Path): boolean {
   if (role === "gateway" && isWebhook(name)) return true;
   if (name === ACCESS_KEYS) return role === "datanode" || role === "supernode";
-  const file = placeOf(name);
+  const file = guardedPath(name);
   return prefixes.some((prefix) => prefix === "/" || isAtOrBelow(file, prefix));
 }

@@ -16,7 +16,7 @@ export type ChunkId = string;
  * People and services are readers, writers or admins. A gateway also speaks for the owners of S3 keys. A newcomer may only become
  * a DataNode.
  */
-export type Role = "reader" | "writer" | "admin" | "gateway" | "datanode" | "supernode" | "newcomer";
+export type AccessRole = "reader" | "writer" | "admin" | "gateway" | "datanode" | "supernode" | "newcomer";
 
 export function nodeName(node: number): string {
   return `dn-${node}`;

@@ -1,6 +1,6 @@
 /** Lines of the log: `2026-01-31T12:34:56.789Z warn  what happened  key=value …`, or an object in JSON. */
 import { redacted } from "./redact.ts";
-import { oneLine } from "./words.ts";
+import { oneLine } from "./text.ts";
 
 /** quiet: nothing. warn: problems; the default of servers. info: also what the server does. debug: everything. */
 export type LogLevel = "quiet" | "warn" | "info" | "debug";

@@ -7,7 +7,7 @@ import { PATH_BYTES_MAX } from "../limits.ts";
 import { QdfsError } from "./errors.ts";
 import type { Path } from "./ids.ts";
 import { checkedDirectory, checkedName, isMarker, markerOf, unmarked } from "./register-name.ts";
-import { hasControls } from "./words.ts";
+import { hasControls } from "./text.ts";
 
 export const ROOT: Path = "/";
 const EXACT = "exact:";

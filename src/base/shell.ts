@@ -1,5 +1,5 @@
 /** Commands that qdfs suggests. People copy them into a shell, and the names in them may have been chosen by anybody. */
-import { hasControls } from "./words.ts";
+import { hasControls } from "./text.ts";
 
 type Word = string | number;
 

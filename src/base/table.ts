@@ -1,5 +1,5 @@
 /** Tables for people, with aligned columns. `src/views` has the columns that the command line and a web page share. */
-import { oneLine } from "./words.ts";
+import { oneLine } from "./text.ts";
 
 export interface Column<Row> {
   readonly title: string;

@@ -4,7 +4,7 @@
 
 import { DATE_MS_MAX, ZONE_CHARS_MAX } from "../limits.ts";
 import { codeOf, QdfsError } from "./errors.ts";
-import { unquoted } from "./words.ts";
+import { unquoted } from "./text.ts";
 
 const SIZES: ReadonlyMap<string, number> = new Map([
   ...["", "b", "byte", "bytes"].map((unit) => [unit, 1] as const),

@@ -14,8 +14,8 @@ import { secretOfVariable } from "./config/small-file.ts";
 import { adviceIfInterrupted } from "./entry/signals.ts";
 import type { CommandContext } from "./entry/verb.ts";
 import { parseLogFormat } from "./flags/log-format-flag.ts";
+import { addressesOf, type Location } from "./locations/clusters.ts";
 import { Output } from "./output/output.ts";
-import { addressesOf, type Place } from "./places/clusters.ts";
 import { within } from "./time-limit.ts";
 import { withTracer } from "./tracing.ts";
 
@@ -123,8 +123,8 @@ export abstract class ClientCommand extends QdfsCommand {
 
   /** As withClient, for two places, which may be in different clusters. An undefined place is local. */
   async withClients<Result>(
-    a: Place | undefined,
-    b: Place | undefined,
+    a: Location | undefined,
+    b: Location | undefined,
     work: (clientOfA: Client, clientOfB: Client) => Promise<Result>,
   ): Promise<Result> {
     const workBoth = async (client: Client) => {

@@ -4,7 +4,7 @@ import { type NodeNumber, nodeName } from "../base/ids.ts";
 import { formatDuration, formatFiles, formatMany, formatSize } from "../base/units.ts";
 import type { Client } from "../client/client.ts";
 import { standingOf } from "../cluster/standing.ts";
-import { rebalanceWords } from "../views/cluster.ts";
+import { formatRebalance } from "../views/cluster.ts";
 import type { LeaveReply, StatusReply } from "../wire/messages.ts";
 import { Standing } from "../wire/messages.ts";
 import { adviseIfInterrupted } from "./entry/signals.ts";
@@ -27,7 +27,7 @@ export function leaveRow(node: NodeNumber, dryRun: boolean, reply: LeaveReply): 
 }
 
 /** The numbers are estimates, because chunks of a file may be in other partitions than its head. */
-export function planWords({ partitions, files, sizeBytes, expectedMs, remaining }: LeaveRow): string {
+export function formatLeavePlan({ partitions, files, sizeBytes, expectedMs, remaining }: LeaveRow): string {
   const on = `on ${formatMany(remaining.length, "DataNode")} (${remaining.join(", ")})`;
   if (partitions === 0) return `nothing to move; the files stay ${on}`;
   const what = `${formatMany(partitions, "partition")} with ${formatFiles(files)}, about ${formatSize(sizeBytes)} to copy`;
@@ -57,7 +57,9 @@ export async function untilEmpty(
       if (standingOf(row.node) !== wanted)
         throw new QdfsError("WRONG_STATE", `${nodeName(node)} stays in the cluster: the operation was cancelled`);
       if (row.partitions === 0 && wanted === Standing.DRAINING) return status;
-      const words = [`${nodeName(node)}: ${formatMany(row.partitions, "partition")} left`, ...moveWords(status)].join("\n");
+      const words = [`${nodeName(node)}: ${formatMany(row.partitions, "partition")} left`, ...formatMoveProgress(status)].join(
+        "\n",
+      );
       if (words !== said) output.notice(words);
       said = words;
     }
@@ -66,6 +68,6 @@ export async function untilEmpty(
   }
 }
 
-function moveWords({ rebalance }: StatusReply): readonly string[] {
-  return rebalance === null || rebalance.waitsFor.length === 0 ? [] : rebalanceWords(rebalance).slice(1);
+function formatMoveProgress({ rebalance }: StatusReply): readonly string[] {
+  return rebalance === null || rebalance.waitsFor.length === 0 ? [] : formatRebalance(rebalance).slice(1);
 }

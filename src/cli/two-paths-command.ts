@@ -10,13 +10,13 @@ import { formatFiles } from "../base/units.ts";
 import type { Client } from "../client/connect.ts";
 import { author, ClientCommand } from "./base-command.ts";
 import { adviseIfInterrupted } from "./entry/signals.ts";
+import { looksLikeFile, refuseCollision } from "./locations/collisions.ts";
+import { ifFound, isDirectory } from "./locations/existence.ts";
+import { expanded, typedItems } from "./locations/patterns.ts";
+import { parseTarget, resolveDirectory, resolveTarget } from "./locations/targets.ts";
+import { onVersion, type TypedFile } from "./locations/typed-files.ts";
 import { BatchReport, inTurn, manyAtOnce } from "./output/batch-report.ts";
 import { type Output, sayIncomplete } from "./output/output.ts";
-import { looksLikeFile, refuseCollision } from "./places/collisions.ts";
-import { ifFound, isDirectory } from "./places/existence.ts";
-import { expanded, typedItems } from "./places/patterns.ts";
-import { parseTarget, resolveDirectory, resolveTarget } from "./places/targets.ts";
-import { onVersion, type TypedFile } from "./places/typed-files.ts";
 import { ClusterSide } from "./tree/cluster-side.ts";
 import { type Pair, pairs } from "./tree/compare.ts";
 import type { OnFailure, TreeSide } from "./tree/side.ts";
@@ -93,7 +93,7 @@ export abstract class TwoPathsCommand extends ClientCommand {
       throw new QdfsError("BAD_USAGE", `${from} cannot go into itself (${to})`, { from, to });
     const report = new BatchReport(output);
     const by = author();
-    const failed: OnFailure = (place, failure) => report.fail(place, failure);
+    const failed: OnFailure = (location, failure) => report.fail(location, failure);
     const source = new ClusterSide(client, from);
     const target = new ClusterSide(client, to, { refusesCollisions: !this.force });
     const found = named(pairs(source.items(failed), target, failed), target);
@@ -126,10 +126,10 @@ export abstract class TwoPathsCommand extends ClientCommand {
 /** The names of files and markers, here and in the target. */
 async function* named(found: AsyncIterable<Pair>, target: TreeSide): AsyncIterable<{ path: Path; target: Path }> {
   for await (const { item } of found) {
-    const { kind, name, place } = item;
-    const there = target.placeOf(name);
-    if (kind !== "directory") yield { path: place, target: there };
-    else if (there !== ROOT) yield { path: markerOf(place), target: markerOf(there) };
+    const { kind, name, location } = item;
+    const there = target.locationOf(name);
+    if (kind !== "directory") yield { path: location, target: there };
+    else if (there !== ROOT) yield { path: markerOf(location), target: markerOf(there) };
   }
 }
 

@@ -6,7 +6,7 @@ import type { NodeNumber } from "../base/ids.ts";
 import { ROOT } from "../base/path.ts";
 import { checkedDirectory, checkedName, markerOf } from "../base/register-name.ts";
 import { requireMember } from "../cluster/leave.ts";
-import type { Facts, KnownAccount } from "../doctor/facts.ts";
+import type { KnownAccount, Observations } from "../doctor/observations.ts";
 import type {
   Account,
   Attributes,
@@ -390,7 +390,7 @@ export class Client implements FileClient {
   }
 
   /** Collects facts about the cluster's health. Compares the replicas of at most `filesMax` files. Changes nothing. */
-  async examine(filesMax: number, questions?: number): Promise<Facts> {
+  async examine(filesMax: number, questions?: number): Promise<Observations> {
     return await examine(this.#ports, filesMax, questions);
   }
 

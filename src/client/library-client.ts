@@ -97,8 +97,8 @@ export class Client implements Files.FileClient {
 
   /** Collects facts about the cluster's health. Compares the replicas of at most `filesMax` files. Changes nothing. */
   async examine(filesMax: number): Promise<Admin.Examination> {
-    const facts = await this.#client.examine(filesMax);
-    return { ...facts, status: withOldNames(facts.status) };
+    const observations = await this.#client.examine(filesMax);
+    return { ...observations, status: withOldNames(observations.status) };
   }
 
   /** The progress of a DataNode's scrub. `start` begins a new pass now. @throws QdfsError NOT_FOUND, CLUSTER_UNREACHABLE */

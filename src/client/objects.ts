@@ -2,7 +2,7 @@
 import type { ChangeOptions, CopyOptions, PutOptions } from "./types.ts";
 
 /** Everything that a caller may say about a version besides its content. */
-export interface ObjectFacts {
+export interface ObjectAttributes {
   readonly contentType?: string;
   readonly metadata?: Readonly<Record<string, string>>;
   /** HTTP headers that S3 clients get with the version, with names in lower case. */
@@ -18,7 +18,7 @@ export interface ObjectPutOptions extends PutOptions {
 
 export interface ObjectCopyOptions extends CopyOptions, Pick<PutOptions, "ifAbsent" | "ifVersion"> {
   /** Replace all facts of the source. With them, a file can also be copied to itself. */
-  readonly facts?: ObjectFacts;
+  readonly attributes?: ObjectAttributes;
 }
 
 export interface NamesOptions {

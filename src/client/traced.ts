@@ -44,5 +44,5 @@ export function traced<Ports extends TraceablePorts, Result>(
     }
   };
   if (tracer === undefined) return run(parent);
-  return tracer.during({ name, kind: "client", parent, facts: { "qdfs.path": path } }, run);
+  return tracer.during({ name, kind: "client", parent, attributes: { "qdfs.path": path } }, run);
 }

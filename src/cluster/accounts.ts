@@ -2,7 +2,7 @@
 import { QdfsError } from "../base/errors.ts";
 import { nodeName } from "../base/ids.ts";
 import { shellCommand } from "../base/shell.ts";
-import { andList } from "../base/words.ts";
+import { andList } from "../base/text.ts";
 import { ACCOUNTS_MAX } from "../limits.ts";
 import { type Account, type ClusterMap, type Insecure, type Node, SecurityMode, Standing } from "../wire/messages.ts";
 import { standingOf } from "./standing.ts";
@@ -87,7 +87,7 @@ export function withoutFormerKey(map: ClusterMap): ClusterMap {
 }
 
 /** What has to be done before a cluster is secure. Empty if it is secure or open. */
-export function insecureWords(insecure: Insecure | null | undefined): readonly string[] {
+export function formatInsecure(insecure: Insecure | null | undefined): readonly string[] {
   if (!insecure) return [];
   const { nodes, clients, former } = insecure;
   if (former) {

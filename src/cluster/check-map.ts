@@ -3,7 +3,7 @@ import { QdfsError } from "../base/errors.ts";
 import { VERSION } from "../base/version.ts";
 import { CHUNK_BYTES_MAX, INLINE_BYTES_MAX, PARTITIONS, REPLICAS_MAX } from "../limits.ts";
 import type { ClusterMap, Configuration, Policy, ReplicaSet } from "../wire/messages.ts";
-import { FORMAT_LEVEL, levelOf, tooOldWords } from "./format-level.ts";
+import { FORMAT_LEVEL, formatTooOld, levelOf } from "./format-level.ts";
 
 const CLUSTER_ID = /^[\w-]{1,64}$/;
 /** A joint configuration has two replica sets. */
@@ -17,7 +17,7 @@ const SETS_MAX = 2;
 export function checkedMap(map: ClusterMap): ClusterMap {
   const { clusterId, policy, nodes, partitions } = map;
   if (!CLUSTER_ID.test(clusterId)) throw bad(`${JSON.stringify(clusterId.slice(0, 80))} is not a cluster id`);
-  if (levelOf(map) > FORMAT_LEVEL) throw new QdfsError("CLIENT_TOO_OLD", tooOldWords(map, VERSION, FORMAT_LEVEL), { clusterId });
+  if (levelOf(map) > FORMAT_LEVEL) throw new QdfsError("CLIENT_TOO_OLD", formatTooOld(map, VERSION, FORMAT_LEVEL), { clusterId });
   if (!isPolicy(policy)) throw bad(`invalid policy ${JSON.stringify(policy)}`);
   const numbers = new Set(nodes.map(({ number }) => number));
   if (numbers.size !== nodes.length || numbers.has(0)) throw bad("its node numbers are not unique, or one is 0");
@@ -55,8 +55,8 @@ function whyNoSet({ nodes, w, r, since = [] }: ReplicaSet, numbers: ReadonlySet<
   if (n < 1 || n > REPLICAS_MAX || new Set(nodes).size !== n) return `has replicas ${nodes.slice(0, 2 * REPLICAS_MAX).join()}`;
   if (w < 1 || w > n || r < 1 || r > n) return `has quorums that do not fit its ${n} replicas: w=${w}, r=${r}`;
   if (since.length !== 0 && since.length !== n) return `has ${n} replicas, but ${since.length} values of when they joined`;
-  const stranger = nodes.find((node) => !numbers.has(node));
-  return stranger === undefined ? undefined : `is replicated on node ${stranger}, which is not in the map`;
+  const unknown = nodes.find((node) => !numbers.has(node));
+  return unknown === undefined ? undefined : `is replicated on node ${unknown}, which is not in the map`;
 }
 
 function bad(why: string): QdfsError {

@@ -4,7 +4,7 @@
  */
 import { QdfsError } from "../base/errors.ts";
 import { nodeName } from "../base/ids.ts";
-import { andList } from "../base/words.ts";
+import { andList } from "../base/text.ts";
 import { type ClusterMap, type Node, Standing } from "../wire/messages.ts";
 import { renumbered } from "./moves.ts";
 import { standingOf } from "./standing.ts";

@@ -25,7 +25,7 @@ export function levelOf({ format }: Pick<ClusterMap, "format">): number {
 }
 
 /** Why a program that knows levels up to `known` cannot take part. `version`: that program's version. */
-export function tooOldWords(map: Pick<ClusterMap, "clusterId" | "format">, version: string, known: number): string {
+export function formatTooOld(map: Pick<ClusterMap, "clusterId" | "format">, version: string, known: number): string {
   const what = `cluster ${map.clusterId} uses formats of level ${levelOf(map)}, and qdfs ${version} knows level ${known} at most`;
   return `${what}. Install a newer version of qdfs`;
 }

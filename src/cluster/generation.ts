@@ -76,7 +76,7 @@ export function followNeed({ nodes, w, r }: ReplicaSet): number {
 export function openGeneration(
   newest: ClusterMap,
   generation: number,
-  life: string,
+  incarnation: string,
   address: string,
   nextNode: number,
 ): ClusterMap {
@@ -89,7 +89,7 @@ export function openGeneration(
     partitions: newest.partitions.map((configuration) => renumberedFor(configuration, newest.generation, generation)),
     supernodes: [address],
     nextNode,
-    lives: [{ id: life, from: newest.version }],
+    lives: [{ id: incarnation, from: newest.version }],
   };
 }
 
@@ -98,7 +98,7 @@ export function openGeneration(
  * have issued (P36). A joint configuration can then end only in its new set, as after a recovery. If the other life may
  * still run, new DataNodes get higher numbers, too: two disks with one number would issue the same ballots (I3).
  */
-export function renumberedLife(map: ClusterMap, isOtherOver: boolean): ClusterMap {
+export function renumberedIncarnation(map: ClusterMap, isOtherOver: boolean): ClusterMap {
   const partitions = map.partitions.map((configuration) =>
     raised(configuration, configuration.number + CONFIGURATIONS_UNHEARD_MAX),
   );

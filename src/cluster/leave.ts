@@ -51,7 +51,7 @@ export function leavePlan(map: ClusterMap, number: NodeNumber, step: Exclude<Lea
 /** @throws QdfsError NOT_FOUND */
 export function requireMember(map: ClusterMap, number: NodeNumber): Node {
   const node = map.nodes.find((member) => member.number === number);
-  if (node === undefined) throw new QdfsError("NOT_FOUND", absentWords(map, number));
+  if (node === undefined) throw new QdfsError("NOT_FOUND", formatAbsent(map, number));
   return node;
 }
 
@@ -183,7 +183,7 @@ function deadAlready(node: Node): QdfsError {
   return new QdfsError("WRONG_STATE", `${nodeName(node.number)} was declared dead, which cannot be undone`);
 }
 
-function absentWords(map: ClusterMap, number: NodeNumber): string {
+function formatAbsent(map: ClusterMap, number: NodeNumber): string {
   const gone = map.gone?.some((one) => one.number === number) ?? false;
   return gone ? `${nodeName(number)} was already removed` : `the cluster has no DataNode ${nodeName(number)}`;
 }

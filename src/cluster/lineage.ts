@@ -14,7 +14,7 @@ import type { ClusterMap, Node, Run } from "../wire/messages.ts";
 import { NO_ADDRESS } from "./map.ts";
 
 /** Enough for a DataNode that was away while another one restarted often. The list is sent with every session. */
-const RUNS_KEPT_MAX = 64;
+const INCARNATIONS_KEPT_MAX = 64;
 
 /** How many commits of its old process a DataNode that has moved may lack. Change logs remember erased files for longer (P14). */
 const LACKING_MAX = 1_000;
@@ -31,57 +31,58 @@ export function isId(text: string): boolean {
   return ID.test(text);
 }
 
-export function areRuns(runs: readonly Run[]): boolean {
-  return runs.length <= RUNS_KEPT_MAX && runs.every(({ id }) => id !== "" && isId(id));
+export function areIncarnations(incarnations: readonly Run[]): boolean {
+  return incarnations.length <= INCARNATIONS_KEPT_MAX && incarnations.every(({ id }) => id !== "" && isId(id));
 }
 
-export type Flaw = "copied" | "older";
+export type LineageError = "copied" | "older";
 
 /** What a run in the map says about its disk: the disk has reported at least the count at which the run began. */
-export function heardOf(run: Run | null | undefined): Heard | undefined {
-  return run ? { run: run.id, commits: run.from } : undefined;
+export function heardOf(incarnation: Run | null | undefined): Heard | undefined {
+  return incarnation ? { run: incarnation.id, commits: incarnation.from } : undefined;
 }
 
 /**
  * Why the last of these runs may not act for the disk; undefined: it may. `heard`: what was last heard of the disk.
  * `runs`: oldest first.
  */
-export function flawOf(heard: Heard | undefined, runs: readonly Run[]): Flaw | undefined {
+export function validateLineage(heard: Heard | undefined, incarnations: readonly Run[]): LineageError | undefined {
   if (heard === undefined || heard.run === "") return undefined;
-  const at = runs.findIndex(({ id }) => id === heard.run);
+  const at = incarnations.findIndex(({ id }) => id === heard.run);
   // A full list has dropped its first runs. The run that was heard may be one of them.
-  if (at < 0) return runs.length >= RUNS_KEPT_MAX && !lacks(runs[0], heard.commits) ? undefined : "copied";
-  return lacks(runs[at + 1], heard.commits) ? "older" : undefined;
+  if (at < 0)
+    return incarnations.length >= INCARNATIONS_KEPT_MAX && !lacks(incarnations[0], heard.commits) ? undefined : "copied";
+  return lacks(incarnations[at + 1], heard.commits) ? "older" : undefined;
 }
 
 /** Whether this run began without commits that the previous run had reported. */
-function lacks(run: Run | undefined, commits: number): boolean {
-  return run !== undefined && run.from < commits - (run.moved ? LACKING_MAX : 0);
+function lacks(incarnation: Run | undefined, commits: number): boolean {
+  return incarnation !== undefined && incarnation.from < commits - (incarnation.moved ? LACKING_MAX : 0);
 }
 
 /**
  * True if the map does not list this life of its generation. The life then belongs to another SuperNode than the map (P36).
  */
-export function isAnotherLife({ lives = [] }: ClusterMap, life: string): boolean {
-  return life !== "" && lives.length > 0 && !lives.some(({ id }) => id === life);
+export function isAnotherIncarnation({ lives = [] }: ClusterMap, incarnation: string): boolean {
+  return incarnation !== "" && lives.length > 0 && !lives.some(({ id }) => id === incarnation);
 }
 
 /** The same runs, after the last one has found that it has moved. */
-export function withMoved(runs: readonly Run[]): readonly Run[] {
-  return runs.map((run, at) => (at === runs.length - 1 ? { ...run, moved: true } : run));
+export function withMoved(incarnations: readonly Run[]): readonly Run[] {
+  return incarnations.map((incarnation, at) => (at === incarnations.length - 1 ? { ...incarnation, moved: true } : incarnation));
 }
 
 /** Adds a run that begins at this commit count. */
-export function withRun(runs: readonly Run[], id: string, from: number): readonly Run[] {
-  return [...runs, { id, from }].slice(-RUNS_KEPT_MAX);
+export function withIncarnation(incarnations: readonly Run[], id: string, from: number): readonly Run[] {
+  return [...incarnations, { id, from }].slice(-INCARNATIONS_KEPT_MAX);
 }
 
 /** The message for the operator of the refused process. `node`: the member as the map has it. */
-export function flawWords({ number, grpc }: Pick<Node, "number" | "grpc">, flaw: Flaw): string {
+export function formatDiskRefusal({ number, grpc }: Pick<Node, "number" | "grpc">, problem: LineageError): string {
   const name = nodeName(number);
   const at = grpc === NO_ADDRESS ? "" : `, last at ${grpc}`;
   const why =
-    flaw === "copied"
+    problem === "copied"
       ? `is a copy or an old backup. Another process has been started as ${name} since${at}. Keep that one`
       : `was put back to an older copy. It lacks changes that ${name} has confirmed. Put the newest directory back`;
   return `${name} is refused: this data directory ${why}, or start with an empty directory: it then joins as a new DataNode. See \`qdfs help recovery\``;

@@ -4,7 +4,7 @@
  */
 
 import { QdfsError } from "../base/errors.ts";
-import { unquoted } from "../base/words.ts";
+import { unquoted } from "../base/text.ts";
 import { REPLICAS_MAX } from "../limits.ts";
 
 export interface QuorumSpec {

@@ -14,12 +14,12 @@ import { NodeState } from "../wire/messages.ts";
 import { openGeneration } from "./generation.ts";
 
 /** The first map after the restore. `stored`: the map in the snapshot. `life`, `address`: the SuperNode's. */
-export function openSnapshot(stored: ClusterMap, life: string, address: string): ClusterMap {
-  const opened = openGeneration(stored, stored.generation + 1, life, address, stored.nextNode);
+export function openSnapshot(stored: ClusterMap, incarnation: string, address: string): ClusterMap {
+  const opened = openGeneration(stored, stored.generation + 1, incarnation, address, stored.nextNode);
   return {
     ...opened,
     restored: opened.generation,
-    restoredBy: life,
+    restoredBy: incarnation,
     nodes: opened.nodes.map((node) => ({ ...node, run: null, entering: 0, state: NodeState.DOWN })),
     partitions: opened.partitions.map(readFromAll),
   };

@@ -25,7 +25,7 @@ export interface Status {
   readonly stored: { readonly files: number; readonly sizeBytes: number } | null;
   /** When the SuperNode's state was last backed up; 0: never. */
   readonly backedUpAtMs: number | null;
-  readonly findings: readonly Finding[];
+  readonly findings: readonly ShownFinding[];
   readonly nodes: readonly Node[];
   /** Adds another DataNode. */
   readonly addition: Command;
@@ -39,7 +39,7 @@ export interface Quorum {
   readonly r: number;
 }
 
-export interface Finding {
+export interface ShownFinding {
   readonly severity: Severity;
   readonly what: string;
   readonly details: readonly string[];

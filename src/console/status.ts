@@ -8,46 +8,46 @@ import { isReplica } from "../cluster/map.ts";
 import { byCause } from "../doctor/causes.ts";
 import { diagnose } from "../doctor/diagnose.ts";
 import { type Exposure, exposures, shortOf, stoppedBy } from "../doctor/exposure.ts";
-import { answering, type Facts } from "../doctor/facts.ts";
-import { addition, type Finding } from "../doctor/finding.ts";
+import { addition, type DoctorFinding } from "../doctor/finding.ts";
 import { type Headline, headline } from "../doctor/headline.ts";
+import { answering, type Observations } from "../doctor/observations.ts";
 import { canHoldBytes } from "../doctor/storage.ts";
 import { spareOf } from "../register/redundancy.ts";
 import { nodeRow } from "../views/cluster.ts";
 import { capital } from "./capital.ts";
-import type { Command, Copy, Node, Finding as ShownFinding, Status } from "./model.ts";
+import type { Command, Copy, Node, ShownFinding, Status } from "./model.ts";
 
-export function statusOf(facts: Facts): Status {
-  const { map, status } = facts;
-  const live = answering(facts);
+export function statusOf(observations: Observations): Status {
+  const { map, status } = observations;
+  const live = answering(observations);
   const { n, w, r, name, sinceMs } = map.policy;
-  const findings = byCause(diagnose(facts));
-  const died = new Map(exposures(map, live).map((exposure) => [exposure.node, deathWords(exposure)]));
+  const findings = byCause(diagnose(observations));
+  const died = new Map(exposures(map, live).map((exposure) => [exposure.node, formatDeath(exposure)]));
   return {
     address: map.supernodes[0] ?? "",
     version: status?.version ?? VERSION,
     headline: shownHeadline(headline(map, live, status), findings),
     quorum: { n, w, r, name, sinceMs: sinceMs || null },
-    spare: spareCopies(facts, live),
+    spare: spareCopies(observations, live),
     partitions: { all: map.partitions.length, short: shortOf(map, live).length },
     stored: status === undefined ? null : { files: status.files, sizeBytes: status.bytes },
     backedUpAtMs: status?.backedUpAtMs ?? null,
     findings: findings.map(shownFinding),
-    nodes: map.nodes.map(({ number }) => shownNode(facts, number, died.get(number))),
+    nodes: map.nodes.map(({ number }) => shownNode(observations, number, died.get(number))),
     addition: shownCommand(addition(map)),
     moves: status?.rebalance ?? null,
   };
 }
 
 /** Every view shows the short words, too. They must not say that all is well while there is a problem. */
-function shownHeadline(said: Headline, findings: readonly Finding[]): Headline {
+function shownHeadline(said: Headline, findings: readonly DoctorFinding[]): Headline {
   const wrong = findings.filter(({ severity }) => severity !== "note");
   const [worst] = wrong;
   if (said.severity !== "note" || worst === undefined) return said;
   return { ...said, severity: worst.severity, short: formatMany(wrong.length, "problem") };
 }
 
-function spareCopies({ map }: Facts, live: ReadonlySet<NodeNumber>): Status["spare"] {
+function spareCopies({ map }: Observations, live: ReadonlySet<NodeNumber>): Status["spare"] {
   const { nodes, worst } = spareOf(map, live);
   const copies = (worst?.nodes ?? []).map((number): Copy => {
     const answers = live.has(number);
@@ -58,7 +58,7 @@ function spareCopies({ map }: Facts, live: ReadonlySet<NodeNumber>): Status["spa
 }
 
 /** Only the worst. */
-function deathWords(exposure: Exposure): string {
+function formatDeath(exposure: Exposure): string {
   const { mayLose, lost } = exposure;
   const stopping = stoppedBy(exposure);
   if (lost.length > 0) return `${formatMany(lost.length, "partition")} would have no copy left`;
@@ -68,7 +68,7 @@ function deathWords(exposure: Exposure): string {
 
 const COMMENT = "   # ";
 
-function shownFinding({ severity, what, count, examples, fix }: Finding): ShownFinding {
+function shownFinding({ severity, what, count, examples, fix }: DoctorFinding): ShownFinding {
   const more = count > examples.length && examples.length > 1 ? [`… of ${formatCount(count)}`] : [];
   return { severity, what: capital(what), details: [...examples, ...more].map(capital), fixes: fix.map(shownCommand) };
 }
@@ -78,7 +78,7 @@ function shownCommand(line: string): Command {
   return { command, remark: capital(remark) };
 }
 
-function shownNode({ map, nodes, status }: Facts, number: NodeNumber, ifItDied: string | undefined): Node {
+function shownNode({ map, nodes, status }: Observations, number: NodeNumber, ifItDied: string | undefined): Node {
   const name = nodeName(number);
   const found = status?.nodes.find(({ node }) => node.number === number);
   const row = found && nodeRow(found);

@@ -61,8 +61,8 @@ export interface DataNodeParts {
   /** Only in a secure cluster. */
   readonly audit?: AuditLog | undefined;
   readonly callers?: RecentCallers | undefined;
-  /** The addresses of clients that came without a proof (access/strangers.ts). */
-  readonly strangers?: (() => readonly string[]) | undefined;
+  /** The addresses of clients that came without a proof (access/anonymous-callers.ts). */
+  readonly anonymousCallers?: (() => readonly string[]) | undefined;
   /** Whether to compare replicas with each other. Default true. */
   readonly compares?: boolean;
   /** Called when an invariant is broken or the disk is unusable. The process must end. */
@@ -110,18 +110,18 @@ export function assemble(given: DataNodeParts): Assembled {
 /** The register protocol: the map, the replica, the other DataNodes and the coordinator. */
 function withRegisters(given: DataNodeParts, { adopt, follow, submit, report, end }: Upward) {
   const { runtime, store, self, diskId, supernodes, joined, version, checkMap, onFatal } = given;
-  const { writtenAtMs, ceiling, runs } = store.facts;
+  const { writtenAtMs, ceiling, incarnations } = store.diskState;
   const awayMs = writtenAtMs === 0 ? 0 : Math.max(0, runtime.clock.wallMs() - writtenAtMs);
   const counter = new BallotCounter(ceiling, new LeapBudget(runtime.clock, awayMs));
-  const mapDisk: MapDisk = { diskId, runs, checkMap, adopt, follow };
+  const mapDisk: MapDisk = { diskId, incarnations, checkMap, adopt, follow };
   // The map on disk is in force. The one from the admission is adopted like any other (P5).
-  const maps = new AdoptedMap(self, store.facts.map ?? given.map, mapDisk, store.facts.followed);
+  const maps = new AdoptedMap(self, store.diskState.map ?? given.map, mapDisk, store.diskState.followed);
   const witness = new Witness(runtime, store, self, { map: () => maps.map, key: given.countKey, onRefused: end });
   const replica = new Replica({ runtime, store, counter, maps, onFatal, alongside: () => witness.toKeep() });
 
   const heartbeats = new Heartbeats(runtime, supernodes, maps, joined, report, end);
   const own = { node: self, version, diskId, storeLevel: given.joined.storeLevel };
-  const greeting = (): Hello => ({ clusterId: maps.map.clusterId, ...own, runs: store.facts.runs });
+  const greeting = (): Hello => ({ clusterId: maps.map.clusterId, ...own, runs: store.diskState.incarnations });
   const dialer = given.sessions(counter, greeting, witness);
   const peers = new Peers(maps, { submit, chosen: (hint) => replica.chosen(hint) }, dialer, runtime, heartbeats);
   const mapRefresh = new MapRefresh(runtime, maps, peers, () => heartbeats.send(false));

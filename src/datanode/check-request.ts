@@ -17,7 +17,7 @@ import {
   TAKE_CHUNKS_MAX,
 } from "../limits.ts";
 import type { Caller } from "../ports.ts";
-import { extentsFlaw } from "../wire/extents.ts";
+import { validateExtents } from "../wire/extents.ts";
 import { operationsNamed } from "../wire/head-summary.ts";
 import type {
   Accept,
@@ -40,7 +40,7 @@ function bad(message: string): QdfsError {
 }
 
 /** Nobody may use the ballots of another node (I3). Undefined if the caller obeys this rule. */
-export function ballotFlaw({ prepare, accept }: Request, { address, node }: Caller): QdfsError | undefined {
+export function validateBallot({ prepare, accept }: Request, { address, node }: Caller): QdfsError | undefined {
   const ballot = (prepare ?? accept)?.ballot;
   if (!ballot || ballot.node === node) return undefined;
   return bad(`${address} uses a ballot of ${nodeName(ballot.node)}, and is not that node`);
@@ -50,7 +50,7 @@ export function ballotFlaw({ prepare, accept }: Request, { address, node }: Call
  * A DataNode of a secure cluster changes only partitions of which it is a replica. So a compromised one cannot change the
  * others. Undefined if the caller obeys this rule.
  */
-export function outsiderFlaw(request: Request, { node, grant }: Caller, map: ClusterMap): QdfsError | undefined {
+export function validateOutsider(request: Request, { node, grant }: Caller, map: ClusterMap): QdfsError | undefined {
   if (grant?.role !== "datanode") return undefined;
   const { prepare, accept, erase, complete, remember } = request;
   const proposal = prepare ?? accept;
@@ -143,7 +143,7 @@ export function checkMutate(mutate: Mutate, policy: Policy): void {
   if (mutate.put) checkPut(mutate.put, mutate.path, policy);
   else if (mutate.copy) {
     checkedName(mutate.copy.from);
-    if (mutate.copy.facts) checkFacts(mutate.copy.facts);
+    if (mutate.copy.facts) checkAttributes(mutate.copy.facts);
   } else if (mutate.amend) {
     checkHeaders(mutate.amend.headers);
     if (mutate.amend.attributes) checkTime(mutate.amend.attributes.modifiedAtMs);
@@ -154,10 +154,10 @@ export function checkMutate(mutate: Mutate, policy: Policy): void {
 
 function checkPut({ version, content, upload }: Put, path: Path, policy: Policy): void {
   if (upload && (!isUpload(upload) || fileOf(upload) !== path)) throw bad("the upload of a put must belong to its file");
-  checkFacts(version);
+  checkAttributes(version);
   if (version.extents.length > 0) {
-    const flaw = extentsFlaw(version);
-    if (flaw !== undefined) throw bad(flaw);
+    const problem = validateExtents(version);
+    if (problem !== undefined) throw bad(problem);
     // A version that was assembled from parts has no checksum, because nobody has read it whole. Its chunks have theirs.
     if (version.checksum !== "" && !CHECKSUM.test(version.checksum)) throw bad("a checksum must be xxh3: and 16 hex digits");
     return;
@@ -173,7 +173,7 @@ function checkPut({ version, content, upload }: Put, path: Path, policy: Policy)
 }
 
 /** What a client says about a version besides its content. */
-function checkFacts({ contentType, by, metadata, headers, modifiedAtMs }: Version): void {
+function checkAttributes({ contentType, by, metadata, headers, modifiedAtMs }: Version): void {
   const metadataBytes = contentType.length + by.length + textBytes(metadata);
   if (metadataBytes > METADATA_BYTES_MAX)
     throw bad(`user metadata has ${metadataBytes} bytes, at most ${METADATA_BYTES_MAX} are allowed`);

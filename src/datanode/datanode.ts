@@ -58,7 +58,7 @@ export class DataNode implements SessionHandler, Handlers<Exclude<DataNodeCall, 
 
   /** Stores the first ceiling (P3) and the map. After that, requests may arrive. */
   async open(): Promise<void> {
-    const map = this.#given.store.facts.map === undefined ? { map: this.#given.map } : {};
+    const map = this.#given.store.diskState.map === undefined ? { map: this.#given.map } : {};
     await this.#parts.replica.write({ ceiling: this.counter.ceilingFor(this.counter.ceiling), ...map });
     assert(this.counter.ceiling >= CEILING_STEP, "a node that serves has a durable ceiling (P3)");
   }
@@ -118,7 +118,7 @@ export class DataNode implements SessionHandler, Handlers<Exclude<DataNodeCall, 
     const { clusterId: own } = this.#parts.maps.map;
     if (clusterId !== own) throw new QdfsError("WRONG_CLUSTER", `this DataNode belongs to cluster ${own}, not ${clusterId}`);
     checkFollow({ generation, life, supernode }, this.#parts.maps.generation);
-    const map = await this.#parts.maps.follow({ generation, life, supernode }, lives, dryRun, storeLevel);
+    const map = await this.#parts.maps.follow({ generation, incarnation: life, supernode }, lives, dryRun, storeLevel);
     this.#given.supernodes.know(knownSuperNodes(this.#given.store));
     return { map, number: this.#parts.maps.self, diskId: this.#given.diskId };
   }

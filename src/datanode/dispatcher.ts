@@ -22,14 +22,14 @@ import {
 } from "../wire/messages.ts";
 import {
   authored,
-  ballotFlaw,
   checkAccept,
   checkConfirm,
   checkMutate,
   checkRelease,
   checkTake,
   olderCallerError,
-  outsiderFlaw,
+  validateBallot,
+  validateOutsider,
 } from "./check-request.ts";
 import type { ChunkStore } from "./chunks/chunk-store.ts";
 import type { Coordinator } from "./coordinator/coordinator.ts";
@@ -126,8 +126,8 @@ export class Dispatcher {
 
   #received(request: Request, reply: Reply, caller: Caller): void {
     const answer = this.operations.timed(request, reply, caller);
-    const flaw = ballotFlaw(request, caller);
-    if (flaw !== undefined) answer(failureAnswer(flaw));
+    const problem = validateBallot(request, caller);
+    if (problem !== undefined) answer(failureAnswer(problem));
     else if (request.mutate) this.#answer({ ...request, mutate: authored(request.mutate, caller) }, answer, caller, true);
     else this.#answer(request, answer, caller, true);
   }
@@ -135,8 +135,8 @@ export class Dispatcher {
   #answer(request: Request, answer: Reply, caller: Caller, mayWait: boolean): void {
     try {
       const { map } = this.#parts.maps;
-      const flaw = outsiderFlaw(request, caller, map) ?? olderCallerError(request, caller, map);
-      if (flaw !== undefined) throw flaw;
+      const problem = validateOutsider(request, caller, map) ?? olderCallerError(request, caller, map);
+      if (problem !== undefined) throw problem;
       this.#dispatch(fieldOf(request), request, answer, false);
     } catch (error) {
       if (mayWait && isBehind(error)) void this.#withNewerMap().then(() => this.#answer(request, answer, caller, false));
@@ -317,7 +317,7 @@ function stepOf(request: RequestBody, parent: string, node: string): Step {
     name: mutate ? `coordinate ${changeIn(mutate)}` : (kindOf(request) ?? "unknown"),
     kind: "server",
     parent,
-    facts: { "qdfs.node": node, ...(path && { "qdfs.path": path }), ...(operation && { "qdfs.operation": operation }) },
+    attributes: { "qdfs.node": node, ...(path && { "qdfs.path": path }), ...(operation && { "qdfs.operation": operation }) },
   };
 }
 

@@ -31,7 +31,7 @@ export interface NodeMetricsParts {
   readonly garbage: GarbageCollector;
   readonly audit?: AuditLog | undefined;
   readonly callers?: RecentCallers | undefined;
-  readonly strangers?: (() => readonly string[]) | undefined;
+  readonly anonymousCallers?: (() => readonly string[]) | undefined;
 }
 
 export class NodeMetrics {
@@ -119,8 +119,8 @@ export class NodeMetrics {
       garbage: this.#parts.garbage.report(),
       audit: this.#parts.audit?.sealed,
       callers: this.#parts.callers?.report(wasHeard) ?? [],
-      strangers: this.#parts.strangers?.() ?? [],
-      run: this.#parts.store.facts.runs.at(-1)?.id ?? "",
+      strangers: this.#parts.anonymousCallers?.() ?? [],
+      run: this.#parts.store.diskState.incarnations.at(-1)?.id ?? "",
       commits: this.#parts.store.commits,
     };
   }

@@ -6,7 +6,7 @@ import { keyFromSeed, keyIdOf, publicPartOf, type ServerKeys } from "../access/k
 import type { Token } from "../access/token.ts";
 import { codeOf, messageOf, QdfsError } from "../base/errors.ts";
 import { isOpen } from "../cluster/accounts.ts";
-import { flawOf } from "../cluster/lineage.ts";
+import { validateLineage } from "../cluster/lineage.ts";
 import { isNewerMap } from "../cluster/map.ts";
 import type { Runtime } from "../ports.ts";
 import type { DataDir } from "../storage/data-dir.ts";
@@ -14,7 +14,7 @@ import { readServerKeys, writeServerKeys } from "../storage/files/server-keys.ts
 import { HttpControlDialer } from "../transport/http/control.ts";
 import { askCertificate } from "../transport/http/introduction.ts";
 import type { ClusterMap } from "../wire/messages.ts";
-import { lifeOf } from "./membership/adopted-map.ts";
+import { followedIncarnation } from "./membership/adopted-map.ts";
 import { enroll } from "./membership/enrollment.ts";
 import { patiently, SuperNodes } from "./membership/supernodes.ts";
 
@@ -94,8 +94,9 @@ export class Trust {
  */
 export async function requireOlder(stored: ClusterMap, runtime: Runtime, supernodes: SuperNodes, path: string): Promise<void> {
   const { map } = await patiently(runtime, () => supernodes.call((supernode) => supernode.getMap()));
-  const end = { run: lifeOf(stored, undefined), commits: stored.version };
-  const isOlder = isNewerMap(map, stored) && (map.generation > stored.generation || flawOf(end, map.lives ?? []) === undefined);
+  const end = { run: followedIncarnation(stored, undefined), commits: stored.version };
+  const isOlder =
+    isNewerMap(map, stored) && (map.generation > stored.generation || validateLineage(end, map.lives ?? []) === undefined);
   if (isOlder) return;
   throw new QdfsError(
     "DISK_REFUSED",

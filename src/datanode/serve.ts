@@ -29,19 +29,19 @@ import { ownHosts } from "../transport/own-hosts.ts";
 import { headCodec } from "../wire/codec.ts";
 import type { JoinRequest } from "../wire/messages.ts";
 import { DataNode } from "./datanode.ts";
-import { LateNode } from "./late-node.ts";
-import { generationOf, lifeOf } from "./membership/adopted-map.ts";
+import { followedIncarnation, generationOf } from "./membership/adopted-map.ts";
 import { advised } from "./membership/enrollment.ts";
 import { admit } from "./membership/joining.ts";
 import { reachableHost, refuseHidden } from "./membership/own-address.ts";
 import { knownSuperNodes, SuperNodes } from "./membership/supernodes.ts";
-import { beginRun } from "./replica/witness.ts";
+import { beginIncarnation } from "./replica/witness.ts";
 import { keysOf, requireOlder, Trust } from "./secure-start.ts";
+import { StartupGate } from "./startup-gate.ts";
 
 const NEWEST_AMONG = 100;
 
 /** Hexadecimal digits in the id of a run. */
-const RUN_DIGITS = 16;
+const INCARNATION_DIGITS = 16;
 
 export interface DataNodeOptions {
   readonly host: string;
@@ -99,23 +99,23 @@ export async function serveDataNode(options: DataNodeOptions): Promise<ServedDat
     const { key } = dataDir;
     const store = SqliteNodeStore.open(dataDir.file("node.db"), dataDir.identity.diskId, { key });
     undo.push(() => store.close());
-    const runs = beginRun(store, runtime.random.hex(RUN_DIGITS));
+    const incarnations = beginIncarnation(store, runtime.random.hex(INCARNATION_DIGITS));
     const files = DiskChunkFiles.open(dataDir.path, key);
 
     const token = tokenIn(options.supernodes);
     const known = knownSuperNodes(store);
     const asked = options.isGuess && known.length > 0 ? [] : (token?.addresses ?? options.supernodes);
-    const member = store.facts.map?.nodes.find(({ number }) => number === dataDir.identity.node)?.grpc;
+    const member = store.diskState.map?.nodes.find(({ number }) => number === dataDir.identity.node)?.grpc;
     const whereabouts = { ...options, supernodes: [...asked, ...known], member, alone: dataDir.isAlone };
     await refuseHidden(ownHosts, whereabouts);
-    const keys = await keysOf(runtime, token, dataDir, store.facts.map);
+    const keys = await keysOf(runtime, token, dataDir, store.diskState.map);
     const audit = openAuditLog(runtime, dataDir, keys?.server, options.audit);
     undo.push(() => audit?.close());
     const trust = new Trust(runtime, keys, audit);
     const { gate, credentials } = trust;
-    const doubted = store.facts.map && !trust.knowIfSigned(store.facts.map) ? store.facts.map : undefined;
+    const doubted = store.diskState.map && !trust.knowIfSigned(store.diskState.map) ? store.diskState.map : undefined;
 
-    const late = new LateNode(runtime);
+    const late = new StartupGate(runtime);
     const services = late.services(audit);
     const { host, httpPort, page } = options;
     const metrics = () => late.served().metrics();
@@ -133,7 +133,7 @@ export async function serveDataNode(options: DataNodeOptions): Promise<ServedDat
     const reachable = await reachableHost(runtime, ownHosts, whereabouts);
     const at = (listening: string): string => formatAddress(reachable, parseAddress(listening).port);
     const addresses = { grpc: options.advertise ?? at(grpcAddress), http: options.advertiseHttp ?? at(http.address) };
-    const joined = { ...joinRequestOf(options, dataDir, store), ...addresses, runs };
+    const joined = { ...joinRequestOf(options, dataDir, store), ...addresses, runs: incarnations };
     const admission = await admit(runtime, supernodes, {
       request: joined,
       store,
@@ -158,7 +158,7 @@ export async function serveDataNode(options: DataNodeOptions): Promise<ServedDat
       scrubPeriodMs: options.scrubPeriodMs,
       audit,
       callers: gate?.callers,
-      strangers: () => gate?.strangers ?? [],
+      anonymousCallers: () => gate?.anonymousCallers ?? [],
       onFatal: (error) => endProcess(advised(error)),
       onMap: (map) => {
         trust.know(map);
@@ -170,7 +170,7 @@ export async function serveDataNode(options: DataNodeOptions): Promise<ServedDat
     await node.open();
     await node.adopt(admission);
     await node.enter();
-    dataDir.keepPlace();
+    dataDir.saveFingerprint();
     late.serve(node);
     node.start();
     return {
@@ -201,7 +201,7 @@ function joinRequestOf(
 ): Omit<JoinRequest, "grpc" | "http" | "runs"> {
   const { clusterId, node: number, diskId } = dataDir.identity;
   const { zone, weight, capacityBytes, hostId = ownHostId() } = options;
-  const { map, followed } = store.facts;
+  const { map, followed } = store.diskState;
   return {
     clusterId,
     number,
@@ -217,7 +217,7 @@ function joinRequestOf(
     mapGeneration: generationOf(map, followed),
     mapVersion: map?.version ?? 0,
     replicas: firstSets(map),
-    life: lifeOf(map, followed),
+    life: followedIncarnation(map, followed),
     alone: dataDir.isAlone,
     writtenAtMs: newestFileMs(store),
   };

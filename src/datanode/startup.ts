@@ -53,7 +53,7 @@ export class Startup {
     const { maps, replica, self, witness } = this.#parts;
     if (nodeOf(maps.map, self).entering) await replica.write({ moved: true });
     await this.#greetOthers();
-    await this.#announceRun();
+    await this.#announceIncarnation();
     await this.#fetchLacking();
     witness.serve();
     await this.#greetOthers(); // our messages now carry the commit count, so the others record this run
@@ -88,12 +88,12 @@ export class Startup {
    * Completes a tentative join (P33), so that the SuperNode chooses between two copies before the others record one. It may wait
    * for a probe of its own. If it takes much longer, this node starts anyway.
    */
-  async #announceRun(): Promise<void> {
+  async #announceIncarnation(): Promise<void> {
     const { heartbeats, joined, maps, runtime, self, supernodes } = this.#parts;
     if (!supernodes.hasAnswered) return; // we have already waited for a SuperNode, so the heartbeats join later
     const { run } = nodeOf(maps.map, self);
     if (this.#refusal !== undefined || !run || run.id === joined.runs.at(-1)?.id) return;
-    const announced = heartbeats.announceRun().catch((error) => this.end(error));
+    const announced = heartbeats.announceIncarnation().catch((error) => this.end(error));
     await Promise.race([announced, sleep(runtime.timers, 2 * PROBE_MS)]);
   }
 
@@ -112,7 +112,7 @@ export class Startup {
       const { entering = 0 } = nodeOf(map, self);
       if (entering === 0) return;
       await catchUp.enter();
-      const request = { ...joined, number: self, mapGeneration: map.generation, life: maps.life, entered: entering };
+      const request = { ...joined, number: self, mapGeneration: map.generation, life: maps.incarnation, entered: entering };
       await maps.adopt((await join(runtime, supernodes, request, map)).map);
     }
   }

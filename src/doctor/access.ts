@@ -1,15 +1,14 @@
 /** Findings about the tokens of a secure cluster: those that expire soon or have expired, and those that nobody uses. */
 import { shellCommand } from "../base/shell.ts";
 import { formatDuration, formatMany } from "../base/units.ts";
-
-import type { Facts, KnownAccount } from "./facts.ts";
-import { type Finding, finding } from "./finding.ts";
+import { type DoctorFinding, finding } from "./finding.ts";
+import type { KnownAccount, Observations } from "./observations.ts";
 
 /** Tokens that nobody has used for this long are reported, and those in use that expire within this time. */
 const DOCTOR_TOKEN_UNUSED_MS = 90 * 24 * 3_600_000;
 const DOCTOR_TOKEN_ENDS_MS = 14 * 24 * 3_600_000;
 
-export function accessFindings({ accounts = [] }: Facts): readonly Finding[] {
+export function accessFindings({ accounts = [] }: Observations): readonly DoctorFinding[] {
   // Tokens for new DataNodes always expire soon. DataNodes that are down have findings of their own.
   const tokens = accounts.filter(({ role }) => role !== "newcomer" && role !== "datanode");
   const expired = tokens.filter(({ leftMs = 1 }) => leftMs <= 0);
@@ -29,7 +28,7 @@ function endsSoon({ leftMs, untilMs, madeAtMs }: KnownAccount): boolean {
   return leftMs !== undefined && leftMs < Math.min(DOCTOR_TOKEN_ENDS_MS, (untilMs - madeAtMs) / 10);
 }
 
-function endingFinding({ name, role, prefixes, s3, leftMs = 0 }: KnownAccount): Finding {
+function endingFinding({ name, role, prefixes, s3, leftMs = 0 }: KnownAccount): DoctorFinding {
   const scope = role === "admin" ? [] : prefixes.flatMap((prefix) => ["--prefix", prefix]);
   return finding("token-ends", "warning", `the token ${name} expires in ${formatDuration(leftMs)}`, {
     fix: [
@@ -38,7 +37,7 @@ function endingFinding({ name, role, prefixes, s3, leftMs = 0 }: KnownAccount): 
   });
 }
 
-function revocable(kind: string, tokens: readonly KnownAccount[], what: string): readonly Finding[] {
+function revocable(kind: string, tokens: readonly KnownAccount[], what: string): readonly DoctorFinding[] {
   if (tokens.length === 0) return [];
   const names = tokens.map(({ name }) => name);
   const fix = names.length === 1 ? names : ["NAME"];

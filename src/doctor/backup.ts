@@ -1,6 +1,6 @@
 /** The age of the SuperNode's newest backup. Having none is not a finding, because the DataNodes can restore the state, too. */
 import { formatDuration } from "../base/units.ts";
-import type { Facts } from "./facts.ts";
+import type { Observations } from "./observations.ts";
 
 export interface BackupAge {
   /** Null: the SuperNode knows of no backup. */
@@ -11,7 +11,7 @@ export interface BackupAge {
 }
 
 /** Undefined if no SuperNode answers. */
-export function backupAge({ status, wallMs }: Facts): BackupAge | undefined {
+export function backupAge({ status, wallMs }: Observations): BackupAge | undefined {
   if (status === undefined) return undefined;
   const make = "qdfs backup FILE";
   const { backedUpAtMs } = status;

@@ -2,20 +2,20 @@
  * A DataNode that is down has several consequences, and each of them is a finding. Scripts get them all. People get one finding
  * for the cause, which lists the consequences.
  */
-import { andList } from "../base/words.ts";
-import { type Finding, SEVERITIES } from "./finding.ts";
+import { andList } from "../base/text.ts";
+import { type DoctorFinding, SEVERITIES } from "./finding.ts";
 
 const CAUSES: ReadonlySet<string> = new Set(["node-down", "node-unreachable", "disk-refused", "elsewhere"]);
 const CONSEQUENCES: ReadonlySet<string> = new Set(["unwritable", "unreadable", "no-copy", "below-n", "exposed"]);
 
 /** `findings`: those of diagnose.ts, worst first. */
-export function byCause(findings: readonly Finding[]): readonly Finding[] {
+export function byCause(findings: readonly DoctorFinding[]): readonly DoctorFinding[] {
   const causes = findings.filter(({ kind }) => CAUSES.has(kind));
   const [first] = causes;
   if (first === undefined) return findings;
   const consequences = findings.filter(({ kind }) => CONSEQUENCES.has(kind));
   const all = [...consequences, ...causes];
-  const joined: Finding = {
+  const joined: DoctorFinding = {
     kind: first.kind,
     severity: SEVERITIES.find((severity) => all.some((one) => one.severity === severity)) ?? first.severity,
     what: andList(causes.map(({ what }) => what)),

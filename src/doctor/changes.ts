@@ -3,25 +3,25 @@ import { formatDuration, formatMany } from "../base/units.ts";
 import { replicasOf } from "../cluster/map.ts";
 
 import { awayIn } from "./exposure.ts";
-import { answering, type Facts } from "./facts.ts";
-import { type Finding, finding } from "./finding.ts";
+import { type DoctorFinding, finding } from "./finding.ts";
+import { answering, type Observations } from "./observations.ts";
 import { giveUpHints, startHints } from "./servers.ts";
 
 /** A change is stuck if nothing was copied for this long (`qdfs doctor`). Missing chunks were requested many times by then. */
 export const STANDSTILL_MS = 120_000;
 
-export function changeFindings(facts: Facts): readonly Finding[] {
-  const { status, map } = facts;
+export function changeFindings(observations: Observations): readonly DoctorFinding[] {
+  const { status, map } = observations;
   if (status === undefined) return [];
   const { joint, standstillMs, rebalance } = status;
   const waits = rebalance?.waitsFor ?? [];
-  const live = answering(facts);
+  const live = answering(observations);
   const concerned = joint.flatMap(({ partition }) => {
     const configuration = map.partitions[partition];
     return configuration === undefined ? [] : replicasOf(configuration).filter((node) => !live.has(node));
   });
   const away = [...new Set(concerned)].toSorted((a, b) => a - b);
-  const fix = [...startHints(facts, away), ...giveUpHints(facts, away)];
+  const fix = [...startHints(observations, away), ...giveUpHints(observations, away)];
   if (joint.length > 0 && standstillMs >= STANDSTILL_MS) {
     const what = `${formatMany(rebalance?.moving ?? joint.length, "partition")} cannot finish changing replicas: nothing was copied for ${formatDuration(standstillMs)}`;
     const ages = joint.map(({ partition, forMs }) => `partition ${partition}: changing for ${formatDuration(forMs)}`);
@@ -36,7 +36,7 @@ export function changeFindings(facts: Facts): readonly Finding[] {
       finding("not-movable", "warning", what, {
         count: rebalance.waiting,
         examples: waits,
-        fix: startHints(facts, awayIn(map, live)),
+        fix: startHints(observations, awayIn(map, live)),
       }),
     ];
   }

@@ -7,69 +7,73 @@ import { formatCopies, formatCount, formatFiles, formatMany, isLoopback, parseAd
 import { isReplica } from "../cluster/map.ts";
 import { placeable } from "../cluster/standing.ts";
 import { awayIn, exposures, hostExposures, type Outcome, outcomeOf, shortOf } from "./exposure.ts";
-import { answering, type Facts, filesIn, type ThinFile } from "./facts.ts";
-import { addition, type Finding, finding, nodeList } from "./finding.ts";
+import { addition, type DoctorFinding, finding, nodeList } from "./finding.ts";
+import { answering, filesIn, type Observations, type ThinFile } from "./observations.ts";
 import { giveUpHints, startHints } from "./servers.ts";
 import { roomHints } from "./storage.ts";
 
-export function copyFindings(facts: Facts): readonly Finding[] {
-  const { map, status } = facts;
+export function copyFindings(observations: Observations): readonly DoctorFinding[] {
+  const { map, status } = observations;
   if (map.partitions.length === 0) {
     const what = `the cluster is not ready: ${status?.waitingFor || map.waitingFor || "its partitions are not assigned yet"}`;
     const lost = "if there were files before, the SuperNode was started with a wrong directory: stop it, and use the right one";
     return [finding("waiting", "critical", what, { examples: map.nodes.length === 0 ? [lost] : [], fix: [addition(map)] })];
   }
-  const live = answering(facts);
+  const live = answering(observations);
   const away = awayIn(map, live);
   return [
-    ...unavailable(facts, live, away),
-    ...awayCopies(facts, live, away),
-    ...lostFiles(facts),
-    ...thinFiles(facts),
-    ...sameNames(facts),
-    ...exposed(facts, live, away),
-    ...exposedHosts(facts, live),
-    ...noSpare(facts),
+    ...unavailable(observations, live, away),
+    ...awayCopies(observations, live, away),
+    ...lostFiles(observations),
+    ...thinFiles(observations),
+    ...sameNames(observations),
+    ...exposed(observations, live, away),
+    ...exposedHosts(observations, live),
+    ...noSpare(observations),
   ];
 }
 
 /** `12 partitions (1,034 files)`. Without a SuperNode the number of files is unknown. */
-function partitionWords(facts: Facts, partitions: readonly number[]): string {
-  const files = filesIn(facts, partitions);
+function formatPartition(observations: Observations, partitions: readonly number[]): string {
+  const files = filesIn(observations, partitions);
   const count = formatMany(partitions.length, "partition");
   return files === undefined ? count : `${count} (${formatFiles(files)})`;
 }
 
-function unavailable(facts: Facts, live: ReadonlySet<NodeNumber>, away: readonly NodeNumber[]): readonly Finding[] {
-  const { unreadable, unwritable, lost } = outcomeOf(facts.map, live);
-  const full = fullOf(facts, live);
-  const fix = startHints(facts, away);
-  const found: Finding[] = [];
+function unavailable(
+  observations: Observations,
+  live: ReadonlySet<NodeNumber>,
+  away: readonly NodeNumber[],
+): readonly DoctorFinding[] {
+  const { unreadable, unwritable, lost } = outcomeOf(observations.map, live);
+  const full = fullOf(observations, live);
+  const fix = startHints(observations, away);
+  const found: DoctorFinding[] = [];
   const below = (kind: string, partitions: readonly number[], words: string, hints: readonly string[]): void => {
     if (partitions.length === 0) return;
-    const examples = partitions.map((partition) => setWords(facts, partition, live));
-    found.push(finding(kind, "critical", `${partitionWords(facts, partitions)} ${words}`, { examples, fix: hints }));
+    const examples = partitions.map((partition) => formatReplicaSet(observations, partition, live));
+    found.push(finding(kind, "critical", `${formatPartition(observations, partitions)} ${words}`, { examples, fix: hints }));
   };
   const writing =
     full.length === 0 ? "answer" : `answer and have room (${nodeList(full)} ${full.length === 1 ? "is" : "are"} full)`;
   below("unwritable", unwritable, `cannot be written: fewer replicas ${writing} than a write needs`, [
     ...fix,
-    ...(full.length === 0 ? [] : roomHints(facts)),
+    ...(full.length === 0 ? [] : roomHints(observations)),
   ]);
   below("unreadable", unreadable, "cannot be read: fewer replicas answer than a read needs", fix);
   if (lost.length > 0)
     found.push(
-      finding("no-copy", "critical", `no replica of ${partitionWords(facts, lost)} answers`, { count: lost.length, fix }),
+      finding("no-copy", "critical", `no replica of ${formatPartition(observations, lost)} answers`, { count: lost.length, fix }),
     );
   return found;
 }
 
 /** The DataNodes that answer, but refuse new data. */
-function fullOf({ map }: Facts, live: ReadonlySet<NodeNumber>): readonly NodeNumber[] {
+function fullOf({ map }: Observations, live: ReadonlySet<NodeNumber>): readonly NodeNumber[] {
   return map.nodes.filter(({ number, full }) => full && live.has(number)).map(({ number }) => number);
 }
 
-function setWords({ map }: Facts, partition: number, live: ReadonlySet<NodeNumber>): string {
+function formatReplicaSet({ map }: Observations, partition: number, live: ReadonlySet<NodeNumber>): string {
   const sets = map.partitions[partition]?.sets ?? [];
   const words = sets.map(({ nodes, w, r }) => {
     const there = nodes.filter((node) => live.has(node)).length;
@@ -78,23 +82,27 @@ function setWords({ map }: Facts, partition: number, live: ReadonlySet<NodeNumbe
   return `partition ${partition}: ${words.join("; new set: ")}`;
 }
 
-function awayCopies(facts: Facts, live: ReadonlySet<NodeNumber>, away: readonly NodeNumber[]): readonly Finding[] {
-  const short = shortOf(facts.map, live);
+function awayCopies(
+  observations: Observations,
+  live: ReadonlySet<NodeNumber>,
+  away: readonly NodeNumber[],
+): readonly DoctorFinding[] {
+  const short = shortOf(observations.map, live);
   if (short.length === 0) return [];
-  const what = `some copies of ${partitionWords(facts, short)} are unavailable: ${nodeList(away)} ${away.length === 1 ? "does" : "do"} not answer`;
+  const what = `some copies of ${formatPartition(observations, short)} are unavailable: ${nodeList(away)} ${away.length === 1 ? "does" : "do"} not answer`;
   return [
     finding("below-n", "warning", what, {
       count: short.length,
       examples: away.map((node) => {
-        const on = facts.map.partitions.flatMap((configuration, partition) =>
+        const on = observations.map.partitions.flatMap((configuration, partition) =>
           isReplica(configuration, node) ? [partition] : [],
         );
-        return `${nodeName(node)}: ${partitionWords(facts, on)}`;
+        return `${nodeName(node)}: ${formatPartition(observations, on)}`;
       }),
       fix: [
-        ...startHints(facts, away),
+        ...startHints(observations, away),
         // Only a SuperNode can list them.
-        ...(facts.status === undefined ? [] : away).map(
+        ...(observations.status === undefined ? [] : away).map(
           (node) => shellCommand`qdfs ls -r --node ${nodeName(node)}   # names the files that should have a copy there`,
         ),
       ],
@@ -102,13 +110,13 @@ function awayCopies(facts: Facts, live: ReadonlySet<NodeNumber>, away: readonly 
   ];
 }
 
-function thinWords({ path, copies, n, lacking }: ThinFile): string {
+function formatThin({ path, copies, n, lacking }: ThinFile): string {
   const left = copies === 0 ? "no DataNode that answers has a complete copy" : `${copies} of ${n} copies`;
   return `${typedName(path)}: ${left}; ${lacking.map(({ node, what }) => `${nodeName(node)} lacks ${what}`).join(", ")}`;
 }
 
 /** Repair cannot help here. Disks were lost, or restored from snapshots that were taken while the file was written (P39). */
-function lostFiles({ files }: Facts): readonly Finding[] {
+function lostFiles({ files }: Observations): readonly DoctorFinding[] {
   const lost = files?.thin.filter(({ lostVersion }) => lostVersion !== undefined) ?? [];
   const [first] = lost;
   if (first === undefined) return [];
@@ -125,7 +133,7 @@ function lostFiles({ files }: Facts): readonly Finding[] {
   ];
 }
 
-function thinFiles({ files }: Facts): readonly Finding[] {
+function thinFiles({ files }: Observations): readonly DoctorFinding[] {
   const thin = files?.thin.filter(({ lostVersion }) => lostVersion === undefined) ?? [];
   if (files === undefined || thin.length === 0) return [];
   const of = files.isAll ? `all ${formatCount(files.checked)} files` : `${formatCount(files.checked)} files`;
@@ -136,11 +144,11 @@ function thinFiles({ files }: Facts): readonly Finding[] {
       ? thin.map(({ path }) => shellCommand`qdfs repair ${typedName(path)}`)
       : [shellCommand`qdfs repair ${typedName(first?.path ?? "")}`, "qdfs repair"];
   const severity = thin.some(({ copies }) => copies === 0) ? "critical" : "warning";
-  return [finding("thin-files", severity, what, { count: thin.length, examples: thin.map(thinWords), fix })];
+  return [finding("thin-files", severity, what, { count: thin.length, examples: thin.map(formatThin), fix })];
 }
 
 /** S3 allows that, but no local disk can hold both. */
-function sameNames({ files }: Facts): readonly Finding[] {
+function sameNames({ files }: Observations): readonly DoctorFinding[] {
   const [first, ...more] = files?.sameNames ?? [];
   if (first === undefined) return [];
   const what = `${formatFiles(1 + more.length)} ${more.length === 0 ? "has" : "have"} the name of a directory, so \`qdfs get -r\` leaves them out`;
@@ -154,28 +162,32 @@ function sameNames({ files }: Facts): readonly Finding[] {
 }
 
 /** What the failure of `name` would cost in addition, in words; empty if nothing. */
-function exposureWords(facts: Facts, name: string, { unreadable, unwritable, mayLose, lost }: Outcome): string {
+function formatExposure(observations: Observations, name: string, { unreadable, unwritable, mayLose, lost }: Outcome): string {
   const parts = [
-    ...(lost.length > 0 ? [`the last copy of ${partitionWords(facts, lost)} would be lost`] : []),
-    ...(mayLose.length > lost.length ? [`the latest writes to ${partitionWords(facts, mayLose)} could be lost`] : []),
-    ...(unreadable.length > 0 ? [`${partitionWords(facts, unreadable)} could not be read`] : []),
-    ...(unwritable.length > 0 ? [`${partitionWords(facts, unwritable)} could not be written`] : []),
+    ...(lost.length > 0 ? [`the last copy of ${formatPartition(observations, lost)} would be lost`] : []),
+    ...(mayLose.length > lost.length ? [`the latest writes to ${formatPartition(observations, mayLose)} could be lost`] : []),
+    ...(unreadable.length > 0 ? [`${formatPartition(observations, unreadable)} could not be read`] : []),
+    ...(unwritable.length > 0 ? [`${formatPartition(observations, unwritable)} could not be written`] : []),
   ];
   return parts.length === 0 ? "" : `${name}: ${parts.join("; ")}`;
 }
 
 /** If all DataNodes answer and have room, this is a property of the chosen quorum: a note. Otherwise it is a danger. */
-function exposed(facts: Facts, live: ReadonlySet<NodeNumber>, away: readonly NodeNumber[]): readonly Finding[] {
-  const bad = exposures(facts.map, live).flatMap((exposure) => {
-    const words = exposureWords(facts, nodeName(exposure.node), exposure);
+function exposed(
+  observations: Observations,
+  live: ReadonlySet<NodeNumber>,
+  away: readonly NodeNumber[],
+): readonly DoctorFinding[] {
+  const bad = exposures(observations.map, live).flatMap((exposure) => {
+    const words = formatExposure(observations, nodeName(exposure.node), exposure);
     return words === "" ? [] : [{ exposure, words }];
   });
   if (bad.length === 0) return [];
   const examples = bad.map(({ words }) => words);
-  const full = fullOf(facts, live);
+  const full = fullOf(observations, live);
   if (away.length === 0 && full.length === 0) {
-    const { n, w, r } = facts.map.policy;
-    if (w < n && r < n && facts.map.partitions.some(({ sets }) => sets.length > 1)) {
+    const { n, w, r } = observations.map.policy;
+    if (w < n && r < n && observations.map.partitions.some(({ sets }) => sets.length > 1)) {
       const what = "some partitions are changing, and do not tolerate the loss of a DataNode meanwhile";
       return [finding("exposed", "note", what, { examples, fix: ["qdfs status   # shows their progress"] })];
     }
@@ -183,7 +195,11 @@ function exposed(facts: Facts, live: ReadonlySet<NodeNumber>, away: readonly Nod
     return [finding("exposed", "note", what, { examples, fix: [shellCommand`qdfs quorum set majority,n=${Math.max(3, n)}`] })];
   }
   const last = bad.some(({ exposure }) => exposure.lost.length > 0);
-  const fix = [...startHints(facts, away), ...giveUpHints(facts, away), ...(full.length === 0 ? [] : roomHints(facts))];
+  const fix = [
+    ...startHints(observations, away),
+    ...giveUpHints(observations, away),
+    ...(full.length === 0 ? [] : roomHints(observations)),
+  ];
   return [
     finding("exposed", last ? "critical" : "warning", "one more failure could make files unavailable, or lose them", {
       examples,
@@ -193,11 +209,11 @@ function exposed(facts: Facts, live: ReadonlySet<NodeNumber>, away: readonly Nod
 }
 
 /** Only machines with several DataNodes: `exposed` covers those with one. */
-function exposedHosts(facts: Facts, live: ReadonlySet<NodeNumber>): readonly Finding[] {
-  const { map } = facts;
+function exposedHosts(observations: Observations, live: ReadonlySet<NodeNumber>): readonly DoctorFinding[] {
+  const { map } = observations;
   const hosts = hostExposures(map, live);
   const examples = hosts.flatMap((host) => {
-    const words = host.nodes.length < 2 ? "" : exposureWords(facts, `${host.hostId} (${nodeList(host.nodes)})`, host);
+    const words = host.nodes.length < 2 ? "" : formatExposure(observations, `${host.hostId} (${nodeList(host.nodes)})`, host);
     return words === "" ? [] : [words];
   });
   if (examples.length === 0) return [];
@@ -214,7 +230,7 @@ function exposedHosts(facts: Facts, live: ReadonlySet<NodeNumber>): readonly Fin
   ];
 }
 
-function noSpare({ map }: Facts): readonly Finding[] {
+function noSpare({ map }: Observations): readonly DoctorFinding[] {
   const { n } = map.policy;
   const nodes = placeable(map).length;
   if (nodes > n) return [];

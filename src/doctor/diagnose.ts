@@ -2,17 +2,19 @@
 import { accessFindings } from "./access.ts";
 import { changeFindings } from "./changes.ts";
 import { copyFindings } from "./copies.ts";
-import type { Facts } from "./facts.ts";
-import { type Finding, SEVERITIES } from "./finding.ts";
+import { type DoctorFinding, SEVERITIES } from "./finding.ts";
+import type { Observations } from "./observations.ts";
 import { serverFindings } from "./servers.ts";
 import { storageFindings } from "./storage.ts";
 
-export function diagnose(facts: Facts): readonly Finding[] {
+export function diagnose(observations: Observations): readonly DoctorFinding[] {
   const looks = [copyFindings, serverFindings, storageFindings, changeFindings, accessFindings];
-  return looks.flatMap((look) => look(facts)).toSorted((a, b) => SEVERITIES.indexOf(a.severity) - SEVERITIES.indexOf(b.severity));
+  return looks
+    .flatMap((look) => look(observations))
+    .toSorted((a, b) => SEVERITIES.indexOf(a.severity) - SEVERITIES.indexOf(b.severity));
 }
 
 /** True if all findings are notes. */
-export function isHealthy(findings: readonly Finding[]): boolean {
+export function isHealthy(findings: readonly DoctorFinding[]): boolean {
   return findings.every(({ severity }) => severity === "note");
 }

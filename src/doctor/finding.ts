@@ -1,8 +1,8 @@
 /** What the doctor reports: what is wrong, how bad it is, and how to fix it. */
 import { type NodeNumber, nodeName } from "../base/ids.ts";
 import { shellCommand } from "../base/shell.ts";
+import { andList } from "../base/text.ts";
 import { isLoopback, parseAddress } from "../base/units.ts";
-import { andList } from "../base/words.ts";
 import { isOpen } from "../cluster/accounts.ts";
 import { NO_ADDRESS, nodeOf } from "../cluster/map.ts";
 
@@ -19,7 +19,7 @@ export type Severity = "critical" | "warning" | "note";
 
 export const SEVERITIES: readonly Severity[] = ["critical", "warning", "note"];
 
-export interface Finding {
+export interface DoctorFinding {
   /** The kind of finding, for scripts: `node-down`, `below-n`, … */
   readonly kind: string;
   readonly severity: Severity;
@@ -38,7 +38,7 @@ interface Rest {
   readonly fix?: readonly string[];
 }
 
-export function finding(kind: string, severity: Severity, what: string, rest: Rest = {}): Finding {
+export function finding(kind: string, severity: Severity, what: string, rest: Rest = {}): DoctorFinding {
   const { examples = [], fix = [], count = Math.max(1, examples.length) } = rest;
   return { kind, severity, what, count, examples: examples.slice(0, DOCTOR_EXAMPLES_MAX), fix };
 }

@@ -6,8 +6,8 @@ import { alarmAbout } from "../cluster/alarm.ts";
 import { deadOf } from "../cluster/standing.ts";
 import type { ClusterMap, StatusReply } from "../wire/messages.ts";
 import { awayIn, outcomeOf } from "./exposure.ts";
-import type { FileFacts } from "./facts.ts";
 import { nodeList, type Severity } from "./finding.ts";
+import type { FileObservations } from "./observations.ts";
 
 export interface Headline {
   readonly severity: Severity;
@@ -21,7 +21,7 @@ export function headline(
   map: ClusterMap,
   up: ReadonlySet<NodeNumber>,
   status: StatusReply | undefined,
-  files?: FileFacts,
+  files?: FileObservations,
 ): Headline {
   if (map.partitions.length === 0) {
     const sentence = `This cluster is ${map.waitingFor || "starting"}.`; // as in "waiting for 2 more DataNodes"

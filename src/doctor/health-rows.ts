@@ -4,7 +4,7 @@ import { formatCount } from "../base/units.ts";
 import { STATE_NAMES } from "../cluster/state-names.ts";
 import { NodeState } from "../wire/messages.ts";
 import { exposures, hostExposures, type Outcome } from "./exposure.ts";
-import { answering, type Facts, filesIn, type ServerFacts } from "./facts.ts";
+import { answering, filesIn, type Observations, type ServerObservation } from "./observations.ts";
 
 export interface HealthRow {
   readonly id: string;
@@ -41,9 +41,9 @@ export interface HostRow {
 
 const NOTHING = { unreadable: 0, unwritable: 0, mayLose: 0, lost: 0 };
 
-export function healthRows(facts: Facts): readonly HealthRow[] {
-  const byNode = new Map(exposures(facts.map, answering(facts)).map((exposure) => [exposure.node, exposure]));
-  const superNodes = facts.superNodes.map((server) => ({
+export function healthRows(observations: Observations): readonly HealthRow[] {
+  const byNode = new Map(exposures(observations.map, answering(observations)).map((exposure) => [exposure.node, exposure]));
+  const superNodes = observations.superNodes.map((server) => ({
     id: server.name,
     state: typeof server.answer === "string" ? "no answer" : "up",
     ...spoken(server),
@@ -52,13 +52,13 @@ export function healthRows(facts: Facts): readonly HealthRow[] {
     freeBytes: null,
     ifItDied: { ...NOTHING, words: "none, but files cannot be listed" },
   }));
-  const nodes = [...facts.nodes].map(([number, server]) => {
-    const status = facts.status?.nodes.find(({ node }) => node.number === number);
+  const nodes = [...observations.nodes].map(([number, server]) => {
+    const status = observations.status?.nodes.find(({ node }) => node.number === number);
     const exposure = byNode.get(number);
     const known = status !== undefined && status.version !== "";
     return {
       id: nodeName(number),
-      state: stateWords(server, status?.node.state),
+      state: formatServerState(server, status?.node.state),
       ...spoken(server),
       usedBytes: known ? status.usedBytes : null,
       capacityBytes: known ? status.capacityBytes : null,
@@ -70,14 +70,14 @@ export function healthRows(facts: Facts): readonly HealthRow[] {
 }
 
 /** One row for each known machine with a DataNode that answers. */
-export function hostRows(facts: Facts): readonly HostRow[] {
-  return hostExposures(facts.map, answering(facts)).map((exposure) => ({
+export function hostRows(observations: Observations): readonly HostRow[] {
+  return hostExposures(observations.map, answering(observations)).map((exposure) => ({
     hostId: exposure.hostId,
     nodes: exposure.nodes.map(nodeName),
     ifItDied: {
       ...costOf(exposure),
-      unreadableFiles: filesIn(facts, exposure.unreadable) ?? null,
-      unwritableFiles: filesIn(facts, exposure.unwritable) ?? null,
+      unreadableFiles: filesIn(observations, exposure.unreadable) ?? null,
+      unwritableFiles: filesIn(observations, exposure.unwritable) ?? null,
     },
   }));
 }
@@ -89,12 +89,12 @@ function costOf(outcome: Outcome): Cost {
     unwritable: unwritable.length,
     mayLose: mayLose.length,
     lost: lost.length,
-    words: shortWords(outcome),
+    words: formatOutcome(outcome),
   };
 }
 
 /** Counts partitions. The findings give the details. */
-function shortWords({ unreadable, unwritable, mayLose, lost }: Outcome): string {
+function formatOutcome({ unreadable, unwritable, mayLose, lost }: Outcome): string {
   const parts = [
     [lost, "lost"],
     [unreadable, "unreadable"],
@@ -107,13 +107,13 @@ function shortWords({ unreadable, unwritable, mayLose, lost }: Outcome): string 
   return words.join(", ") || "fewer copies, nothing else";
 }
 
-function stateWords({ answer }: ServerFacts, state: NodeState | undefined): string {
+function formatServerState({ answer }: ServerObservation, state: NodeState | undefined): string {
   const word = state === undefined ? undefined : STATE_NAMES[state];
   if (typeof answer !== "string") return word ?? "answers";
   return state === NodeState.UP ? "no answer" : (word ?? "no answer");
 }
 
-function spoken({ answer }: ServerFacts) {
+function spoken({ answer }: ServerObservation) {
   if (typeof answer === "string") return { version: null, clockAheadMs: null, clockErrorMs: null, mapVersion: null };
   const { version, mapVersion } = answer;
   return { version, mapVersion, clockAheadMs: rounded(answer.clockAheadMs), clockErrorMs: rounded(answer.clockErrorMs) };

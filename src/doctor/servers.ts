@@ -3,35 +3,35 @@
 import { type NodeNumber, nodeName } from "../base/ids.ts";
 import { shellCommand } from "../base/shell.ts";
 import { formatDuration, formatPhi } from "../base/units.ts";
-import { insecureWords } from "../cluster/accounts.ts";
-import { alarmAbout, alarmWords } from "../cluster/alarm.ts";
+import { formatInsecure } from "../cluster/accounts.ts";
+import { alarmAbout, formatAlarm } from "../cluster/alarm.ts";
 import { awaitedIn } from "../cluster/format-level.ts";
 import { partitionsOf } from "../cluster/leave.ts";
 import { deadOf, placeable, standingOf } from "../cluster/standing.ts";
 import type { NodeStatus } from "../wire/messages.ts";
 import { type ClusterMap, NodeState, Standing } from "../wire/messages.ts";
-import type { Facts, ServerAnswer, ServerFacts } from "./facts.ts";
-import { addition, type Finding, finding, nodeList, nodeStart, recovery, superNodeStart } from "./finding.ts";
+import { addition, type DoctorFinding, finding, nodeList, nodeStart, recovery, superNodeStart } from "./finding.ts";
+import type { Observations, ServerAnswer, ServerObservation } from "./observations.ts";
 
 /** A larger difference between clocks, beyond the measurement error, is reported, because it shows in listings. */
 const DOCTOR_CLOCK_SKEW_MS = 1_000;
 
-export function serverFindings(facts: Facts): readonly Finding[] {
-  const statuses = new Map(facts.status?.nodes.map((node) => [node.node.number, node]));
+export function serverFindings(observations: Observations): readonly DoctorFinding[] {
+  const statuses = new Map(observations.status?.nodes.map((node) => [node.node.number, node]));
   return [
-    ...superNodeFindings(facts),
-    ...[...facts.nodes].flatMap(([number, server]) => nodeFindings(facts, number, server, statuses.get(number))),
-    ...clockFindings(facts),
-    ...versionFindings(facts),
-    ...formatFindings(facts),
-    ...securityFindings(facts),
+    ...superNodeFindings(observations),
+    ...[...observations.nodes].flatMap(([number, server]) => nodeFindings(observations, number, server, statuses.get(number))),
+    ...clockFindings(observations),
+    ...versionFindings(observations),
+    ...formatFindings(observations),
+    ...securityFindings(observations),
   ];
 }
 
 /** The SuperNode's alarms about itself. Alarms about DataNodes have a kind, and are judged by it (storage.ts). */
 const OWN_ALARM = "SuperNode: ";
 
-function superNodeFindings({ superNodes, status, map }: Facts): readonly Finding[] {
+function superNodeFindings({ superNodes, status, map }: Observations): readonly DoctorFinding[] {
   if (status !== undefined) {
     const own = status.alarms.filter((alarm) => alarm.startsWith(OWN_ALARM));
     return own.map((alarm) => finding("supernode-alarm", "warning", `alarm for the ${alarm}`));
@@ -52,46 +52,51 @@ function superNodeFindings({ superNodes, status, map }: Facts): readonly Finding
   ];
 }
 
-function nodeFindings(facts: Facts, number: NodeNumber, server: ServerFacts, status: NodeStatus | undefined): readonly Finding[] {
+function nodeFindings(
+  observations: Observations,
+  number: NodeNumber,
+  server: ServerObservation,
+  status: NodeStatus | undefined,
+): readonly DoctorFinding[] {
   const name = nodeName(number);
   const { answer } = server;
-  const standing = standingIn(facts, number);
+  const standing = standingIn(observations, number);
   if (standing === Standing.DEAD) {
     const what = `${name} was declared dead: its copies are re-created on other DataNodes, then it is removed from the cluster`;
     return [finding("node-dead", "note", what, { fix: ["qdfs status   # shows the progress"] })];
   }
-  const waits = alarmAbout(facts.status, number, "not-admitted");
+  const waits = alarmAbout(observations.status, number, "not-admitted");
   if (waits !== undefined) {
     const what = `${name} runs at a new address, and waits to be admitted`;
     const fix = [admission(name)];
-    return [finding("not-admitted", "warning", what, { examples: alarmWords(waits), fix })];
+    return [finding("not-admitted", "warning", what, { examples: formatAlarm(waits), fix })];
   }
-  const elsewhere = alarmAbout(facts.status, number, "elsewhere");
+  const elsewhere = alarmAbout(observations.status, number, "elsewhere");
   if (elsewhere !== undefined) {
     const what = `${name} follows another SuperNode, and refuses the cluster map of this one`;
-    const fix = [`${recovery(facts.map)}   # after you have stopped this SuperNode`];
-    return [finding("elsewhere", "warning", what, { examples: alarmWords(elsewhere), fix })];
+    const fix = [`${recovery(observations.map)}   # after you have stopped this SuperNode`];
+    return [finding("elsewhere", "warning", what, { examples: formatAlarm(elsewhere), fix })];
   }
-  const refused = alarmAbout(facts.status, number, "refused");
+  const refused = alarmAbout(observations.status, number, "refused");
   if (refused !== undefined) {
     const what = `${name} has ended, because its disk was refused`;
-    const fix = [replacement(facts.map, name), shellCommand`qdfs remove --dead ${name}   # after that`];
-    return [finding("disk-refused", "warning", what, { examples: alarmWords(refused), fix })];
+    const fix = [replacement(observations.map, name), shellCommand`qdfs remove --dead ${name}   # after that`];
+    return [finding("disk-refused", "warning", what, { examples: formatAlarm(refused), fix })];
   }
-  const again = nodeStart(facts.map, number);
+  const again = nodeStart(observations.map, number);
   const state = status?.node.state;
-  const found: Finding[] = [];
+  const found: DoctorFinding[] = [];
   if (typeof answer === "string") {
     if (state === NodeState.UP) {
       const what = `${name} does not answer, but the SuperNode still receives its heartbeats: its process has just stopped responding, or it cannot be reached from this machine`;
       found.push(finding("node-unreachable", "warning", what, { examples: [answer], fix: [again] }));
     } else {
-      const silence = alarmAbout(facts.status, number, "down", "suspect");
+      const silence = alarmAbout(observations.status, number, "down", "suspect");
       const what = `${name} does not answer${silence === undefined ? "" : `: ${silence.words.join("; ")}`}`;
       found.push(
         finding("node-down", "warning", what, {
           examples: [answer],
-          fix: [again, ...giveUpHints(facts, [number])],
+          fix: [again, ...giveUpHints(observations, [number])],
         }),
       );
     }
@@ -111,7 +116,7 @@ function nodeFindings(facts: Facts, number: NodeNumber, server: ServerFacts, sta
         : [shellCommand`qdfs drain ${name}   # if it does not stop`];
     found.push(finding("node-flapping", "warning", what, { fix }));
   }
-  if (standing === Standing.DRAINING && partitionsOf(facts.map, number).length === 0) {
+  if (standing === Standing.DRAINING && partitionsOf(observations.map, number).length === 0) {
     const what = `${name} is drained: it holds no data, but is still a member of the cluster`;
     found.push(
       finding("node-drained", "note", what, {
@@ -128,21 +133,21 @@ function nodeFindings(facts: Facts, number: NodeNumber, server: ServerFacts, sta
   return found;
 }
 
-function standingIn({ map }: Facts, number: NodeNumber): Standing {
+function standingIn({ map }: Observations, number: NodeNumber): Standing {
   const node = map.nodes.find((member) => member.number === number);
   return node === undefined ? Standing.MEMBER : standingOf(node);
 }
 
 /** All servers that answered, with their answers. */
-function answered({ superNodes, nodes }: Facts): readonly (ServerAnswer & { readonly name: string })[] {
+function answered({ superNodes, nodes }: Observations): readonly (ServerAnswer & { readonly name: string })[] {
   return [...superNodes, ...nodes.values()].flatMap(({ name, answer }) =>
     typeof answer === "string" ? [] : [{ ...answer, name }],
   );
 }
 
 /** Wrong clocks never lose a file's current version. But listings show the times, and retention relies on them. */
-function clockFindings(facts: Facts): readonly Finding[] {
-  const clocks = answered(facts).toSorted((a, b) => a.clockAheadMs - b.clockAheadMs);
+function clockFindings(observations: Observations): readonly DoctorFinding[] {
+  const clocks = answered(observations).toSorted((a, b) => a.clockAheadMs - b.clockAheadMs);
   const [slowest, fastest] = [clocks.at(0), clocks.at(-1)];
   if (slowest === undefined || fastest === undefined) return [];
   const apartMs = fastest.clockAheadMs - slowest.clockAheadMs;
@@ -160,9 +165,9 @@ export function signed(ms: number): string {
   return `${ms < 0 ? "-" : "+"}${formatDuration(Math.abs(ms))}`;
 }
 
-function versionFindings(facts: Facts): readonly Finding[] {
+function versionFindings(observations: Observations): readonly DoctorFinding[] {
   const byVersion = new Map<string, string[]>();
-  for (const { name, version } of answered(facts)) byVersion.set(version, [...(byVersion.get(version) ?? []), name]);
+  for (const { name, version } of answered(observations)) byVersion.set(version, [...(byVersion.get(version) ?? []), name]);
   if (byVersion.size < 2) return [];
   const examples = [...byVersion].map(([version, names]) => `${version}: ${names.join(", ")}`);
   const what = "the servers run different versions of qdfs: fine during a rolling upgrade";
@@ -174,15 +179,15 @@ function versionFindings(facts: Facts): readonly Finding[] {
   ];
 }
 
-function formatFindings(facts: Facts): readonly Finding[] {
-  const awaited = awaitedIn(facts.map).map(({ number }) => number);
+function formatFindings(observations: Observations): readonly DoctorFinding[] {
+  const awaited = awaitedIn(observations.map).map(({ number }) => number);
   if (awaited.length === 0) return [];
   const what = `the cluster uses the new formats of a newer qdfs as soon as ${nodeList(awaited)} ${awaited.length === 1 ? "is" : "are"} upgraded, too`;
-  return [finding("format-waits", "note", what, { count: awaited.length, fix: startHints(facts, awaited) })];
+  return [finding("format-waits", "note", what, { count: awaited.length, fix: startHints(observations, awaited) })];
 }
 
-function securityFindings({ status, map }: Facts): readonly Finding[] {
-  const [what, ...examples] = insecureWords(status?.insecure);
+function securityFindings({ status, map }: Observations): readonly DoctorFinding[] {
+  const [what, ...examples] = formatInsecure(status?.insecure);
   if (what === undefined) return [];
   const { nodes = [], clients = [] } = status?.insecure ?? {};
   const restarts = nodes.map((number) => {
@@ -194,12 +199,12 @@ function securityFindings({ status, map }: Facts): readonly Finding[] {
 }
 
 /** Commands that bring these DataNodes back. One that was declared dead must never be started again. */
-export function startHints(facts: Facts, away: Iterable<NodeNumber>): readonly string[] {
-  const dead = deadOf(facts.map);
-  return [...away].filter((number) => !dead.has(number)).map((number) => returnHint(facts, number));
+export function startHints(observations: Observations, away: Iterable<NodeNumber>): readonly string[] {
+  const dead = deadOf(observations.map);
+  return [...away].filter((number) => !dead.has(number)).map((number) => returnHint(observations, number));
 }
 
-function returnHint({ map, status }: Facts, number: NodeNumber): string {
+function returnHint({ map, status }: Observations, number: NodeNumber): string {
   const name = nodeName(number);
   if (alarmAbout(status, number, "not-admitted")) return admission(name);
   if (alarmAbout(status, number, "refused")) return replacement(map, name);
@@ -215,7 +220,7 @@ function replacement(map: ClusterMap, name: string): string {
 }
 
 /** Commands that give up these DataNodes for good. This needs a SuperNode, and is refused while fewer than N others are up. */
-export function giveUpHints({ map, status }: Facts, away: readonly NodeNumber[]): readonly string[] {
+export function giveUpHints({ map, status }: Observations, away: readonly NodeNumber[]): readonly string[] {
   if (status === undefined) return [];
   const dead = deadOf(map);
   const lost = away.filter((number) => !dead.has(number));

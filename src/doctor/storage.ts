@@ -3,20 +3,20 @@
 import { nodeName } from "../base/ids.ts";
 import { shellCommand } from "../base/shell.ts";
 import { formatSize } from "../base/units.ts";
-import { ALARM_KINDS, type AlarmKind, alarmWords } from "../cluster/alarm.ts";
+import { ALARM_KINDS, type AlarmKind, formatAlarm } from "../cluster/alarm.ts";
 import { FREE_BYTES_MIN, LOW_SPACE_BYTES } from "../limits.ts";
 import type { NodeAlarm, NodeStatus } from "../wire/messages.ts";
 import { NodeState } from "../wire/messages.ts";
-import type { Facts } from "./facts.ts";
-import { addition, type Finding, finding, type Severity } from "./finding.ts";
+import { addition, type DoctorFinding, finding, type Severity } from "./finding.ts";
+import type { Observations } from "./observations.ts";
 
 /** A DataNode that uses more than this share of its capacity is reported. */
 const DOCTOR_FILLING_SHARE = 0.9;
 
-export function storageFindings(facts: Facts): readonly Finding[] {
-  const { status } = facts;
+export function storageFindings(observations: Observations): readonly DoctorFinding[] {
+  const { status } = observations;
   if (status === undefined) return [];
-  const fix = roomHints(facts);
+  const fix = roomHints(observations);
   return [
     ...status.nodes.flatMap((node) => roomFinding(node, status.raised, fix)),
     ...status.raised.flatMap((raised) => alarmFinding(raised)),
@@ -24,7 +24,7 @@ export function storageFindings(facts: Facts): readonly Finding[] {
 }
 
 /** How to make room on disks that are full or nearly so. */
-export function roomHints({ map }: Facts): readonly string[] {
+export function roomHints({ map }: Observations): readonly string[] {
   return [
     "qdfs du --reclaimable",
     "qdfs purge / --dry-run   # deleted files and old versions still take space; without --dry-run, they go for good",
@@ -39,7 +39,7 @@ export function canHoldBytes({ usedBytes, capacityBytes, freeBytes }: NodeStatus
   return usedBytes + (capacityBytes === 0 ? unused : Math.max(0, Math.min(unused, capacityBytes - usedBytes)));
 }
 
-function roomFinding(node: NodeStatus, raised: readonly NodeAlarm[], fix: readonly string[]): readonly Finding[] {
+function roomFinding(node: NodeStatus, raised: readonly NodeAlarm[], fix: readonly string[]): readonly DoctorFinding[] {
   const { number, state } = node.node;
   if (state === NodeState.DOWN || node.version === "") return []; // the SuperNode has no report from it
   const name = nodeName(number);
@@ -84,12 +84,12 @@ const FIXES: Readonly<Record<Exclude<AlarmKind, (typeof TOLD_ELSEWHERE)[number]>
 };
 
 /** An alarm of a kind that this version does not know is shown in its own words. */
-function alarmFinding({ node, alarm }: NodeAlarm): readonly Finding[] {
+function alarmFinding({ node, alarm }: NodeAlarm): readonly DoctorFinding[] {
   const { kind, count } = alarm;
   if (TOLD_ELSEWHERE.some((one) => one === kind)) return [];
   const told: Readonly<Record<string, Told>> = FIXES;
   const { severity, fix } = told[kind] ?? { severity: "warning", fix: () => [] };
   const known = Object.entries(ALARM_KINDS).find(([name]) => name === kind)?.[1] ?? kind;
   const what = `alarm for ${nodeName(node)}: ${known}`;
-  return [finding(kind, severity, what, { count, examples: alarmWords(alarm), fix: fix(nodeName(node)) })];
+  return [finding(kind, severity, what, { count, examples: formatAlarm(alarm), fix: fix(nodeName(node)) })];
 }

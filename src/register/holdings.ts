@@ -12,16 +12,16 @@ import { isInline, isLive } from "./head.ts";
  * What a node is to a partition. A `joining` replica holds what the migration has copied so far, so it may lack data without
  * having lost any.
  */
-export type Role = "serving" | "joining" | "none";
+export type ReplicaRole = "serving" | "joining" | "none";
 
 /** A chunk of the file, and the node's role in the chunk's partition. */
 export interface ChunkHolding extends NamedChunk {
-  readonly role: Role;
+  readonly role: ReplicaRole;
 }
 
 export interface Holdings {
   /** The node's role in the partition of the file's register. */
-  readonly register: Role;
+  readonly register: ReplicaRole;
   /** The versions whose inline bytes belong beside the register, newest first. */
   readonly contents: readonly Version[];
   /** Every chunk of a kept version. They are worked out one by one, because a file can have 100,000. */
@@ -51,15 +51,15 @@ export function holdersOf(map: ClusterMap, path: Path, head: Head): ReadonlySet<
   return new Set([...partitions].flatMap((partition) => replicasOf(configurationOf(map, partition))));
 }
 
-export function roleForRegister(map: Partitioned, node: NodeNumber, path: Path): Role {
+export function roleForRegister(map: Partitioned, node: NodeNumber, path: Path): ReplicaRole {
   return roleIn(map.partitions[partitionOf(map, path)], node);
 }
 
-export function roleForChunk(map: Partitioned, node: NodeNumber, chunk: ChunkId): Role {
+export function roleForChunk(map: Partitioned, node: NodeNumber, chunk: ChunkId): ReplicaRole {
   return roleIn(map.partitions[chunkPartitionOf(map, chunk)], node);
 }
 
-export function roleIn(configuration: Configuration | undefined, node: NodeNumber): Role {
+export function roleIn(configuration: Configuration | undefined, node: NodeNumber): ReplicaRole {
   if (configuration === undefined || !isReplica(configuration, node)) return "none";
   return isJoining(configuration, node) ? "joining" : "serving";
 }

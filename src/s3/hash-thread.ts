@@ -4,7 +4,7 @@
  */
 import { createHash } from "node:crypto";
 import { assert } from "../base/errors.ts";
-import { Slots } from "../base/slots.ts";
+import { Semaphore } from "../base/semaphore.ts";
 import { KIB } from "../limits.ts";
 import type { Message, Reply } from "./hash-worker.ts";
 
@@ -43,7 +43,7 @@ class HashThread {
   readonly #worker = new Worker(new URL(WORKER, import.meta.url), { smol: true });
   /** Memory that both threads see. Bodies wait while none is free. */
   readonly #blocks = Array.from({ length: HASH_BLOCKS }, () => new SharedArrayBuffer(HASH_BLOCK_BYTES));
-  readonly #free = new Slots(HASH_BLOCKS);
+  readonly #free = new Semaphore(HASH_BLOCKS);
   readonly #ended = new Map<number, (digests: readonly Uint8Array[]) => void>();
   #bodies = 0;
   #open = 0;

@@ -5,8 +5,8 @@
 import { textBytes } from "../base/bytes.ts";
 import type { FileVersion } from "../client/types.ts";
 import { HEADERS_BYTES_MAX } from "../limits.ts";
+import { partSizes } from "./attributes.ts";
 import { algorithmOf, isChecksum } from "./checksums.ts";
-import { partSizes } from "./facts.ts";
 
 type Headers = FileVersion["headers"];
 

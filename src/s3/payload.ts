@@ -21,7 +21,7 @@ import { refused, S3Error } from "./s3-error.ts";
 import type { Signed } from "./secrets.ts";
 import { contentSha256 } from "./signature.ts";
 
-export interface PayloadFacts {
+export interface PayloadSummary {
   readonly sizeBytes: number;
   /** In hex, as in an ETag. */
   readonly md5: string;
@@ -35,7 +35,7 @@ export interface Payload {
   /** Length of the decoded body. Undefined: the client did not send it. */
   readonly sizeBytes: number | undefined;
   /** Available once the body has been read to its end. */
-  facts(): PayloadFacts;
+  summary(): PayloadSummary;
 }
 
 /**
@@ -62,7 +62,7 @@ export function payloadOf(
   const isOfObject = request.method === "POST" && request.query.has("uploadId");
   const algorithms = isOfObject ? new Set<Algorithm>() : algorithmsOf(headers, wanted);
   const announced = namesIn(headers.get("x-amz-trailer"));
-  let facts: PayloadFacts | undefined;
+  let summary: PayloadSummary | undefined;
 
   async function* verified(): AsyncGenerator<Uint8Array, void> {
     const reader = new PieceReader(source);
@@ -104,15 +104,15 @@ export function payloadOf(
     }
     const unchecked = isOfObject ? undefined : [...trailer.keys()].find((name) => checksums[name] === undefined);
     if (unchecked !== undefined) throw new S3Error("MalformedTrailerError", `x-amz-trailer does not announce ${unchecked}.`);
-    facts = { sizeBytes: passedBytes, md5: ownMd5, checksums };
+    summary = { sizeBytes: passedBytes, md5: ownMd5, checksums };
   }
 
   return {
     body: verified(),
     sizeBytes,
-    facts: () => {
-      assert(facts !== undefined, "the facts of a payload are known when its body has ended");
-      return facts;
+    summary: () => {
+      assert(summary !== undefined, "the facts of a payload are known when its body has ended");
+      return summary;
     },
   };
 }

@@ -2,7 +2,7 @@
 
 import { uriEncoded } from "../base/uri.ts";
 import { KIB } from "../limits.ts";
-import { TAGGING, taggingIn } from "./facts.ts";
+import { TAGGING, taggingIn } from "./attributes.ts";
 import { parseXml } from "./parse-xml.ts";
 import { type Payload, payloadOf } from "./payload.ts";
 import { gathered, PieceReader } from "./piece-reader.ts";
@@ -92,7 +92,7 @@ function checkSigned(policy: string, fields: ReadonlyMap<string, string>, secret
   const oldKey = fields.get("awsaccesskeyid");
   if (oldKey !== undefined) {
     checkSignature(signV2(secretOf(oldKey, secrets, token), policy), fields.get("signature") ?? "");
-    return { accessKey: oldKey, token, algorithm: "AWS", place: "POST" };
+    return { accessKey: oldKey, token, algorithm: "AWS", authType: "POST" };
   }
   const [credential, date, signature] = ["credential", "date", "signature"].map((name) => fields.get(`x-amz-${name}`));
   if (fields.get("x-amz-algorithm") !== ALGORITHM || credential === undefined || date === undefined || signature === undefined) {
@@ -103,7 +103,7 @@ function checkSigned(policy: string, fields: ReadonlyMap<string, string>, secret
   }
   const signer = signerOf({ credential, date, signature, fault: "InvalidArgument", token }, secrets, region);
   checkSignature(signer.sign(policy), signature);
-  return { accessKey: signer.accessKey, token, algorithm: ALGORITHM, place: "POST" };
+  return { accessKey: signer.accessKey, token, algorithm: ALGORITHM, authType: "POST" };
 }
 
 /** Adds a line break, so that the first boundary follows one like all others. */

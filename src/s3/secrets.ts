@@ -23,7 +23,7 @@ export interface Signed {
   readonly token: string | undefined;
   /** These two are named as in the conditions of policies. */
   readonly algorithm: "AWS4-HMAC-SHA256" | "AWS";
-  readonly place: "REST-HEADER" | "REST-QUERY-STRING" | "POST";
+  readonly authType: "REST-HEADER" | "REST-QUERY-STRING" | "POST";
   /** Absent for signatures of version 2, which do not support signed chunks. */
   readonly chunkSigner?: ChunkSigner;
 }

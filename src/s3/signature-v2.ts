@@ -30,7 +30,7 @@ interface Claim {
   readonly accessKey: string;
   /** In base64. */
   readonly signature: string;
-  readonly place: Signed["place"];
+  readonly authType: Signed["authType"];
   /** What the client may have signed as the date, the usual one first. */
   readonly dates: readonly string[];
 }
@@ -42,7 +42,7 @@ export function isSignedWithV2({ headers, query }: S3Request): boolean {
 /** @throws S3Error if the signature is wrong, malformed or expired, or leaves out a parameter that it must cover */
 export function verifySignatureV2(request: S3Request, secrets: Secrets, nowMs: number): Signed {
   const headers = signedHeadersOf(request);
-  const { accessKey, signature, place, dates } = request.headers.has("authorization")
+  const { accessKey, signature, authType, dates } = request.headers.has("authorization")
     ? claimOfHeaders(request.headers, nowMs)
     : claimOfQuery(request.query, nowMs);
   const token = headers.get(SESSION_TOKEN);
@@ -58,8 +58,8 @@ export function verifySignatureV2(request: S3Request, secrets: Secrets, nowMs: n
     const texts = resourcesOf(request, known).flatMap((resource) => [...heads].map((head) => `${head}\n${resource}`));
     usual ??= texts[0];
     if (!texts.some((text) => isSameSecret(signature, signV2(secret, text)))) continue;
-    requireCovered(request, known, place);
-    return { accessKey, token, algorithm: "AWS", place };
+    requireCovered(request, known, authType);
+    return { accessKey, token, algorithm: "AWS", authType };
   }
   throw wrongSignature({ StringToSign: usual ?? "" });
 }
@@ -88,7 +88,7 @@ function claimOfHeaders(headers: S3Request["headers"], nowMs: number): Claim {
     );
   checkSkew(sent, sentMs, nowMs);
   // x-amz-date is signed among the headers, and Date is then left out. boto3 signs it all the same.
-  return { accessKey, signature, place: "REST-HEADER", dates: headers.has("x-amz-date") ? ["", date] : [date] };
+  return { accessKey, signature, authType: "REST-HEADER", dates: headers.has("x-amz-date") ? ["", date] : [date] };
 }
 
 function claimOfQuery(query: S3Request["query"], nowMs: number): Claim {
@@ -97,7 +97,7 @@ function claimOfQuery(query: S3Request["query"], nowMs: number): Claim {
   if (nowMs > Number(expires) * 1_000) throw new S3Error("AccessDenied", "Request has expired");
   // Base64 has no space. It is a plus that the client has not encoded.
   const signature = (query.get("Signature") ?? "").replaceAll(" ", "+");
-  return { accessKey: query.get("AWSAccessKeyId") ?? "", signature, place: "REST-QUERY-STRING", dates: [expires] };
+  return { accessKey: query.get("AWSAccessKeyId") ?? "", signature, authType: "REST-QUERY-STRING", dates: [expires] };
 }
 
 /** Of several values, the one that takes effect (withHeadersOfUrl). */
@@ -123,9 +123,9 @@ function resourcesOf({ path, bucket, key, query }: S3Request, known: ReadonlySet
  * have extras without a meaning, like the `?v=2` of a web page. A read that is signed in its headers may have anything: no client
  * signs the prefix of a listing.
  */
-function requireCovered({ method, key, query }: S3Request, covered: ReadonlySet<string>, place: Signed["place"]): void {
+function requireCovered({ method, key, query }: S3Request, covered: ReadonlySet<string>, authType: Signed["authType"]): void {
   const isRead = method === "GET" || method === "HEAD";
-  if (isRead && place === "REST-HEADER") return;
+  if (isRead && authType === "REST-HEADER") return;
   const isExtra = (name: string): boolean => isRead && key !== "" && !SUBRESOURCES.has(name) && !isHeaderInUrl(name);
   const unsigned = [...query.keys()].filter(
     (name) => !covered.has(name) && !HEADER.test(name) && !OWN.includes(name) && !isExtra(name),

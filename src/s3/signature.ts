@@ -91,7 +91,7 @@ export function verifySignature(
     accessKey: signer.accessKey,
     token,
     algorithm: ALGORITHM,
-    place: isPresigned ? "REST-QUERY-STRING" : "REST-HEADER",
+    authType: isPresigned ? "REST-QUERY-STRING" : "REST-HEADER",
     chunkSigner: { first: claim.signature, sign: (kind, ...lines) => signer.sign(textOf(`${ALGORITHM}-${kind}`, lines)) },
   };
 }

@@ -18,7 +18,7 @@ export async function traced<Answer extends { readonly status: number }>(
   answer: () => Promise<Answer>,
 ): Promise<Answer> {
   const parent = checkedTraceparent(traceparent);
-  const span = tracer?.begin({ name: `S3 ${method}`, kind: "server", parent, facts: { "http.request.method": method } });
+  const span = tracer?.begin({ name: `S3 ${method}`, kind: "server", parent, attributes: { "http.request.method": method } });
   const context = span?.context ?? parent;
   if (context === undefined) return await answer();
   const answered = await contexts.run(context, answer);

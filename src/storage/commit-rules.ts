@@ -4,14 +4,14 @@
  */
 import type { Path } from "../base/ids.ts";
 import { isRemembered, withMoved } from "../cluster/lineage.ts";
-import type { AcceptWrite, ContentWrite, DiskFacts, NodeWrites, StoredRegister, Trim, VersionBytes } from "../datanode-ports.ts";
+import type { AcceptWrite, ContentWrite, DiskState, NodeWrites, StoredRegister, Trim, VersionBytes } from "../datanode-ports.ts";
 import { sameBallot } from "../register/ballot.ts";
 import type { Ballot } from "../wire/messages.ts";
 
 export interface VersionRow {
   readonly sequence: number;
   /** The operation that created the version whose bytes the row holds. */
-  readonly random: string;
+  readonly operationId: string;
 }
 
 export type NewRow = Omit<AcceptWrite, "earlier">;
@@ -21,7 +21,7 @@ export interface RowTransaction<Row extends VersionRow> {
   /** Returns the accepted value of a file that is about to change. Readers get the old one until the commit is durable (P1). */
   touch(path: Path): StoredRegister | undefined;
   of(path: Path): readonly Row[];
-  find(path: Path, random: string): Row | undefined;
+  find(path: Path, operationId: string): Row | undefined;
   contentOf(row: Row): Uint8Array | null;
   /** True if the row was accepted with a lower ballot. */
   isBelow(row: Row, ballot: Ballot): boolean;
@@ -49,20 +49,20 @@ export function writeRows<Row extends VersionRow>(table: RowTransaction<Row>, wr
 }
 
 function accept<Row extends VersionRow>(table: RowTransaction<Row>, write: AcceptWrite): void {
-  const { path, ballot, random, head, earlier = [] } = write;
+  const { path, ballot, operationId, head, earlier = [] } = write;
   const before = table.touch(path);
-  for (const version of earlier) table.append({ path, ballot, ...version, chosen: false }, table.find(path, version.random));
-  const same = before && table.find(path, random);
+  for (const version of earlier) table.append({ path, ballot, ...version, chosen: false }, table.find(path, version.operationId));
+  const same = before && table.find(path, operationId);
   // A settle without bytes must keep the bytes that are already here.
   const content = write.content ?? (same === undefined ? null : table.contentOf(same));
   const chosen = write.chosen || (before?.chosen === true && sameBallot(before.ballot, ballot));
-  table.append({ path, ballot, random, head, content, chosen }, same);
+  table.append({ path, ballot, operationId, head, content, chosen }, same);
 }
 
 function repair<Row extends VersionRow>(table: RowTransaction<Row>, { path, ...version }: ContentWrite): void {
   const accepted = table.touch(path);
   if (accepted === undefined) return; // dropped meanwhile
-  const row = table.find(path, version.random);
+  const row = table.find(path, version.operationId);
   if (row === undefined) table.prepend(path, version);
   // The head of the accepted value is the register, which only an accept may change.
   else table.rewrite(row, row.sequence === accepted.sequence ? { ...version, head: accepted.head } : version);
@@ -73,7 +73,7 @@ function trim<Row extends VersionRow>(table: RowTransaction<Row>, { path, ballot
   const rows = table.of(path);
   const accepted = highestSequence(rows);
   for (const row of rows) {
-    if (row.sequence !== accepted && !keep.includes(row.random) && table.isBelow(row, ballot)) table.trim(path, row);
+    if (row.sequence !== accepted && !keep.includes(row.operationId) && table.isBelow(row, ballot)) table.trim(path, row);
   }
 }
 
@@ -83,16 +83,16 @@ export function highestSequence(rows: readonly VersionRow[]): number | undefined
   return highest;
 }
 
-export function factsAfter(facts: DiskFacts, writes: NodeWrites): DiskFacts {
+export function diskStateAfter(state: DiskState, writes: NodeWrites): DiskState {
   return {
-    ceiling: writes.ceiling ?? facts.ceiling,
-    map: writes.map ?? facts.map,
-    followed: writes.followed ?? facts.followed,
-    scrub: writes.scrub ?? facts.scrub,
-    unloggedCommits: facts.unloggedCommits + (isRemembered(writes) ? 1 : 0),
-    runs: writes.moved ? withMoved(facts.runs) : facts.runs,
-    heard: writes.heard ?? facts.heard,
-    refused: writes.refused ?? facts.refused,
-    writtenAtMs: writes.writtenAtMs ?? facts.writtenAtMs,
+    ceiling: writes.ceiling ?? state.ceiling,
+    map: writes.map ?? state.map,
+    followed: writes.followed ?? state.followed,
+    scrub: writes.scrub ?? state.scrub,
+    unloggedCommits: state.unloggedCommits + (isRemembered(writes) ? 1 : 0),
+    incarnations: writes.moved ? withMoved(state.incarnations) : state.incarnations,
+    heard: writes.heard ?? state.heard,
+    refused: writes.refused ?? state.refused,
+    writtenAtMs: writes.writtenAtMs ?? state.writtenAtMs,
   };
 }

@@ -6,7 +6,7 @@
  *                     when the cluster admits the server. Its databases exist by then, so if there is a clusterId but no
  *                     database, the database was lost
  *   lock.db           an empty SQLite file, locked exclusively while a process uses the directory
- *   place             where the directory was when its last server was admitted (place.ts)
+ *   place             where the directory was when its last server was admitted (fingerprint.ts)
  *   audit/            the audit log, in a secure cluster (audit-files.ts)
  *   node.db, chunks/, quarantine/   of a DataNode (node-schema.ts, chunk-files.ts)
  *   node.db-open      exists while node.db is open. During that time node.db-wal is part of the database, with acknowledged data
@@ -20,9 +20,9 @@ import type { Random } from "../ports.ts";
 import { NODE_MIGRATIONS } from "./datanode/node-schema.ts";
 import { syncDirectoryNow } from "./files/directory-sync.ts";
 import { fileFailure } from "./files/file-failure.ts";
-import { type Identity, type Role, readIdentity, TEMPORARY_IDENTITY, writeIdentity } from "./files/identity.ts";
+import { FINGERPRINT_FILE, hasSameFingerprint, saveFingerprint } from "./files/fingerprint.ts";
+import { type Identity, readIdentity, type ServerRole, TEMPORARY_IDENTITY, writeIdentity } from "./files/identity.ts";
 import { type KeyFiles, newDataKey, openDataKey, readKeyFile, requireOutside } from "./files/key-file.ts";
-import { isSamePlace, keepPlace, PLACE } from "./files/place.ts";
 import type { SealingKey } from "./files/sealing-key.ts";
 import { inspectDatabase, lockFile, lostItsLog, refuseNewerFormat } from "./sqlite/sqlite.ts";
 import { MAP_MIGRATIONS } from "./supernode/map-store.ts";
@@ -34,12 +34,12 @@ export interface DataDir {
   readonly path: string;
   /** The current identity. joinCluster changes it. */
   readonly identity: Identity;
-  /** True if the last server on this directory has certainly ended (place.ts). */
+  /** True if the last server on this directory has certainly ended (fingerprint.ts). */
   readonly isAlone: boolean;
   /** Undefined: the directory is not encrypted. */
   readonly key: SealingKey | undefined;
-  /** Records that this server uses the directory from now on (place.ts). */
-  keepPlace(): void;
+  /** Records that this server uses the directory from now on (fingerprint.ts). */
+  saveFingerprint(): void;
   /** The path of a file in the directory. */
   file(name: string): string;
   /**
@@ -53,15 +53,15 @@ export interface DataDir {
 }
 
 /** Without this database a server has lost its memory. */
-const DATABASE: Readonly<Record<Role, string>> = { datanode: "node.db", supernode: "map.db" };
-const FORMAT: Readonly<Record<Role, number>> = { datanode: NODE_MIGRATIONS.length, supernode: MAP_MIGRATIONS.length };
-const LOST: Readonly<Record<Role, string>> = {
+const DATABASE: Readonly<Record<ServerRole, string>> = { datanode: "node.db", supernode: "map.db" };
+const FORMAT: Readonly<Record<ServerRole, number>> = { datanode: NODE_MIGRATIONS.length, supernode: MAP_MIGRATIONS.length };
+const LOST: Readonly<Record<ServerRole, string>> = {
   datanode: "this node has lost its votes; use an empty directory to join as a new node",
   supernode:
     "this SuperNode has lost its map; use an empty directory and `qdfs supernode --recover-from HOST:PORT,… --data DIR` with the addresses of its DataNodes",
 };
 /** A directory that has data stays as it is. */
-const HOW_TO_ENCRYPT: Readonly<Record<Role, string>> = {
+const HOW_TO_ENCRYPT: Readonly<Record<ServerRole, string>> = {
   datanode: "start a new DataNode with an empty directory, then run `qdfs drain` for the old one",
   supernode: "run `qdfs backup`, then `qdfs restore-backup` with --encrypt and an empty directory",
 };
@@ -72,7 +72,7 @@ const OF_THE_VOLUME = [
   ...[".DS_Store", ".fseventsd", ".Spotlight-V100", ".Trashes", "aquota.user", "aquota.group", ".gitkeep", ".keep"],
 ];
 /** These, and the files that an interrupted first start leaves. */
-const NOBODYS = new Set([LOCK, PLACE, TEMPORARY_IDENTITY, ...OF_THE_VOLUME]);
+const NOBODYS = new Set([LOCK, FINGERPRINT_FILE, TEMPORARY_IDENTITY, ...OF_THE_VOLUME]);
 
 /**
  * Opens a server's data directory. Creates it if it is missing or empty. `keyFiles`: it is encrypted, or will be if it is new.
@@ -80,7 +80,7 @@ const NOBODYS = new Set([LOCK, PLACE, TEMPORARY_IDENTITY, ...OF_THE_VOLUME]);
  * of another role, of a newer format, damaged, incomplete, not encrypted), WRONG_KEY, LOCAL_FILE (the key file), BAD_USAGE (the
  * key file is in the directory), STORAGE_FULL. The directory is left as it was.
  */
-export function openDataDir(path: string, role: Role, random: Random, keyFiles?: KeyFiles): DataDir {
+export function openDataDir(path: string, role: ServerRole, random: Random, keyFiles?: KeyFiles): DataDir {
   try {
     // The key file is checked before anything is created.
     if (keyFiles !== undefined) readKeyFile(keyFiles.current, !existsSync(join(path, "identity.json")));
@@ -128,7 +128,7 @@ class OpenDataDir implements DataDir {
   constructor(path: string, identity: Identity, key: SealingKey | undefined, release: () => void) {
     this.path = path;
     this.key = key;
-    this.isAlone = isSamePlace(path, LOCK);
+    this.isAlone = hasSameFingerprint(path, LOCK);
     this.#identity = identity;
     this.#release = release;
   }
@@ -141,9 +141,9 @@ class OpenDataDir implements DataDir {
     return join(this.path, name);
   }
 
-  keepPlace(): void {
+  saveFingerprint(): void {
     try {
-      keepPlace(this.path, LOCK);
+      saveFingerprint(this.path, LOCK);
     } catch (error) {
       throw fileFailure(error, this.path);
     }
@@ -197,7 +197,7 @@ function makeDurably(directory: string): void {
 }
 
 /** The identity of a directory of this role, or undefined if it is new. */
-function identityFor(path: string, role: Role): Identity | undefined {
+function identityFor(path: string, role: ServerRole): Identity | undefined {
   const identity = readIdentity(path);
   if (identity !== undefined) {
     if (identity.role !== role) throw unusable(path, `it belongs to a ${identity.role}, but this is a ${role}`);
@@ -214,7 +214,7 @@ function identityFor(path: string, role: Role): Identity | undefined {
   );
 }
 
-function newIdentity(role: Role, random: Random, keyFiles: KeyFiles | undefined): Identity {
+function newIdentity(role: ServerRole, random: Random, keyFiles: KeyFiles | undefined): Identity {
   const dataKey = keyFiles && newDataKey(keyFiles);
   return { role, clusterId: "", node: 0, diskId: random.hex(16), ...(dataKey && { dataKey }) };
 }

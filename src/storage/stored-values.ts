@@ -26,37 +26,37 @@ export function storedCount(value: unknown, what: string, database: string): num
 
 const FOLLOWED = /^(\d{1,10}) (\S+) (\S+)$/;
 
-export function followedText({ generation, life, supernode }: Followed): string {
-  return `${generation} ${life} ${supernode}`;
+export function followedText({ generation, incarnation, supernode }: Followed): string {
+  return `${generation} ${incarnation} ${supernode}`;
 }
 
 /** Undefined if there is no such value. @throws QdfsError DATA_DIR_UNUSABLE */
 export function followedIn(value: unknown, database: string): Followed | undefined {
   if (value === undefined) return undefined;
-  const [, generation, life, supernode] = FOLLOWED.exec(String(value)) ?? [];
-  if (generation === undefined || life === undefined || supernode === undefined)
+  const [, generation, incarnation, supernode] = FOLLOWED.exec(String(value)) ?? [];
+  if (generation === undefined || incarnation === undefined || supernode === undefined)
     throw damaged(database, `it follows ${String(value).slice(0, 80)}`);
-  return { generation: Number(generation), life, supernode };
+  return { generation: Number(generation), incarnation, supernode };
 }
 
-const RUN = /^(\S+):(\d{1,16})$/;
+const INCARNATION = /^(\S+):(\d{1,16})$/;
 
-export function runsText(runs: readonly Run[]): string {
-  return runs.map(({ id, from }) => `${id}:${from}`).join(" ");
+export function incarnationsText(incarnations: readonly Run[]): string {
+  return incarnations.map(({ id, from }) => `${id}:${from}`).join(" ");
 }
 
-export function movedText(runs: readonly Run[]): string {
-  return runs.flatMap(({ id, moved }) => (moved ? [id] : [])).join(" ");
+export function movedText(incarnations: readonly Run[]): string {
+  return incarnations.flatMap(({ id, moved }) => (moved ? [id] : [])).join(" ");
 }
 
 /** `movedIds`: the ids of the runs that have moved. @throws QdfsError DATA_DIR_UNUSABLE */
-export function runsIn(value: unknown, movedIds: unknown, database: string): readonly Run[] {
+export function incarnationsIn(value: unknown, movedIds: unknown, database: string): readonly Run[] {
   if (value === undefined) return [];
   const moved = new Set(String(movedIds ?? "").split(" "));
   return String(value)
     .split(" ")
     .map((word) => {
-      const [, id, from] = RUN.exec(word) ?? [];
+      const [, id, from] = INCARNATION.exec(word) ?? [];
       if (id === undefined || from === undefined) throw damaged(database, `a run of ${word.slice(0, 80)}`);
       return { id, from: Number(from), ...(moved.has(id) ? { moved: true } : {}) };
     });

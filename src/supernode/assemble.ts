@@ -20,10 +20,10 @@ import { Watching } from "./catalogue/watching.ts";
 import { Housekeeping } from "./housekeeping.ts";
 import { Accounts, type ClusterKeyHolder } from "./membership/accounts.ts";
 import { Admission } from "./membership/admission.ts";
+import { JoinChecks } from "./membership/join-checks.ts";
 import { MapInForce, type MapInForceParts } from "./membership/map-in-force.ts";
 import { Membership } from "./membership/membership.ts";
 import { DialedNodes } from "./membership/nodes.ts";
-import { Testimony } from "./membership/testimony.ts";
 import { EventLog } from "./monitoring/event-log.ts";
 import { Monitoring } from "./monitoring/monitoring.ts";
 import { ChangeAges } from "./rebalancing/change-ages.ts";
@@ -55,7 +55,7 @@ export interface SuperNodeParts {
   readonly rebalance?: Pick<RebalancerParts, "calmMs" | "changingMax">;
   /**
    * Called when the process must end: another SuperNode has replaced it, its state is an older copy, or its disk fails.
-   * From then on it answers no calls (requireInPlace).
+   * From then on it answers no calls (requireNotReplaced).
    */
   readonly onFatal: (error: unknown) => void;
   /** Set only in a secure cluster. The same goes for `sign`. */
@@ -63,8 +63,8 @@ export interface SuperNodeParts {
   readonly sign?: MapInForceParts["sign"];
   /** Other machines can reach this cluster. */
   readonly isExposed?: boolean | undefined;
-  /** The addresses of clients that came without a proof (access/strangers.ts). */
-  readonly strangers?: (() => readonly string[]) | undefined;
+  /** The addresses of clients that came without a proof (access/anonymous-callers.ts). */
+  readonly anonymousCallers?: (() => readonly string[]) | undefined;
   /** The SuperNode's own alarms, as text. */
   readonly alarms?: (() => readonly string[]) | undefined;
   /** Called with every new map. */
@@ -93,7 +93,7 @@ export function assemble(parts: SuperNodeParts) {
   const isHeard = (node: NodeNumber): boolean => heartbeat(node) !== undefined;
   const hasLeft = (node: NodeNumber): boolean => heartbeat(node)?.leaving === true;
   const monitoring = new Monitoring(runtime, parts.events, events, parts.map, hasLeft);
-  const admission = new Admission(maps, membership, new Testimony(membership, dialer, store));
+  const admission = new Admission(maps, membership, new JoinChecks(membership, dialer, store));
   const tellAll = (): Promise<void> => nodes.tell([...upIn(maps.map)]);
   const accounts = new Accounts(maps, runtime.clock, parts.clusterKey, tellAll);
 

@@ -22,7 +22,7 @@ export type ServedCall = (typeof SERVED_CALLS)[number];
 export type SuperNodeCalls = Handlers<ServedCall> & {
   metrics(): string;
   /** @throws QdfsError SUPERSEDED, DATA_DIR_UNUSABLE */
-  requireInPlace(): void;
+  requireNotReplaced(): void;
 };
 
 /** Callers remembered during the start. Further DataNodes are found through the map. */
@@ -82,7 +82,7 @@ export class SuperNodeFront {
   #served(): SuperNodeCalls {
     if (this.#superNode === undefined)
       throw new QdfsError("CLUSTER_WAITING", "this SuperNode is still starting, or recovering its map");
-    this.#superNode.requireInPlace();
+    this.#superNode.requireNotReplaced();
     return this.#superNode;
   }
 
@@ -142,9 +142,9 @@ export class SuperNodeFront {
     },
   };
 
-  #note(life = "", version = 0): void {
-    if (this.#superNode !== undefined || (this.reported.size >= REPORTED_MAX && !this.reported.has(life))) return;
-    this.reported.set(life, Math.max(version, this.reported.get(life) ?? 0));
+  #note(incarnation = "", version = 0): void {
+    if (this.#superNode !== undefined || (this.reported.size >= REPORTED_MAX && !this.reported.has(incarnation))) return;
+    this.reported.set(incarnation, Math.max(version, this.reported.get(incarnation) ?? 0));
   }
 
   metrics(): string {

@@ -23,7 +23,7 @@ import { removeFormerKeys, writeAdminToken, writeServerKeys } from "../storage/f
 import { SqliteCatalogueStore } from "../storage/supernode/catalogue-store.ts";
 import { SqliteEventStore } from "../storage/supernode/event-store.ts";
 import { SqliteMapStore } from "../storage/supernode/map-store.ts";
-import { senderTo } from "../transport/anchor-place.ts";
+import { senderTo } from "../transport/anchor-sender.ts";
 import { GrpcServer } from "../transport/grpc/server.ts";
 import { HttpControlDialer } from "../transport/http/control.ts";
 import { type PageHandler, portOf, startHttpServer } from "../transport/http/server.ts";
@@ -89,7 +89,7 @@ export interface ServedSuperNode {
 }
 
 /** Hex digits in the id of a life. */
-const LIFE_DIGITS = 16;
+const INCARNATION_DIGITS = 16;
 
 /**
  * Opens the data directory, listens, recovers lost state, and serves. Nothing of a new cluster is stored before the ports
@@ -145,7 +145,7 @@ export async function serveSuperNode(options: SuperNodeOptions): Promise<ServedS
       recoverFrom: options.recoverFrom,
       restored: options.restored,
       diskId: dataDir.identity.diskId,
-      life: runtime.random.hex(LIFE_DIGITS),
+      incarnation: runtime.random.hex(INCARNATION_DIGITS),
       alone: dataDir.isAlone,
       early: front,
       address: at,
@@ -186,7 +186,7 @@ export async function serveSuperNode(options: SuperNodeOptions): Promise<ServedS
       onFatal: options.onFatal ?? endProcess,
       backups: options.keyFiles === undefined ? maps : sealedBackups(maps, options.keyFiles),
       isExposed: !isLoopback(host),
-      strangers: () => gate?.strangers ?? [],
+      anonymousCallers: () => gate?.anonymousCallers ?? [],
       clusterKey: keys && clusterKeyHolder(keys, runtime.random),
       sign: signing && signerOf(signing, former),
       alarms: () => [audit, anchor].flatMap((one) => one?.trouble || []),
@@ -200,7 +200,7 @@ export async function serveSuperNode(options: SuperNodeOptions): Promise<ServedS
     undo.push(() => superNode.stop());
     await superNode.start(at, access);
     dataDir.joinCluster(clusterId, 0);
-    dataDir.keepPlace();
+    dataDir.saveFingerprint();
     front.serve(superNode);
     isServing = true;
     grpc.setServing(true);

@@ -2,7 +2,7 @@
 
 import { type NodeNumber, nodeName } from "../base/ids.ts";
 import { shellCommand } from "../base/shell.ts";
-import { andList } from "../base/words.ts";
+import { andList } from "../base/text.ts";
 import { isUntouched } from "../cluster/snapshot.ts";
 import { DATE_MS_MAX } from "../limits.ts";
 import type { Log } from "../ports.ts";
@@ -28,19 +28,19 @@ export class SnapshotAge {
     const missing = map.nodes.filter((node) => isUntouched(map, node));
     if (missing.length > 0) {
       const names = missing.map((node) => nodeName(node.number)).join(", ");
-      const age = newestAtMs > 0 ? `its newest file is from ${timeWords(newestAtMs)}` : "it has no files";
+      const age = newestAtMs > 0 ? `its newest file is from ${formatSnapshotTime(newestAtMs)}` : "it has no files";
       this.#log.info(`${nodeName(number)} is back: ${age}. Still missing: ${names}`);
       return;
     }
     this.#isTold = true;
     const [[node, atMs] = [number, 0]] = [...this.#newestAtMs].sort(([, a], [, b]) => a - b);
-    const age = `The data is as of ${timeWords(atMs)}, when the newest file of ${nodeName(node)} was written. Later writes may be lost. Run \`qdfs doctor\` to find files that are incomplete`;
+    const age = `The data is as of ${formatSnapshotTime(atMs)}, when the newest file of ${nodeName(node)} was written. Later writes may be lost. Run \`qdfs doctor\` to find files that are incomplete`;
     this.#log.warn(`all disks are back. ${atMs > 0 ? age : "They have no files"}`);
   }
 }
 
 /** Alarms while a restored cluster waits for disks. */
-export function missingWords(map: ClusterMap): readonly string[] {
+export function formatMissingNodes(map: ClusterMap): readonly string[] {
   const names = map.nodes.filter((node) => isUntouched(map, node)).map(({ number }) => nodeName(number));
   if (names.length === 0) return [];
   const lost = `add DataNodes, and run: ${shellCommand`qdfs remove --dead ${names.slice(0, 1)} --accept-loss`}`;
@@ -49,6 +49,6 @@ export function missingWords(map: ClusterMap): readonly string[] {
   ];
 }
 
-function timeWords(atMs: number): string {
+function formatSnapshotTime(atMs: number): string {
   return new Date(Math.min(atMs, DATE_MS_MAX)).toISOString().replace(/\.\d+Z$/, "Z");
 }

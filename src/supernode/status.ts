@@ -3,8 +3,8 @@
 import { type NodeNumber, nodeName } from "../base/ids.ts";
 import { formatDuration, formatPhi, formatSize } from "../base/units.ts";
 import { VERSION } from "../base/version.ts";
-import { insecureWords } from "../cluster/accounts.ts";
-import { type AlarmKind, alarmWords } from "../cluster/alarm.ts";
+import { formatInsecure } from "../cluster/accounts.ts";
+import { type AlarmKind, formatAlarm } from "../cluster/alarm.ts";
 import { hostOf, isLocalOnly } from "../cluster/hosts.ts";
 import { replicasOf } from "../cluster/map.ts";
 import { FULL_RANK, mapRank, writeRank } from "../cluster/map-rank.ts";
@@ -19,7 +19,7 @@ import type { Unreached } from "./catalogue/log-follower.ts";
 import { sumOfGarbage } from "./catalogue/reclaimable.ts";
 import type { NodeLiveness } from "./membership/node-liveness.ts";
 
-export interface StatusFacts {
+export interface StatusInput {
   readonly map: ClusterMap;
   readonly totals: ReadonlyMap<number, CatalogueTotals>;
   readonly liveness: (number: NodeNumber) => NodeLiveness | undefined;
@@ -32,8 +32,8 @@ export interface StatusFacts {
   /** Set if the node follows another SuperNode, as text. */
   readonly elsewhere: (number: NodeNumber) => string;
   readonly unreached: (number: NodeNumber) => Unreached | undefined;
-  readonly waitingWords: (number: NodeNumber) => string;
-  readonly refusalWords: (number: NodeNumber) => string;
+  readonly formatWaiting: (number: NodeNumber) => string;
+  readonly formatRefusal: (number: NodeNumber) => string;
   readonly adaptive: AdaptiveStatus | null;
   readonly joint: StatusReply["joint"];
   readonly standstillMs: number;
@@ -48,22 +48,22 @@ export interface StatusFacts {
 /** The largest parts of a status are built only on request. */
 type Wanted = Pick<StatusRequest, "partitions" | "peers">;
 
-export function statusReply(facts: StatusFacts, { partitions, peers }: Wanted = {}): StatusReply {
-  const { map, incomplete } = facts;
-  const nodes = nodeStatuses(facts).map((status) => (peers ? { ...status, peers: timesSeenBy(status.node, facts) } : status));
+export function statusReply(input: StatusInput, { partitions, peers }: Wanted = {}): StatusReply {
+  const { map, incomplete } = input;
+  const nodes = nodeStatuses(input).map((status) => (peers ? { ...status, peers: timesSeenBy(status.node, input) } : status));
   const sum = { files: 0, sizeBytes: 0 };
-  for (const { files, sizeBytes } of facts.totals.values()) {
+  for (const { files, sizeBytes } of input.totals.values()) {
     sum.files += files;
     sum.sizeBytes += sizeBytes;
   }
-  const raised = map.nodes.flatMap((node) => nodeAlarms(node, facts).map((alarm) => ({ node: node.number, alarm })));
-  const words = raised.flatMap(({ node, alarm }) => alarmWords(alarm).map((one) => `${nodeName(node)}: ${one}`));
+  const raised = map.nodes.flatMap((node) => nodeAlarms(node, input).map((alarm) => ({ node: node.number, alarm })));
+  const words = raised.flatMap(({ node, alarm }) => formatAlarm(alarm).map((one) => `${nodeName(node)}: ${one}`));
   const alarms = [
-    ...(facts.isExposed ? [EXPOSED] : []),
-    ...insecureWords(facts.insecure),
-    ...facts.own.map((one) => `SuperNode: ${one}`),
+    ...(input.isExposed ? [EXPOSED] : []),
+    ...formatInsecure(input.insecure),
+    ...input.own.map((one) => `SuperNode: ${one}`),
     ...words,
-    ...map.nodes.flatMap((node) => storeLevelAlarms(node, facts)),
+    ...map.nodes.flatMap((node) => storeLevelAlarms(node, input)),
   ];
   if (incomplete !== "") alarms.push(`listings may be incomplete: ${incomplete}`);
   return {
@@ -77,17 +77,17 @@ export function statusReply(facts: StatusFacts, { partitions, peers }: Wanted = 
     alarms,
     waitingFor: map.waitingFor,
     incomplete,
-    rebalance: facts.rebalance,
-    garbage: sumOfGarbage(map.nodes.flatMap(({ number }) => facts.liveness(number)?.heartbeat?.garbage ?? [])),
-    adaptive: facts.adaptive,
+    rebalance: input.rebalance,
+    garbage: sumOfGarbage(map.nodes.flatMap(({ number }) => input.liveness(number)?.heartbeat?.garbage ?? [])),
+    adaptive: input.adaptive,
     quorums: quorumShares(map),
     raised,
     version: VERSION,
-    partitionFiles: partitions ? map.partitions.map((_, partition) => facts.totals.get(partition)?.files ?? 0) : [],
-    joint: facts.joint,
-    standstillMs: facts.standstillMs,
-    backedUpAtMs: facts.backedUpAtMs,
-    insecure: facts.insecure,
+    partitionFiles: partitions ? map.partitions.map((_, partition) => input.totals.get(partition)?.files ?? 0) : [],
+    joint: input.joint,
+    standstillMs: input.standstillMs,
+    backedUpAtMs: input.backedUpAtMs,
+    insecure: input.insecure,
   };
 }
 
@@ -95,14 +95,14 @@ const EXPOSED =
   "this cluster is open: everybody on the network who reaches its servers can read, change and delete everything (`qdfs help supernode`)";
 
 /** A recovery has lost the map that raised the store level, and the level cannot rise again yet (P45). */
-function storeLevelAlarms({ number }: Node, { map, liveness }: StatusFacts): readonly string[] {
+function storeLevelAlarms({ number }: Node, { map, liveness }: StatusInput): readonly string[] {
   const level = liveness(number)?.heartbeat?.mapStoreLevel ?? 0;
   if (level <= storeLevelOf(map)) return [];
   return [`${nodeName(number)}: its map has store level ${level}, and it takes no other until all servers are upgraded to that`];
 }
 
 /** Returns nothing if the node is away, because its last report may be stale. */
-function timesSeenBy({ number, state }: Node, { liveness }: StatusFacts): NodeStatus["peers"] {
+function timesSeenBy({ number, state }: Node, { liveness }: StatusInput): NodeStatus["peers"] {
   return (state === NodeState.UP && liveness(number)?.heartbeat?.peers) || [];
 }
 
@@ -119,7 +119,7 @@ function stateOf(map: ClusterMap, unreachable: ReadonlySet<NodeNumber>): "ok" | 
  * files (`usedBytes`). It leads the partitions whose writes go to it: clients ask the first replica that is up, steady and not
  * full (client/cluster/router.ts). Nodes that are full or down lead nothing.
  */
-function nodeStatuses({ map, totals, liveness }: StatusFacts): NodeStatus[] {
+function nodeStatuses({ map, totals, liveness }: StatusInput): NodeStatus[] {
   const ranks = new Map(map.nodes.map((node) => [node.number, writeRank(mapRank(node), node)]));
   const shares = new Map(map.nodes.map((node) => [node.number, { partitions: 0, files: 0, bytes: 0, leads: 0 }]));
   map.partitions.forEach((configuration, partition) => {
@@ -132,9 +132,9 @@ function nodeStatuses({ map, totals, liveness }: StatusFacts): NodeStatus[] {
       share.files += here?.files ?? 0;
       share.bytes += here?.sizeBytes ?? 0;
     }
-    const [leader] = replicas.toSorted((a, b) => (ranks.get(a) ?? 0) - (ranks.get(b) ?? 0));
-    const share = shares.get(leader ?? 0);
-    if (share !== undefined && (ranks.get(leader ?? 0) ?? FULL_RANK) < FULL_RANK) share.leads += 1;
+    const [home] = replicas.toSorted((a, b) => (ranks.get(a) ?? 0) - (ranks.get(b) ?? 0));
+    const share = shares.get(home ?? 0);
+    if (share !== undefined && (ranks.get(home ?? 0) ?? FULL_RANK) < FULL_RANK) share.leads += 1;
   });
   return map.nodes.map((node) => {
     const { heartbeat, suspicion = 0, flaps = 0, heldForMs = 0 } = liveness(node.number) ?? {};
@@ -158,8 +158,8 @@ function nodeStatuses({ map, totals, liveness }: StatusFacts): NodeStatus[] {
   });
 }
 
-function nodeAlarms(node: Node, facts: StatusFacts): Alarm[] {
-  const { liveness, nowMs, logAlarm, elsewhere, waitingWords, refusalWords } = facts;
+function nodeAlarms(node: Node, input: StatusInput): Alarm[] {
+  const { liveness, nowMs, logAlarm, elsewhere, formatWaiting, formatRefusal } = input;
   const known = liveness(node.number);
   const alarms: Alarm[] = [];
   const add = (kind: AlarmKind, words: string): void => void alarms.push({ kind, count: 1, words: [words] });
@@ -183,14 +183,14 @@ function nodeAlarms(node: Node, facts: StatusFacts): Alarm[] {
     );
   }
   const others = {
-    refused: node.state === NodeState.UP ? () => "" : refusalWords,
-    unreachable: () => whyUnreachable(node, facts),
+    refused: node.state === NodeState.UP ? () => "" : formatRefusal,
+    unreachable: () => whyUnreachable(node, input),
     log: logAlarm,
     elsewhere,
-    "not-admitted": waitingWords,
+    "not-admitted": formatWaiting,
   };
-  for (const [kind, wordsOf] of Object.entries(others)) {
-    const words = wordsOf(node.number);
+  for (const [kind, formatAlarmKind] of Object.entries(others)) {
+    const words = formatAlarmKind(node.number);
     if (words !== "") add(kind as keyof typeof others, words);
   }
   return alarms;
@@ -200,7 +200,7 @@ function nodeAlarms(node: Node, facts: StatusFacts): Alarm[] {
 const UNREACHED_MS = 5_000;
 
 /** Why a DataNode that is up cannot be reached at its address; empty: nothing says so. */
-function whyUnreachable({ number, grpc, state, hostId }: Node, { map, liveness, unreached }: StatusFacts): string {
+function whyUnreachable({ number, grpc, state, hostId }: Node, { map, liveness, unreached }: StatusInput): string {
   if (state !== NodeState.UP) return "";
   const advice = "Check its --host and --advertise, and that a firewall lets both of its ports through";
   const failing = unreached(number);

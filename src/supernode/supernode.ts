@@ -49,11 +49,11 @@ import type {
 } from "../wire/messages.ts";
 import { type Assembled, assemble, type SuperNodeParts } from "./assemble.ts";
 import type { SuperNodeCalls } from "./front.ts";
-import { enrolledAs, withoutStrangers } from "./membership/accounts.ts";
+import { enrolledAs, refuseAnonymous } from "./membership/accounts.ts";
 import { requireCluster } from "./membership/membership.ts";
 import { gauges } from "./metrics.ts";
-import { missingWords } from "./snapshot-age.ts";
-import { type StatusFacts, statusReply } from "./status.ts";
+import { formatMissingNodes } from "./snapshot-age.ts";
+import { type StatusInput, statusReply } from "./status.ts";
 
 /** Who may use the cluster. */
 export type Access = Pick<ClusterMap, "security" | "accounts">;
@@ -117,7 +117,7 @@ export class SuperNode implements SuperNodeCalls {
    * Code that forwards calls must call this before each one.
    * @throws QdfsError SUPERSEDED, DATA_DIR_UNUSABLE: this SuperNode was replaced
    */
-  requireInPlace(): void {
+  requireNotReplaced(): void {
     this.#parts.generationGuard.check();
   }
 
@@ -200,7 +200,7 @@ export class SuperNode implements SuperNodeCalls {
 
   async status(request: StatusRequest): Promise<StatusReply> {
     const incomplete = request.eventual ? "" : await this.#parts.listingWait.untilComplete();
-    return statusReply(this.#facts(incomplete), request);
+    return statusReply(this.#statusInput(incomplete), request);
   }
 
   async history(request: HistoryRequest): Promise<HistoryReply> {
@@ -211,7 +211,7 @@ export class SuperNode implements SuperNodeCalls {
     return this.#parts.monitoring.find(request);
   }
 
-  #facts(incomplete: string): StatusFacts {
+  #statusInput(incomplete: string): StatusInput {
     return {
       map: this.map,
       totals: this.#given.catalogue.totals(),
@@ -222,13 +222,13 @@ export class SuperNode implements SuperNodeCalls {
       logAlarm: (number) => this.#parts.followers.alarm(number),
       elsewhere: (number) => this.#parts.followers.elsewhere(number),
       unreached: (number) => this.#parts.followers.unreached(number),
-      waitingWords: (number) => this.#parts.membership.waitingWords(number),
-      refusalWords: (number) => this.#parts.membership.refusalWords(number),
+      formatWaiting: (number) => this.#parts.membership.formatWaiting(number),
+      formatRefusal: (number) => this.#parts.membership.formatRefusal(number),
       adaptive: this.#parts.quorumController.status(),
       backedUpAtMs: this.#given.backups?.backedUpAtMs ?? 0,
       isExposed: this.#given.isExposed === true && isOpen(this.map),
-      insecure: this.#parts.accounts.insecure(this.#given.strangers?.() ?? []),
-      own: [...(this.#given.alarms?.() ?? []), ...missingWords(this.map)],
+      insecure: this.#parts.accounts.insecure(this.#given.anonymousCallers?.() ?? []),
+      own: [...(this.#given.alarms?.() ?? []), ...formatMissingNodes(this.map)],
       ...this.#parts.changes.status(this.#given.runtime.clock.monotonicMs()),
     };
   }
@@ -273,14 +273,14 @@ export class SuperNode implements SuperNodeCalls {
 
   /** @throws QdfsError WRONG_STATE, STORAGE_FULL, ACCESS_DENIED */
   async raiseStoreLevel({ level }: RaiseStoreLevelRequest, caller?: Caller): Promise<Record<string, never>> {
-    await this.#parts.maps.change((map) => ({ map: withStoreLevel(withoutStrangers(map, caller), level) }));
+    await this.#parts.maps.change((map) => ({ map: withStoreLevel(refuseAnonymous(map, caller), level) }));
     await this.#parts.tellAll();
     return {};
   }
 
   /** @throws QdfsError WRONG_STATE, STORAGE_FULL, ACCESS_DENIED */
   async requireEncryption(_: Record<string, never>, caller?: Caller): Promise<Record<string, never>> {
-    await this.#parts.maps.change((map) => ({ map: withEncryption(withoutStrangers(map, caller)) }));
+    await this.#parts.maps.change((map) => ({ map: withEncryption(refuseAnonymous(map, caller)) }));
     await this.#parts.tellAll();
     return {};
   }
@@ -291,7 +291,7 @@ export class SuperNode implements SuperNodeCalls {
 
   /** The text of /metrics. */
   metrics(): string {
-    return gauges(statusReply(this.#facts("")), this.map, this.#parts.catalogue.pendingFiles);
+    return gauges(statusReply(this.#statusInput("")), this.map, this.#parts.catalogue.pendingFiles);
   }
 
   #mapChanged(before: ClusterMap): void {

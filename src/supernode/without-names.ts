@@ -4,7 +4,7 @@
  */
 import { covers } from "../access/table.ts";
 import { nodeName } from "../base/ids.ts";
-import { type AlarmKind, alarmWords } from "../cluster/alarm.ts";
+import { type AlarmKind, formatAlarm } from "../cluster/alarm.ts";
 import type { Grant } from "../ports.ts";
 import type { StatusReply } from "../wire/messages.ts";
 
@@ -41,7 +41,7 @@ export function statusWithoutNames(status: StatusReply, grant: Grant | undefined
   return {
     ...withoutNames(status, grant),
     raised,
-    alarms: raised.flatMap(({ node, alarm }) => alarmWords(alarm).map((words) => `${nodeName(node)}: ${words}`)),
+    alarms: raised.flatMap(({ node, alarm }) => formatAlarm(alarm).map((words) => `${nodeName(node)}: ${words}`)),
     rebalance: rebalance && { ...rebalance, waitsFor: [] },
     garbage: garbage && { ...garbage, waitsFor: "" },
   };

@@ -2,8 +2,8 @@
 
 import { hostname } from "node:os";
 import { redactedUrl } from "../base/redact.ts";
+import { unquoted } from "../base/text.ts";
 import { VERSION } from "../base/version.ts";
-import { unquoted } from "../base/words.ts";
 import type { Log } from "../ports.ts";
 import type { OtlpOptions } from "./otlp-tracer.ts";
 

@@ -43,8 +43,8 @@ export interface OtlpOptions {
   readonly samples: (traceId: string, isParentSampled: boolean | undefined) => boolean;
 }
 
-function attributes(facts: Readonly<Record<string, string | number>>): readonly object[] {
-  return Object.entries(facts).map(([key, value]) => ({
+function otlpAttributes(attributes: Readonly<Record<string, string | number>>): readonly object[] {
+  return Object.entries(attributes).map(([key, value]) => ({
     key,
     value: typeof value === "number" ? { intValue: String(Math.round(value)) } : { stringValue: value },
   }));
@@ -80,7 +80,7 @@ export class OtlpTracer implements Tracer {
     this.#requests = requests;
   }
 
-  begin({ name, kind, parent, facts }: Step): Span | undefined {
+  begin({ name, kind, parent, attributes }: Step): Span | undefined {
     const { clock, random } = this.#runtime;
     const above = parseTraceContext(parent);
     const traceId = above?.traceId ?? random.hex(32);
@@ -99,7 +99,7 @@ export class OtlpTracer implements Tracer {
           kind: KINDS[kind],
           startTimeUnixNano: nanoseconds(originMs + startMs),
           endTimeUnixNano: nanoseconds(originMs + clock.monotonicMs()),
-          attributes: attributes({ ...facts, "qdfs.outcome": outcome }),
+          attributes: otlpAttributes({ ...attributes, "qdfs.outcome": outcome }),
           ...(hasFailed(outcome) && { status: { code: STATUS_ERROR, message: outcome } }),
         });
       },
@@ -184,7 +184,7 @@ export class OtlpTracer implements Tracer {
   async #post(spans: readonly object[]): Promise<"taken" | "refused" | "later"> {
     const { url, headers, resource } = this.#options;
     const scopeSpans = [{ scope: { name: "qdfs", version: VERSION }, spans }];
-    const body = JSON.stringify({ resourceSpans: [{ resource: { attributes: attributes(resource) }, scopeSpans }] });
+    const body = JSON.stringify({ resourceSpans: [{ resource: { attributes: otlpAttributes(resource) }, scopeSpans }] });
     try {
       const status = await this.#requests.run(ANSWER_MS, async (signal) => {
         const all = { "content-type": "application/json", ...headers };

@@ -6,7 +6,7 @@
  *   `@optional`  A message to be encoded may leave the field out. So may the fields of a oneof.
  *   `@required`  The sub-message is never null: the decoder refuses a message that lacks it.
  *   `@assumed`   The type says that the sub-message is never null, but the decoder leaves the check to its caller.
- *   `@Path`      The field has this type of base/ids.ts, or any other that is named so. `@Role|""` also allows the default.
+ *   `@Path`      The field has this type of base/ids.ts, or any other that is named so. `@AccessRole|""` also allows the default.
  *                Fields named `path` and `node`, and lists named `paths` and `nodes`, need no tag.
  */
 import protobuf from "protobufjs";

@@ -6,7 +6,7 @@
 import { messageOf } from "../base/errors.ts";
 import type { Cancel, Runtime } from "../ports.ts";
 import { type Accepted, acceptedAt, descriptorLimit, lowestFreeDescriptor } from "./descriptors.ts";
-import { Slots } from "./slots.ts";
+import { OpenLimit } from "./open-limit.ts";
 
 const LOOK_MS = 250;
 const WARN_MS = 60_000;
@@ -51,9 +51,9 @@ export class ConnectionGuard {
 
   #shed(accepted: readonly Accepted[], keptMax: number): void {
     const { clock, log } = this.#runtime;
-    const strangers = accepted.filter(({ address, port }) => this.#proved.get(port) !== address);
-    const byAddress = [...Map.groupBy(strangers, ({ address }) => address).values()].sort((a, b) => a.length - b.length);
-    const slots = new Slots("connections", keptMax);
+    const unproved = accepted.filter(({ address, port }) => this.#proved.get(port) !== address);
+    const byAddress = [...Map.groupBy(unproved, ({ address }) => address).values()].sort((a, b) => a.length - b.length);
+    const slots = new OpenLimit("connections", keptMax);
     const ended = byAddress.flat().filter(({ address }) => slots.enter(address) !== undefined);
     for (const connection of ended) connection.end();
     if (ended.length === 0 || clock.monotonicMs() - this.#warnedMs < WARN_MS) return;

@@ -3,7 +3,7 @@
 import { createServer, type Server, type Socket } from "node:net";
 import { CONNECT_MS } from "../limits.ts";
 import { descriptorLimit } from "./descriptors.ts";
-import { Slots } from "./slots.ts";
+import { OpenLimit } from "./open-limit.ts";
 
 /** The first byte of each TLS connection: a handshake follows (RFC 8446 section 5.1). */
 export const TLS = 0x16;
@@ -13,7 +13,7 @@ const CONNECTIONS_MAX = 8_192;
 
 /** `begin` takes each connection over, with what was already read from it. It must end the time limit of the socket. */
 export function peekingServer(begin: (socket: Socket, first: Buffer) => void): Server {
-  const slots = new Slots(
+  const slots = new OpenLimit(
     "connections",
     Math.min(CONNECTIONS_MAX, Math.floor((descriptorLimit() ?? Number.POSITIVE_INFINITY) / 4)),
   );

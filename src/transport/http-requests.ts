@@ -87,7 +87,7 @@ const NOT_SENT: ReadonlySet<string> = new Set([
 ]);
 /** The same goes for a TLS handshake that failed. */
 const NOT_TRUSTED = /^(?:ERR_TLS_|ERR_SSL_|CERT_|SELF_SIGNED_|DEPTH_ZERO_|UNABLE_TO_|EPROTO$)/;
-const WORDS: Readonly<Record<string, string>> = { ECONNREFUSED: "connection refused", ECONNRESET: "connection lost" };
+const ERROR_MESSAGES: Readonly<Record<string, string>> = { ECONNREFUSED: "connection refused", ECONNRESET: "connection lost" };
 
 export interface HttpFailure {
   /** The system's or the runtime's code; "" if there is none. */
@@ -104,7 +104,7 @@ export function httpFailure(error: unknown): HttpFailure {
   const cause = error instanceof Error && error.cause instanceof Error ? error.cause : error; // what Node's fetch hides there
   const code = cause instanceof Error && "code" in cause ? String(cause.code) : "";
   if (NOT_TRUSTED.test(code)) return { code, reason: `${UNTRUSTED} (${code})`, sent: false, isUntrusted: true };
-  return { code, reason: WORDS[code] ?? messageOf(cause), sent: !NOT_SENT.has(code) };
+  return { code, reason: ERROR_MESSAGES[code] ?? messageOf(cause), sent: !NOT_SENT.has(code) };
 }
 
 export const UNTRUSTED = "its certificate is not the expected one";

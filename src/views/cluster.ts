@@ -112,7 +112,7 @@ function stateName(node: Node): string {
   return STATE_NAMES[node.state];
 }
 
-function stateWords({ state, standing, partitions, catchingUp, heldForMs }: NodeRow): string {
+function formatNodeState({ state, standing, partitions, catchingUp, heldForMs }: NodeRow): string {
   const words = [state];
   if (standing !== "member" && standing !== state) words.push(standing);
   if (standing !== "member")
@@ -140,7 +140,7 @@ export function quorumRow({ policy, quorums, adaptive }: StatusReply) {
 }
 
 /** A line for each node that has found bad copies. */
-export function badCopiesWords(rows: readonly NodeRow[]): readonly string[] {
+export function formatBadCopies(rows: readonly NodeRow[]): readonly string[] {
   return rows
     .filter(({ badCopiesFound }) => badCopiesFound > 0)
     .map(({ id, badCopiesFound: found, badCopiesRepaired: repaired }) => {
@@ -149,7 +149,7 @@ export function badCopiesWords(rows: readonly NodeRow[]): readonly string[] {
 }
 
 /** The quorum in words. */
-export function quorumWords({ policy, quorums, waitingFor }: StatusReply): string {
+export function formatQuorumStatus({ policy, quorums, waitingFor }: StatusReply): string {
   const quorum = `quorum ${policy.name} (n=${policy.n}, w=${policy.w}, r=${policy.r})`;
   if (policy.sinceMs) return `${quorum}, in force since ${new Date(policy.sinceMs).toISOString()}`;
   if (quorums.length === 0) return waitingFor === "" ? quorum : `${quorum}, in force once enough DataNodes have joined`;
@@ -161,7 +161,7 @@ export function quorumWords({ policy, quorums, waitingFor }: StatusReply): strin
 }
 
 /** The progress of rebalancing, one or more lines. */
-export function rebalanceWords({ moving, waiting, moved, files, chunks, sizeBytes, waitsFor }: Rebalance): readonly string[] {
+export function formatRebalance({ moving, waiting, moved, files, chunks, sizeBytes, waitsFor }: Rebalance): readonly string[] {
   const parts = [
     `${formatCount(moving)} of ${formatMany(moving + waiting + moved, "partition")} in progress`,
     `${formatCount(moved)} done`,
@@ -171,7 +171,7 @@ export function rebalanceWords({ moving, waiting, moved, files, chunks, sizeByte
 }
 
 /** What an adaptive quorum is doing. */
-export function adaptiveWords({ w, r }: Policy, adaptive: AdaptiveStatus): string {
+export function formatAdaptive({ w, r }: Policy, adaptive: AdaptiveStatus): string {
   const { wantedW, wantedR, reason, readsPerSec, writesPerSec, moves, failed } = adaptive;
   const wish = wantedW === w && wantedR === r ? "stays as it is" : `should become w=${wantedW},r=${wantedR}`;
   const tries = [`changed ${formatMany(moves, "time")}`, ...(failed > 0 ? [`${formatMany(failed, "change")} failed`] : [])];
@@ -180,7 +180,7 @@ export function adaptiveWords({ w, r }: Policy, adaptive: AdaptiveStatus): strin
 }
 
 /** What is still to be deleted; empty: nothing. */
-export function garbageWords(garbage: Garbage | null | undefined): readonly string[] {
+export function formatGarbage(garbage: Garbage | null | undefined): readonly string[] {
   if (!garbage || garbage.tombstones + garbage.orphanChunks + garbage.doomedChunks === 0) return [];
   const { tombstones, orphanChunks, orphanBytes, waitsFor } = garbage;
   const held = waitsFor === "" ? "" : `; cannot erase yet: ${waitsFor}`;
@@ -196,7 +196,7 @@ export function nodeColumns(rows: readonly NodeRow[]): readonly Column<NodeRow>[
   const weights = rows.some((row) => row.weight !== 1);
   return [
     { title: "node", cell: (row) => row.id },
-    { title: "state", cell: stateWords },
+    { title: "state", cell: formatNodeState },
     { title: "phi", cell: (row) => formatPhi(row.suspicion), right: true },
     { title: "flaps", cell: (row) => formatCount(row.flaps), right: true },
     { title: "address", cell: (row) => (row.grpc === NO_ADDRESS ? "?" : row.grpc) },

@@ -9,7 +9,7 @@ interface FoundCopies {
 }
 
 /** `need`: how many copies reads and writes need. */
-export function safetyWords({ copies, chunkCopies }: FoundCopies, need: number): string {
+export function formatSafety({ copies, chunkCopies }: FoundCopies, need: number): string {
   const held = copies.filter(({ state }) => state === "current").length;
   const current = Math.min(held, chunkCopies ?? held);
   if (current === 1 && copies.length === 1) return "Its only copy is current";

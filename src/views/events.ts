@@ -1,7 +1,7 @@
 /** What has happened to the cluster, as rows for people and scripts. */
 import { nodeName } from "../base/ids.ts";
+import { oneLine } from "../base/text.ts";
 import { formatTime } from "../base/units.ts";
-import { oneLine } from "../base/words.ts";
 import type { ClusterEvent } from "../wire/messages.ts";
 
 export interface EventRow {

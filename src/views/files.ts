@@ -6,7 +6,7 @@ import { formatCount, formatSize, formatTime } from "../base/units.ts";
 import type { ListEntry, Reclaimable, Version } from "../wire/messages.ts";
 
 /** The path of a file, or of a directory with a slash at its end, as it can be typed. */
-export function pathWords({ path, directory }: ListEntry): string {
+export function formatEntryPath({ path, directory }: ListEntry): string {
   return typedName(directory ? markerOf(path) : path);
 }
 
@@ -14,7 +14,7 @@ export const ENTRY_COLUMNS: readonly Column<ListEntry>[] = [
   { title: "size", cell: ({ directory, sizeBytes }) => (directory ? "-" : formatSize(sizeBytes)), right: true, width: 10 },
   { title: "version", cell: ({ directory, version }) => (directory ? "" : `@${version}`), right: true, width: 5 },
   { title: "modified", cell: ({ modifiedAtMs }) => formatTime(modifiedAtMs), width: 20 },
-  { title: "path", cell: pathWords },
+  { title: "path", cell: formatEntryPath },
 ];
 
 /** For entries of the trash, which were written when the file was deleted. */

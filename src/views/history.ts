@@ -38,20 +38,20 @@ export function historyRows({ stepMs, endMs }: HistoryReply, series: Series): re
   }));
 }
 
-export function timeWords(ms: number | null): string {
+export function formatResponseTime(ms: number | null): string {
   return ms === null ? "-" : formatDuration(ms);
 }
 
-export function rateWords(perSec: number): string {
+export function formatRate(perSec: number): string {
   return formatCount(perSec < 10 ? perSec : Math.round(perSec));
 }
 
 export const HISTORY_COLUMNS: readonly Column<HistoryRow>[] = [
   { title: "time", cell: ({ time }) => formatTime(Date.parse(time)) },
-  { title: "reads/s", cell: ({ readsPerSec }) => rateWords(readsPerSec), right: true },
-  { title: "p50", cell: ({ readP50Ms }) => timeWords(readP50Ms), right: true },
-  { title: "p99", cell: ({ readP99Ms }) => timeWords(readP99Ms), right: true },
-  { title: "writes/s", cell: ({ writesPerSec }) => rateWords(writesPerSec), right: true },
-  { title: "p50", cell: ({ writeP50Ms }) => timeWords(writeP50Ms), right: true },
-  { title: "p99", cell: ({ writeP99Ms }) => timeWords(writeP99Ms), right: true },
+  { title: "reads/s", cell: ({ readsPerSec }) => formatRate(readsPerSec), right: true },
+  { title: "p50", cell: ({ readP50Ms }) => formatResponseTime(readP50Ms), right: true },
+  { title: "p99", cell: ({ readP99Ms }) => formatResponseTime(readP99Ms), right: true },
+  { title: "writes/s", cell: ({ writesPerSec }) => formatRate(writesPerSec), right: true },
+  { title: "p50", cell: ({ writeP50Ms }) => formatResponseTime(writeP50Ms), right: true },
+  { title: "p99", cell: ({ writeP99Ms }) => formatResponseTime(writeP99Ms), right: true },
 ];

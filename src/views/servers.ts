@@ -8,7 +8,7 @@ export const SERVER_COLUMNS: readonly Column<HealthRow>[] = [
   { title: "server", cell: ({ id }) => id },
   { title: "state", cell: ({ state }) => state },
   { title: "version", cell: ({ version }) => version ?? "-" },
-  { title: "clock", cell: clockWords, right: true },
+  { title: "clock", cell: formatClock, right: true },
   { title: "used", cell: ({ usedBytes }) => (usedBytes === null ? "-" : formatSize(usedBytes)), right: true },
   { title: "free", cell: ({ freeBytes }) => (freeBytes === null ? "-" : formatSize(freeBytes)), right: true },
   { title: "impact if it fails, in partitions", cell: ({ ifItDied }) => ifItDied.words },
@@ -21,7 +21,7 @@ export const MACHINE_COLUMNS: readonly Column<HostRow>[] = [
 ];
 
 /** The server's clock, relative to this machine's. */
-function clockWords({ clockAheadMs, clockErrorMs }: HealthRow): string {
+function formatClock({ clockAheadMs, clockErrorMs }: HealthRow): string {
   if (clockAheadMs === null || clockErrorMs === null) return "-";
   return `${signed(clockAheadMs)} ± ${formatDuration(clockErrorMs)}`;
 }

@@ -8,10 +8,10 @@ import type { ClusterEvent, HistoryReply, Rebalance, StatusReply } from "../wire
 import { type ClusterMap, NodeState } from "../wire/messages.ts";
 import { nodeRow } from "./cluster.ts";
 import { type EventRow, eventLine, eventRow } from "./events.ts";
-import { type HistoryRow, historyRows, rateWords, timeWords } from "./history.ts";
+import { formatRate, formatResponseTime, type HistoryRow, historyRows } from "./history.ts";
 import { responseTimes } from "./response-times.ts";
 
-export interface TopFacts {
+export interface TopInput {
   readonly map: ClusterMap;
   /** See register/redundancy.ts. */
   readonly failuresTolerated: number;
@@ -54,7 +54,7 @@ export interface Top {
   readonly events: readonly EventRow[];
 }
 
-export function topOf({ map, failuresTolerated, status, history, events, wallMs }: TopFacts): Top {
+export function topOf({ map, failuresTolerated, status, history, events, wallMs }: TopInput): Top {
   const live = new Set(status.nodes.flatMap(({ node }) => (node.state === NodeState.UP ? [node.number] : [])));
   const { n, w, r } = status.policy;
   const [all] = history.series;
@@ -107,19 +107,19 @@ export function topLines(top: Top, order: Order, rows: number): readonly string[
   const summary = [`n=${quorum.n} w=${quorum.w} r=${quorum.r}`, formatFiles(files), formatSize(bytes)].join("   ");
   const lines = [
     `cluster ${top.clusterId}   ${summary}   ${top.time.slice(11, 19)}Z`,
-    `${MARKS[top.headline.severity]}${top.headline.sentence}${spareWords(top)}`,
+    `${MARKS[top.headline.severity]}${top.headline.sentence}${formatSpare(top)}`,
     "",
     ...loadLines(load),
     "",
     ...tableLines(nodes.toSorted(ORDERS[order]), nodeColumns(nodes)),
-    ...(rebalance === null ? [] : ["", movesWords(rebalance)]),
+    ...(rebalance === null ? [] : ["", formatMoves(rebalance)]),
   ];
   const latest = events.slice(-Math.max(0, rows - lines.length - 2)).map(eventLine);
   return latest.length === 0 || rows - lines.length < 3 ? lines : [...lines, "", "lately", ...latest.toReversed()];
 }
 
 /** Empty if some files are already unavailable. */
-function spareWords({ headline: { severity }, failuresTolerated: count }: Top): string {
+function formatSpare({ headline: { severity }, failuresTolerated: count }: Top): string {
   if (severity === "critical") return "";
   return ` ${count === 0 ? "No" : formatCount(count)} more may fail.`;
 }
@@ -130,9 +130,9 @@ function loadLines(load: readonly HistoryRow[]): readonly string[] {
   const line = (name: string, rate: "readsPerSec" | "writesPerSec", time: "readP99Ms" | "writeP99Ms") =>
     [
       name.padEnd(6),
-      `${rateWords(now?.[rate] ?? 0)}/s`.padStart(10),
+      `${formatRate(now?.[rate] ?? 0)}/s`.padStart(10),
       spark(recent.map((row) => row[rate])),
-      timeWords(now?.[time] ?? null).padStart(9),
+      formatResponseTime(now?.[time] ?? null).padStart(9),
       spark(recent.map((row) => row[time] ?? 0)),
     ].join("  ");
   return [
@@ -164,20 +164,20 @@ function nodeColumns(nodes: readonly TopNode[]): readonly Column<TopNode>[] {
     { title: "node", cell: ({ id }) => id },
     ...(nodes.some(({ zone }) => zone !== "") ? [{ title: "zone", cell: ({ zone }: TopNode) => zone }] : []),
     { title: "state", cell: (node) => (isDown(node) ? node.state.toUpperCase() : node.state) },
-    { title: "ops/s", cell: ({ opsPerSec }) => rateWords(Math.round(opsPerSec)), right: true },
-    { title: "store", cell: ({ storeMs }) => timeWords(storeMs), right: true },
+    { title: "ops/s", cell: ({ opsPerSec }) => formatRate(Math.round(opsPerSec)), right: true },
+    { title: "store", cell: ({ storeMs }) => formatResponseTime(storeMs), right: true },
     { title: "disk", cell: (node) => bar(shareUsed(node)) },
     { title: "behind", cell: (node) => (isDown(node) ? "?" : formatCount(node.catchingUp)), right: true },
-    { title: "if it failed", cell: ({ ifItDied }) => failureWords(ifItDied) },
+    { title: "if it failed", cell: ({ ifItDied }) => formatFailureImpact(ifItDied) },
   ];
 }
 
-function failureWords(partitions: number | null): string {
+function formatFailureImpact(partitions: number | null): string {
   if (partitions === null) return "-";
   return partitions === 0 ? "nothing stops" : `${formatMany(partitions, "partition")} stop${partitions === 1 ? "s" : ""}`;
 }
 
-function movesWords({ moving, waiting, moved, sizeBytes }: Rebalance): string {
+function formatMoves({ moving, waiting, moved, sizeBytes }: Rebalance): string {
   const all = moving + waiting + moved;
   const share = all === 0 ? 0 : moved / all;
   return `rebalancing  ${bar(share)}  ${formatCount(moving)} of ${formatMany(all, "partition")} in progress, ${formatSize(sizeBytes)} copied`;

@@ -1,7 +1,7 @@
 /** Encodes and decodes messages. */
 import { codeOf, messageOf, QdfsError } from "../base/errors.ts";
 import { DirectWriter } from "./direct-writer.ts";
-import { extentsFlaw } from "./extents.ts";
+import { validateExtents } from "./extents.ts";
 import { MESSAGES } from "./generated/codecs.ts";
 import { writeHead } from "./head-writer.ts";
 import type { Batch, ClusterMap, Head, MessageName, Messages, Version } from "./messages.ts";
@@ -64,12 +64,12 @@ export function readableHead(bytes: Uint8Array): Head | undefined {
 }
 
 function checkVersion(version: Version): void {
-  const flaw = versionFlaw(version);
-  if (flaw !== undefined) throw new QdfsError("BAD_REQUEST", `not a Head message: ${flaw}`);
+  const problem = validateVersion(version);
+  if (problem !== undefined) throw new QdfsError("BAD_REQUEST", `not a Head message: ${problem}`);
 }
 
-function versionFlaw(version: Version): string | undefined {
-  return version.operation === null ? "a version without its operation" : extentsFlaw(version);
+function validateVersion(version: Version): string | undefined {
+  return version.operation === null ? "a version without its operation" : validateExtents(version);
 }
 
 export const mapCodec: Codec<ClusterMap> = codecOf("ClusterMap");

@@ -102,7 +102,7 @@ export function plainExtents(extents: readonly Extent[]): readonly Extent[] {
 }
 
 /** Why these cannot be the extents of a version of this size; undefined: they can. */
-export function extentsFlaw({ extents, sizeBytes }: Extended): string | undefined {
+export function validateExtents({ extents, sizeBytes }: Extended): string | undefined {
   if (extents.length === 0) return undefined;
   if (extents.length > EXTENTS_MAX) return "too many extents";
   if (chunkCountOf({ extents }) > CHUNKS_MAX) return "a bad number of chunks";
@@ -110,14 +110,14 @@ export function extentsFlaw({ extents, sizeBytes }: Extended): string | undefine
   for (const [at, extent] of extents.entries()) {
     const isLast = at === extents.length - 1;
     if (isLast !== (extent.sizeBytes === 0)) return "only the last extent has no size";
-    const flaw = extentFlaw(extent, extent.sizeBytes || left);
-    if (flaw !== undefined) return flaw;
+    const problem = validateExtent(extent, extent.sizeBytes || left);
+    if (problem !== undefined) return problem;
     left -= extent.sizeBytes;
   }
   return undefined;
 }
 
-function extentFlaw({ upload, chunkSizeBytes, checksums }: Extent, sizeBytes: number): string | undefined {
+function validateExtent({ upload, chunkSizeBytes, checksums }: Extent, sizeBytes: number): string | undefined {
   const chunkCount = checksums.length / CHECKSUM_BYTES;
   if (!/^[0-9a-f]{16}$/.test(upload)) return "an upload has 16 hex digits";
   if (!Number.isInteger(chunkCount) || chunkCount < 1) return "a bad number of chunks";

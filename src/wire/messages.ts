@@ -4,7 +4,7 @@
  * absent list is an empty array, and an absent sub-message is null, or undefined if it belongs to a oneof. A message to be
  * encoded may leave out the optional fields.
  */
-import type { NodeNumber, Path, Role } from "../base/ids.ts";
+import type { AccessRole, NodeNumber, Path } from "../base/ids.ts";
 
 /** Identifies one operation of one client. All attempts carry the same id (P12). */
 export interface OperationId {
@@ -874,7 +874,7 @@ export interface Account {
   /** public key in SPKI, DER */
   readonly key: Uint8Array;
   /** see src/base/ids.ts */
-  readonly role: Role;
+  readonly role: AccessRole;
   /** directories, for readers, writers and admins */
   readonly prefixes: readonly Path[];
   /** Unix epoch; 0: for ever */
@@ -952,7 +952,7 @@ export interface SigningKey {
   readonly owner: string;
   readonly days: readonly DayKey[];
   /** this and the next two: as in Account. An older SuperNode sends none */
-  readonly role: Role | "";
+  readonly role: AccessRole | "";
   readonly prefixes: readonly Path[];
   readonly policies: boolean;
   /** only for an account with signature_v2 */
@@ -1005,7 +1005,7 @@ export interface Seen {
 export interface Grant {
   /** of a person, a service or a server, as in "dn-3" */
   readonly name: string;
-  readonly role: Role;
+  readonly role: AccessRole;
   /** the directories to which it applies, with everything below them; "/" is everything */
   readonly prefixes: readonly Path[];
 }

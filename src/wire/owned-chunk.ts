@@ -19,7 +19,7 @@ export function rowName({ chunk, owner }: OwnedChunk): string {
 }
 
 /** The chunk and the owner after which a scan continues. "" is the place before all rows. */
-export function placeOf(name: string): OwnedChunk {
+export function parseRowName(name: string): OwnedChunk {
   const space = name.indexOf(" ");
   if (space < 0) return { chunk: name, owner: name === "" ? "" : LAST_OWNER };
   return { chunk: name.slice(0, space), owner: name.slice(space + 1) };

@@ -7,7 +7,7 @@ import { Anchors } from "../../src/access/audit-chain.ts";
 import { AuditLog } from "../../src/access/audit-log.ts";
 import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
 import { DiskAuditFiles } from "../../src/storage/files/audit-files.ts";
-import { senderTo } from "../../src/transport/anchor-place.ts";
+import { senderTo } from "../../src/transport/anchor-sender.ts";
 import { until } from "../patience.ts";
 import { temporaryDirs } from "../temporary-dirs.ts";
 

@@ -77,7 +77,7 @@ describe("an audit log", () => {
       { what: "copy", path: long, source: long, outcome: "ACCESS_DENIED" },
       { what: "list", path: long, outcome: "done", isRead: true },
     ];
-    for (const deed of deeds) log.note(ANNA, deed);
+    for (const event of deeds) log.note(ANNA, event);
     log.anchor("dn-2", { batch: 1, hash: long });
     await read(log);
     const sizes = readdirSync(join(dir, "audit")).map((name) => statSync(join(dir, "audit", name)).size);
@@ -85,11 +85,11 @@ describe("an audit log", () => {
   });
 
   test("notes reads only if that is wanted", async () => {
-    const deed = { what: "read", path: "/a", outcome: "done", isRead: true };
+    const event = { what: "read", path: "/a", outcome: "done", isRead: true };
     for (const reads of [false, true]) {
       const { log } = open(undefined, { reads });
-      log.note(ANNA, deed);
-      log.note(ANNA, deed);
+      log.note(ANNA, event);
+      log.note(ANNA, event);
       const { entries } = await read(log);
       expect(entries.filter(([who]) => who === "anna")).toEqual(reads ? [["anna", "read", "/a", "done", 2]] : []);
     }
@@ -163,13 +163,13 @@ describe("an audit log", () => {
       ["the end is missing", (file, text) => writeFileSync(file, text.slice(0, text.indexOf("anna")))],
       ["the end is missing", (file) => rmSync(file)],
     ];
-    for (const [flaw, change] of changes) {
+    for (const [problem, change] of changes) {
       const { dir, runtime, log } = open();
       log.note(ANNA, put("/a"));
       runtime.advance(2_000);
       const file = join(dir, "audit", "000000000001.ndjson");
       change(file, readFileSync(file, "utf8"));
-      expect((await read(log)).flaws.join()).toContain(flaw);
+      expect((await read(log)).flaws.join()).toContain(problem);
       log.note(ANNA, put("/b"));
       runtime.advance(2_000);
       log.note(ANNA, put("/c"));

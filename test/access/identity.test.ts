@@ -91,12 +91,12 @@ test("while the cluster becomes secure, a server lets in who proves nothing, and
   know(SecurityMode.MIXED);
   expect(gate.callerOf(null, "10.0.0.5")).toEqual({ address: "10.0.0.5", node: 0 });
   expect(refusalOf(() => gate.callerOf(new Prover(keyFromSeed(SEED)).proofFor("sn-1"), ""))).toBe("ACCESS_DENIED");
-  expect(gate.strangers).toEqual(["10.0.0.5"]);
+  expect(gate.anonymousCallers).toEqual(["10.0.0.5"]);
   runtime.advance(11 * 60_000);
   gate.callerOf(null, "10.0.0.6");
-  expect(gate.strangers).toEqual(["10.0.0.6"]);
+  expect(gate.anonymousCallers).toEqual(["10.0.0.6"]);
   know(SecurityMode.MIXED, account); // that was a DataNode, perhaps
-  expect(gate.strangers).toEqual([]);
+  expect(gate.anonymousCallers).toEqual([]);
   know(SecurityMode.SECURE, account);
   expect(refusalOf(() => gate.callerOf(null, "10.0.0.5"))).toBe("ACCESS_DENIED");
 });

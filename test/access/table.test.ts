@@ -3,7 +3,7 @@ import { describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { CONTROL_CALLS, callRefusalOf } from "../../src/access/control-calls.ts";
 import { checkChunk, covers, kindOf, refusalOf } from "../../src/access/table.ts";
-import type { Role } from "../../src/base/ids.ts";
+import type { AccessRole } from "../../src/base/ids.ts";
 import type { Caller } from "../../src/ports.ts";
 import { root } from "../../src/tools/protos.ts";
 import { CALL_NAMES, type CallName, methodOf } from "../../src/wire/calls.ts";
@@ -19,7 +19,7 @@ const NONE = new Uint8Array(0);
 const NOW_MS = 1_000;
 const CLOCK = { monotonicMs: () => 0, wallMs: () => NOW_MS };
 
-function caller(role: Role, prefixes = ["/"]): Caller {
+function caller(role: AccessRole, prefixes = ["/"]): Caller {
   return { address: "10.0.0.9", node: 0, grant: { name: "alice", role, prefixes } };
 }
 
@@ -35,7 +35,7 @@ function refusal(request: RequestBody, from: Caller): string | undefined {
   return kind && refusalOf(kind, request, from, CLOCK)?.code;
 }
 
-function whoMay(request: RequestBody): readonly Role[] {
+function whoMay(request: RequestBody): readonly AccessRole[] {
   return ROLES.filter((role) => refusal(request, caller(role)) === undefined);
 }
 
@@ -118,7 +118,7 @@ test("a grant for a directory covers everything that belongs to it", () => {
 });
 
 test("people are told which token they need", () => {
-  const refused = (call: CallName, role: Role) => callRefusalOf(call, caller(role))?.message;
+  const refused = (call: CallName, role: AccessRole) => callRefusalOf(call, caller(role))?.message;
   expect(refused("backup", "writer")).toEndWith(
     "may not do this. An administrator makes a token that allows it: qdfs token create --role admin",
   );

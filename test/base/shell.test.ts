@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import fc from "fast-check";
 import { shellCommand } from "../../src/base/shell.ts";
-import { hasControls } from "../../src/base/words.ts";
+import { hasControls } from "../../src/base/text.ts";
 import { VERBS } from "../../src/cli/entry/verbs.ts";
 
 const NASTY = [..."'\"\\$`!*?~#;&|<>(){}[]= \t\n-aé日", "\u001b", "\u0085", "\u202e", "😀"];

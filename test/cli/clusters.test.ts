@@ -1,6 +1,6 @@
 /** clusters.json, as people edit it. */
 import { expect, test } from "bun:test";
-import { addressesOf, parseClusters } from "../../src/cli/places/clusters.ts";
+import { addressesOf, parseClusters } from "../../src/cli/locations/clusters.ts";
 
 const parse = (text) => parseClusters(text, "clusters.json");
 

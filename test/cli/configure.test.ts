@@ -5,7 +5,7 @@ import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseAddresses } from "../../src/base/units.ts";
-import { asWords, configure } from "../../src/cli/config/configure.ts";
+import { asArguments, configure } from "../../src/cli/config/configure.ts";
 import { SERVERS, settingsOf } from "../../src/cli/config/settings.ts";
 import { readSecretFile, secretOfVariable } from "../../src/cli/config/small-file.ts";
 import { findVerb } from "../../src/cli/entry/verbs.ts";
@@ -23,7 +23,7 @@ function fileWith(content: string | Uint8Array): string {
 }
 
 async function wordsOf(server: string, toml: string | Uint8Array, env = {}, typed: string[] = []) {
-  return (await configure(server, [`--config=${fileWith(toml)}`, ...typed], env)).flatMap(asWords).sort();
+  return (await configure(server, [`--config=${fileWith(toml)}`, ...typed], env)).flatMap(asArguments).sort();
 }
 
 test("the command line wins over the environment, that over the server's table, and that over the top of the file", async () => {
@@ -39,7 +39,7 @@ test("every flag of every server has a variable and a key, unless it is for one 
     const settings = verb === undefined ? [] : settingsOf(await verb.load());
     expect(settings.length).toBeGreaterThan(10);
     for (const { flag, kind, key, variable, isOneStart } of settings.filter((one) => one.flag !== "--config")) {
-      const ofEnv = async () => (await configure(server, [], { [variable]: "1" })).flatMap(asWords);
+      const ofEnv = async () => (await configure(server, [], { [variable]: "1" })).flatMap(asArguments);
       const ofFile = () => wordsOf(server, `[${server}]\n${key} = ${kind === "switch" ? "true" : '"1"'}`);
       for (const words of [ofEnv, ofFile]) {
         if (isOneStart) await expect(words()).rejects.toThrow(`${flag} is for one start only`);

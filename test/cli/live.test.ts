@@ -12,7 +12,7 @@ class Printed extends Output {
 }
 
 test("a row is printed again only if there is news about it, and with its time", async () => {
-  const node = (key: string, state: string, load: number) => ({ key, facts: { key, state, load }, words: "", news: { state } });
+  const node = (key: string, state: string, load: number) => ({ key, json: { key, state, load }, words: "", news: { state } });
   const moments: Moment[] = [
     { rows: [node("a", "up", 1), node("b", "up", 2), node("c", "up", 3)] },
     { rows: [node("a", "up", 4), node("b", "down", 5)] },

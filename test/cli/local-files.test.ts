@@ -23,7 +23,7 @@ import {
 import { basename, join, resolve } from "node:path";
 import { checksumOf } from "../../src/base/checksum.ts";
 import { messageOf, QdfsError } from "../../src/base/errors.ts";
-import { factsAt, withLocalFile } from "../../src/cli/local/local-source.ts";
+import { attributesAt, withLocalFile } from "../../src/cli/local/local-source.ts";
 import { writeLocalFile, writeSmallFile } from "../../src/cli/local/local-target.ts";
 import { LocalTree } from "../../src/cli/local/local-tree.ts";
 import { replaceFileNow, writeDurably } from "../../src/cli/local/replace-file.ts";
@@ -169,7 +169,7 @@ test("a file does not count as deleted if its whole directory has been moved or 
   mkdirSync(root);
   const side = new LocalSide(root, { ignored: () => false });
   for await (const _ of side.items(() => {}));
-  const missing = { name: "a", kind: "file", place: "/t/a", sizeBytes: 0, modifiedAtMs: 0 } as const;
+  const missing = { name: "a", kind: "file", location: "/t/a", sizeBytes: 0, modifiedAtMs: 0 } as const;
   expect(await side.find(missing)).toBeUndefined();
   renameSync(root, `${root}-away`);
   expect(await codeFrom(side.find(missing))).toBe("LOCAL_FILE");
@@ -182,14 +182,14 @@ test("one name that cannot be looked up, here because it is too long, does not e
   const items = ["a", "b".repeat(300), "c"].map((name) => ({
     name,
     kind: "file" as const,
-    place: name.slice(0, 1),
+    location: name.slice(0, 1),
     sizeBytes: 0,
     modifiedAtMs: 0,
   }));
   expect(items.map((item) => side.obstacle(item))).toEqual([undefined, undefined, undefined]);
   const refused: string[] = [];
   const found = pairs(toAsync(items), side, (place, { code }) => refused.push(`${code} ${place}`));
-  expect((await Array.fromAsync(found)).map(({ item }) => item.place)).toEqual(["a", "c"]);
+  expect((await Array.fromAsync(found)).map(({ item }) => item.location)).toEqual(["a", "c"]);
   expect(refused).toEqual(["LOCAL_FILE b"]);
 });
 
@@ -201,7 +201,7 @@ test.skipIf(process.platform === "darwin")("a symbolic link comes back, also if 
   const link = itemAt(join(dir, "link"), "link", false);
   await side.read(link, (read) => side.write({ ...link, name: "copy" }, read));
   expect(readlinkSync(join(dir, "copy"), "buffer")).toEqual(target);
-  rmSync(link.place);
+  rmSync(link.location);
   expect(await codeFrom(side.read(link, async () => {}))).toBe("LOCAL_FILE");
   expect(await codeFrom(side.touch(link, { sizeBytes: 0, modifiedAtMs: 0, modifiedNs: 0, mode: 0o600 }))).toBe("LOCAL_FILE");
 });
@@ -356,7 +356,7 @@ test.each([0o000, 0o640, 0o1755, 0o2770, 0o4755])("the mode %o comes back, thoug
   const [file, copy] = [join(root, "file"), join(root, "copy")];
   writeFileSync(file, "x");
   chmodSync(file, mode);
-  await writeLocalFile(copy, pieces("x"), await factsAt(file, false));
+  await writeLocalFile(copy, pieces("x"), await attributesAt(file, false));
   expect(statSync(copy).mode & 0o7777).toBe(mode & 0o1777); // nobody gets a program that runs with their rights for others
 });
 
@@ -365,7 +365,7 @@ test("a time before 1970 comes back", async () => {
   const [file, copy] = [join(root, "file"), join(root, "copy")];
   writeFileSync(file, "x");
   utimesSync(file, new Date(-4_750), new Date(-4_750));
-  await writeLocalFile(copy, pieces("x"), await factsAt(file, false));
+  await writeLocalFile(copy, pieces("x"), await attributesAt(file, false));
   expect(statSync(copy).mtimeMs).toBe(-4_750);
 });
 
@@ -376,7 +376,7 @@ test("a time comes back to the microsecond, so that a sync takes it for the same
     for (let ms = 0; ms < 1_000; ms += 37) {
       const facts = { modifiedAtMs: beganMs + ms, modifiedNs: (ms % 3) * 499_500, mode: 0o600 };
       writeSmallFile({ file, inNewDirectory: false }, Buffer.from("x"), facts);
-      const [before, after] = [facts, await factsAt(file, false)].map(
+      const [before, after] = [facts, await attributesAt(file, false)].map(
         ({ modifiedAtMs, modifiedNs }) => `${modifiedAtMs} ms, ${Math.floor(modifiedNs / 1_000)} µs`,
       );
       if (after !== before) wrong.push(`${before} became ${after}`);
@@ -523,10 +523,10 @@ test("each level of a deep tree costs the same number of questions to the disk",
     const facts = { modifiedAtMs: 0, modifiedNs: 0, mode: 0o700, sizeBytes: 0 };
     asked.mockClear();
     for (let name = "d"; name.length < 2 * levels; name += "/d") {
-      const item = { name, kind: "directory", place: "", ...facts } as const;
+      const item = { name, kind: "directory", location: "", ...facts } as const;
       await side.claim(name, { written: async () => {}, dryRun: false });
       expect([await side.find(item), side.obstacle(item)]).toEqual([undefined, undefined]);
-      await side.write(item, { facts, content: new Uint8Array() });
+      await side.write(item, { attributes: facts, content: new Uint8Array() });
     }
     return asked.mock.calls.length;
   };

@@ -4,10 +4,10 @@ import { inParallel } from "../../src/base/parallel.ts";
 import { isoTime } from "../../src/base/units.ts";
 import { parseRange } from "../../src/cli/flags/options.ts";
 import { isLocalName } from "../../src/cli/local/local-tree.ts";
+import { parseTarget, segmentsBelow } from "../../src/cli/locations/targets.ts";
 import { inTurn } from "../../src/cli/output/batch-report.ts";
 import { asFailure, worseOf } from "../../src/cli/output/failure.ts";
 import { Output, table } from "../../src/cli/output/output.ts";
-import { parseTarget, segmentsBelow } from "../../src/cli/places/targets.ts";
 
 async function* numbers(count: number): AsyncIterable<number> {
   for (let index = 0; index < count; index++) yield index;

@@ -4,7 +4,7 @@ import { expect, test } from "bun:test";
 import { QdfsError } from "../../src/base/errors.ts";
 import { OTHER_NAMES, unknownCommand } from "../../src/cli/entry/other-names.ts";
 import { findVerb, VERBS } from "../../src/cli/entry/verbs.ts";
-import { withAdvice } from "../../src/cli/places/advice.ts";
+import { withAdvice } from "../../src/cli/locations/advice.ts";
 
 test.each([
   ["copy", "qdfs has no command `copy`: use `qdfs cp`"],

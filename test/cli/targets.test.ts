@@ -1,9 +1,9 @@
 /** Where put, cp and mv write, which depends on whether the target is a directory. */
 import { expect, test } from "bun:test";
 import { QdfsError } from "../../src/base/errors.ts";
+import { parseTarget, resolveTarget } from "../../src/cli/locations/targets.ts";
+import { onFile } from "../../src/cli/locations/typed-files.ts";
 import { Output } from "../../src/cli/output/output.ts";
-import { parseTarget, resolveTarget } from "../../src/cli/places/targets.ts";
-import { onFile } from "../../src/cli/places/typed-files.ts";
 import { type TestCluster, testCluster } from "../client/fakes.ts";
 import { codeFrom } from "../refusal.ts";
 

@@ -6,7 +6,7 @@ import { warmUpChecksums } from "../../src/base/checksum.ts";
 import { DOCTOR_LOOK_AGAIN_MS } from "../../src/client/admin/file-health.ts";
 import type { Client } from "../../src/client/client.ts";
 import { diagnose, isHealthy } from "../../src/doctor/diagnose.ts";
-import { answering } from "../../src/doctor/facts.ts";
+import { answering } from "../../src/doctor/observations.ts";
 import { MemoryCluster } from "../datanode/memory-cluster.ts";
 import { someBytes } from "./fakes.ts";
 
@@ -35,11 +35,11 @@ function cutFromPeers(cluster: MemoryCluster, number: number, share: number): vo
 describe("facts", () => {
   test("of a healthy cluster: every node answers, all files are checked, nothing is wrong", async () => {
     const { cluster, client } = await began(20);
-    const facts = await cluster.until(client.examine(FILES_MAX));
-    expect([...answering(facts)]).toEqual([1, 2, 3]);
-    expect(facts.files).toEqual({ checked: 20, isAll: true, thin: [], sameNames: [] });
-    expect(facts.status?.partitionFiles.reduce((sum, files) => sum + files, 0)).toBe(20);
-    expect(isHealthy(diagnose(facts))).toBe(true);
+    const observations = await cluster.until(client.examine(FILES_MAX));
+    expect([...answering(observations)]).toEqual([1, 2, 3]);
+    expect(observations.files).toEqual({ checked: 20, isAll: true, thin: [], sameNames: [] });
+    expect(observations.status?.partitionFiles.reduce((sum, files) => sum + files, 0)).toBe(20);
+    expect(isHealthy(diagnose(observations))).toBe(true);
     expect((await cluster.until(client.examine(7))).files).toMatchObject({ checked: 7, isAll: false, thin: [] });
     expect((await cluster.until(client.examine(0))).files).toBeUndefined();
   });
@@ -102,9 +102,9 @@ describe("facts", () => {
       await cluster.until(made);
     }
     cluster.runtime.advance(3_000);
-    const facts = await cluster.until(client.examine(FILES_MAX));
-    expect(facts.files?.sameNames).toEqual(["/a", "/c", "/d/e"]);
-    expect(diagnose(facts).map(({ kind }) => kind)).toContain("same-name");
+    const observations = await cluster.until(client.examine(FILES_MAX));
+    expect(observations.files?.sameNames).toEqual(["/a", "/c", "/d/e"]);
+    expect(diagnose(observations).map(({ kind }) => kind)).toContain("same-name");
   });
 
   test("a write that is still arriving is not a missing copy", async () => {
@@ -119,10 +119,12 @@ describe("facts", () => {
   test("clocks are measured by the midpoint, however far apart they are", async () => {
     const { cluster, client } = await began(1);
     cluster.skewClock(2, 3_600_000);
-    const facts = await cluster.until(client.examine(FILES_MAX));
-    const ahead = [...facts.nodes.values()].map(({ answer }) => (typeof answer === "string" ? Number.NaN : answer.clockAheadMs));
+    const observations = await cluster.until(client.examine(FILES_MAX));
+    const ahead = [...observations.nodes.values()].map(({ answer }) =>
+      typeof answer === "string" ? Number.NaN : answer.clockAheadMs,
+    );
     expect(Math.abs(ahead[0] ?? Number.NaN)).toBeLessThan(1);
     expect(Math.abs((ahead[1] ?? Number.NaN) - 3_600_000)).toBeLessThan(1);
-    expect(diagnose(facts).map(({ kind }) => kind)).toContain("clock-skew");
+    expect(diagnose(observations).map(({ kind }) => kind)).toContain("clock-skew");
   });
 });

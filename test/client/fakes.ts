@@ -64,7 +64,7 @@ export const ANYONE: Caller = { address: "test", node: 0 };
 
 /** A DataNode's disk on which every map is durable at once. */
 export function quickMapDisk(diskId: string): MapDisk {
-  return { diskId, runs: [], adopt: async (_map, _joined, inForce) => inForce(), follow: async () => undefined };
+  return { diskId, incarnations: [], adopt: async (_map, _joined, inForce) => inForce(), follow: async () => undefined };
 }
 
 export function testMap(changes: Partial<ClusterMap> = {}, configuration?: Configuration): ClusterMap {

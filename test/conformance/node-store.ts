@@ -15,9 +15,9 @@ export function nodeStoreConformance(name: string, open: () => OpenNodeStore): v
         expect(store.register("/a")).toBeUndefined();
         expect(store.current("/a")).toBeUndefined();
         expect(store.content("/a", "op-1")).toBeUndefined();
-        expect([store.sequence, store.facts.ceiling, store.cursor("d")]).toEqual([0, 0, 0]);
-        expect(store.facts.map).toBeUndefined();
-        expect(store.facts.followed).toBeUndefined();
+        expect([store.sequence, store.diskState.ceiling, store.cursor("d")]).toEqual([0, 0, 0]);
+        expect(store.diskState.map).toBeUndefined();
+        expect(store.diskState.followed).toBeUndefined();
         expect(store.changesAfter(0, 10)).toEqual([]);
       }));
 
@@ -49,19 +49,19 @@ export function nodeStoreConformance(name: string, open: () => OpenNodeStore): v
 
     test("a disk keeps its runs, which of them has moved, and what it has heard of others (P33 to P35)", () =>
       using(async ({ store, reopen }) => {
-        store.addRun("first", 0);
-        store.addRun("second", 5);
+        store.addIncarnation("first", 0);
+        store.addIncarnation("second", 5);
         const heard = [
           { node: 2, diskId: "d2", run: "other", commits: 7, signed: "other 7  c2ln" },
           { node: 3, diskId: "", run: "older", commits: 8, signed: undefined },
         ];
         await store.commit(writes({ moved: true, heard }));
-        const check = ({ facts }: NodeStore): void => {
-          expect(facts.runs).toEqual([
+        const check = ({ diskState }: NodeStore): void => {
+          expect(diskState.incarnations).toEqual([
             { id: "first", from: 0 },
             { id: "second", from: 5, moved: true },
           ]);
-          expect(facts.heard).toEqual(heard);
+          expect(diskState.heard).toEqual(heard);
         };
         check(store);
         if (reopen !== undefined) check(await reopen());
@@ -69,17 +69,17 @@ export function nodeStoreConformance(name: string, open: () => OpenNodeStore): v
 
     test("an accept can bring the bytes of earlier versions, which get rows before its own (P38)", () =>
       using(async ({ store, reopen }) => {
-        const earlier = ["x", "y"].map((random) => ({
-          random,
-          head: bytes(`head of ${random}`),
-          content: bytes(`bytes of ${random}`),
+        const earlier = ["x", "y"].map((operationId) => ({
+          operationId,
+          head: bytes(`head of ${operationId}`),
+          content: bytes(`bytes of ${operationId}`),
         }));
         await store.commit(writes({ accepts: [acceptOf("/a", 5, { earlier })] }));
         // The trim is for the head before, which did not name them.
         await store.commit(writes({ trims: [{ path: "/a", ballot: ballotOf(4), keep: [] }] }));
         const check = (opened: NodeStore): void => {
           expect(opened.register("/a")).toMatchObject({ sequence: 3, ballot: ballotOf(5) });
-          const contents = ["x", "y", "op-5"].map((random) => text(opened.content("/a", random)));
+          const contents = ["x", "y", "op-5"].map((operationId) => text(opened.content("/a", operationId)));
           expect(contents).toEqual(["bytes of x", "bytes of y", "bytes of op-5"]);
           expect(opened.changesAfter(0, 10).map(({ sequence }) => sequence)).toEqual([3]);
           expect(opened.usage().files).toBe(1);
@@ -90,10 +90,10 @@ export function nodeStoreConformance(name: string, open: () => OpenNodeStore): v
 
     test("rows are read in the order of acceptance, and say which one is the accepted value", () =>
       using(async ({ store }) => {
-        await store.commit(writes({ accepts: [acceptOf("/a", 1, { random: "x" }), acceptOf("/b", 2)] }));
-        await store.commit(writes({ accepts: [acceptOf("/a", 3, { random: "y" })] }));
+        await store.commit(writes({ accepts: [acceptOf("/a", 1, { operationId: "x" }), acceptOf("/b", 2)] }));
+        await store.commit(writes({ accepts: [acceptOf("/a", 3, { operationId: "y" })] }));
         const all = store.rowsAfter(BEFORE_ALL_ROWS, store.sequence, 10);
-        expect(all.map(({ sequence, path, random }) => [sequence, path, random])).toEqual([
+        expect(all.map(({ sequence, path, operationId }) => [sequence, path, operationId])).toEqual([
           [1, "/a", "x"],
           [2, "/b", "op-2"],
           [3, "/a", "y"],
@@ -105,7 +105,7 @@ export function nodeStoreConformance(name: string, open: () => OpenNodeStore): v
         expect(
           store
             .rowsOf("/a")
-            .map(({ random }) => random)
+            .map(({ operationId }) => operationId)
             .sort(),
         ).toEqual(["x", "y"]);
         expect(store.rowsOf("/none")).toEqual([]);
@@ -114,25 +114,29 @@ export function nodeStoreConformance(name: string, open: () => OpenNodeStore): v
     test("repaired bytes replace bad or missing ones, change no register and no log, and go with their version", () =>
       using(async ({ store, reopen }) => {
         const none = { content: null };
-        await store.commit(writes({ accepts: [acceptOf("/a", 1, { random: "x" })] }));
-        await store.commit(writes({ accepts: [acceptOf("/a", 2, { random: "y", ...none })] }));
+        await store.commit(writes({ accepts: [acceptOf("/a", 1, { operationId: "x" })] }));
+        await store.commit(writes({ accepts: [acceptOf("/a", 2, { operationId: "y", ...none })] }));
         const before = { register: store.register("/a"), sequence: store.sequence, changes: store.changesAfter(0, 10) };
-        const repaired = (random: string) => ({
+        const repaired = (operationId: string) => ({
           path: "/a",
-          random,
-          head: bytes(`alone ${random}`),
-          content: bytes(`good ${random}`),
+          operationId,
+          head: bytes(`alone ${operationId}`),
+          content: bytes(`good ${operationId}`),
         });
         await store.commit(writes({ contents: [repaired("x"), repaired("y"), repaired("old")] }));
         const check = (open: NodeStore) => {
-          expect(["x", "y", "old"].map((random) => text(open.content("/a", random)))).toEqual(["good x", "good y", "good old"]);
+          expect(["x", "y", "old"].map((operationId) => text(open.content("/a", operationId)))).toEqual([
+            "good x",
+            "good y",
+            "good old",
+          ]);
           expect(text(open.current("/a")?.content)).toBe("good y");
           expect(open.register("/a")).toMatchObject({ sequence: 2, ballot: ballotOf(2) });
           expect(open.register("/a")?.head).toEqual(Buffer.from("head of y"));
           expect(open.sequence).toBe(before.sequence);
           expect(open.changesAfter(0, 10).map(({ sequence }) => sequence)).toEqual([2]);
           const rows = open.rowsAfter(BEFORE_ALL_ROWS, open.sequence, 10);
-          expect(rows.map(({ random, head }) => [random, text(head)])).toEqual([
+          expect(rows.map(({ operationId, head }) => [operationId, text(head)])).toEqual([
             ["old", "alone old"],
             ["x", "alone x"],
             ["y", "head of y"],
@@ -142,10 +146,10 @@ export function nodeStoreConformance(name: string, open: () => OpenNodeStore): v
         check(store);
         const again = reopen?.() ?? store;
         check(again);
-        await again.commit(writes({ accepts: [acceptOf("/a", 3, { random: "z" })] }));
+        await again.commit(writes({ accepts: [acceptOf("/a", 3, { operationId: "z" })] }));
         const trim: Trim = { path: "/a", ballot: ballotOf(3), keep: ["z", "y"] };
         await again.commit(writes({ trims: [trim] }));
-        expect(["x", "old", "y", "z"].map((random) => again.content("/a", random) !== undefined)).toEqual([
+        expect(["x", "old", "y", "z"].map((operationId) => again.content("/a", operationId) !== undefined)).toEqual([
           false,
           false,
           true,
@@ -156,12 +160,12 @@ export function nodeStoreConformance(name: string, open: () => OpenNodeStore): v
     test("chunks are read in the order of their ids, and the scrub's position is stored", () =>
       using(async ({ store, reopen }) => {
         const chunk = (id: string) => ({ chunk: id, owner: "/a", sizeBytes: 1, checksum: "xxh3:0" });
-        expect(store.facts.scrub).toBeUndefined();
+        expect(store.diskState.scrub).toBeUndefined();
         await store.commit(writes({ chunks: [chunk("b-0"), chunk("a-1"), chunk("a-0")], scrub: "here" }));
         const again = reopen?.() ?? store;
         expect(again.chunksAfter("", 2).map((row) => row.chunk)).toEqual(["a-0", "a-1"]);
         expect(again.chunksAfter("a-1", 9)).toEqual([chunk("b-0")]);
-        expect(again.facts.scrub).toBe("here");
+        expect(again.diskState.scrub).toBe("here");
       }));
 
     test("empty content is stored, missing content is not", () =>
@@ -177,9 +181,9 @@ export function nodeStoreConformance(name: string, open: () => OpenNodeStore): v
 
     test("a settle keeps the bytes that it does not bring, even those of earlier versions", () =>
       using(async ({ store }) => {
-        await store.commit(writes({ accepts: [acceptOf("/a", 1, { random: "x" })] }));
-        await store.commit(writes({ accepts: [acceptOf("/a", 2, { random: "y" })] }));
-        await store.commit(writes({ accepts: [acceptOf("/a", 3, { random: "x", content: null })] }));
+        await store.commit(writes({ accepts: [acceptOf("/a", 1, { operationId: "x" })] }));
+        await store.commit(writes({ accepts: [acceptOf("/a", 2, { operationId: "y" })] }));
+        await store.commit(writes({ accepts: [acceptOf("/a", 3, { operationId: "x", content: null })] }));
         expect(store.register("/a")).toMatchObject({ sequence: 3, ballot: ballotOf(3) });
         expect(text(store.current("/a")?.content)).toBe("bytes of x");
         expect(text(store.content("/a", "y"))).toBe("bytes of y");
@@ -246,20 +250,20 @@ export function nodeStoreConformance(name: string, open: () => OpenNodeStore): v
 
     test("the generation that a node follows is stored, and a later one replaces it", () =>
       using(async ({ store, reopen }) => {
-        await store.commit(writes({ followed: { generation: 2, life: "one", supernode: "h:1" } }));
-        const followed = { generation: 3, life: "two", supernode: "[::1]:7000" };
+        await store.commit(writes({ followed: { generation: 2, incarnation: "one", supernode: "h:1" } }));
+        const followed = { generation: 3, incarnation: "two", supernode: "[::1]:7000" };
         await store.commit(writes({ followed }));
         await store.commit(writes({ ceiling: 5 }));
-        expect(store.facts.followed).toEqual(followed);
-        if (reopen !== undefined) expect(reopen().facts.followed).toEqual(followed);
+        expect(store.diskState.followed).toEqual(followed);
+        if (reopen !== undefined) expect(reopen().diskState.followed).toEqual(followed);
       }));
 
     test("ceiling, map, cursors and chunks are stored", () =>
       using(async ({ store }) => {
         const chunk = { chunk: "0123456789abcdef-0", owner: "/a", sizeBytes: 4096, checksum: "xxh3:0000000000000000" };
         await store.commit(writes({ ceiling: 2 ** 45, map: NODE_MAP, cursors: [{ diskId: "d", sequence: 9 }], chunks: [chunk] }));
-        expect([store.facts.ceiling, store.cursor("d"), store.cursor("e")]).toEqual([2 ** 45, 9, 0]);
-        expect(store.facts.map).toEqual(NODE_MAP);
+        expect([store.diskState.ceiling, store.cursor("d"), store.cursor("e")]).toEqual([2 ** 45, 9, 0]);
+        expect(store.diskState.map).toEqual(NODE_MAP);
         expect(store.rowsOfChunk(chunk.chunk)).toEqual([chunk]);
         expect(store.rowsOfChunk("0123456789abcdef-1")).toEqual([]);
         expect(store.usage().bytes).toBeGreaterThanOrEqual(4096);
@@ -327,7 +331,7 @@ const RANDOMS = ["r1", "r2", "r3", "r4"];
 interface AbstractCommit {
   readonly accepts: readonly {
     path: string;
-    random: string;
+    operationId: string;
     content: string | null;
     raise: number;
     chosen: boolean;
@@ -335,7 +339,7 @@ interface AbstractCommit {
   }[];
   readonly chosen: readonly { path: string; lower: number }[];
   readonly trims: readonly { path: string; lower: number; keep: readonly string[] }[];
-  readonly contents: readonly { path: string; random: string; content: string }[];
+  readonly contents: readonly { path: string; operationId: string; content: string }[];
   readonly dropped: readonly string[];
 }
 
@@ -344,7 +348,7 @@ const commitArbitrary: fc.Arbitrary<AbstractCommit> = fc.record({
   accepts: fc.array(
     fc.record({
       path: pathArbitrary,
-      random: fc.constantFrom(...RANDOMS),
+      operationId: fc.constantFrom(...RANDOMS),
       content: fc.option(fc.string({ maxLength: 6000 }), { nil: null }),
       raise: fc.nat(2),
       chosen: fc.boolean(),
@@ -355,7 +359,7 @@ const commitArbitrary: fc.Arbitrary<AbstractCommit> = fc.record({
   chosen: fc.array(fc.record({ path: pathArbitrary, lower: fc.nat(1) }), { maxLength: 2 }),
   trims: fc.array(fc.record({ path: pathArbitrary, lower: fc.nat(2), keep: fc.subarray(RANDOMS) }), { maxLength: 2 }),
   contents: fc.array(
-    fc.record({ path: pathArbitrary, random: fc.constantFrom(...RANDOMS), content: fc.string({ maxLength: 6000 }) }),
+    fc.record({ path: pathArbitrary, operationId: fc.constantFrom(...RANDOMS), content: fc.string({ maxLength: 6000 }) }),
     { maxLength: 2 },
   ),
   dropped: fc.oneof({ weight: 4, arbitrary: fc.constant([]) }, { weight: 1, arbitrary: fc.subarray(PATHS) }),
@@ -368,13 +372,13 @@ const newestOf = (model: readonly ModelRow[], path: string) => model.findLast((r
 /** Ballots of a path never fall. Each accept is at the path's highest ballot or a little above. */
 function concretely(commit: AbstractCommit, model: readonly ModelRow[]): { commit: NodeWrites; chosen: readonly Chosen[] } {
   const highest = new Map(PATHS.map((path) => [path, newestOf(model, path)?.ballot.counter ?? 1]));
-  const accepts = commit.accepts.map(({ path, random, content, raise, chosen, earlier: others }) => {
+  const accepts = commit.accepts.map(({ path, operationId, content, raise, chosen, earlier: others }) => {
     const counter = (highest.get(path) ?? 1) + raise;
     highest.set(path, counter);
     const earlier = others
-      .filter((other) => other !== random)
-      .map((other) => ({ random: other, head: bytes("alone"), content: bytes(`${counter} ${other}`) }));
-    return acceptOf(path, counter, { random, content: content === null ? null : bytes(content), chosen, earlier });
+      .filter((other) => other !== operationId)
+      .map((other) => ({ operationId: other, head: bytes("alone"), content: bytes(`${counter} ${other}`) }));
+    return acceptOf(path, counter, { operationId, content: content === null ? null : bytes(content), chosen, earlier });
   });
   const at = (path: string, lower: number): Chosen => ({ path, ballot: ballotOf(Math.max(1, (highest.get(path) ?? 1) - lower)) });
   const trims = commit.trims.map(({ path, lower, keep }) => ({ ...at(path, lower), keep }));
@@ -403,17 +407,17 @@ function applyToModel(
     const before = newestOf(model, path);
     const known = before?.chosen === true && sameBallot(before.ballot, ballot);
     for (const row of [...earlier.map((one) => ({ path, ballot, ...one, chosen: false })), accept]) {
-      const twin = model.find((other) => other.path === path && other.random === row.random && !other.gone);
+      const twin = model.find((other) => other.path === path && other.operationId === row.operationId && !other.gone);
       if (twin !== undefined) change(twin, { gone: true });
       const chosen = row === accept && (accept.chosen || known);
       model.push({ ...row, content: row.content ?? twin?.content ?? null, chosen, sequence: lastOf(model) + 1, gone: false });
     }
   }
-  for (const { path, random, head, content } of contents) {
+  for (const { path, operationId, head, content } of contents) {
     if (newestOf(model, path) === undefined) continue;
-    const twin = model.find((row) => row.path === path && row.random === random && !row.gone);
+    const twin = model.find((row) => row.path === path && row.operationId === operationId && !row.gone);
     if (twin !== undefined) change(twin, { content });
-    else model.unshift({ path, ballot: ABSENT, random, head, content, chosen: false, sequence: -1, gone: false });
+    else model.unshift({ path, ballot: ABSENT, operationId, head, content, chosen: false, sequence: -1, gone: false });
   }
   for (const trim of trims) for (const row of dropped(model, trim)) change(row, { gone: true });
   for (const { path, ballot } of chosen) {
@@ -426,7 +430,7 @@ function dropped(model: readonly ModelRow[], { path, ballot, keep }: Trim): Mode
   const older = model.filter(
     (row) => row.path === path && row !== newestOf(model, path) && compareBallots(row.ballot, ballot) < 0,
   );
-  return older.filter((row) => !keep.includes(row.random));
+  return older.filter((row) => !keep.includes(row.operationId));
 }
 
 function byUtf8(a: string, b: string): number {
@@ -442,9 +446,9 @@ function compare(store: NodeStore, model: readonly ModelRow[]): void {
     expect(shown(store.register(path))).toEqual(shown(newest));
     expect(shown(store.current(path))).toEqual(shown(newest));
     expect(text(store.current(path)?.content)).toEqual(newest && text(newest.content));
-    for (const random of RANDOMS) {
-      const row = model.find((candidate) => candidate.path === path && candidate.random === random && !candidate.gone);
-      expect(text(store.content(path, random)) ?? null).toEqual(text(row?.content) ?? null);
+    for (const operationId of RANDOMS) {
+      const row = model.find((candidate) => candidate.path === path && candidate.operationId === operationId && !candidate.gone);
+      expect(text(store.content(path, operationId)) ?? null).toEqual(text(row?.content) ?? null);
     }
   }
   const newest = PATHS.map((path) => newestOf(model, path)).filter((row) => row !== undefined);

@@ -20,13 +20,13 @@ export const bytes = (text: string): Uint8Array => new TextEncoder().encode(text
 export const ballotOf = (counter: number, node = 1): Ballot => ({ configuration: 1, counter, node });
 
 export function acceptOf(path: string, counter: number, some: Partial<AcceptWrite> = {}): AcceptWrite {
-  const random = some.random ?? `op-${counter}`;
+  const operationId = some.operationId ?? `op-${counter}`;
   return {
     path,
     ballot: ballotOf(counter),
-    head: bytes(`head of ${random}`),
-    random,
-    content: bytes(`bytes of ${random}`),
+    head: bytes(`head of ${operationId}`),
+    operationId,
+    content: bytes(`bytes of ${operationId}`),
     chosen: false,
     ...some,
   };

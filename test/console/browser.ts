@@ -79,7 +79,7 @@ export class TestBrowser implements AsyncDisposable {
 
 const AXE = readFileSync(require.resolve("axe-core/axe.min.js"), "utf8");
 
-interface Flaw {
+interface LineageError {
   readonly id: string;
   readonly nodes: readonly { readonly html: string; readonly failureSummary?: string }[];
 }
@@ -87,8 +87,8 @@ interface Flaw {
 /** What axe-core finds wrong with a page: what people could not see, reach or understand. */
 export async function flawsOf(page: Page): Promise<readonly string[]> {
   await page.evaluate(AXE);
-  const flaws: readonly Flaw[] = await page.evaluate("axe.run().then(({ violations }) => violations)");
-  return flaws.flatMap(({ id, nodes }) => nodes.map(({ html, failureSummary }) => `${id}: ${html} ${failureSummary}`));
+  const problems: readonly LineageError[] = await page.evaluate("axe.run().then(({ violations }) => violations)");
+  return problems.flatMap(({ id, nodes }) => nodes.map(({ html, failureSummary }) => `${id}: ${html} ${failureSummary}`));
 }
 
 /** Whether something is wider than the screen. */

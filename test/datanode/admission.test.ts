@@ -15,7 +15,7 @@ test("a member that returns uses the map of its admission only once it is on dis
   const { node, store } = cluster.member(3);
   const goesBy = (await cluster.until(node.getMap())).map;
   expect(goesBy.version).toBeGreaterThanOrEqual(before);
-  expect(store.facts.map).toEqual(goesBy);
+  expect(store.diskState.map).toEqual(goesBy);
 });
 
 test("a node that finds no SuperNode says so again and again, whatever address it has just tried", () => {

@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { codeOf } from "../../src/base/errors.ts";
 import { AdoptedMap, type MapDisk } from "../../src/datanode/membership/adopted-map.ts";
 import { PARTITIONS } from "../../src/limits.ts";
-import { withLife } from "../../src/supernode/membership/lives.ts";
+import { withNewIncarnation } from "../../src/supernode/membership/incarnations.ts";
 import { type ClusterMap, NodeState } from "../../src/wire/messages.ts";
 import { quickMapDisk } from "../client/fakes.ts";
 import { codeFrom, refusalOf } from "../refusal.ts";
@@ -87,13 +87,13 @@ test("a map counts only once it is durable (P16)", async () => {
   expect([refusalOfNumber(maps, 1), refusalOfNumber(maps, 2)]).toEqual(["CONFIGURATION_STALE", undefined]);
 });
 
-const life = { generation: 2, life: "one", supernode: "new:1" };
+const life = { generation: 2, incarnation: "one", supernode: "new:1" };
 
 test("a node that follows a generation takes no older map, and no map of another life in that generation (P17)", async () => {
   const written: object[] = [];
   const maps = new AdoptedMap(1, FORMING, {
     diskId: "d1",
-    runs: [],
+    incarnations: [],
     adopt: async (map, _joined, inForce) => {
       written.push(map);
       inForce();
@@ -104,7 +104,7 @@ test("a node that follows a generation takes no older map, and no map of another
   expect(written).toEqual([life]);
   await maps.adopt({ ...FORMING, version: 3, partitions });
   expect(maps.map).toBe(FORMING);
-  const refused = await maps.follow({ ...life, life: "two" }).catch((error: unknown) => error);
+  const refused = await maps.follow({ ...life, incarnation: "two" }).catch((error: unknown) => error);
   expect(codeOf(refused)).toBe("SUPERSEDED");
   expect(refused).toMatchObject({ details: { generation: 2 } });
   expect(await codeFrom(maps.follow({ ...life, generation: 1 }))).toBe("SUPERSEDED");
@@ -122,7 +122,7 @@ test("a node follows the same generation after a restart", async () => {
   await maps.adopt({ ...FORMING, version: 3, partitions });
   expect(maps.map).toBe(FORMING);
   expect(maps.generation).toBe(2);
-  expect(await codeFrom(maps.follow({ ...life, life: "two" }))).toBe("SUPERSEDED");
+  expect(await codeFrom(maps.follow({ ...life, incarnation: "two" }))).toBe("SUPERSEDED");
 });
 
 test("adopting a map also means following its generation", async () => {
@@ -147,18 +147,20 @@ test("a map that lists another disk under this node's number is not adopted, and
 });
 
 test("a node that has missed more starts of the SuperNode than a map lists goes on taking maps, also after a restart", async () => {
-  let map = withLife({ ...FORMING, partitions, supernodes: ["super:1"] }, "first");
-  const stored = { generation: 1, life: "first", supernode: "super:1" };
+  let map = withNewIncarnation({ ...FORMING, partitions, supernodes: ["super:1"] }, "first");
+  const stored = { generation: 1, incarnation: "first", supernode: "super:1" };
   const disk: MapDisk = { ...QUICK, follow: async (claim) => void Object.assign(stored, claim) };
   const maps = new AdoptedMap(1, map, disk, { ...stored });
-  for (let start = 1; start <= 70; start += 1) map = withLife(map, `life${start}`);
+  for (let start = 1; start <= 70; start += 1) map = withNewIncarnation(map, `life${start}`);
   await maps.adopt(map);
-  expect([maps.map.version, maps.life]).toEqual([map.version, "life70"]);
+  expect([maps.map.version, maps.incarnation]).toEqual([map.version, "life70"]);
   for (const node of [maps, new AdoptedMap(1, map, disk, stored)]) {
     await node.adopt({ ...map, version: map.version + 1 });
     expect(node.map.version).toBe(map.version + 1);
   }
-  const next = withLife(maps.map, "next");
-  await maps.follow({ ...stored, life: "next" }, next.lives);
-  expect(await codeFrom(maps.follow({ ...stored, life: "rival" }, withLife(map, "rival").lives))).toBe("SUPERSEDED");
+  const next = withNewIncarnation(maps.map, "next");
+  await maps.follow({ ...stored, incarnation: "next" }, next.lives);
+  expect(await codeFrom(maps.follow({ ...stored, incarnation: "rival" }, withNewIncarnation(map, "rival").lives))).toBe(
+    "SUPERSEDED",
+  );
 });

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { alarmWords } from "../../src/cluster/alarm.ts";
+import { formatAlarm } from "../../src/cluster/alarm.ts";
 import { ALARMS_MAX, Alarms } from "../../src/datanode/health/alarms.ts";
 
 function watched(): { alarms: Alarms; lines: string[] } {
@@ -38,7 +38,7 @@ test("of many items some are named and all are counted", () => {
   for (let index = 0; index < ALARMS_MAX + 5; index++) alarms.raise("corrupt", String(index), `chunk ${index}`);
   const [alarm] = alarms.list();
   expect(alarm).toMatchObject({ count: ALARMS_MAX + 5 });
-  expect(alarm === undefined ? [] : alarmWords(alarm).slice(-2)).toEqual([
+  expect(alarm === undefined ? [] : formatAlarm(alarm).slice(-2)).toEqual([
     `chunk ${ALARMS_MAX - 1}`,
     "and 5 more of kind corrupt",
   ]);

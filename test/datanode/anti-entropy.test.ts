@@ -132,7 +132,7 @@ class Bench {
           path,
           ballot: { configuration: 4, counter, node: 1 },
           head: HEAD,
-          random: RANDOM,
+          operationId: RANDOM,
           content,
           chosen: true,
         },

@@ -95,7 +95,14 @@ function acceptOf(i: number): AcceptWrite {
     window: [{ operation, refusal: "", version: 1 }],
     forgotten: 0,
   });
-  return { path: pathOf(i), ballot: { configuration: 1, counter: 1, node: 1 }, head, random, content: CONTENT, chosen: true };
+  return {
+    path: pathOf(i),
+    ballot: { configuration: 1, counter: 1, node: 1 },
+    head,
+    operationId: random,
+    content: CONTENT,
+    chosen: true,
+  };
 }
 
 /** Puts the same files on every disk. Each node has already read the others' change logs to their ends. */

@@ -236,13 +236,13 @@ describe("a cluster in memory", () => {
     const home = homeOf(cluster, "/a");
     const others = [1, 2, 3].filter((node) => node !== home);
     // The home's accepts reach nobody, so only the home holds the second version.
-    for (const other of others) cluster.network.setCut(cluster.member(home).proc.place, `dn-${other}:1`, true);
+    for (const other of others) cluster.network.setCut(cluster.member(home).proc.endpoint, `dn-${other}:1`, true);
     const put = client.put("/a", bytes("two"), { timeoutMs: 3_000 }).then(
       () => "done",
       (error: unknown) => codeOf(error) ?? String(error),
     );
     const outcome = await cluster.until(put);
-    for (const other of others) cluster.network.setCut(cluster.member(home).proc.place, `dn-${other}:1`, false);
+    for (const other of others) cluster.network.setCut(cluster.member(home).proc.endpoint, `dn-${other}:1`, false);
     cluster.runtime.advance(3_000);
     const now = await text(cluster, client, "/a");
     expect(["one", "two"]).toContain(now);

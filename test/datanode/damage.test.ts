@@ -18,7 +18,14 @@ async function damage(cluster: MemoryCluster, numbers: readonly number[], head: 
     const current = store.current(PATH);
     if (current === undefined) throw new Error("a node lacks the file");
     const random = "feedfeedfeedfeed";
-    const accept = { path: PATH, ballot: current.ballot, head, random, content: current.content, chosen: current.chosen };
+    const accept = {
+      path: PATH,
+      ballot: current.ballot,
+      head,
+      operationId: random,
+      content: current.content,
+      chosen: current.chosen,
+    };
     await cluster.until(store.commit(writes({ accepts: [accept] })));
   }
 }

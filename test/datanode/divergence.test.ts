@@ -111,7 +111,7 @@ test("two heads at one ballot are an alarm on both sides, and neither side copie
   cluster.crash(2);
   const head = held.head.map((byte, at) => (at === held.head.length - 1 ? byte ^ 1 : byte));
   const [random = ""] = store.rows.contents("/a");
-  const accept = { path: "/a", ballot: held.ballot, head, random, content: bytes("first"), chosen: true };
+  const accept = { path: "/a", ballot: held.ballot, head, operationId: random, content: bytes("first"), chosen: true };
   await cluster.until(store.commit({ accepts: [accept], trims: [], chunks: [], droppedChunks: [] }));
   cluster.restart(2);
   cluster.runtime.advance(3 * COMPARE_PAUSE_MS);

@@ -23,7 +23,7 @@ function pathOf(cluster: MemoryCluster): string {
 /** Cuts dn-1 off from the other DataNodes, or reconnects it. Clients can always reach it. */
 function isolate(cluster: MemoryCluster, cut: boolean): void {
   const [one, ...others] = cluster.members;
-  for (const other of others) cluster.network.setCut(one?.proc.place ?? "", other.proc.place, cut);
+  for (const other of others) cluster.network.setCut(one?.proc.endpoint ?? "", other.proc.endpoint, cut);
 }
 
 function askOne(cluster: MemoryCluster, path: string): Held {

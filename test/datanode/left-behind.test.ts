@@ -27,7 +27,7 @@ test("a replica learns what was chosen without it, even if nobody remembers that
   cluster.runtime.advance(1_000);
   const isolate = (cut: boolean) => {
     const [one, ...others] = cluster.members;
-    for (const other of others) cluster.network.setCut(one?.proc.place ?? "", other.proc.place, cut);
+    for (const other of others) cluster.network.setCut(one?.proc.endpoint ?? "", other.proc.endpoint, cut);
   };
   isolate(true);
   cluster.runtime.advance(5_000);

@@ -53,7 +53,7 @@ test("a bucket's rules delete files, discard old versions that are not locked, a
   expect(await Promise.all(all.map(found))).toEqual([false, false, true, true, true, true]);
   expect((await until(client.versions("/b/doc/d"))).map(({ version }) => version)).toEqual([30, 29, 28, 25, 7]); // two are locked
   expect(await until(codeFrom(client.versions("/b/gone/none")))).toBe("NOT_FOUND");
-  expect(await until(codeFrom(client.uploads.facts(upload)))).toBe("NOT_FOUND");
+  expect(await until(codeFrom(client.uploads.attributes(upload)))).toBe("NOT_FOUND");
 }, 60_000);
 
 test("an old version that is current again is not discarded", async () => {

@@ -32,8 +32,8 @@ const READ: RequestBody = { read: { path: PATH, want: Want.HEAD, version: 0 } };
 
 function cutOff(cluster: MemoryCluster, node: number): void {
   const { proc } = cluster.member(node);
-  for (const place of ["super", ...cluster.members.map((member) => member.proc.place)])
-    if (place !== proc.place) cluster.network.setCut(proc.place, place, true);
+  for (const place of ["super", ...cluster.members.map((member) => member.proc.endpoint)])
+    if (place !== proc.endpoint) cluster.network.setCut(proc.endpoint, place, true);
 }
 
 describe("a request with a newer map", () => {

@@ -55,7 +55,7 @@ test("a copy keeps all facts of its source, or has new ones, also on the source 
     await cluster.until(client.put(path, bytes, { ...facts, headers: () => ({ etag: "e" }) }));
     await cluster.until(client.copy(path, "/copy"));
     expect((await versionsOf(on, "/copy"))[0]).toMatchObject({ ...facts, headers: { etag: "e" } });
-    await cluster.until(client.copy(path, path, { facts: { headers: { etag: "f" } } }));
+    await cluster.until(client.copy(path, path, { attributes: { headers: { etag: "f" } } }));
     const [now, before] = await versionsOf(on, path);
     expect(now).toMatchObject({ version: 2, contentType: "", metadata: {}, headers: { etag: "f" }, checksum: before?.checksum });
     expect(now?.modifiedAtMs).toBeGreaterThan(5);

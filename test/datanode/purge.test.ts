@@ -211,7 +211,7 @@ test("aborting multipart uploads frees their parts, but not those of a file that
   await until(uploads.complete(completed, [part], {}, {}));
   uploads.abort = abort;
   expect(await until(client.purge("/b", { uploads: true }))).toMatchObject({ abortedUploads: 2, failures: 0 });
-  expect([await until(codeFrom(uploads.facts(open))), await bytes("/b/done"), chunks()]).toEqual(["NOT_FOUND", large(2), 6]);
+  expect([await until(codeFrom(uploads.attributes(open))), await bytes("/b/done"), chunks()]).toEqual(["NOT_FOUND", large(2), 6]);
   expect(cluster.member(1).store.pathsAfter("", 100)).toEqual(["/b/done"]);
 });
 

@@ -40,7 +40,7 @@ const THREE = ["one", "three", "two"];
 
 /** The disk loses the bytes of a version, as if they had never arrived. */
 async function forget(cluster: MemoryCluster, { store }: Member, random: string): Promise<void> {
-  const row = store.rowsOf(PATH).find((each) => each.random === random);
+  const row = store.rowsOf(PATH).find((each) => each.operationId === random);
   if (row === undefined) throw new Error("the file is missing");
   const { ballot = { configuration: 1, counter: 9e9, node: 1 } } = store.register(PATH) ?? {};
   const keep = randomsOf({ store } as Member).filter((each) => each !== random);
@@ -263,7 +263,7 @@ describe("heads", () => {
     if (current === undefined || row === undefined) throw new Error("the file is missing");
     const { ballot, content, chosen } = current;
     await cluster.until(
-      member.store.commit(writes({ accepts: [{ path: PATH, ballot, head, random: row.random, content, chosen }] })),
+      member.store.commit(writes({ accepts: [{ path: PATH, ballot, head, operationId: row.operationId, content, chosen }] })),
     );
   }
   const headAt = ({ store }: Member) => Buffer.from(store.register(PATH)?.head ?? []).toString("hex");
@@ -341,7 +341,7 @@ describe("when the replicas change", () => {
     const { ballot } = one?.store.register(PATH) ?? {};
     if (one === undefined || ballot === undefined) throw new Error("the file is missing");
     for (const random of randomsOf(one)) await forget(cluster, one, random);
-    for (const { proc } of others) cluster.network.setCut(one.proc.place, proc.place, true);
+    for (const { proc } of others) cluster.network.setCut(one.proc.endpoint, proc.endpoint, true);
     const { clock } = cluster.runtime;
     const beganMs = clock.monotonicMs();
     const now = configurationOf(cluster.map, partitionOf(cluster.map, PATH));
@@ -359,7 +359,7 @@ describe("when the replicas change", () => {
     const { ballot, head = new Uint8Array(0) } = one?.store.register(PATH) ?? {};
     if (one === undefined || ballot === undefined) throw new Error("the file is missing");
     await forget(cluster, one, decodeHeld(head).history[0]?.operation.random ?? "");
-    for (const { proc } of others) cluster.network.setCut(one.proc.place, proc.place, true);
+    for (const { proc } of others) cluster.network.setCut(one.proc.endpoint, proc.endpoint, true);
     const now = configurationOf(cluster.map, partitionOf(cluster.map, PATH));
     const completed = await cluster.until(one.node.repairs.reconciler.complete({ path: PATH, ballot }, now));
     expect(completed).toEqual({ sizeBytes: 0, lost: 0 });

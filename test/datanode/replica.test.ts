@@ -34,7 +34,7 @@ class Bench {
         },
         ...options,
       });
-    this.counter = new BallotCounter(this.store.facts.ceiling, new LeapBudget(this.runtime.clock));
+    this.counter = new BallotCounter(this.store.diskState.ceiling, new LeapBudget(this.runtime.clock));
     this.replica = new Replica({
       runtime: this.runtime,
       store: this.store,
@@ -203,7 +203,7 @@ describe("replica", () => {
     expect(asked.answer).toBeUndefined();
     bench.runtime.advance(1);
     expect(asked.answer?.promised).toBeTruthy();
-    expect(bench.store.facts.ceiling).toBeGreaterThan(ceiling + 10);
+    expect(bench.store.diskState.ceiling).toBeGreaterThan(ceiling + 10);
   });
 
   test("an accept that promises a ballot above the ceiling raises the ceiling in its own commit (P3, P7)", () => {
@@ -212,7 +212,7 @@ describe("replica", () => {
     const { accept: body } = accept("/a", ballot(1));
     if (!body) throw new Error("expected an accept");
     expect(bench.now({ accept: { ...body, next } })).toMatchObject({ accepted: {} });
-    expect([bench.commits, bench.store.facts.ceiling > next]).toEqual([1, true]);
+    expect([bench.commits, bench.store.diskState.ceiling > next]).toEqual([1, true]);
     const restarted = new Bench({}, bench.store);
     expect(restarted.now({ prepare: { path: "/a", ballot: ballot(next, 2) } })).toMatchObject({ refused: {} });
   });
@@ -225,8 +225,8 @@ describe("replica", () => {
     bench.runtime.runUntilIdle();
     void bench.replica.write({ ceiling: low });
     bench.runtime.runUntilIdle();
-    expect(bench.store.facts.ceiling).toBe(bench.counter.ceiling);
-    expect(bench.store.facts.ceiling).toBeGreaterThan(low + 10);
+    expect(bench.store.diskState.ceiling).toBe(bench.counter.ceiling);
+    expect(bench.store.diskState.ceiling).toBeGreaterThan(low + 10);
   });
 
   test("refuses requests while too many bytes wait for its disk, and takes them again afterwards", () => {
@@ -275,13 +275,13 @@ describe("replica", () => {
     bench.now(prepare("/a", ballot(50)));
     const { accept: missed } = accept("/a", ballot(5));
     if (!missed) throw new Error("expected an accept");
-    const learned = bench.replica.learn({ ...missed, content: missed.content, configuration: 1 });
+    const learned = bench.replica.learn({ ...missed, operationId: missed.random, configuration: 1 });
     bench.runtime.runUntilIdle();
     await learned;
     const held = bench.now(read("/a")).held;
     expect(held && sameBallot(held.ballot, ballot(5)) && held.chosen).toBe(true);
     expect(bench.now(accept("/a", ballot(50))).accepted).toBeTruthy();
-    const late = bench.replica.learn({ ...missed, content: missed.content, configuration: 1 });
+    const late = bench.replica.learn({ ...missed, operationId: missed.random, configuration: 1 });
     bench.runtime.runUntilIdle();
     await late;
     expect(bench.now(read("/a")).held?.ballot).toEqual(ballot(50));
@@ -299,7 +299,7 @@ describe("replica", () => {
     const newer = bench.ask(accept("/a", { ...ballot(3), configuration: 2 }));
     bench.runtime.runUntilIdle();
     await adopted;
-    expect(bench.store.facts.map?.version).toBe(9);
+    expect(bench.store.diskState.map?.version).toBe(9);
     expect(late.answer?.failure?.code).toBe("CONFIGURATION_STALE");
     expect(newer.answer?.accepted).toBeTruthy();
     expect(bench.store.register("/a")?.ballot.configuration).toBe(2);

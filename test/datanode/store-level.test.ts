@@ -6,7 +6,7 @@ import { codeFrom } from "../refusal.ts";
 import { heartbeat, refusal, ScriptedCluster } from "../supernode/scripted-cluster.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
 
-const levelsOnDisk = ({ members }: MemoryCluster) => members.map(({ store }) => storeLevelOf(store.facts.map ?? {}));
+const levelsOnDisk = ({ members }: MemoryCluster) => members.map(({ store }) => storeLevelOf(store.diskState.map ?? {}));
 
 async function raised(): Promise<MemoryCluster> {
   const cluster = new MemoryCluster();
@@ -41,7 +41,7 @@ test("a DataNode takes no map with a lower level, and none with a level that it 
   await cluster.until(node.adopt({ ...map, version: map.version + 1, storeLevel: 0 }));
   const unknown = node.adopt({ ...map, version: map.version + 1, storeLevel: STORE_LEVEL + 1 });
   expect(await codeFrom(cluster.until(unknown))).toBe("NOT_ALLOWED");
-  expect(store.facts.map?.version).toBe(map.version);
+  expect(store.diskState.map?.version).toBe(map.version);
 });
 
 test("a DataNode follows only a SuperNode that knows the level", async () => {
@@ -49,9 +49,9 @@ test("a DataNode follows only a SuperNode that knows the level", async () => {
   const { node, store } = cluster.member(1);
   const request = { clusterId: cluster.map.clusterId, generation: 2, life: "other", supernode: "other:1" };
   expect(await codeFrom(cluster.until(node.follow(request)))).toBe("NOT_ALLOWED");
-  expect(store.facts.followed?.generation).not.toBe(2);
+  expect(store.diskState.followed?.generation).not.toBe(2);
   await cluster.until(node.follow({ ...request, storeLevel: STORE_LEVEL }));
-  expect(store.facts.followed?.generation).toBe(2);
+  expect(store.diskState.followed?.generation).toBe(2);
 });
 
 test("a replica refuses the proposals of a DataNode that does not know the level", async () => {

@@ -323,12 +323,12 @@ test("a coordinator that does not know yet that buckets can have versioning drop
   const cluster = new MemoryCluster({ n: 3, w: 2, r: 2, upgrades: true });
   const until: MemoryCluster["until"] = (promise) => cluster.until(promise);
   for (const upgraded of [1, 3, 2]) {
-    if (upgraded === 2) cluster.network.setCut("super:1", cluster.member(1).proc.place, true);
+    if (upgraded === 2) cluster.network.setCut("super:1", cluster.member(1).proc.endpoint, true);
     cluster.crash(upgraded);
     cluster.restart(upgraded);
     cluster.runtime.advance(3_000);
   }
-  expect([1, 2].map((number) => cluster.member(number).store.facts.map?.format)).toEqual([1, FORMAT_LEVEL]);
+  expect([1, 2].map((number) => cluster.member(number).store.diskState.map?.format)).toEqual([1, FORMAT_LEVEL]);
   const client = await cluster.client();
   await until(client.put(bucketName("/b"), settings({ fromMs: 0 })));
   for (const other of [2, 3]) cluster.network.setCut("client", `dn-${other}:1`, true); // so that dn-1 is the coordinator

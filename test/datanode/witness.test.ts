@@ -27,8 +27,8 @@ interface Parts {
   readonly store?: MemoryNodeStore;
 }
 
-function hello(...runs: readonly Run[]): Hello {
-  return { clusterId: "c", node: 2, version: "", runs };
+function hello(...incarnations: readonly Run[]): Hello {
+  return { clusterId: "c", node: 2, version: "", runs: incarnations };
 }
 
 test("a disk that was restored to a state before its last known commit is refused", () => {
@@ -78,18 +78,18 @@ test("a disk is not taken for a copy of another one that a lost SuperNode had gi
  * dn-2 runs as `original` on this disk, and signs its commit count. What dn-1 then says about a disk with these runs; whether the
  * DataNode with that disk ends.
  */
-function refusedDisk(...runs: readonly Run[]) {
+function refusedDisk(...incarnations: readonly Run[]) {
   const key = countKeyOf(pemOf(newMemberKey()));
   const [original, other] = [new MemoryNodeStore(), new MemoryNodeStore()];
-  original.addRun(ORIGINAL.id, ORIGINAL.from);
-  for (const { id, from } of runs) other.addRun(id, from);
+  original.addIncarnation(ORIGINAL.id, ORIGINAL.from);
+  for (const { id, from } of incarnations) other.addIncarnation(id, from);
   const serving = witnessOf(2, expect.unreachable, { key, store: original });
   serving.serve();
   const signed = serving.signedCommits();
   const peer = witness();
   peer.met(hello(ORIGINAL));
   peer.heard(hello(ORIGINAL), 10, signed);
-  const refusal = peer.met(hello(...runs));
+  const refusal = peer.met(hello(...incarnations));
   const endedBy = (error: QdfsError, parts: Parts = {}): boolean => {
     let isEnded = false;
     const end = (): void => {

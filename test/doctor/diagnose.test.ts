@@ -1,16 +1,16 @@
 /** Diagnoses of made-up facts: the findings, their severity, and the suggested repairs. */
 import { describe, expect, test } from "bun:test";
 import { NO_BYTES } from "../../src/base/bytes.ts";
-import type { Role } from "../../src/base/ids.ts";
+import type { AccessRole } from "../../src/base/ids.ts";
 import { NO_ADDRESS } from "../../src/cluster/map.ts";
 import { backupAge } from "../../src/doctor/backup.ts";
 import { STANDSTILL_MS } from "../../src/doctor/changes.ts";
 import { diagnose, isHealthy } from "../../src/doctor/diagnose.ts";
 import { exposures, outcomeOf } from "../../src/doctor/exposure.ts";
-import type { KnownAccount } from "../../src/doctor/facts.ts";
-import type { Finding } from "../../src/doctor/finding.ts";
+import type { DoctorFinding } from "../../src/doctor/finding.ts";
 import { DOCTOR_EXAMPLES_MAX } from "../../src/doctor/finding.ts";
 import { healthRows, hostRows } from "../../src/doctor/health-rows.ts";
+import type { KnownAccount } from "../../src/doctor/observations.ts";
 import { FREE_BYTES_MIN, LOW_SPACE_BYTES } from "../../src/limits.ts";
 import { statusReply } from "../../src/supernode/status.ts";
 import { NodeState, SecurityMode } from "../../src/wire/messages.ts";
@@ -19,7 +19,7 @@ import { factsOf, mapOf, single, type World } from "./fakes.ts";
 const findings = (world: World) => diagnose(factsOf(world));
 const kinds = (world: World) => findings(world).map(({ kind, severity }) => `${severity} ${kind}`);
 
-function found(world: World, kind: string): Finding {
+function found(world: World, kind: string): DoctorFinding {
   const one = findings(world).find((candidate) => candidate.kind === kind);
   if (one === undefined) throw new Error(`no ${kind} among ${kinds(world).join(", ")}`);
   return one;
@@ -152,9 +152,9 @@ describe("the diagnosis", () => {
   });
 
   test("a node is started again on its disk and at its place, so that no data moves", () => {
-    const facts = factsOf({ dead: [2] });
-    const nodes = facts.map.nodes.map((node) => (node.number === 2 ? { ...node, zone: "rack 1", weight: 2 } : node));
-    const fix = diagnose({ ...facts, map: { ...facts.map, nodes } }).find(({ kind }) => kind === "node-down")?.fix;
+    const observations = factsOf({ dead: [2] });
+    const nodes = observations.map.nodes.map((node) => (node.number === 2 ? { ...node, zone: "rack 1", weight: 2 } : node));
+    const fix = diagnose({ ...observations, map: { ...observations.map, nodes } }).find(({ kind }) => kind === "node-down")?.fix;
     expect(fix?.[0]).toBe(
       "qdfs datanode --host h2 --port 72 --data DIR --existing --zone 'rack 1' --weight 2 --supernode s:7000",
     );
@@ -207,11 +207,11 @@ describe("the diagnosis", () => {
   });
 
   test("a node that hangs, one that the SuperNode does not hear, and one that flaps", () => {
-    const facts = factsOf({ dead: [2] });
-    const status = facts.status;
+    const observations = factsOf({ dead: [2] });
+    const status = observations.status;
     if (status === undefined) throw new Error("no status");
     const heard = status.nodes.map((one) => ({ ...one, node: { ...one.node, state: NodeState.UP } }));
-    expect(diagnose({ ...facts, status: { ...status, nodes: heard, raised: [] } }).map(({ kind }) => kind)).toContain(
+    expect(diagnose({ ...observations, status: { ...status, nodes: heard, raised: [] } }).map(({ kind }) => kind)).toContain(
       "node-unreachable",
     );
     const unheard = status.nodes.map((one) => ({ ...one, node: { ...one.node, state: NodeState.SUSPECT } }));
@@ -232,21 +232,23 @@ describe("the diagnosis", () => {
   });
 
   test("a new SuperNode only asks DataNodes that have an address", () => {
-    const facts = factsOf({ headless: true });
-    const nodes = facts.map.nodes.map((node) => (node.number === 1 ? { ...node, grpc: NO_ADDRESS } : node));
-    const fix = diagnose({ ...facts, map: { ...facts.map, nodes } }).find(({ kind }) => kind === "supernode-down")?.fix;
+    const observations = factsOf({ headless: true });
+    const nodes = observations.map.nodes.map((node) => (node.number === 1 ? { ...node, grpc: NO_ADDRESS } : node));
+    const fix = diagnose({ ...observations, map: { ...observations.map, nodes } }).find(
+      ({ kind }) => kind === "supernode-down",
+    )?.fix;
     const others = nodes.slice(1).map(({ grpc }) => grpc);
     expect(fix?.[1]).toContain(` --recover-from ${others.join(",")} `);
   });
 
   test("a new SuperNode of a secure cluster needs the recovery key", () => {
-    const facts = factsOf({ headless: true });
+    const observations = factsOf({ headless: true });
     const map = {
-      ...facts.map,
+      ...observations.map,
       supernodes: ["127.0.0.1:7000"],
       security: { recovery: new Uint8Array(0), mode: SecurityMode.SECURE },
     };
-    const fix = diagnose({ ...facts, map }).find(({ kind }) => kind === "supernode-down")?.fix;
+    const fix = diagnose({ ...observations, map }).find(({ kind }) => kind === "supernode-down")?.fix;
     expect(fix?.[0]).toBe("qdfs supernode --port 7000 --data DIR");
     expect(fix?.[1]).toMatch(/^qdfs supernode --port 7000 --recover-from \S+ --data EMPTY_DIR --recovery-key KEY /);
   });
@@ -324,8 +326,8 @@ describe("the diagnosis", () => {
       liveness: () => undefined,
       logAlarm: () => "",
       elsewhere: () => "",
-      waitingWords: () => "",
-      refusalWords: () => "",
+      formatWaiting: () => "",
+      formatRefusal: () => "",
       unreached: () => undefined,
       nowMs: 0,
       incomplete: "",
@@ -359,16 +361,19 @@ describe("the diagnosis", () => {
   });
 
   test("DataNodes that keep the others from using new formats are named, with the commands that start them again", () => {
-    const facts = factsOf();
-    const nodes = facts.map.nodes.map((node) => ({ ...node, format: node.number === 2 ? 0 : 2 }));
-    const found = diagnose({ ...facts, map: { ...facts.map, nodes } }).find(({ kind }) => kind === "format-waits");
+    const observations = factsOf();
+    const nodes = observations.map.nodes.map((node) => ({ ...node, format: node.number === 2 ? 0 : 2 }));
+    const found = diagnose({ ...observations, map: { ...observations.map, nodes } }).find(({ kind }) => kind === "format-waits");
     expect(found?.what).toContain("as soon as dn-2 is upgraded");
     expect(found?.fix).toEqual([expect.stringContaining("qdfs datanode --host h2 --port 72 ")]);
   });
 
   test("tokens that expire soon or have expired, and those that nobody uses", () => {
     const DAY_MS = 24 * 3_600_000;
-    const token = (name: string, made: { days?: number; left?: number; unused?: number; role?: Role } = {}): KnownAccount => {
+    const token = (
+      name: string,
+      made: { days?: number; left?: number; unused?: number; role?: AccessRole } = {},
+    ): KnownAccount => {
       const { days = 0, left = days, unused = 0, role = "writer" } = made;
       const times = { madeAtMs: DAY_MS, untilMs: days && (days + 1) * DAY_MS, leftMs: days ? left * DAY_MS : undefined };
       return { name, role, prefixes: ["/a"], key: NO_BYTES, seenAtMs: 0, unusedMs: unused * DAY_MS, ...times };

@@ -1,5 +1,5 @@
 /** Facts about a healthy cluster. Tests change them for the worse. */
-import type { Facts, ServerAnswer } from "../../src/doctor/facts.ts";
+import type { Observations, ServerAnswer } from "../../src/doctor/observations.ts";
 import type { NodeStatus, StatusReply } from "../../src/wire/messages.ts";
 import { type ClusterMap, type Configuration, NodeState } from "../../src/wire/messages.ts";
 
@@ -18,7 +18,7 @@ export interface World {
   readonly answers?: Readonly<Record<number, Partial<ServerAnswer>>>;
   readonly statuses?: Readonly<Record<number, Partial<NodeStatus>>>;
   readonly status?: Partial<StatusReply>;
-  readonly files?: Facts["files"];
+  readonly files?: Observations["files"];
   /** True if the SuperNode does not answer. */
   readonly headless?: boolean;
 }
@@ -75,7 +75,7 @@ export function single(nodes: readonly number[], w: number, r: number): Configur
   return { number: 1, sets: [{ nodes, w, r }] };
 }
 
-export function factsOf(world: World = {}): Facts {
+export function factsOf(world: World = {}): Observations {
   const map = mapOf(world);
   const { dead = [], answers = {}, headless = false } = world;
   return {

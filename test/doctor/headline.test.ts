@@ -2,14 +2,14 @@
 import { describe, expect, test } from "bun:test";
 import { byCause } from "../../src/doctor/causes.ts";
 import { diagnose } from "../../src/doctor/diagnose.ts";
-import { answering } from "../../src/doctor/facts.ts";
 import { headline } from "../../src/doctor/headline.ts";
+import { answering } from "../../src/doctor/observations.ts";
 import { Standing } from "../../src/wire/messages.ts";
 import { factsOf, type World } from "./fakes.ts";
 
 function said(world: World): readonly [string, string] {
-  const facts = factsOf(world);
-  const { severity, sentence } = headline(facts.map, answering(facts), facts.status, facts.files);
+  const observations = factsOf(world);
+  const { severity, sentence } = headline(observations.map, answering(observations), observations.status, observations.files);
   return [severity, sentence];
 }
 
@@ -27,9 +27,12 @@ describe("the sentence about a cluster", () => {
   test("does not say that all files can be read if one has no copy, or may have none", () => {
     const files = { checked: 1, isAll: true, thin: [{ path: "/big", copies: 0, n: 3, lacking: [] }], sameNames: [] };
     expect(said({ files })).toEqual(["critical", "1 file cannot be read: chunks are missing."]);
-    const facts = factsOf({});
-    const status = facts.status && { ...facts.status, raised: [{ node: 1, alarm: { kind: "corrupt", count: 1, words: [] } }] };
-    expect(headline(facts.map, answering(facts), status).sentence).toBe(
+    const observations = factsOf({});
+    const status = observations.status && {
+      ...observations.status,
+      raised: [{ node: 1, alarm: { kind: "corrupt", count: 1, words: [] } }],
+    };
+    expect(headline(observations.map, answering(observations), status).sentence).toBe(
       "Some copies are damaged or missing, and not repaired yet.",
     );
   });
@@ -48,9 +51,9 @@ describe("the sentence about a cluster", () => {
 
   test("names a DataNode that was declared dead only while files cannot be used without it", () => {
     const declared = (world: World) => {
-      const { map, ...facts } = factsOf({ dead: [3], ...world });
+      const { map, ...observations } = factsOf({ dead: [3], ...world });
       const nodes = map.nodes.map((node) => (node.number === 3 ? { ...node, standing: Standing.DEAD } : node));
-      return headline({ ...map, nodes }, answering({ map, ...facts }), facts.status).sentence;
+      return headline({ ...map, nodes }, answering({ map, ...observations }), observations.status).sentence;
     };
     expect(declared({ w: 3, r: 1 })).toBe("30 of 40 files cannot be written: dn-3 is dead and not replaced yet.");
     expect(declared({})).toBe("All files can be read and written.");

@@ -87,7 +87,7 @@ describe("a database", () => {
       ]),
       () => store.choose("/a", ballotOf(5)),
       () => store.changesAfter(0, 10),
-      () => [store.sequence, store.facts.ceiling, store.facts.map, store.cursor("peer"), store.usage()],
+      () => [store.sequence, store.diskState.ceiling, store.diskState.map, store.cursor("peer"), store.usage()],
       () => store.rowsOfChunk("0123456789abcdef-0"),
       () => store.maintain(),
     ];

@@ -7,8 +7,8 @@ import { join } from "node:path";
 import { credentialsOf } from "../../src/access/credentials.ts";
 import { keyFromSeed } from "../../src/access/keys.ts";
 import { tokenIn } from "../../src/access/token.ts";
-import type { Role } from "../../src/base/ids.ts";
-import { newToken } from "../../src/cli/places/new-token.ts";
+import type { AccessRole } from "../../src/base/ids.ts";
+import { newToken } from "../../src/cli/locations/new-token.ts";
 import { serveUpS3 } from "../../src/cli/serve/up-s3.ts";
 import { connect } from "../../src/client/connect.ts";
 import { openPageServer, serveConsole } from "../../src/console/serve.ts";
@@ -42,7 +42,7 @@ export interface Doors {
   readonly console: string;
 }
 
-const ROLES = ["reader", "gateway", "newcomer"] as const satisfies readonly Role[];
+const ROLES = ["reader", "gateway", "newcomer"] as const satisfies readonly AccessRole[];
 
 if (import.meta.main) {
   const root = process.argv[2] ?? "";

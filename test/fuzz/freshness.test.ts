@@ -54,7 +54,7 @@ class Watched {
       }
       case "cut":
         if (action.a === action.b || down.has(action.a) || down.has(action.b)) return;
-        cluster.network.setCut(cluster.member(action.a).proc.place, cluster.member(action.b).proc.place, action.cut);
+        cluster.network.setCut(cluster.member(action.a).proc.endpoint, cluster.member(action.b).proc.endpoint, action.cut);
         return;
       case "crash":
         if (down.size > 0) return;

@@ -98,7 +98,7 @@ describe("a body", () => {
       await unlessRefused(async () => {
         const payload = payloadOf(request, undefined, cut(Buffer.from(body), borders));
         const text = await textOf(payload.body);
-        const { sizeBytes } = payload.facts();
+        const { sizeBytes } = payload.summary();
         if (sizeBytes !== (payload.sizeBytes ?? sizeBytes)) throw new Error(`it has ${sizeBytes} bytes: ${text}`);
       });
     },

@@ -61,7 +61,14 @@ describe("a cluster with anything for heads on its disks", () => {
         if (held === undefined) continue;
         const changed = held.head.map((old, index) => (index === at % held.head.length ? byte : old));
         const random = `${at}`.padStart(16, "0").slice(0, 16);
-        const accept = { path: PATH, ballot: held.ballot, head: head ?? changed, random, content: held.content, chosen };
+        const accept = {
+          path: PATH,
+          ballot: held.ballot,
+          head: head ?? changed,
+          operationId: random,
+          content: held.content,
+          chosen,
+        };
         await cluster.until(store.commit(writes({ accepts: [accept] })));
       }
       for (const name of names) await cluster.until(outcomeOfPromise(OPERATIONS[name]?.(client) ?? Promise.resolve()));

@@ -28,8 +28,8 @@ import {
 import { compareUtf8 } from "../../src/base/utf8-order.ts";
 import { parseConsistency, parseRange } from "../../src/cli/flags/options.ts";
 import { parseVersionCondition } from "../../src/cli/flags/version-condition.ts";
-import { placeBelow } from "../../src/cli/local/local-tree.ts";
-import { nameBelow, parseTarget, segmentsBelow } from "../../src/cli/places/targets.ts";
+import { locationBelow } from "../../src/cli/local/local-tree.ts";
+import { nameBelow, parseTarget, segmentsBelow } from "../../src/cli/locations/targets.ts";
 import { parseQuorumSpec, QUORUM_DEFAULT } from "../../src/cluster/quorum-spec.ts";
 import { PATH_BYTES_MAX, REPLICAS_MAX } from "../../src/limits.ts";
 import { planOf } from "../../src/verify/bench/plan.ts";
@@ -100,7 +100,7 @@ describe("paths", () => {
 
   fuzz("no name leads out of a local directory", anyPath, (name) => {
     const place = valueOr(
-      outcomeOf(() => placeBelow("/top", name)),
+      outcomeOf(() => locationBelow("/top", name)),
       "BAD_PATH",
     );
     if (place !== undefined && name.isWellFormed()) expect(relative("/top", place)).toBe(name);

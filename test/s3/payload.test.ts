@@ -17,7 +17,7 @@ function put(headers: Readonly<Record<string, string>>) {
 async function read(headers: Readonly<Record<string, string>>, body: string | Uint8Array, borders: readonly number[] = []) {
   const request = put({ "content-length": `${body.length}`, ...headers });
   const payload = payloadOf(request, undefined, cut(Buffer.from(body), borders));
-  return { text: await textOf(payload.body), ...payload.facts() };
+  return { text: await textOf(payload.body), ...payload.summary() };
 }
 
 const HELLO_MD5 = "5d41402abc4b2a76b9719d911017c592";
@@ -135,7 +135,7 @@ describe("unsigned chunks", () => {
         const ours = { ...headers, "x-amz-decoded-content-length": `${content.length}`, "x-amz-trailer": "" };
         const payload = payloadOf(put(ours), undefined, source);
         expect(Buffer.compare(await gathered(payload.body, 300), content)).toBe(0);
-        expect(payload.facts().md5).toBe(createHash("md5").update(content).digest("hex"));
+        expect(payload.summary().md5).toBe(createHash("md5").update(content).digest("hex"));
       },
     );
     await assert(property, { seed: 19, numRuns: 200 });

@@ -4,7 +4,7 @@ import { sign } from "aws4";
 import { bucketName, policyName } from "../../src/base/register-name.ts";
 import { Buckets } from "../../src/buckets/buckets.ts";
 import { S3Keys } from "../../src/buckets/s3-keys.ts";
-import { newToken } from "../../src/cli/places/new-token.ts";
+import { newToken } from "../../src/cli/locations/new-token.ts";
 import { serveUpS3 } from "../../src/cli/serve/up-s3.ts";
 import { connect } from "../../src/client/connect.ts";
 import { SETTINGS_KNOWN_MS } from "../../src/limits.ts";

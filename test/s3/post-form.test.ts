@@ -58,7 +58,7 @@ describe("a form", () => {
     expect([request.method, request.bucket, request.key, signed.accessKey]).toEqual(["PUT", "photos", "in/dück.txt", "AKEY"]);
     expect(request.headers.get("content-type")).toBe("text/plain");
     expect(await textOf(payload.body)).toBe("hello");
-    expect(payload.facts().md5).toBe("5d41402abc4b2a76b9719d911017c592");
+    expect(payload.summary().md5).toBe("5d41402abc4b2a76b9719d911017c592");
   });
 
   test("can have tags, which are XML there", async () => {

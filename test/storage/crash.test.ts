@@ -31,7 +31,7 @@ test("every acknowledged commit survives SIGKILL, and no commit survives in part
     const acknowledged = await killedAfter(path, first, 30 + 70 * round);
     const store = SqliteNodeStore.open(path, "disk-1");
     expect(store.sequence).toBeGreaterThanOrEqual(acknowledged);
-    expect(store.sequence).toBe(store.facts.ceiling);
+    expect(store.sequence).toBe(store.diskState.ceiling);
     for (let counter = Math.max(1, store.sequence - 39); counter <= store.sequence; counter += 1) {
       const current = store.current(`/f${counter % 40}`);
       expect(current).toMatchObject({ sequence: counter, ballot: ballotOf(counter) });
@@ -67,7 +67,7 @@ test("a full disk refuses a whole commit, keeps what is stored, and takes commit
     }
     expect(codeOf(refused)).toBe("STORAGE_FULL");
     expect(counter).toBeGreaterThan(5);
-    expect([store.register(`/a${counter}`), store.register(`/b${counter}`), store.facts.ceiling]).toEqual([
+    expect([store.register(`/a${counter}`), store.register(`/b${counter}`), store.diskState.ceiling]).toEqual([
       undefined,
       undefined,
       counter - 1,
@@ -78,6 +78,6 @@ test("a full disk refuses a whole commit, keeps what is stored, and takes commit
     expect(store.register(`/b${counter}`)?.sequence).toBe(2 * counter);
     store.close();
     const again = SqliteNodeStore.open(join(directory, "node.db"), "disk-1");
-    expect([again.sequence, again.facts.ceiling, again.usage().files]).toEqual([2 * counter, counter, 2 * counter]);
+    expect([again.sequence, again.diskState.ceiling, again.usage().files]).toEqual([2 * counter, counter, 2 * counter]);
     again.close();
   }));

@@ -16,7 +16,7 @@ import { checksumOf } from "../../src/base/checksum.ts";
 import { codeOf, messageOf } from "../../src/base/errors.ts";
 import { type DataDir, openDataDir } from "../../src/storage/data-dir.ts";
 import { SqliteNodeStore } from "../../src/storage/datanode/node-store.ts";
-import type { Role } from "../../src/storage/files/identity.ts";
+import type { ServerRole } from "../../src/storage/files/identity.ts";
 import { LARGE_PAGE_BYTES } from "../../src/storage/sqlite/sqlite.ts";
 import { SqliteMapStore } from "../../src/storage/supernode/map-store.ts";
 import { acceptOf, writes } from "../conformance/node-writes.ts";
@@ -25,7 +25,7 @@ import { temporaryDirs } from "../temporary-dirs.ts";
 const temporary = temporaryDirs();
 const fresh = () => join(temporary(), "new");
 const random = { unit: () => 0.5, hex: (digits: number) => "ab".repeat(digits).slice(0, digits) };
-const open = (path: string, role: Role = "datanode") => openDataDir(path, role, random);
+const open = (path: string, role: ServerRole = "datanode") => openDataDir(path, role, random);
 
 /** A member's directory after a crash: the write-ahead log has not been copied into the database. */
 async function member(): Promise<string> {
@@ -52,7 +52,7 @@ function contents(path: string): string[] {
     });
 }
 
-function refusal(path: string, role: Role = "datanode"): { code: string | undefined; message: string } {
+function refusal(path: string, role: ServerRole = "datanode"): { code: string | undefined; message: string } {
   let directory: DataDir | undefined;
   try {
     directory = open(path, role);
@@ -132,7 +132,7 @@ describe("an unusable directory is refused with the reason and stays unchanged:"
     bytes.fill(0xa5, from, from + size);
     writeFileSync(path, bytes);
   };
-  const cases: Record<string, { reason: string; prepare: (path: string) => void; role?: Role }> = {
+  const cases: Record<string, { reason: string; prepare: (path: string) => void; role?: ServerRole }> = {
     "a newer format": {
       reason: "of a newer qdfs",
       prepare: (path) => edit(path, (identity) => ({ ...identity, format: 3 })),

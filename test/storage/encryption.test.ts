@@ -9,7 +9,7 @@ import { restoreBackup, sealedBackups } from "../../src/storage/backup-file.ts";
 import { openDataDir } from "../../src/storage/data-dir.ts";
 import { DiskChunkFiles } from "../../src/storage/datanode/chunk-files.ts";
 import { SqliteNodeStore } from "../../src/storage/datanode/node-store.ts";
-import type { Role } from "../../src/storage/files/identity.ts";
+import type { ServerRole } from "../../src/storage/files/identity.ts";
 import type { KeyFiles } from "../../src/storage/files/key-file.ts";
 import { KEY_BYTES } from "../../src/storage/files/sealing-key.ts";
 import { readAdminToken, writeAdminToken } from "../../src/storage/files/server-keys.ts";
@@ -32,7 +32,7 @@ function newKey(fill: number): string {
   return path;
 }
 
-function open(path: string, keys?: KeyFiles, role: Role = "datanode") {
+function open(path: string, keys?: KeyFiles, role: ServerRole = "datanode") {
   return openDataDir(path, role, random, keys);
 }
 
@@ -51,7 +51,7 @@ async function member(keys?: KeyFiles): Promise<string> {
   return path;
 }
 
-function refusal(path: string, keys?: KeyFiles, role?: Role): string {
+function refusal(path: string, keys?: KeyFiles, role?: ServerRole): string {
   try {
     open(path, keys, role).close();
     return "";

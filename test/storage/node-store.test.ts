@@ -66,7 +66,7 @@ test("a crash loses the commit under way as a whole, and no acknowledged one", a
   const third = store.commit(writes({ accepts: [acceptOf("/c", 3)] }));
   while (due.length > 0) due.shift()?.();
   await third;
-  expect([store.register("/b"), store.facts.ceiling, ended]).toEqual([undefined, 0, false]);
+  expect([store.register("/b"), store.diskState.ceiling, ended]).toEqual([undefined, 0, false]);
   expect(store.register("/a")?.ballot).toEqual(ballotOf(1));
   expect(store.register("/c")?.sequence).toBe(2);
 });
@@ -82,7 +82,7 @@ test("a crash may keep an unacknowledged commit, and forgets chosen marks that w
   void store.commit(writes({ accepts: [acceptOf("/c", 2)] }));
   store.crash(true);
   expect(store.register("/c")?.ballot).toEqual(ballotOf(2));
-  expect([store.facts.ceiling, store.register("/a")?.chosen, store.register("/b")?.chosen]).toEqual([7, true, false]);
+  expect([store.diskState.ceiling, store.register("/a")?.chosen, store.register("/b")?.chosen]).toEqual([7, true, false]);
 });
 
 test("the store in memory shows nothing of a commit before it is flushed, either", async () => {
@@ -90,7 +90,7 @@ test("the store in memory shows nothing of a commit before it is flushed, either
   const store = new MemoryNodeStore({ timers });
   const chunk = { chunk: `${"0".repeat(16)}-0`, owner: "/big", sizeBytes: 1, checksum: "xxh3:0" };
   const flushing = store.commit(writes({ accepts: [acceptOf("/a", 1)], chunks: [chunk], ceiling: 9 }));
-  expect([store.register("/a"), store.rowsOfChunk(chunk.chunk), store.sequence, store.facts.ceiling]).toEqual([
+  expect([store.register("/a"), store.rowsOfChunk(chunk.chunk), store.sequence, store.diskState.ceiling]).toEqual([
     undefined,
     [],
     0,
@@ -101,7 +101,7 @@ test("the store in memory shows nothing of a commit before it is flushed, either
   due.shift()?.();
   await flushing;
   expect(store.register("/a")?.ballot.counter).toBe(1);
-  expect([store.rowsOfChunk(chunk.chunk), store.sequence, store.facts.ceiling]).toEqual([[chunk], 1, 9]);
+  expect([store.rowsOfChunk(chunk.chunk), store.sequence, store.diskState.ceiling]).toEqual([[chunk], 1, 9]);
 });
 
 test("no part of a commit is visible before it is flushed: neither its values nor its chunks (P1)", async () => {

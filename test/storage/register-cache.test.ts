@@ -3,7 +3,7 @@ import { RegisterCache } from "../../src/storage/datanode/register-cache.ts";
 
 function registerOf(sequence: number) {
   const ballot = { configuration: 1, counter: sequence, node: 1 };
-  return { sequence, ballot, head: new Uint8Array(100), chosen: false, random: "r", content: undefined };
+  return { sequence, ballot, head: new Uint8Array(100), chosen: false, operationId: "r", content: undefined };
 }
 
 test("used values stay, unused ones go, and memory is bounded", () => {

@@ -4,7 +4,7 @@ import { describe, expect, test } from "bun:test";
 import { QdfsError } from "../../src/base/errors.ts";
 import { GENERATION_LEAP_MAX } from "../../src/limits.ts";
 import type { ControlConnection } from "../../src/ports.ts";
-import { CLAIM_PATIENCE_MS, takePlace, withLife } from "../../src/supernode/membership/lives.ts";
+import { CLAIM_PATIENCE_MS, takeOver, withNewIncarnation } from "../../src/supernode/membership/incarnations.ts";
 import { GenerationGuard } from "../../src/supernode/recovery/generation-guard.ts";
 import type { ClusterMap } from "../../src/wire/messages.ts";
 import { SecurityMode } from "../../src/wire/messages.ts";
@@ -61,7 +61,7 @@ describe("a SuperNode that starts again", () => {
   function start(world: Members, map: ClusterMap): Promise<ClusterMap> {
     const early = { callers: new Set<string>(), reported: new Map([["first", 1_000]]) };
     const parts = { runtime: world.runtime, control: world, address: "super:1", alone: true, early };
-    return world.runtime.until(takePlace(parts, withLife(map, "second")), 4 * CLAIM_PATIENCE_MS);
+    return world.runtime.until(takeOver(parts, withNewIncarnation(map, "second")), 4 * CLAIM_PATIENCE_MS);
   }
   const refusal = refusing(1, { issued: 1_000, flaw: "older" });
 
@@ -86,7 +86,7 @@ describe("a SuperNode that starts again", () => {
 
 test("a SuperNode that serves ends only if the maps of its members show that it was replaced, not by a report", async () => {
   const world = secured();
-  const own = withLife(MAP, "second");
+  const own = withNewIncarnation(MAP, "second");
   const ended: unknown[] = [];
   const guard = new GenerationGuard(
     world.runtime,

@@ -38,7 +38,7 @@ export class Members implements ControlDialer {
       getMap: async () => ({ map: there().maps.map, loads: [], counter: 1, wallMs: 0, version: "test" }),
       follow: async ({ generation, life, supernode, lives, dryRun }: FollowRequest): Promise<FollowReply> => {
         const { maps, diskId } = there();
-        return { map: await maps.follow({ generation, life, supernode }, lives, dryRun), number: maps.self, diskId };
+        return { map: await maps.follow({ generation, incarnation: life, supernode }, lives, dryRun), number: maps.self, diskId };
       },
       server: this.isSecure ? nodeName(this.adopted.get(address)?.maps.self ?? 0) : undefined,
       ...this.lies.get(address),

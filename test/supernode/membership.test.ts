@@ -169,8 +169,8 @@ describe("admission", () => {
     test("is refused when another run has served since, or when commits are missing (P33, P34)", async () => {
       const cluster = await ScriptedCluster.of(3);
       const { clusterId } = cluster.superNode.map;
-      const join = (...runs: Run[]) =>
-        cluster.until(cluster.superNode.join({ ...joinRequest(cluster.node(2)), clusterId, runs }));
+      const join = (...incarnations: Run[]) =>
+        cluster.until(cluster.superNode.join({ ...joinRequest(cluster.node(2)), clusterId, runs: incarnations }));
       await join(run("a", 0));
       await cluster.superNode.heartbeat(heartbeat(2, { run: "a", commits: 90 }));
       expect(await refusal(join(run("a", 0), run("b", 89)))).toMatch(/^DISK_REFUSED: dn-2 .* older copy/);
@@ -185,7 +185,7 @@ describe("admission", () => {
       const cluster = await ScriptedCluster.of(3);
       const { clusterId, generation: mapGeneration } = cluster.superNode.map;
       const known = { ...joinRequest(cluster.node(2)), clusterId, mapGeneration };
-      const join = (...runs: Run[]) => cluster.until(cluster.superNode.join({ ...known, runs }));
+      const join = (...incarnations: Run[]) => cluster.until(cluster.superNode.join({ ...known, runs: incarnations }));
       await join(run("a", 0));
       cluster.catalogue.apply({ files: [], heard: new Map([[known.diskId, { run: "a", commits: 50 }]]) });
       cluster.restart();

@@ -52,7 +52,7 @@ test("two lives never open the same generation", async () => {
 test("a member that follows the same generation of a lost SuperNode is not left behind, though the others would be enough", async () => {
   const world = members();
   const last = world.adopted.get("n3:1")?.maps;
-  await last?.follow({ generation: 2, life: "lost", supernode: "lost:1" }, [], false);
+  await last?.follow({ generation: 2, incarnation: "lost", supernode: "lost:1" }, [], false);
   await last?.adopt(await world.recover(["n1:1"]));
   expect(last?.map.generation).toBe(3);
 });

@@ -3,8 +3,8 @@ import { expect, test } from "bun:test";
 import { keyFromSeed, newTlsKey, publicPartOf } from "../../src/access/keys.ts";
 import { S3Secrets } from "../../src/access/s3-keys.ts";
 import { NO_BYTES } from "../../src/base/bytes.ts";
-import type { Role } from "../../src/base/ids.ts";
-import { accountsIn, insecureWords } from "../../src/cluster/accounts.ts";
+import type { AccessRole } from "../../src/base/ids.ts";
+import { accountsIn, formatInsecure } from "../../src/cluster/accounts.ts";
 import { ACCOUNTS_MAX } from "../../src/limits.ts";
 import type { Caller } from "../../src/ports.ts";
 import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
@@ -20,8 +20,8 @@ const keyOf = (fill: number): Buffer => publicPartOf(keyFromSeed(Buffer.alloc(16
 const KEY = keyOf(1);
 const { SECURE, MIXED, OPEN } = SecurityMode;
 
-const account = (name: string, role: Role): Account => ({ name, key: KEY, role, prefixes: ["/"], untilMs: 0, madeAtMs: 0 });
-const as = (role: Role): Caller => ({ address: "", node: 0, grant: { name: role, role, prefixes: ["/"] } });
+const account = (name: string, role: AccessRole): Account => ({ name, key: KEY, role, prefixes: ["/"], untilMs: 0, madeAtMs: 0 });
+const as = (role: AccessRole): Caller => ({ address: "", node: 0, grant: { name: role, role, prefixes: ["/"] } });
 const STRANGER: Caller = { address: "10.0.0.5", node: 0 };
 
 /** Three DataNodes that joined when the cluster was open. */
@@ -145,10 +145,10 @@ test("while a cluster gets a new key, old tokens decide nothing, and end when al
 });
 
 test("people are told what has to be done next", () => {
-  const next = (nodes: readonly number[], clients: readonly string[]) => insecureWords({ nodes, clients }).slice(1);
+  const next = (nodes: readonly number[], clients: readonly string[]) => formatInsecure({ nodes, clients }).slice(1);
   expect(next([2], [])).toEqual(["dn-2 has no keys yet, or is down"]);
   expect(next([2, 3], [])).toEqual(["dn-2 and dn-3 have no keys yet, or are down"]);
   expect(next([], ["10.0.0.5"])).toEqual(["clients came without a token in the last 10 minutes: 10.0.0.5"]);
   expect(next([], [])).toEqual([]);
-  expect(insecureWords(null)).toEqual([]);
+  expect(formatInsecure(null)).toEqual([]);
 });

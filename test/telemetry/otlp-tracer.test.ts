@@ -7,7 +7,7 @@ import { OtlpTracer } from "../../src/telemetry/otlp-tracer.ts";
 import { HttpRequests } from "../../src/transport/http-requests.ts";
 import { Collector, factOf } from "./collector.ts";
 
-const STEP: Step = { name: "put", kind: "client", parent: undefined, facts: { "qdfs.path": "/a", "qdfs.requests": 3 } };
+const STEP: Step = { name: "put", kind: "client", parent: undefined, attributes: { "qdfs.path": "/a", "qdfs.requests": 3 } };
 const PARENT = { recorded: `00-${"a".repeat(32)}-${"b".repeat(16)}-01`, not: `00-${"a".repeat(32)}-${"b".repeat(16)}-00` };
 
 function tracerFor(env: Readonly<Record<string, string>>) {

@@ -21,7 +21,7 @@ import { HttpControlDialer } from "../../src/transport/http/control.ts";
 import { askCertificate, askIntroduction } from "../../src/transport/http/introduction.ts";
 import { portOf, startHttpServer } from "../../src/transport/http/server.ts";
 import { WebSocketSessionDialer } from "../../src/transport/http/web-socket-session.ts";
-import { Slots } from "../../src/transport/slots.ts";
+import { OpenLimit } from "../../src/transport/open-limit.ts";
 import { SecurityMode } from "../../src/wire/messages.ts";
 import { testMap } from "../client/fakes.ts";
 import { readOf, serviceOf, TestCounter } from "../conformance/session.ts";
@@ -393,7 +393,7 @@ describe("while the cluster becomes secure", () => {
 
   test("a server forgets each connection when it has ended, whoever ended it", async () => {
     const { http } = await serve(await mixed());
-    const left = spyOn(Slots.prototype, "leave");
+    const left = spyOn(OpenLimit.prototype, "leave");
     closing.push(() => left.mockRestore());
     const to = { host: HOST, port: parseAddress(http.address).port };
     const ask = async (isSecure: boolean, isPatient: boolean): Promise<void> => {

@@ -1,6 +1,6 @@
 /** What the page and `qdfs stat` say about the copies of a file. */
 import { expect, test } from "bun:test";
-import { safetyWords } from "../../src/views/copies.ts";
+import { formatSafety } from "../../src/views/copies.ts";
 
 const held = (current: number) => Array.from({ length: 3 }, (_, index) => ({ state: index < current ? "current" : "behind" }));
 
@@ -12,9 +12,9 @@ test.each([
   [3, 1, "1 of 3 copies are current, and 2 are needed"],
   [2, 3, "2 of 3 copies are current, none to spare"],
 ])("%p current copies of a file, and %p of its content: %s", (current, chunkCopies, words) => {
-  expect(safetyWords({ copies: held(current), chunkCopies }, 2)).toBe(words);
+  expect(formatSafety({ copies: held(current), chunkCopies }, 2)).toBe(words);
 });
 
 test("a file that has only one copy is not called safe", () => {
-  expect(safetyWords({ copies: [{ state: "current" }], chunkCopies: null }, 1)).toBe("Its only copy is current");
+  expect(formatSafety({ copies: [{ state: "current" }], chunkCopies: null }, 1)).toBe("Its only copy is current");
 });

@@ -10,8 +10,8 @@ import { Child } from "../child.ts";
 import { ENGINE_ENV, programArguments } from "../entry/long-lived.ts";
 import { parseFailureLine } from "../output/failure.ts";
 import { ClockBounds } from "./clock-bounds.ts";
+import { BENCH_CHILD_ENV, type ChildMessage, type ParentMessage, parseChildMessage } from "./messages.ts";
 import type { Source } from "./records.ts";
-import { BENCH_CHILD_ENV, type ChildWord, childWord, type ParentWord } from "./words.ts";
 
 /** How often each client process is asked for its clock. The narrowest answer bounds the error of its times. */
 const BENCH_CLOCK_QUESTIONS = 30;
@@ -46,7 +46,7 @@ export class BenchChild implements LoadProcess {
       endsWithInput: true,
       env: { ...process.env, ...ENGINE_ENV, [BENCH_CHILD_ENV]: "1" },
       descriptor: options.record,
-      stdout: (line) => this.#heard(childWord(line)),
+      stdout: (line) => this.#heard(parseChildMessage(line)),
       stderr: (line) => {
         const failure = parseFailureLine(line);
         if (failure === undefined) options.say(`${this.name}: ${line}`);
@@ -112,7 +112,7 @@ export class BenchChild implements LoadProcess {
     await this.#process.stop("SIGKILL");
   }
 
-  #heard(said: ChildWord): void {
+  #heard(said: ChildMessage): void {
     if (said.word === "ready") this.#ready.resolve();
     else if (said.word === "clock") this.#answered(said.nowMs);
     else if (said.word === "interval") this.#take(said.index, LoadCounts.of(this.#options.job.nodes, said.counts), said.whole);
@@ -129,7 +129,7 @@ export class BenchChild implements LoadProcess {
     this.#done.reject(failure);
   }
 
-  #say(word: ParentWord): void {
+  #say(word: ParentMessage): void {
     this.#process.tell(JSON.stringify(word));
   }
 }

@@ -9,9 +9,9 @@ import { Operations } from "../../verify/bench/operations.ts";
 import type { Share } from "../../verify/bench/share.ts";
 import { Values } from "../../verify/bench/values.ts";
 import type { Output } from "../output/output.ts";
+import { type ChildMessage, parseParentMessage, RECORD_DESCRIPTOR } from "./messages.ts";
 import { Recorder } from "./records.ts";
 import { benchTargetOf } from "./target.ts";
-import { type ChildWord, parentWord, RECORD_DESCRIPTOR } from "./words.ts";
 
 interface Job {
   readonly job: FleetJob;
@@ -25,10 +25,10 @@ export class Parent {
   stopped = false;
 
   /** Starts to listen. This process exits when the parent ends. */
-  constructor(say: (word: ChildWord) => void, runtime: Runtime) {
+  constructor(say: (word: ChildMessage) => void, runtime: Runtime) {
     const lines = createInterface({ input: process.stdin });
     lines.on("line", (line) => {
-      const said = parentWord(line);
+      const said = parseParentMessage(line);
       if (said.word === "clock") say({ word: "clock", nowMs: runtime.clock.monotonicMs() });
       else if (said.word === "job") this.#job.resolve(said);
       else if (said.word === "start") this.#startMs.resolve(said.atMs);
@@ -50,7 +50,7 @@ export class Parent {
 
 /** Generates one share of the load with a connected client. */
 export async function serveParent(parent: Parent, client: Client, runtime: Runtime, output: Output): Promise<Exit> {
-  const say = (word: ChildWord) => output.row(word);
+  const say = (word: ChildMessage) => output.row(word);
   const { job, share } = await parent.job;
   const { plan, directory, nodes, block, record } = job;
   const recorder = record ? new Recorder(RECORD_DESCRIPTOR) : undefined;

@@ -68,7 +68,7 @@ export class ChaosRun {
       if (first === undefined) throw new QdfsError("BUG", "a run has clients");
       await this.#serving(first);
       this.#say(
-        `1 SuperNode and ${this.#plan.nodes} DataNodes are running, ${this.#cluster.networkWords}; seed ${this.#plan.seed}`,
+        `1 SuperNode and ${this.#plan.nodes} DataNodes are running, ${this.#cluster.networkDescription}; seed ${this.#plan.seed}`,
       );
       return await runChaos(this.#plan, {
         cluster: this.#cluster,

@@ -44,13 +44,13 @@ export function damageChunkFile(dataDir: string, random: Random): string | undef
 }
 
 /** Flips bytes of the database. `undo` restores the files. No process may have them open. */
-export function damageDatabaseFile(dataDir: string, keepIn: string, random: Random): { words: string; undo: () => void } {
+export function damageDatabaseFile(dataDir: string, keepIn: string, random: Random): { description: string; undo: () => void } {
   mkdirSync(keepIn, { recursive: true });
   const files = DATABASE_FILES.filter((name) => existsSync(join(dataDir, name)));
   for (const name of files) copyFileSync(join(dataDir, name), join(keepIn, name));
   const words = `${flipBytes(join(dataDir, DATABASE), random)} of ${DATABASE} flipped`;
   return {
-    words,
+    description: words,
     undo: () => {
       for (const name of DATABASE_FILES) rmSync(join(dataDir, name), { force: true });
       for (const name of files) copyFileSync(join(keepIn, name), join(dataDir, name));

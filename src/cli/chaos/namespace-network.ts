@@ -13,7 +13,7 @@ import { formatAddress } from "../../base/units.ts";
 import type { Undo } from "../../verify/chaos/cluster.ts";
 import { CLIENT, type FaultKind, type ServerName } from "../../verify/chaos/faults.ts";
 import { IpCommands } from "./ip-commands.ts";
-import type { Meets, Network, Party, Place } from "./network.ts";
+import type { Host, Meets, Network, Party } from "./network.ts";
 
 const BRIDGE = "qdfs";
 /** The name of the interface in a server's namespace. */
@@ -33,7 +33,7 @@ interface Machine {
 }
 
 export class NamespaceNetwork implements Network {
-  readonly words = "each server in its own network namespace";
+  readonly description = "each server in its own network namespace";
   readonly impossible: ReadonlySet<FaultKind> = new Set(["delay", "reset"]);
   readonly #machines: Machine[] = [];
   readonly #incident: (line: string) => void;
@@ -46,7 +46,7 @@ export class NamespaceNetwork implements Network {
     this.#incident = incident;
   }
 
-  async place(server: ServerName): Promise<Place> {
+  async host(server: ServerName): Promise<Host> {
     if (this.#machines.length === 0) this.#machines.push(await this.#bridge());
     const machine = await this.#join(server);
     return {

@@ -9,7 +9,7 @@ export type Party = ServerName | typeof CLIENT;
 export type Meets = (from: Party, to: Party) => boolean;
 
 /** Where a server runs. It keeps its place across restarts. */
-export interface Place {
+export interface Host {
   /** Prefix of the server's command line that starts it in its place; may be empty. */
   readonly command: readonly string[];
   /** The gRPC port to use; 0: any free port. */
@@ -22,11 +22,11 @@ export interface Place {
 
 export interface Network {
   /** A short description for the timeline. */
-  readonly words: string;
+  readonly description: string;
   /** Link faults that this network cannot produce. */
   readonly impossible: ReadonlySet<FaultKind>;
   /** `listening` returns HOST:PORT where the server listens at the moment; undefined: it does not. */
-  place(server: ServerName, listening: (port: "grpc" | "http") => string | undefined): Promise<Place>;
+  host(server: ServerName, listening: (port: "grpc" | "http") => string | undefined): Promise<Host>;
   /** No byte passes in that direction, in existing and new connections. TCP delivers the bytes after the cut is undone. */
   cut(meets: Meets): Undo;
   /** Delays all bytes by `delayMs`. */

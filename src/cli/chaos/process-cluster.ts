@@ -80,8 +80,8 @@ export class ProcessCluster implements ClusterUnderTest {
   }
 
   /** A short description of the network between the servers. */
-  get networkWords(): string {
-    return this.#network.words;
+  get networkDescription(): string {
+    return this.#network.description;
   }
 
   /** The addresses of all servers, for clients. */
@@ -169,7 +169,7 @@ export class ProcessCluster implements ClusterUnderTest {
     return damageChunkFile(this.#member(server).dataDir, random);
   }
 
-  damageDatabase(server: ServerName, random: Random): { readonly words: string; readonly undo: Undo } {
+  damageDatabase(server: ServerName, random: Random): { readonly description: string; readonly undo: Undo } {
     return damageDatabaseFile(this.#member(server).dataDir, join(this.#options.dir, `${server}.before-damage`), random);
   }
 
@@ -182,7 +182,7 @@ export class ProcessCluster implements ClusterUnderTest {
     const { dir, log } = this.#options;
     const role = name === SUPERNODE ? "supernode" : "datanode";
     const dataDir = this.fillable.includes(name) && this.#disk !== undefined ? join(this.#disk.path, "data") : join(dir, name);
-    const { command, port, args: placeArgs, address } = await this.#network.place(name, (port) => child.serving?.[port]);
+    const { command, port, args: placeArgs, address } = await this.#network.host(name, (port) => child.serving?.[port]);
     const child: ChildServer = new ChildServer({
       role,
       name,

@@ -9,7 +9,7 @@ import { assert } from "../../base/errors.ts";
 import { formatAddress, parseAddress } from "../../base/units.ts";
 import type { Undo } from "../../verify/chaos/cluster.ts";
 import { CLIENT, type FaultKind, type ServerName } from "../../verify/chaos/faults.ts";
-import type { Meets, Network, Party, Place } from "./network.ts";
+import type { Host, Meets, Network, Party } from "./network.ts";
 
 const HOST = "127.0.0.1";
 /** Bytes held back per direction of a connection. Beyond this the proxy stops reading from the sender. */
@@ -29,7 +29,7 @@ export interface Endpoint {
 }
 
 export class ProxyNetwork implements Network {
-  readonly words = "each server behind proxies";
+  readonly description = "each server behind proxies";
   /** These faults need the caller of a connection, which only Linux reports. */
   readonly impossible: ReadonlySet<FaultKind> = new Set(process.platform === "linux" ? [] : ["cut", "one-way"]);
   readonly #callerOf: (port: number, proxyPort: number) => Party | undefined;
@@ -42,7 +42,7 @@ export class ProxyNetwork implements Network {
     this.#callerOf = callerOf;
   }
 
-  async place(server: ServerName, listening: (port: "grpc" | "http") => string | undefined): Promise<Place> {
+  async host(server: ServerName, listening: (port: "grpc" | "http") => string | undefined): Promise<Host> {
     const open = (port: "grpc" | "http") => this.open({ server, target: () => listening(port) });
     const address = await open("grpc");
     const args = ["--advertise", address, "--advertise-http", await open("http")];

@@ -3,8 +3,8 @@ import { Anchors } from "../../access/audit-chain.ts";
 import { type AuditEntry, isAbout } from "../../access/audit-entry.ts";
 import { Exit, QdfsError } from "../../base/errors.ts";
 import { parseDirectoryPath, typedName } from "../../base/path.ts";
+import { oneLine } from "../../base/text.ts";
 import { formatMany, formatTime } from "../../base/units.ts";
-import { oneLine } from "../../base/words.ts";
 import { ClientCommand } from "../base-command.ts";
 import { parseMoment } from "../flags/at-flag.ts";
 import { readLines } from "../local/line-file.ts";
@@ -78,7 +78,7 @@ export class AuditCommand extends ClientCommand {
         if (count % DRAIN_EVERY === 0) await output.drained();
         if (who !== undefined && entry.who !== who) continue;
         if (prefix !== undefined && !isAbout(entry, prefix)) continue;
-        output.row(entry, words(entry));
+        output.row(entry, formatAuditEntry(entry));
       }
     });
     return Exit.DONE;
@@ -102,7 +102,7 @@ export class AuditCommand extends ClientCommand {
           removedAt === "" ? "" : `. Older ones were removed at ${formatTime(Date.parse(removedAt))} (--audit-size)`;
         const whole = `${formatMany(lines, "line")} since ${formatTime(Date.parse(since))}, as they were written`;
         const sound = `${server}: ${whole}${shortened}`;
-        output.row(log, flaws.length === 0 ? sound : flaws.map((flaw) => `${server}: ${flaw}`).join("\n"));
+        output.row(log, flaws.length === 0 ? sound : flaws.map((problem) => `${server}: ${problem}`).join("\n"));
       }
       if (isSound && worst !== undefined) throw worst;
       return isSound ? Exit.DONE : Exit.VIOLATION;
@@ -110,7 +110,7 @@ export class AuditCommand extends ClientCommand {
   }
 }
 
-function words({ time, who, from, what, path, source, version, outcome, times }: AuditEntry): string {
+function formatAuditEntry({ time, who, from, what, path, source, version, outcome, times }: AuditEntry): string {
   const parts = [
     formatTime(Date.parse(time)),
     (who || "a stranger").padEnd(15),

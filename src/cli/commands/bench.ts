@@ -6,7 +6,7 @@ import { ClientCommand } from "../base-command.ts";
 import { Parent, serveParent } from "../bench/child.ts";
 import { compareFiles } from "../bench/compare-files.ts";
 import { benchRuntime, measure } from "../bench/measure.ts";
-import { BENCH_CHILD_ENV } from "../bench/words.ts";
+import { BENCH_CHILD_ENV } from "../bench/messages.ts";
 import { asFlags } from "../entry/arguments.ts";
 import type { Output } from "../output/output.ts";
 

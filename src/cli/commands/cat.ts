@@ -3,11 +3,11 @@ import type { Exit } from "../../base/errors.ts";
 import { parseVersionedPath } from "../../base/path.ts";
 import { ClientCommand } from "../base-command.ts";
 import { consistencyFlag, parseConsistency } from "../flags/options.ts";
+import { followed } from "../locations/links.ts";
+import { expanded, typedItems } from "../locations/patterns.ts";
+import { onVersion, type TypedFile } from "../locations/typed-files.ts";
 import { inTurn } from "../output/batch-report.ts";
 import type { Output } from "../output/output.ts";
-import { followed } from "../places/links.ts";
-import { expanded, typedItems } from "../places/patterns.ts";
-import { onVersion, type TypedFile } from "../places/typed-files.ts";
 
 export class CatCommand extends ClientCommand {
   static override paths = [["cat"]];

@@ -1,11 +1,10 @@
 import { Command, Option } from "clipanion";
 import { codeOf, Exit, messageOf, QdfsError } from "../../base/errors.ts";
 import { formatCount } from "../../base/units.ts";
-
+import { judgementLines } from "../../verify/check/format.ts";
 import type { RecordedListing, RecordedOperation } from "../../verify/check/history.ts";
 import { parseHistoryLine } from "../../verify/check/history-file.ts";
 import { judge } from "../../verify/check/judge.ts";
-import { judgementLines } from "../../verify/check/words.ts";
 import { QdfsCommand } from "../base-command.ts";
 import { readLines } from "../local/line-file.ts";
 import type { Output } from "../output/output.ts";

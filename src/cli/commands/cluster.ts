@@ -3,8 +3,8 @@ import { tokenIn } from "../../access/token.ts";
 import { Exit, QdfsError } from "../../base/errors.ts";
 import { parseAddresses } from "../../base/units.ts";
 import { QdfsCommand } from "../base-command.ts";
+import { addressesOf, type Clusters, readClusters, writeClusters } from "../locations/clusters.ts";
 import { type Output, table } from "../output/output.ts";
-import { addressesOf, type Clusters, readClusters, writeClusters } from "../places/clusters.ts";
 
 export class ClusterCommand extends QdfsCommand {
   static override paths = [["cluster"]];

@@ -2,13 +2,13 @@ import { Cli, Command, Option } from "clipanion";
 import { Exit, QdfsError } from "../../base/errors.ts";
 import { nodeName } from "../../base/ids.ts";
 import type { Client } from "../../client/connect.ts";
-import { pathWords } from "../../views/files.ts";
+import { formatEntryPath } from "../../views/files.ts";
 import { ClientCommand } from "../base-command.ts";
 import { arrange, valueFlagsOf, verbFirst } from "../entry/arguments.ts";
 import { TOPICS } from "../entry/topics.ts";
 import type { CommandContext, Verb } from "../entry/verb.ts";
+import { type Location, parseLocation, readClusters, TAKE_LOCATIONS } from "../locations/clusters.ts";
 import type { Output } from "../output/output.ts";
-import { type Place, parsePlace, readClusters, TAKE_PLACES } from "../places/clusters.ts";
 
 /**
  * What each shell runs. All of them ask `qdfs completion words` how to complete the last word. In bash, the script must quote
@@ -106,10 +106,10 @@ export class CompletionCommand extends ClientCommand {
     if (valueFlags.has(flag)) return [];
     if (word.startsWith("-")) return starting(flags);
     if (["drain", "remove", "admit"].includes(name)) return starting(await this.#nodes());
-    const { place, prefix } = placeAt(before, word);
-    if (place !== undefined) return (await this.#remotePaths(place.path, place.cluster)).map((path) => prefix + path);
+    const { location, prefix } = locationAt(before, word);
+    if (location !== undefined) return (await this.#remotePaths(location.path, location.cluster)).map((path) => prefix + path);
     const isFirst = !arrange(words, valueFlags).includes("--");
-    const isLocal = TAKE_PLACES.includes(name) || (name === "put" && isFirst) || (name === "get" && !isFirst);
+    const isLocal = TAKE_LOCATIONS.includes(name) || (name === "put" && isFirst) || (name === "get" && !isFirst);
     if (word.startsWith("/") || (word === "" && verb.category === "Files" && !isLocal))
       return await this.#remotePaths(
         word || "/",
@@ -130,10 +130,13 @@ export class CompletionCommand extends ClientCommand {
 }
 
 /** `home:/docs` is one word, or three as bash splits it. Then only the last one is completed. */
-function placeAt(before: readonly string[], word: string): { readonly place: Place | undefined; readonly prefix: string } {
+function locationAt(
+  before: readonly string[],
+  word: string,
+): { readonly location: Location | undefined; readonly prefix: string } {
   const split = word === ":" ? [...before, word] : before;
-  if (split.at(-1) !== ":") return { place: parsePlace(word), prefix: word.slice(0, word.indexOf(":") + 1) };
-  return { place: parsePlace(`${split.at(-2)}:${word === ":" ? "" : word}`), prefix: "" };
+  if (split.at(-1) !== ":") return { location: parseLocation(word), prefix: word.slice(0, word.indexOf(":") + 1) };
+  return { location: parseLocation(`${split.at(-2)}:${word === ":" ? "" : word}`), prefix: "" };
 }
 
 async function flagsOf(verb: Verb) {
@@ -154,7 +157,7 @@ async function pathsFrom(client: Client, word: string): Promise<readonly string[
   for await (const entry of client.list(directory, { after, eventual: true })) {
     const { path } = entry;
     if (path > word && !path.startsWith(word)) break;
-    const shown = pathWords(entry);
+    const shown = formatEntryPath(entry);
     if (shown.startsWith(word)) found.push(shown);
     if (found.length === CANDIDATES_MAX) break;
   }

@@ -2,8 +2,8 @@ import { Command, Option } from "clipanion";
 import type { Path } from "../../base/ids.ts";
 import type { Client } from "../../client/connect.ts";
 import { habitualFlag } from "../flags/options.ts";
-import { followed } from "../places/links.ts";
-import { onFile, type TypedFile } from "../places/typed-files.ts";
+import { followed } from "../locations/links.ts";
+import { onFile, type TypedFile } from "../locations/typed-files.ts";
 import { TwoPathsCommand } from "../two-paths-command.ts";
 
 export class CpCommand extends TwoPathsCommand {

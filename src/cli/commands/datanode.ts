@@ -13,7 +13,7 @@ import { parseScrubPeriod, scrubPeriodOption } from "../flags/scrub-period-flag.
 import { givenSupernode, supernodeFileOption } from "../flags/supernode-flags.ts";
 import type { Output } from "../output/output.ts";
 import { type Disk, DiskServers } from "../serve/disk-servers.ts";
-import { type Listening, nthAddress, nthPort, parseDataDir, readyWords, ServerCommand } from "../serve/server-command.ts";
+import { formatReady, type Listening, nthAddress, nthPort, parseDataDir, ServerCommand } from "../serve/server-command.ts";
 import { serverRuntime } from "../serve/server-runtime.ts";
 import { NOT_FOR_CHILDREN, READY_ROUTE } from "../serve/service-command.ts";
 import { endWithParent } from "../serve/serving.ts";
@@ -141,7 +141,7 @@ export class DataNodeCommand extends ServerCommand {
       supernode,
       onReady: (ready) => {
         this.noteHealth(output, ready.http, READY_ROUTE);
-        output.row(ready, readyWords(ready, next));
+        output.row(ready, formatReady(ready, next));
       },
       say: (text, server) => output.notice(text, server),
     });

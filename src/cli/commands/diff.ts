@@ -4,18 +4,18 @@ import { createTwoFilesPatch, FILE_HEADERS_ONLY } from "diff";
 import { codeOf, Exit, messageOf, QdfsError } from "../../base/errors.ts";
 import { isExact, parseDirectoryPath, parseVersionedPath } from "../../base/path.ts";
 import { isMarker } from "../../base/register-name.ts";
+import { oneLine } from "../../base/text.ts";
 import { formatSize } from "../../base/units.ts";
-import { oneLine } from "../../base/words.ts";
 import type { Client } from "../../client/connect.ts";
 import { ClientCommand } from "../base-command.ts";
 import { habitualFlag } from "../flags/options.ts";
 import { isLocalDirectory, joined, withLocalFile } from "../local/local-source.ts";
+import { type Location, parseLocation } from "../locations/clusters.ts";
+import { isDirectory } from "../locations/existence.ts";
+import { followed } from "../locations/links.ts";
+import { onVersion, type TypedFile } from "../locations/typed-files.ts";
 import { BatchReport } from "../output/batch-report.ts";
 import { type Output, sayIncomplete } from "../output/output.ts";
-import { type Place, parsePlace } from "../places/clusters.ts";
-import { isDirectory } from "../places/existence.ts";
-import { followed } from "../places/links.ts";
-import { onVersion, type TypedFile } from "../places/typed-files.ts";
 import { ClusterSide } from "../tree/cluster-side.ts";
 import { checksumOfContent, differences } from "../tree/compare.ts";
 import { LocalSide } from "../tree/local-side.ts";
@@ -27,7 +27,7 @@ const TEXT_BYTES_MAX = 16 * 2 ** 20;
 const DIFFERENT_LINES_MAX = 10_000;
 
 interface ComparedFile {
-  readonly place: string;
+  readonly location: string;
   readonly sizeBytes: number;
   readonly checksum: () => Promise<string>;
   read(): Promise<Uint8Array>;
@@ -59,7 +59,7 @@ export class DiffCommand extends ClientCommand {
   readonly second = Option.String({ name: "B" });
 
   override async run(output: Output): Promise<Exit> {
-    const [a, b] = placesOf(this.first, this.second);
+    const [a, b] = locationsOf(this.first, this.second);
     return await this.withClients(a, b, async (clientOfA, clientOfB) => {
       const [inA, inB] = await Promise.all([opened(clientOfA, this.first, a), opened(clientOfB, this.second, b)]);
       if ("items" in inA) {
@@ -75,7 +75,7 @@ export class DiffCommand extends ClientCommand {
     if (a.sizeBytes === b.sizeBytes && (await a.checksum()) === (await b.checksum())) return Exit.DONE;
     const { json, quiet } = output.options;
     const lines = json || quiet ? undefined : await linesOf(a, b);
-    if (lines === undefined) output.row({ path: a.place, difference: "content" }, differ(a, b));
+    if (lines === undefined) output.row({ path: a.location, difference: "content" }, differ(a, b));
     else await output.bytes(Buffer.from(`${lines}\n`)); // byte for byte, so that others can apply the patch
     return Exit.VIOLATION;
   }
@@ -83,7 +83,7 @@ export class DiffCommand extends ClientCommand {
   async #compareTrees(output: Output, a: TreeSide, b: TreeSide): Promise<Exit> {
     const report = new BatchReport(output);
     let found = 0;
-    for await (const { name, a: inA, b: inB } of differences(a, b, (place, failure) => report.fail(place, failure))) {
+    for await (const { name, a: inA, b: inB } of differences(a, b, (location, failure) => report.fail(location, failure))) {
       if (inA !== undefined && inB !== undefined) output.row({ path: name, difference: "content" }, differ(inA, inB));
       else if (inB === undefined) output.row({ path: name, difference: "only-a" }, `only in ${this.first}: ${oneLine(name)}`);
       else output.row({ path: name, difference: "only-b" }, `only in ${this.second}: ${oneLine(name)}`);
@@ -97,33 +97,33 @@ export class DiffCommand extends ClientCommand {
 }
 
 /** @throws QdfsError BAD_USAGE: both are local */
-function placesOf(first: string, second: string): readonly [Place | undefined, Place | undefined] {
-  const [a, b] = [parsePlace(first), parsePlace(second)];
+function locationsOf(first: string, second: string): readonly [Location | undefined, Location | undefined] {
+  const [a, b] = [parseLocation(first), parseLocation(second)];
   if (a !== undefined || b !== undefined) return [a, b];
   const inCluster = (path: string) => (path.startsWith("/") || isExact(path) ? { cluster: undefined, path } : undefined);
-  const places = [inCluster(first), inCluster(second)] as const;
-  if (places.some((place) => place !== undefined)) return places;
+  const locations = [inCluster(first), inCluster(second)] as const;
+  if (locations.some((location) => location !== undefined)) return locations;
   throw new QdfsError("BAD_USAGE", "both places are local", { hint: `in the cluster, B is /${second}` });
 }
 
-async function opened(client: Client, text: string, place: Place | undefined): Promise<ComparedFile | TreeSide> {
-  if (place === undefined) return (await isLocalDirectory(text)) ? new LocalSide(text) : await localFile(text);
+async function opened(client: Client, text: string, location: Location | undefined): Promise<ComparedFile | TreeSide> {
+  if (location === undefined) return (await isLocalDirectory(text)) ? new LocalSide(text) : await localFile(text);
   try {
-    const file = isMarker(place.path) ? undefined : await clusterFile(client, parseVersionedPath(place.path));
-    return file ?? new ClusterSide(client, parseDirectoryPath(place.path));
+    const file = isMarker(location.path) ? undefined : await clusterFile(client, parseVersionedPath(location.path));
+    return file ?? new ClusterSide(client, parseDirectoryPath(location.path));
   } catch (error) {
     if (codeOf(error) !== "NOT_FOUND" || !existsSync(text)) throw error;
     const hint = "if the local one is meant, write the other place as qdfs:/PATH";
-    throw new QdfsError("NOT_FOUND", messageOf(error), { path: place.path, hint });
+    throw new QdfsError("NOT_FOUND", messageOf(error), { path: location.path, hint });
   }
 }
 
-async function localFile(place: string): Promise<ComparedFile> {
-  return await withLocalFile(place, async ({ sizeBytes }) => ({
-    place,
+async function localFile(location: string): Promise<ComparedFile> {
+  return await withLocalFile(location, async ({ sizeBytes }) => ({
+    location,
     sizeBytes,
-    checksum: () => withLocalFile(place, (_, content) => checksumOfContent(content)),
-    read: () => withLocalFile(place, (_, again) => joined(again)),
+    checksum: () => withLocalFile(location, (_, content) => checksumOfContent(content)),
+    read: () => withLocalFile(location, (_, again) => joined(again)),
   }));
 }
 
@@ -136,15 +136,15 @@ async function clusterFile(client: Client, file: TypedFile): Promise<ComparedFil
     const { sizeBytes, version: number } = version;
     const checksum = async () =>
       version.checksum || (await checksumOfContent((await client.get(path, { version: number })).passingBody));
-    return { place: `${path}@${number}`, sizeBytes, checksum, read: () => joined(body) };
+    return { location: `${path}@${number}`, sizeBytes, checksum, read: () => joined(body) };
   } catch (error) {
     if (codeOf(error) !== "NOT_FOUND" || file.version !== 0 || !(await isDirectory(client, file.path))) throw error;
     return undefined;
   }
 }
 
-function differ(a: Pick<ComparedFile, "place" | "sizeBytes">, b: Pick<ComparedFile, "place" | "sizeBytes">): string {
-  return `${oneLine(a.place)} (${formatSize(a.sizeBytes)}) and ${oneLine(b.place)} (${formatSize(b.sizeBytes)}) differ`;
+function differ(a: Pick<ComparedFile, "location" | "sizeBytes">, b: Pick<ComparedFile, "location" | "sizeBytes">): string {
+  return `${oneLine(a.location)} (${formatSize(a.sizeBytes)}) and ${oneLine(b.location)} (${formatSize(b.sizeBytes)}) differ`;
 }
 
 /** The differing lines, as `diff -u` shows them. Undefined: the files are not both text, or too large or too different. */
@@ -152,7 +152,7 @@ async function linesOf(a: ComparedFile, b: ComparedFile): Promise<string | undef
   if (Math.max(a.sizeBytes, b.sizeBytes) > TEXT_BYTES_MAX) return undefined;
   const [textA, textB] = await Promise.all([a, b].map(async (file) => textOf(await file.read())));
   if (textA === undefined || textB === undefined) return undefined;
-  const patch = createTwoFilesPatch(oneLine(a.place), oneLine(b.place), textA, textB, undefined, undefined, {
+  const patch = createTwoFilesPatch(oneLine(a.location), oneLine(b.location), textA, textB, undefined, undefined, {
     context: 3,
     headerOptions: FILE_HEADERS_ONLY,
     maxEditLength: DIFFERENT_LINES_MAX,

@@ -1,16 +1,16 @@
 import { Command, Option } from "clipanion";
 import { Exit } from "../../base/errors.ts";
 import { shellCommand } from "../../base/shell.ts";
+import { oneLine } from "../../base/text.ts";
 import { formatCount, formatFiles, formatMany, parseCount } from "../../base/units.ts";
-import { oneLine } from "../../base/words.ts";
 import { withOldNames } from "../../client/old-names.ts";
 import { type BackupAge, backupAge } from "../../doctor/backup.ts";
 import { byCause } from "../../doctor/causes.ts";
 import { diagnose, isHealthy } from "../../doctor/diagnose.ts";
-import { answering, type Facts } from "../../doctor/facts.ts";
-import type { Finding } from "../../doctor/finding.ts";
+import type { DoctorFinding } from "../../doctor/finding.ts";
 import { headline } from "../../doctor/headline.ts";
 import { type HealthRow, type HostRow, healthRows, hostRows } from "../../doctor/health-rows.ts";
+import { answering, type Observations } from "../../doctor/observations.ts";
 
 import { MACHINE_COLUMNS, SERVER_COLUMNS } from "../../views/servers.ts";
 import { ClientCommand } from "../base-command.ts";
@@ -49,19 +49,19 @@ export class DoctorCommand extends ClientCommand {
   override async run(output: Output): Promise<Exit> {
     const filesMax = this.limit === undefined ? DOCTOR_FILES_DEFAULT : parseCount(this.limit, "--limit", 0);
     return await this.withClient(async (client) => {
-      const facts = await client.examine(filesMax);
-      const findings = diagnose(facts);
+      const observations = await client.examine(filesMax);
+      const findings = diagnose(observations);
       const healthy = isHealthy(findings);
-      const nodes = healthRows(facts);
-      const hosts = hostRows(facts);
-      const { checked = 0, isAll = false } = facts.files ?? {};
-      const { clusterId, version: mapVersion } = facts.map;
-      const files = facts.files === undefined ? null : { checked, all: isAll, belowN: facts.files.thin.length };
-      const backup = backupAge(facts);
+      const nodes = healthRows(observations);
+      const hosts = hostRows(observations);
+      const { checked = 0, isAll = false } = observations.files ?? {};
+      const { clusterId, version: mapVersion } = observations.map;
+      const files = observations.files === undefined ? null : { checked, all: isAll, belowN: observations.files.thin.length };
+      const backup = backupAge(observations);
       output.row(
         { clusterId, mapVersion, healthy, findings: withOldNames(findings), nodes, hosts, files, backup: backup ?? null },
-        words(
-          facts,
+        formatDiagnosis(
+          observations,
           findings.map((one) => forCluster(one, this.cluster)),
           nodes,
           hosts,
@@ -74,7 +74,7 @@ export class DoctorCommand extends ClientCommand {
 }
 
 /** Without its name, a command that mends one cluster would change the default one. Servers have addresses instead. */
-function forCluster(finding: Finding, cluster: string | undefined): Finding {
+function forCluster(finding: DoctorFinding, cluster: string | undefined): DoctorFinding {
   if (cluster === undefined) return finding;
   const named = () => shellCommand`qdfs -c ${cluster} `;
   return { ...finding, fix: finding.fix.map((command) => command.replace(/^qdfs (?!supernode|datanode|help)/, named)) };
@@ -82,20 +82,20 @@ function forCluster(finding: Finding, cluster: string | undefined): Finding {
 
 const MARKS = { critical: "!!", warning: "! ", note: "- " } as const;
 
-function words(
-  facts: Facts,
-  all: readonly Finding[],
+function formatDiagnosis(
+  observations: Observations,
+  all: readonly DoctorFinding[],
   rows: readonly HealthRow[],
   hosts: readonly HostRow[],
   backup: BackupAge | undefined,
 ): string {
-  const { map, files, status } = facts;
+  const { map, files, status } = observations;
   const findings = byCause(all);
   const wrong = findings.filter(({ severity }) => severity !== "note").length;
   const verdict = wrong === 0 ? "healthy" : formatMany(wrong, "problem");
   const looked = files === undefined ? "no files were compared" : `the replicas of ${formatFiles(files.checked)} were compared`;
   return [
-    headline(map, answering(facts), status, files).sentence,
+    headline(map, answering(observations), status, files).sentence,
     `cluster ${map.clusterId}: ${verdict}; ${looked}`,
     ...findings.flatMap((finding) => ["", ...findingLines(finding)]),
     "",
@@ -111,7 +111,7 @@ function hostLines(hosts: readonly HostRow[]): readonly string[] {
   return ["", table(hosts, MACHINE_COLUMNS)];
 }
 
-function findingLines({ severity, what, count, examples, fix }: Finding): readonly string[] {
+function findingLines({ severity, what, count, examples, fix }: DoctorFinding): readonly string[] {
   const more = count > examples.length && examples.length > 1 ? [`     … of ${formatCount(count)}`] : [];
   return [
     `${MARKS[severity]} ${oneLine(what)}`,

@@ -4,7 +4,7 @@ import { nodeName, nodeNamed } from "../../base/ids.ts";
 import { shellCommand } from "../../base/shell.ts";
 import { LeaveStep, Standing } from "../../wire/messages.ts";
 import { ClientCommand } from "../base-command.ts";
-import { leaveRow, planWords, untilEmpty } from "../leave.ts";
+import { formatLeavePlan, leaveRow, untilEmpty } from "../leave.ts";
 import type { Output } from "../output/output.ts";
 
 export class DrainCommand extends ClientCommand {
@@ -42,7 +42,7 @@ export class DrainCommand extends ClientCommand {
     return await this.withClient(async (client) => {
       const reply = await client.leave({ node: number, step, dryRun: this.dryRun, acceptLoss: false });
       const row = leaveRow(number, this.dryRun, reply);
-      const plan = `${name}: ${planWords(row)}`;
+      const plan = `${name}: ${formatLeavePlan(row)}`;
       if (this.dryRun || this.cancel || this.noWait) {
         const drained = !this.cancel && !this.dryRun && row.partitions === 0;
         output.row({ ...row, state: this.cancel ? "staying" : drained ? "drained" : "draining" }, plan);

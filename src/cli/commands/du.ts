@@ -7,10 +7,10 @@ import type { Client } from "../../client/connect.ts";
 import { RECLAIMABLE_COLUMNS } from "../../views/files.ts";
 import { ClientCommand } from "../base-command.ts";
 import { habitualFlag } from "../flags/options.ts";
+import { refuseMissing } from "../locations/existence.ts";
+import { expanded, typedItems } from "../locations/patterns.ts";
 import { inTurn } from "../output/batch-report.ts";
 import { type Output, sayIncomplete, table } from "../output/output.ts";
-import { refuseMissing } from "../places/existence.ts";
-import { expanded, typedItems } from "../places/patterns.ts";
 
 export class DuCommand extends ClientCommand {
   static override paths = [["du"]];

@@ -6,8 +6,8 @@ import { formatCount, formatDuration } from "../../base/units.ts";
 import type { ExplainedReplica, Explanation } from "../../client/admin/explain.ts";
 import { explanationRow } from "../../client/old-names.ts";
 import { ClientCommand } from "../base-command.ts";
+import { onVersion } from "../locations/typed-files.ts";
 import { type Output, table } from "../output/output.ts";
-import { onVersion } from "../places/typed-files.ts";
 
 export class ExplainCommand extends ClientCommand {
   static override paths = [["explain"]];
@@ -38,18 +38,18 @@ export class ExplainCommand extends ClientCommand {
       const explanation = await onVersion(client, file, async ({ path, version }) => {
         const explained = await client.explain(operation, path, version);
         if (explained.failure?.code !== "NOT_FOUND") return explained;
-        output.explain(words(explained));
+        output.explain(formatExplanation(explained));
         throw explained.failure;
       });
       const { failure } = explanation;
-      output.row(explanationRow(explanation), words(explanation));
+      output.row(explanationRow(explanation), formatExplanation(explanation));
       if (failure !== undefined) throw failure;
       return Exit.DONE;
     });
   }
 }
 
-function words(explanation: Explanation): string {
+function formatExplanation(explanation: Explanation): string {
   const { operation, path, partition, configuration, joint, quorum, mapVersion, replicas, steps, read } = explanation;
   return [
     `${operation} ${typedName(path)}${read === undefined ? "" : `@${read.version}`}: partition ${partition}, configuration ${configuration}${joint ? " (joint)" : ""}, map version ${mapVersion}, n=${quorum.n} w=${quorum.w} r=${quorum.r}`,

@@ -4,13 +4,13 @@ import { baseName, parseDirectoryPath } from "../../base/path.ts";
 import { unmarked } from "../../base/register-name.ts";
 import { lineOf } from "../../base/table.ts";
 import { parseCount, parseSize } from "../../base/units.ts";
-import { ENTRY_COLUMNS, pathWords } from "../../views/files.ts";
+import { ENTRY_COLUMNS, formatEntryPath } from "../../views/files.ts";
 import type { ListEntry } from "../../wire/messages.ts";
 import { ClientCommand } from "../base-command.ts";
 import { parseMoment } from "../flags/at-flag.ts";
+import { refuseMissing } from "../locations/existence.ts";
 import { entryRow, typeOf } from "../output/file-rows.ts";
 import { type Output, sayIncomplete } from "../output/output.ts";
-import { refuseMissing } from "../places/existence.ts";
 
 type Condition = (entry: ListEntry) => boolean;
 
@@ -48,7 +48,7 @@ export class FindCommand extends ClientCommand {
       for await (const entry of listing) {
         looked += 1;
         if (!conditions.every((holds) => holds(entry))) continue;
-        output.row(entryRow(entry), this.long ? lineOf(entry, ENTRY_COLUMNS) : pathWords(entry));
+        output.row(entryRow(entry), this.long ? lineOf(entry, ENTRY_COLUMNS) : formatEntryPath(entry));
         found += 1;
         if (found % 100 === 0) await output.drained();
       }
@@ -95,7 +95,7 @@ export class FindCommand extends ClientCommand {
 function named(pattern: string): Condition {
   const glob = new Bun.Glob(pattern);
   return ({ path }) => {
-    const place = unmarked(path);
-    return glob.match(pattern.includes("/") ? place : baseName(place));
+    const location = unmarked(path);
+    return glob.match(pattern.includes("/") ? location : baseName(location));
   };
 }

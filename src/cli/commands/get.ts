@@ -11,10 +11,10 @@ import { foldName, TakenNames } from "../local/aliases.ts";
 import { isStandardOutput } from "../local/destination.ts";
 import { localFailure } from "../local/local-failure.ts";
 import { isLocalDirectory } from "../local/local-source.ts";
-import { placeBelow } from "../local/local-tree.ts";
+import { locationBelow } from "../local/local-tree.ts";
+import { expanded, typedItems } from "../locations/patterns.ts";
 import { inTurn } from "../output/batch-report.ts";
 import type { Output } from "../output/output.ts";
-import { expanded, typedItems } from "../places/patterns.ts";
 import { ClusterSide, type ClusterSideOptions } from "../tree/cluster-side.ts";
 import { copyTree } from "../tree/copy-tree.ts";
 import { LocalSide } from "../tree/local-side.ts";
@@ -108,7 +108,7 @@ export class GetCommand extends ClientCommand {
       const earlier = (sources.get(name) ?? []).filter((other) => other !== path);
       const copy = async (): Promise<void> => {
         sources.set(name, [...earlier, path]);
-        const target = new LocalSide(keepsNames && path !== ROOT ? placeBelow(this.local, name) : this.local);
+        const target = new LocalSide(keepsNames && path !== ROOT ? locationBelow(this.local, name) : this.local);
         const source = new ClusterSide(client, path, options);
         (await copyTree({ source, target }, output, { renames: this.collisions === "rename" })).finish();
       };
@@ -122,15 +122,15 @@ export class GetCommand extends ClientCommand {
 /** @throws QdfsError LOCAL_FILE if a file of the tree could replace one of the others */
 async function refuseCommonFiles(tree: ClusterSide, others: readonly ClusterSide[]): Promise<void> {
   if (others.length === 0) return;
-  const places = new Map<string, string>();
+  const locations = new Map<string, string>();
   for (const side of [...others, tree]) {
     // Copying reports what cannot be listed.
-    for await (const { name, kind, place } of side.items(() => {})) {
+    for await (const { name, kind, location } of side.items(() => {})) {
       if (kind === "directory") continue;
-      const other = places.get(foldName(name));
-      if (side !== tree) places.set(foldName(name), place);
+      const other = locations.get(foldName(name));
+      if (side !== tree) locations.set(foldName(name), location);
       else if (other !== undefined)
-        throw localFailure(tree.placeOf(""), `left out, because ${typedName(place)} would replace ${typedName(other)}`);
+        throw localFailure(tree.locationOf(""), `left out, because ${typedName(location)} would replace ${typedName(other)}`);
     }
   }
 }

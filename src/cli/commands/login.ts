@@ -4,8 +4,8 @@ import { Exit, QdfsError } from "../../base/errors.ts";
 import { parseAddresses } from "../../base/units.ts";
 import { QdfsCommand } from "../base-command.ts";
 import { readSecretFile, STDIN } from "../config/small-file.ts";
+import { type Clusters, readClusters, writeClusters } from "../locations/clusters.ts";
 import type { Output } from "../output/output.ts";
-import { type Clusters, readClusters, writeClusters } from "../places/clusters.ts";
 
 const MAIN = "main";
 

@@ -8,19 +8,19 @@ import { formatDuration, parseCount } from "../../base/units.ts";
 import { compareUtf8 } from "../../base/utf8-order.ts";
 import type { Client } from "../../client/connect.ts";
 import type { ListOptions, WatchEvent } from "../../client/types.ts";
-import { ENTRY_COLUMNS, pathWords } from "../../views/files.ts";
+import { ENTRY_COLUMNS, formatEntryPath } from "../../views/files.ts";
 import type { ListEntry } from "../../wire/messages.ts";
 import { ClientCommand } from "../base-command.ts";
 import { atFlag, parseMoment, sayMoment } from "../flags/at-flag.ts";
 import { habitualFlag, parseConsistency, watchFlag } from "../flags/options.ts";
+import { refuseMissing } from "../locations/existence.ts";
+import { expanded, typedItems } from "../locations/patterns.ts";
+import { segmentsBelow } from "../locations/targets.ts";
 import { BatchReport, inTurn } from "../output/batch-report.ts";
 import { entryRow } from "../output/file-rows.ts";
 import { type Row, show } from "../output/live.ts";
 import { type Output, sayIncomplete } from "../output/output.ts";
 import { hasScreen } from "../output/screen.ts";
-import { refuseMissing } from "../places/existence.ts";
-import { expanded, typedItems } from "../places/patterns.ts";
-import { segmentsBelow } from "../places/targets.ts";
 
 /** No screen has more lines. So a large directory need not be listed to its end. */
 const SCREEN_MAX = 500;
@@ -130,7 +130,8 @@ export class LsCommand extends ClientCommand {
       // Later listings can be eventual: an entry that is still missing will arrive as a change.
       const { entries } = this.#listing(client, prefix, { ...options, limit, eventual: isKnown || options.eventual });
       const rows: Row[] = [];
-      for await (const entry of entries) rows.push({ key: pathWords(entry), facts: entryRow(entry), words: this.#words(entry) });
+      for await (const entry of entries)
+        rows.push({ key: formatEntryPath(entry), json: entryRow(entry), words: this.#formatEntry(entry) });
       if (rows.length === 0 && !isKnown) await refuseMissing(client, prefix);
       isKnown = true;
       tookMs = performance.now() - beganMs;
@@ -143,8 +144,8 @@ export class LsCommand extends ClientCommand {
     await show(output, { look, changed }, true);
   }
 
-  #words(entry: ListEntry): string {
-    return this.long ? lineOf(entry, ENTRY_COLUMNS) : pathWords(entry);
+  #formatEntry(entry: ListEntry): string {
+    return this.long ? lineOf(entry, ENTRY_COLUMNS) : formatEntryPath(entry);
   }
 
   async #listPast(client: Client, output: Output, prefix: Path, atMs: number, options: ListOptions): Promise<void> {
@@ -167,7 +168,7 @@ export class LsCommand extends ClientCommand {
   async #print(output: Output, entries: AsyncIterable<ListEntry>): Promise<number> {
     let listed = 0;
     for await (const entry of entries) {
-      output.row(entryRow(entry), this.#words(entry));
+      output.row(entryRow(entry), this.#formatEntry(entry));
       listed += 1;
       if (listed % 100 === 0) await output.drained();
     }

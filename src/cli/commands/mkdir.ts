@@ -3,9 +3,9 @@ import { codeOf, type Exit } from "../../base/errors.ts";
 import { parseDirectoryPath, typedName } from "../../base/path.ts";
 import { markerOf } from "../../base/register-name.ts";
 import { author, ClientCommand } from "../base-command.ts";
+import { refuseBelowFile } from "../locations/collisions.ts";
 import { inTurn } from "../output/batch-report.ts";
 import type { Output } from "../output/output.ts";
-import { refuseBelowFile } from "../places/collisions.ts";
 
 export class MkdirCommand extends ClientCommand {
   static override paths = [["mkdir"]];

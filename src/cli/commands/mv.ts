@@ -2,7 +2,7 @@ import { Command } from "clipanion";
 import type { Path } from "../../base/ids.ts";
 import type { Client } from "../../client/connect.ts";
 import { habitualFlag } from "../flags/options.ts";
-import type { TypedFile } from "../places/typed-files.ts";
+import type { TypedFile } from "../locations/typed-files.ts";
 import { TwoPathsCommand } from "../two-paths-command.ts";
 
 export class MvCommand extends TwoPathsCommand {

@@ -2,7 +2,7 @@ import { Command } from "clipanion";
 import { Exit } from "../../base/errors.ts";
 import { tableLines } from "../../base/table.ts";
 import { withOldNames } from "../../client/old-names.ts";
-import { nodeColumns, nodeNews, nodeRow, rebalanceWords } from "../../views/cluster.ts";
+import { formatRebalance, nodeColumns, nodeNews, nodeRow } from "../../views/cluster.ts";
 import type { StatusReply } from "../../wire/messages.ts";
 import { ClientCommand } from "../base-command.ts";
 import { watchFlag } from "../flags/options.ts";
@@ -47,11 +47,11 @@ function momentOf({ nodes, rebalance }: StatusReply): Moment {
   if (nodes.length === 0) return { rows: [], remark: "no DataNode has joined yet" };
   const all = nodes.map(nodeRow);
   const [title, ...lines] = tableLines(all, nodeColumns(all));
-  const rows = all.map((facts, index) => ({
-    key: facts.id,
-    facts: withOldNames(facts),
+  const rows = all.map((node, index) => ({
+    key: node.id,
+    json: withOldNames(node),
     words: lines[index] ?? "",
-    news: nodeNews(facts),
+    news: nodeNews(node),
   }));
-  return { title, rows, ...(rebalance && { remark: rebalanceWords(rebalance).join("\n") }) };
+  return { title, rows, ...(rebalance && { remark: formatRebalance(rebalance).join("\n") }) };
 }

@@ -8,10 +8,10 @@ import { formatMany, formatSize } from "../../base/units.ts";
 import type { Purged } from "../../client/admin/purge.ts";
 import { ClientCommand } from "../base-command.ts";
 import { parseAgeOrDate } from "../flags/at-flag.ts";
+import { looksLikePattern } from "../locations/patterns.ts";
 import type { Output } from "../output/output.ts";
 import { startProgress } from "../output/progress.ts";
 import { formatPurged, requirePurged } from "../output/purged.ts";
-import { looksLikePattern } from "../places/patterns.ts";
 
 export class PurgeCommand extends ClientCommand {
   static override paths = [["purge"]];

@@ -12,11 +12,11 @@ import { habitualFlag } from "../flags/options.ts";
 import { parseVersionCondition } from "../flags/version-condition.ts";
 import { asLocalFailure } from "../local/local-failure.ts";
 import { isLocalDirectory, storedName, uploadOptions, withLocalFile } from "../local/local-source.ts";
+import { refuseCollision } from "../locations/collisions.ts";
+import { parseTarget, resolveDirectory, resolveTarget, type Target } from "../locations/targets.ts";
 import { putRow } from "../output/file-rows.ts";
 import type { Output } from "../output/output.ts";
 import { startProgress } from "../output/progress.ts";
-import { refuseCollision } from "../places/collisions.ts";
-import { parseTarget, resolveDirectory, resolveTarget, type Target } from "../places/targets.ts";
 import { ClusterSide } from "../tree/cluster-side.ts";
 import { copyTree } from "../tree/copy-tree.ts";
 import { LocalSide } from "../tree/local-side.ts";
@@ -122,10 +122,10 @@ export class PutCommand extends ClientCommand {
       const path = await resolveTarget(client, output, target, storedName(basename(source)));
       if (!this.force) await refuseCollision(client, output, path, path === target.path);
       const progress = startProgress(output, path, "bytes", local.sizeBytes);
-      const facts = uploadOptions(local);
-      adviseIfInterrupted(facts.resumeKey && RUN_AGAIN);
+      const attributes = uploadOptions(local);
+      adviseIfInterrupted(attributes.resumeKey && RUN_AGAIN);
       try {
-        this.#print(output, await client.put(path, progress.through(content), { ...options, ...facts }));
+        this.#print(output, await client.put(path, progress.through(content), { ...options, ...attributes }));
         return Exit.DONE;
       } finally {
         adviseIfInterrupted(undefined);
@@ -136,11 +136,11 @@ export class PutCommand extends ClientCommand {
 
   /** Stores the contents of a directory, or everything that was named, under its own name. */
   async #putTree(client: Client, output: Output, typed: Target, put: PutOptions): Promise<Exit> {
-    const { sources: places, recursive, follow } = this;
-    const [only = ""] = places;
-    const target = places.length > 1 ? await resolveDirectory(client, output, typed) : typed;
-    const keepsNames = places.length > 1 || (target.directory && target.path !== ROOT);
-    const source = new LocalSide(only, { follow, named: keepsNames ? { places, recursive } : undefined });
+    const { sources: locations, recursive, follow } = this;
+    const [only = ""] = locations;
+    const target = locations.length > 1 ? await resolveDirectory(client, output, typed) : typed;
+    const keepsNames = locations.length > 1 || (target.directory && target.path !== ROOT);
+    const source = new LocalSide(only, { follow, named: keepsNames ? { locations, recursive } : undefined });
     const side = new ClusterSide(client, target.path, { put, refusesCollisions: !this.force });
     const always = this.contentType !== undefined || this.meta !== undefined;
     const report = await copyTree({ source, target: side }, output, { always });

@@ -3,7 +3,7 @@ import { codeOf, Exit, QdfsError } from "../../base/errors.ts";
 import { formatCopies, formatDuration, formatFiles, formatMany, formatSize } from "../../base/units.ts";
 import type { Client } from "../../client/connect.ts";
 import { formatQuorum, parseQuorumSpec, type QuorumSpec } from "../../cluster/quorum-spec.ts";
-import { quorumRow, quorumWords, rebalanceWords } from "../../views/cluster.ts";
+import { formatQuorumStatus, formatRebalance, quorumRow } from "../../views/cluster.ts";
 import { type QuorumTimes, timesWith } from "../../views/response-times.ts";
 import type { SetQuorumReply, StatusReply } from "../../wire/messages.ts";
 import { ClientCommand } from "../base-command.ts";
@@ -68,26 +68,26 @@ export class QuorumCommand extends ClientCommand {
     const startedMs = performance.now();
     const reply = await client.setQuorum({ ...wanted, dryRun: this.dryRun });
     const { before, after, partitions, placements, files, sizeBytes, aboutMs } = reply;
-    const facts = { from: numbersOf(before), to: numbersOf(after), partitions, placements, files, sizeBytes, aboutMs };
+    const fields = { from: numbersOf(before), to: numbersOf(after), partitions, placements, files, sizeBytes, aboutMs };
     if (this.dryRun) {
       const status = await client.status({ eventual: true, peers: true });
       const map = await newestMap(client, status);
       const times = (quorum: QuorumSpec) => timesWith(map, status.nodes, quorum.n)(quorum);
       const [now, then] = [times(before), times(after)];
-      const words = [planWords(reply, true), timesLine("now", now), timesLine("then", then)];
-      output.row({ ...facts, dryRun: true, inForce: false, now, then }, words.filter(Boolean).join("\n"));
+      const words = [formatQuorumPlan(reply, true), timesLine("now", now), timesLine("then", then)];
+      output.row({ ...fields, dryRun: true, inForce: false, now, then }, words.filter(Boolean).join("\n"));
       return;
     }
     if (this.noWait) {
-      output.row({ ...facts, dryRun: false, inForce: partitions === 0 }, planWords(reply, false));
+      output.row({ ...fields, dryRun: false, inForce: partitions === 0 }, formatQuorumPlan(reply, false));
       return;
     }
-    if (partitions > 0) output.notice(planWords(reply, false));
+    if (partitions > 0) output.notice(formatQuorumPlan(reply, false));
     adviseIfInterrupted("the change continues; `qdfs quorum` shows its progress");
     const { policy } = await inForce(output, client, after);
     const elapsedMs = Math.round(performance.now() - startedMs);
     const words = `the quorum ${formatQuorum(policy)} is ${partitions > 0 ? `in force after ${formatDuration(elapsedMs)}` : "already in force"}`;
-    output.row({ ...facts, dryRun: false, inForce: true, elapsedMs }, words);
+    output.row({ ...fields, dryRun: false, inForce: true, elapsedMs }, words);
   }
 }
 
@@ -95,7 +95,7 @@ async function show(output: Output, client: Client): Promise<void> {
   const status = await client.status({ eventual: true, peers: true });
   const { rebalance, nodes, policy } = status;
   const now = timesWith(await newestMap(client, status), nodes, policy.n)(policy);
-  const words = [quorumWords(status), timesLine("now", now), ...(rebalance === null ? [] : rebalanceWords(rebalance))];
+  const words = [formatQuorumStatus(status), timesLine("now", now), ...(rebalance === null ? [] : formatRebalance(rebalance))];
   output.row({ ...quorumRow(status), ...now, rebalance }, words.filter(Boolean).join("\n"));
 }
 
@@ -126,7 +126,7 @@ async function inForce(output: Output, client: Client, wanted: QuorumSpec): Prom
     if (policy.n !== wanted.n || policy.w !== wanted.w || policy.r !== wanted.r)
       throw new QdfsError("CONFLICT", `somebody else set another quorum meanwhile: ${formatQuorum(policy)}`, numbersOf(policy));
     if (policy.sinceMs) return status;
-    if (rebalance !== null) say(rebalanceWords(rebalance).join("\n"));
+    if (rebalance !== null) say(formatRebalance(rebalance).join("\n"));
   }
 }
 
@@ -134,7 +134,7 @@ function numbersOf({ n, w, r, name }: QuorumSpec) {
   return { n, w, r, name };
 }
 
-function planWords(reply: SetQuorumReply, dryRun: boolean): string {
+function formatQuorumPlan(reply: SetQuorumReply, dryRun: boolean): string {
   const { before, after, partitions, placements, files, sizeBytes, aboutMs } = reply;
   const head = `from ${formatQuorum(before)} to ${formatQuorum(after)}: ${formatMany(partitions, "partition")} ${dryRun ? "would change" : "to change"}`;
   if (partitions === 0) return head;

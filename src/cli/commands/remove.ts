@@ -4,7 +4,7 @@ import { nodeName, nodeNamed } from "../../base/ids.ts";
 import { formatMany } from "../../base/units.ts";
 import { LeaveStep, Standing } from "../../wire/messages.ts";
 import { ClientCommand } from "../base-command.ts";
-import { leaveRow, planWords, untilEmpty } from "../leave.ts";
+import { formatLeavePlan, leaveRow, untilEmpty } from "../leave.ts";
 import type { Output } from "../output/output.ts";
 
 export class RemoveCommand extends ClientCommand {
@@ -50,7 +50,7 @@ export class RemoveCommand extends ClientCommand {
       const reply = await client.leave({ node: number, step, dryRun: this.dryRun, acceptLoss: this.acceptLoss });
       const row = { ...leaveRow(number, this.dryRun, reply), dead: this.dead, losingPartitions: reply.losing };
       const loss = reply.losing === 0 ? "" : `; acknowledged writes may be lost in ${formatMany(reply.losing, "partition")}`;
-      const plan = `${name}: ${planWords(row)}${loss}`;
+      const plan = `${name}: ${formatLeavePlan(row)}${loss}`;
       if (this.dryRun || (this.dead && this.noWait)) {
         output.row({ ...row, state: this.dryRun ? "planned" : "removing" }, plan);
         return Exit.DONE;

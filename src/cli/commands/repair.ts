@@ -8,7 +8,7 @@ import { withOldNames } from "../../client/old-names.ts";
 import { ClientCommand } from "../base-command.ts";
 import { nodesFor } from "../flags/node-flag.ts";
 import { worseOf } from "../output/failure.ts";
-import { findingWords } from "../output/finding-words.ts";
+import { formatFinding } from "../output/format-finding.ts";
 import { type Output, sayIncomplete } from "../output/output.ts";
 import { startProgress } from "../output/progress.ts";
 
@@ -57,7 +57,7 @@ export class RepairCommand extends ClientCommand {
     for (const repair of repairs) {
       const { node, findings, failure } = repair;
       const state = stateOf(repair);
-      const words = [`${node}: ${failure ?? STATE_WORDS[state]}`, ...findings.map((finding) => `  ${findingWords(finding)}`)];
+      const words = [`${node}: ${failure ?? STATE_LABELS[state]}`, ...findings.map((finding) => `  ${formatFinding(finding)}`)];
       output.row(withOldNames({ path, node, state, findings, failure }), words.join("\n"));
       worst = worseFor(worst, repair);
     }
@@ -79,7 +79,7 @@ export class RepairCommand extends ClientCommand {
           totals.repaired += repair.findings.filter(({ repaired }) => repaired).length;
           totals.unrepaired += repair.unrepaired.length;
           for (const finding of repair.findings)
-            output.row(withOldNames({ node, ...finding }), `${node}: ${findingWords(finding)}`);
+            output.row(withOldNames({ node, ...finding }), `${node}: ${formatFinding(finding)}`);
           progress.advance(paths.length);
           worst = worseFor(worst, repair);
           if (repair.failure !== undefined) break;
@@ -109,14 +109,14 @@ async function* batches(client: Client, output: Output, node: NodeNumber): Async
   if (batch.length > 0) yield batch;
 }
 
-const STATE_WORDS = {
+const STATE_LABELS = {
   whole: "all copies are good",
   repaired: "repaired",
   unrepaired: "not repaired yet",
   unreachable: "no answer",
 } as const;
 
-function stateOf({ findings, unrepaired, failure }: NodeRepair): keyof typeof STATE_WORDS {
+function stateOf({ findings, unrepaired, failure }: NodeRepair): keyof typeof STATE_LABELS {
   if (failure !== undefined) return "unreachable";
   if (unrepaired.length > 0) return "unrepaired";
   return findings.length > 0 ? "repaired" : "whole";
@@ -126,6 +126,6 @@ function worseFor(worst: QdfsError | undefined, { node, unrepaired, failure, fin
   if (failure !== undefined) return worseOf(worst, new QdfsError("CLUSTER_UNREACHABLE", `${node}: ${failure}`, { node }));
   if (unrepaired.length === 0) return worst;
   const example = findings.find(({ repaired }) => !repaired);
-  const words = example === undefined ? unrepaired.join(", ") : findingWords(example);
+  const words = example === undefined ? unrepaired.join(", ") : formatFinding(example);
   return worseOf(worst, new QdfsError("CORRUPT", `${node}: ${words}; it keeps trying`, withOldNames({ node, unrepaired })));
 }

@@ -10,11 +10,11 @@ import type { ListEntry } from "../../wire/messages.ts";
 import { author, ClientCommand } from "../base-command.ts";
 import { adviseIfInterrupted } from "../entry/signals.ts";
 import { atFlag, parseMoment, sayMoment } from "../flags/at-flag.ts";
+import { refuseMissing } from "../locations/existence.ts";
+import { expanded, typedItems } from "../locations/patterns.ts";
+import { onVersion, type TypedFile, versionThen } from "../locations/typed-files.ts";
 import { BatchReport, inTurn, manyAtOnce } from "../output/batch-report.ts";
 import { type Output, sayIncomplete } from "../output/output.ts";
-import { refuseMissing } from "../places/existence.ts";
-import { expanded, typedItems } from "../places/patterns.ts";
-import { onVersion, type TypedFile, versionThen } from "../places/typed-files.ts";
 
 const FOR_DIRECTORIES = "use -r to restore everything below it";
 
@@ -75,8 +75,8 @@ export class RestoreCommand extends ClientCommand {
     return await this.withClient(async (client) => {
       const report = new BatchReport(output);
       if (atMs !== undefined) sayMoment(output, client, atMs);
-      const places = (directory: Path) => withDirectories(restorable(client, directory, atMs !== undefined));
-      for (const { path: directory } of await expanded(client, wanted, places)) {
+      const locations = (directory: Path) => withDirectories(restorable(client, directory, atMs !== undefined));
+      for (const { path: directory } of await expanded(client, wanted, locations)) {
         if (atMs === undefined) await restoreTrash(client, output, report, directory);
         else await this.#restoreTree(client, output, report, directory, atMs);
       }
@@ -133,8 +133,9 @@ async function* withDirectories(paths: AsyncIterable<Path>): AsyncIterable<Path>
 }
 
 function isSame(past: ListEntry, now: ListEntry | undefined): boolean {
-  const facts = ({ checksum, sizeBytes, modifiedAtMs, link }: ListEntry) => `${checksum} ${sizeBytes} ${modifiedAtMs} ${link}`;
-  return now !== undefined && facts(past) === facts(now);
+  const signature = ({ checksum, sizeBytes, modifiedAtMs, link }: ListEntry) =>
+    `${checksum} ${sizeBytes} ${modifiedAtMs} ${link}`;
+  return now !== undefined && signature(past) === signature(now);
 }
 
 async function restoreTrash(client: Client, output: Output, report: BatchReport, directory: Path): Promise<void> {

@@ -7,11 +7,11 @@ import { formatFiles } from "../../base/units.ts";
 import type { Client } from "../../client/connect.ts";
 import { author, ClientCommand } from "../base-command.ts";
 import { parseVersionCondition, type VersionCondition } from "../flags/version-condition.ts";
+import { ifFound } from "../locations/existence.ts";
+import { expanded, typedItems } from "../locations/patterns.ts";
+import { onFile } from "../locations/typed-files.ts";
 import { BatchReport, inTurn, manyAtOnce } from "../output/batch-report.ts";
 import { type Output, sayIncomplete } from "../output/output.ts";
-import { ifFound } from "../places/existence.ts";
-import { expanded, typedItems } from "../places/patterns.ts";
-import { onFile } from "../places/typed-files.ts";
 
 export class RmCommand extends ClientCommand {
   static override paths = [["rm"]];

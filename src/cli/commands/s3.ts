@@ -4,10 +4,10 @@ import { parseAddresses, parseCount } from "../../base/units.ts";
 import { DEFAULT_SUPERNODE } from "../base-command.ts";
 import { PORT_MAX, validateHost } from "../flags/options.ts";
 import { givenSupernode, supernodeFileOption } from "../flags/supernode-flags.ts";
+import { addressesOf } from "../locations/clusters.ts";
 import type { Output } from "../output/output.ts";
-import { addressesOf } from "../places/clusters.ts";
 import { GatewayCommand, gatewaySettingsOf } from "../serve/gateway-command.ts";
-import { accessWords, givenKey } from "../serve/s3-access.ts";
+import { formatAccess, givenKey } from "../serve/s3-access.ts";
 import { serverRuntime } from "../serve/server-runtime.ts";
 import { CLUSTER_HEALTH_ROUTE } from "../serve/service-command.ts";
 import { type GatewayReady, serveUntilStopped } from "../serve/serving.ts";
@@ -58,7 +58,7 @@ export class S3Command extends GatewayCommand {
     const [{ serveS3 }, runtime] = await Promise.all([import("../../s3/serve.ts"), serverRuntime(this, "s3")]);
     const { drain, ...access } = await serveS3({ ...settings, host: this.host, port, addresses, key, runtime });
     const ready: GatewayReady = { event: "ready", role: "s3", ...access, pid: process.pid };
-    const words = [`qdfs s3 is running on ${access.endpoint} (pid ${process.pid})`, ...accessWords(access, key === undefined)];
+    const words = [`qdfs s3 is running on ${access.endpoint} (pid ${process.pid})`, ...formatAccess(access, key === undefined)];
     this.noteHealth(output, access.endpoint, CLUSTER_HEALTH_ROUTE);
     return await serveUntilStopped(output, ready, words.join("\n"), drain);
   }

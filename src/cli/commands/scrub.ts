@@ -7,7 +7,7 @@ import { withOldNames } from "../../client/old-names.ts";
 import { ClientCommand } from "../base-command.ts";
 import { nodesFor } from "../flags/node-flag.ts";
 import { worseOf } from "../output/failure.ts";
-import { findingWords } from "../output/finding-words.ts";
+import { formatFinding } from "../output/format-finding.ts";
 import type { Output } from "../output/output.ts";
 import { startProgress } from "../output/progress.ts";
 
@@ -44,7 +44,7 @@ export class ScrubCommand extends ClientCommand {
       const scrubs = this.untilDone ? await this.#ended(client, nodes, begun, output) : begun;
       let worst: QdfsError | undefined;
       for (const scrub of scrubs) {
-        output.row(rowOf(scrub), words(scrub));
+        output.row(rowOf(scrub), formatScrub(scrub));
         if (this.untilDone && scrub.unrepaired > 0) worst = worseOf(worst, unrepaired(scrub));
       }
       if (worst !== undefined) throw worst;
@@ -94,7 +94,7 @@ async function endOf(client: Client, node: NodeNumber, pass: number, show: (scru
 
 function unrepaired({ node, unrepaired: count, findings }: NodeScrub): QdfsError {
   const example = findings.find(({ repaired }) => !repaired);
-  const words = example === undefined ? "" : `, for example ${findingWords(example)}`;
+  const words = example === undefined ? "" : `, for example ${formatFinding(example)}`;
   return new QdfsError(
     "CORRUPT",
     `${node}: ${formatCount(count)} bad or missing copies could not be repaired yet${words}; it keeps trying`,
@@ -103,14 +103,14 @@ function unrepaired({ node, unrepaired: count, findings }: NodeScrub): QdfsError
 }
 
 function rowOf(scrub: NodeScrub): object {
-  const { startedAtMs, finishedAtMs, ...facts } = scrub;
-  return { ...withOldNames(facts), startedAt: isoTime(startedAtMs), finishedAt: isoTime(finishedAtMs) };
+  const { startedAtMs, finishedAtMs, ...fields } = scrub;
+  return { ...withOldNames(fields), startedAt: isoTime(startedAtMs), finishedAt: isoTime(finishedAtMs) };
 }
 
-function words(scrub: NodeScrub): string {
+function formatScrub(scrub: NodeScrub): string {
   const { node, pass, running, aside, bytes, bytesTotal, files, contents, chunks, found, repaired, unrepaired: left } = scrub;
   if (pass === 0) return `${node}: not scrubbed yet`;
-  const read = `${readWords(files, contents, chunks)}, ${formatSize(bytes)}`;
+  const read = `${formatScrubbed(files, contents, chunks)}, ${formatSize(bytes)}`;
   const state = running
     ? `pass ${pass} is running${aside ? " (paused while clients are busy)" : ""}: ${read} of about ${formatSize(bytesTotal)}`
     : `pass ${pass} is done: ${read} in ${formatDuration(scrub.finishedAtMs - scrub.startedAtMs)}`;
@@ -118,9 +118,9 @@ function words(scrub: NodeScrub): string {
     found === 0 && left === 0
       ? "no bad copies"
       : `${found} bad or missing copies, ${repaired} repaired, ${left} not repaired yet`;
-  return [`${node}: ${state}; ${bad}`, ...scrub.findings.map((finding) => `  ${findingWords(finding)}`)].join("\n");
+  return [`${node}: ${state}; ${bad}`, ...scrub.findings.map((finding) => `  ${formatFinding(finding)}`)].join("\n");
 }
 
-function readWords(files: number, contents: number, chunks: number): string {
+function formatScrubbed(files: number, contents: number, chunks: number): string {
   return `${formatFiles(files)}, ${formatMany(contents, "version")} of small files, ${formatMany(chunks, "chunk")}`;
 }

@@ -1,13 +1,13 @@
 import { Command, Option } from "clipanion";
 import { Exit, QdfsError } from "../../base/errors.ts";
-import { andList } from "../../base/words.ts";
+import { andList } from "../../base/text.ts";
 import type { Client } from "../../client/connect.ts";
 import { SECURITY_MODES } from "../../cluster/accounts.ts";
 import { SecurityMode } from "../../wire/messages.ts";
 import { ClientCommand } from "../base-command.ts";
 import type { Output } from "../output/output.ts";
 
-const WORDS: Readonly<Record<SecurityMode, string>> = {
+const MODE_DESCRIPTIONS: Readonly<Record<SecurityMode, string>> = {
   [SecurityMode.SECURE]: "From now on, nobody can use the cluster without a token",
   [SecurityMode.MIXED]: "From now on, everybody who reaches the cluster can use it, with or without a token",
   [SecurityMode.OPEN]: "From now on, tokens are not used. Restart the servers one after the other: they then stop using TLS",
@@ -49,7 +49,7 @@ export class SecurityCommand extends ClientCommand {
       if (mode === SecurityMode.SECURE && !this.lockOut) await requireLogins(client);
       await client.setSecurity(mode);
     });
-    output.row({ mode: this.mode }, WORDS[mode]);
+    output.row({ mode: this.mode }, MODE_DESCRIPTIONS[mode]);
     return Exit.DONE;
   }
 }

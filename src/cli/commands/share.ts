@@ -5,8 +5,8 @@ import { parseFilePath } from "../../base/path.ts";
 import { isoTime, parseDuration } from "../../base/units.ts";
 import type { AccessKey } from "../../buckets/open-keys.ts";
 import { ClientCommand } from "../base-command.ts";
+import { onFile } from "../locations/typed-files.ts";
 import type { Output } from "../output/output.ts";
-import { onFile } from "../places/typed-files.ts";
 import { givenKey, REGION_DEFAULT } from "../serve/s3-access.ts";
 
 export class ShareCommand extends ClientCommand {

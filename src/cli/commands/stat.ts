@@ -4,15 +4,15 @@ import { parseVersionedPath, typedName } from "../../base/path.ts";
 import { formatCopies, formatCount, formatMany, formatSize, formatTime, isoTime } from "../../base/units.ts";
 import type { Client } from "../../client/connect.ts";
 import type { Stat } from "../../client/files/stat.ts";
-import { safetyWords } from "../../views/copies.ts";
+import { formatSafety } from "../../views/copies.ts";
 import { Kind, type Version } from "../../wire/messages.ts";
 import { ClientCommand } from "../base-command.ts";
 import { consistencyFlag, parseConsistency } from "../flags/options.ts";
 import { PERMISSION_BITS } from "../local/local-source.ts";
+import { expanded, typedItems } from "../locations/patterns.ts";
+import { onVersion } from "../locations/typed-files.ts";
 import { inTurn } from "../output/batch-report.ts";
 import { type Output, table } from "../output/output.ts";
-import { expanded, typedItems } from "../places/patterns.ts";
-import { onVersion } from "../places/typed-files.ts";
 
 export class StatCommand extends ClientCommand {
   static override paths = [["stat"]];
@@ -37,14 +37,14 @@ export class StatCommand extends ClientCommand {
         const isCurrent = stat.guarantee === "linearizable" && file.version === 0;
         const chunkCopies = isCurrent ? ((await client.chunkCopies(stat)) ?? null) : undefined;
         const safety = chunkCopies === undefined ? [] : [safetyOf(client, stat, chunkCopies)];
-        output.row({ ...rowOf(stat), chunkCopies }, words(stat, safety));
+        output.row({ ...rowOf(stat), chunkCopies }, formatStat(stat, safety));
       });
     });
   }
 }
 
 function safetyOf({ map }: Client, { replicas }: Stat, chunkCopies: number | null): string {
-  const found = safetyWords({ copies: replicas, chunkCopies }, Math.max(map.policy.w, map.policy.r));
+  const found = formatSafety({ copies: replicas, chunkCopies }, Math.max(map.policy.w, map.policy.r));
   return chunkCopies === null ? found : `${found}. Every part of its content has at least ${formatCopies(chunkCopies)}.`;
 }
 
@@ -74,11 +74,11 @@ function rowOf(stat: Stat): object {
   };
 }
 
-function words(stat: Stat, safety: readonly string[]): string {
+function formatStat(stat: Stat, safety: readonly string[]): string {
   const { version: head } = stat;
   const chunkSizeBytes = chunkSizeOf(head);
   const chunks = chunkSizeBytes === null ? "inline" : `${formatMany(stat.chunks, "chunk")} of ${formatSize(chunkSizeBytes)}`;
-  const facts: (readonly [string, string])[] = [
+  const fields: (readonly [string, string])[] = [
     ...(head.kind === Kind.LINK ? [["type", "symbolic link"] as const] : []),
     ["version", String(head.version)],
     ["operation", operationOf(head)],
@@ -93,7 +93,7 @@ function words(stat: Stat, safety: readonly string[]): string {
     ["ballot", `${stat.ballot.configuration}.${stat.ballot.counter}.${stat.ballot.node}`],
     ["guarantee", stat.guarantee],
   ];
-  const width = Math.max(...facts.map(([name]) => name.length));
+  const width = Math.max(...fields.map(([name]) => name.length));
   const replicas = table(stat.replicas, [
     { title: "replica", cell: (replica) => replica.node },
     { title: "version", cell: (replica) => (replica.version === 0 ? "-" : String(replica.version)), right: true },
@@ -101,7 +101,7 @@ function words(stat: Stat, safety: readonly string[]): string {
   ]);
   return [
     typedName(stat.path),
-    ...facts.map(([name, value]) => `  ${name.padEnd(width)}  ${value}`),
+    ...fields.map(([name, value]) => `  ${name.padEnd(width)}  ${value}`),
     "",
     ...safety,
     replicas,

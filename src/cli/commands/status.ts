@@ -1,20 +1,20 @@
 import { Command } from "clipanion";
 import { Exit } from "../../base/errors.ts";
+import { oneLine } from "../../base/text.ts";
 import { formatFiles, formatSize } from "../../base/units.ts";
-import { oneLine } from "../../base/words.ts";
 import { withOldNames } from "../../client/old-names.ts";
 import { storeLevelOf } from "../../cluster/store-level.ts";
 import { headline } from "../../doctor/headline.ts";
 import {
-  adaptiveWords,
-  badCopiesWords,
   clusterNews,
-  garbageWords,
+  formatAdaptive,
+  formatBadCopies,
+  formatGarbage,
+  formatQuorumStatus,
+  formatRebalance,
   nodeColumns,
   nodeRow,
   quorumRow,
-  quorumWords,
-  rebalanceWords,
 } from "../../views/cluster.ts";
 import type { StatusReply } from "../../wire/messages.ts";
 import { type ClusterMap, NodeState } from "../../wire/messages.ts";
@@ -66,17 +66,30 @@ function rowOf(map: ClusterMap, status: StatusReply): Row {
   const words = [
     headline(map, up, status).sentence,
     `cluster ${clusterId}: ${state}, map version ${mapVersion}${storeLevel === 0 ? "" : `, store level ${storeLevel}`}`,
-    quorumWords(status),
-    ...(adaptive === null ? [] : [adaptiveWords(policy, adaptive)]),
+    formatQuorumStatus(status),
+    ...(adaptive === null ? [] : [formatAdaptive(policy, adaptive)]),
     `${formatFiles(files)}, ${formatSize(bytes)}`,
     ...(waitingFor === "" ? [] : [`waiting: ${waitingFor}`]),
-    ...(rebalance === null ? [] : rebalanceWords(rebalance)),
-    ...garbageWords(garbage),
+    ...(rebalance === null ? [] : formatRebalance(rebalance)),
+    ...formatGarbage(garbage),
     ...(nodes.length === 0 ? [] : ["", table(nodes, nodeColumns(nodes))]),
-    ...badCopiesWords(nodes),
+    ...formatBadCopies(nodes),
     ...(alarms.length === 0 ? [] : ["", ...alarms.map((alarm) => `! ${oneLine(alarm)}`)]),
   ];
   const quorum = quorumRow(status);
-  const facts = { clusterId, mapVersion, quorum, state, files, bytes, nodes, alarms, waitingFor, rebalance, garbage, storeLevel };
-  return { key: clusterId, facts: withOldNames(facts), words: words.join("\n"), news: clusterNews(status) };
+  const fields = {
+    clusterId,
+    mapVersion,
+    quorum,
+    state,
+    files,
+    bytes,
+    nodes,
+    alarms,
+    waitingFor,
+    rebalance,
+    garbage,
+    storeLevel,
+  };
+  return { key: clusterId, json: withOldNames(fields), words: words.join("\n"), news: clusterNews(status) };
 }

@@ -22,9 +22,9 @@ const PORT_DEFAULT = 7000;
 const NODES_MAX = 1_000;
 
 /** Printed on later starts. An address alone does not let anybody in. */
-const SECURE_WORDS = "  its members and clients find it by themselves. New ones need a token: qdfs token create";
+const SECURE_HINT = "  its members and clients find it by themselves. New ones need a token: qdfs token create";
 
-function foundedWords({ security: { mode, former }, admin, join, recoveryKey }: Founded): string {
+function formatFounded({ security: { mode, former }, admin, join, recoveryKey }: Founded): string {
   const isMixed = mode === SecurityMode.MIXED;
   const state = isMixed ? "This cluster can become secure now" : `This cluster ${former ? "has new keys" : "is secure"}`;
   return [
@@ -184,7 +184,7 @@ export class SuperNodeCommand extends ServerCommand {
       return await this.serve(output, "supernode", server, dataDir, words);
     }
     const words =
-      founded === undefined ? (isSecure ? SECURE_WORDS : shellCommand`  export QDFS_SUPERNODE=${grpc}`) : foundedWords(founded);
+      founded === undefined ? (isSecure ? SECURE_HINT : shellCommand`  export QDFS_SUPERNODE=${grpc}`) : formatFounded(founded);
     return await this.serve(output, "supernode", server, dataDir, words, founded);
   }
 

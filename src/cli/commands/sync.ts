@@ -6,9 +6,9 @@ import { markerOf } from "../../base/register-name.ts";
 import type { Client } from "../../client/connect.ts";
 import { ClientCommand } from "../base-command.ts";
 import { habitualFlag } from "../flags/options.ts";
+import { type Location, NAMED, parseLocation } from "../locations/clusters.ts";
+import { nameBelow } from "../locations/targets.ts";
 import type { Output } from "../output/output.ts";
-import { NAMED, type Place, parsePlace } from "../places/clusters.ts";
-import { nameBelow } from "../places/targets.ts";
 import { ClusterSide, type ClusterSideOptions } from "../tree/cluster-side.ts";
 import { copyTree } from "../tree/copy-tree.ts";
 import { type Ignored, ignoredBy } from "../tree/ignored.ts";
@@ -64,7 +64,7 @@ export class SyncCommand extends ClientCommand {
   protected override readonly mutates = true;
 
   override async run(output: Output): Promise<Exit> {
-    const [source, target] = [parsePlace(this.source), parsePlace(this.target)];
+    const [source, target] = [parseLocation(this.source), parseLocation(this.target)];
     if (source === undefined && target === undefined) {
       const path = NAMED.exec(this.target)?.[2] ?? this.target;
       const example = path.startsWith("/") ? path : `/${path}`;
@@ -101,9 +101,9 @@ function refuseOverlap(source: Path, target: Path, deletes: boolean, ignored: Ig
 function sideOf(
   client: Client,
   text: string,
-  place: Place | undefined,
+  location: Location | undefined,
   options: ClusterSideOptions & LocalSideOptions,
 ): TreeSide {
-  if (place === undefined) return new LocalSide(text, options);
-  return new ClusterSide(client, parseDirectoryPath(place.path), options);
+  if (location === undefined) return new LocalSide(text, options);
+  return new ClusterSide(client, parseDirectoryPath(location.path), options);
 }

@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto";
 import { Command, Option } from "clipanion";
-import { s3KeyFlaw } from "../../access/s3-keys.ts";
+import { validateS3Key } from "../../access/s3-keys.ts";
 import { Exit, QdfsError } from "../../base/errors.ts";
 import { parseDirectoryPath } from "../../base/path.ts";
 import { shellCommand } from "../../base/shell.ts";
@@ -12,8 +12,8 @@ import { requireUnusedName } from "../../cluster/accounts.ts";
 import type { Account } from "../../wire/messages.ts";
 import { ClientCommand } from "../base-command.ts";
 import { secretOfVariable } from "../config/small-file.ts";
+import { forDataNodes, newToken } from "../locations/new-token.ts";
 import { type Output, table } from "../output/output.ts";
-import { forDataNodes, newToken } from "../places/new-token.ts";
 import { SECRET_ENV } from "../serve/s3-access.ts";
 
 const ROLES = ["reader", "writer", "admin", "gateway"] as const;
@@ -122,9 +122,9 @@ export class TokenCommand extends ClientCommand {
     if (accessKey === undefined && this.secretKey !== undefined)
       throw new QdfsError("BAD_USAGE", "--secret-key needs --access-key");
     if (accessKey === undefined) return undefined;
-    const flaw = s3KeyFlaw(accessKey, secretKey);
-    if (flaw === undefined) return { accessKey, secretKey };
-    throw new QdfsError("BAD_USAGE", `--access-key and --secret-key are not an access key and its secret: ${flaw}`);
+    const problem = validateS3Key(accessKey, secretKey);
+    if (problem === undefined) return { accessKey, secretKey };
+    throw new QdfsError("BAD_USAGE", `--access-key and --secret-key are not an access key and its secret: ${problem}`);
   }
 
   /** @throws QdfsError BAD_USAGE, BAD_PATH */

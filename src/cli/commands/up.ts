@@ -15,7 +15,7 @@ import { retentionOf, retentionOptions } from "../flags/retention-flags.ts";
 import { parseScrubPeriod, scrubPeriodOption } from "../flags/scrub-period-flag.ts";
 import type { Output } from "../output/output.ts";
 import { GatewayCommand } from "../serve/gateway-command.ts";
-import { accessOf, accessWords } from "../serve/s3-access.ts";
+import { accessOf, formatAccess } from "../serve/s3-access.ts";
 import { requireWritable, secretsFileOption, writeSecrets } from "../serve/secrets-file.ts";
 import { serverRuntime } from "../serve/server-runtime.ts";
 import { CLUSTER_HEALTH_ROUTE, localUrl, NOT_FOR_CHILDREN, READY_ROUTE } from "../serve/service-command.ts";
@@ -214,7 +214,7 @@ function printReady(output: Output, { processes, address, dataDir, front }: Runn
     ...(supernode === address ? [shellCommand`  export QDFS_SUPERNODE=${address}`] : []),
     ...(!isShown && existsSync(secretsFile) ? [`  its secrets are in ${secretsFile}`] : []),
     `To see it in your browser: ${front?.page === undefined ? ownPage : `${localUrl(front.page)} (sign in with the access key)`}`,
-    ...(front === undefined ? [] : accessWords(front.s3, isShown && front.isKeyGenerated)),
+    ...(front === undefined ? [] : formatAccess(front.s3, isShown && front.isKeyGenerated)),
   ];
   const ready = {
     event: "ready",

@@ -4,8 +4,8 @@ import { parseFilePath } from "../../base/path.ts";
 import { isoTime } from "../../base/units.ts";
 import { VERSION_COLUMNS } from "../../views/files.ts";
 import { ClientCommand } from "../base-command.ts";
+import { onFile } from "../locations/typed-files.ts";
 import { type Output, table } from "../output/output.ts";
-import { onFile } from "../places/typed-files.ts";
 
 export class VersionsCommand extends ClientCommand {
   static override paths = [["versions"]];

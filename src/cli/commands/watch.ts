@@ -1,8 +1,8 @@
 import { Command, Option } from "clipanion";
 import { Exit, QdfsError } from "../../base/errors.ts";
 import { parseDirectoryPath, typedName } from "../../base/path.ts";
+import { oneLine } from "../../base/text.ts";
 import { formatSize, formatTime, isoTime } from "../../base/units.ts";
-import { oneLine } from "../../base/words.ts";
 import type { Client } from "../../client/connect.ts";
 import type { WatchEvent } from "../../client/types.ts";
 import { ClientCommand } from "../base-command.ts";

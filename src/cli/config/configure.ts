@@ -1,6 +1,6 @@
 /** Completes the command line of a server with the settings from its environment and from its configuration file. */
 import { assert, Exit, QdfsError } from "../../base/errors.ts";
-import { unquoted } from "../../base/words.ts";
+import { unquoted } from "../../base/text.ts";
 import { nearestOf } from "../entry/nearest.ts";
 import { findVerb } from "../entry/verbs.ts";
 import { SERVERS, type Setting, settingsOf } from "./settings.ts";
@@ -36,7 +36,7 @@ export async function configure(server: string, typed: readonly string[], env: E
   });
 }
 
-export function asWords({ flag, value }: Configured): readonly string[] {
+export function asArguments({ flag, value }: Configured): readonly string[] {
   if (value === true) return [flag];
   if (value === false) return flag.startsWith("--no-") ? [] : [flag.replace("--", "--no-")];
   return value.map((one) => `${flag}=${one}`);
@@ -112,10 +112,10 @@ function fromTable(file: TomlFile, above: readonly string[], table: Table, setti
       throw mistake(file, keys, `${owner} setting ${JSON.stringify(key)}${near === undefined ? "" : `. Did you mean ${near}?`}`);
     }
     const { flag, kind } = setting;
-    if (setting.isOneStart) throw oneStartOnly(file.placeOf(keys), setting);
+    if (setting.isOneStart) throw oneStartOnly(file.locationOf(keys), setting);
     if (flag === CONFIG) throw mistake(file, keys, "a configuration file cannot name another one");
     const value = valueFor(setting, given);
-    if (value !== undefined) return { flag, value, origin: () => file.placeOf(keys) };
+    if (value !== undefined) return { flag, value, origin: () => file.locationOf(keys) };
     const takes = { switch: "true or false, without quotes", value: "one string or number", list: "a list of strings" }[kind];
     throw mistake(file, keys, `${key} takes ${takes}`);
   });
@@ -129,7 +129,7 @@ function valueFor({ kind }: Setting, given: unknown): Configured["value"] | unde
 }
 
 function mistake(file: TomlFile, keys: readonly string[], why: string): QdfsError {
-  return new QdfsError("BAD_USAGE", `${file.placeOf(keys)}: ${why}`);
+  return new QdfsError("BAD_USAGE", `${file.locationOf(keys)}: ${why}`);
 }
 
 function oneStartOnly(origin: string, { flag }: Setting): QdfsError {

@@ -13,7 +13,7 @@ export type Table = Readonly<Record<string, unknown>>;
 export interface TomlFile {
   readonly root: Table;
   /** `FILE:LINE` of a key, given with the tables above it. */
-  placeOf(keys: readonly string[]): string;
+  locationOf(keys: readonly string[]): string;
 }
 
 /** @throws QdfsError LOCAL_FILE; BAD_USAGE: it is not TOML */
@@ -28,7 +28,7 @@ export function readTomlFile(file: string): TomlFile {
     return `${file}:${last + 2}`;
   };
   try {
-    return { root: parse(text), placeOf: (keys) => placeAfter((root) => valueAt(root, keys) === undefined) };
+    return { root: parse(text), locationOf: (keys) => placeAfter((root) => valueAt(root, keys) === undefined) };
   } catch (error) {
     // The parser quotes what it has found, and that may be a token.
     const why = messageOf(error).replace(/^TOML Parse error: |: ".*$/gs, "");

@@ -4,7 +4,7 @@
  */
 import type { Command, Definition } from "clipanion";
 import { QdfsError } from "../../base/errors.ts";
-import { parsePlace } from "../places/clusters.ts";
+import { parseLocation } from "../locations/clusters.ts";
 
 /** The names of the flags that take a value. */
 export function valueFlagsOf(definitions: readonly Definition[]): ReadonlySet<string> {
@@ -48,13 +48,13 @@ const FLAG = /^(--[a-zA-Z][^\s=]*(=.*)?|-[a-zA-Z]+|-[a-zA-Z]=.*)$/s;
  */
 export function withoutClusters(words: readonly string[]): readonly string[] {
   const end = words.indexOf("--");
-  const places = words.map((word, index) => (end === -1 || index < end ? undefined : parsePlace(word)));
-  const named = new Set(places.flatMap((place) => place?.cluster ?? []));
+  const locations = words.map((word, index) => (end === -1 || index < end ? undefined : parseLocation(word)));
+  const named = new Set(locations.flatMap((location) => location?.cluster ?? []));
   if (named.size > 1)
     throw new QdfsError("BAD_USAGE", `this command works on one cluster, not on ${[...named].join(" and ")}`, {
       hint: "`qdfs sync` copies between clusters",
     });
-  return [...[...named].map((name) => `--cluster=${name}`), ...words.map((word, index) => places[index]?.path ?? word)];
+  return [...[...named].map((name) => `--cluster=${name}`), ...words.map((word, index) => locations[index]?.path ?? word)];
 }
 
 export function arrange(words: readonly string[], valueFlags: ReadonlySet<string>): readonly string[] {

@@ -5,10 +5,10 @@ import { assert, Exit } from "../../base/errors.ts";
 import { formatVersion } from "../../base/version.ts";
 import { QdfsCommand } from "../base-command.ts";
 import { SERVERS } from "../config/settings.ts";
+import { withAdvice } from "../locations/advice.ts";
+import { TAKE_LOCATIONS } from "../locations/clusters.ts";
 import { type FailureFormat, failureFormat, reportFailure } from "../output/failure.ts";
 import { StdoutClosed } from "../output/output.ts";
-import { withAdvice } from "../places/advice.ts";
-import { TAKE_PLACES } from "../places/clusters.ts";
 import { PARENT_ENV } from "../serve/serving.ts";
 import { endTracing } from "../tracing.ts";
 import { arrange, beforeDashes, valueFlagsOf, verbFirst, withoutClusters } from "./arguments.ts";
@@ -72,10 +72,10 @@ async function dispatch(argv: readonly string[], flags: readonly string[]): Prom
 }
 
 async function runServer(verb: Verb, typed: readonly string[]): Promise<Exit> {
-  const { asWords, configure, withOrigins } = await import("../config/configure.ts");
+  const { asArguments, configure, withOrigins } = await import("../config/configure.ts");
   const flags = beforeDashes(arrange(typed, valueFlagsOf((await cliOf(verb)).definitions())));
   const configured = await configure(verb.name, flags, process.env);
-  const added = configured.flatMap(asWords);
+  const added = configured.flatMap(asArguments);
   flagsInForce = [...added, ...flagsInForce];
   try {
     return await run(verb, [...added, ...typed]);
@@ -85,29 +85,29 @@ async function runServer(verb: Verb, typed: readonly string[]): Promise<Exit> {
 }
 
 async function run(verb: Verb, typed: readonly string[]): Promise<Exit> {
-  const { command, places } = await parse(verb, typed);
+  const { command, locations } = await parse(verb, typed);
   try {
     return await command.execute();
   } catch (error) {
-    throw withAdvice(error, verb.name, places);
+    throw withAdvice(error, verb.name, locations);
   }
 }
 
 /** `places`: the arguments as they were typed, without flags. */
-async function parse(verb: Verb, rest: readonly string[]): Promise<{ command: QdfsCommand; places: readonly string[] }> {
+async function parse(verb: Verb, rest: readonly string[]): Promise<{ command: QdfsCommand; locations: readonly string[] }> {
   const cli = await cliOf(verb);
   const definitions = cli.definitions();
   const valueFlags = valueFlagsOf(definitions);
   const named = beforeDashes(rest).filter((_, index) => !valueFlags.has(rest[index - 1] ?? ""));
   refuseGarbledFlags(named);
   const arranged = withHome(arrange(rest, valueFlags), definitions);
-  const places = arranged.slice(beforeDashes(arranged).length + 1);
-  refuseEmpty(verb.name, places);
-  const words = [...TAKE_PLACES, ...TAKE_ADDRESSES].includes(verb.name) ? arranged : withoutClusters(arranged);
+  const locations = arranged.slice(beforeDashes(arranged).length + 1);
+  refuseEmpty(verb.name, locations);
+  const words = [...TAKE_LOCATIONS, ...TAKE_ADDRESSES].includes(verb.name) ? arranged : withoutClusters(arranged);
   try {
     const command = cli.process([verb.name, ...words], { verbs: VERBS });
     assert(command instanceof QdfsCommand, "every command is a QdfsCommand");
-    return { command, places };
+    return { command, locations };
   } catch (error) {
     throw asUsageError(error, verb.name, rest, definitions[0]);
   }

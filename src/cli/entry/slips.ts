@@ -27,8 +27,8 @@ export function refuseGarbledFlags(typed: readonly string[]): void {
 }
 
 /** It is what a shell makes of a variable that is not set. @throws QdfsError BAD_PATH */
-export function refuseEmpty(verb: string, places: readonly string[]): void {
-  if (places.includes("") && !TAKE_EMPTY.includes(verb))
+export function refuseEmpty(verb: string, locations: readonly string[]): void {
+  if (locations.includes("") && !TAKE_EMPTY.includes(verb))
     throw new QdfsError("BAD_PATH", `an argument of ${verb} is empty`, { hint: "is a variable not set?" });
 }
 

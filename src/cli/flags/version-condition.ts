@@ -11,12 +11,12 @@ export interface VersionCondition {
 /** `3` or `3#0123456789abcdef`. @throws QdfsError BAD_USAGE */
 export function parseVersionCondition(text: string | undefined, flag = "--if-version"): VersionCondition | undefined {
   if (text === undefined) return undefined;
-  const [version = "", random, ...more] = text.split("#");
-  if (more.length > 0 || (random !== undefined && !/^[0-9a-f]{16}$/.test(random))) {
+  const [version = "", operationId, ...more] = text.split("#");
+  if (more.length > 0 || (operationId !== undefined && !/^[0-9a-f]{16}$/.test(operationId))) {
     throw new QdfsError(
       "BAD_USAGE",
       `${flag} takes a version, as in 3 or 3#OPERATION as "qdfs stat" shows it, not ${JSON.stringify(text)}`,
     );
   }
-  return { version: parseCount(version, flag, 1), random };
+  return { version: parseCount(version, flag, 1), random: operationId };
 }

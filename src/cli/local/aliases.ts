@@ -5,7 +5,7 @@
  */
 import { lstatSync, readdirSync, renameSync } from "node:fs";
 import { join } from "node:path";
-import { oneLine } from "../../base/words.ts";
+import { oneLine } from "../../base/text.ts";
 import { asLocalFailure, isMissing, localFailure, systemCodeOf } from "./local-failure.ts";
 import { storedName } from "./local-source.ts";
 

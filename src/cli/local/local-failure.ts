@@ -30,13 +30,13 @@ export function localFailure(file: string, why: string, hint?: string): QdfsErro
 }
 
 /** The error if a file is to be written where a directory is. */
-export function directoryInTheWay(place: string): QdfsError {
-  return localFailure(place, "it is a directory", SYNC_REPLACES);
+export function directoryInTheWay(location: string): QdfsError {
+  return localFailure(location, "it is a directory", SYNC_REPLACES);
 }
 
 /** The error if a directory is needed where something else is. */
-export function fileInTheWay(place: string): QdfsError {
-  return localFailure(place, "it exists and is not a directory (symbolic links are not followed)", SYNC_REPLACES);
+export function fileInTheWay(location: string): QdfsError {
+  return localFailure(location, "it exists and is not a directory (symbolic links are not followed)", SYNC_REPLACES);
 }
 
 /** Turns an error of node:fs into LOCAL_FILE. A QdfsError stays as it is. */

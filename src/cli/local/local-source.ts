@@ -17,7 +17,7 @@ export const PERMISSION_BITS = 0o7777;
  */
 export const SET_ID_BITS = 0o6000;
 
-export interface LocalFacts {
+export interface LocalAttributes {
   readonly modifiedAtMs: number;
   /** To be added to `modifiedAtMs`. */
   readonly modifiedNs: number;
@@ -25,7 +25,7 @@ export interface LocalFacts {
   readonly mode: number;
 }
 
-export interface FileFacts extends LocalFacts {
+export interface FileAttributes extends LocalAttributes {
   readonly sizeBytes: number;
   /** The checksum of the whole content, if a cluster knows it. */
   readonly checksum?: string;
@@ -37,14 +37,14 @@ export interface FileFacts extends LocalFacts {
  */
 export async function withLocalFile<Result>(
   file: string,
-  work: (facts: FileFacts, content: Content) => Promise<Result>,
+  work: (attributes: FileAttributes, content: Content) => Promise<Result>,
 ): Promise<Result> {
   const handle = await openRegular(file);
   try {
     const before = await snapshot(handle, file);
-    const facts: FileFacts = { sizeBytes: before.sizeBytes, ...factsOf(before) };
+    const attributes: FileAttributes = { sizeBytes: before.sizeBytes, ...attributesOf(before) };
     const blocks = readBlocks(handle, file, before);
-    return await work(facts, before.sizeBytes <= INLINE_BYTES_MAX ? await joined(blocks) : blocks);
+    return await work(attributes, before.sizeBytes <= INLINE_BYTES_MAX ? await joined(blocks) : blocks);
   } finally {
     await handle.close();
   }
@@ -67,14 +67,14 @@ async function openRegular(file: string): Promise<FileHandle> {
   }
 }
 
-interface Kind {
+interface EntryType {
   isFile(): boolean;
   isDirectory(): boolean;
   isSocket(): boolean;
   isFIFO(): boolean;
 }
 
-function refuseIrregular(file: string, kind: Kind): void {
+function refuseIrregular(file: string, kind: EntryType): void {
   if (kind.isFile()) return;
   if (kind.isDirectory()) throw localFailure(file, "it is a directory", "use -r to store a whole tree");
   const what = kind.isSocket() ? "a socket" : kind.isFIFO() ? "a pipe" : "a device";
@@ -90,7 +90,7 @@ interface Snapshot {
 const NS_PER_MS = 1_000_000n;
 
 /** Some file systems have times outside the range of Date. */
-export function factsOf({ modifiedNs, mode }: Pick<Snapshot, "modifiedNs" | "mode">): LocalFacts {
+export function attributesOf({ modifiedNs, mode }: Pick<Snapshot, "modifiedNs" | "mode">): LocalAttributes {
   const rest = ((modifiedNs % NS_PER_MS) + NS_PER_MS) % NS_PER_MS; // never negative, also before 1970
   const ms = Number((modifiedNs - rest) / NS_PER_MS);
   const inRange = Math.abs(ms) < DATE_MS_MAX;
@@ -154,10 +154,10 @@ export async function joined(content: Content): Promise<Uint8Array> {
 }
 
 /** Mode and time of a directory, or of a link itself. @throws QdfsError LOCAL_FILE */
-export async function factsAt(file: string, follow: boolean): Promise<LocalFacts> {
+export async function attributesAt(file: string, follow: boolean): Promise<LocalAttributes> {
   try {
     const { mtimeNs, mode } = await (follow ? stat(file, { bigint: true }) : lstat(file, { bigint: true }));
-    return factsOf({ modifiedNs: mtimeNs, mode: Number(mode) });
+    return attributesOf({ modifiedNs: mtimeNs, mode: Number(mode) });
   } catch (error) {
     throw asLocalFailure(error, file);
   }
@@ -167,7 +167,7 @@ export async function factsAt(file: string, follow: boolean): Promise<LocalFacts
 export const RESUMABLE_BYTES_MIN = 64 * 1024 * 1024;
 
 /** The options for a put that stores the file with its mode and time. */
-export function uploadOptions({ modifiedAtMs, modifiedNs, mode, sizeBytes }: FileFacts): PutOptions {
+export function uploadOptions({ modifiedAtMs, modifiedNs, mode, sizeBytes }: FileAttributes): PutOptions {
   const resumeKey = sizeBytes < RESUMABLE_BYTES_MIN ? undefined : `${sizeBytes} ${modifiedAtMs}`;
   return { modifiedAtMs, modifiedNs, mode, sizeHintBytes: sizeBytes, resumeKey };
 }

@@ -18,11 +18,11 @@ import { NO_PERMISSIONS } from "../../client/check-options.ts";
 import { DATE_MS_MAX } from "../../limits.ts";
 import { type Destination, destinationOf } from "./destination.ts";
 import { asLocalFailure, directoryInTheWay, localFailure, systemCodeOf } from "./local-failure.ts";
-import { type LocalFacts, PERMISSION_BITS, SET_ID_BITS } from "./local-source.ts";
+import { type LocalAttributes, PERMISSION_BITS, SET_ID_BITS } from "./local-source.ts";
 import { keptBeside, orphansOf, replaceFile, replaceFileNow } from "./replace-file.ts";
 
 /** Where a file of a tree goes. */
-export interface TreePlace {
+export interface TreeTarget {
   readonly file: string;
   /** Its directory was created for this tree, so there is nothing to replace in it. */
   readonly inNewDirectory: boolean;
@@ -45,30 +45,30 @@ export interface LargeFile {
 export async function writeLocalFile(
   file: string,
   body: AsyncIterable<Uint8Array>,
-  facts: LocalFacts | undefined,
+  attributes: LocalAttributes | undefined,
   insideTree = false,
   large?: LargeFile,
 ): Promise<void> {
-  const place = insideTree ? destinationInTree(file) : destinationOf(file);
-  if (place.isStream) {
-    const opened = open(place.file, "r+").catch(() => open(place.file, "w"));
-    await writeAll(opened, place.file, body);
+  const location = insideTree ? destinationInTree(file) : destinationOf(file);
+  if (location.isStream) {
+    const opened = open(location.file, "r+").catch(() => open(location.file, "w"));
+    await writeAll(opened, location.file, body);
     return;
   }
-  const mode = modeFor(facts, place.replaced);
-  const kept = large && keptBeside(place.file, large.checksum.replace("xxh3:", ""));
+  const mode = modeFor(attributes, location.replaced);
+  const kept = large && keptBeside(location.file, large.checksum.replace("xxh3:", ""));
   const fill = async (temporary: string): Promise<void> => {
     const present = large && kept ? takeKept(kept, temporary, large.sizeBytes) : 0;
     if (large && present > 0) await writeRest(temporary, file, present, large);
     else await writeAll(open(temporary, "wx", modeWhileWritten(mode)), file, body);
-    await restoreFacts(temporary, { modifiedAtMs: Number.POSITIVE_INFINITY, modifiedNs: 0, ...facts, mode });
+    await restoreAttributes(temporary, { modifiedAtMs: Number.POSITIVE_INFINITY, modifiedNs: 0, ...attributes, mode });
   };
-  await replaceFile(place.file, fill, kept);
+  await replaceFile(location.file, fill, kept);
 }
 
 /** If the cluster does not know the mode of a file, it gets the mode of the file it replaces. So a private file stays private. */
-function modeFor(facts: LocalFacts | undefined, replaced: Stats | undefined): number {
-  if (facts !== undefined && facts.mode !== 0) return facts.mode;
+function modeFor(attributes: LocalAttributes | undefined, replaced: Stats | undefined): number {
+  if (attributes !== undefined && attributes.mode !== 0) return attributes.mode;
   return replaced?.isFile() ? replaced.mode & PERMISSION_BITS || NO_PERMISSIONS : 0;
 }
 
@@ -111,14 +111,14 @@ async function* seenBy(whole: StreamingChecksum, body: AsyncIterable<Uint8Array>
 }
 
 /** Like writeLocalFile inside a tree, for a small file whose bytes are in memory. @throws QdfsError LOCAL_FILE */
-export function writeSmallFile({ file, inNewDirectory }: TreePlace, bytes: Uint8Array, facts: LocalFacts): void {
+export function writeSmallFile({ file, inNewDirectory }: TreeTarget, bytes: Uint8Array, attributes: LocalAttributes): void {
   const replaced = inNewDirectory ? undefined : lstatSync(file, { throwIfNoEntry: false });
   checkReplaceable(file, replaced);
-  const restored = factsToRestore({ ...facts, mode: modeFor(facts, replaced) });
+  const restored = attributesToRestore({ ...attributes, mode: modeFor(attributes, replaced) });
   replaceFileNow(file, (temporary) => fillSmallFile(temporary, bytes, restored));
 }
 
-function fillSmallFile(temporary: string, bytes: Uint8Array, { mode, modifiedAt }: RestoredFacts): void {
+function fillSmallFile(temporary: string, bytes: Uint8Array, { mode, modifiedAt }: RestoredAttributes): void {
   const fd = openSync(temporary, "wx", mode);
   try {
     for (let written = 0; written < bytes.length; ) written += writeSync(fd, bytes, written);
@@ -173,20 +173,20 @@ async function writePiece(handle: FileHandle, file: string, piece: Uint8Array): 
   }
 }
 
-export async function restoreFacts(file: string, facts: LocalFacts, isDirectory = false): Promise<void> {
-  const { mode, modifiedAt } = factsToRestore(facts, isDirectory);
+export async function restoreAttributes(file: string, attributes: LocalAttributes, isDirectory = false): Promise<void> {
+  const { mode, modifiedAt } = attributesToRestore(attributes, isDirectory);
   if (mode !== undefined) await chmod(file, mode);
   if (modifiedAt !== undefined) await utimes(file, modifiedAt, modifiedAt);
 }
 
 /** Undefined: unknown, or not possible for a local file. */
-interface RestoredFacts {
+interface RestoredAttributes {
   readonly mode?: number;
   /** Seconds, to a microsecond. The system call loses finer precision. Times before 1970 are a Date, to a millisecond. */
   readonly modifiedAt?: number | Date;
 }
 
-function factsToRestore({ mode, modifiedAtMs, modifiedNs }: LocalFacts, isDirectory = false): RestoredFacts {
+function attributesToRestore({ mode, modifiedAtMs, modifiedNs }: LocalAttributes, isDirectory = false): RestoredAttributes {
   const isKnown = Math.abs(modifiedAtMs) <= DATE_MS_MAX;
   // The runtime treats a negative number of seconds as the current time.
   const time = modifiedAtMs < 0 ? new Date(modifiedAtMs) : secondsOf(modifiedAtMs, modifiedNs);
@@ -202,9 +202,9 @@ function secondsOf(modifiedAtMs: number, modifiedNs: number): number {
 }
 
 /** Creates a symbolic link, or replaces a file or link of this name. @throws QdfsError LOCAL_FILE */
-export async function writeLink(file: string, target: Uint8Array, { modifiedAtMs, modifiedNs }: LocalFacts): Promise<void> {
+export async function writeLink(file: string, target: Uint8Array, { modifiedAtMs, modifiedNs }: LocalAttributes): Promise<void> {
   checkReplaceable(file, lstatSync(file, { throwIfNoEntry: false }));
-  const { modifiedAt } = factsToRestore({ modifiedAtMs, modifiedNs, mode: 0 });
+  const { modifiedAt } = attributesToRestore({ modifiedAtMs, modifiedNs, mode: 0 });
   await replaceFile(file, async (temporary) => {
     await symlink(Buffer.from(target), temporary);
     if (modifiedAt !== undefined) await lutimes(temporary, modifiedAt, modifiedAt);

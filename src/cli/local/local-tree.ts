@@ -4,8 +4,8 @@ import { chmod, mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { QdfsError } from "../../base/errors.ts";
 import { asLocalFailure, fileInTheWay, isMissing, systemCodeOf } from "./local-failure.ts";
-import type { LocalFacts } from "./local-source.ts";
-import { restoreFacts, type TreePlace } from "./local-target.ts";
+import type { LocalAttributes } from "./local-source.ts";
+import { restoreAttributes, type TreeTarget } from "./local-target.ts";
 
 const OWNER_WRITES = 0o200;
 
@@ -16,7 +16,7 @@ export function isLocalName(name: string): boolean {
 }
 
 /** The place of a name below a local directory. @throws QdfsError BAD_PATH: isLocalName is false */
-export function placeBelow(root: string, name: string): string {
+export function locationBelow(root: string, name: string): string {
   if (!isLocalName(name)) throw new QdfsError("BAD_PATH", `no local file can be called ${JSON.stringify(name)}`, { name });
   return join(root, name);
 }
@@ -34,7 +34,7 @@ export class LocalTree {
   readonly #root: string;
   /** For the name of each directory, whether it is new. */
   readonly #made = new Map<string, Promise<boolean>>();
-  readonly #facts = new Map<string, LocalFacts>();
+  readonly #attributes = new Map<string, LocalAttributes>();
   /** The names of the directories that `unlockAbove` has seen. */
   readonly #seen = new Set<string>();
   /** The directories that it has made writable, and their previous modes. */
@@ -49,8 +49,8 @@ export class LocalTree {
    * @param name the path below the root
    * @throws QdfsError BAD_PATH: no local file can have this name; LOCAL_FILE
    */
-  async prepare(name: string): Promise<TreePlace> {
-    const file = placeBelow(this.#root, name);
+  async prepare(name: string): Promise<TreeTarget> {
+    const file = locationBelow(this.#root, name);
     return { file, inNewDirectory: await this.#directory(parentOf(name)) };
   }
 
@@ -58,21 +58,21 @@ export class LocalTree {
    * Creates a directory of the tree. `finish` sets its mode and time, because the mode may forbid writing, and writing changes
    * the time. Restrictions for other users apply at once: an interruption must not leave a private directory open.
    */
-  async addDirectory(name: string, facts: LocalFacts): Promise<void> {
-    const file = placeBelow(this.#root, name);
+  async addDirectory(name: string, attributes: LocalAttributes): Promise<void> {
+    const file = locationBelow(this.#root, name);
     const isNew = await this.#directory(name);
-    if (isNew && facts.mode !== 0)
-      await chmod(file, (facts.mode & 0o777) | 0o700).catch((error: unknown) => {
+    if (isNew && attributes.mode !== 0)
+      await chmod(file, (attributes.mode & 0o777) | 0o700).catch((error: unknown) => {
         throw asLocalFailure(error, file);
       });
-    this.#facts.set(file, facts);
+    this.#attributes.set(file, attributes);
   }
 
   /** Makes read-only directories above this name writable until `finish`. An earlier copy may have set such modes. */
   unlockAbove(name: string): void {
     for (const above of name === "" ? [] : ["", ...directoriesUpTo(name, (known) => this.#seen.has(known))]) {
       if (this.#seen.has(above)) continue;
-      const directory = placeBelow(this.#root, above);
+      const directory = locationBelow(this.#root, above);
       try {
         const found = above === "" ? statSync(directory) : lstatSync(directory);
         if (!found.isDirectory()) return;
@@ -92,14 +92,14 @@ export class LocalTree {
   async finish(failed: (directory: string, failure: QdfsError) => void): Promise<void> {
     for (const [directory, mode] of this.#unlocked) {
       try {
-        if (directory === placeBelow(this.#root, "") || lstatSync(directory).isDirectory()) chmodSync(directory, mode);
+        if (directory === locationBelow(this.#root, "") || lstatSync(directory).isDirectory()) chmodSync(directory, mode);
       } catch (error) {
         if (!isMissing(error)) failed(directory, asLocalFailure(error, directory));
       }
     }
-    for (const [directory, facts] of [...this.#facts].sort(([a], [b]) => b.length - a.length)) {
+    for (const [directory, attributes] of [...this.#attributes].sort(([a], [b]) => b.length - a.length)) {
       try {
-        await restoreFacts(directory, facts, true);
+        await restoreAttributes(directory, attributes, true);
       } catch (error) {
         failed(directory, asLocalFailure(error, directory));
       }

@@ -4,7 +4,7 @@ import { ERRORS, type ErrorCode, Exit, isErrorCode, messageOf, QdfsError } from 
 import { parseJson } from "../../base/json.ts";
 import { logLine } from "../../base/log-line.ts";
 import { redacted } from "../../base/redact.ts";
-import { harmless, oneLine } from "../../base/words.ts";
+import { harmless, oneLine } from "../../base/text.ts";
 import { stopProgress } from "./stderr.ts";
 
 /** Exit codes, the most serious first. If files of a command fail in different ways, the first of these is reported. */

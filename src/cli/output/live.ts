@@ -83,7 +83,7 @@ export interface Row {
   /** Identifies the row across refreshes. */
   readonly key: string;
   /** For --json. */
-  readonly facts: object;
+  readonly json: object;
   /** One line or more. */
   readonly words: string;
   /** While this stays the same, the row is not printed again. Default: all that is shown. */
@@ -122,16 +122,16 @@ function linesOf({ title, rows, remark }: Moment): readonly string[] {
 
 /** Rows that have gone are printed once more, and marked. A remark is printed when it first appears. */
 function printChanges(output: Output, before: Moment, { title, rows, remark }: Moment, stamp: object): void {
-  const newsOf = ({ facts, words, news }: Row) => JSON.stringify(news ?? (output.options.json ? facts : words));
+  const newsOf = ({ json, words, news }: Row) => JSON.stringify(news ?? (output.options.json ? json : words));
   const old = new Map(before.rows.map((row) => [row.key, row]));
   let heading = title === undefined ? "" : `${title}\n`;
   for (const row of rows) {
     const known = old.get(row.key);
     old.delete(row.key);
     if (known !== undefined && newsOf(known) === newsOf(row)) continue;
-    output.row({ ...stamp, ...row.facts }, `${heading}${row.words}`);
+    output.row({ ...stamp, ...row.json }, `${heading}${row.words}`);
     heading = "";
   }
-  for (const { facts, words } of old.values()) output.row({ ...stamp, ...facts, gone: true }, `${words}  (gone)`);
+  for (const { json, words } of old.values()) output.row({ ...stamp, ...json, gone: true }, `${words}  (gone)`);
   if (remark !== undefined && before.remark === undefined) output.notice(remark);
 }

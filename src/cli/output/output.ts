@@ -6,7 +6,7 @@ import { messageOf, type QdfsError } from "../../base/errors.ts";
 import { parseJson } from "../../base/json.ts";
 import { type LogFormat, logLine } from "../../base/log-line.ts";
 import { type Column, tableLines } from "../../base/table.ts";
-import { harmless } from "../../base/words.ts";
+import { harmless } from "../../base/text.ts";
 import { localFailure, systemCodeOf } from "../local/local-failure.ts";
 import { printAside } from "./stderr.ts";
 
@@ -59,8 +59,8 @@ export class Output {
   }
 
   /** Prints a warning on stderr, even with -q; with --json as a line of JSON. */
-  warning(text: string, facts: object): void {
-    printAside(this.options.json ? JSON.stringify({ warning: facts }) : text);
+  warning(text: string, fields: object): void {
+    printAside(this.options.json ? JSON.stringify({ warning: fields }) : text);
   }
 
   /** Prints details on stderr, if -v is given. */

@@ -1,7 +1,7 @@
 /** Counts how much of a command's work is done, for the progress line (stderr.ts). */
 
+import { oneLine } from "../../base/text.ts";
 import { formatCount, formatDuration, formatSize } from "../../base/units.ts";
-import { oneLine } from "../../base/words.ts";
 import type { Content } from "../../client/types.ts";
 import type { Output } from "./output.ts";
 import { showProgress, stopProgress } from "./stderr.ts";
@@ -46,7 +46,7 @@ export interface Reached {
 }
 
 /** `[=====     ] 50%  1.0 GiB of 2.0 GiB  100 MiB/s  10 s left` */
-export function progressWords(unit: Unit, { done, total, elapsedMs }: Reached): string {
+export function formatProgress(unit: Unit, { done, total, elapsedMs }: Reached): string {
   const show = (amount: number) => (unit === "bytes" ? formatSize(Math.round(amount)) : formatCount(Math.round(amount)));
   const words: string[] = [];
   if (total === undefined || total <= 0) words.push(unit === "bytes" ? show(done) : `${show(done)} files`);
@@ -57,12 +57,12 @@ export function progressWords(unit: Unit, { done, total, elapsedMs }: Reached): 
   }
   if (elapsedMs >= SPEED_MS_MIN && done > 0) {
     words.push(`${show((1_000 * done) / elapsedMs)}/s`);
-    if (total !== undefined && total > done) words.push(`${timeWords((elapsedMs * (total - done)) / done)} left`);
+    if (total !== undefined && total > done) words.push(`${formatTimeLeft((elapsedMs * (total - done)) / done)} left`);
   }
   return words.join("  ");
 }
 
-function timeWords(ms: number): string {
+function formatTimeLeft(ms: number): string {
   return ms < 59_000 ? `${Math.ceil(ms / 1_000)} s` : formatDuration(ms);
 }
 
@@ -90,7 +90,7 @@ export function startProgress(output: Output, label: string, unit: Unit, total?:
   }
   showProgress(() => {
     const elapsedMs = Math.max(0, performance.now() - beganMs);
-    const words = progressWords(unit, { done, total: isAllFound ? found : undefined, elapsedMs });
+    const words = formatProgress(unit, { done, total: isAllFound ? found : undefined, elapsedMs });
     return `${words}  ${oneLine(label)}`;
   });
   return {

@@ -62,13 +62,13 @@ interface DiskServer {
 
 export class DiskServers {
   readonly #options: DiskServersOptions;
-  readonly #places: readonly DiskServer[];
+  readonly #servers: readonly DiskServer[];
   readonly #over = Promise.withResolvers<never>();
   #stopping = false;
 
   constructor(options: DiskServersOptions) {
     this.#options = options;
-    this.#places = options.disks.map((disk) => ({
+    this.#servers = options.disks.map((disk) => ({
       disk,
       child: undefined,
       id: undefined,
@@ -84,13 +84,13 @@ export class DiskServers {
    * @throws QdfsError the worst failure, if no DataNode could be started, or none may be started again
    */
   async serve(): Promise<never> {
-    const tried = await Promise.allSettled(this.#places.map((place) => this.#start(place)));
+    const tried = await Promise.allSettled(this.#servers.map((server) => this.#start(server)));
     const failures = tried.flatMap((result) => (result.status === "rejected" ? [asFailure(result.reason)] : []));
     // If none starts, the command line is wrong, or the same command is already running.
     if (failures.length === tried.length) throw worstOf(failures);
     for (const [index, result] of tried.entries()) {
-      const place = this.#places[index];
-      if (result.status === "rejected" && place !== undefined) this.#failed(place, result.reason);
+      const server = this.#servers[index];
+      if (result.status === "rejected" && server !== undefined) this.#failed(server, result.reason);
     }
     return await this.#over.promise;
   }
@@ -98,19 +98,19 @@ export class DiskServers {
   /** Drains all DataNodes, and kills those that do not end in time. */
   async stop(): Promise<void> {
     this.#stopping = true;
-    for (const { again } of this.#places) clearTimeout(again);
-    await Promise.race([Promise.all(this.#places.map(({ child }) => child?.stop())), Bun.sleep(STOP_MS)]);
+    for (const { again } of this.#servers) clearTimeout(again);
+    await Promise.race([Promise.all(this.#servers.map(({ child }) => child?.stop())), Bun.sleep(STOP_MS)]);
     this.kill();
   }
 
   kill(): void {
     this.#stopping = true;
-    for (const { child } of this.#places) void child?.kill();
+    for (const { child } of this.#servers) void child?.kill();
   }
 
-  async #start(place: DiskServer): Promise<void> {
-    const { disk, id } = place;
-    place.child = new ChildServer({
+  async #start(server: DiskServer): Promise<void> {
+    const { disk, id } = server;
+    server.child = new ChildServer({
       role: "datanode",
       name: id ?? disk.dataDir,
       port: disk.port,
@@ -120,37 +120,37 @@ export class DiskServers {
       supernode: this.#options.supernode,
       parent: "kept",
       say: this.#options.say,
-      onDeath: (_, how) => this.#startAgain(place, `ended (${how})`),
+      onDeath: (_, how) => this.#startAgain(server, `ended (${how})`),
     });
-    const ready = await place.child.start();
-    place.id = ready.id;
-    place.servesSinceMs = performance.now();
+    const ready = await server.child.start();
+    server.id = ready.id;
+    server.servesSinceMs = performance.now();
     this.#options.onReady(ready);
   }
 
-  #failed(place: DiskServer, error: unknown): void {
+  #failed(server: DiskServer, error: unknown): void {
     if (this.#stopping) return;
     const failure = asFailure(error);
     if (!FINAL.has(failure.code)) {
-      this.#startAgain(place, `did not start (${failure.message})`);
+      this.#startAgain(server, `did not start (${failure.message})`);
       return;
     }
-    place.refused = failure;
-    this.#options.say(`${nameOf(place)} will not be restarted: ${failure.message}`);
-    const refusals = this.#places.flatMap(({ refused }) => refused ?? []);
-    if (refusals.length === this.#places.length) this.#over.reject(worstOf(refusals));
+    server.refused = failure;
+    this.#options.say(`${nameOf(server)} will not be restarted: ${failure.message}`);
+    const refusals = this.#servers.flatMap(({ refused }) => refused ?? []);
+    if (refusals.length === this.#servers.length) this.#over.reject(worstOf(refusals));
   }
 
   /** Starts the DataNode again after a pause. `what` says what happened to it. */
-  #startAgain(place: DiskServer, what: string): void {
+  #startAgain(server: DiskServer, what: string): void {
     if (this.#stopping) return;
-    if (place.servesSinceMs > 0 && performance.now() - place.servesSinceMs >= STEADY_MS) place.pauseMs = PAUSE_MS;
-    place.servesSinceMs = 0;
-    const { pauseMs } = place;
-    place.pauseMs = Math.min(PAUSE_MS_MAX, 2 * pauseMs);
-    this.#options.say(`${nameOf(place)} ${what}; restarting it in ${formatDuration(pauseMs)}, the others keep running`);
-    place.again = setTimeout(() => {
-      this.#start(place).catch((error: unknown) => this.#failed(place, error));
+    if (server.servesSinceMs > 0 && performance.now() - server.servesSinceMs >= STEADY_MS) server.pauseMs = PAUSE_MS;
+    server.servesSinceMs = 0;
+    const { pauseMs } = server;
+    server.pauseMs = Math.min(PAUSE_MS_MAX, 2 * pauseMs);
+    this.#options.say(`${nameOf(server)} ${what}; restarting it in ${formatDuration(pauseMs)}, the others keep running`);
+    server.again = setTimeout(() => {
+      this.#start(server).catch((error: unknown) => this.#failed(server, error));
     }, pauseMs);
   }
 }

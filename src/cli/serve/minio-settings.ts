@@ -3,7 +3,7 @@ import { existsSync, readdirSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import { QdfsError } from "../../base/errors.ts";
-import { unquoted } from "../../base/words.ts";
+import { unquoted } from "../../base/text.ts";
 import { isBucketName } from "../../buckets/bucket-name.ts";
 import type { Environment } from "../config/small-file.ts";
 import { parseBucket } from "../flags/bucket-flag.ts";

@@ -1,7 +1,7 @@
 /** What people need to use an S3 endpoint: the access key, and a first command for each tool. */
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
-import { s3KeyFlaw } from "../../access/s3-keys.ts";
+import { validateS3Key } from "../../access/s3-keys.ts";
 import { QdfsError } from "../../base/errors.ts";
 import { shellCommand } from "../../base/shell.ts";
 import { type AccessKey, isDrawnKey } from "../../buckets/open-keys.ts";
@@ -68,9 +68,9 @@ export function minioKey(all: Environment = process.env): AccessKey | undefined 
 function validKey(names: readonly [string, string], accessKey = "", secretKey = ""): AccessKey | undefined {
   if (accessKey === "" && secretKey === "") return undefined;
   const unset = names[[accessKey, secretKey].indexOf("")];
-  const flaw = unset === undefined ? s3KeyFlaw(accessKey, secretKey) : `${unset} is not set`;
-  if (flaw === undefined) return { accessKey, secretKey };
-  throw new QdfsError("BAD_USAGE", `${names.join(" and ")} are not an access key and its secret: ${flaw}`);
+  const problem = unset === undefined ? validateS3Key(accessKey, secretKey) : `${unset} is not set`;
+  if (problem === undefined) return { accessKey, secretKey };
+  throw new QdfsError("BAD_USAGE", `${names.join(" and ")} are not an access key and its secret: ${problem}`);
 }
 
 export function accessOf({ endpoint, accessKey, secretKey, region }: S3Access): S3Access {
@@ -81,7 +81,7 @@ export function accessOf({ endpoint, accessKey, secretKey, region }: S3Access): 
  * `isSecretShown`: false if its owner has it elsewhere. The output of a server often ends up in a log, so a secret that was given
  * to an earlier start is not shown either.
  */
-export function accessWords({ endpoint, accessKey, secretKey, region }: S3Access, isSecretShown: boolean): readonly string[] {
+export function formatAccess({ endpoint, accessKey, secretKey, region }: S3Access, isSecretShown: boolean): readonly string[] {
   const local = localUrl(endpoint);
   const secret = isSecretShown && isDrawnKey({ accessKey, secretKey }) ? secretKey : "...";
   return [

@@ -97,7 +97,7 @@ export abstract class ServerCommand extends ServiceCommand {
     const { admin, join, recoveryKey } = founded ?? {};
     const ready: Ready = { event: "ready", role, id, grpc, http, pid: process.pid, dataDir, admin, join, recoveryKey };
     this.noteHealth(output, http, READY_ROUTE);
-    return await serveUntilStopped(output, ready, readyWords(ready, next), async () => {
+    return await serveUntilStopped(output, ready, formatReady(ready, next), async () => {
       await this.#page?.close();
       await server.drain();
     });
@@ -139,7 +139,7 @@ function advertisedAddress(text: string | undefined, ownPort: number, portFlag: 
 }
 
 /** The ready line as text, followed by the line `next`. */
-export function readyWords(ready: Ready, next: string): string {
+export function formatReady(ready: Ready, next: string): string {
   return [
     `qdfs ${ready.role} ${ready.id} is running on ${ready.grpc} (HTTP ${ready.http}, data in ${ready.dataDir}, pid ${ready.pid})`,
     next,

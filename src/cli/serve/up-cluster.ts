@@ -125,14 +125,14 @@ export class UpCluster {
   async #needsMembers(): Promise<boolean> {
     const { dataDir, port, restored, superFlags } = this.#options;
     if (restored || port === 0) return false;
-    const [{ isSamePlace, PLACE }, { LOCK }] = await Promise.all([
-      import("../../storage/files/place.ts"),
+    const [{ hasSameFingerprint, FINGERPRINT_FILE }, { LOCK }] = await Promise.all([
+      import("../../storage/files/fingerprint.ts"),
       import("../../storage/data-dir.ts"),
     ]);
     const path = join(dataDir, SUPER);
-    if (!existsSync(join(path, PLACE))) return true;
+    if (!existsSync(join(path, FINGERPRINT_FILE))) return true;
     // With --secure, the members may need a token, which only the running SuperNode has.
-    return !superFlags.includes("--secure") && existsSync(join(path, LOCK)) && !isSamePlace(path, LOCK);
+    return !superFlags.includes("--secure") && existsSync(join(path, LOCK)) && !hasSameFingerprint(path, LOCK);
   }
 
   /** Where DataNodes join: the address of the SuperNode, or a token, with which members of an open cluster get their keys. */
@@ -142,7 +142,7 @@ export class UpCluster {
     if (this.#address === grpc || !(hasNewcomers || becomesSecure)) return { newcomers: grpc, members: grpc };
     const [{ connect }, { forDataNodes, newToken }] = await Promise.all([
       import("../../client/connect.ts"),
-      import("../places/new-token.ts"),
+      import("../locations/new-token.ts"),
     ]);
     const addresses = [this.#address];
     const client = await connect({ addresses });

@@ -7,7 +7,7 @@ import type { Runtime } from "../../ports.ts";
 import type { S3Options, S3Server } from "../../s3/serve.ts";
 import { author } from "../base-command.ts";
 import type { WantedBucket } from "../flags/bucket-flag.ts";
-import { drawnPair, newToken } from "../places/new-token.ts";
+import { drawnPair, newToken } from "../locations/new-token.ts";
 import { REGION_DEFAULT } from "./s3-access.ts";
 
 const ALL = { prefixes: ["/"], untilMs: 0 } as const;

@@ -7,11 +7,11 @@ import type { GetOptions, PutOptions } from "../../client/types.ts";
 import { Kind, type ListEntry } from "../../wire/messages.ts";
 import { author } from "../base-command.ts";
 import { SYNC_REPLACES } from "../local/local-failure.ts";
-import { type FileFacts, uploadOptions } from "../local/local-source.ts";
+import { type FileAttributes, uploadOptions } from "../local/local-source.ts";
+import { collision, refuseBelowFile } from "../locations/collisions.ts";
+import { ifFound, isDirectory } from "../locations/existence.ts";
+import { nameBelow } from "../locations/targets.ts";
 import { getRow, putRow } from "../output/file-rows.ts";
-import { collision, refuseBelowFile } from "../places/collisions.ts";
-import { ifFound, isDirectory } from "../places/existence.ts";
-import { nameBelow } from "../places/targets.ts";
 import type { Ignored } from "./ignored.ts";
 import { largeFile } from "./large-file.ts";
 import { OrderedLookups } from "./ordered-lookups.ts";
@@ -57,7 +57,7 @@ export class ClusterSide implements TreeSide {
     return this.#incomplete || this.#lookups.incomplete;
   }
 
-  placeOf(name: string): Path {
+  locationOf(name: string): Path {
     return name === "" ? this.#root : joinPath(this.#root, name);
   }
 
@@ -77,7 +77,7 @@ export class ClusterSide implements TreeSide {
   }
 
   async *#present(): AsyncIterable<TreeItem> {
-    const top = { name: "", kind: "directory", place: this.#root, sizeBytes: 0, modifiedAtMs: 0 } as const;
+    const top = { name: "", kind: "directory", location: this.#root, sizeBytes: 0, modifiedAtMs: 0 } as const;
     const listing = this.#client.list(this.#root, { recursive: true });
     let isEmpty = true;
     for await (const entry of listing) {
@@ -110,7 +110,7 @@ export class ClusterSide implements TreeSide {
 
   /** @throws QdfsError ALREADY_EXISTS for the top, if it is a file or below one */
   async find({ name, kind }: TreeItem): Promise<TreeItem | undefined> {
-    const path = this.placeOf(name);
+    const path = this.locationOf(name);
     if (path === ROOT) return undefined;
     if (name === "") return await this.#top();
     const register = kind === "directory" ? markerOf(path) : path;
@@ -124,7 +124,7 @@ export class ClusterSide implements TreeSide {
       }
     }
     const version = await this.#current(register);
-    return version && { ...version, name, kind: kindOf(kind === "directory", version.kind === Kind.LINK), place: path };
+    return version && { ...version, name, kind: kindOf(kind === "directory", version.kind === Kind.LINK), location: path };
   }
 
   /** The marker of the directory itself, which its own listing does not include. */
@@ -132,25 +132,25 @@ export class ClusterSide implements TreeSide {
     const marker = markerOf(this.#root);
     if (this.#options.refusesCollisions) await refuseBelowFile(this.#client, marker);
     const version = await this.#current(marker);
-    return version && { ...version, name: "", kind: "directory", place: this.#root };
+    return version && { ...version, name: "", kind: "directory", location: this.#root };
   }
 
   #itemOf({ path, directory, link, sizeBytes, modifiedAtMs, version, checksum }: ListEntry): TreeItem {
     const kind = kindOf(directory, link);
-    const place = unmarked(path);
-    const name = nameBelow(this.#root, place);
-    return { name, kind, place, sizeBytes, modifiedAtMs, version, checksum };
+    const location = unmarked(path);
+    const name = nameBelow(this.#root, location);
+    return { name, kind, location, sizeBytes, modifiedAtMs, version, checksum };
   }
 
-  async read<Result>({ place, kind, version: found }: TreeItem, work: (read: Read) => Promise<Result>): Promise<Result> {
+  async read<Result>({ location, kind, version: found }: TreeItem, work: (read: Read) => Promise<Result>): Promise<Result> {
     const version = this.#options.atMs === undefined ? 0 : found;
     if (kind === "directory") {
-      const facts = place === ROOT ? undefined : await this.#current(markerOf(place), version);
-      return await work({ facts, content: new Uint8Array() });
+      const attributes = location === ROOT ? undefined : await this.#current(markerOf(location), version);
+      return await work({ attributes, content: new Uint8Array() });
     }
-    const result = await this.#client.get(place, { ...this.#options.get, version });
+    const result = await this.#client.get(location, { ...this.#options.get, version });
     const large = largeFile(this.#client, result, this.#options.get);
-    return await work({ facts: result.version, content: result.passingBody, large, row: getRow(result) });
+    return await work({ attributes: result.version, content: result.passingBody, large, row: getRow(result) });
   }
 
   /** The current version of a file or marker, or another one. Undefined: there is none. */
@@ -158,23 +158,23 @@ export class ClusterSide implements TreeSide {
     return (await ifFound(this.#client.get(register, { ...this.#options.get, version })))?.version;
   }
 
-  async write({ name, kind }: TreeItem, { facts, content }: Read): Promise<object | undefined> {
-    const path = this.placeOf(name);
-    const options = { ...this.#options.put, ...(facts === undefined ? {} : uploadOptions(facts)), by: author() };
+  async write({ name, kind }: TreeItem, { attributes, content }: Read): Promise<object | undefined> {
+    const path = this.locationOf(name);
+    const options = { ...this.#options.put, ...(attributes === undefined ? {} : uploadOptions(attributes)), by: author() };
     if (kind !== "directory") return putRow(await this.#client.put(path, content, { ...options, kind }));
-    if (path !== ROOT && facts !== undefined) await this.#client.makeDirectory(path, { ...options, ifAbsent: false });
+    if (path !== ROOT && attributes !== undefined) await this.#client.makeDirectory(path, { ...options, ifAbsent: false });
     return undefined;
   }
 
-  async touch({ place, version = 0 }: TreeItem, { modifiedAtMs, modifiedNs, mode }: FileFacts): Promise<void> {
-    const [found] = await this.#client.versions(place, { below: version + 1, limit: 1 });
-    const random = found?.version === version ? found.operation.random : "";
-    await this.#client.touch(place, { version, random }, { modifiedAtMs, modifiedNs, mode });
+  async touch({ location, version = 0 }: TreeItem, { modifiedAtMs, modifiedNs, mode }: FileAttributes): Promise<void> {
+    const [found] = await this.#client.versions(location, { below: version + 1, limit: 1 });
+    const operationId = found?.version === version ? found.operation.random : "";
+    await this.#client.touch(location, { version, random: operationId }, { modifiedAtMs, modifiedNs, mode });
   }
 
-  async remove({ place, kind, version }: TreeItem): Promise<boolean> {
+  async remove({ location, kind, version }: TreeItem): Promise<boolean> {
     const ifVersion = version === undefined ? undefined : { version };
-    await this.#client.remove(kind === "directory" ? markerOf(place) : place, { ifVersion, by: author() });
+    await this.#client.remove(kind === "directory" ? markerOf(location) : location, { ifVersion, by: author() });
     return true;
   }
 

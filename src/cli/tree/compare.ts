@@ -27,7 +27,7 @@ export async function isSameMode(side: TreeSide, item: TreeItem, other: TreeSide
 }
 
 async function modeOf(side: TreeSide, item: TreeItem): Promise<number> {
-  return item.mode ?? (await side.read(item, async ({ facts }) => facts?.mode ?? 0));
+  return item.mode ?? (await side.read(item, async ({ attributes }) => attributes?.mode ?? 0));
 }
 
 /** A cluster knows the checksum, except after a multipart upload. */
@@ -72,7 +72,7 @@ export async function* pairs(
   items: AsyncIterable<TreeItem>,
   target: TreeSide,
   refused: OnFailure,
-  obstructed = ({ place }: TreeItem, { failure }: Obstacle): void => refused(place, failure),
+  obstructed = ({ location }: TreeItem, { failure }: Obstacle): void => refused(location, failure),
 ): AsyncIterable<Pair> {
   for await (const item of items) {
     try {
@@ -85,7 +85,7 @@ export async function* pairs(
       // that is too long. If the top is refused, so is everything else.
       const isRefused = error instanceof QdfsError && REFUSALS.includes(error.code) && item.name !== "";
       if (!isRefused) throw error;
-      refused(item.place, error);
+      refused(item.location, error);
     }
   }
 }
@@ -125,7 +125,7 @@ async function isSame(a: TreeSide, itemA: TreeItem, b: TreeSide, itemB: TreeItem
     return itemA.kind === itemB.kind && (await isSameContent(a, itemA, b, itemB));
   } catch (error) {
     if (!(error instanceof QdfsError)) throw error;
-    failed(itemA.place, error);
+    failed(itemA.location, error);
     return true;
   }
 }

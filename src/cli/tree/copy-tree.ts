@@ -7,12 +7,12 @@ import { QdfsError } from "../../base/errors.ts";
 import { inParallel } from "../../base/parallel.ts";
 import { typedName } from "../../base/path.ts";
 import { directoriesAbove } from "../../base/register-name.ts";
-import { oneLine } from "../../base/words.ts";
+import { oneLine } from "../../base/text.ts";
 import { CHUNK_BYTES_DEFAULT, FILES_IN_FLIGHT } from "../../limits.ts";
 import { adviseIfInterrupted, RUN_AGAIN } from "../entry/signals.ts";
+import { ifFound } from "../locations/existence.ts";
 import { type Output, sayIncomplete } from "../output/output.ts";
 import { type Progress, startProgress } from "../output/progress.ts";
-import { ifFound } from "../places/existence.ts";
 import { actionFor, isSameMode, type Pair, pairs, type Sameness } from "./compare.ts";
 import { extras } from "./extras.ts";
 import { withProgress } from "./large-file.ts";
@@ -52,7 +52,7 @@ interface Job extends Sides {
 /** A file that fails is reported, and the others go on; nothing is deleted then. The caller finishes the report. */
 export async function copyTree(sides: Sides, output: Output, options: CopyTreeOptions): Promise<TreeReport> {
   const report = new TreeReport(sides, output, options.dryRun === true);
-  const progress = startProgress(output, sides.target.placeOf(""), "bytes");
+  const progress = startProgress(output, sides.target.locationOf(""), "bytes");
   const writer = options.dryRun ? DRY_RUN : writerOf(sides, progress);
   const job = { ...sides, options, writer, output, progress, report, running: new Set<Promise<void>>() };
   adviseIfInterrupted(RUN_AGAIN);
@@ -72,8 +72,8 @@ function sourceItems(job: Job): AsyncIterable<TreeItem> {
   const { source, target, options, output, progress, report } = job;
   const items = progress.ahead(source.items(report.onFailure), ({ kind, sizeBytes }) => (kind === "directory" ? 0 : sizeBytes));
   if (!target.isLocal) return items;
-  const renamed = ({ place }: TreeItem, name: string) =>
-    output.notice(`${typedName(place)} becomes ${target.placeOf(name)}, because a directory has the same name`);
+  const renamed = ({ location }: TreeItem, name: string) =>
+    output.notice(`${typedName(location)} becomes ${target.locationOf(name)}, because a directory has the same name`);
   return claimed(job, withLocalNames(items, report.onFailure, options.renames ? renamed : undefined));
 }
 
@@ -86,7 +86,7 @@ async function* claimed({ target, options, report, running }: Job, items: AsyncI
       yield item;
     } catch (error) {
       if (!(error instanceof QdfsError)) throw error;
-      report.onFailure(item.place, error);
+      report.onFailure(item.location, error);
     }
   }
 }
@@ -95,9 +95,11 @@ async function copy(job: Job, found: AsyncIterable<Pair>): Promise<void> {
   const { batch } = job.report;
   const weigh = ({ item }: Pair) => Math.min(item.sizeBytes, WEIGHT_MAX);
   await inParallel(found, BOUNDS, weigh, async (pair) => {
-    const { kind, place } = pair.item;
+    const { kind, location } = pair.item;
     const work =
-      kind === "directory" ? batch.guard(place, () => copyDirectory(job, pair)) : batch.attempt(place, () => copyFile(job, pair));
+      kind === "directory"
+        ? batch.guard(location, () => copyDirectory(job, pair))
+        : batch.attempt(location, () => copyFile(job, pair));
     job.running.add(work);
     await work.finally(() => job.running.delete(work));
   });
@@ -123,7 +125,7 @@ async function copyFile(job: Job, { item, existing }: Pair): Promise<void> {
   }
   const beganMs = performance.now();
   const row = await writer.copyFile(item);
-  if (row === undefined) output.notice(`${oneLine(item.place)}: deleted since it was listed, skipped`);
+  if (row === undefined) output.notice(`${oneLine(item.location)}: deleted since it was listed, skipped`);
   else report.copied(item, row, performance.now() - beganMs);
 }
 
@@ -158,7 +160,7 @@ async function deleteExtras(job: Job, wasSourceEmpty: boolean): Promise<void> {
   const { target, options, writer, report } = job;
   if (options.dryRun && !(await target.exists())) return; // a real run has created it by now
   const remove = (item: TreeItem) =>
-    report.batch.guard(item.place, async () => {
+    report.batch.guard(item.location, async () => {
       if (await writer.remove(item)) report.deleted(item);
     });
   const directories: TreeItem[] = [];
@@ -198,7 +200,8 @@ function writerOf({ source, target }: Sides, progress: Progress): TreeWriter {
           return (await target.write(item, { ...read, content, large })) ?? read.row ?? {};
         }),
       ),
-    touch: (item, existing) => ifFound(source.read(item, async ({ facts }) => facts && (await target.touch(existing, facts)))),
+    touch: (item, existing) =>
+      ifFound(source.read(item, async ({ attributes }) => attributes && (await target.touch(existing, attributes)))),
     remove: (item) => target.remove(item),
     finish: (failed) => target.finish(failed),
   };

@@ -55,7 +55,7 @@ async function lacks(source: TreeSide, item: TreeItem, failed: OnFailure): Promi
     return (await source.find(item)) === undefined || source.isAlias(item.name);
   } catch (error) {
     if (!(error instanceof QdfsError) || error.code !== "BAD_PATH") throw error;
-    failed(item.place, error);
+    failed(item.location, error);
     return false;
   }
 }
@@ -63,6 +63,6 @@ async function lacks(source: TreeSide, item: TreeItem, failed: OnFailure): Promi
 /** Usually a disk is not mounted, or a pattern is wrong. */
 function emptySource({ source, target }: Sides): QdfsError {
   const code = source.isLocal ? "LOCAL_FILE" : "NOT_FOUND";
-  const hint = `if that is right, delete what is in ${target.placeOf("")} yourself`;
-  return new QdfsError(code, `nothing was deleted, because no file was found in ${source.placeOf("")}`, { hint });
+  const hint = `if that is right, delete what is in ${target.locationOf("")} yourself`;
+  return new QdfsError(code, `nothing was deleted, because no file was found in ${source.locationOf("")}`, { hint });
 }

@@ -5,8 +5,8 @@ import type { Path } from "../../base/ids.ts";
 import { inParallel, several } from "../../base/parallel.ts";
 import { typedName } from "../../base/path.ts";
 import { isMarker, markerOf } from "../../base/register-name.ts";
+import { oneLine } from "../../base/text.ts";
 import { formatCount, formatSize } from "../../base/units.ts";
-import { oneLine } from "../../base/words.ts";
 import type { Client } from "../../client/connect.ts";
 import type { Runtime } from "../../ports.ts";
 import { loadAwsProfile } from "../../s3/import/aws-profile.ts";
@@ -17,10 +17,10 @@ import { RemoteBucket } from "../../s3/import/remote-bucket.ts";
 import { SettingsImport } from "../../s3/import/settings.ts";
 import { author } from "../base-command.ts";
 import { adviseIfInterrupted, RUN_AGAIN } from "../entry/signals.ts";
+import { ifFound } from "../locations/existence.ts";
 import { BatchReport } from "../output/batch-report.ts";
 import type { Output } from "../output/output.ts";
 import { type Progress, startProgress } from "../output/progress.ts";
-import { ifFound } from "../places/existence.ts";
 import { REGION_DEFAULT } from "../serve/s3-access.ts";
 
 /** Limits for the objects in flight: their number, and the sum of their bytes. */

@@ -3,8 +3,8 @@
  * left out.
  */
 import type { Dirent } from "node:fs";
+import { oneLine } from "../../base/text.ts";
 import { formatMany } from "../../base/units.ts";
-import { oneLine } from "../../base/words.ts";
 import { isTemporary } from "../local/replace-file.ts";
 
 /** Further names are only counted. */
@@ -41,7 +41,7 @@ export class Irregular {
   }
 
   /** As in `2 hard links stored as separate files: b, c; 1 device left out: null`; empty: nothing was found. */
-  words(): string {
+  format(): string {
     const all = [...this.#found].flatMap(([kind, { count, names }]) => {
       if (count === 0) return [];
       const separate = count === 1 ? "stored as a separate file" : "stored as separate files";

@@ -19,8 +19,8 @@ export async function* withLocalNames(
   failed: OnFailure,
   renamed: ((file: TreeItem, name: string) => void) | undefined,
 ): AsyncIterable<TreeItem> {
-  const leaveOut = ({ place }: TreeItem, why: string): void =>
-    failed(place, new QdfsError("LOCAL_FILE", `left out, because ${why}`, { path: place }));
+  const leaveOut = ({ location }: TreeItem, why: string): void =>
+    failed(location, new QdfsError("LOCAL_FILE", `left out, because ${why}`, { path: location }));
   /** Files that a directory of the same name may still follow: names like `a-b` sort between `a` and `a/b`. */
   let held: readonly TreeItem[] = [];
   const taken = new Set<string>();
@@ -29,7 +29,7 @@ export async function* withLocalNames(
     if (!isLocalName(item.name)) {
       leaveOut(
         item,
-        `no local file can have this name; \`${shellCommand`qdfs get ${typedName(item.place)} FILE`}\` gives it another`,
+        `no local file can have this name; \`${shellCommand`qdfs get ${typedName(item.location)} FILE`}\` gives it another`,
       );
       continue;
     }

@@ -11,9 +11,9 @@ import {
   localFailure,
   systemCodeOf,
 } from "../local/local-failure.ts";
-import { type FileFacts, factsAt, joined, withLocalFile } from "../local/local-source.ts";
-import { restoreFacts, writeLink, writeLocalFile, writeSmallFile } from "../local/local-target.ts";
-import { directoriesUpTo, isLocalName, LocalTree, placeBelow } from "../local/local-tree.ts";
+import { attributesAt, type FileAttributes, joined, withLocalFile } from "../local/local-source.ts";
+import { restoreAttributes, writeLink, writeLocalFile, writeSmallFile } from "../local/local-target.ts";
+import { directoriesUpTo, isLocalName, LocalTree, locationBelow } from "../local/local-tree.ts";
 import type { Ignored } from "./ignored.ts";
 import { Irregular } from "./irregular.ts";
 import { type ClaimOptions, NameClaims } from "./name-claims.ts";
@@ -53,17 +53,17 @@ export class LocalSide implements TreeSide {
     this.#aliases = new Aliases(root);
     this.#claims = new NameClaims({
       aliases: this.#aliases,
-      placeOf: (name) => this.placeOf(name),
+      locationOf: (name) => this.locationOf(name),
       rename: (name, listed) => this.#rename(name, listed),
     });
   }
 
   get irregular(): string {
-    return this.#irregular.words();
+    return this.#irregular.format();
   }
 
-  placeOf(name: string): string {
-    return placeBelow(this.#root, name);
+  locationOf(name: string): string {
+    return locationBelow(this.#root, name);
   }
 
   async exists(): Promise<boolean> {
@@ -94,7 +94,7 @@ export class LocalSide implements TreeSide {
 
   #itemNamed(name: string): TreeItem | undefined {
     const { follow = false } = this.#options;
-    const file = this.placeOf(name);
+    const file = this.locationOf(name);
     if (!follow && this.#obstacleAbove(name) !== undefined) return undefined; // what is behind a link is not in this tree
     try {
       return itemAt(file, name, name === "" || follow);
@@ -116,7 +116,7 @@ export class LocalSide implements TreeSide {
     if (this.#obstacleAbove(name) !== undefined) return; // it is behind a link
     const [directory] = splitName(name);
     const kind = this.#isOther(name, "directory") ? "file" : "directory";
-    if (this.#options.ignored?.({ name: directory + listed, kind })) throw aliasFailure(this.placeOf(name), listed);
+    if (this.#options.ignored?.({ name: directory + listed, kind })) throw aliasFailure(this.locationOf(name), listed);
     this.#tree.unlockAbove(name);
     this.#aliases.rename(name, listed);
   }
@@ -125,7 +125,7 @@ export class LocalSide implements TreeSide {
     const found = this.#obstacleAbove(name) ?? (name !== "" && this.#isOther(name, kind) ? name : undefined);
     if (found === undefined) return undefined;
     const failure = found === name && kind !== "directory" ? directoryInTheWay : fileInTheWay;
-    return { name: found, failure: failure(this.placeOf(found)) };
+    return { name: found, failure: failure(this.locationOf(found)) };
   }
 
   /** The file or link that is in the place of a directory above this name. */
@@ -140,7 +140,7 @@ export class LocalSide implements TreeSide {
   /** Whether there is a directory instead of a file, or the other way round. If nobody can tell, `find` says why. */
   #isOther(name: string, kind: TreeItem["kind"]): boolean {
     try {
-      const found = lstatSync(this.placeOf(name), { throwIfNoEntry: false });
+      const found = lstatSync(this.locationOf(name), { throwIfNoEntry: false });
       return found !== undefined && found.isDirectory() !== (kind === "directory");
     } catch (error) {
       if (systemCodeOf(error) === undefined) throw error;
@@ -148,42 +148,45 @@ export class LocalSide implements TreeSide {
     }
   }
 
-  async read<Result>({ place, kind }: TreeItem, work: (read: Read) => Promise<Result>): Promise<Result> {
-    if (kind === "file") return await withLocalFile(place, (facts, content) => work({ facts, content }));
-    const content = kind === "link" ? await targetOf(place) : new Uint8Array();
-    return await work({ facts: { ...(await factsAt(place, kind === "directory")), sizeBytes: content.length }, content });
-  }
-
-  async write({ name, kind }: TreeItem, { facts, content, large }: Read): Promise<undefined> {
-    this.#tree.unlockAbove(name);
-    if (kind === "directory") {
-      if (facts !== undefined) await this.#tree.addDirectory(name, facts);
-      return;
-    }
-    if (facts === undefined) throw localFailure(this.placeOf(name), "its size and time are unknown");
-    const place = await this.#tree.prepare(name);
-    if (kind === "link") await writeLink(place.file, await joined(content), facts);
-    else if (content instanceof Uint8Array || facts.sizeBytes <= INLINE_BYTES_MAX)
-      writeSmallFile(place, await joined(content), facts);
-    else await writeLocalFile(place.file, content, facts, true, large);
-  }
-
-  async touch({ place }: TreeItem, facts: FileFacts): Promise<void> {
-    await restoreFacts(place, facts).catch((error: unknown) => {
-      throw asLocalFailure(error, place); // the file may belong to somebody else
+  async read<Result>({ location, kind }: TreeItem, work: (read: Read) => Promise<Result>): Promise<Result> {
+    if (kind === "file") return await withLocalFile(location, (attributes, content) => work({ attributes, content }));
+    const content = kind === "link" ? await targetOf(location) : new Uint8Array();
+    return await work({
+      attributes: { ...(await attributesAt(location, kind === "directory")), sizeBytes: content.length },
+      content,
     });
   }
 
-  async remove({ name, place, kind, sizeBytes, modifiedAtMs }: TreeItem): Promise<boolean> {
+  async write({ name, kind }: TreeItem, { attributes, content, large }: Read): Promise<undefined> {
+    this.#tree.unlockAbove(name);
+    if (kind === "directory") {
+      if (attributes !== undefined) await this.#tree.addDirectory(name, attributes);
+      return;
+    }
+    if (attributes === undefined) throw localFailure(this.locationOf(name), "its size and time are unknown");
+    const location = await this.#tree.prepare(name);
+    if (kind === "link") await writeLink(location.file, await joined(content), attributes);
+    else if (content instanceof Uint8Array || attributes.sizeBytes <= INLINE_BYTES_MAX)
+      writeSmallFile(location, await joined(content), attributes);
+    else await writeLocalFile(location.file, content, attributes, true, large);
+  }
+
+  async touch({ location }: TreeItem, attributes: FileAttributes): Promise<void> {
+    await restoreAttributes(location, attributes).catch((error: unknown) => {
+      throw asLocalFailure(error, location); // the file may belong to somebody else
+    });
+  }
+
+  async remove({ name, location, kind, sizeBytes, modifiedAtMs }: TreeItem): Promise<boolean> {
     this.#tree.unlockAbove(name);
     try {
-      const now = itemAt(place, name, false);
+      const now = itemAt(location, name, false);
       if (kind !== "directory" && (now.sizeBytes !== sizeBytes || now.modifiedAtMs !== modifiedAtMs))
-        throw localFailure(place, "it has changed since it was listed, and was not deleted");
-      await (kind === "directory" ? rmdir(place) : rm(place));
+        throw localFailure(location, "it has changed since it was listed, and was not deleted");
+      await (kind === "directory" ? rmdir(location) : rm(location));
     } catch (error) {
       if (systemCodeOf(error) === "ENOTEMPTY") return false;
-      if (!isMissing(error)) throw asLocalFailure(error, place);
+      if (!isMissing(error)) throw asLocalFailure(error, location);
     }
     return true;
   }

@@ -10,7 +10,7 @@ export interface ClaimOptions {
 
 interface ClaimedTree {
   readonly aliases: Aliases;
-  placeOf(name: string): string;
+  locationOf(name: string): string;
   /** Makes the disk list a file under its alias, if that may be done. */
   rename(name: string, listed: string): void;
 }
@@ -35,7 +35,7 @@ export class NameClaims {
     if (similar.includes(last)) return;
     if (similar.length > 0) await options.written();
     const listed = this.#tree.aliases.listedAs(name);
-    if (listed !== undefined && similar[0] !== undefined) throw aliasFailure(this.#tree.placeOf(name), similar[0]);
+    if (listed !== undefined && similar[0] !== undefined) throw aliasFailure(this.#tree.locationOf(name), similar[0]);
     if (listed !== undefined && !options.dryRun) this.#tree.rename(name, listed);
     claimed.set(folded, [...similar, last]);
   }

@@ -8,7 +8,7 @@ import { compareUtf8 } from "../../base/utf8-order.ts";
 import type { Client } from "../../client/connect.ts";
 import { LIST_PAGE_MAX } from "../../limits.ts";
 import type { ListEntry } from "../../wire/messages.ts";
-import { fileAbove } from "../places/collisions.ts";
+import { fileAbove } from "../locations/collisions.ts";
 
 export class OrderedLookups {
   /** What the listing may have missed so far; empty: nothing. */

@@ -2,7 +2,7 @@
 import type { QdfsError } from "../../base/errors.ts";
 import { markerOf } from "../../base/register-name.ts";
 import type { Content } from "../../client/types.ts";
-import type { FileFacts } from "../local/local-source.ts";
+import type { FileAttributes } from "../local/local-source.ts";
 import type { LargeFile } from "../local/local-target.ts";
 import type { ClaimOptions } from "./name-claims.ts";
 
@@ -11,7 +11,7 @@ export interface TreeItem {
   readonly name: string;
   readonly kind: "file" | "directory" | "link";
   /** Its local file, or its path in the cluster. */
-  readonly place: string;
+  readonly location: string;
   readonly sizeBytes: number;
   readonly modifiedAtMs: number;
   /** Permission bits. A listing of a cluster does not have them. */
@@ -25,7 +25,7 @@ export interface TreeItem {
 
 export interface Read {
   /** Undefined for a directory that only exists because something is in it. */
-  readonly facts: FileFacts | undefined;
+  readonly attributes: FileAttributes | undefined;
   /** A link's content is its target. A piece may be overwritten once the next one is requested. */
   readonly content: Content;
   /** Given if the transfer can continue after an interruption. */
@@ -41,11 +41,11 @@ export interface Obstacle {
   readonly failure: QdfsError;
 }
 
-export type OnFailure = (place: string, failure: QdfsError) => void;
+export type OnFailure = (location: string, failure: QdfsError) => void;
 
 export interface TreeSide {
   readonly isLocal: boolean;
-  placeOf(name: string): string;
+  locationOf(name: string): string;
   /** Whether the top exists. */
   exists(): Promise<boolean>;
   /** What `items` and `find` may have missed so far; empty: nothing. */
@@ -74,7 +74,7 @@ export interface TreeSide {
   /** Creates or replaces the item of this name. Nobody ever sees it half written. Resolves with what the cluster said. */
   write(item: TreeItem, read: Read): Promise<object | undefined>;
   /** Gives a file that has the right content the mode and times of the source. */
-  touch(existing: TreeItem, facts: FileFacts): Promise<void>;
+  touch(existing: TreeItem, attributes: FileAttributes): Promise<void>;
   /** Deletes the item if it is still as it was found. False: it is a local directory that is not empty, and stays. */
   remove(item: TreeItem): Promise<boolean>;
   /** Call it after the last `write`. */

@@ -9,13 +9,13 @@ import { adviseIfInterrupted, RUN_AGAIN } from "../entry/signals.ts";
 import { TakenNames } from "../local/aliases.ts";
 import { writeLocalFile } from "../local/local-target.ts";
 import { LocalTree } from "../local/local-tree.ts";
+import { followed } from "../locations/links.ts";
+import { onVersion, type TypedFile, versionThen } from "../locations/typed-files.ts";
 import { inTurn } from "../output/batch-report.ts";
 import { getRow } from "../output/file-rows.ts";
 import type { Output } from "../output/output.ts";
 import { type Progress, startProgress } from "../output/progress.ts";
 import { printAside } from "../output/stderr.ts";
-import { followed } from "../places/links.ts";
-import { onVersion, type TypedFile, versionThen } from "../places/typed-files.ts";
 import { largeFile, withProgress } from "./large-file.ts";
 
 /** Each file in flight holds a chunk in memory, because the sizes of the files are not known yet. */

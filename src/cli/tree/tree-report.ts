@@ -1,8 +1,8 @@
 /** Counts what a copy between trees does, and tells the user. */
 import type { Exit } from "../../base/errors.ts";
 import { typedName } from "../../base/path.ts";
+import { oneLine } from "../../base/text.ts";
 import { formatCount, formatDuration, formatFiles, formatSize } from "../../base/units.ts";
-import { oneLine } from "../../base/words.ts";
 import { BatchReport } from "../output/batch-report.ts";
 import { type Output, roundedMs } from "../output/output.ts";
 import type { OnFailure, Sides, TreeItem } from "./side.ts";
@@ -12,7 +12,7 @@ type Action = "put" | "get" | "delete" | "skip" | "touch";
 export class TreeReport {
   /** Runs the work for each item, and collects the failures. */
   readonly batch: BatchReport;
-  readonly onFailure: OnFailure = (place, failure) => this.batch.fail(place, failure);
+  readonly onFailure: OnFailure = (location, failure) => this.batch.fail(location, failure);
   readonly #sides: Sides;
   readonly #output: Output;
   readonly #isDryRun: boolean;
@@ -28,32 +28,32 @@ export class TreeReport {
   }
 
   /** `row`: what the cluster said. */
-  copied({ name, place, sizeBytes }: TreeItem, row: object, elapsedMs: number): void {
+  copied({ name, location, sizeBytes }: TreeItem, row: object, elapsedMs: number): void {
     const { target } = this.#sides;
     this.#counts.files += 1;
     this.#counts.bytes += sizeBytes;
-    const facts = { sizeBytes, ...row, elapsedMs: roundedMs(elapsedMs) };
-    if (target.isLocal) this.#say("get", place, facts);
-    else this.#say("put", target.placeOf(name), facts);
+    const fields = { sizeBytes, ...row, elapsedMs: roundedMs(elapsedMs) };
+    if (target.isLocal) this.#say("get", location, fields);
+    else this.#say("put", target.locationOf(name), fields);
   }
 
   /** For a file whose content was there already. */
   kept(action: "skip" | "touch", item: TreeItem, existing: TreeItem): void {
     this.#counts.skipped += 1;
-    const { place, version, checksum } = this.#sides.target.isLocal ? item : existing;
-    this.#say(action, place, { sizeBytes: item.sizeBytes, version, checksum });
+    const { location, version, checksum } = this.#sides.target.isLocal ? item : existing;
+    this.#say(action, location, { sizeBytes: item.sizeBytes, version, checksum });
   }
 
   /** For a directory that was not there. */
   made({ name }: TreeItem): void {
-    this.#sayDirectory("mkdir", this.#sides.target.placeOf(name));
+    this.#sayDirectory("mkdir", this.#sides.target.locationOf(name));
   }
 
-  deleted({ kind, place, sizeBytes }: TreeItem): void {
-    if (kind === "directory") this.#sayDirectory("rmdir", place);
+  deleted({ kind, location, sizeBytes }: TreeItem): void {
+    if (kind === "directory") this.#sayDirectory("rmdir", location);
     else {
       this.#counts.deleted += 1;
-      this.#say("delete", place, { sizeBytes });
+      this.#say("delete", location, { sizeBytes });
     }
   }
 
@@ -75,24 +75,24 @@ export class TreeReport {
   }
 
   /** With --json, there are only rows of files. */
-  #sayDirectory(action: "mkdir" | "rmdir", place: string): void {
+  #sayDirectory(action: "mkdir" | "rmdir", location: string): void {
     const { json, verbose } = this.#output.options;
-    const words = lineOf(action, place, this.#sides.target.isLocal);
+    const words = lineOf(action, location, this.#sides.target.isLocal);
     if (this.#isDryRun && !json) this.#output.row({}, words);
     else if (verbose) this.#output.explain(words);
   }
 
-  #say(action: Action, path: string, facts: { readonly sizeBytes: number } & Record<string, unknown>): void {
+  #say(action: Action, path: string, fields: { readonly sizeBytes: number } & Record<string, unknown>): void {
     const { json, verbose } = this.#output.options;
     // The line is built only if it is shown: most files of a sync are unchanged.
     const words = () =>
-      `${lineOf(action, path, action === "delete" && this.#sides.target.isLocal)}  ${formatSize(facts.sizeBytes)}`;
-    if (json) this.#output.row({ path, action, ...facts });
+      `${lineOf(action, path, action === "delete" && this.#sides.target.isLocal)}  ${formatSize(fields.sizeBytes)}`;
+    if (json) this.#output.row({ path, action, ...fields });
     else if (this.#isDryRun && action !== "skip") this.#output.row({}, words());
     if (verbose && !this.#isDryRun) this.#output.explain(words());
   }
 }
 
-function lineOf(action: string, place: string, isLocal: boolean): string {
-  return `${action.padEnd(6)}  ${isLocal ? oneLine(place) : typedName(place)}`;
+function lineOf(action: string, location: string, isLocal: boolean): string {
+  return `${action.padEnd(6)}  ${isLocal ? oneLine(location) : typedName(location)}`;
 }

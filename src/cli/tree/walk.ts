@@ -5,7 +5,7 @@ import { basename, join } from "node:path";
 import { QdfsError } from "../../base/errors.ts";
 import { compareUtf8 } from "../../base/utf8-order.ts";
 import { asLocalFailure, localFailure } from "../local/local-failure.ts";
-import { factsOf, isLocalDirectory, storedName } from "../local/local-source.ts";
+import { attributesOf, isLocalDirectory, storedName } from "../local/local-source.ts";
 import { isAbandoned } from "../local/replace-file.ts";
 import type { Ignored } from "./ignored.ts";
 import type { Irregular } from "./irregular.ts";
@@ -37,23 +37,25 @@ export async function* walk(directory: string, options: WalkOptions): AsyncItera
 
 /** Files and directories that the user has named one by one. */
 export interface Named {
-  readonly places: readonly string[];
+  readonly locations: readonly string[];
   /** Whether directories may be among them. */
   readonly recursive: boolean;
 }
 
 /** As `walk`, but there is no top: everything that was named keeps its name. */
-export async function* walkNamed({ places, recursive }: Named, options: WalkOptions): AsyncIterable<TreeItem> {
+export async function* walkNamed({ locations, recursive }: Named, options: WalkOptions): AsyncIterable<TreeItem> {
   const found: TreeItem[] = [];
-  for (const place of places) {
+  for (const location of locations) {
     try {
-      const name = storedName(basename(place));
-      if (["", ".", ".."].includes(name)) throw localFailure(place, "it has no name to keep; write PATH without the trailing /");
-      const item = itemAt(place, name, true);
-      if (item.kind === "directory" && !recursive) throw localFailure(place, "it is a directory", "use -r to store a whole tree");
+      const name = storedName(basename(location));
+      if (["", ".", ".."].includes(name))
+        throw localFailure(location, "it has no name to keep; write PATH without the trailing /");
+      const item = itemAt(location, name, true);
+      if (item.kind === "directory" && !recursive)
+        throw localFailure(location, "it is a directory", "use -r to store a whole tree");
       found.push(item);
     } catch (error) {
-      options.failed(place, asLocalFailure(error, place));
+      options.failed(location, asLocalFailure(error, location));
     }
   }
   yield* walkEntries(inOrder(found), [], options);
@@ -67,16 +69,16 @@ interface Walked {
 }
 
 async function* walkDirectory({ item, above }: Walked, options: WalkOptions): AsyncIterable<TreeItem> {
-  const real = options.follow ? await realPath(item.place) : item.place;
-  if (above.includes(real)) throw localFailure(item.place, "it is a symbolic link to a directory above it");
+  const real = options.follow ? await realPath(item.location) : item.location;
+  if (above.includes(real)) throw localFailure(item.location, "it is a symbolic link to a directory above it");
   const entries = await entriesOf(item, options);
   yield item;
   yield* walkEntries(entries, [...above, real], options);
 }
 
-async function realPath(place: string): Promise<string> {
-  return await realpath(place).catch((error: unknown) => {
-    throw asLocalFailure(error, place);
+async function realPath(location: string): Promise<string> {
+  return await realpath(location).catch((error: unknown) => {
+    throw asLocalFailure(error, location);
   });
 }
 
@@ -89,30 +91,30 @@ async function* walkEntries(
   for (const entry of entries) {
     try {
       if (entry.name === before) {
-        const why = `${entry.place}: something else has the same name`;
-        throw new QdfsError("BAD_PATH", why, { file: entry.place });
+        const why = `${entry.location}: something else has the same name`;
+        throw new QdfsError("BAD_PATH", why, { file: entry.location });
       }
       before = entry.name;
       if (entry.inode !== undefined) options.irregular.file(entry.inode, entry.name);
       if (entry.kind === "directory") yield* walkDirectory({ item: entry, above }, options);
       else yield entry;
     } catch (error) {
-      options.failed(entry.place, asLocalFailure(error, entry.place));
+      options.failed(entry.location, asLocalFailure(error, entry.location));
     }
   }
 }
 
 /** What is directly in the directory, in order. */
 async function entriesOf(
-  { place, name }: TreeItem,
+  { location, name }: TreeItem,
   { follow, ignored, irregular, withAbandoned, leftOut, failed }: WalkOptions,
 ): Promise<readonly TreeItem[]> {
   const found: TreeItem[] = [];
-  const entries = await readdir(place, { withFileTypes: true }).catch((error: unknown) => {
-    throw asLocalFailure(error, place);
+  const entries = await readdir(location, { withFileTypes: true }).catch((error: unknown) => {
+    throw asLocalFailure(error, location);
   });
   for (const entry of entries) {
-    const file = join(place, entry.name);
+    const file = join(location, entry.name);
     const below = (name === "" ? "" : `${name}/`) + storedName(entry.name);
     const isFollowed = follow && entry.isSymbolicLink();
     const isDirectory = entry.isDirectory() || (isFollowed && (await isLocalDirectory(file)));
@@ -139,16 +141,16 @@ function inOrder(items: readonly TreeItem[]): readonly TreeItem[] {
  * What is at a place. Synchronous, because a thread pool takes several times as long for a tree of small files.
  * @throws a system error if nothing is there
  */
-export function itemAt(place: string, name: string, follow: boolean): TreeItem {
-  const found = follow ? statSync(place, { bigint: true }) : lstatSync(place, { bigint: true });
+export function itemAt(location: string, name: string, follow: boolean): TreeItem {
+  const found = follow ? statSync(location, { bigint: true }) : lstatSync(location, { bigint: true });
   const kind = found.isDirectory() ? "directory" : found.isSymbolicLink() ? "link" : "file";
   const inode = kind === "file" && found.nlink > 1n ? `${found.dev} ${found.ino}` : undefined;
   return {
     name,
     kind,
-    place,
+    location,
     sizeBytes: Number(found.size),
     inode,
-    ...factsOf({ modifiedNs: found.mtimeNs, mode: Number(found.mode) }),
+    ...attributesOf({ modifiedNs: found.mtimeNs, mode: Number(found.mode) }),
   };
 }

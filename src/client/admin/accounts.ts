@@ -3,7 +3,7 @@
 import { keyIdOf } from "../../access/keys.ts";
 import { QdfsError } from "../../base/errors.ts";
 import { isOpen, openCluster } from "../../cluster/accounts.ts";
-import type { KnownAccount } from "../../doctor/facts.ts";
+import type { KnownAccount } from "../../doctor/observations.ts";
 import type { SuperNodes } from "../cluster/super-node.ts";
 
 /** @throws QdfsError CLUSTER_UNREACHABLE, WRONG_STATE (the cluster is open), ACCESS_DENIED (we are not an admin) */

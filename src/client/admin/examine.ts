@@ -1,11 +1,17 @@
 /**
- * Collects the facts for the doctor (doctor/facts.ts): asks every server directly, the SuperNode about the cluster, and replicas
- * about files. Changes nothing.
+ * Collects the facts for the doctor (doctor/observations.ts): asks every server directly, the SuperNode about the cluster, and
+ * replicas about files. Changes nothing.
  */
 import { codeOf, messageOf } from "../../base/errors.ts";
 import { type NodeNumber, nodeName } from "../../base/ids.ts";
 import { isNewerMap } from "../../cluster/map.ts";
-import { answering, type Facts, type FileFacts, type ServerAnswer, type ServerFacts } from "../../doctor/facts.ts";
+import {
+  answering,
+  type FileObservations,
+  type Observations,
+  type ServerAnswer,
+  type ServerObservation,
+} from "../../doctor/observations.ts";
 import { DOCTOR_ANSWER_MS } from "../../limits.ts";
 import type { Clock, SuperNodeApi } from "../../ports.ts";
 import { EventQueue } from "../../routing/event-queue.ts";
@@ -25,7 +31,7 @@ export interface ExaminePorts extends ReadPorts {
 }
 
 /** Compares the replicas of at most `filesMax` files. `questions`: how often each server is asked for its clock. */
-export async function examine(ports: ExaminePorts, filesMax: number, questions = DOCTOR_CLOCK_QUESTIONS): Promise<Facts> {
+export async function examine(ports: ExaminePorts, filesMax: number, questions = DOCTOR_CLOCK_QUESTIONS): Promise<Observations> {
   const { holder, superNodes } = ports;
   const asked = new Map<string, Promise<{ readonly answer: ServerAnswer; readonly map: ClusterMap } | string>>();
   const ask = (address: string) => {
@@ -47,7 +53,7 @@ export async function examine(ports: ExaminePorts, filesMax: number, questions =
     (newest, answer) => (typeof answer !== "string" && isNewerMap(answer.map, newest) ? answer.map : newest),
     held,
   );
-  const server = async (name: string, address: string): Promise<ServerFacts> => {
+  const server = async (name: string, address: string): Promise<ServerObservation> => {
     const told = await ask(address);
     return { name, address, answer: typeof told === "string" ? told : told.answer };
   };
@@ -56,10 +62,15 @@ export async function examine(ports: ExaminePorts, filesMax: number, questions =
   );
   const supers = await Promise.all(map.supernodes.map((address) => server(`SuperNode ${address}`, address)));
   const wallMs = ports.runtime.clock.wallMs();
-  const known = { map, superNodes: supers, nodes: new Map<NodeNumber, ServerFacts>(nodes), status };
-  const facts = { wallMs, ...known, files: undefined, accounts: map.security ? await ifKnown(accounts(superNodes)) : undefined };
-  if (status === undefined || map.partitions.length === 0 || filesMax === 0) return facts;
-  return { ...facts, files: await files(ports, filesMax, answering(facts)) };
+  const known = { map, superNodes: supers, nodes: new Map<NodeNumber, ServerObservation>(nodes), status };
+  const observations = {
+    wallMs,
+    ...known,
+    files: undefined,
+    accounts: map.security ? await ifKnown(accounts(superNodes)) : undefined,
+  };
+  if (status === undefined || map.partitions.length === 0 || filesMax === 0) return observations;
+  return { ...observations, files: await files(ports, filesMax, answering(observations)) };
 }
 
 export interface Clocks {
@@ -78,7 +89,11 @@ export async function clocks(ports: ReadPorts): Promise<Clocks> {
   return { slowestMs: Math.floor(wallMs + slowest), fastestMs: Math.ceil(wallMs + fastest) };
 }
 
-async function files(ports: ExaminePorts, filesMax: number, live: ReadonlySet<NodeNumber>): Promise<FileFacts | undefined> {
+async function files(
+  ports: ExaminePorts,
+  filesMax: number,
+  live: ReadonlySet<NodeNumber>,
+): Promise<FileObservations | undefined> {
   // One more than we compare, to learn whether there are more.
   const listing = new Listing(ports.superNodes, "/", ListKind.FILES, { recursive: true, limit: filesMax + 1 });
   return await ifKnown(fileHealth(ports, listing, filesMax, live));

@@ -1,8 +1,8 @@
 /** `qdfs explain`: performs a get and says how it went, or says what a put would do and why. */
 import { QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName, type Path } from "../../base/ids.ts";
+import { andList } from "../../base/text.ts";
 import { formatDuration, formatMany, formatRoundSize } from "../../base/units.ts";
-import { andList } from "../../base/words.ts";
 import { nodeOf, partitionOf, replicasOf } from "../../cluster/map.ts";
 import { STATE_NAMES } from "../../cluster/state-names.ts";
 import { HEDGE_MS, OPERATION_BUDGET_MS } from "../../limits.ts";

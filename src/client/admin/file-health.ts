@@ -9,7 +9,7 @@ import type { NodeNumber, Path } from "../../base/ids.ts";
 import { isMarker, markerOf } from "../../base/register-name.ts";
 import { sleep } from "../../base/sleep.ts";
 import { replicasOf } from "../../cluster/map.ts";
-import type { FileFacts, ThinFile } from "../../doctor/facts.ts";
+import type { FileObservations, ThinFile } from "../../doctor/observations.ts";
 import { QUORUM_PATIENCE_MS, RETRY_BASE_MS, RETRY_MAX_MS } from "../../limits.ts";
 import { compareBallots, isAbsent, sameBallot } from "../../register/ballot.ts";
 import { confirmsOf } from "../../register/holdings.ts";
@@ -33,7 +33,7 @@ export async function fileHealth(
   listing: Listing,
   filesMax: number,
   live: ReadonlySet<NodeNumber>,
-): Promise<FileFacts> {
+): Promise<FileObservations> {
   const suspects: Path[] = [];
   const sameNames: Path[] = [];
   /** Files that a directory of the same name may still follow: names like `a-b` sort between `a` and `a/b`. */

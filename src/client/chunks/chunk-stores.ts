@@ -169,8 +169,8 @@ export class ChunkStores {
   ): Promise<Result> {
     const { tracer } = this.#runtime;
     if (this.#trace === undefined || tracer === undefined) return transfer(this.#trace);
-    const facts = { "qdfs.node": nodeName(node), "qdfs.chunk": chunk };
-    return tracer.during({ name, kind: "client", parent: this.#trace, facts }, transfer);
+    const attributes = { "qdfs.node": nodeName(node), "qdfs.chunk": chunk };
+    return tracer.during({ name, kind: "client", parent: this.#trace, attributes }, transfer);
   }
 
   #of(node: NodeNumber): Measured {

@@ -1,4 +1,4 @@
-import { Slots } from "../../base/slots.ts";
+import { Semaphore } from "../../base/semaphore.ts";
 import { CHUNKS_SENT_MAX } from "../../limits.ts";
 import type { Timers } from "../../ports.ts";
 import type { MapHolder } from "../cluster/map-holder.ts";
@@ -10,8 +10,8 @@ const CHUNKS_AHEAD_MAX = 16;
 /** What all transfers of a client share. In a gateway, this includes those for the owners of S3 keys. */
 export class TransferLimits {
   /** Chunks that are being made durable, and chunks that are fetched ahead. */
-  readonly sending = new Slots(CHUNKS_SENT_MAX);
-  readonly readAhead = new Slots(CHUNKS_AHEAD_MAX);
+  readonly sending = new Semaphore(CHUNKS_SENT_MAX);
+  readonly readAhead = new Semaphore(CHUNKS_AHEAD_MAX);
   readonly #holder: MapHolder;
   readonly #timers: Timers;
   #memory: UploadMemory | undefined;

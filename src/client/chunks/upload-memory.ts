@@ -4,14 +4,14 @@
  */
 
 import { BufferPool } from "../../base/buffer-pool.ts";
-import { Slots } from "../../base/slots.ts";
+import { Semaphore } from "../../base/semaphore.ts";
 import { CHUNK_STRAGGLE_MS, UPLOAD_BYTES_MAX } from "../../limits.ts";
 import type { Timers } from "../../ports.ts";
 import { abandonStragglers, type ChunkPut } from "./chunk-put.ts";
 
 export class UploadMemory {
   readonly #buffers: BufferPool;
-  readonly #bytes = new Slots(UPLOAD_BYTES_MAX);
+  readonly #bytes = new Semaphore(UPLOAD_BYTES_MAX);
   readonly #timers: Timers;
   /** Chunks that are still being copied. */
   readonly #puts = new Set<ChunkPut>();

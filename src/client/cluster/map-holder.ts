@@ -3,7 +3,7 @@
  * when a node cannot be reached. It is never replaced by an older one (P17). If no given address answers, the map cached on disk
  * names other servers to ask: any DataNode hands out the newest map that it knows.
  */
-import { pathFlaw } from "../../access/table.ts";
+import { validatePathAccess } from "../../access/table.ts";
 import { otherCluster } from "../../access/token.ts";
 import { messageOf, QdfsError } from "../../base/errors.ts";
 import type { ChunkId, NodeNumber, Path } from "../../base/ids.ts";
@@ -158,7 +158,7 @@ export class MapHolder {
    */
   #checkAccess(path: Path): void {
     const grant = this.#grant?.role === "gateway" ? undefined : this.#grant;
-    const why = grant && pathFlaw(grant, path);
+    const why = grant && validatePathAccess(grant, path);
     if (why !== undefined) throw new QdfsError("ACCESS_DENIED", why);
   }
 

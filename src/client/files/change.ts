@@ -29,8 +29,8 @@ export async function change(
     budgetMs: timeoutMs ?? OPERATION_BUDGET_MS,
   };
   const done = await mutate(ports, mutation);
-  const { version, random, coordinator } = done;
-  return { path, version, random, elapsedMs: clock.monotonicMs() - startedMs, node: nodeName(coordinator) };
+  const { version, operationId, coordinator } = done;
+  return { path, version, random: operationId, elapsedMs: clock.monotonicMs() - startedMs, node: nodeName(coordinator) };
 }
 
 function versionNumber(version: number): number {

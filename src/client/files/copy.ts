@@ -54,14 +54,14 @@ function copied(ports: CopyPorts, from: Path, to: Path, options: ObjectCopyOptio
 }
 
 async function copiedFrom(ports: CopyPorts, from: Path, to: Path, options: ObjectCopyOptions): Promise<Copied> {
-  const { version: number = 0, timeoutMs: budgetMs = OPERATION_BUDGET_MS, by = "", facts } = options;
-  if (from === to && facts === undefined) throw new QdfsError("BAD_USAGE", `${from}: source and target are the same file`);
-  if (facts !== undefined) {
-    checkedHeaders(facts.headers);
-    checkedOptions(facts);
+  const { version: number = 0, timeoutMs: budgetMs = OPERATION_BUDGET_MS, by = "", attributes } = options;
+  if (from === to && attributes === undefined) throw new QdfsError("BAD_USAGE", `${from}: source and target are the same file`);
+  if (attributes !== undefined) {
+    checkedHeaders(attributes.headers);
+    checkedOptions(attributes);
   }
   const precondition = preconditionOf(options);
-  const level = facts === undefined ? Math.max(levelOfName(to), SHARING_LEVEL) : OBJECTS_LEVEL;
+  const level = attributes === undefined ? Math.max(levelOfName(to), SHARING_LEVEL) : OBJECTS_LEVEL;
   await requireLevel(ports, level, "files can be copied and moved like this");
   const { clock } = ports.runtime;
   const startedMs = clock.monotonicMs();
@@ -73,15 +73,15 @@ async function copiedFrom(ports: CopyPorts, from: Path, to: Path, options: Objec
     ).version;
     const { version, operation, sizeBytes, checksum } = source;
     const writtenAtMs = clock.wallMs();
-    const replaced = facts && newVersion(source, facts, writtenAtMs);
-    const change = { copy: { from, version, random: operation.random, writtenAtMs, by, facts: replaced } };
+    const replaced = attributes && newVersion(source, attributes, writtenAtMs);
+    const change = { copy: { from, version, random: operation.random, writtenAtMs, by, attributes: replaced } };
     const leftMs = Math.max(1, budgetMs - (clock.monotonicMs() - startedMs));
     try {
       const done = await mutate(ports, { path: to, change, precondition, ack: 0, budgetMs: leftMs });
       const elapsedMs = clock.monotonicMs() - startedMs;
-      const { acks, coordinator, version: made, random } = done;
+      const { acks, coordinator, version: made, operationId } = done;
       const node = nodeName(coordinator);
-      const put = { path: to, version: made, random, sizeBytes, checksum, acks, elapsedMs, node };
+      const put = { path: to, version: made, random: operationId, sizeBytes, checksum, acks, elapsedMs, node };
       return { put: { ...put, guarantee: "linearizable" }, source };
     } catch (error) {
       // The source was overwritten meanwhile, and the version that we read is in the archive, or not kept any more.

@@ -24,13 +24,13 @@ export interface FoundFile extends GetResult {
 export async function get(ports: GetPorts, path: Path, options: GetOptions): Promise<FoundFile> {
   const { read, version, guarantee, register, bytes } = await find(ports, path, options);
   const range = options.range === undefined ? undefined : rangeWithin(path, version, options.range);
-  const facts = { path, version, guarantee, node: nodeName(read.node), ...ageOf(read) };
+  const fields = { path, version, guarantee, node: nodeName(read.node), ...ageOf(read) };
   if (bytes === undefined) {
     const body = (passing: boolean) => chunked(ports, register, version, { range, passing, isWanted: Boolean(options.version) });
-    return { ...facts, body: body(false), passingBody: body(true) };
+    return { ...fields, body: body(false), passingBody: body(true) };
   }
   const body = once(range === undefined ? bytes : bytes.subarray(range.start, range.end + 1));
-  return { ...facts, body, passingBody: body };
+  return { ...fields, body, passingBody: body };
 }
 
 /** Like `get`, but returns all bytes at once. If the file is overwritten meanwhile, reads the newest version instead. */
@@ -46,15 +46,15 @@ export async function readWhole(ports: GetPorts, path: Path, options: ReadOption
 
 async function readOnce(ports: GetPorts, path: Path, options: ReadOptions): Promise<ReadResult> {
   const { read, version, guarantee, register, bytes: inline } = await find(ports, path, options);
-  const facts = { path, version, guarantee, node: nodeName(read.node), ...ageOf(read) };
-  if (inline !== undefined) return { ...facts, bytes: inline };
+  const fields = { path, version, guarantee, node: nodeName(read.node), ...ageOf(read) };
+  if (inline !== undefined) return { ...fields, bytes: inline };
   const bytes = new Uint8Array(version.sizeBytes);
   let filled = 0;
   for await (const piece of chunked(ports, register, version, { passing: true, isWanted: Boolean(options.version) })) {
     bytes.set(piece, filled);
     filled += piece.length;
   }
-  return { ...facts, bytes };
+  return { ...fields, bytes };
 }
 
 /** The requested version, and the register that holds it. `bytes`: its inline bytes, or undefined if they are in chunks. */

@@ -20,7 +20,7 @@ import { headCodec } from "../../wire/codec.ts";
 import { chunkCountOf, sizedExtents } from "../../wire/extents.ts";
 import type { NamePage, Version } from "../../wire/messages.ts";
 import { upload } from "../chunks/upload.ts";
-import type { NamesOptions, ObjectFacts } from "../objects.ts";
+import type { NamesOptions, ObjectAttributes } from "../objects.ts";
 import type { Content, PutOptions, PutResult } from "../types.ts";
 import { change } from "./change.ts";
 import { mutate } from "./mutate.ts";
@@ -63,14 +63,14 @@ export class MultipartUploads {
   }
 
   /** Begins an upload. `facts` are those of the future file. */
-  async begin(path: Path, facts: ObjectFacts, by: string): Promise<MultipartUpload> {
+  async begin(path: Path, attributes: ObjectAttributes, by: string): Promise<MultipartUpload> {
     const id = this.#ports.runtime.random.hex(16);
-    await this.#store(multipartName(path, id), NO_BYTES, { ...facts, by });
+    await this.#store(multipartName(path, id), NO_BYTES, { ...attributes, by });
     return { path, id };
   }
 
   /** The facts of the future file. @throws QdfsError NOT_FOUND: there is no such upload, or it has ended */
-  async facts({ path, id }: MultipartUpload): Promise<Version> {
+  async attributes({ path, id }: MultipartUpload): Promise<Version> {
     const request = { path: multipartName(path, id), version: 0, want: "head", budgetMs: OPERATION_BUDGET_MS } as const;
     const { head } = await readStrong(this.#ports, request);
     if (isLive(head)) return head.current;
@@ -80,7 +80,7 @@ export class MultipartUploads {
   /** Stores a part, or replaces the one with this number. @throws QdfsError NOT_FOUND (see `facts`), and what a put throws */
   async put(of: MultipartUpload, number: number, content: Content, { sizeHintBytes = 0, headers }: PartOptions): Promise<Part> {
     const { path, id } = of;
-    await this.facts(of);
+    await this.attributes(of);
     const uploaded = await upload(this.#ports, {
       path: multipartName(path, id),
       content,
@@ -113,7 +113,7 @@ export class MultipartUploads {
   async complete(
     { path, id }: MultipartUpload,
     parts: readonly Part[],
-    facts: ObjectFacts,
+    attributes: ObjectAttributes,
     conditions: Pick<PutOptions, "ifAbsent" | "ifVersion" | "by">,
   ): Promise<PutResult> {
     const { clock } = this.#ports.runtime;
@@ -125,7 +125,7 @@ export class MultipartUploads {
     const extents = all.map((extent, at) => (at === all.length - 1 ? { ...extent, sizeBytes: 0 } : extent));
     // The bytes were never read in one piece, so nobody knows the checksum of the whole.
     const checksum = extents.length === 0 ? checksumOf(NO_BYTES) : "";
-    const version = newVersion({ sizeBytes, checksum, extents }, { ...facts, by: conditions.by }, clock.wallMs());
+    const version = newVersion({ sizeBytes, checksum, extents }, { ...attributes, by: conditions.by }, clock.wallMs());
     const done = await mutate(this.#ports, {
       path,
       change: { put: { version, content: NO_BYTES, upload: multipartName(path, id) } },
@@ -134,10 +134,10 @@ export class MultipartUploads {
       budgetMs: OPERATION_BUDGET_MS,
     });
     void this.#forget({ path, id }, parts);
-    const { acks, coordinator, version: made, random } = done;
+    const { acks, coordinator, version: made, operationId } = done;
     const elapsedMs = clock.monotonicMs() - startedMs;
     const node = nodeName(coordinator);
-    return { path, version: made, random, sizeBytes, checksum, guarantee: "linearizable", acks, elapsedMs, node };
+    return { path, version: made, random: operationId, sizeBytes, checksum, guarantee: "linearizable", acks, elapsedMs, node };
   }
 
   /** Aborts an upload. Its chunks are collected later. @throws QdfsError NOT_FOUND */
@@ -174,9 +174,9 @@ export class MultipartUploads {
     return { ...page, uploads };
   }
 
-  async #store(register: Path, content: Uint8Array, facts: ObjectFacts & Pick<PutOptions, "by">): Promise<void> {
+  async #store(register: Path, content: Uint8Array, attributes: ObjectAttributes & Pick<PutOptions, "by">): Promise<void> {
     const inline = { sizeBytes: content.length, checksum: checksumOf(content), extents: [] };
-    const version = newVersion(inline, facts, this.#ports.runtime.clock.wallMs());
+    const version = newVersion(inline, attributes, this.#ports.runtime.clock.wallMs());
     await mutate(this.#ports, { path: register, change: { put: { version, content } }, ack: 0, budgetMs: OPERATION_BUDGET_MS });
   }
 }

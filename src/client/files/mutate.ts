@@ -52,7 +52,7 @@ export interface MutationDone {
   /** The number of the new version. */
   readonly version: number;
   /** The id of the operation. */
-  readonly random: string;
+  readonly operationId: string;
   readonly acks: number;
   /** False only for an early answer that may not last (P9). */
   readonly chosen: boolean;
@@ -236,7 +236,14 @@ class Mutating {
       const configuration = this.#configuration;
       assert(configuration !== undefined, "an attempt that is answered was sent");
       const { random } = this.#operation;
-      return { version: outcome.version, random, acks: mutated.acks, chosen: mutated.chosen, coordinator: node, configuration };
+      return {
+        version: outcome.version,
+        operationId: random,
+        acks: mutated.acks,
+        chosen: mutated.chosen,
+        coordinator: node,
+        configuration,
+      };
     }
     const refusal = refusalError(this.#mutation, outcome);
     if (this.#attempts.refusalIsFinal(attempt)) throw refusal;
@@ -265,7 +272,7 @@ class Mutating {
       return await this.#send();
     }
     if (this.#refusal !== undefined && this.#attempts.nothingDone) throw this.#refusal;
-    if (tells(code)) this.#failure = error;
+    if (isInformative(code)) this.#failure = error;
     if (ERRORS[code].retry === "never" && code !== "WRONG_CLUSTER") throw this.#ended(code, error.message);
     return await this.#next(code, node);
   }
@@ -279,7 +286,7 @@ class Mutating {
     const free = replicas.filter((replica) => !this.#pendingAt.has(replica));
     if (free.some((replica) => !this.#tries.has(replica))) return await this.#send();
     const busy = code === "CONFLICT" || code === "OVERLOADED";
-    this.#lacking ||= !busy && (tells(code) || this.#attempts.pending === 0);
+    this.#lacking ||= !busy && (isInformative(code) || this.#attempts.pending === 0);
     if (!busy && this.#outOfPatience()) {
       if (this.#attempts.pending === 0) throw this.#ended(code, "no replica could carry it out");
       return this.#untilGivingUp(); // an attempt in progress may still answer, and then the outcome is known
@@ -317,7 +324,7 @@ class Mutating {
 }
 
 /** Codes that say more than that one server could not help. */
-function tells(code: ErrorCode): boolean {
+function isInformative(code: ErrorCode): boolean {
   return code !== "NODE_UNREACHABLE" && code !== "SHUTTING_DOWN" && code !== "CONFIGURATION_STALE" && code !== "WRONG_CLUSTER";
 }
 
@@ -339,8 +346,10 @@ function refusalError({ path, precondition, change }: Mutation, { refusal, versi
     case "NOT_ALLOWED":
       return new QdfsError(refusal, `version ${(change.amend ?? change.discard)?.version} of ${path} is locked`, { path });
     case "BAD_USAGE": {
-      const flaw = change.discard ? "too many gaps between its old versions: delete the oldest ones first" : "too many headers";
-      return new QdfsError(refusal, `${path} would have ${flaw}`, { path });
+      const problem = change.discard
+        ? "too many gaps between its old versions: delete the oldest ones first"
+        : "too many headers";
+      return new QdfsError(refusal, `${path} would have ${problem}`, { path });
     }
     default:
       return new QdfsError("BUG", `the change of ${path} was refused with an unknown code: ${refusal}`);

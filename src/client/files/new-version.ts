@@ -1,12 +1,21 @@
 import { Kind, type Version } from "../../wire/messages.ts";
 import type { PutOptions } from "../types.ts";
 
-type VersionFacts = PutOptions & Partial<Pick<Version, "headers">>;
+type VersionAttributes = PutOptions & Partial<Pick<Version, "headers">>;
 
 /** The version that a put proposes. The coordinator fills in its number and its operation. */
 export function newVersion(
   { sizeBytes, checksum, extents }: Pick<Version, "sizeBytes" | "checksum" | "extents">,
-  { modifiedAtMs, contentType = "", metadata = {}, mode = 0, by = "", kind = "file", modifiedNs = 0, headers = {} }: VersionFacts,
+  {
+    modifiedAtMs,
+    contentType = "",
+    metadata = {},
+    mode = 0,
+    by = "",
+    kind = "file",
+    modifiedNs = 0,
+    headers = {},
+  }: VersionAttributes,
   nowMs: number,
 ): Version {
   return {

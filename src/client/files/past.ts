@@ -67,8 +67,8 @@ async function pastFile(ports: ReadPorts, { entry, deleted }: Known, atMs: numbe
 
 function entryOf(path: Path, version: Version): ListEntry {
   const { sizeBytes, modifiedAtMs, writtenAtMs, by, checksum, kind } = version;
-  const facts = { sizeBytes, modifiedAtMs, writtenAtMs, by, checksum, version: version.version };
-  return { path, directory: isMarker(path), link: kind === Kind.LINK, ...facts };
+  const fields = { sizeBytes, modifiedAtMs, writtenAtMs, by, checksum, version: version.version };
+  return { path, directory: isMarker(path), link: kind === Kind.LINK, ...fields };
 }
 
 async function versionThen(ports: ReadPorts, path: Path, atMs: number) {

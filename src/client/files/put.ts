@@ -41,14 +41,14 @@ export async function put(ports: PutPorts, path: Path, content: Content, options
         const current = await currentVersion(ports, path);
         // Check the condition before a large upload, to fail early. The register makes the final decision.
         if (precondition !== undefined) checkPrecondition(path, current, precondition);
-        if (!hasLevel(ports)) return {};
+        if (!canShareChunks(ports)) return {};
         if (options.resumeKey !== undefined) unfinished = await openUpload(ports, path, options.resumeKey, options.by ?? "");
         return { current, unfinished };
       },
     });
     const { sizeBytes, checksum, extents, inline } = uploaded;
-    const facts = { ...options, headers: checkedHeaders(options.headers?.()) };
-    const version = newVersion(uploaded, hasLevel(ports) ? facts : { ...facts, modifiedNs: 0 }, clock.wallMs());
+    const attributes = { ...options, headers: checkedHeaders(options.headers?.()) };
+    const version = newVersion(uploaded, canShareChunks(ports) ? attributes : { ...attributes, modifiedNs: 0 }, clock.wallMs());
     const spentMs = clock.monotonicMs() - startedMs;
     const done = await mutate(ports, {
       path,
@@ -70,7 +70,7 @@ export async function put(ports: PutPorts, path: Path, content: Content, options
     return {
       path,
       version: done.version,
-      random: done.random,
+      random: done.operationId,
       sizeBytes,
       checksum,
       guarantee: done.chosen ? "linearizable" : "early-ack",
@@ -83,7 +83,7 @@ export async function put(ports: PutPorts, path: Path, content: Content, options
   }
 }
 
-function hasLevel({ holder }: PutPorts): boolean {
+function canShareChunks({ holder }: PutPorts): boolean {
   return levelOf(holder.map) >= SHARING_LEVEL;
 }
 

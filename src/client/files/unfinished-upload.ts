@@ -34,8 +34,8 @@ export async function openUpload(ports: UploadPorts, path: Path, key: string, by
     }
     const upload = ports.runtime.random.hex(16);
     const content = new TextEncoder().encode(upload);
-    const facts = { sizeBytes: content.length, checksum: checksumOf(content), extents: [] };
-    const version = newVersion(facts, { by }, ports.runtime.clock.wallMs());
+    const attributes = { sizeBytes: content.length, checksum: checksumOf(content), extents: [] };
+    const version = newVersion(attributes, { by }, ports.runtime.clock.wallMs());
     const precondition = { absent: true, version: 0, random: "" };
     try {
       const budgetMs = OPERATION_BUDGET_MS;

@@ -44,8 +44,8 @@ export async function* watch(ports: WatchPorts, prefix: Path, options: WatchOpti
       const older = await patiently(ports, options, () => olderVersions(ports, file, before));
       if (older === undefined) return;
       yield* older;
-      const { first: _first, ...facts } = file;
-      yield { kind: "version", ...facts };
+      const { first: _first, ...fields } = file;
+      yield { kind: "version", ...fields };
       position = file.position;
       markedMs = clock.monotonicMs();
     }
@@ -76,8 +76,8 @@ async function olderVersions(ports: ReadPorts, file: WatchedFile, position: stri
     if (version.version > next && first > 0) events.push(lost(path, next, version.version - 1, position));
     next = version.version + 1;
     const { version: number, tombstone, sizeBytes, modifiedAtMs, by, checksum, kind } = version;
-    const facts = { path, version: number, deleted: tombstone, sizeBytes, modifiedAtMs, by, checksum };
-    events.push({ kind: "version", ...facts, writtenAtMs: version.writtenAtMs, link: kind === Kind.LINK, position });
+    const fields = { path, version: number, deleted: tombstone, sizeBytes, modifiedAtMs, by, checksum };
+    events.push({ kind: "version", ...fields, writtenAtMs: version.writtenAtMs, link: kind === Kind.LINK, position });
   }
   if (next < newest && first > 0) events.push(lost(path, next, newest - 1, position));
   return events;

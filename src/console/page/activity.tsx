@@ -5,7 +5,7 @@ import type { ClusterEvent } from "../../wire/messages.ts";
 import type { Moves, Node, Scrub, Severity, Status } from "../model.ts";
 import { Gauge, Mark } from "./parts.tsx";
 import { ask, useAnswer } from "./server.ts";
-import { dayOf, timeOfDay, when } from "./words.ts";
+import { dayOf, timeOfDay, when } from "./times.ts";
 
 const AGAIN_MS = 5_000;
 
@@ -64,7 +64,7 @@ function jobsOf(moves: Moves | null, nodes: readonly Node[], scrubs: readonly Sc
       .filter(({ isRunning }) => isRunning)
       .map(({ node, sizeBytes, sizeBytesTotal, found, repaired }) => ({
         title: `${node} verifies all that it holds`,
-        words: `${formatSize(sizeBytes)} of ${formatSize(sizeBytesTotal)}; ${foundWords(found, repaired)}`,
+        words: `${formatSize(sizeBytes)} of ${formatSize(sizeBytesTotal)}; ${formatFound(found, repaired)}`,
         done: sizeBytesTotal === 0 ? 1 : sizeBytes / sizeBytesTotal,
       })),
   ];
@@ -83,7 +83,7 @@ function moving({ moving, waiting, moved, sizeBytes, waitsFor }: Moves): Job {
   };
 }
 
-function foundWords(found: number, repaired: number): string {
+function formatFound(found: number, repaired: number): string {
   return found === 0 ? "nothing bad found" : `${badCopies(found)} found, ${formatCount(repaired)} repaired`;
 }
 
@@ -99,7 +99,7 @@ function Verified({ scrubs }: { readonly scrubs: readonly Scrub[] }) {
         {clean.length > 0 && (
           <li>
             <span>
-              {formatMany(clean.length, "node")}: {foundWords(0, 0)}
+              {formatMany(clean.length, "node")}: {formatFound(0, 0)}
             </span>
             <small>the oldest result is from {when(Math.min(...clean.map(({ finishedAtMs }) => finishedAtMs)))}</small>
           </li>
@@ -109,7 +109,7 @@ function Verified({ scrubs }: { readonly scrubs: readonly Scrub[] }) {
           .map(({ node, finishedAtMs, found, repaired }) => (
             <li key={node}>
               <span>
-                {node}: {foundWords(found, repaired)}
+                {node}: {formatFound(found, repaired)}
               </span>
               <small>{when(finishedAtMs)}</small>
             </li>

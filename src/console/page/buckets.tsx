@@ -3,9 +3,9 @@ import { useState } from "preact/hooks";
 import { formatRoundSize, formatSize } from "../../base/units.ts";
 import type { Bucket, MeasuredBucket } from "../model.ts";
 import { Choice, Confirmed, type Fields, Form } from "./form.tsx";
-import { placeOf } from "./places.ts";
+import { routeOf } from "./routes.ts";
 import { ask, useAnswer } from "./server.ts";
-import { when } from "./words.ts";
+import { when } from "./times.ts";
 
 const ACCESS: Readonly<Record<Bucket["public"], string>> = { none: "Private", read: "Public", custom: "Custom" };
 
@@ -13,7 +13,7 @@ export function Buckets() {
   const { answer: buckets, failure } = useAnswer("buckets", () => ask<readonly Bucket[]>("buckets"));
   const create = async ({ name = "" }: Fields): Promise<void> => {
     await ask("create-bucket", { name: name.trim() }, { method: "POST" });
-    location.hash = placeOf("buckets", `/${name.trim()}`);
+    location.hash = routeOf("buckets", `/${name.trim()}`);
   };
   return (
     <>
@@ -38,7 +38,7 @@ export function Buckets() {
             {buckets.map(({ name, public: access, versions, quotaBytes, createdAtMs }) => (
               <tr key={name}>
                 <td>
-                  <a class="name" href={placeOf("buckets", `/${name}`)}>
+                  <a class="name" href={routeOf("buckets", `/${name}`)}>
                     {name}
                   </a>
                 </td>
@@ -81,7 +81,7 @@ export function OneBucket({ name }: { readonly name: string }) {
         {bucket !== undefined && (
           <p class="soft">
             {bucket.usedBytes !== null && `It holds ${formatSize(bucket.usedBytes)}. `}
-            <a href={placeOf("files", `/${name}`)}>Show its files</a>
+            <a href={routeOf("files", `/${name}`)}>Show its files</a>
           </p>
         )}
       </header>

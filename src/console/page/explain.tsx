@@ -2,8 +2,8 @@ import { shellCommand } from "../../base/shell.ts";
 import { formatDuration, formatSize } from "../../base/units.ts";
 import type { ExplainedRead } from "../model.ts";
 import { Command } from "./parts.tsx";
-import { placeOf } from "./places.ts";
 import { Race } from "./race.tsx";
+import { routeOf } from "./routes.ts";
 import { ask, useAnswer } from "./server.ts";
 
 /** Reads a file now, and shows how that went. */
@@ -13,7 +13,7 @@ export function Explain({ path }: { readonly path: string }) {
     <>
       <header>
         <nav aria-label="Above">
-          <a href={placeOf("file", path)}>{path}</a>
+          <a href={routeOf("file", path)}>{path}</a>
         </nav>
         <h1>{failure ?? (answer === undefined ? "Reading it …" : sentenceAbout(answer))}</h1>
       </header>

@@ -1,14 +1,14 @@
 /** One file: its beginning, its copies, its versions, and what can be done with it. */
 import { useEffect, useState } from "preact/hooks";
 import { formatCopies, formatMany, formatSize } from "../../base/units.ts";
-import { safetyWords } from "../../views/copies.ts";
+import { formatSafety } from "../../views/copies.ts";
 import { type CopiesByPath, type FileCopies, type FileVersion, PREVIEW_BYTES_MAX } from "../model.ts";
 import { Mark } from "./parts.tsx";
-import { nameOf, placeOf } from "./places.ts";
+import { nameOf, routeOf } from "./routes.ts";
 import { addressOf, ask, reasonOf, useAnswer } from "./server.ts";
 import { Share } from "./share.tsx";
+import { when } from "./times.ts";
 import { Chooser, type Uploads } from "./uploads.tsx";
-import { when } from "./words.ts";
 
 interface OneFileProps {
   readonly path: string;
@@ -116,8 +116,8 @@ function CopyList({ found, need, path }: CopyListProps) {
   return (
     <section>
       <div>
-        <h3>{safetyWords(found, need)}</h3>
-        <a href={placeOf("explain", path)}>Explain a read of it</a>
+        <h3>{formatSafety(found, need)}</h3>
+        <a href={routeOf("explain", path)}>Explain a read of it</a>
         {found.chunkCopies !== null && (
           <p class="soft">
             Its content is spread over all nodes. Every part of it has at least {formatCopies(found.chunkCopies)}. These nodes

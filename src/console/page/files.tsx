@@ -6,10 +6,10 @@ import { formatSize } from "../../base/units.ts";
 import type { CopiesByPath, Entry, FileCopies, Folder } from "../model.ts";
 import { OneFile } from "./file.tsx";
 import { Command, Copies, worstCopies } from "./parts.tsx";
-import { directoryOf, nameOf, placeOf } from "./places.ts";
+import { directoryOf, nameOf, routeOf } from "./routes.ts";
 import { ask, useAnswer } from "./server.ts";
+import { when } from "./times.ts";
 import { Chooser, UploadList, useDrop, useUploads } from "./uploads.tsx";
-import { when } from "./words.ts";
 
 const AGAIN_MS = 5_000;
 
@@ -104,7 +104,7 @@ function Above({ directory }: { readonly directory: string }) {
         return (
           <span class="row" key={path}>
             <span class="soft">/</span>
-            <a href={placeOf("files", path)}>{name}</a>
+            <a href={routeOf("files", path)}>{name}</a>
           </span>
         );
       })}
@@ -149,7 +149,7 @@ function Entries({ entries, chosen, need }: EntriesProps) {
             <td>
               <a
                 class="name"
-                href={placeOf(isDirectory ? "files" : "file", path)}
+                href={routeOf(isDirectory ? "files" : "file", path)}
                 aria-current={path === chosen ? "true" : undefined}
               >
                 {nameOf(path)}

@@ -4,7 +4,7 @@ import type { Bucket, Key, Keys, NewKey } from "../model.ts";
 import { Choice, Confirmed, type Fields, Form } from "./form.tsx";
 import { Command } from "./parts.tsx";
 import { ask, useAnswer } from "./server.ts";
-import { when } from "./words.ts";
+import { when } from "./times.ts";
 
 export function KeysView() {
   const { answer, failure, again } = useAnswer("keys", () => ask<Keys>("keys"));
@@ -70,7 +70,7 @@ export function KeysView() {
 
 function OneKey({ listed, onRevoke }: { readonly listed: Key; readonly onRevoke: () => Promise<void> }) {
   const { name, accessKey, mayWrite, buckets, untilMs, seenAtMs, isOwn, isOfGateway } = listed;
-  const facts = [
+  const details = [
     `${mayWrite ? "Reads and writes" : "Reads"} ${buckets?.join(", ") ?? "all buckets"}`,
     untilMs !== null && `${untilMs < Date.now() ? "Ended" : "Ends"} ${when(untilMs)}`,
     seenAtMs !== null && `Last used ${when(seenAtMs)}`,
@@ -80,7 +80,7 @@ function OneKey({ listed, onRevoke }: { readonly listed: Key; readonly onRevoke:
       <span>
         {name}
         {accessKey !== name && <small>{accessKey}</small>}
-        <small>{facts.filter(Boolean).join(". ")}.</small>
+        <small>{details.filter(Boolean).join(". ")}.</small>
       </span>
       {isOwn || isOfGateway ? (
         <small>{isOwn ? "signed in" : "of a gateway"}</small>

@@ -10,18 +10,18 @@ import { Frame } from "./frame.tsx";
 import { KeysView } from "./keys.tsx";
 import { Nodes, OneNode } from "./nodes.tsx";
 import { Overview } from "./overview.tsx";
-import { directoryOf } from "./places.ts";
 import { QuorumView } from "./quorum.tsx";
+import { directoryOf } from "./routes.ts";
 import { ask, useAnswer } from "./server.ts";
 import { SignInForm } from "./sign-in.tsx";
+import { timeOfDay } from "./times.ts";
 import { Trash } from "./trash.tsx";
-import { timeOfDay } from "./words.ts";
 
 const AGAIN_MS = 1_000;
 
 function Page() {
   const { answer: status, failure, needsKey, atMs, again } = useAnswer("status", () => ask<Status>("status"), AGAIN_MS);
-  const [view = "", ...rest] = usePlace();
+  const [view = "", ...rest] = useRoute();
   const sentence = status?.headline.sentence;
   useEffect(() => {
     document.title = sentence ?? "qdfs";
@@ -64,9 +64,9 @@ function View({ status, view, about }: { readonly status: Status; readonly view:
 }
 
 /** The parts of the address after `#/`. */
-function usePlace(): readonly string[] {
+function useRoute(): readonly string[] {
   const parts = (): readonly string[] => location.hash.slice(2).split("/").map(decodeURIComponent);
-  const [place, go] = useState(parts);
+  const [route, go] = useState(parts);
   useEffect(() => {
     const changed = (): void => {
       go(parts());
@@ -75,7 +75,7 @@ function usePlace(): readonly string[] {
     addEventListener("hashchange", changed);
     return () => removeEventListener("hashchange", changed);
   }, []);
-  return place;
+  return route;
 }
 
 const app = document.getElementById("app");

@@ -1,7 +1,7 @@
 import { shellCommand } from "../../base/shell.ts";
 import { formatCount, formatDuration, formatMany } from "../../base/units.ts";
 import type { Node, ResponseTimes, Status } from "../model.ts";
-import { behindWords } from "./overview.tsx";
+import { formatBehind } from "./overview.tsx";
 import { Command, Disk, State } from "./parts.tsx";
 import { Plots } from "./plots.tsx";
 import { ask, useAnswer } from "./server.ts";
@@ -116,7 +116,7 @@ export function OneNode({ status, id }: { readonly status: Status; readonly id: 
         <div>
           <dt>Behind</dt>
           <dd>
-            {behindWords(behind)}
+            {formatBehind(behind)}
             <small>against its peers</small>
           </dd>
         </div>

@@ -1,8 +1,8 @@
 import { formatCount, formatFiles, formatMany, formatSize } from "../../base/units.ts";
-import type { Finding, Node, Status } from "../model.ts";
+import type { Node, ShownFinding, Status } from "../model.ts";
 import { Command, Copies, Disk, Mark, State } from "./parts.tsx";
 import { Plots } from "./plots.tsx";
-import { when } from "./words.ts";
+import { when } from "./times.ts";
 
 /** If there are more nodes, only those with a problem are shown. The table of nodes has them all. */
 const NODES_MAX = 12;
@@ -19,7 +19,7 @@ export function Overview({ status }: { readonly status: Status }) {
       <header>
         <h1>{headline.sentence}</h1>
       </header>
-      <Facts status={status} />
+      <Summary status={status} />
       {wrong.length > 0 && <Findings findings={wrong} label="What to do" />}
       {partitions.all > 0 && <Plots />}
       <section hidden={status.nodes.length === 0}>
@@ -53,7 +53,7 @@ export function Overview({ status }: { readonly status: Status }) {
   );
 }
 
-function Facts({ status: { headline, spare, partitions, quorum, stored, backedUpAtMs } }: { readonly status: Status }) {
+function Summary({ status: { headline, spare, partitions, quorum, stored, backedUpAtMs } }: { readonly status: Status }) {
   const { n } = quorum;
   return (
     <dl class="facts">
@@ -70,7 +70,7 @@ function Facts({ status: { headline, spare, partitions, quorum, stored, backedUp
         <dt>Copies</dt>
         <dd>
           {formatCount(n)} of each file
-          <small>{shortWords(partitions)}</small>
+          <small>{formatShortPartitions(partitions)}</small>
         </dd>
       </div>
       <div>
@@ -91,12 +91,12 @@ function Facts({ status: { headline, spare, partitions, quorum, stored, backedUp
   );
 }
 
-function shortWords({ all, short }: Status["partitions"]): string {
+function formatShortPartitions({ all, short }: Status["partitions"]): string {
   if (all === 0) return "as soon as there are enough nodes";
   return short === 0 ? "all of them are there" : `${formatCount(short)} of ${formatCount(all)} partitions have fewer now`;
 }
 
-function Findings({ findings, label }: { readonly findings: readonly Finding[]; readonly label: string }) {
+function Findings({ findings, label }: { readonly findings: readonly ShownFinding[]; readonly label: string }) {
   return (
     <ol class="findings" aria-label={label}>
       {findings.map(({ severity, what, details, fixes }) => (
@@ -134,7 +134,7 @@ function NodeCard({ node }: { readonly node: Node }) {
         <dt>Load</dt>
         <dd>{opsPerSec === null ? "not known" : `${formatMany(Math.round(opsPerSec), "operation")}/s`}</dd>
         <dt>Behind</dt>
-        <dd>{behindWords(behind)}</dd>
+        <dd>{formatBehind(behind)}</dd>
         <dt>Disk</dt>
         <dd>
           <Disk {...node} />
@@ -145,7 +145,7 @@ function NodeCard({ node }: { readonly node: Node }) {
   );
 }
 
-export function behindWords(behind: number | null): string {
+export function formatBehind(behind: number | null): string {
   if (behind === null) return "not known";
   return behind === 0 ? "up to date" : formatMany(behind, "change");
 }

@@ -5,7 +5,7 @@ import { formatCount } from "../../base/units.ts";
 import { chartSvg, type Frame } from "../../views/chart.ts";
 import type { ClusterEvent, HistoryReply, Series } from "../../wire/messages.ts";
 import { ask, type Query, useAnswer } from "./server.ts";
-import { timeOfDay } from "./words.ts";
+import { timeOfDay } from "./times.ts";
 
 const SPAN_MS = 15 * 60_000;
 /** The SuperNode has a new value every five seconds. */

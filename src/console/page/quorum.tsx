@@ -6,7 +6,7 @@ import type { Quorum, QuorumPlan, QuorumTimes, Status } from "../model.ts";
 import { Command } from "./parts.tsx";
 import { Race, type Runner } from "./race.tsx";
 import { ask, useAnswer } from "./server.ts";
-import { when } from "./words.ts";
+import { when } from "./times.ts";
 
 const AGAIN_MS = 5_000;
 const majorityOf = (n: number): number => Math.floor(n / 2) + 1;

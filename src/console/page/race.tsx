@@ -18,7 +18,7 @@ interface RaceProps {
 /** The last one arrives at two thirds of the width, so that there is room for its words. */
 const ROOM = 1.5;
 
-export function Race({ runners, need, done: doneWords }: RaceProps) {
+export function Race({ runners, need, done: doneText }: RaceProps) {
   const times = runners.flatMap(({ ms }) => (ms === null ? [] : [ms])).toSorted((a, b) => a - b);
   const done = times[need - 1];
   const whole = (times.at(-1) ?? 1) * ROOM;
@@ -41,7 +41,7 @@ export function Race({ runners, need, done: doneWords }: RaceProps) {
         <p>{need} must answer</p>
       ) : (
         <p style={{ width: at(done) }}>
-          {doneWords} after {done.toFixed(1)} ms
+          {doneText} after {done.toFixed(1)} ms
         </p>
       )}
     </div>

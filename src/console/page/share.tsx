@@ -4,7 +4,7 @@ import type { Link, Sharing } from "../model.ts";
 import { Choice, type Fields, Form } from "./form.tsx";
 import { Command } from "./parts.tsx";
 import { ask, useAnswer } from "./server.ts";
-import { when } from "./words.ts";
+import { when } from "./times.ts";
 
 const LIFETIMES = [
   ["10m", "10 minutes"],

@@ -1,9 +1,9 @@
 import { useState } from "preact/hooks";
 import { formatSize } from "../../base/units.ts";
 import type { Folder } from "../model.ts";
-import { placeOf } from "./places.ts";
+import { routeOf } from "./routes.ts";
 import { ask, reasonOf, useAnswer } from "./server.ts";
-import { when } from "./words.ts";
+import { when } from "./times.ts";
 
 /** Deleted files that can be restored. */
 export function Trash() {
@@ -37,7 +37,7 @@ export function Trash() {
         {answer?.entries.map(({ path, sizeBytes, changedAtMs, by }) => (
           <li key={path}>
             <span>
-              <a href={placeOf("file", path)}>{path}</a>
+              <a href={routeOf("file", path)}>{path}</a>
               <small>{[`deleted ${when(changedAtMs)}`, formatSize(sizeBytes), by].filter(Boolean).join(", ")}</small>
             </span>
             <button type="button" aria-label={`Restore ${path}`} onClick={() => restore(path)}>

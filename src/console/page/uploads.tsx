@@ -3,7 +3,7 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import { formatSize } from "../../base/units.ts";
 import { CHUNK_BYTES_MAX, PARTS_MAX } from "../../limits.ts";
 import { Gauge } from "./parts.tsx";
-import { nameOf } from "./places.ts";
+import { nameOf } from "./routes.ts";
 import { ask, Refusal, reasonOf } from "./server.ts";
 
 const PART_BYTES = 8 * 2 ** 20;

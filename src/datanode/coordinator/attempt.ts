@@ -58,14 +58,14 @@ export class Attempt {
     if (this.#runtime.clock.monotonicMs() < this.#deadlineMs) return;
     const code = this.#tries > 0 && this.#unavailableSinceMs === undefined ? "CONFLICT" : "DEADLINE";
     const why = `the operation on ${this.path} timed out`;
-    throw this.truly(new QdfsError(code, this.mayHaveChanged ? why : `${why}; nothing was done`));
+    throw this.asOutcome(new QdfsError(code, this.mayHaveChanged ? why : `${why}; nothing was done`));
   }
 
   /** Tolerates unavailability for QUORUM_PATIENCE_MS: waits a little, or throws what `truly` makes of the error. */
-  async bear(error: unknown): Promise<void> {
+  async waitOrThrow(error: unknown): Promise<void> {
     const now = this.#runtime.clock.monotonicMs();
     this.#unavailableSinceMs ??= now;
-    if (now - this.#unavailableSinceMs >= QUORUM_PATIENCE_MS) throw this.truly(error);
+    if (now - this.#unavailableSinceMs >= QUORUM_PATIENCE_MS) throw this.asOutcome(error);
     await this.backOff();
   }
 
@@ -81,7 +81,7 @@ export class Attempt {
   }
 
   /** The error itself if nothing was proposed, or if it is a bug. Otherwise OUTCOME_UNKNOWN. */
-  truly(error: unknown): unknown {
+  asOutcome(error: unknown): unknown {
     const code = codeOf(error);
     if (!this.mayHaveChanged || code === undefined || code === "OUTCOME_UNKNOWN") return error;
     return new QdfsError("OUTCOME_UNKNOWN", `cannot tell whether ${this.path} was changed: ${messageOf(error)}`);

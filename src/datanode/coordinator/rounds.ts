@@ -99,11 +99,11 @@ export class Rounds {
         const code = codeOf(error);
         if (code === "CONFIGURATION_STALE") {
           await this.#maps.seekNewer();
-          if (this.#maps.numberOf(attempt.path) === undefined) throw attempt.truly(error); // the file has other coordinators now
+          if (this.#maps.numberOf(attempt.path) === undefined) throw attempt.asOutcome(error); // the file has other coordinators now
         }
         const mayPass = code === "CONFIGURATION_STALE" || code === "QUORUM_UNAVAILABLE" || code === "CHUNKS_MISSING";
-        if (!mayPass) throw attempt.truly(error);
-        await attempt.bear(error);
+        if (!mayPass) throw attempt.asOutcome(error);
+        await attempt.waitOrThrow(error);
       }
     }
   }
@@ -188,8 +188,8 @@ export class Rounds {
       attempt.available();
       this.#counter.observe(proposed.floor.counter);
       await attempt.backOff();
-    } else if (codeOf(proposed.error) === "STORAGE_FULL") throw attempt.truly(proposed.error);
-    else await attempt.bear(proposed.error);
+    } else if (codeOf(proposed.error) === "STORAGE_FULL") throw attempt.asOutcome(proposed.error);
+    else await attempt.waitOrThrow(proposed.error);
     return "retry";
   }
 

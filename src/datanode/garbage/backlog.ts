@@ -1,6 +1,6 @@
 /** Work that is done after a delay, a few pieces at a time. It may be lost: the regular rounds find the same garbage later. */
 import { codeOf, messageOf } from "../../base/errors.ts";
-import { Slots } from "../../base/slots.ts";
+import { Semaphore } from "../../base/semaphore.ts";
 import type { Cancel, Runtime } from "../../ports.ts";
 
 const WAITING_MAX = 32_768;
@@ -9,7 +9,7 @@ const RUNNING_MAX = 8;
 export class Backlog {
   readonly #runtime: Runtime;
   readonly #onFatal: (error: unknown) => void;
-  readonly #slots = new Slots(RUNNING_MAX);
+  readonly #slots = new Semaphore(RUNNING_MAX);
   readonly #waiting = new Set<Cancel>();
   readonly #due = new Set<Promise<void>>();
   #stopped = false;

@@ -60,7 +60,7 @@ export interface TombstoneCollectorParts {
 interface Watched {
   readonly ballot: Ballot;
   /** The operation that wrote the tombstone. */
-  readonly random: string;
+  readonly operationId: string;
   /** Monotonic. */
   readonly sinceMs: number;
   /** By the writer's wall clock. 0 for a file that was never written, whose head only records refusals. */
@@ -152,15 +152,15 @@ export class TombstoneCollector {
     this.#uploads.delete(path);
     if (erased === true) return;
     try {
-      const [random = ""] = operationsNamed(head, 1);
+      const [operationId = ""] = operationsNamed(head, 1);
       const { current } = summarizeHead(head);
       if (!current.tombstone) {
         if (isUpload(path)) this.#uploads.set(path, current.writtenAtMs);
         return;
       }
       // A tombstone that was settled again keeps its time.
-      const sinceMs = watched?.random === random ? watched.sinceMs : this.#parts.runtime.clock.monotonicMs();
-      this.#watched.set(path, { ballot, random, sinceMs, writtenAtMs: current.version === 0 ? 0 : current.writtenAtMs });
+      const sinceMs = watched?.operationId === operationId ? watched.sinceMs : this.#parts.runtime.clock.monotonicMs();
+      this.#watched.set(path, { ballot, operationId, sinceMs, writtenAtMs: current.version === 0 ? 0 : current.writtenAtMs });
     } catch (error) {
       if (codeOf(error) === undefined) throw error; // a damaged head is repaired elsewhere
     }
@@ -223,12 +223,12 @@ export class TombstoneCollector {
     );
     if (late.length > 0) {
       for (const { node } of late) this.#bring(node, configuration, path, ballot);
-      return words(path, late);
+      return formatLate(path, late);
     }
     const others = replicas.filter((node) => node !== maps.self);
     for (const some of [others, [maps.self]]) {
       const left = await this.#allBut(some, (node) => this.#ask(node, configuration, { path, ballot, forgotten, remove: true }));
-      if (left.length > 0) return words(path, left);
+      if (left.length > 0) return formatLate(path, left);
     }
     this.#watched.delete(path);
     this.erasedCount += 1;
@@ -267,6 +267,6 @@ export class TombstoneCollector {
   }
 }
 
-function words(path: Path, late: readonly { readonly node: NodeNumber; readonly cause: string }[]): string {
+function formatLate(path: Path, late: readonly { readonly node: NodeNumber; readonly cause: string }[]): string {
   return `${fileOf(path)}: ${late.map(({ node, cause }) => `${nodeName(node)}: ${cause}`).join("; ")}`;
 }

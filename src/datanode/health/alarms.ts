@@ -12,7 +12,7 @@ import type { Alarm } from "../../wire/messages.ts";
 /** Items that an alarm lists one by one. */
 export const ALARMS_MAX = 20;
 
-const RESERVE_WORDS = `new data is refused until ${formatSize(FREE_BYTES_MIN)} are free`;
+const RESERVE_HINT = `new data is refused until ${formatSize(FREE_BYTES_MIN)} are free`;
 
 export class Alarms {
   readonly #log: Log;
@@ -73,12 +73,12 @@ export class Alarms {
 
   /** @throws QdfsError STORAGE_FULL while new data is refused */
   requireRoom(): void {
-    if (this.diskFull) throw new QdfsError("STORAGE_FULL", `no room on this DataNode: ${RESERVE_WORDS}`);
+    if (this.diskFull) throw new QdfsError("STORAGE_FULL", `no room on this DataNode: ${RESERVE_HINT}`);
   }
 
   setDiskFull(full: boolean, hasRoomInDatabase = false): void {
     this.#hasRoomInDatabase = hasRoomInDatabase;
-    this.set("disk-full", full ? `the disk is full: ${RESERVE_WORDS}` : "");
+    this.set("disk-full", full ? `the disk is full: ${RESERVE_HINT}` : "");
   }
 
   /** For kinds that are about the node itself. An empty text clears the alarm. */

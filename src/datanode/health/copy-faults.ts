@@ -20,7 +20,7 @@ export interface CopyFault {
   readonly why: string;
 }
 
-export interface Finding extends CopyFault {
+export interface RecordedFault extends CopyFault {
   /** Counts the findings since the process started, from 0. */
   readonly serial: number;
   repaired: boolean;
@@ -31,8 +31,8 @@ type FaultId = Omit<CopyFault, "why">;
 export class CopyFaults {
   readonly #alarms: Alarms;
   /** Findings that are not repaired yet, by `subjectOf`. */
-  readonly #open = new Map<string, readonly Finding[]>();
-  #findings: Finding[] = [];
+  readonly #open = new Map<string, readonly RecordedFault[]>();
+  #findings: RecordedFault[] = [];
   /** Findings since the process started. */
   foundCount = 0;
   repairedCount = 0;
@@ -53,7 +53,7 @@ export class CopyFaults {
     this.#open.set(subjectOf(fault), [...open, finding]);
     this.#findings.push(finding);
     if (this.#findings.length > 2 * FINDINGS_MAX) this.#findings = this.#findings.slice(-FINDINGS_MAX);
-    this.#alarms.raise(kindOf(fault), keyOf(fault), `${wordsOf(fault)} is not repaired yet: ${fault.why}`);
+    this.#alarms.raise(kindOf(fault), keyOf(fault), `${formatFault(fault)} is not repaired yet: ${fault.why}`);
   }
 
   /** The copy is repaired, or not needed any more. */
@@ -79,17 +79,17 @@ export class CopyFaults {
   }
 
   /** Open findings of a file's value, head and inline bytes. */
-  ofRegister(path: Path): readonly Finding[] {
+  ofRegister(path: Path): readonly RecordedFault[] {
     return this.#open.get(`register ${path}`) ?? [];
   }
 
   /** Open findings of these files, with those of their chunks. */
-  openOf(paths: ReadonlySet<Path>): readonly Finding[] {
+  openOf(paths: ReadonlySet<Path>): readonly RecordedFault[] {
     return [...this.#open.values()].flat().filter(({ path }) => paths.has(path));
   }
 
   /** The findings from that serial on, oldest first: at most the last FINDINGS_MAX. */
-  since(serial: number): readonly Finding[] {
+  since(serial: number): readonly RecordedFault[] {
     return this.#findings.filter((finding) => finding.serial >= serial).slice(-FINDINGS_MAX);
   }
 }
@@ -112,7 +112,7 @@ function isSame(a: FaultId, b: FaultId): boolean {
   return keyOf(a) === keyOf(b);
 }
 
-function wordsOf({ what, path, name }: CopyFault): string {
+function formatFault({ what, path, name }: CopyFault): string {
   switch (what) {
     case "chunk":
       return `chunk ${name} of ${path}`;

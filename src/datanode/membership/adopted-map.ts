@@ -20,7 +20,7 @@
 import { QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName, type Path } from "../../base/ids.ts";
 import { checkedMap } from "../../cluster/check-map.ts";
-import { type Flaw, flawOf, flawWords, heardOf, isAnotherLife } from "../../cluster/lineage.ts";
+import { formatDiskRefusal, heardOf, isAnotherIncarnation, type LineageError, validateLineage } from "../../cluster/lineage.ts";
 import { configurationOf, isNewerMap, isReplica, joinedWith, partitionOf, replicasOf } from "../../cluster/map.ts";
 import { areOfTwoRestores } from "../../cluster/snapshot.ts";
 import { staleError } from "../../cluster/stale.ts";
@@ -34,7 +34,7 @@ import type { ClusterMap, Configuration, Run } from "../../wire/messages.ts";
 export interface MapDisk {
   readonly diskId: string;
   /** The runs of this disk, oldest first. The last one is this process (P33). */
-  readonly runs: readonly Run[];
+  readonly incarnations: readonly Run[];
   /**
    * Writes the map, and drops what this node holds of the partitions that it joins. `inForce` is called when both are durable,
    * before any answer is sent.
@@ -51,18 +51,18 @@ export function generationOf(map: ClusterMap | undefined, followed: Followed | u
 }
 
 /** Whether the SuperNode that this node has promised to follow is newer than the map that the node has. */
-export function isAhead({ generation, life }: Followed, map: ClusterMap | undefined): boolean {
+export function isAhead({ generation, incarnation }: Followed, map: ClusterMap | undefined): boolean {
   if (generation !== map?.generation) return generation > (map?.generation ?? 0);
-  return isAnotherLife(map, life);
+  return isAnotherIncarnation(map, incarnation);
 }
 
 /**
  * The SuperNode life that a node with this map and this promise follows (P36). Empty if there is none, or if the map comes from a
  * version without lives.
  */
-export function lifeOf(map: ClusterMap | undefined, followed: Followed | undefined): string {
-  if (followed !== undefined && isAhead(followed, map)) return followed.life;
-  return map?.lives?.at(-1)?.id ?? followed?.life ?? "";
+export function followedIncarnation(map: ClusterMap | undefined, followed: Followed | undefined): string {
+  if (followed !== undefined && isAhead(followed, map)) return followed.incarnation;
+  return map?.lives?.at(-1)?.id ?? followed?.incarnation ?? "";
 }
 
 export class AdoptedMap {
@@ -95,8 +95,8 @@ export class AdoptedMap {
   }
 
   /** The SuperNode life that this replica follows (P36). */
-  get life(): string {
-    return lifeOf(this.#map, this.#followed);
+  get incarnation(): string {
+    return followedIncarnation(this.#map, this.#followed);
   }
 
   /** `run` is called after every adoption. */
@@ -110,16 +110,16 @@ export class AdoptedMap {
    * @throws QdfsError SUPERSEDED if this replica follows another life of this generation, or a newer generation. Details:
    * `generation` and `flaw`. NOT_ALLOWED if the SuperNode knows levels up to `storeLevel` only, and a higher one is in force
    */
-  follow(claim: Followed, lives: readonly Run[] = [], dryRun = false, storeLevel = 0): Promise<ClusterMap> {
+  follow(claim: Followed, incarnations: readonly Run[] = [], dryRun = false, storeLevel = 0): Promise<ClusterMap> {
     return this.#inTurn(async () => {
-      const again = claim.generation === this.#followed?.generation && claim.life === this.#followed.life;
-      const flaw = this.#flawOf(claim.generation, lives);
-      const succeeds = lives.length > 0 && flaw === undefined;
+      const again = claim.generation === this.#followed?.generation && claim.incarnation === this.#followed.incarnation;
+      const problem = this.#validateLineage(claim.generation, incarnations);
+      const succeeds = incarnations.length > 0 && problem === undefined;
       if (claim.generation < this.generation || (claim.generation === this.generation && !again && !succeeds)) {
         throw new QdfsError("SUPERSEDED", `${nodeName(this.self)} follows generation ${this.generation} of another SuperNode`, {
           generation: this.generation,
           issued: this.#map.generation,
-          flaw,
+          flaw: problem,
         });
       }
       refuseOlderServer(this.#map, "this SuperNode", storeLevel);
@@ -134,10 +134,10 @@ export class AdoptedMap {
    * Why the last of these lives may not succeed the one that this replica follows. Undefined if it may, or if it belongs to
    * another generation.
    */
-  #flawOf(generation: number, lives: readonly Run[]): Flaw | undefined {
-    if (generation !== this.generation || lives.length === 0) return undefined;
+  #validateLineage(generation: number, incarnations: readonly Run[]): LineageError | undefined {
+    if (generation !== this.generation || incarnations.length === 0) return undefined;
     const commits = this.#map.generation === generation ? this.#map.version : 0;
-    return flawOf({ run: this.life, commits }, lives);
+    return validateLineage({ run: this.incarnation, commits }, incarnations);
   }
 
   /**
@@ -171,7 +171,7 @@ export class AdoptedMap {
       }
       if (map.generation < this.generation || !isNewerMap(map, this.#map) || areOfTwoRestores(map, this.#map)) return;
       // Another SuperNode has succeeded the one that issued it, or its directory was restored to an older state (P36).
-      if (this.#flawOf(map.generation, map.lives ?? []) !== undefined) return;
+      if (this.#validateLineage(map.generation, map.lives ?? []) !== undefined) return;
       if (storeLevelOf(map) < storeLevelOf(this.#map)) return;
       refuseOlderServer(map, nodeName(this.self), STORE_LEVEL);
       const [now, then] = [this.#map.partitions.length, map.partitions.length];
@@ -192,8 +192,12 @@ export class AdoptedMap {
    */
   async #followOn(map: ClusterMap): Promise<void> {
     const followed = this.#followed;
-    if (followed?.generation !== map.generation || !isAnotherLife(map, followed.life)) return;
-    const claim = { ...followed, life: lifeOf(map, undefined), supernode: map.supernodes[0] ?? followed.supernode };
+    if (followed?.generation !== map.generation || !isAnotherIncarnation(map, followed.incarnation)) return;
+    const claim = {
+      ...followed,
+      incarnation: followedIncarnation(map, undefined),
+      supernode: map.supernodes[0] ?? followed.supernode,
+    };
     await this.#disk.follow(claim);
     this.#followed = claim;
   }
@@ -206,15 +210,15 @@ export class AdoptedMap {
   #refuseOther({ nodes, clusterId }: ClusterMap): void {
     const member = nodes.find(({ number }) => number === this.self);
     if (member === undefined) return;
-    const { diskId, runs } = this.#disk;
+    const { diskId, incarnations } = this.#disk;
     const name = nodeName(this.self);
     let words: string;
     if (member.diskId !== diskId) {
       words = `${name} is refused: the SuperNode that admitted it was lost, and the next one of cluster ${clusterId} gave its number to another disk. Start this one with an empty data directory, as a new DataNode`;
     } else {
-      const flaw = flawOf(heardOf(member.run), runs);
-      if (flaw === undefined) return;
-      words = flawWords(member, flaw);
+      const problem = validateLineage(heardOf(member.run), incarnations);
+      if (problem === undefined) return;
+      words = formatDiskRefusal(member, problem);
     }
     const error = new QdfsError("DISK_REFUSED", words);
     this.#onDisplaced(error);

@@ -11,14 +11,14 @@ import type { Cancel, Runtime } from "../../ports.ts";
 import { SUPERNODE_HEDGE_MS } from "../../routing/inquiry.ts";
 import type { HeartbeatRequest, JoinRequest, NodeLoad } from "../../wire/messages.ts";
 import type { AdoptedMap } from "./adopted-map.ts";
-import { isStranger, type SuperNodes } from "./supernodes.ts";
+import { isForeignServer, type SuperNodes } from "./supernodes.ts";
 
 /** The report that a node sends with every heartbeat. */
 export type NodeReport = Omit<HeartbeatRequest, "clusterId" | "mapVersion" | "mapGeneration" | "life" | "format" | "leaving">;
 
 /** Whether our SuperNode has refused this node for good. In a secure cluster, it does not know the key of a removed DataNode. */
 function isExpelled(error: QdfsError): boolean {
-  return error.code === "DISK_REFUSED" || (error.code === "ACCESS_DENIED" && !isStranger(error));
+  return error.code === "DISK_REFUSED" || (error.code === "ACCESS_DENIED" && !isForeignServer(error));
 }
 
 export class Heartbeats {
@@ -72,10 +72,16 @@ export class Heartbeats {
 
   /** Sends one heartbeat now, and adopts the map in the answer. Never rejects. */
   async send(leaving: boolean): Promise<void> {
-    const { map, generation, life } = this.#maps;
+    const { map, generation, incarnation } = this.#maps;
     // A node that follows a generation but has no map of it accepts any version.
     const mapVersion = generation > map.generation ? 0 : map.version;
-    const held = { clusterId: map.clusterId, mapVersion, mapGeneration: generation, life, mapStoreLevel: storeLevelOf(map) };
+    const held = {
+      clusterId: map.clusterId,
+      mapVersion,
+      mapGeneration: generation,
+      life: incarnation,
+      mapStoreLevel: storeLevelOf(map),
+    };
     const { format, storeLevel, encrypted } = this.#joined;
     const request = {
       ...this.#report(!this.#lost),
@@ -97,7 +103,7 @@ export class Heartbeats {
     } catch (error) {
       if (!(error instanceof QdfsError)) throw error;
       if (isExpelled(error)) this.#onRefused(error);
-      if (error.code === "NOT_ALLOWED" && !leaving) void this.announceRun();
+      if (error.code === "NOT_ALLOWED" && !leaving) void this.announceIncarnation();
       if (this.#lost && !leaving) void this.#askPeer();
       if (!this.#lost) this.#runtime.log.warn("the heartbeat to the SuperNode failed", { why: messageOf(error) });
       this.#lost = true;
@@ -117,7 +123,7 @@ export class Heartbeats {
    * Joins, because the map does not name this run. If another run has taken this node's place, the disk is refused. After any
    * other failure, the next heartbeat tries again.
    */
-  async announceRun(): Promise<void> {
+  async announceIncarnation(): Promise<void> {
     try {
       await this.#joinAgain();
     } catch (error) {
@@ -134,8 +140,15 @@ export class Heartbeats {
   }
 
   async #joinAgain(): Promise<void> {
-    const { generation: mapGeneration, life, self: number, map } = this.#maps;
-    const request = { ...this.#joined, clusterId: map.clusterId, number, mapGeneration, mapVersion: map.version, life };
+    const { generation: mapGeneration, incarnation, self: number, map } = this.#maps;
+    const request = {
+      ...this.#joined,
+      clusterId: map.clusterId,
+      number,
+      mapGeneration,
+      mapVersion: map.version,
+      life: incarnation,
+    };
     const reply = await this.#supernodes.call((supernode) => supernode.join(request));
     await this.#maps.adopt(reply.map);
   }

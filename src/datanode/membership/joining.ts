@@ -52,16 +52,16 @@ export async function admit(runtime: Runtime, supernodes: SuperNodes, admission:
 
 async function firstMap(runtime: Runtime, supernodes: SuperNodes, admission: Admission): Promise<ClusterMap> {
   const { request, store } = admission;
-  const known = store.facts.map;
+  const known = store.diskState.map;
   if (known === undefined) {
     const reply = await join(runtime, supernodes, request);
     admission.admitted(reply);
     return reply.map;
   }
-  const place = known.nodes.find(({ number }) => number === request.number);
+  const member = known.nodes.find(({ number }) => number === request.number);
   // A new address needs no fence if the old process has certainly ended (`alone`). `entering`: a move is not complete yet.
-  const hasMoved = place !== undefined && place.grpc !== request.grpc && !request.alone;
-  if (hasMoved || place?.entering) return (await join(runtime, supernodes, request, known)).map;
+  const hasMoved = member !== undefined && member.grpc !== request.grpc && !request.alone;
+  if (hasMoved || member?.entering) return (await join(runtime, supernodes, request, known)).map;
   // The SuperNode may leave this run out of the map until the other DataNodes have seen its disk (P33).
   const joinTentatively = (supernode: SuperNodeApi) => supernode.join({ ...request, tentative: true });
   try {

@@ -109,7 +109,7 @@ export class SuperNodes {
       // Another server now uses our SuperNode's address. If the operator gave this address, the error is returned as it is.
       // But not once another of several SuperNodes has answered.
       const isGiven = this.#given.includes(address) && !(this.#hasAnswered && this.#known.length > 1);
-      const moved = isStranger(error) && !isGiven;
+      const moved = isForeignServer(error) && !isGiven;
       const gone = moved || (isAway(error) && codeOf(error) !== "CLUSTER_WAITING");
       if (gone && this.#connections.get(address) === connection) {
         this.#connections.delete(address);
@@ -154,7 +154,7 @@ export class SuperNodes {
 
 /** The SuperNode addresses stored on this disk. Empty if there are none. */
 export function knownSuperNodes(store: NodeStore): readonly string[] {
-  const [map, followed] = [store.facts.map, store.facts.followed];
+  const [map, followed] = [store.diskState.map, store.diskState.followed];
   if (followed !== undefined && isAhead(followed, map)) return [followed.supernode];
   return map?.supernodes ?? [];
 }
@@ -163,7 +163,7 @@ export function knownSuperNodes(store: NodeStore): readonly string[] {
  * Whether the server belongs to another cluster or is not a SuperNode. A SuperNode of ours that refuses this node sends no
  * address.
  */
-export function isStranger(error: unknown): boolean {
+export function isForeignServer(error: unknown): boolean {
   if (!(error instanceof QdfsError)) return false;
   const isRefusal = error.code === "NOT_ALLOWED" || error.code === "ACCESS_DENIED";
   return error.code === "WRONG_CLUSTER" || (isRefusal && error.details.address !== undefined);

@@ -136,7 +136,7 @@ export class Reconciler {
     const { current } = headCodec.decode(usual.head);
     const content = isInline(current) ? await coordinator.inlineBytes(path, current) : null;
     const { random } = current.operation;
-    await replica.learn({ path, ballot, head: usual.head, random, content, repairs: true, configuration: number });
+    await replica.learn({ path, ballot, head: usual.head, operationId: random, content, repairs: true, configuration: number });
     return true;
   }
 
@@ -163,7 +163,7 @@ export class Reconciler {
   /** `number`: the configuration in which the value was requested. */
   async #learn(path: Path, number: number, ballot: Ballot, head: Uint8Array, content: Uint8Array | null): Promise<void> {
     const { random } = headCodec.decode(head).current.operation;
-    const value = { path, ballot: ballotIn(ballot), head, random, content };
+    const value = { path, ballot: ballotIn(ballot), head, operationId: random, content };
     await this.#parts.replica.learn({ ...value, configuration: number });
   }
 
@@ -208,7 +208,7 @@ export class Reconciler {
     const head = headCodec.encode(headAlone(version));
     const { random } = version.operation;
     try {
-      await replica.fill({ path, random, head, content: bytes, configuration: configuration.number });
+      await replica.fill({ path, operationId: random, head, content: bytes, configuration: configuration.number });
       return undefined;
     } catch (error) {
       if (!(error instanceof QdfsError)) throw error;

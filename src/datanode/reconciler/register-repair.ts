@@ -136,7 +136,7 @@ export class RegisterRepair {
       await sleep(runtime.timers, WRITING_LOOK_MS);
     }
     const row = store.rowsOf(this.#path).find(({ held }) => held !== undefined);
-    return row && headFlaw(row);
+    return row && validateHead(row);
   }
 
   // ------------------------------------------------------------------------------------------------------ contents
@@ -191,14 +191,14 @@ export class RegisterRepair {
 }
 
 /** What is wrong with the inline bytes. Undefined if nothing is. */
-export function contentFlaw(content: Uint8Array | null | undefined, version: Version): string | undefined {
+export function validateContent(content: Uint8Array | null | undefined, version: Version): string | undefined {
   if (content === null || content === undefined) return version.sizeBytes === 0 ? undefined : MISSING_BYTES;
   return checksumOf(content) === version.checksum ? undefined : BAD_BYTES;
 }
 
 /** What is wrong with a row's head, without comparing it. Undefined if nothing is. */
-export function headFlaw({ head, random }: Pick<StoredRow, "head" | "random">): string | undefined {
+export function validateHead({ head, operationId }: Pick<StoredRow, "head" | "operationId">): string | undefined {
   const found = readableHead(head);
   if (found === undefined) return "it cannot be decoded";
-  return found.current.operation.random === random ? undefined : "it is the head of another version";
+  return found.current.operation.random === operationId ? undefined : "it is the head of another version";
 }

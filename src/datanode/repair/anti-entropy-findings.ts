@@ -45,12 +45,12 @@ export class Findings {
           what,
           foundWith: nodeName(peer),
         });
-        this.#alarms.raise("divergent", LOST, this.#lostWords());
+        this.#alarms.raise("divergent", LOST, this.#formatLost());
         return;
       case "damaged":
         if (!this.#isDamaged(what)) this.damaged += 1;
         this.#damagedNow.add(what);
-        this.#alarms.raise("divergent", damagedKey(what), damagedWords(what));
+        this.#alarms.raise("divergent", damagedKey(what), formatDamaged(what));
         this.#log.warn("replicas differ, and this node cannot tell which one is right", {
           what,
           foundWith: nodeName(peer),
@@ -78,10 +78,10 @@ export class Findings {
   /** The texts of the alarms that were raised here. */
   alarms(): readonly string[] {
     const damaged = [...new Set([...this.#damagedBefore, ...this.#damagedNow])];
-    return [...(this.lost > 0 ? [this.#lostWords()] : []), ...damaged.map(damagedWords)];
+    return [...(this.lost > 0 ? [this.#formatLost()] : []), ...damaged.map(formatDamaged)];
   }
 
-  #lostWords(): string {
+  #formatLost(): string {
     return `${this.lost === 1 ? "1 item was" : `${this.lost} items were`} missing from this disk and restored from other replicas (last: ${this.#lastLost}). Check the disk.`;
   }
 
@@ -116,6 +116,6 @@ function damagedKey(what: string): string {
   return `damaged ${what}`;
 }
 
-function damagedWords(what: string): string {
+function formatDamaged(what: string): string {
   return `${what}, and this node cannot tell which one is right. Run qdfs repair: it compares all replicas.`;
 }

@@ -29,7 +29,7 @@ import { CONTROL_CALL_MS, KIB, MIB } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import { ABSENT, ballotIn } from "../../register/ballot.ts";
 import type { Compared, HeldRange } from "../../wire/messages.ts";
-import { placeOf } from "../../wire/owned-chunk.ts";
+import { parseRowName } from "../../wire/owned-chunk.ts";
 import type { Alarms } from "../health/alarms.ts";
 import { Pace } from "../health/pace.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
@@ -84,7 +84,7 @@ interface Difference {
 export class AntiEntropy {
   readonly #parts: AntiEntropyParts;
   readonly #runtime: Runtime;
-  readonly #places = new Map<NodeNumber, Position>();
+  readonly #positions = new Map<NodeNumber, Position>();
   /**
    * Peers that this node shared data with when it started, and has not compared with since. Data may have changed or been lost in
    * the meantime.
@@ -135,25 +135,25 @@ export class AntiEntropy {
    */
   async with(peer: NodeNumber): Promise<void> {
     const pace = this.#returnedTo.has(peer) ? this.#quick : this.#slow;
-    const place = this.#places.get(peer) ?? { chunks: false, after: "" };
-    this.#places.set(peer, place);
+    const position = this.#positions.get(peer) ?? { chunks: false, after: "" };
+    this.#positions.set(peer, position);
     while (!this.#stopped) {
-      const { ranges, end } = await this.#ask(peer, { ...place, through: "" }, COMPARE_PAGE);
+      const { ranges, end } = await this.#ask(peer, { ...position, through: "" }, COMPARE_PAGE);
       for (const range of ranges) {
-        const found = await this.#differences(peer, { ...place, through: range.through }, range, COMPARE_PAGE);
-        if (found.length > 0) await this.#repairAll(peer, place.chunks, found);
+        const found = await this.#differences(peer, { ...position, through: range.through }, range, COMPARE_PAGE);
+        if (found.length > 0) await this.#repairAll(peer, position.chunks, found);
         if (this.#stopped) return;
         this.findings.compared += range.count;
-        place.after = range.through;
+        position.after = range.through;
         await this.#pause(pace.owe(this.#parts.isBusy() ? range.count * COMPARE_BUSY_FACTOR : range.count));
         if (this.#stopped) return;
       }
       if (!end) continue;
-      place.after = "";
-      if (place.chunks) break;
-      place.chunks = true;
+      position.after = "";
+      if (position.chunks) break;
+      position.chunks = true;
     }
-    this.#places.delete(peer);
+    this.#positions.delete(peer);
     if (!this.#stopped) this.#returnedTo.delete(peer);
   }
 
@@ -228,7 +228,7 @@ export class AntiEntropy {
   #repairOne(peer: NodeNumber, chunks: boolean, { range, followed }: Difference): Promise<Repaired> {
     const { repair } = this.#parts;
     const { through, ballot, chosen = false, owner = "", checksum = "" } = range;
-    if (chunks) return repair.chunk({ chunk: placeOf(through).chunk, peer, owner, checksum });
+    if (chunks) return repair.chunk({ chunk: parseRowName(through).chunk, peer, owner, checksum });
     return repair.file({ path: through, peer, ballot: ballotIn(ballot ?? ABSENT), chosen, followed });
   }
 

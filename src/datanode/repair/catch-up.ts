@@ -114,7 +114,7 @@ export class CatchUp {
     let hasWarned = false;
     while (!this.#stopped && this.#mustCopy(followed)) {
       if (!hasWarned && this.#runtime.clock.monotonicMs() > warnMs) {
-        this.#runtime.log.warn("not serving yet", { why: this.#enteringWords(followed) });
+        this.#runtime.log.warn("not serving yet", { why: this.#formatEntering(followed) });
         hasWarned = true;
       }
       const follow = async (number: NodeNumber): Promise<void> => {
@@ -132,7 +132,7 @@ export class CatchUp {
     return Boolean(nodeOf(map, self).entering) && !distinctSets(map).every((set) => this.#showsAll(set, followed));
   }
 
-  #enteringWords(followed: ReadonlySet<NodeNumber>): string {
+  #formatEntering(followed: ReadonlySet<NodeNumber>): string {
     const { map, self } = this.#maps;
     const left = map.nodes.flatMap(({ number }) => (followed.has(number) ? [] : [nodeName(number)])).join(", ");
     const name = nodeName(self);

@@ -14,7 +14,7 @@ import { operationsNamed } from "../../wire/head-summary.ts";
 
 export function fileDigest({ path, ballot, head, contents }: HeldFile): bigint {
   const { configuration, counter, node } = ballot;
-  const held = contentsNamed(head).filter((random) => contents.includes(random));
+  const held = contentsNamed(head).filter((operationId) => contents.includes(operationId));
   const words = [path, configuration, counter, node, Bun.hash.xxHash3(head), ...held];
   return Bun.hash.xxHash3(words.join("\n"));
 }

@@ -19,7 +19,7 @@ import { BATCH_BYTES_MAX, KIB } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import type { Compare, Compared, HeldRange } from "../../wire/messages.ts";
 import type { OwnedChunk } from "../../wire/owned-chunk.ts";
-import { placeOf, rowName } from "../../wire/owned-chunk.ts";
+import { parseRowName, rowName } from "../../wire/owned-chunk.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Replica } from "../replica/replica.ts";
 import { chunkDigest, DigestSum, fileDigest } from "./held-digest.ts";
@@ -169,7 +169,7 @@ export class RangeDigests {
 
   #chunks(peer: NodeNumber, { after, through }: Range, most: number): Slice {
     const { store, maps, isDoomed } = this.#parts;
-    const to = through === "" ? "" : rowName(placeOf(through));
+    const to = through === "" ? "" : rowName(parseRowName(through));
     const { within, end } = upTo(store.chunksAfter(after, most), to, rowName);
     const here = within.filter((row) => this.#shares(chunkPartitionOf(maps.map, row.chunk), peer) && !isDoomed(row));
     const held = here.map((row) => ({ name: rowName(row), digest: chunkDigest(row), what: row }));

@@ -21,14 +21,14 @@ import { isInline } from "../../register/head.ts";
 import { confirmsOf, versionsOf } from "../../register/holdings.ts";
 import { headCodec, readableHead } from "../../wire/codec.ts";
 import type { Confirm } from "../../wire/messages.ts";
-import { placeOf, rowName } from "../../wire/owned-chunk.ts";
+import { parseRowName, rowName } from "../../wire/owned-chunk.ts";
 import type { ChunkStore } from "../chunks/chunk-store.ts";
 import type { Alarms } from "../health/alarms.ts";
 import type { CopyFaults } from "../health/copy-faults.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
 import type { FileRepair } from "../reconciler/file-repair.ts";
-import { contentFlaw, headFlaw } from "../reconciler/register-repair.ts";
+import { validateContent, validateHead } from "../reconciler/register-repair.ts";
 import type { Replica } from "../replica/replica.ts";
 import { formatScrubState, newPass, parseScrubState, type ScrubState } from "./scrub-state.ts";
 
@@ -84,7 +84,7 @@ export class Scrub {
   constructor(parts: ScrubParts) {
     this.#parts = parts;
     this.#pauses = new Pauses(parts.runtime.timers);
-    this.#state = parseScrubState(parts.store.facts.scrub);
+    this.#state = parseScrubState(parts.store.diskState.scrub);
   }
 
   /** Undefined if no pass was ever begun. */
@@ -274,11 +274,11 @@ export class Scrub {
 
   async #isWhole(row: StoredRow, state: ScrubState): Promise<boolean> {
     if (row.held !== undefined) state.files += 1;
-    if (headFlaw(row) !== undefined) return false;
+    if (validateHead(row) !== undefined) return false;
     const head = headCodec.decode(row.head);
     if (isInline(head.current)) {
       state.contents += 1;
-      if (contentFlaw(row.content, head.current) !== undefined) return false;
+      if (validateContent(row.content, head.current) !== undefined) return false;
     }
     return row.held === undefined || (await this.#parts.fileRepair.holdsAll(head, row.path, row.held));
   }
@@ -314,7 +314,7 @@ export class Scrub {
     const before = state.bytes;
     for (const row of rows) {
       if (this.#stopped || state.bytes - before >= SCRUB_STEP_BYTES) break;
-      const isNext = placeOf(state.afterChunk).chunk !== row.chunk; // a chunk is read once, however many owners it has
+      const isNext = parseRowName(state.afterChunk).chunk !== row.chunk; // a chunk is read once, however many owners it has
       state.afterChunk = rowName(row);
       if (!isNext) continue;
       if (maps.numberOfPartition(chunkPartitionOf(maps.map, row.chunk)) !== undefined) await chunks.verify(row);

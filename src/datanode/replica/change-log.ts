@@ -34,8 +34,8 @@ export class ChangeLog {
 
   /** `heard`: what was heard of another disk, if the caller asks for it. */
   sequence(heard?: HeardDisk): AnswerBody {
-    const { generation, life } = this.#maps;
-    return { sequence: { diskId: this.#diskId, current: this.#store.sequence, generation, life, heard } };
+    const { generation, incarnation } = this.#maps;
+    return { sequence: { diskId: this.#diskId, current: this.#store.sequence, generation, life: incarnation, heard } };
   }
 
   answer(changes: Changes, reply: Reply): void {
@@ -76,10 +76,12 @@ export class ChangeLog {
     const reachedEnd = changes.length === rows.length && rows.length < most;
     const last = changes.at(-1)?.sequence ?? after;
     const through = reachedEnd ? Math.max(current, last) : last;
-    const { generation, life } = this.#maps;
-    const { commits, facts } = this.#store;
-    const run = facts.runs.at(-1)?.id ?? "";
-    return { changes: { changes, diskId: this.#diskId, current, through, generation, life, run, commits } };
+    const { generation, incarnation } = this.#maps;
+    const { commits, diskState } = this.#store;
+    const ownIncarnation = diskState.incarnations.at(-1)?.id ?? "";
+    return {
+      changes: { changes, diskId: this.#diskId, current, through, generation, life: incarnation, run: ownIncarnation, commits },
+    };
   }
 
   #changeOf({ sequence, path, ballot, head, erased }: StoredChange, heads: boolean): Change {

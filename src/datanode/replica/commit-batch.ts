@@ -97,7 +97,7 @@ export class CommitBatch {
   /** The ids of some operations whose versions it writes, for the log. */
   get operations(): readonly string[] {
     const first = this.accepts.slice(0, OPERATIONS_LOGGED_MAX);
-    return first.flatMap(({ random, earlier = [] }) => [...earlier.map((one) => one.random), random]);
+    return first.flatMap(({ operationId, earlier = [] }) => [...earlier.map((one) => one.operationId), operationId]);
   }
 
   /** Whether there is nothing to write. */

@@ -167,7 +167,7 @@ export class Executor {
     }
     if (accept.next) batch.raiseAbove(this.#counter, accept.next);
     const content = accept.inline ? accept.content : null;
-    const write = { path, ballot, head: accept.head, random: accept.random, content, chosen: false };
+    const write = { path, ballot, head: accept.head, operationId: accept.random, content, chosen: false };
     this.#stage({ ...write, earlier: combinedBytes(accept) }, accepted, batch);
     batch.waiting.push({ entry, answer: { accepted: {} } });
   }
@@ -182,11 +182,11 @@ export class Executor {
   }
 
   #fill(entry: Entry, { configuration, ...content }: Filling, batch: CommitBatch): void {
-    const { path, random } = content;
+    const { path, operationId } = content;
     this.#checkForce(path, configuration);
     const accepted = this.#view(path, batch);
     // Bytes of a version that the head has dropped by now would never be deleted.
-    if (!isAbsent(accepted.ballot) && this.#trimmer.names(path, accepted.head, random)) {
+    if (!isAbsent(accepted.ballot) && this.#trimmer.names(path, accepted.head, operationId)) {
       batch.contents.push(content);
       batch.staged.set(path, accepted); // marks the file as being written
     }
@@ -270,7 +270,7 @@ function combinedBytes({ head, inline, combined = [] }: Accept): readonly Versio
   const found = versions.flatMap((version, at) => {
     const content = combined[at];
     const { random } = version.operation;
-    return content === undefined ? [] : [{ random, head: headCodec.encode(headAlone(version)), content }];
+    return content === undefined ? [] : [{ operationId: random, head: headCodec.encode(headAlone(version)), content }];
   });
   return found.reverse();
 }

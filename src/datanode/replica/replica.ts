@@ -157,8 +157,8 @@ export class Replica {
     return this.#executor.accepted(path);
   }
 
-  content(path: Path, random: string): Uint8Array | undefined {
-    return this.#store.content(path, random);
+  content(path: Path, operationId: string): Uint8Array | undefined {
+    return this.#store.content(path, operationId);
   }
 
   /** Whether an accept of the file is waiting for the disk. All requests about the file wait behind it. */
@@ -343,7 +343,7 @@ function commitSpans(tracer: Tracer | undefined, { waiting }: CommitBatch): read
   return waiting.flatMap(({ entry: { trace } }) => {
     if (!trace) return [];
     const facts = { "qdfs.requests": waiting.length };
-    return tracer.begin({ name: "commit", kind: "internal", parent: trace, facts }) ?? [];
+    return tracer.begin({ name: "commit", kind: "internal", parent: trace, attributes: facts }) ?? [];
   });
 }
 

@@ -40,7 +40,7 @@ export class VersionTrimmer {
    */
   found(path: Path, head: Uint8Array, held: readonly string[]): void {
     const kept = this.#kept(path, head);
-    if (kept !== undefined && !held.every((random) => kept.includes(random))) this.#trimmable.add(path);
+    if (kept !== undefined && !held.every((operationId) => kept.includes(operationId))) this.#trimmable.add(path);
   }
 
   /** The commit with these trims has failed. They are tried again. */
@@ -62,8 +62,8 @@ export class VersionTrimmer {
   }
 
   /** Whether a head names the version that an operation made. False if the head cannot be read. */
-  names(path: Path, head: Uint8Array, random: string): boolean {
-    return this.#kept(path, head)?.includes(random) ?? false;
+  names(path: Path, head: Uint8Array, operationId: string): boolean {
+    return this.#kept(path, head)?.includes(operationId) ?? false;
   }
 
   /** The operations whose bytes must be kept. Undefined if the head is damaged; then all are kept. */

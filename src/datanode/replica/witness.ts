@@ -9,7 +9,7 @@
 import { type CountKey, countIn, isSignedCount, signedCount } from "../../access/signed-count.ts";
 import { QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName } from "../../base/ids.ts";
-import { areRuns, flawOf, flawWords, heardOf, isId } from "../../cluster/lineage.ts";
+import { areIncarnations, formatDiskRefusal, heardOf, isId, validateLineage } from "../../cluster/lineage.ts";
 import { nodeOf } from "../../cluster/map.ts";
 import type { NodeStore, NodeWrites } from "../../datanode-ports.ts";
 import type { DiskWitness, Runtime } from "../../ports.ts";
@@ -22,10 +22,10 @@ const KEEP_EVERY_MS = 1_000;
  * Begins a run of the disk (P33). The run is durable before any other process hears of it.
  * @throws QdfsError DISK_REFUSED if the disk was refused in an earlier run
  */
-export function beginRun(store: NodeStore, id: string): readonly Run[] {
-  if (store.facts.refused !== undefined) throw new QdfsError("DISK_REFUSED", store.facts.refused);
-  store.addRun(id, store.commits);
-  return store.facts.runs;
+export function beginIncarnation(store: NodeStore, id: string): readonly Run[] {
+  if (store.diskState.refused !== undefined) throw new QdfsError("DISK_REFUSED", store.diskState.refused);
+  store.addIncarnation(id, store.commits);
+  return store.diskState.incarnations;
 }
 
 export interface WitnessOptions {
@@ -56,7 +56,7 @@ export class Witness implements DiskWitness {
     this.#store = store;
     this.#self = self;
     this.#options = options;
-    for (const heard of store.facts.heard) this.#heard.set(heard.node, { ...heard });
+    for (const heard of store.diskState.heard) this.#heard.set(heard.node, { ...heard });
   }
 
   /** From now on, the others record this run (P33). */
@@ -76,11 +76,11 @@ export class Witness implements DiskWitness {
   signedCommits(): string | undefined {
     const { key, map } = this.#options;
     if (key === undefined || !this.#isServing) return undefined;
-    const { commits, facts } = this.#store;
+    const { commits, diskState } = this.#store;
     const nowMs = this.#runtime.clock.monotonicMs();
-    const run = facts.runs.at(-1)?.id;
-    if (run === undefined || commits <= this.#signedCommits || nowMs - this.#signedMs < key.everyMs) return this.#signed;
-    this.#signed = signedCount({ run, commits, restoredBy: map().restoredBy ?? "" }, key);
+    const incarnation = diskState.incarnations.at(-1)?.id;
+    if (incarnation === undefined || commits <= this.#signedCommits || nowMs - this.#signedMs < key.everyMs) return this.#signed;
+    this.#signed = signedCount({ run: incarnation, commits, restoredBy: map().restoredBy ?? "" }, key);
     this.#signedCommits = commits;
     this.#signedMs = nowMs;
     return this.#signed;
@@ -89,14 +89,14 @@ export class Witness implements DiskWitness {
   met({ node, runs = [], diskId = "" }: Hello): QdfsError | undefined {
     const latest = runs.at(-1);
     if (node === 0 || latest === undefined) return undefined;
-    if (!areRuns(runs) || !isId(diskId))
+    if (!areIncarnations(runs) || !isId(diskId))
       return new QdfsError("BAD_REQUEST", `${nodeName(node)} has sent an invalid description of its disk`);
     const known = this.#heard.get(node);
     const isSame = known?.diskId === diskId || !known?.diskId || diskId === ""; // older versions do not name the disk
     const heard = isSame ? known : undefined; // the map decides between two disks
     const member = nodeOf(this.#options.map(), node);
-    const flaw = flawOf(heard, runs) ?? flawOf(heardOf(member.run), runs);
-    return flaw && new QdfsError("DISK_REFUSED", flawWords(member, flaw), { proof: heard?.signed });
+    const problem = validateLineage(heard, runs) ?? validateLineage(heardOf(member.run), runs);
+    return problem && new QdfsError("DISK_REFUSED", formatDiskRefusal(member, problem), { proof: heard?.signed });
   }
 
   heard({ node, runs = [], diskId = "" }: Hello, commits: number, signed?: string): void {
@@ -106,7 +106,9 @@ export class Witness implements DiskWitness {
     const last = known?.diskId === diskId ? known : undefined;
     if (last?.run !== latest.id) {
       // A session of an earlier run may still be open. Its count says nothing about the latest run.
-      const isEarlier = last ? flawOf(last, runs) !== undefined : known && nodeOf(this.#options.map(), node).diskId !== diskId;
+      const isEarlier = last
+        ? validateLineage(last, runs) !== undefined
+        : known && nodeOf(this.#options.map(), node).diskId !== diskId;
       if (isEarlier) return;
       this.#heard.set(node, {
         node,
@@ -135,9 +137,9 @@ export class Witness implements DiskWitness {
     const proof = countIn(error.details.proof, key.isSigned);
     // After a snapshot was restored, all disks lack what they have signed since it was taken.
     const isCurrent = proof !== undefined && proof.restoredBy === (map().restoredBy ?? "");
-    const flaw = isCurrent ? flawOf(proof, this.#store.facts.runs) : undefined;
-    if (flaw !== undefined) {
-      onRefused(new QdfsError("DISK_REFUSED", flawWords(nodeOf(map(), this.#self), flaw)));
+    const problem = isCurrent ? validateLineage(proof, this.#store.diskState.incarnations) : undefined;
+    if (problem !== undefined) {
+      onRefused(new QdfsError("DISK_REFUSED", formatDiskRefusal(nodeOf(map(), this.#self), problem)));
       return;
     }
     if (this.#unproved.has(by)) return;

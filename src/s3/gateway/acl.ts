@@ -1,7 +1,7 @@
 /** The operations on access control lists (canned-acl.ts). */
 
 import { aclsInForce, type BucketSettings, withGrants } from "../../buckets/settings.ts";
-import { PUBLIC_ACL } from "../facts.ts";
+import { PUBLIC_ACL } from "../attributes.ts";
 import { XmlNode } from "../parse-xml.ts";
 import { S3Error } from "../s3-error.ts";
 import type { Call, S3Response } from "./call.ts";

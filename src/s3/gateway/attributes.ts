@@ -1,7 +1,7 @@
 /** Answers GetObjectAttributes: facts about an object that would otherwise need several requests. */
 
 import type { FileVersion } from "../../client/types.ts";
-import { checksumElements, checksumHeaders, etagOf, PARTS, partSizes, STORAGE_CLASS } from "../facts.ts";
+import { checksumElements, checksumHeaders, etagOf, PARTS, partSizes, STORAGE_CLASS } from "../attributes.ts";
 import { partChecksums } from "../part-checksums.ts";
 import { invalidValue } from "../s3-error.ts";
 import { xml } from "../xml.ts";

@@ -2,7 +2,7 @@
 
 import { compareUtf8 } from "../../base/utf8-order.ts";
 import { OWNERSHIPS } from "../../buckets/settings.ts";
-import { OWNER } from "../facts.ts";
+import { OWNER } from "../attributes.ts";
 import { XmlNode } from "../parse-xml.ts";
 import { invalidValue, type S3Code, S3Error } from "../s3-error.ts";
 import { isTrue, oneOf } from "../values.ts";

@@ -4,7 +4,7 @@
  */
 import { aclsInForce, type BucketSettings } from "../../buckets/settings.ts";
 import type { FileVersion } from "../../client/types.ts";
-import { OWNER, PUBLIC_ACL } from "../facts.ts";
+import { OWNER, PUBLIC_ACL } from "../attributes.ts";
 import type { XmlNode } from "../parse-xml.ts";
 import { refused, S3Error } from "../s3-error.ts";
 import { xml } from "../xml.ts";

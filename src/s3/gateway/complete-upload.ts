@@ -6,6 +6,7 @@ import type { Part } from "../../client/files/multipart.ts";
 import type { FileVersion } from "../../client/types.ts";
 import { PARTS_MAX } from "../../limits.ts";
 import type { Version } from "../../wire/messages.ts";
+import { CHECKSUM_TYPE, checksumElements, etagOf, modifiedBefore, PARTS, partsHeader, UPLOAD } from "../attributes.ts";
 import {
   type Algorithm,
   CHECKSUM_ALGORITHMS,
@@ -15,7 +16,6 @@ import {
   multipartEtag,
   parseAlgorithm,
 } from "../checksums.ts";
-import { CHECKSUM_TYPE, checksumElements, etagOf, modifiedBefore, PARTS, partsHeader, UPLOAD } from "../facts.ts";
 import type { XmlNode } from "../parse-xml.ts";
 import { withPartChecksums } from "../part-checksums.ts";
 import { S3Error } from "../s3-error.ts";
@@ -101,7 +101,7 @@ async function complete(call: Call, named: readonly Named[], before: FileVersion
   const { request, client, by } = call;
   const path = nameOf(request);
   return await inUpload(call, async (upload) => {
-    const begun = await client.uploads.facts(upload);
+    const begun = await client.uploads.attributes(upload);
     const numbers = named.map(({ number }) => number);
     const parts = chosenParts(named, await client.uploads.parts(upload, numbers));
     const { contentType, metadata, headers: all } = begun;
@@ -121,9 +121,14 @@ async function complete(call: Call, named: readonly Named[], before: FileVersion
       [PARTS]: partsHeader(versions.map(({ sizeBytes }) => sizeBytes)),
       [UPLOAD]: upload.id,
     };
-    const facts = { contentType, metadata, modifiedAtMs: modifiedBefore(begun), headers: withPartChecksums(headers, versions) };
+    const attributes = {
+      contentType,
+      metadata,
+      modifiedAtMs: modifiedBefore(begun),
+      headers: withPartChecksums(headers, versions),
+    };
     const done = await conditionally(withConditionsOf(begun, call), path, (condition = unchanged(before)) =>
-      client.uploads.complete(upload, parts, facts, { ...condition, by }),
+      client.uploads.complete(upload, parts, attributes, { ...condition, by }),
     );
     await call.buckets.confirmWrite(request.bucket, path, done);
     return completed(call, headers, doneHeaders(await call.buckets.versioned(request.bucket), done));

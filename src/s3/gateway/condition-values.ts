@@ -2,7 +2,7 @@
 import { EXISTING_TAG, HEADER_KEYS, type OTHER_KEYS, REQUEST_TAG } from "../../buckets/policy/conditions.ts";
 import type { FileVersion } from "../../client/types.ts";
 import { LOCK } from "../../cluster/locks.ts";
-import { TAGGING, tagsIn, tagsOf } from "../facts.ts";
+import { TAGGING, tagsIn, tagsOf } from "../attributes.ts";
 import type { XmlNode } from "../parse-xml.ts";
 import type { S3Request } from "../request.ts";
 import { parseTime } from "../values.ts";
@@ -58,7 +58,7 @@ const READERS: Readonly<Record<(typeof OTHER_KEYS)[number], Reader>> = {
   "aws:useragent": ({ httpHeaders }) => httpHeaders.get("user-agent"),
   "aws:userid": ({ signer }) => signer?.key.name,
   "aws:username": ({ signer }) => signer?.key.name,
-  "s3:authtype": ({ signer }) => signer?.place,
+  "s3:authtype": ({ signer }) => signer?.authType,
   "s3:delimiter": parameter("delimiter"),
   "s3:if-match": header("if-match"),
   "s3:if-none-match": header("if-none-match"),

@@ -6,7 +6,7 @@ import { type Condition, lostRace, unchanged } from "../../buckets/unchanged.ts"
 import { currentVersion } from "../../buckets/versions.ts";
 import type { FileVersion } from "../../client/types.ts";
 import { OVERTAKEN_TRIES_MAX } from "../../limits.ts";
-import { etagOf, validatorsOf } from "../facts.ts";
+import { etagOf, validatorsOf } from "../attributes.ts";
 import { invalidValue, refused, S3Error } from "../s3-error.ts";
 import type { Call } from "./call.ts";
 import { header } from "./target.ts";

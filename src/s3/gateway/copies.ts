@@ -4,13 +4,12 @@ import { unchanged } from "../../buckets/unchanged.ts";
 import { idOf, NULL } from "../../buckets/versions.ts";
 import type { FileVersion } from "../../client/types.ts";
 import { unlocked } from "../../cluster/locks.ts";
-import { checksumStream, headerOf, parseAlgorithm } from "../checksums.ts";
 import {
+  attributesIn,
   CHECKSUM_TYPE,
   checksumElements,
   checksumHeaders,
   etagOf,
-  factsIn,
   MADE_BY,
   modifiedBefore,
   PARTS,
@@ -18,7 +17,8 @@ import {
   REDIRECT,
   STORAGE_CLASS,
   TAGGING,
-} from "../facts.ts";
+} from "../attributes.ts";
+import { checksumStream, headerOf, parseAlgorithm } from "../checksums.ts";
 import { withinLimit } from "../part-checksums.ts";
 import { S3Error } from "../s3-error.ts";
 import { oneOf } from "../values.ts";
@@ -61,28 +61,30 @@ async function copyOnce(call: Call): Promise<S3Response> {
   const [from, to] = [nameOf(source), nameOf(request)];
   const { version, headers: ofSource } = await sourceVersion(call, source);
   const replaces = (name: string) => oneOf(name, header(call, name), ["COPY", "REPLACE"]) === "REPLACE";
-  const [newFacts, newTags] = [replaces("x-amz-metadata-directive"), replaces("x-amz-tagging-directive")];
+  const [newAttributes, newTags] = [replaces("x-amz-metadata-directive"), replaces("x-amz-tagging-directive")];
   // Copying an earlier version to the object itself restores it.
   const isSame = from === to && source.versionId === undefined;
   const changesMore = [STORAGE_CLASS, REDIRECT, ENCRYPTION, "x-amz-acl", "x-amz-checksum-algorithm"].some(
     (name) => header(call, name) !== undefined,
   );
-  if (isSame && !newFacts && !newTags && !changesMore)
+  if (isSame && !newAttributes && !newTags && !changesMore)
     throw new S3Error("InvalidRequest", "A copy of an object to itself must change its metadata or tags.", {
       Reason: "a copy of an object to itself must change its metadata or tags",
     });
-  const facts = factsIn(call);
-  const tagging = newTags ? facts.headers?.[TAGGING] : version.headers[TAGGING];
+  const attributes = attributesIn(call);
+  const tagging = newTags ? attributes.headers?.[TAGGING] : version.headers[TAGGING];
   // As in S3, the storage class and the redirect are always those of the request.
-  const isOwn = ([name]: readonly [string, string]) => newFacts || name === STORAGE_CLASS || name === REDIRECT;
+  const isOwn = ([name]: readonly [string, string]) => newAttributes || name === STORAGE_CLASS || name === REDIRECT;
   const others = Object.fromEntries(
     [
       ...Object.entries(unlocked(version.headers)).filter((entry) => !isOwn(entry) && !isOfContent(entry[0])),
-      ...Object.entries(facts.headers ?? {}).filter(isOwn),
+      ...Object.entries(attributes.headers ?? {}).filter(isOwn),
       ...Object.entries(await contentHeaders(call, from, version)),
     ].filter(([name]) => name !== TAGGING && name !== PUBLIC_ACL),
   );
-  const { contentType, metadata, modifiedAtMs } = newFacts ? facts : { ...version, modifiedAtMs: modifiedBefore(version) };
+  const { contentType, metadata, modifiedAtMs } = newAttributes
+    ? attributes
+    : { ...version, modifiedAtMs: modifiedBefore(version) };
   const tags = tagging !== undefined && { [TAGGING]: tagging };
   if (!newTags) await requireTagRights(call, tagging ?? "");
   const headers = { ...others, ...tags, [MADE_BY]: "Copy", ...lockOf(call, settings), ...(await aclHeaders(call, settings)) };
@@ -93,7 +95,7 @@ async function copyOnce(call: Call): Promise<S3Response> {
       ...condition,
       by,
       version: version.version,
-      facts: { contentType, metadata, modifiedAtMs, headers: withinLimit(headers) },
+      attributes: { contentType, metadata, modifiedAtMs, headers: withinLimit(headers) },
     }),
   );
   await buckets.confirmWrite(request.bucket, to, done);

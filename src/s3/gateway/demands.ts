@@ -3,7 +3,7 @@
  * would do something else than the client wants, and report success: an append would replace the object.
  */
 
-import { OWNER } from "../facts.ts";
+import { OWNER } from "../attributes.ts";
 import type { S3Request } from "../request.ts";
 import { refused, S3Error } from "../s3-error.ts";
 

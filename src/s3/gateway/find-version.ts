@@ -12,9 +12,9 @@ import { nameOf, type Target } from "./target.ts";
 /** Undefined: the null version. @throws S3Error InvalidArgument */
 export function parseId(id: string, name = "versionId"): VersionId | undefined {
   if (id === NULL) return undefined;
-  const [, version, random] = /^(\d{1,15})-([0-9a-f]{16})$/.exec(id) ?? [];
-  if (random === undefined) throw invalidValue(name, id);
-  return { version: Number(version), random };
+  const [, version, operationId] = /^(\d{1,15})-([0-9a-f]{16})$/.exec(id) ?? [];
+  if (operationId === undefined) throw invalidValue(name, id);
+  return { version: Number(version), random: operationId };
 }
 
 /** The versions without an id of their own, newest first. S3 knows only the first one. */

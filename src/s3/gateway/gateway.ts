@@ -161,10 +161,10 @@ export class Gateway {
 
   #signerOf(signed: Signed | undefined, nowMs: number): Signer | undefined {
     if (signed === undefined) return undefined;
-    const { accessKey, token, algorithm, place } = signed;
+    const { accessKey, token, algorithm, authType } = signed;
     const identity = this.#sessions.identify(accessKey, token, nowMs);
     if (identity === undefined) throw noSuchKey(accessKey);
-    return { ...identity, algorithm, place };
+    return { ...identity, algorithm, authType };
   }
 
   /** STS has the address of S3, as with MinIO. Its clients expect errors in a form of its own. */

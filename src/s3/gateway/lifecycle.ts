@@ -1,7 +1,7 @@
 /** Lifecycle rules in the XML of S3. cluster/lifecycle.ts explains the rules, which the DataNodes apply. */
 
 import { DAY_MS, type LifecycleRule } from "../../cluster/lifecycle.ts";
-import { tagsIn, validateTags } from "../facts.ts";
+import { tagsIn, validateTags } from "../attributes.ts";
 import type { XmlNode } from "../parse-xml.ts";
 import { invalidValue, S3Error } from "../s3-error.ts";
 import { isTrue, parseTime } from "../values.ts";

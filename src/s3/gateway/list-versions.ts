@@ -4,7 +4,7 @@ import { hasBegun, NULL, ownId, storedId } from "../../buckets/versions.ts";
 import type { Periods } from "../../cluster/versioning.ts";
 import { FILES_IN_FLIGHT } from "../../limits.ts";
 import type { NameEntry } from "../../wire/messages.ts";
-import { etagOf, OWNER } from "../facts.ts";
+import { etagOf, OWNER } from "../attributes.ts";
 import { invalidValue } from "../s3-error.ts";
 import { type XmlElements, xml } from "../xml.ts";
 import type { Call, S3Response } from "./call.ts";
@@ -80,8 +80,8 @@ async function* itemsOf(call: Call, entry: NameEntry, periods: Periods): AsyncGe
     if (isShown) yield { name, element: { CommonPrefixes: { Prefix: encoder(call)(name) } } };
   } else if (hasBegun(periods, writtenAtMs)) yield* versionsOf(call, name, periods);
   else if (!deleted) {
-    const facts = { id: NULL, isLatest: true, writtenAtMs };
-    yield { name, element: { Version: { ...elementsOf(call, name, facts), ...contentOf(etagIn(entry), sizeBytes) } } };
+    const attributes = { id: NULL, isLatest: true, writtenAtMs };
+    yield { name, element: { Version: { ...elementsOf(call, name, attributes), ...contentOf(etagIn(entry), sizeBytes) } } };
   }
 }
 
@@ -96,9 +96,9 @@ async function* versionsOf(call: Call, key: string, periods: Periods, below?: nu
   }
 }
 
-type Facts = Pick<ShownVersion, "id" | "isLatest"> & { readonly writtenAtMs: number };
+type VersionAttributes = Pick<ShownVersion, "id" | "isLatest"> & { readonly writtenAtMs: number };
 
-function elementsOf(call: Call, key: string, { id, isLatest, writtenAtMs }: Facts): XmlElements {
+function elementsOf(call: Call, key: string, { id, isLatest, writtenAtMs }: VersionAttributes): XmlElements {
   const LastModified = new Date(writtenAtMs).toISOString();
   return { Key: encoder(call)(key), VersionId: id, IsLatest: isLatest, LastModified, Owner: OWNER };
 }

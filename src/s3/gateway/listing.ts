@@ -2,7 +2,7 @@
 import { isUtf8 } from "node:buffer";
 import { requireComplete } from "../../buckets/buckets.ts";
 import type { NameEntry } from "../../wire/messages.ts";
-import { etagOf, OWNER } from "../facts.ts";
+import { etagOf, OWNER } from "../attributes.ts";
 import { invalidValue } from "../s3-error.ts";
 import { isTrue, oneOf } from "../values.ts";
 import { xml } from "../xml.ts";

@@ -6,8 +6,8 @@ import { requireComplete } from "../../buckets/buckets.ts";
 import type { ByteRange } from "../../client/chunks/download.ts";
 import type { MultipartUpload, OpenUpload } from "../../client/files/multipart.ts";
 import { PARTS_MAX } from "../../limits.ts";
+import { attributesIn, CHECKSUM_TYPE, checksumElements, etagOf, OWNER, STORAGE_CLASS } from "../attributes.ts";
 import { type Algorithm, checksumStream, hashed, headerOf, isJoinable, parseAlgorithm } from "../checksums.ts";
-import { CHECKSUM_TYPE, checksumElements, etagOf, factsIn, OWNER, STORAGE_CLASS } from "../facts.ts";
 import { invalidValue, S3Error } from "../s3-error.ts";
 import { oneOf } from "../values.ts";
 import { xml } from "../xml.ts";
@@ -47,7 +47,7 @@ export async function inUpload<Result>(call: Call, work: (upload: MultipartUploa
 export async function createMultipartUpload(call: Call): Promise<S3Response> {
   const { request, client, buckets, by } = call;
   const settings = await buckets.require(request.bucket);
-  const facts = factsIn(call);
+  const attributes = attributesIn(call);
   const lock = lockOf(call, settings);
   const headers = checksumChoice(call);
   const conditions = Object.fromEntries(
@@ -56,7 +56,7 @@ export async function createMultipartUpload(call: Call): Promise<S3Response> {
   const acl = await aclHeaders(call, settings);
   const { id } = await client.uploads.begin(
     nameOf(request),
-    { ...facts, headers: { ...facts.headers, ...lock, ...acl, ...headers, ...conditions } },
+    { ...attributes, headers: { ...attributes.headers, ...lock, ...acl, ...headers, ...conditions } },
     by,
   );
   const result = { Bucket: request.bucket, Key: request.key, UploadId: id };
@@ -80,7 +80,7 @@ export function usualType(algorithm: Algorithm): string {
 
 /** Every part gets a checksum of the algorithm that the upload began with, whether its client sends one or not. */
 async function algorithmOfUpload({ client }: Call, upload: MultipartUpload): Promise<Algorithm | undefined> {
-  return parseAlgorithm((await client.uploads.facts(upload)).headers[ALGORITHM]);
+  return parseAlgorithm((await client.uploads.attributes(upload)).headers[ALGORITHM]);
 }
 
 export async function uploadPart(call: Call): Promise<S3Response> {
@@ -88,10 +88,10 @@ export async function uploadPart(call: Call): Promise<S3Response> {
   return await inUpload(call, async (upload) => {
     const payload = call.payload(await algorithmOfUpload(call, upload));
     const body = await withinQuota(call, payload);
-    const written = () => ({ ...payload.facts().checksums, etag: payload.facts().md5 });
+    const written = () => ({ ...payload.summary().checksums, etag: payload.summary().md5 });
     const options = { sizeHintBytes: payload.sizeBytes, headers: written };
     const { version } = await call.client.uploads.put(upload, number, body, options);
-    return { headers: { ...payload.facts().checksums, etag: `"${etagOf(version)}"` } };
+    return { headers: { ...payload.summary().checksums, etag: `"${etagOf(version)}"` } };
   });
 }
 
@@ -143,7 +143,7 @@ export async function abortMultipartUpload(call: Call): Promise<S3Response> {
 export async function listParts(call: Call): Promise<S3Response> {
   const { request, client } = call;
   return await inUpload(call, async (upload) => {
-    const { headers } = await client.uploads.facts(upload);
+    const { headers } = await client.uploads.attributes(upload);
     const limit = limitIn(call, "max-parts");
     const after = request.query.get("part-number-marker") ? limitIn(call, "part-number-marker", PARTS_MAX) : 0;
     const { numbers, more, incomplete } = await client.uploads.numbers(upload, after, limit);

@@ -1,7 +1,7 @@
 /** The actions that a request needs: that of its operation (operations.ts), and those for what its headers ask besides. */
 import { type Action, OF_VERSION } from "../../buckets/policy/actions.ts";
 import { LOCK } from "../../cluster/locks.ts";
-import { TAGGING } from "../facts.ts";
+import { TAGGING } from "../attributes.ts";
 import type { S3Request } from "../request.ts";
 import { isTrue } from "../values.ts";
 import type { Need } from "./authorize.ts";

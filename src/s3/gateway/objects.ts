@@ -4,7 +4,7 @@ import { NULL, recentVersions, storedId } from "../../buckets/versions.ts";
 import type { LockOptions } from "../../client/objects.ts";
 import type { PutResult } from "../../client/types.ts";
 import type { Periods } from "../../cluster/versioning.ts";
-import { checksumHeaders, etagOf, factsIn, MADE_BY, UPLOAD } from "../facts.ts";
+import { attributesIn, checksumHeaders, etagOf, MADE_BY, UPLOAD } from "../attributes.ts";
 import { aclHeaders } from "./acl.ts";
 import { type Call, lockOptions, type S3Response } from "./call.ts";
 import { checkConditions, conditionally } from "./conditions.ts";
@@ -24,24 +24,24 @@ export async function putObject(call: Call): Promise<S3Response> {
   const { bucket } = call.request;
   const settings = await buckets.require(bucket);
   const { versioned } = settings;
-  const { headers = {}, ...facts } = factsIn(call);
+  const { headers = {}, ...attributes } = attributesIn(call);
   const lock = lockOf(call, settings);
   const payload = call.payload();
   const acl = await aclHeaders(call, settings);
   const invocation = invocationOf(call);
   const request = { ...(invocation !== undefined && { [UPLOAD]: invocation }), ...(call.isForm && { [MADE_BY]: "Post" }) };
   const written = () => {
-    const { md5, checksums } = payload.facts();
+    const { md5, checksums } = payload.summary();
     return { ...headers, ...lock, ...acl, ...checksums, etag: md5, ...request };
   };
   const path = nameOf(call.request);
   try {
     const body = await withinQuota(call, payload);
     const done = await conditionally(call, path, (condition) =>
-      client.put(path, body, { ...facts, ...condition, by, sizeHintBytes: payload.sizeBytes, headers: written }),
+      client.put(path, body, { ...attributes, ...condition, by, sizeHintBytes: payload.sizeBytes, headers: written }),
     );
     await buckets.confirmWrite(bucket, path, done);
-    const { md5, checksums } = payload.facts();
+    const { md5, checksums } = payload.summary();
     return { headers: { etag: `"${md5}"`, ...checksumHeaders(checksums), ...doneHeaders(versioned, done) } };
   } catch (error) {
     const kept = invocation === undefined ? [] : await recentVersions(call, path);

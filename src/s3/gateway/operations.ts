@@ -361,9 +361,9 @@ const SELECTORS_IN_LOWER_CASE = new Set(SELECTORS.filter((name) => name !== "lis
 /** The operation of a request, if it can be carried out in full. @throws S3Error MethodNotAllowed, and as checkDemands */
 export function operationOf(request: S3Request): Operation {
   const { method, bucket, key, query, headers } = request;
-  const place = bucket === "" ? "/" : key === "" ? "/bucket" : "/bucket/key";
+  const resource = bucket === "" ? "/" : key === "" ? "/bucket" : "/bucket/key";
   const selector = query.size === 0 ? undefined : SELECTORS.find((name) => query.has(name));
-  const plain = `${method} ${place}${selector === undefined ? "" : `?${selector}`}`;
+  const plain = `${method} ${resource}${selector === undefined ? "" : `?${selector}`}`;
   const route = method === "PUT" && headers.has("x-amz-copy-source") ? `${plain} from` : plain;
   const operation = BY_ROUTE.get(route);
   if (operation === undefined) {

@@ -2,7 +2,7 @@
 import { codeOf } from "../../base/errors.ts";
 import type { ByteRange } from "../../client/chunks/download.ts";
 import type { FileVersion, GetResult, ReadOptions } from "../../client/types.ts";
-import { CHECKSUM_TYPE, headersOf, PARTS, partSizes } from "../facts.ts";
+import { CHECKSUM_TYPE, headersOf, PARTS, partSizes } from "../attributes.ts";
 import { partChecksums } from "../part-checksums.ts";
 import { invalidValue, S3Error } from "../s3-error.ts";
 import { type Call, partNumber, type S3Response } from "./call.ts";

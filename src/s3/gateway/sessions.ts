@@ -49,7 +49,7 @@ export interface Identity {
 }
 
 /** Who has signed a request, and how. */
-export type Signer = Identity & Pick<Signed, "algorithm" | "place">;
+export type Signer = Identity & Pick<Signed, "algorithm" | "authType">;
 
 export class Sessions {
   readonly #keys: AccessKeys;

@@ -1,6 +1,6 @@
 /** Reads and changes the tags of objects and buckets. A change creates no new version of an object. */
 
-import { checkedTags, TAGGING, type Tags, tagsIn, tagsOf, validateTags } from "../facts.ts";
+import { checkedTags, TAGGING, type Tags, tagsIn, tagsOf, validateTags } from "../attributes.ts";
 import type { XmlNode } from "../parse-xml.ts";
 import { S3Error } from "../s3-error.ts";
 import { xml } from "../xml.ts";

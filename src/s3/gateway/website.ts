@@ -5,7 +5,7 @@
 
 import { uriEncoded } from "../../base/uri.ts";
 import type { Redirect, Website } from "../../buckets/settings.ts";
-import { REDIRECT } from "../facts.ts";
+import { REDIRECT } from "../attributes.ts";
 import type { XmlNode } from "../parse-xml.ts";
 import { type S3Request, uriDecoded } from "../request.ts";
 import { asS3Error, invalidValue, S3Error } from "../s3-error.ts";

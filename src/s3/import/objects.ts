@@ -6,8 +6,8 @@ import { storedVersions } from "../../buckets/versions.ts";
 import type { Client } from "../../client/client.ts";
 import type { FileVersion } from "../../client/types.ts";
 import { LOCK } from "../../cluster/locks.ts";
+import { attributesIn, TAGGING, UPLOAD } from "../attributes.ts";
 import { hashed } from "../checksums.ts";
-import { factsIn, TAGGING, UPLOAD } from "../facts.ts";
 import { wrongAnswer } from "./connection.ts";
 import type { RemoteObject } from "./listing.ts";
 import type { Pair } from "./pairing.ts";
@@ -105,7 +105,7 @@ async function store(
   path: Path,
   by: string,
 ): Promise<void> {
-  const { headers: kept = {}, ...facts } = factsIn({ request: { headers } });
+  const { headers: kept = {}, ...attributes } = attributesIn({ request: { headers } });
   const added: Record<string, string> = {};
   if (Number(headers.get("x-amz-tagging-count")) > 0) added[TAGGING] = await remote.tags(object);
   const origin = originOf(object);
@@ -123,7 +123,7 @@ async function store(
     if (!isRight && isEtagMd5(headers)) throw wrongAnswer("the received bytes do not match the ETag", "CORRUPT");
     return { ...kept, ...added, etag: isRight ? etag || digest : inOnePart(etag) };
   };
-  const modifiedAtMs = facts.modifiedAtMs ?? (Date.parse(headers.get("last-modified") ?? "") || undefined);
-  const options = { ...facts, modifiedAtMs, by, sizeHintBytes: object.sizeBytes, headers: written };
+  const modifiedAtMs = attributes.modifiedAtMs ?? (Date.parse(headers.get("last-modified") ?? "") || undefined);
+  const options = { ...attributes, modifiedAtMs, by, sizeHintBytes: object.sizeBytes, headers: written };
   await client.put(path, hashed(body, md5), options);
 }

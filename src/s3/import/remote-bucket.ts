@@ -2,7 +2,7 @@
 import type { IncomingMessage } from "node:http";
 import { codeOf, QdfsError } from "../../base/errors.ts";
 import { uriEncoded } from "../../base/uri.ts";
-import { taggingIn } from "../facts.ts";
+import { taggingIn } from "../attributes.ts";
 import type { XmlNode } from "../parse-xml.ts";
 import { Connection, type ConnectionOptions, TransientError, wrongAnswer } from "./connection.ts";
 import {

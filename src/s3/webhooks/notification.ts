@@ -4,7 +4,7 @@ import { uriEncoded } from "../../base/uri.ts";
 import { hasBegun, idOf } from "../../buckets/versions.ts";
 import type { FileVersion, WatchedVersion } from "../../client/types.ts";
 import type { Periods } from "../../cluster/versioning.ts";
-import { etagOf, MADE_BY, OWNER, PARTS } from "../facts.ts";
+import { etagOf, MADE_BY, OWNER, PARTS } from "../attributes.ts";
 
 export interface ObjectChange {
   readonly bucket: string;

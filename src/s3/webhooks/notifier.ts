@@ -46,8 +46,8 @@ export class Notifier {
     const { timers, log } = this.#parts.runtime;
     while (!signal.aborted) {
       try {
-        const places = await this.#turn.take(signal);
-        if (places !== undefined) await this.#notify(places);
+        const cursors = await this.#turn.take(signal);
+        if (cursors !== undefined) await this.#notify(cursors);
       } catch (error) {
         log.warn("notifications have stopped for a moment because of a bug", { webhook: this.webhook.name, error });
         await pause(timers, BEAT_MS, signal);
@@ -56,29 +56,29 @@ export class Notifier {
   }
 
   /** Returns when this gateway's turn is over. */
-  async #notify(places: ProgressByBucket): Promise<void> {
+  async #notify(cursors: ProgressByBucket): Promise<void> {
     const { signal } = this.#stopped;
-    const buckets = new BucketNotifiers(this.#parts, places);
+    const buckets = new BucketNotifiers(this.#parts, cursors);
     this.#buckets = buckets;
     let isOurs = true;
     try {
       while (isOurs && !signal.aborted) {
         void buckets.readRules();
         await pause(this.#parts.runtime.timers, BEAT_MS, signal);
-        isOurs = signal.aborted || (await this.#turn.keep(buckets.places));
+        isOurs = signal.aborted || (await this.#turn.keep(buckets.cursors));
       }
     } finally {
       this.#buckets = undefined;
       await buckets.end();
     }
-    if (isOurs) await this.#turn.leave(buckets.places);
+    if (isOurs) await this.#turn.leave(buckets.cursors);
   }
 }
 
 class BucketNotifiers {
   readonly #parts: NotifierParts;
   /** Where each bucket began. */
-  readonly #places: Map<string, Progress>;
+  readonly #cursors: Map<string, Progress>;
   readonly #notifiers = new Map<string, BucketNotifier>();
   /** Limits the warning that there is no room for more buckets. Each waiting bucket is tried again every few seconds. */
   readonly #full = new LineLimit(1, WARNED_MS);
@@ -86,15 +86,15 @@ class BucketNotifiers {
   #isReading = false;
   #nextMs = 0;
 
-  constructor(parts: NotifierParts, places: ProgressByBucket) {
+  constructor(parts: NotifierParts, cursors: ProgressByBucket) {
     this.#parts = parts;
-    this.#places = new Map(Object.entries(places));
+    this.#cursors = new Map(Object.entries(cursors));
   }
 
-  get places(): ProgressByBucket {
+  get cursors(): ProgressByBucket {
     const present = ([bucket, { since, position }]: [string, Progress]) =>
       [bucket, { since, position: this.#notifiers.get(bucket)?.position ?? position }] as const;
-    return Object.fromEntries([...this.#places].map(present));
+    return Object.fromEntries([...this.#cursors].map(present));
   }
 
   get oldestMs(): number | undefined {
@@ -130,7 +130,7 @@ class BucketNotifiers {
 
   /** The list may be outdated. But a bucket whose changes are sent stays in it until its rules are gone. */
   async #names(): Promise<ReadonlySet<string>> {
-    const names = new Set(this.#places.keys());
+    const names = new Set(this.#cursors.keys());
     try {
       const all = this.#parts.client.list(ROOT, { eventual: true });
       for await (const { path, directory } of all) if (directory && !path.includes("/", 1)) names.add(path.slice(1));
@@ -148,20 +148,20 @@ class BucketNotifiers {
     });
     if (settings === "unknown" || this.#isEnded) return;
     const since = rulesFor(webhook.name, settings?.notifications)[0]?.since;
-    const place = this.#places.get(bucket);
-    if (since === place?.since && (since === undefined || this.#notifiers.has(bucket))) return;
+    const cursor = this.#cursors.get(bucket);
+    if (since === cursor?.since && (since === undefined || this.#notifiers.has(bucket))) return;
     void this.#notifiers.get(bucket)?.end();
     this.#notifiers.delete(bucket);
-    this.#places.delete(bucket);
+    this.#cursors.delete(bucket);
     if (since === undefined) return;
-    if (this.#places.size >= BUCKETS_MAX) {
+    if (this.#cursors.size >= BUCKETS_MAX) {
       const more = this.#full.next(runtime.clock.monotonicMs());
       const message = `a webhook can be notified of at most ${BUCKETS_MAX} buckets, so this one waits`;
       if (more !== undefined) runtime.log.warn(message, { webhook: webhook.name, bucket, ...more });
       return;
     }
-    const { position } = place?.since === since ? place : { position: since };
-    this.#places.set(bucket, { since, position });
+    const { position } = cursor?.since === since ? cursor : { position: since };
+    this.#cursors.set(bucket, { since, position });
     this.#notifiers.set(bucket, new BucketNotifier(this.#parts, bucket, position));
   }
 }

@@ -62,8 +62,8 @@ export class Turn {
     while (!signal.aborted) {
       try {
         const stored = await this.#read();
-        const random = stored?.version.random;
-        if (random !== seen) [seen, seenMs] = [random, clock.monotonicMs()];
+        const operationId = stored?.version.random;
+        if (operationId !== seen) [seen, seenMs] = [operationId, clock.monotonicMs()];
         const isFree = stored === undefined || ["", this.#gateway].includes(stored.gateway);
         if (isFree || clock.monotonicMs() - seenMs >= SILENT_MS) {
           const { places = {}, version } = stored ?? {};
@@ -81,9 +81,9 @@ export class Turn {
   }
 
   /** Returns whether it is still this gateway's turn, as far as it knows. */
-  async keep(places: ProgressByBucket): Promise<boolean> {
+  async keep(cursors: ProgressByBucket): Promise<boolean> {
     try {
-      await this.#write(this.#gateway, places, this.#written);
+      await this.#write(this.#gateway, cursors, this.#written);
       return true;
     } catch (error) {
       if (codeOf(error) === undefined) throw error;
@@ -92,9 +92,9 @@ export class Turn {
   }
 
   /** Lets another gateway take over at once. */
-  async leave(places: ProgressByBucket): Promise<void> {
+  async leave(cursors: ProgressByBucket): Promise<void> {
     try {
-      await this.#write("", places, this.#written);
+      await this.#write("", cursors, this.#written);
     } catch (error) {
       if (codeOf(error) === undefined) throw error; // otherwise others wait a little longer
     }
@@ -122,8 +122,8 @@ export class Turn {
     }
   }
 
-  async #write(gateway: string, places: ProgressByBucket, before: ExpectedVersion | undefined): Promise<void> {
-    const bytes = new TextEncoder().encode(JSON.stringify({ gateway, places }));
+  async #write(gateway: string, cursors: ProgressByBucket, before: ExpectedVersion | undefined): Promise<void> {
+    const bytes = new TextEncoder().encode(JSON.stringify({ gateway, places: cursors }));
     const condition = before === undefined ? { ifAbsent: true } : { ifVersion: before };
     const { version, random } = await this.#client.put(this.#register, bytes, { ...condition, timeoutMs: BEAT_MS });
     this.#written = { version, random };
@@ -135,12 +135,12 @@ function parse(bytes: Uint8Array): Pick<Stored, "gateway" | "places"> {
   const stored: unknown = JSON.parse(new TextDecoder().decode(bytes));
   if (typeof stored === "object" && stored !== null && "gateway" in stored && "places" in stored) {
     const { gateway, places } = stored;
-    if (typeof gateway === "string" && arePlaces(places)) return { gateway, places };
+    if (typeof gateway === "string" && areCursors(places)) return { gateway, places };
   }
   throw new QdfsError("CORRUPT", "the state of a webhook cannot be read");
 }
 
-function arePlaces(value: unknown): value is ProgressByBucket {
+function areCursors(value: unknown): value is ProgressByBucket {
   if (typeof value !== "object" || value === null) return false;
   return Object.values(value).every(({ since, position }) => typeof since === "string" && typeof position === "string");
 }

@@ -1,7 +1,7 @@
 /** An HTTP server that wants to know what happens to objects. The operator of the gateway has chosen its URL. */
 import { messageOf, QdfsError } from "../../base/errors.ts";
 import { Histogram } from "../../base/histogram.ts";
-import { Slots } from "../../base/slots.ts";
+import { Semaphore } from "../../base/semaphore.ts";
 import type { Runtime } from "../../ports.ts";
 
 export interface WebhookOptions {
@@ -26,7 +26,7 @@ export class Webhook {
   gaps = 0;
   readonly #options: WebhookOptions;
   readonly #runtime: Pick<Runtime, "clock" | "timers">;
-  readonly #slots = new Slots(IN_FLIGHT_MAX);
+  readonly #slots = new Semaphore(IN_FLIGHT_MAX);
 
   constructor(options: WebhookOptions, runtime: Pick<Runtime, "clock" | "timers">) {
     this.name = options.name;

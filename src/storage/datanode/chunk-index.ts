@@ -3,7 +3,7 @@
 import type { ChunkId } from "../../base/ids.ts";
 import type { ChunkRow } from "../../datanode-ports.ts";
 import type { OwnedChunk } from "../../wire/owned-chunk.ts";
-import { placeOf } from "../../wire/owned-chunk.ts";
+import { parseRowName } from "../../wire/owned-chunk.ts";
 import type { NodeStatements } from "./node-schema.ts";
 
 export class ChunkIndex {
@@ -23,7 +23,7 @@ export class ChunkIndex {
   }
 
   after(after: string, limit: number): readonly ChunkRow[] {
-    const { chunk: from, owner: fromOwner } = placeOf(after);
+    const { chunk: from, owner: fromOwner } = parseRowName(after);
     return this.#sql.chunksAfter
       .rows(from, fromOwner, limit)
       .map(([chunk, owner, sizeBytes, checksum]) => ({ chunk, owner, sizeBytes, checksum }));

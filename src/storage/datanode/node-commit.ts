@@ -9,7 +9,7 @@ import { rowName } from "../../wire/owned-chunk.ts";
 import { type NewRow, type RowTransaction, type VersionRow, writeRows } from "../commit-rules.ts";
 import type { ChunkIndex } from "./chunk-index.ts";
 import type { GarbageTables } from "./garbage-tables.ts";
-import type { NodeFacts } from "./node-facts.ts";
+import type { NodeMeta } from "./node-meta.ts";
 import type { NodeStatements } from "./node-schema.ts";
 import type { PathIndex } from "./path-index.ts";
 import type { CachedRegister } from "./register-cache.ts";
@@ -19,7 +19,7 @@ export interface NodeTables {
   readonly chunks: ChunkIndex;
   readonly index: PathIndex;
   readonly garbage: GarbageTables;
-  readonly facts: NodeFacts;
+  readonly meta: NodeMeta;
 }
 
 export interface Totals {
@@ -71,14 +71,14 @@ export class NodeCommit implements RowTransaction<VersionRow> {
 
   /** Must run within a transaction. */
   write(): void {
-    const { chunks, facts, garbage, index } = this.#tables;
+    const { chunks, meta, garbage, index } = this.#tables;
     const writes = this.#writes;
     writeRows(this, writes);
     index.deleteOldest();
     garbage.write(writes);
     for (const chunk of writes.chunks) this.#chunkBytes += chunks.put(chunk);
     for (const chunk of writes.droppedChunks) this.#chunkBytes -= chunks.drop(chunk);
-    facts.write(writes);
+    meta.write(writes);
   }
 
   touch(path: Path): CachedRegister | undefined {
@@ -92,8 +92,8 @@ export class NodeCommit implements RowTransaction<VersionRow> {
     return this.#tables.index.rows(path);
   }
 
-  find(path: Path, random: string): VersionRow | undefined {
-    return this.#tables.index.rowOf(path, random);
+  find(path: Path, operationId: string): VersionRow | undefined {
+    return this.#tables.index.rowOf(path, operationId);
   }
 
   contentOf({ sequence }: VersionRow): Uint8Array | null {
@@ -104,27 +104,27 @@ export class NodeCommit implements RowTransaction<VersionRow> {
     return this.#tables.sql.isBelow.row(configuration, counter, node, sequence)?.[0] === 1;
   }
 
-  append({ path, ballot, random, head, content, chosen }: NewRow, replaced: VersionRow | undefined): void {
+  append({ path, ballot, operationId, head, content, chosen }: NewRow, replaced: VersionRow | undefined): void {
     const { index, sql } = this.#tables;
     const before = this.touch(path);
     if (replaced !== undefined) index.remove(path, replaced);
     const sequence = ++this.#sequence;
-    sql.insert.run(sequence, path, ballot.configuration, ballot.counter, ballot.node, random, head, content);
-    index.add(path, { sequence, random });
+    sql.insert.run(sequence, path, ballot.configuration, ballot.counter, ballot.node, operationId, head, content);
+    index.add(path, { sequence, operationId });
     if (before === undefined) this.#files += 1;
     this.logged.push(path);
     this.accepted.push({ sequence, chosen, before: before?.sequence });
-    this.registers.set(path, { sequence, ballot, head, chosen, random, content: undefined });
+    this.registers.set(path, { sequence, ballot, head, chosen, operationId, content: undefined });
   }
 
-  prepend(path: Path, { random, head, content }: VersionBytes): void {
+  prepend(path: Path, { operationId, head, content }: VersionBytes): void {
     const sequence = --this.#oldest;
-    this.#tables.sql.insert.run(sequence, path, 0, 0, 0, random, head, content);
-    this.#tables.index.add(path, { sequence, random });
+    this.#tables.sql.insert.run(sequence, path, 0, 0, 0, operationId, head, content);
+    this.#tables.index.add(path, { sequence, operationId });
   }
 
-  rewrite({ sequence }: VersionRow, { random, head, content }: VersionBytes): void {
-    this.#tables.sql.rewrite.run(random, head, content, sequence);
+  rewrite({ sequence }: VersionRow, { operationId, head, content }: VersionBytes): void {
+    this.#tables.sql.rewrite.run(operationId, head, content, sequence);
   }
 
   trim(path: Path, row: VersionRow): void {

@@ -75,7 +75,7 @@ export type RegisterRow = readonly [
   configuration: number,
   counter: number,
   node: number,
-  random: string,
+  operationId: string,
   head: Buffer,
 ];
 

@@ -5,7 +5,7 @@ import type { Histogram } from "../../base/histogram.ts";
 import type { ChunkId, Path } from "../../base/ids.ts";
 import type {
   ChunkRow,
-  DiskFacts,
+  DiskState,
   Erasure,
   HeldFile,
   NodeStore,
@@ -27,7 +27,7 @@ import { ChunkIndex } from "./chunk-index.ts";
 import { GarbageTables } from "./garbage-tables.ts";
 import { LoggedChanges } from "./logged-changes.ts";
 import { NodeCommit, type NodeTables, type Totals } from "./node-commit.ts";
-import { NodeFacts } from "./node-facts.ts";
+import { NodeMeta } from "./node-meta.ts";
 import { NODE_MIGRATIONS, type NodeStatements, nodeStatements, type RegisterRow } from "./node-schema.ts";
 import { PathIndex } from "./path-index.ts";
 import { type CachedRegister, RegisterCache } from "./register-cache.ts";
@@ -57,7 +57,7 @@ export class SqliteNodeStore implements NodeStore {
   readonly #chunks: ChunkIndex;
   readonly #index: PathIndex;
   readonly #garbage: GarbageTables;
-  readonly #facts: NodeFacts;
+  readonly #meta: NodeMeta;
   /** All of the above, for commits. */
   readonly #tables: NodeTables;
   readonly #cache = new RegisterCache();
@@ -90,12 +90,12 @@ export class SqliteNodeStore implements NodeStore {
     this.#database = database;
     this.#sql = nodeStatements(database);
     this.#chunks = new ChunkIndex(this.#sql);
-    this.#facts = new NodeFacts(database, this.#sql, diskId);
+    this.#meta = new NodeMeta(database, this.#sql, diskId);
     const highest = storedCount(this.#sql.lastSequence.row()?.[0] ?? 0, "last sequence", database.path);
     const sequence = Math.max(highest, storedCount(this.#sql.meta.row("last")?.[0] ?? 0, "last sequence", database.path));
     this.#index = new PathIndex(database, sequence, youngMax);
     this.#garbage = new GarbageTables(database, this.#sql);
-    this.#tables = { sql: this.#sql, chunks: this.#chunks, index: this.#index, garbage: this.#garbage, facts: this.#facts };
+    this.#tables = { sql: this.#sql, chunks: this.#chunks, index: this.#index, garbage: this.#garbage, meta: this.#meta };
     const oldest = Math.min(0, this.#sql.firstSequence.row()?.[0] ?? 0);
     this.#totals = { sequence, oldest, files: this.#index.filesAtFirst, chunkBytes: this.#chunks.bytes() };
     const marks = this.#sql.meta.row("chosen")?.[0];
@@ -136,18 +136,18 @@ export class SqliteNodeStore implements NodeStore {
       }
       const row = this.#sql.current.row(sequence);
       if (row === undefined) throw this.#noRow(path, sequence);
-      const [at, configuration, counter, node, random, head, content] = row;
-      const found = { ...this.#decoded([at, configuration, counter, node, random, head]), content };
+      const [at, configuration, counter, node, operationId, head, content] = row;
+      const found = { ...this.#decoded([at, configuration, counter, node, operationId, head]), content };
       this.#cache.keep(path, found);
       return found;
     });
   }
 
-  content(path: Path, random: string): Uint8Array | undefined {
+  content(path: Path, operationId: string): Uint8Array | undefined {
     const known = this.#cache.get(path);
-    if (known && known.random === random && known.content !== undefined) return known.content ?? undefined;
+    if (known && known.operationId === operationId && known.content !== undefined) return known.content ?? undefined;
     return this.#database.reading(() => {
-      const row = this.#index.rowOf(path, random);
+      const row = this.#index.rowOf(path, operationId);
       return row && (this.#sql.content.row(row.sequence)?.[0] ?? undefined);
     });
   }
@@ -192,7 +192,7 @@ export class SqliteNodeStore implements NodeStore {
     for (const { path } of writes.contents ?? []) this.#forgetContent(path);
     for (const [path, register] of commit.registers) this.#cache.keep(path, register);
     this.#totals = commit.totals;
-    this.#facts.keep(writes);
+    this.#meta.keep(writes);
     if (this.#checkpointing === undefined) this.#foldLate();
   }
 
@@ -273,7 +273,7 @@ export class SqliteNodeStore implements NodeStore {
       if (row === undefined) return undefined;
       const { sequence, ballot, head, chosen } = this.#decoded(row);
       const here = rows.filter((each) => typeof this.#sql.contentBytes.row(each.sequence)?.[0] === "number");
-      return { path, sequence, ballot, head, chosen, contents: here.map(({ random }) => random) };
+      return { path, sequence, ballot, head, chosen, contents: here.map(({ operationId }) => operationId) };
     });
   }
 
@@ -282,16 +282,16 @@ export class SqliteNodeStore implements NodeStore {
     return this.#database.reading(() => this.#chunks.after(after, limit));
   }
 
-  get facts(): DiskFacts {
-    return this.#facts.committed;
+  get diskState(): DiskState {
+    return this.#meta.committed;
   }
 
-  addRun(run: string, from: number): void {
-    this.#facts.addRun(run, from);
+  addIncarnation(incarnation: string, from: number): void {
+    this.#meta.addIncarnation(incarnation, from);
   }
 
   get commits(): number {
-    return this.#totals.sequence + this.facts.unloggedCommits;
+    return this.#totals.sequence + this.diskState.unloggedCommits;
   }
 
   erasures(): ReadonlyMap<number, Erasure> {
@@ -303,7 +303,7 @@ export class SqliteNodeStore implements NodeStore {
   }
 
   cursor(diskId: string): number {
-    return this.#facts.cursor(diskId);
+    return this.#meta.cursor(diskId);
   }
 
   rowsOfChunk(chunk: ChunkId): readonly ChunkRow[] {
@@ -317,10 +317,10 @@ export class SqliteNodeStore implements NodeStore {
     const left = rows.filter(([sequence]) => !this.#index.isTrimmed(sequence));
     const last = rows.at(-1);
     if (left.length === 0 && last !== undefined) return this.rowsAfter(last[0], through, limit);
-    return left.map(([sequence, path, random, head, content]) => {
+    return left.map(([sequence, path, operationId, head, content]) => {
       const newest = this.#index.newest(path) === sequence;
-      const held = newest ? this.#index.rows(path).map((row) => row.random) : undefined;
-      return { sequence, path, random, head, content, held };
+      const held = newest ? this.#index.rows(path).map((row) => row.operationId) : undefined;
+      return { sequence, path, operationId, head, content, held };
     });
   }
 
@@ -329,11 +329,13 @@ export class SqliteNodeStore implements NodeStore {
     return this.#database.reading(() => {
       const rows = this.#index.rows(path);
       const newest = this.#index.newest(path);
-      const held = rows.map(({ random }) => random);
+      const held = rows.map(({ operationId }) => operationId);
       return rows.flatMap(({ sequence }): StoredRow[] => {
         const row = this.#sql.row.row(sequence);
         if (row === undefined) throw this.#noRow(path, sequence);
-        return [{ sequence, path, random: row[0], head: row[1], content: row[2], held: sequence === newest ? held : undefined }];
+        return [
+          { sequence, path, operationId: row[0], head: row[1], content: row[2], held: sequence === newest ? held : undefined },
+        ];
       });
     });
   }
@@ -391,9 +393,9 @@ export class SqliteNodeStore implements NodeStore {
     return damaged(this.#database.path, `accept ${sequence} of ${path} is missing`);
   }
 
-  #decoded([sequence, configuration, counter, node, random, head]: RegisterRow): CachedRegister {
+  #decoded([sequence, configuration, counter, node, operationId, head]: RegisterRow): CachedRegister {
     const ballot = storedBallot(configuration, counter, node, this.#database.path);
-    return { sequence, ballot, head, chosen: this.#marks.has(sequence), random, content: undefined };
+    return { sequence, ballot, head, chosen: this.#marks.has(sequence), operationId, content: undefined };
   }
 }
 

@@ -72,7 +72,7 @@ export class PathIndex {
     this.#sql = statements(database);
     this.#through = Math.min(last, storedCount(this.#sql.indexed.row(INDEXED)?.[0] ?? 0, "indexed sequence", database.path));
     for (const [path, rows] of Map.groupBy(this.#sql.acceptedAfter.rows(this.#through), ([, file]) => file))
-      this.#changeYoung(path, () => rows.map(([sequence, , random]) => ({ sequence, random })));
+      this.#changeYoung(path, () => rows.map(([sequence, , operationId]) => ({ sequence, operationId })));
     this.filesAtFirst =
       this.#readTable() + [...this.#young.now.keys()].filter((path) => this.#tableRows(path).length === 0).length;
   }
@@ -99,11 +99,11 @@ export class PathIndex {
   }
 
   /** The row with the bytes of the version that an operation created. */
-  rowOf(path: Path, random: string): VersionRow | undefined {
-    const young = this.#young.now.get(path)?.find((row) => row.random === random);
+  rowOf(path: Path, operationId: string): VersionRow | undefined {
+    const young = this.#young.now.get(path)?.find((row) => row.operationId === operationId);
     if (young !== undefined || !this.#inTable.mayHold(path)) return young;
-    const old = this.#sql.rowsOf.rows(path, random).find(([sequence]) => !this.#trimmed.now.has(sequence));
-    return old && { sequence: old[0], random };
+    const old = this.#sql.rowsOf.rows(path, operationId).find(([sequence]) => !this.#trimmed.now.has(sequence));
+    return old && { sequence: old[0], operationId };
   }
 
   /** The sequence of a file's accepted value. */
@@ -211,13 +211,13 @@ export class PathIndex {
 
   #tableRows(path: Path): VersionRow[] {
     if (!this.#inTable.mayHold(path)) return [];
-    const rows = this.#sql.rows.rows(path).map(([sequence, random]) => ({ sequence, random }));
+    const rows = this.#sql.rows.rows(path).map(([sequence, operationId]) => ({ sequence, operationId }));
     return this.#trimmed.now.size === 0 ? rows : rows.filter(({ sequence }) => !this.#trimmed.now.has(sequence));
   }
 
-  #insert(path: Path, { sequence, random }: VersionRow): void {
+  #insert(path: Path, { sequence, operationId }: VersionRow): void {
     this.#inTable.add(path);
-    this.#sql.insert.run(path, sequence, random);
+    this.#sql.insert.run(path, sequence, operationId);
   }
 
   #delete(path: Path, sequence: number): void {

@@ -13,7 +13,7 @@ const REGISTER_CACHE_BYTES = 64 * MIB;
 export interface CachedRegister extends StoredRegister {
   chosen: boolean;
   /** The operation that created the head's current version. */
-  readonly random: string;
+  readonly operationId: string;
   /** Its inline bytes. Null means that it has none, undefined that they were not read yet. */
   readonly content: Uint8Array | null | undefined;
 }

@@ -7,10 +7,10 @@ import { parseJson } from "../../base/json.ts";
 import { systemCode } from "./file-failure.ts";
 import { replaceSmallFile } from "./small-file.ts";
 
-export type Role = "datanode" | "supernode";
+export type ServerRole = "datanode" | "supernode";
 
 export interface Identity {
-  readonly role: Role;
+  readonly role: ServerRole;
   /** Empty until a cluster has admitted the server. */
   readonly clusterId: string;
   /** 0 for a SuperNode, and until the server is admitted. */

@@ -9,7 +9,7 @@ import { relative, sep } from "node:path";
 import { messageOf, QdfsError } from "../../base/errors.ts";
 import { decodeText, readUpTo } from "../../base/saved-file.ts";
 import { shellCommand } from "../../base/shell.ts";
-import { unquoted } from "../../base/words.ts";
+import { unquoted } from "../../base/text.ts";
 import { systemCode } from "./file-failure.ts";
 import { KEY_BYTES, SealingKey } from "./sealing-key.ts";
 

@@ -15,7 +15,7 @@ import type { SealingKey } from "./sealing-key.ts";
 import { replaceSmallFile } from "./small-file.ts";
 
 /** The part of a DataDir that is needed here. */
-export interface SecretsPlace {
+export interface SecretsDir {
   readonly path: string;
   readonly key?: SealingKey | undefined;
 }
@@ -26,24 +26,24 @@ const FORMER_FILE = "old-keys.json";
 const ADMIN_FILE = "admin-token";
 
 /** @throws QdfsError DATA_DIR_UNUSABLE: damaged, or of a newer format */
-export function readServerKeys(place: SecretsPlace): ServerKeys | undefined {
-  return readKeys(place, FILE);
+export function readServerKeys(dir: SecretsDir): ServerKeys | undefined {
+  return readKeys(dir, FILE);
 }
 
 /** @throws as readServerKeys */
-export function readFormerKeys(place: SecretsPlace): ServerKeys | undefined {
-  return readKeys(place, FORMER_FILE);
+export function readFormerKeys(dir: SecretsDir): ServerKeys | undefined {
+  return readKeys(dir, FORMER_FILE);
 }
 
-export function removeFormerKeys({ path }: SecretsPlace): void {
+export function removeFormerKeys({ path }: SecretsDir): void {
   rmSync(join(path, FORMER_FILE), { force: true });
 }
 
-function readKeys(place: SecretsPlace, file: string): ServerKeys | undefined {
-  const text = read(place, file, FILE);
+function readKeys(dir: SecretsDir, file: string): ServerKeys | undefined {
+  const text = read(dir, file, FILE);
   const keys = text === undefined ? undefined : parsed(text);
   if (keys !== undefined || text === undefined) return keys;
-  throw damaged(join(place.path, file));
+  throw damaged(join(dir.path, file));
 }
 
 function damaged(path: string): QdfsError {
@@ -51,7 +51,7 @@ function damaged(path: string): QdfsError {
 }
 
 /** `sealedAs`: the name of the file when it was written. */
-function read({ path, key }: SecretsPlace, name: string, sealedAs = name): string | undefined {
+function read({ path, key }: SecretsDir, name: string, sealedAs = name): string | undefined {
   let bytes: Buffer | undefined;
   try {
     bytes = readFileSync(join(path, name));
@@ -64,7 +64,7 @@ function read({ path, key }: SecretsPlace, name: string, sealedAs = name): strin
   return bytes.toString();
 }
 
-function write({ path, key }: SecretsPlace, name: string, text: string): void {
+function write({ path, key }: SecretsDir, name: string, text: string): void {
   replaceSmallFile(path, name, key?.seal(name, Buffer.from(text)) ?? text, 0o600);
 }
 
@@ -77,15 +77,15 @@ function parsed(text: string): ServerKeys | undefined {
   return { server, ca, certificate, tlsKey, key, tokens: Array.isArray(tokens) ? tokens.map(String) : [] };
 }
 
-export function writeServerKeys(place: SecretsPlace, keys: ServerKeys): void {
-  write(place, FILE, `${JSON.stringify({ format: FORMAT, ...keys }, null, 2)}\n`);
+export function writeServerKeys(dir: SecretsDir, keys: ServerKeys): void {
+  write(dir, FILE, `${JSON.stringify({ format: FORMAT, ...keys }, null, 2)}\n`);
 }
 
 /** Undefined: this SuperNode has not founded a secure cluster. */
-export function readAdminToken(place: SecretsPlace): string | undefined {
-  return read(place, ADMIN_FILE)?.trim();
+export function readAdminToken(dir: SecretsDir): string | undefined {
+  return read(dir, ADMIN_FILE)?.trim();
 }
 
-export function writeAdminToken(place: SecretsPlace, token: string): void {
-  write(place, ADMIN_FILE, `${token}\n`);
+export function writeAdminToken(dir: SecretsDir, token: string): void {
+  write(dir, ADMIN_FILE, `${token}\n`);
 }

@@ -8,10 +8,10 @@ import { assert, QdfsError } from "../../base/errors.ts";
 import { Histogram } from "../../base/histogram.ts";
 import type { ChunkId, Path } from "../../base/ids.ts";
 import { compareUtf8 } from "../../base/utf8-order.ts";
-import { withRun } from "../../cluster/lineage.ts";
+import { withIncarnation } from "../../cluster/lineage.ts";
 import type {
   ChunkRow,
-  DiskFacts,
+  DiskState,
   Erasure,
   HeldFile,
   NodeStore,
@@ -23,8 +23,8 @@ import type { Timers } from "../../ports.ts";
 import { sameBallot } from "../../register/ballot.ts";
 import type { Ballot } from "../../wire/messages.ts";
 import type { OwnedChunk } from "../../wire/owned-chunk.ts";
-import { placeOf, rowName } from "../../wire/owned-chunk.ts";
-import { factsAfter, writeRows } from "../commit-rules.ts";
+import { parseRowName, rowName } from "../../wire/owned-chunk.ts";
+import { diskStateAfter, writeRows } from "../commit-rules.ts";
 import { JournaledMap } from "../journaled-map.ts";
 import { type MemoryRow, MemoryRows } from "./memory-rows.ts";
 
@@ -38,13 +38,13 @@ export interface MemoryNodeStoreOptions {
   readonly onDurable?: (writes: NodeWrites) => void;
 }
 
-const NEW_DISK: DiskFacts = {
+const NEW_DISK: DiskState = {
   ceiling: 0,
   map: undefined,
   followed: undefined,
   scrub: undefined,
   unloggedCommits: 0,
-  runs: [],
+  incarnations: [],
   heard: [],
   refused: undefined,
   writtenAtMs: 0,
@@ -53,7 +53,7 @@ const NEW_DISK: DiskFacts = {
 export class MemoryNodeStore implements NodeStore {
   readonly flushTimes = new Histogram();
   readonly rows = new MemoryRows();
-  facts = NEW_DISK;
+  diskState = NEW_DISK;
   bytesMax: number;
   readonly #options: MemoryNodeStoreOptions;
   /** One row for each owner. No list is empty. */
@@ -116,7 +116,7 @@ export class MemoryNodeStore implements NodeStore {
   #makeDurable(writes: NodeWrites): void {
     this.#flushing = undefined;
     for (const table of this.#tables) table.commit();
-    this.facts = factsAfter(this.facts, writes);
+    this.diskState = diskStateAfter(this.diskState, writes);
     this.#options.onDurable?.(writes);
   }
 
@@ -138,7 +138,7 @@ export class MemoryNodeStore implements NodeStore {
     this.#cursors.copyFrom(other.#cursors);
     this.#erasures.copyFrom(other.#erasures);
     this.#doomed.copyFrom(other.#doomed);
-    this.facts = other.facts;
+    this.diskState = other.diskState;
   }
 
   loseChunk(chunk: ChunkId): void {
@@ -163,8 +163,8 @@ export class MemoryNodeStore implements NodeStore {
     return this.rows.accepted(path);
   }
 
-  content(path: Path, random: string): Uint8Array | undefined {
-    return this.rows.find(path, random)?.content ?? undefined;
+  content(path: Path, operationId: string): Uint8Array | undefined {
+    return this.rows.find(path, operationId)?.content ?? undefined;
   }
 
   choose(path: Path, ballot: Ballot): boolean {
@@ -179,11 +179,11 @@ export class MemoryNodeStore implements NodeStore {
   }
 
   get commits(): number {
-    return this.sequence + this.facts.unloggedCommits;
+    return this.sequence + this.diskState.unloggedCommits;
   }
 
-  addRun(run: string, from: number): void {
-    this.facts = { ...this.facts, runs: withRun(this.facts.runs, run, from) };
+  addIncarnation(incarnation: string, from: number): void {
+    this.diskState = { ...this.diskState, incarnations: withIncarnation(this.diskState.incarnations, incarnation, from) };
   }
 
   changesAfter(sequence: number, limit: number): readonly StoredChange[] {
@@ -207,7 +207,7 @@ export class MemoryNodeStore implements NodeStore {
 
   chunksAfter(after: string, limit: number): readonly ChunkRow[] {
     assert(!this.isFlushing, "chunks are only scanned between commits");
-    const from = after === "" ? "" : rowName(placeOf(after));
+    const from = after === "" ? "" : rowName(parseRowName(after));
     const later = [...this.#chunks.now.values()].flat().filter((row) => compareUtf8(rowName(row), from) > 0);
     return later.sort((a, b) => compareUtf8(rowName(a), rowName(b))).slice(0, limit);
   }
@@ -240,9 +240,9 @@ export class MemoryNodeStore implements NodeStore {
     return this.rows.of(path).map((row) => this.#stored(row));
   }
 
-  #stored({ sequence, path, random, head, content }: MemoryRow): StoredRow {
-    const held = this.rows.accepted(path)?.sequence === sequence ? this.rows.of(path).map((row) => row.random) : undefined;
-    return { sequence, path, random, head, content, held };
+  #stored({ sequence, path, operationId, head, content }: MemoryRow): StoredRow {
+    const held = this.rows.accepted(path)?.sequence === sequence ? this.rows.of(path).map((row) => row.operationId) : undefined;
+    return { sequence, path, operationId, head, content, held };
   }
 
   usage(): { readonly files: number; readonly bytes: number } {

@@ -67,15 +67,15 @@ export class MemoryRows implements RowTransaction<MemoryRow> {
     return this.#files.now.get(path)?.at(-1);
   }
 
-  find(path: Path, random: string): MemoryRow | undefined {
-    return this.of(path).find((row) => row.random === random);
+  find(path: Path, operationId: string): MemoryRow | undefined {
+    return this.of(path).find((row) => row.operationId === operationId);
   }
 
   /** The operations for which inline bytes of a file are stored. */
   contents(path: Path): readonly string[] {
     return this.of(path)
       .filter(({ content }) => content !== null)
-      .map(({ random }) => random);
+      .map(({ operationId }) => operationId);
   }
 
   changesAfter(sequence: number): StoredChange[] {
@@ -139,8 +139,8 @@ export class MemoryRows implements RowTransaction<MemoryRow> {
   }
 
   /** Damages inline bytes. Returns false if there is no such byte. */
-  flipBit(path: Path, random: string, index: number): boolean {
-    const row = this.find(path, random);
+  flipBit(path: Path, operationId: string, index: number): boolean {
+    const row = this.find(path, operationId);
     if (row?.content?.[index] === undefined) return false;
     row.content = row.content.map((byte, at) => (at === index ? byte ^ 1 : byte));
     return true;
@@ -157,8 +157,8 @@ export class MemoryRows implements RowTransaction<MemoryRow> {
     this.#files.set(path, undefined);
   }
 
-  loseContent(path: Path, random: string): void {
-    const row = this.find(path, random);
+  loseContent(path: Path, operationId: string): void {
+    const row = this.find(path, operationId);
     if (row !== undefined) row.content = null;
   }
 

@@ -13,9 +13,9 @@
  */
 import { codeOf, messageOf } from "../../base/errors.ts";
 import { type NodeNumber, nodeName } from "../../base/ids.ts";
-import { andList } from "../../base/words.ts";
+import { andList } from "../../base/text.ts";
 import { followNeed } from "../../cluster/generation.ts";
-import { isAnotherLife } from "../../cluster/lineage.ts";
+import { isAnotherIncarnation } from "../../cluster/lineage.ts";
 import { distinctSets } from "../../cluster/replica-sets.ts";
 
 import type { Cancel, Runtime } from "../../ports.ts";
@@ -148,7 +148,7 @@ class Round {
   #isOurs(number: NodeNumber, { diskId, generation, life = "" }: SequenceAt): boolean {
     const map = this.#nodes.map();
     if (diskId !== this.#nodes.node(number)?.diskId || generation > map.generation) return false;
-    return generation < map.generation || !isAnotherLife(map, life);
+    return generation < map.generation || !isAnotherIncarnation(map, life);
   }
 
   #check(): void {
@@ -188,11 +188,11 @@ class Round {
     const heard = numbers.filter((number) => this.#marks.has(number));
     const unread = heard.filter((number) => !this.#isCovered(number));
     const waiting = heard.some((number) => this.#isCovered(number) && !this.#takenIn(number));
-    const parts = [missingWords(silent), unreadWords(unread), waiting ? this.#unsettledWords() : ""];
+    const parts = [formatMissingNodes(silent), formatUnread(unread), waiting ? this.#formatUnsettled() : ""];
     return parts.filter((part) => part !== "").join("; ");
   }
 
-  #unsettledWords(): string {
+  #formatUnsettled(): string {
     const paths = this.#catalogue.pendingPaths(3);
     const others = this.#catalogue.pendingFiles - paths.length;
     const shown = others > 0 ? `${paths.join(", ")} and ${others} more` : andList(paths);
@@ -200,7 +200,7 @@ class Round {
   }
 }
 
-function missingWords(silent: readonly NodeNumber[]): string {
+function formatMissingNodes(silent: readonly NodeNumber[]): string {
   if (silent.length === 0) return "";
   const names = andList(silent.map(nodeName));
   return silent.length === 1
@@ -208,7 +208,7 @@ function missingWords(silent: readonly NodeNumber[]): string {
     : `${names} do not answer: writes that only they have may be missing`;
 }
 
-function unreadWords(numbers: readonly NodeNumber[]): string {
+function formatUnread(numbers: readonly NodeNumber[]): string {
   if (numbers.length === 0) return "";
   const logs = numbers.length === 1 ? "the change log" : "the change logs";
   return `${logs} of ${andList(numbers.map(nodeName))} could not be read to the end in time: recent writes may be missing`;

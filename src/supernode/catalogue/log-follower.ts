@@ -7,7 +7,7 @@
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName } from "../../base/ids.ts";
 import { Pauses } from "../../base/sleep.ts";
-import { isAnotherLife } from "../../cluster/lineage.ts";
+import { isAnotherIncarnation } from "../../cluster/lineage.ts";
 import { CHANGES_MAX, CHANGES_WAIT_MS, QUORUM_PATIENCE_MS, RECONNECT_BASE_MS, RECONNECT_MAX_MS } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import type { Node } from "../../wire/messages.ts";
@@ -32,7 +32,7 @@ export class LogFollower {
   readonly #catalogue: Catalogue;
   /** True while a listing waits for the logs. */
   readonly #hurried: () => boolean;
-  readonly #heard: (generation: number, life: string) => void;
+  readonly #heard: (generation: number, incarnation: string) => void;
   #stopped = false;
   #failures = 0;
   /** An answer was processed since the start or the last failure. */
@@ -54,7 +54,7 @@ export class LogFollower {
     nodes: Nodes,
     catalogue: Catalogue,
     hurried: () => boolean,
-    heard: (generation: number, life: string) => void,
+    heard: (generation: number, incarnation: string) => void,
   ) {
     this.#number = number;
     this.#runtime = runtime;
@@ -126,12 +126,12 @@ export class LogFollower {
     return changes.through < changes.current ? "now" : "new";
   }
 
-  #noteGeneration(generation: number, life: string): void {
-    this.#heard(generation, life);
+  #noteGeneration(generation: number, incarnation: string): void {
+    this.#heard(generation, incarnation);
     const map = this.#nodes.map();
     if (generation > map.generation) {
       this.elsewhere = `it follows generation ${generation} of another SuperNode, and refuses the maps of this one. Stop this SuperNode, and complete the recovery of the other one`;
-    } else if (generation === map.generation && isAnotherLife(map, life)) {
+    } else if (generation === map.generation && isAnotherIncarnation(map, incarnation)) {
       this.elsewhere =
         "it follows another SuperNode, which has a copy of this one's directory. Use that one, or create a new one with --recover-from";
     } else this.elsewhere = "";

@@ -43,18 +43,18 @@ export class LogFollowers {
 
   #follow(number: NodeNumber): void {
     const { runtime, nodes, catalogue, listingWait } = this.#parts;
-    const heard = (generation: number, life: string): void => this.#heard(number, generation, life);
+    const heard = (generation: number, incarnation: string): void => this.#heard(number, generation, incarnation);
     const follower = new LogFollower(number, runtime, nodes, catalogue, () => listingWait.hurried, heard);
     this.#followers.set(number, follower);
     void follower.run();
   }
 
   /** A node has answered, and reports the generation and life that it follows. */
-  #heard(number: NodeNumber, generation: number, life: string): void {
+  #heard(number: NodeNumber, generation: number, incarnation: string): void {
     const { nodes, generationGuard, isHeard } = this.#parts;
-    generationGuard.heard(generation, life);
+    generationGuard.heard(generation, incarnation);
     // Until its first heartbeat, the node may not know the address of this SuperNode.
-    if (!isHeard(number) && life !== nodes.map().lives?.at(-1)?.id) void nodes.tell([number]);
+    if (!isHeard(number) && incarnation !== nodes.map().lives?.at(-1)?.id) void nodes.tell([number]);
   }
 
   /** A listing waits, so read all logs now. */

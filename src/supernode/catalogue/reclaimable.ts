@@ -5,7 +5,7 @@ import { UPLOAD_KEPT_MS } from "../../limits.ts";
 import type { CatalogueTotals, CatalogueUsage } from "../../supernode-ports.ts";
 import type { Garbage, Policy, Reclaimable } from "../../wire/messages.ts";
 
-export interface ReclaimableFacts {
+export interface ReclaimableInput {
   readonly policy: Policy;
   /** Totals of the files under the prefix, and of its trash. */
   readonly live: CatalogueUsage;
@@ -16,7 +16,7 @@ export interface ReclaimableFacts {
 
 const KEPT = "; never in buckets with versioning";
 
-export function reclaimable({ policy, live, trash, garbage }: ReclaimableFacts): readonly Reclaimable[] {
+export function reclaimable({ policy, live, trash, garbage }: ReclaimableInput): readonly Reclaimable[] {
   const { n, keepVersions, keepForMs = 0 } = policy;
   const aged = keepForMs === 0 ? "" : `when the file changes and they were replaced more than ${formatDuration(keepForMs)} ago, `;
   const grace = formatDuration(tombstoneGraceMs(policy));

@@ -79,25 +79,25 @@ export class Watching {
     const { id, sequence } = this.#store.log;
     if (after === "") return nothing(caughtUp(id, sequence));
     const start: Position = { log: id, sequence: 0, base: 0, told: sequence };
-    let place = after === "start" ? start : placeIn(after);
-    if (place.log !== id || place.sequence > sequence) return nothing(start, REBUILT);
+    let cursor = after === "start" ? start : parsePosition(after);
+    if (cursor.log !== id || cursor.sequence > sequence) return nothing(start, REBUILT);
     const endMs = this.#runtime.clock.monotonicMs() + WATCH_WAIT_MS;
     for (;;) {
       if (this.#isOver) throw new QdfsError("SHUTTING_DOWN", "the SuperNode is stopping");
       const log = this.#store.log;
-      if (log.erased > Math.max(place.sequence, place.told)) return nothing({ ...place, told: log.sequence }, ERASED);
-      const page = this.#read(place);
+      if (log.erased > Math.max(cursor.sequence, cursor.told)) return nothing({ ...cursor, told: log.sequence }, ERASED);
+      const page = this.#read(cursor);
       const isEnd = page.changes.length < this.#pageMax;
-      const next = isEnd ? caughtUp(id, page.end) : { ...place, sequence: page.changes.at(-1)?.sequence ?? place.sequence };
+      const next = isEnd ? caughtUp(id, page.end) : { ...cursor, sequence: page.changes.at(-1)?.sequence ?? cursor.sequence };
       const found = page.changes.filter(({ file }) => isAtOrBelow(file.path, directory));
       const leftMs = endMs - this.#runtime.clock.monotonicMs();
       if (found.length > 0 || !isEnd || leftMs <= 0) {
         const files = found.map((change, at) =>
-          watchedFile(change, place, at === found.length - 1 ? next : { ...place, sequence: change.sequence }),
+          watchedFile(change, cursor, at === found.length - 1 ? next : { ...cursor, sequence: change.sequence }),
         );
         return { files, position: textOf(next), gap: "" };
       }
-      place = next;
+      cursor = next;
       await this.#change(leftMs);
     }
   }
@@ -164,7 +164,7 @@ function textOf({ log, sequence, base, told }: Position): string {
 }
 
 /** @throws QdfsError BAD_USAGE */
-function placeIn(position: string): Position {
+function parsePosition(position: string): Position {
   const [, log, sequence, base = sequence, told = sequence] = POSITION.exec(position) ?? [];
   if (log !== undefined) return { log, sequence: Number(sequence), base: Number(base), told: Number(told) };
   throw new QdfsError(

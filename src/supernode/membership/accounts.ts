@@ -8,13 +8,13 @@
  */
 
 import { isMemberKey, isSigned, keyIdOf, textForTlsKey } from "../../access/keys.ts";
-import { type S3Secrets, s3KeyFlaw } from "../../access/s3-keys.ts";
+import { type S3Secrets, validateS3Key } from "../../access/s3-keys.ts";
 import { certifiedName } from "../../access/server-names.ts";
 import { QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName, parseNodeName } from "../../base/ids.ts";
 import { checkedDirectory } from "../../base/register-name.ts";
 import { shellCommand } from "../../base/shell.ts";
-import { andList } from "../../base/words.ts";
+import { andList } from "../../base/text.ts";
 import {
   accountsIn,
   formerNodes,
@@ -163,18 +163,18 @@ export class Accounts {
   }
 
   /** What still works without keys, while the cluster is mixed. `strangers`: who came to this server without a proof. */
-  insecure(strangers: readonly string[]): Insecure | null {
+  insecure(anonymousCallers: readonly string[]): Insecure | null {
     const { map } = this.#maps;
     if (map.security?.former) return { nodes: formerNodes(map).map(({ number }) => number), clients: [], former: true };
     if (map.security?.mode !== SecurityMode.MIXED) return null;
     const nodes = this.withoutKeys(map).map(({ number }) => number);
     // Clients and DataNodes without keys look alike.
     if (nodes.length > 0) return { nodes, clients: [] };
-    const clients = new Set(strangers);
+    const clients = new Set(anonymousCallers);
     for (const { number } of map.nodes) {
       const heard = this.#heard.get(number);
       // A node with an older map still mistakes the most recently enrolled DataNode for a client.
-      if (heard && heard.mapVersion >= this.#enrolledIn) for (const stranger of heard.strangers ?? []) clients.add(stranger);
+      if (heard && heard.mapVersion >= this.#enrolledIn) for (const address of heard.strangers ?? []) clients.add(address);
     }
     return { nodes, clients: [...clients].sort() };
   }
@@ -242,7 +242,7 @@ function secure(map: ClusterMap, caller: Caller | undefined): ClusterMap {
  * The same map, for a change that decides for good which servers may join. A mixed cluster lets strangers in, but not do that.
  * @throws QdfsError ACCESS_DENIED
  */
-export function withoutStrangers(map: ClusterMap, caller: Caller | undefined): ClusterMap {
+export function refuseAnonymous(map: ClusterMap, caller: Caller | undefined): ClusterMap {
   if (isOpen(map) || caller === undefined || caller.grant !== undefined) return map;
   throw new QdfsError("ACCESS_DENIED", "this cluster is becoming secure, and this needs a token: qdfs login TOKEN");
 }
@@ -318,8 +318,8 @@ function checkS3Key(accessKey: string, secretKey: string, role: string, prefixes
   const bad = (why: string): QdfsError => new QdfsError("BAD_REQUEST", why);
   if (role !== "reader" && role !== "writer")
     throw bad(`an S3 key is for a reader or a writer, and cannot have the role ${role}`);
-  const flaw = s3KeyFlaw(accessKey, secretKey);
-  if (flaw !== undefined) throw bad(flaw);
+  const problem = validateS3Key(accessKey, secretKey);
+  if (problem !== undefined) throw bad(problem);
   const part = prefixes.find((prefix) => !BUCKET.test(prefix));
   if (part !== undefined) throw bad(`an S3 key is for whole buckets, and ${part} is only a part of one`);
 }

@@ -1,7 +1,7 @@
 /**
  * Lets DataNodes join, one at a time. A join has four steps:
  * 1. The map identifies the applicant (applicant.ts).
- * 2. Its disk and its address are checked (testimony.ts). A process that still answers keeps its place.
+ * 2. Its disk and its address are checked (join-checks.ts). A process that still answers keeps its place.
  * 3. If it has moved, a map fences its old process (fencing.ts).
  * 4. A map records its address and its run.
  */
@@ -18,20 +18,20 @@ import type { JoinReply, JoinRequest } from "../../wire/messages.ts";
 import { type ClusterMap, type Node, NodeState, Standing } from "../../wire/messages.ts";
 import { type Applicant, applicantIn } from "./applicant.ts";
 import { renumberedFor } from "./fencing.ts";
+import type { JoinChecks } from "./join-checks.ts";
 import type { MapInForce } from "./map-in-force.ts";
 import type { Membership } from "./membership.ts";
-import type { Testimony } from "./testimony.ts";
 
 export class Admission {
   readonly #maps: MapInForce;
   readonly #membership: Membership;
-  readonly #testimony: Testimony;
+  readonly #joinChecks: JoinChecks;
   #last: Promise<unknown> = Promise.resolve();
 
-  constructor(maps: MapInForce, membership: Membership, testimony: Testimony) {
+  constructor(maps: MapInForce, membership: Membership, joinChecks: JoinChecks) {
     this.#maps = maps;
     this.#membership = membership;
-    this.#testimony = testimony;
+    this.#joinChecks = joinChecks;
   }
 
   /**
@@ -55,7 +55,7 @@ export class Admission {
     // The map and the heartbeats change while a join waits. So each change of the map begins with the applicant as it is then.
     const applicantNow = (map: ClusterMap): Applicant => {
       const applicant = applicantIn(map, request, enrolled);
-      if (applicant.member !== undefined) this.#testimony.recall(applicant.member, request.runs);
+      if (applicant.member !== undefined) this.#joinChecks.checkRecords(applicant.member, request.runs);
       return applicant;
     };
     const applicant = applicantNow(maps.map);
@@ -71,14 +71,14 @@ export class Admission {
    * @throws QdfsError DISK_REFUSED, NOT_ALLOWED
    */
   async #examine(map: ClusterMap, { request, number, member }: Applicant): Promise<"passed" | "tentative"> {
-    const testimony = this.#testimony;
-    if (member !== undefined && member.grpc !== request.grpc && (await testimony.isRunning(member))) throw twin(member, request);
+    const joinChecks = this.#joinChecks;
+    if (member !== undefined && member.grpc !== request.grpc && (await joinChecks.isRunning(member))) throw twin(member, request);
     if (member !== undefined && !isUntouched(map, member)) {
-      const haveAllAnswered = await testimony.askWitnesses(map, member, request.runs);
+      const haveAllAnswered = await joinChecks.checkWithPeers(map, member, request.runs);
       if (!haveAllAnswered && mayPutOff(this.#maps.map, number, request)) return "tentative";
     }
     const neighbour = map.nodes.find((node) => node.grpc === request.grpc && node.number !== number);
-    if (neighbour !== undefined && (await testimony.isRunning(neighbour))) throw addressTaken(neighbour);
+    if (neighbour !== undefined && (await joinChecks.isRunning(neighbour))) throw addressTaken(neighbour);
     return "passed";
   }
 

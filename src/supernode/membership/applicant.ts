@@ -7,8 +7,8 @@ import { QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName } from "../../base/ids.ts";
 import { isAddress, isZone } from "../../base/units.ts";
 import { refuseUnencrypted } from "../../cluster/encryption.ts";
-import { levelOf, tooOldWords } from "../../cluster/format-level.ts";
-import { areRuns, isId } from "../../cluster/lineage.ts";
+import { formatTooOld, levelOf } from "../../cluster/format-level.ts";
+import { areIncarnations, isId } from "../../cluster/lineage.ts";
 import { isUntouched, refuseLaterSnapshot } from "../../cluster/snapshot.ts";
 import { standingOf } from "../../cluster/standing.ts";
 import { refuseOlderServer, storeLevelOf } from "../../cluster/store-level.ts";
@@ -47,7 +47,7 @@ export function applicantIn(map: ClusterMap, request: JoinRequest, enrolled: Nod
 
 /** Everything in the map is shown in terminals, and addresses are parts of commands. @throws QdfsError BAD_REQUEST */
 function checkJoin({ diskId, grpc, http, zone, hostId = "", runs }: JoinRequest): void {
-  const isComplete = diskId !== "" && isId(diskId) && areRuns(runs) && isAddress(grpc) && isAddress(http);
+  const isComplete = diskId !== "" && isId(diskId) && areIncarnations(runs) && isAddress(grpc) && isAddress(http);
   if (!isComplete) throw new QdfsError("BAD_REQUEST", "a Join names the disk and the gRPC and HTTP addresses of its DataNode");
   if (!isZone(zone) || !isZone(hostId))
     throw new QdfsError("BAD_REQUEST", `a zone or host id has at most ${ZONE_CHARS_MAX} characters, and no control characters`);
@@ -56,7 +56,7 @@ function checkJoin({ diskId, grpc, http, zone, hostId = "", runs }: JoinRequest)
 /** Uses an error code that old programs know. @throws QdfsError NOT_ALLOWED: the node cannot write the formats in force */
 function refuseOld(map: ClusterMap, request: JoinRequest): void {
   const known = levelOf(request);
-  if (known < levelOf(map)) throw new QdfsError("NOT_ALLOWED", tooOldWords(map, request.version, known));
+  if (known < levelOf(map)) throw new QdfsError("NOT_ALLOWED", formatTooOld(map, request.version, known));
   refuseOlderServer(map, `qdfs ${request.version}`, storeLevelOf(request));
 }
 

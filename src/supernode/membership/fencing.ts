@@ -8,7 +8,7 @@
 import { QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName } from "../../base/ids.ts";
 import { shellCommand } from "../../base/shell.ts";
-import { andList } from "../../base/words.ts";
+import { andList } from "../../base/text.ts";
 import { isReplica } from "../../cluster/map.ts";
 import { renumbered } from "../../cluster/moves.ts";
 import { distinctSets } from "../../cluster/replica-sets.ts";
@@ -45,10 +45,10 @@ export function fenceOf(map: ClusterMap, node: NodeNumber, adopted: ReadonlySet<
 /** @throws QdfsError CLUSTER_WAITING: the fence is not complete. The message says what an operator can do. */
 export function requireFence(node: Node, fence: Fence): void {
   if (!fence.isPossible || fence.waitsFor.length > 0)
-    throw new QdfsError("CLUSTER_WAITING", waitingWords(node, fence), { moved: true });
+    throw new QdfsError("CLUSTER_WAITING", formatWaiting(node, fence), { moved: true });
 }
 
-function waitingWords({ number, grpc }: Node, { waitsFor, isPossible }: Fence): string {
+function formatWaiting({ number, grpc }: Node, { waitsFor, isPossible }: Fence): string {
   const name = nodeName(number);
   const moved = `${name} is at ${grpc} now, and its old process may still run elsewhere`;
   const vouch = `make sure that the old process will never run again, then run: ${shellCommand`qdfs admit ${name}`}`;

@@ -27,7 +27,7 @@ import { fenceOf, requireFence } from "./fencing.ts";
 import { type MapInForce, storedOrLogged } from "./map-in-force.ts";
 import { LivenessWatch, type NodeLiveness } from "./node-liveness.ts";
 
-const STANDING_WORDS = ["a member", "being drained", "being replaced while it is away", "dead for ever"] as const;
+const STANDING_LABELS = ["a member", "being drained", "being replaced while it is away", "dead for ever"] as const;
 
 /** The map says only that a disk was refused. */
 const REFUSED_EARLIER =
@@ -80,10 +80,10 @@ export class Membership {
     this.#waiting.delete(node.number);
     this.#refusals.delete(node.number);
     // While a node that has moved waits to be admitted, the map names its new run already.
-    const isSameRun = node.run != null && known?.run?.id === node.run.id && !known.entering;
+    const isSameIncarnation = node.run != null && known?.run?.id === node.run.id && !known.entering;
     const nowMs = this.#runtime.clock.monotonicMs();
     const watch = this.#watch(node);
-    watch.joined(nowMs, isSameRun, node);
+    watch.joined(nowMs, isSameIncarnation, node);
     watch.look(nowMs);
     return this.#seen(node);
   }
@@ -95,7 +95,7 @@ export class Membership {
   }
 
   /** Why the disk of this node was refused, here or by another DataNode; empty: it was not. */
-  refusalWords(number: NodeNumber): string {
+  formatRefusal(number: NodeNumber): string {
     return this.#refusals.get(number) ?? refusalIn(this.#watches.get(number)?.heartbeat) ?? "";
   }
 
@@ -145,7 +145,7 @@ export class Membership {
   }
 
   /** The text for operators about a node that waits to be admitted; empty: it does not wait. */
-  waitingWords(number: NodeNumber): string {
+  formatWaiting(number: NodeNumber): string {
     const waiting = this.#waiting.get(number);
     if (waiting === undefined) return "";
     return `waits at ${waiting.grpc} to be admitted. If its old process will never run again, run: ${shellCommand`qdfs admit ${nodeName(number)}`}`;
@@ -222,7 +222,7 @@ export class Membership {
   #seen(node: Node): Node {
     const { state, isHeld: held, isFull: full, format, storeLevel, heartbeat } = this.#watch(node);
     const standing = state === NodeState.UP ? standingOfReturned(node) : standingOf(node);
-    const refused = state !== NodeState.UP && this.refusalWords(node.number) !== "";
+    const refused = state !== NodeState.UP && this.formatRefusal(node.number) !== "";
     // The SuperNode that it joined may have been a version that does not record this.
     const encrypted = heartbeat?.encrypted || node.encrypted;
     return { ...node, state, held, full, format, storeLevel, standing, refused, encrypted };
@@ -308,7 +308,7 @@ export class Membership {
     const fields = { mapVersion, phi: Math.round(suspicion * 10) / 10, flaps };
     const name = nodeName(number);
     const record = (kind: EventKind, words: string) => this.#events.record(kind, number, `${name} ${words}`, fields);
-    if (standingOf(was) !== standingOf(node)) record("node-standing", `is ${STANDING_WORDS[standingOf(node)]}`);
+    if (standingOf(was) !== standingOf(node)) record("node-standing", `is ${STANDING_LABELS[standingOf(node)]}`);
     if (was.state !== node.state) {
       const words = `is ${STATE_NAMES[node.state]}, was ${STATE_NAMES[was.state]}`;
       if (node.state === NodeState.SUSPECT) log.warn(`${name} ${words}`, fields);

@@ -54,8 +54,8 @@ class Track {
     writes.fill(0);
   }
 
-  series(node: NodeNumber, places: readonly number[]): Series {
-    const of = (values: Uint32Array) => places.map((place) => values[place] ?? 0);
+  series(node: NodeNumber, slots: readonly number[]): Series {
+    const of = (values: Uint32Array) => slots.map((slot) => values[slot] ?? 0);
     const { reads, writes, readP50Us, readP99Us, writeP50Us, writeP99Us } = this.#ended;
     return {
       node,
@@ -111,9 +111,9 @@ class Steps {
   /** The last steps that cover this span and have ended. The first one may have begun before this process did. */
   series(spanMs: number, nodes: boolean): readonly Series[] {
     const count = Math.min(Math.ceil(spanMs / this.stepMs), this.#stepsMax, this.#present - this.#first);
-    const places = Array.from({ length: count }, (_, at) => (this.#present - count + at) % this.#stepsMax);
+    const slots = Array.from({ length: count }, (_, at) => (this.#present - count + at) % this.#stepsMax);
     const wanted = [...this.#tracks].filter(([node]) => nodes || node === ALL);
-    return wanted.toSorted(([a], [b]) => a - b).map(([node, track]) => track.series(node, places));
+    return wanted.toSorted(([a], [b]) => a - b).map(([node, track]) => track.series(node, slots));
   }
 
   /** How long ago the last step ended. */

@@ -11,7 +11,7 @@ import type { EventLog } from "./event-log.ts";
 const REPAIRS_TOGETHER_MS = 60_000;
 
 interface Known {
-  readonly run: string;
+  readonly incarnation: string;
   readonly alarms: ReadonlySet<string>;
   /** Repaired copies that were already reported, and when. */
   readonly repaired: number;
@@ -33,17 +33,17 @@ export class NodeReports {
     const kinds = new Set(alarms.map(({ kind }) => kind));
     if (freeBytes < LOW_SPACE_BYTES) kinds.add("low-space"); // the DataNode itself only complains when its disk is full
     for (const kind of kinds)
-      if (!before?.alarms.has(kind)) this.#events.record("alarm-raised", node, `${nodeName(node)}: ${wordsOf(kind)}`);
+      if (!before?.alarms.has(kind)) this.#events.record("alarm-raised", node, `${nodeName(node)}: ${formatAlarmKind(kind)}`);
     for (const kind of before?.alarms ?? [])
-      if (!kinds.has(kind)) this.#events.record("alarm-cleared", node, `${nodeName(node)}: no longer: ${wordsOf(kind)}`);
-    this.#known.set(node, { run, alarms: kinds, ...this.#repaired(node, run, badCopiesRepaired, before) });
+      if (!kinds.has(kind)) this.#events.record("alarm-cleared", node, `${nodeName(node)}: no longer: ${formatAlarmKind(kind)}`);
+    this.#known.set(node, { incarnation: run, alarms: kinds, ...this.#repaired(node, run, badCopiesRepaired, before) });
   }
 
   /** Repairs before the first report to this SuperNode may be of any age. */
-  #repaired(node: NodeNumber, run: string, count: number, before?: Known): Pick<Known, "repaired" | "toldMs"> {
+  #repaired(node: NodeNumber, incarnation: string, count: number, before?: Known): Pick<Known, "repaired" | "toldMs"> {
     const nowMs = this.#clock.monotonicMs();
     if (before === undefined) return { repaired: count, toldMs: nowMs };
-    const repaired = before.run === run ? before.repaired : 0;
+    const repaired = before.incarnation === incarnation ? before.repaired : 0;
     if (count <= repaired || nowMs - before.toldMs < REPAIRS_TOGETHER_MS) return { repaired, toldMs: before.toldMs };
     const copies = count - repaired === 1 ? "1 copy that was" : `${formatCount(count - repaired)} copies that were`;
     this.#events.record("copies-repaired", node, `${nodeName(node)} has repaired ${copies} damaged, missing or outdated`);
@@ -56,6 +56,6 @@ export class NodeReports {
 }
 
 /** The texts of an alarm can contain file names, which not everybody is allowed to see. */
-function wordsOf(kind: string): string {
+function formatAlarmKind(kind: string): string {
   return Object.hasOwn(ALARM_KINDS, kind) ? ALARM_KINDS[kind as AlarmKind] : kind;
 }

@@ -68,7 +68,7 @@ export class Leaving {
       if (dryRun || plan.standing === standingOf(node)) return { map, plan };
       if (plan.standing === undefined) return { map: dismissed(map, node), plan };
       if (step === LeaveStep.REMOVE_DEAD && plan.losing.length > 0 && !acceptLoss)
-        throw new QdfsError("WRONG_STATE", lossWords(map, number, plan.losing.length), { losing: plan.losing.length });
+        throw new QdfsError("WRONG_STATE", formatLoss(map, number, plan.losing.length), { losing: plan.losing.length });
       return { map: withoutEmptyDead(regarded(map, number, plan.standing)), plan };
     });
     return this.#reply(plan.transfers, plan.losing, plan.remaining);
@@ -113,7 +113,7 @@ export class Leaving {
   }
 }
 
-function lossWords(map: ClusterMap, node: NodeNumber, losing: number): string {
+function formatLoss(map: ClusterMap, node: NodeNumber, losing: number): string {
   const { n, w, r } = map.policy;
   const what = w <= n - r + 1 ? `with w=${w}, acknowledged writes` : `with r=${r}, writes that clients have read`;
   const others = Math.min(w, n - r + 1) > 1 ? " and other dead nodes" : "";

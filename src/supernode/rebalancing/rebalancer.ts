@@ -15,7 +15,7 @@
 
 import { codeOf, messageOf } from "../../base/errors.ts";
 import { type NodeNumber, nodeName } from "../../base/ids.ts";
-import { andList } from "../../base/words.ts";
+import { andList } from "../../base/text.ts";
 import { replicasOf } from "../../cluster/map.ts";
 import { begun, finished, joiningIn, type Move, movesOf, type Redirect, redirectsOf } from "../../cluster/moves.ts";
 import { deadOf, placeable } from "../../cluster/standing.ts";

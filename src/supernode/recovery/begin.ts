@@ -9,7 +9,7 @@ import type { ControlDialer, Runtime } from "../../ports.ts";
 import type { MapStore } from "../../supernode-ports.ts";
 import type { ClusterMap } from "../../wire/messages.ts";
 import { firstMap } from "../membership/first-map.ts";
-import { type EarlyCalls, takePlace, withLife } from "../membership/lives.ts";
+import { type EarlyCalls, takeOver, withNewIncarnation } from "../membership/incarnations.ts";
 import { refuseIfServed } from "./generation-guard.ts";
 import { recoverMap } from "./recovery.ts";
 
@@ -25,7 +25,7 @@ export interface BeginParts {
   readonly restored?: boolean | undefined;
   /** The identities of this SuperNode's disk and of this start. */
   readonly diskId: string;
-  readonly life: string;
+  readonly incarnation: string;
   /** The previous process has certainly ended. */
   readonly alone: boolean;
   readonly early: EarlyCalls;
@@ -43,19 +43,19 @@ export interface BeginParts {
  * older copy), SUPERSEDED, BAD_QUORUM, STORAGE_FULL, or any error of recoverMap
  */
 export async function beginMap(parts: BeginParts): Promise<ClusterMap> {
-  const { runtime, control, maps, quorum, recoverFrom = [], life, alone, early, address } = parts;
+  const { runtime, control, maps, quorum, recoverFrom = [], incarnation, alone, early, address } = parts;
   const stored = maps.load();
   if (stored !== undefined && !maps.isBackup) {
     if (parts.recoverFrom !== undefined) throw inUse(stored);
     if (parts.restored === true) {
       await refuseIfServed(runtime, control, stored);
-      const opened = openSnapshot(stored, life, address);
+      const opened = openSnapshot(stored, incarnation, address);
       await maps.save(opened);
       return opened;
     }
-    const begun = withLife(stored, life);
+    const begun = withNewIncarnation(stored, incarnation);
     await maps.save(begun); // before any DataNode hears of it (I1)
-    await maps.save(await takePlace({ runtime, control, address, alone, early }, begun));
+    await maps.save(await takeOver({ runtime, control, address, alone, early }, begun));
   } else if (stored !== undefined || parts.recoverFrom !== undefined) {
     const { diskId, patienceMs, onMap } = parts;
     const from = { addresses: recoverFrom, backup: stored };

@@ -16,12 +16,12 @@
 import { codeOf, QdfsError } from "../../base/errors.ts";
 import { nodeName } from "../../base/ids.ts";
 import { sleep } from "../../base/sleep.ts";
-import { andList } from "../../base/words.ts";
+import { andList } from "../../base/text.ts";
 import { isNewerMap } from "../../cluster/map.ts";
 import { PROBE_MS } from "../../limits.ts";
 import type { ControlDialer, Runtime } from "../../ports.ts";
 import type { ClusterMap } from "../../wire/messages.ts";
-import { ownFlaw, replacedBy } from "../membership/lives.ts";
+import { replacedBy, validateOwnIncarnation } from "../membership/incarnations.ts";
 import { copied, outdated, superseded } from "../membership/replaced.ts";
 
 const ELSEWHERE_MAX = 100;
@@ -51,9 +51,9 @@ export class GenerationGuard {
   }
 
   /** A member reports the generation and life that it follows. */
-  heard(generation: number, life: string): void {
+  heard(generation: number, incarnation: string): void {
     const own = this.#map();
-    const goesByOther = life !== "" && life !== own.lives?.at(-1)?.id; // an earlier life may have issued a map that we lack
+    const goesByOther = incarnation !== "" && incarnation !== own.lives?.at(-1)?.id; // an earlier life may have issued a map that we lack
     if (generation > own.generation || (generation === own.generation && goesByOther)) void this.#look();
   }
 
@@ -61,16 +61,16 @@ export class GenerationGuard {
    * A caller reports the generation and life that it follows, and its map version. `address`: where it answers, HOST:PORT.
    * @throws QdfsError SUPERSEDED: the caller must use another SuperNode
    */
-  claimed(generation: number, version: number, life = "", address?: string): void {
+  claimed(generation: number, version: number, incarnation = "", address?: string): void {
     this.check();
     const own = this.#map();
-    const flaw = generation === own.generation ? ownFlaw(own, life, version) : undefined;
+    const problem = generation === own.generation ? validateOwnIncarnation(own, incarnation, version) : undefined;
     const isAhead = isNewerMap({ ...own, generation, version }, own);
-    if (address !== undefined && (flaw !== undefined || isAhead) && this.#elsewhere.size < ELSEWHERE_MAX)
+    if (address !== undefined && (problem !== undefined || isAhead) && this.#elsewhere.size < ELSEWHERE_MAX)
       this.#elsewhere.add(address);
-    if (flaw !== undefined) {
-      const error = flaw === "older" ? outdated(own) : copied(own);
-      if (flaw === "older" && !own.security) this.#end(error);
+    if (problem !== undefined) {
+      const error = problem === "older" ? outdated(own) : copied(own);
+      if (problem === "older" && !own.security) this.#end(error);
       else void this.#look();
       throw error;
     }

@@ -16,7 +16,7 @@
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName } from "../../base/ids.ts";
 import { sleep } from "../../base/sleep.ts";
-import { andList } from "../../base/words.ts";
+import { andList } from "../../base/text.ts";
 import { followNeed, GENERATION_MAX, openGeneration } from "../../cluster/generation.ts";
 import { isNewerMap } from "../../cluster/map.ts";
 import { distinctSets } from "../../cluster/replica-sets.ts";
@@ -25,7 +25,7 @@ import { GENERATION_LEAP_MAX, RECOVERY_RETRY_MS } from "../../limits.ts";
 import type { Cancel, ControlConnection, ControlDialer, Runtime } from "../../ports.ts";
 import type { ClusterMap, FollowReply, ReplicaSet } from "../../wire/messages.ts";
 import { askToFollow, Followers } from "../membership/followers.ts";
-import { requireEnded } from "../membership/lives.ts";
+import { requireEnded } from "../membership/incarnations.ts";
 
 /** How long one try of a recovery waits for answers. Later answers count for the next try. */
 const RECOVERY_ANSWER_MS = 1_000;
@@ -143,8 +143,8 @@ class Recovery {
   /** Asks the DataNodes that do not follow yet. If one follows another SuperNode, asks all again with the next generation. */
   async #gather(newest: ClusterMap): Promise<void> {
     if (newest.generation >= this.#generation) this.#openNext(newest.generation);
-    const { id: life, address: supernode } = this.#parts;
-    const request = { clusterId: newest.clusterId, generation: this.#generation, life, supernode };
+    const { id: incarnation, address: supernode } = this.#parts;
+    const request = { clusterId: newest.clusterId, generation: this.#generation, life: incarnation, supernode };
     await this.#askAll(this.#addresses(), async (server, address) => {
       try {
         const reply = await askToFollow(server, request);
@@ -268,7 +268,7 @@ class Recovery {
       );
     }
     const short = this.#short(newest);
-    const shown = short.slice(0, SETS_SHOWN).map((set) => this.#shortWords(newest, set));
+    const shown = short.slice(0, SETS_SHOWN).map((set) => this.#formatShortSet(newest, set));
     const more = short.length > SETS_SHOWN ? `; and ${short.length - SETS_SHOWN} more sets like these` : "";
     return new QdfsError(
       "QUORUM_UNAVAILABLE",
@@ -278,7 +278,7 @@ class Recovery {
   }
 
   /** `of dn-1, dn-2 and dn-3 (512 partitions, w=2, r=2) 2 are needed, and 1 follows (dn-2: …; dn-3: …)`. */
-  #shortWords(newest: ClusterMap, set: ReplicaSet): string {
+  #formatShortSet(newest: ClusterMap, set: ReplicaSet): string {
     const missing = set.nodes.filter((number) => !this.#follows(newest, number));
     const got = set.nodes.length - missing.length;
     const why = missing.map((number) => `${nodeName(number)}: ${this.#whyNot(newest, number)}`).join("; ");

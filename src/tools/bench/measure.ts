@@ -7,7 +7,7 @@ import { diskBytes, flushFileSystem, memoryMib, writtenBytes } from "./machine.t
 import { type Cluster, eventually, type StoreDescription } from "./store.ts";
 
 const KINDS = ["put", "get"] as const;
-export type Kind = (typeof KINDS)[number];
+export type WorkloadKind = (typeof KINDS)[number];
 
 export interface ObjectSize {
   readonly bytes: number;
@@ -31,7 +31,7 @@ export interface Settings {
 
 export interface LoadResult {
   readonly sizeBytes: number;
-  readonly kind: Kind;
+  readonly kind: WorkloadKind;
   readonly inFlight: number;
   /** `writtenBytes`: by all servers, for each operation. */
   readonly rounds: (Rate & { readonly writtenBytes: number })[];
@@ -125,7 +125,7 @@ class Workload {
     for (const kind of KINDS) await this.#run(kind, Math.max(...this.#size.inFlight), durationMs);
   }
 
-  async measure(kind: Kind, inFlight: number, durationMs: number): Promise<void> {
+  async measure(kind: WorkloadKind, inFlight: number, durationMs: number): Promise<void> {
     const { cluster, result } = this.#competitor;
     const beforeBytes = writtenBytes(cluster.pids());
     const rate = await this.#run(kind, inFlight, durationMs);
@@ -141,7 +141,7 @@ class Workload {
     result.diskRatios[this.#size.bytes] = grownBytes / (this.#counts.stored * this.#size.bytes);
   }
 
-  async #run(kind: Kind, inFlight: number, durationMs: number): Promise<Rate> {
+  async #run(kind: WorkloadKind, inFlight: number, durationMs: number): Promise<Rate> {
     const rate = await drive(inFlight, durationMs, () => (kind === "put" ? this.#put(this.#counts.puts++) : this.#get()));
     if (kind === "put") await flushFileSystem(this.#competitor.dataDir);
     return rate;
@@ -159,7 +159,12 @@ class Workload {
   }
 }
 
-export function findLoad({ loads }: StoreResult, sizeBytes: number, kind: Kind, inFlight: number): LoadResult | undefined {
+export function findLoad(
+  { loads }: StoreResult,
+  sizeBytes: number,
+  kind: WorkloadKind,
+  inFlight: number,
+): LoadResult | undefined {
   return loads.find((load) => load.sizeBytes === sizeBytes && load.kind === kind && load.inFlight === inFlight);
 }
 

@@ -3,7 +3,7 @@ import { formatRoundSize } from "../../base/units.ts";
 import { type Block, joinBlocks, markdownTable, wrap } from "../markdown.ts";
 import { AGAIN_MS, FAULTS, type Fault, median } from "./load.ts";
 import type { Machine } from "./machine.ts";
-import { type CommandTime, findLoad, type Kind, type LoadResult, type Settings, type StoreResult } from "./measure.ts";
+import { type CommandTime, findLoad, type LoadResult, type Settings, type StoreResult, type WorkloadKind } from "./measure.ts";
 import type { StoreDescription } from "./store.ts";
 
 export interface Run {
@@ -41,12 +41,17 @@ function formatCell(row: Row, store: StoreResult | undefined): string {
   return value === row.ceiling ? `${formatNumber(value)} or more` : formatNumber(value);
 }
 
-function medianOf(sizeBytes: number, kind: Kind, inFlight: number, pick: (round: LoadResult["rounds"][number]) => number) {
+function medianOf(
+  sizeBytes: number,
+  kind: WorkloadKind,
+  inFlight: number,
+  pick: (round: LoadResult["rounds"][number]) => number,
+) {
   return (store: StoreResult) =>
     median(findLoad(store, sizeBytes, kind, inFlight)?.rounds.map(pick).filter(Number.isFinite) ?? []);
 }
 
-function rateRow(sizeBytes: number, kind: Kind, inFlight: number): Row {
+function rateRow(sizeBytes: number, kind: WorkloadKind, inFlight: number): Row {
   const [unit, factor] = sizeBytes < MIB ? ["per second", 1] : ["MiB/s", sizeBytes / MIB];
   const title = `${kind} ${formatRoundSize(sizeBytes)}, ${inFlight} at a time, ${unit}`;
   return { title, better: "more", value: medianOf(sizeBytes, kind, inFlight, ({ perSec }) => perSec * factor) };

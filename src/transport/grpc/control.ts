@@ -12,7 +12,7 @@ import {
   status,
 } from "@grpc/grpc-js";
 import { QdfsError } from "../../base/errors.ts";
-import { Slots } from "../../base/slots.ts";
+import { Semaphore } from "../../base/semaphore.ts";
 import { CONNECT_MS, CONTROL_CALL_MS, CONTROL_REPLY_BYTES_MAX } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import { type ControlApi, servedMethods } from "../control-methods.ts";
@@ -52,7 +52,7 @@ export class GrpcConnection {
   readonly #runtime: Runtime;
   readonly #address: string;
   #client: Client | undefined;
-  readonly #slots = new Slots(CONTROL_CALLS_MAX);
+  readonly #slots = new Semaphore(CONTROL_CALLS_MAX);
 
   constructor(runtime: Runtime, address: string) {
     this.#runtime = runtime;

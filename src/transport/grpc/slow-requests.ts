@@ -4,7 +4,7 @@
  */
 import { ServerInterceptingCall, type ServerInterceptingCallInterface, type ServerInterceptor } from "@grpc/grpc-js";
 import type { Runtime } from "../../ports.ts";
-import { Slots } from "../slots.ts";
+import { OpenLimit } from "../open-limit.ts";
 import { addressOf } from "./callers.ts";
 import { statusOf } from "./status.ts";
 
@@ -14,7 +14,7 @@ const ARRIVAL_MS = 250;
 export const SLOW_REQUESTS_MAX = 32;
 
 export function limitSlowRequests(runtime: Runtime): ServerInterceptor {
-  const slots = new Slots("requests in transit", SLOW_REQUESTS_MAX);
+  const slots = new OpenLimit("requests in transit", SLOW_REQUESTS_MAX);
   return ({ requestStream }, call) => {
     if (requestStream) return new ServerInterceptingCall(call);
     const over = watch(call, runtime, slots);
@@ -32,7 +32,7 @@ export function limitSlowRequests(runtime: Runtime): ServerInterceptor {
 }
 
 /** Refuses the request if it is slow and there is no slot for it. Returns what must be called when it has arrived or ended. */
-function watch(call: ServerInterceptingCallInterface, { timers }: Runtime, slots: Slots): () => void {
+function watch(call: ServerInterceptingCallInterface, { timers }: Runtime, slots: OpenLimit): () => void {
   const address = addressOf(call);
   let isOver = false;
   const enter = (): void => {

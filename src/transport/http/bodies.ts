@@ -2,7 +2,7 @@
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import { MIB } from "../../limits.ts";
 import type { Caller } from "../../ports.ts";
-import { Slots } from "../slots.ts";
+import { OpenLimit } from "../open-limit.ts";
 
 /** Chunk bodies that a DataNode receives in one piece at a time. Beyond this limit they arrive in small pieces. */
 export const BODIES_WHOLE_BYTES_MAX = 64 * MIB;
@@ -10,7 +10,7 @@ export const BODIES_WHOLE_BYTES_MAX = 64 * MIB;
 export const LARGE_BODIES_MAX = 512;
 /** Smaller bodies are always received. So nobody can keep heartbeats out by sending slowly. */
 export const LARGE_BYTES_MIN = 64 * 2 ** 10;
-const slots = new Slots("large requests in transit", LARGE_BODIES_MAX);
+const slots = new OpenLimit("large requests in transit", LARGE_BODIES_MAX);
 
 /** Total size of the bodies that are currently being read in one piece, without those of control calls. */
 let takenWholeBytes = 0;

@@ -72,14 +72,14 @@ export class HttpBulkClient implements BulkClient {
     const ranged = range === undefined ? "" : `range: bytes=${range.start}-${range.end}\r\n`;
     const headers = trace === undefined ? ranged : `${ranged}traceparent: ${trace}\r\n`;
     return await this.#within(http, { sentBytes: 0, signal }, async (link, signal, within) => {
-      const place = (status: number, sizeBytes: number): Uint8Array => {
+      const bufferFor = (status: number, sizeBytes: number): Uint8Array => {
         const isChunk = isGood(status);
         if (sizeBytes > (isChunk ? CHUNK_BYTES_MAX : HTTP_FAILURE_BYTES_MAX))
           throw new QdfsError("CORRUPT", `the answer is too large: ${sizeBytes} bytes`, { http, chunk });
         within(spanMs(sizeBytes));
         return isChunk ? allocate(sizeBytes) : fresh(sizeBytes);
       };
-      const { status, body } = await this.#getter.get(link, chunkTarget(chunk), headers, place, signal);
+      const { status, body } = await this.#getter.get(link, chunkTarget(chunk), headers, bufferFor, signal);
       if (!isGood(status)) throw errorIn(status, Buffer.from(body).toString());
       return body;
     });

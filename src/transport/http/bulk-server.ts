@@ -6,7 +6,7 @@ import { sha256 } from "../../base/checksum.ts";
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import type { ChunkId, Path } from "../../base/ids.ts";
 import { checkedName } from "../../base/register-name.ts";
-import { Slots } from "../../base/slots.ts";
+import { Semaphore } from "../../base/semaphore.ts";
 import type { BulkHandler, Caller, OpenedChunk, SealedBlob } from "../../ports.ts";
 import { traffic } from "../../telemetry/traffic.ts";
 import { receivedPieces } from "./bodies.ts";
@@ -35,7 +35,7 @@ export async function answerBulk(
 }
 
 /** Anyone can have whole chunks read into memory. That is done one at a time. */
-const wholeReads = new Slots(1);
+const wholeReads = new Semaphore(1);
 
 async function digest(chunk: ChunkId, handler: BulkHandler, caller: Caller): Promise<Response> {
   await wholeReads.wait();

@@ -208,7 +208,7 @@ function wireOver(socket: Socket, caller: Caller): ServerWire {
 }
 
 /** What people see when they open the address of a secure server. Browsers do not trust its certificate, and send no proof. */
-const SECURE_WORDS = "This is a server of a secure qdfs cluster. To see the cluster in your browser, run: qdfs console\n";
+const SECURE_HINT = "This is a server of a secure qdfs cluster. To see the cluster in your browser, run: qdfs console\n";
 
 /** `identify` checks the proof of the request, and throws QdfsError ACCESS_DENIED. */
 type Answering = (request: Request, from: string, http: string, identify: () => Caller) => Promise<Response>;
@@ -220,8 +220,8 @@ function traced(tracer: Tracer | undefined, answer: Answering): Answering {
     const parent = checkedTraceparent(request.headers.get("traceparent"));
     if (parent === undefined) return await answer(request, from, http, identify);
     const pathname = URL.parse(request.url)?.pathname ?? "/";
-    const facts = { "url.path": pathname, "server.address": http };
-    const step = { name: `${request.method} /${pathname.split("/", 2)[1]}`, kind: "server", parent, facts } as const;
+    const attributes = { "url.path": pathname, "server.address": http };
+    const step = { name: `${request.method} /${pathname.split("/", 2)[1]}`, kind: "server", parent, attributes } as const;
     return await tracer.during(step, () => answer(request, from, http, identify));
   };
 }
@@ -242,7 +242,7 @@ function answering(options: HttpServerOptions, unsent: UnsentAnswers): Answering
     // old listener still gets some of these questions.
     if (gate && pathname === "/" && request.method === "HEAD")
       return new Response(null, { headers: { [SERVER_HEADER]: gate.server } });
-    if (gate && pathname === "/" && reading) return new Response(SECURE_WORDS);
+    if (gate && pathname === "/" && reading) return new Response(SECURE_HINT);
     const isMetrics = pathname === "/metrics" && reading;
     // If a server listens only on an external address, requests from its own machine come from that address.
     if (isMetrics && (isLoopback(from) || from === host)) return new Response(metrics());

@@ -72,7 +72,7 @@ export class MemoryNetwork {
   readonly #dead = new Set<string>();
   readonly #held = new Map<string, (() => void)[]>();
   readonly #delayMs: () => number;
-  readonly #hostOf: (place: string) => string;
+  readonly #hostOf: (endpoint: string) => string;
   readonly #security: MemorySecurity | undefined;
 
   /**
@@ -82,7 +82,7 @@ export class MemoryNetwork {
   constructor(
     runtime: Runtime,
     delayMs: () => number = () => 0.1,
-    hostOf: (place: string) => string = (place) => place,
+    hostOf: (endpoint: string) => string = (endpoint) => endpoint,
     security?: MemorySecurity,
   ) {
     this.#runtime = runtime;
@@ -96,8 +96,8 @@ export class MemoryNetwork {
   }
 
   /** What a server learns about the process at this place. */
-  callerAt(place: string): Caller {
-    return { address: place, node: 0, grant: this.#security?.grantOf(this.#hostOf(place)) };
+  callerAt(endpoint: string): Caller {
+    return { address: endpoint, node: 0, grant: this.#security?.grantOf(this.#hostOf(endpoint)) };
   }
 
   /** @throws QdfsError ADDRESS_IN_USE */
@@ -134,8 +134,8 @@ export class MemoryNetwork {
   }
 
   /** From now on, no message leaves or reaches this place. */
-  silence(place: string): void {
-    this.#dead.add(place);
+  silence(endpoint: string): void {
+    this.#dead.add(endpoint);
   }
 
   /** Cuts or restores both directions. */

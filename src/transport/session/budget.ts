@@ -8,7 +8,7 @@
  * answer a client (prepare, accept) waits only for a disk. So it ends, and frees its memory.
  */
 import { SESSION_BUFFER_BYTES_MAX } from "../../limits.ts";
-import { Slots } from "../slots.ts";
+import { OpenLimit } from "../open-limit.ts";
 
 /** Requests in progress and their answers, of all sessions together. */
 export const BUDGET_BYTES = 32 * 2 ** 20;
@@ -18,7 +18,7 @@ export const SHARE_BYTES = 768 * 2 ** 10;
 export const SESSIONS_MAX = 8_192;
 
 export class SessionBudget {
-  readonly slots = new Slots("sessions", SESSIONS_MAX);
+  readonly slots = new OpenLimit("sessions", SESSIONS_MAX);
   #usedBytes = 0;
   /** Sessions that use any memory. */
   #users = 0;

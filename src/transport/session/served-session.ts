@@ -6,7 +6,7 @@
  * not taken are counted. If the budget of all sessions (budget.ts) does not allow more, requests wait and the wire is not
  * read. They go on when the session itself has freed memory.
  */
-import { noteAnswer } from "../../access/deeds.ts";
+import { noteAnswer } from "../../access/audit-events.ts";
 import { kindOf, refusalOf } from "../../access/table.ts";
 import { assert, QdfsError } from "../../base/errors.ts";
 import { nodeName } from "../../base/ids.ts";

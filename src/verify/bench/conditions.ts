@@ -1,8 +1,8 @@
 /** The conditions of a run in words. Figures are never shown without them. */
 import { formatCount, formatMany, formatSize } from "../../base/units.ts";
-import { hasContent, type Kind } from "./mix.ts";
+import { hasContent, type OperationKind } from "./mix.ts";
 import type { BenchResult } from "./result.ts";
-import { sizesWords } from "./sizes.ts";
+import { formatSizes } from "./sizes.ts";
 
 /** All conditions, in several lines. */
 export function conditionLines(result: BenchResult): readonly string[] {
@@ -12,17 +12,17 @@ export function conditionLines(result: BenchResult): readonly string[] {
   const warmUp = result.warmUpSec > 0 ? ` after ${result.warmUpSec} s of warm-up` : "";
   return [
     `${result.mix}: ${formatMany(clients, "client")} × ${inFlight} in flight${processes}, ${load}, ${result.durationSec.toFixed(1)} s${warmUp}`,
-    `N=${quorum.n} W=${quorum.w} R=${quorum.r} (${quorum.name}), fsync before every acknowledgement, ${sizesWords(result.sizes)} × ${formatCount(result.files)} files (${result.keys}) in ${result.directory}`,
+    `N=${quorum.n} W=${quorum.w} R=${quorum.r} (${quorum.name}), fsync before every acknowledgement, ${formatSizes(result.sizes)} × ${formatCount(result.files)} files (${result.keys}) in ${result.directory}`,
     `qdfs ${result.version}, ${result.startedAt}; the bench ran on ${formatMany(machine.cores, "core")} (${machine.cpu}), ${formatSize(machine.memoryBytes)}, ${machine.os}`,
     ...missing.map(({ message }) => `MISSING: ${message}; the figures only cover the other processes`),
   ];
 }
 
 /** The conditions that matter for a figure of one kind, short enough for its table row. */
-export function rowConditions(result: BenchResult, kind: Kind): string {
+export function rowConditions(result: BenchResult, kind: OperationKind): string {
   const { quorum, clients, procs, inFlight, ratePerSec, sizes, machine } = result;
   return [
-    ...(hasContent(kind) ? [sizesWords(sizes)] : []),
+    ...(hasContent(kind) ? [formatSizes(sizes)] : []),
     `${clients * inFlight} in flight${procs === 1 ? "" : ` from ${procs} processes`}${ratePerSec === null ? "" : ` at ${ratePerSec}/s`}`,
     `N=${quorum.n} W=${quorum.w} R=${quorum.r}`,
     "fsync",

@@ -1,7 +1,7 @@
 /** Counts per kind of operation and per node. Counts of other processes and intervals can be added. */
 import { type ErrorCode, isErrorCode } from "../../base/errors.ts";
 import { type CurvePoint, Latencies, type LatencySummary } from "./latency.ts";
-import { KINDS, type Kind } from "./mix.ts";
+import { KINDS, type OperationKind } from "./mix.ts";
 
 export interface KindResult extends LatencySummary {
   /** Completed operations. Latencies, bytes and rates only cover these. */
@@ -37,7 +37,7 @@ export interface KindCountsWire {
 
 /** The encoding for other processes. */
 export interface LoadCountsWire {
-  readonly kinds: Readonly<Partial<Record<Kind, KindCountsWire>>>;
+  readonly kinds: Readonly<Partial<Record<OperationKind, KindCountsWire>>>;
   readonly nodes: Readonly<Record<string, NodeCounts>>;
 }
 
@@ -118,7 +118,7 @@ export function perSecOf(count: number, durationSec: number): number {
   return durationSec > 0 ? Math.round((count / durationSec) * 10) / 10 : 0;
 }
 
-function ofEach<Value>(make: (kind: Kind) => Value): Record<Kind, Value> {
+function ofEach<Value>(make: (kind: OperationKind) => Value): Record<OperationKind, Value> {
   return {
     put: make("put"),
     get: make("get"),
@@ -131,7 +131,7 @@ function ofEach<Value>(make: (kind: Kind) => Value): Record<Kind, Value> {
 }
 
 export class LoadCounts {
-  readonly kinds: Readonly<Record<Kind, KindCounts>> = ofEach(() => new KindCounts());
+  readonly kinds: Readonly<Record<OperationKind, KindCounts>> = ofEach(() => new KindCounts());
   readonly #nodes = new Map<string, NodeCounts>();
 
   constructor(nodes: readonly string[]) {
@@ -150,7 +150,7 @@ export class LoadCounts {
   }
 
   /** Counts a put or any other change. */
-  put(latencyMs: number, node: string, bytes: number, kind: Kind = "put"): void {
+  put(latencyMs: number, node: string, bytes: number, kind: OperationKind = "put"): void {
     this.kinds[kind].done(latencyMs, bytes);
     this.#countsOf(node).puts++;
   }
@@ -164,11 +164,11 @@ export class LoadCounts {
     this.kinds.ls.done(latencyMs, 0);
   }
 
-  refused(kind: Kind): void {
+  refused(kind: OperationKind): void {
     this.kinds[kind].refused++;
   }
 
-  error(kind: Kind, code: ErrorCode): void {
+  error(kind: OperationKind, code: ErrorCode): void {
     this.kinds[kind].failed(code);
   }
 
@@ -188,7 +188,7 @@ export class LoadCounts {
     return { kinds: Object.fromEntries(ran.map((kind) => [kind, this.kinds[kind].wire()])), nodes: this.perNode() };
   }
 
-  operations(durationSec: number): Record<Kind, KindResult> {
+  operations(durationSec: number): Record<OperationKind, KindResult> {
     return ofEach((kind) => this.kinds[kind].result(durationSec));
   }
 

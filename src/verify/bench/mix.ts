@@ -5,12 +5,12 @@ import type { Random } from "../../ports.ts";
 
 /** `create` is a put that requires the file to be absent, `replace` one that requires the newest version known to the bench. */
 export const KINDS = ["put", "get", "ls", "rm", "create", "replace", "restore"] as const;
-export type Kind = (typeof KINDS)[number];
+export type OperationKind = (typeof KINDS)[number];
 
 export interface Mix {
   readonly name: string;
   /** Kinds with their weights. Each kind appears once. */
-  readonly parts: readonly (readonly [Kind, number])[];
+  readonly parts: readonly (readonly [OperationKind, number])[];
   /** Files per directory, if a listing shows one directory. Null if it shows everything, or the files of one node. */
   readonly filesPerDirectory: number | null;
 }
@@ -43,7 +43,7 @@ export function isSingle(text: string): text is keyof typeof SINGLES {
 
 /** Parses `get=6,put=3,rm`: kinds with their weights (default 1). @throws QdfsError BAD_USAGE */
 export function parseOperations(text: string): Mix {
-  const parts = new Map<Kind, number>();
+  const parts = new Map<OperationKind, number>();
   for (const part of text.split(",")) {
     const [name, count = "1", ...more] = part.split("=");
     const kind = KINDS.find((candidate) => candidate === name);
@@ -60,7 +60,7 @@ export function parseOperations(text: string): Mix {
 }
 
 /** Draws kinds of operations in proportion to their weights. */
-export function kindDrawer({ parts }: Mix, random: Random): () => Kind {
+export function kindDrawer({ parts }: Mix, random: Random): () => OperationKind {
   const sum = parts.reduce((total, [, count]) => total + count, 0);
   const last = parts.at(-1)?.[0] ?? "get";
   return () => {
@@ -73,12 +73,12 @@ export function kindDrawer({ parts }: Mix, random: Random): () => Kind {
   };
 }
 
-export function hasAny({ parts }: Mix, kinds: readonly Kind[]): boolean {
+export function hasAny({ parts }: Mix, kinds: readonly OperationKind[]): boolean {
   return parts.some(([kind]) => kinds.includes(kind));
 }
 
 /** True if the operation transfers the content of a file. */
-export function hasContent(kind: Kind): boolean {
+export function hasContent(kind: OperationKind): boolean {
   return kind !== "ls" && kind !== "rm" && kind !== "restore";
 }
 

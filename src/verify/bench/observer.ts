@@ -1,12 +1,12 @@
 /** One finished operation, as the trace shows it to people and the history records it for a checker. */
 import type { ErrorCode } from "../../base/errors.ts";
 import type { Precondition, RecordedListing, RecordedOperation, Refusal } from "../check/history.ts";
-import type { Kind } from "./mix.ts";
+import type { OperationKind } from "./mix.ts";
 
 export interface Operation {
   /** 1 … clients. */
   readonly client: number;
-  readonly kind: Kind;
+  readonly kind: OperationKind;
   /** For a listing, this is the directory. Null means the whole file system. */
   readonly path: string | null;
   /** The node that coordinated the put or sent the bytes. For a listing of one node, that node. */
@@ -49,7 +49,7 @@ export function recordOf(operation: Operation): RecordedOperation | undefined {
   };
 }
 
-function recordedKind(kind: Kind): RecordedOperation["kind"] | undefined {
+function recordedKind(kind: OperationKind): RecordedOperation["kind"] | undefined {
   if (kind === "ls") return undefined;
   return kind === "create" || kind === "replace" ? "put" : kind;
 }

@@ -6,7 +6,7 @@ import type { Runtime } from "../../ports.ts";
 import { failedChange } from "../check/failure.ts";
 import { drawerOf } from "./keys.ts";
 import type { Meter } from "./meter.ts";
-import { hasAny, hasContent, type Kind, kindDrawer, type Mix } from "./mix.ts";
+import { hasAny, hasContent, kindDrawer, type Mix, type OperationKind } from "./mix.ts";
 import type { Observer, Operation } from "./observer.ts";
 import type { BenchPlan } from "./plan.ts";
 import type { Share } from "./share.ts";
@@ -26,7 +26,7 @@ function directoryOf(directory: Path, index: number, { filesPerDirectory }: Mix)
 /** A restore selects one of this many versions before the newest known one. */
 const RESTORED_VERSIONS = 3;
 
-type ChangeKind = Exclude<Kind, "get" | "ls">;
+type ChangeKind = Exclude<OperationKind, "get" | "ls">;
 type Change = Pick<Operation, "path" | "valueId" | "precondition" | "of">;
 
 export interface OperationsOptions {
@@ -51,7 +51,7 @@ export class Operations {
   readonly #observer: Observer | undefined;
   readonly #values: Values;
   readonly #originMs: number;
-  readonly #drawKind: () => Kind;
+  readonly #drawKind: () => OperationKind;
   readonly #drawKey: () => number;
   /** The newest known version of each file. Undefined if the mix has no operation that needs one. */
   readonly #newest: Map<Path, number> | undefined;
@@ -193,7 +193,7 @@ export class Operations {
   /** Returns true for a refusal, when the file's state did not allow the operation. */
   #failed(
     client: number,
-    kind: Kind,
+    kind: OperationKind,
     callMs: number,
     meter: Meter | undefined,
     error: unknown,
@@ -210,11 +210,11 @@ export class Operations {
     return refused;
   }
 
-  #observe(client: number, kind: Kind, callMs: number, returnMs: number, what: Partial<Operation>): void {
+  #observe(client: number, kind: OperationKind, callMs: number, returnMs: number, what: Partial<Operation>): void {
     this.#observer?.operation(this.#operation(client, kind, callMs, returnMs, what));
   }
 
-  #operation(client: number, kind: Kind, callMs: number, returnMs: number, what: Partial<Operation>): Operation {
+  #operation(client: number, kind: OperationKind, callMs: number, returnMs: number, what: Partial<Operation>): Operation {
     return {
       client,
       kind,

@@ -1,14 +1,14 @@
 /** The result as a self-contained HTML page: no scripts, no network, inline plots, light and dark mode. */
 import { formatCount, formatSize } from "../../base/units.ts";
 import { type Chart, COLOURS, chartHtml, escapeHtml, type Line } from "../../views/chart.ts";
-import { judgementLines } from "../check/words.ts";
+import { judgementLines } from "../check/format.ts";
 import { conditionLines, rowConditions } from "./conditions.ts";
-import { hasContent, type Kind } from "./mix.ts";
+import { hasContent, type OperationKind } from "./mix.ts";
 import { STYLE } from "./page-style.ts";
 import { type BenchResult, kindsOf } from "./result.ts";
 import type { SeriesRow } from "./series.ts";
 
-const KIND_COLOURS: Readonly<Record<Kind, number>> = { get: 0, put: 1, ls: 2, rm: 3, create: 4, replace: 5, restore: 6 };
+const KIND_COLOURS: Readonly<Record<OperationKind, number>> = { get: 0, put: 1, ls: 2, rm: 3, create: 4, replace: 5, restore: 6 };
 const TOTAL_COLOUR = 7;
 
 export function pageOf(result: BenchResult): string {
@@ -53,7 +53,7 @@ function charts(result: BenchResult): readonly Chart[] {
   const { series } = result;
   const kinds = kindsOf(result);
   const seconds = { label: "seconds since measuring began", scale: "linear" } as const;
-  const perKind = (name: string, value: (row: SeriesRow, kind: Kind) => number | undefined, dashed: boolean): Line[] =>
+  const perKind = (name: string, value: (row: SeriesRow, kind: OperationKind) => number | undefined, dashed: boolean): Line[] =>
     kinds.map((kind) => ({
       name: `${kind}${name}`,
       colour: KIND_COLOURS[kind],
@@ -110,7 +110,7 @@ function charts(result: BenchResult): readonly Chart[] {
 }
 
 /** Undefined if no operation was completed, because then there is no latency. */
-function latencyOf(row: SeriesRow, kind: Kind) {
+function latencyOf(row: SeriesRow, kind: OperationKind) {
   const counted = row.operations[kind];
   return counted === undefined || counted.count === 0 ? undefined : counted;
 }
@@ -123,7 +123,7 @@ function timed(series: readonly SeriesRow[], value: (row: SeriesRow) => number |
   });
 }
 
-function tile(kind: Kind, result: BenchResult): string {
+function tile(kind: OperationKind, result: BenchResult): string {
   const { perSec, p50Ms, p99Ms, maxMs, bytesPerSec } = result.operations[kind];
   const bytes = hasContent(kind) ? `, ${formatSize(bytesPerSec)}/s` : "";
   return `<div class="tile c${KIND_COLOURS[kind]}"><h3>${kind}</h3><strong>${formatCount(Math.round(perSec))}<small>/s${bytes}</small></strong><p>p50 ${ms(p50Ms)} · p99 ${ms(p99Ms)} · max ${ms(maxMs)} ms</p><p class="conditions">${escapeHtml(rowConditions(result, kind))}</p></div>`;

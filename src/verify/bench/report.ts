@@ -1,10 +1,10 @@
 /** The result as tables. Every row of figures also shows its conditions, so that it can be quoted. */
 import { columnsOf, tableLines } from "../../base/table.ts";
 import { formatCount, formatSize } from "../../base/units.ts";
-import { judgementLines } from "../check/words.ts";
+import { judgementLines } from "../check/format.ts";
 import { conditionLines, rowConditions } from "./conditions.ts";
 import type { KindResult } from "./load-counts.ts";
-import { hasContent, KINDS, type Kind } from "./mix.ts";
+import { hasContent, KINDS, type OperationKind } from "./mix.ts";
 import { type BenchResult, errorsOf, kindsOf } from "./result.ts";
 import type { SeriesRow } from "./series.ts";
 
@@ -48,7 +48,7 @@ export function seriesLine(row: SeriesRow): string {
   return `${row.fromSec.toFixed(0).padStart(4)} s  ${[...kinds, ...errors].join("; ") || "no operation ended"}`;
 }
 
-function rowOf(kind: Kind, result: KindResult, conditions: string): Row {
+function rowOf(kind: OperationKind, result: KindResult, conditions: string): Row {
   const { count, perSec, bytesPerSec, p50Ms, p95Ms, p99Ms, p999Ms, maxMs, errors } = result;
   return [
     kind,
@@ -92,7 +92,7 @@ function errorLines(result: BenchResult): readonly string[] {
   return ["", ...KINDS.flatMap((kind) => errorsOfKind(kind, result.operations[kind]))];
 }
 
-function errorsOfKind(kind: Kind, { errorCodes }: KindResult): readonly string[] {
+function errorsOfKind(kind: OperationKind, { errorCodes }: KindResult): readonly string[] {
   return Object.entries(errorCodes).map(
     ([code, count]) =>
       `${kind}: ${formatCount(count)} × ${code}${code === "OUTCOME_UNKNOWN" ? " (may or may not have been done)" : ""}`,

@@ -69,7 +69,7 @@ function resultFigures(result: Readonly<Record<string, unknown>>): ResultFigures
   const conditions = new Map<string, string>();
   for (const name of CONDITIONS) {
     const said = result[name] === undefined ? UNSAID[name] : result[name];
-    if (said !== undefined) conditions.set(name, inWords(said));
+    if (said !== undefined) conditions.set(name, formatValue(said));
   }
   const seconds = result.durationSec;
   // This is measured, so it always differs by some milliseconds.
@@ -95,11 +95,11 @@ function figuresOf(kind: string, result: Readonly<Record<string, unknown>>): rea
 }
 
 /** `{"n":3,"w":2}` as `n=3 w=2`. */
-function inWords(value: unknown): string {
+function formatValue(value: unknown): string {
   if (value === null) return "none";
   if (typeof value !== "object") return String(value);
   return Object.entries(value)
-    .map(([name, inner]) => `${name}=${inWords(inner)}`)
+    .map(([name, inner]) => `${name}=${formatValue(inner)}`)
     .join(" ");
 }
 

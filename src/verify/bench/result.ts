@@ -3,7 +3,7 @@ import type { ErrorCode } from "../../base/errors.ts";
 import type { BenchCheck } from "./check.ts";
 import type { Keys } from "./keys.ts";
 import type { KindResult, NodeCounts } from "./load-counts.ts";
-import { KINDS, type Kind } from "./mix.ts";
+import { KINDS, type OperationKind } from "./mix.ts";
 import type { SeriesRow } from "./series.ts";
 import type { Sizes } from "./sizes.ts";
 import type { Stability } from "./stability.ts";
@@ -51,7 +51,7 @@ export interface BenchResult extends Origin {
   readonly fsync: true;
   /** When measuring began, ISO 8601. */
   readonly startedAt: string;
-  readonly operations: Readonly<Record<Kind, KindResult>>;
+  readonly operations: Readonly<Record<OperationKind, KindResult>>;
   /** Puts by coordinator, gets by the node that sent the bytes. */
   readonly perNode: Readonly<Record<string, NodeCounts>>;
   readonly seriesIntervalSec: number;
@@ -82,6 +82,6 @@ export function errorsOf(result: BenchResult): number {
 }
 
 /** Kinds with at least one finished operation. */
-export function kindsOf({ operations }: Pick<BenchResult, "operations">): readonly Kind[] {
+export function kindsOf({ operations }: Pick<BenchResult, "operations">): readonly OperationKind[] {
   return KINDS.filter((kind) => operations[kind].count + operations[kind].refused + operations[kind].errors > 0);
 }

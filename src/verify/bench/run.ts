@@ -130,7 +130,7 @@ class Run {
     const { plan, nodes } = this.#job;
     const { clock } = this.#runtime;
     await this.#preload();
-    this.#ports.progress?.(words(plan));
+    this.#ports.progress?.(formatPlan(plan));
     const series: SeriesRow[] = [];
     const processes = fleet?.processes ?? [this.#thisProcess()];
     const intervalMs = intervalMsOf(plan);
@@ -181,7 +181,7 @@ class Run {
       seriesIntervalSec: intervalMs / 1000,
       series,
       ...(plan.untilStable ? { stability: merged.stability } : {}),
-      ...(found.size > 0 ? { found: foundWords(found) } : {}),
+      ...(found.size > 0 ? { found: foundByNode(found) } : {}),
       ...(missing.length > 0 ? { missingProcesses: missing.map(({ code, message }) => ({ code, message })) } : {}),
     };
   }
@@ -223,7 +223,7 @@ class Run {
   }
 }
 
-function words(plan: BenchPlan): string {
+function formatPlan(plan: BenchPlan): string {
   const warmUp = plan.warmUpMs > 0 ? `warming up for ${plan.warmUpMs / 1000} s, then ` : "";
   const until = plan.untilStable ? "until the throughput is stable, at most " : "for ";
   return `${warmUp}measuring ${until}${plan.durationMs / 1000} s`;
@@ -267,7 +267,7 @@ function foundBy(ends: readonly LoadEnd[]): ReadonlyMap<string, number> {
   return found;
 }
 
-function foundWords(found: ReadonlyMap<string, number>): NonNullable<BenchResult["found"]> {
+function foundByNode(found: ReadonlyMap<string, number>): NonNullable<BenchResult["found"]> {
   const perNode = [...found].filter(([node]) => node !== "");
   return {
     files: found.get("") ?? 0,

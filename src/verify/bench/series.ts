@@ -1,7 +1,7 @@
 /** The run over time: one row per interval. */
 
 import { type LoadCounts, type NodeCounts, perSecOf } from "./load-counts.ts";
-import { KINDS, type Kind } from "./mix.ts";
+import { KINDS, type OperationKind } from "./mix.ts";
 
 /** One interval of the run, merged from all processes. */
 export interface Interval {
@@ -28,12 +28,12 @@ export interface SeriesRow {
   readonly perSec: number;
   readonly errors: number;
   /** Only kinds with operations that were done or failed. */
-  readonly operations: Readonly<Partial<Record<Kind, SeriesKind>>>;
+  readonly operations: Readonly<Partial<Record<OperationKind, SeriesKind>>>;
   readonly perNode: Readonly<Record<string, NodeCounts>>;
 }
 
 export function seriesRow({ fromSec, durationSec, counts }: Interval): SeriesRow {
-  const operations: Partial<Record<Kind, SeriesKind>> = {};
+  const operations: Partial<Record<OperationKind, SeriesKind>> = {};
   let errors = 0;
   for (const kind of KINDS) {
     const counted = counts.kinds[kind];

@@ -101,7 +101,7 @@ export function meanBytesOf(sizes: Sizes): number {
 }
 
 /** `4.0 KiB`, `4.0 KiB to 64.0 KiB`, `mixed sizes (mean 164 KiB)`. */
-export function sizesWords(sizes: Sizes): string {
+export function formatSizes(sizes: Sizes): string {
   switch (sizes.kind) {
     case "fixed":
       return formatSize(sizes.bytes);

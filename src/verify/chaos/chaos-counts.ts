@@ -2,7 +2,7 @@
 import { type ErrorCode, isDefinite } from "../../base/errors.ts";
 
 export const KINDS = ["put", "get", "rm", "ls"] as const;
-export type Kind = (typeof KINDS)[number];
+export type OperationKind = (typeof KINDS)[number];
 
 export interface KindCounts {
   /** Acknowledged or answered. */
@@ -19,12 +19,12 @@ export class ChaosCounts {
     KINDS.map((kind) => [kind, { ok: 0, failed: 0, unknown: 0, errorCodes: new Map<ErrorCode, number>() }]),
   );
 
-  ok(kind: Kind): void {
+  ok(kind: OperationKind): void {
     const counts = this.#counts.get(kind);
     if (counts !== undefined) counts.ok++;
   }
 
-  error(kind: Kind, code: ErrorCode): void {
+  error(kind: OperationKind, code: ErrorCode): void {
     const counts = this.#counts.get(kind);
     if (counts === undefined) return;
     if (kind === "get" || kind === "ls" || isDefinite(code)) counts.failed++;

@@ -29,7 +29,7 @@ export interface ClusterUnderTest {
   /** Damages one chunk file. Returns a description, or undefined if there is no chunk. */
   damageChunk(server: ServerName, random: Random): string | undefined;
   /** Damages the database of a stopped server. `undo` restores it. */
-  damageDatabase(server: ServerName, random: Random): { readonly words: string; readonly undo: Undo };
+  damageDatabase(server: ServerName, random: Random): { readonly description: string; readonly undo: Undo };
   /** From now on, the wall clock of the server, or of all clients, is wrong by this much. */
   shiftClock(server: ServerName | typeof CLIENT, shiftMs: number): void;
 }

@@ -76,7 +76,7 @@ export async function compareAll(
       if (typeof now === "string") wrong.push(now);
       else {
         if (now !== null) live.set(path, now.version);
-        if (!explained(fate, now)) wrong.push(changed(path, fate, now));
+        if (!explained(fate, now)) wrong.push(formatChange(path, fate, now));
       }
     }
   };
@@ -106,7 +106,7 @@ export function explained({ version, valueId, open }: FileFate, now: Now): boole
   return now.version > (version ?? 0) && open.includes(now.valueId);
 }
 
-function changed(path: Path, { version, valueId }: FileFate, now: Now): string {
+function formatChange(path: Path, { version, valueId }: FileFate, now: Now): string {
   const was = version === null ? "absent" : `version ${version} (${valueId})`;
   const is = now === null ? "absent" : `version ${now.version} (${now.valueId})`;
   return `${path}: was ${was} when it was checked and is ${is} at the end, but no operation explains that`;

@@ -8,10 +8,10 @@ import type { Path } from "../../base/ids.ts";
 import { sleep } from "../../base/sleep.ts";
 import type { Runtime } from "../../ports.ts";
 import type { Version } from "../../wire/messages.ts";
+import { operationLine } from "../check/format.ts";
 import type { RecordedListing, RecordedOperation } from "../check/history.ts";
 import { type Judgement, judge } from "../check/judge.ts";
 import type { Violation } from "../check/verdict.ts";
-import { operationLine } from "../check/words.ts";
 import type { Recorded, Round } from "./round.ts";
 import type { ChaosClient, Workload } from "./workload.ts";
 
@@ -134,7 +134,7 @@ export class Judge {
     this.#operationsOpen += judgement.operationsOpen;
     this.#listingsChecked += judgement.listingsChecked;
     this.#filesGivenUp += judgement.filesGivenUp;
-    for (const violation of judgement.violations) this.blame(violationWords(violation));
+    for (const violation of judgement.violations) this.blame(formatViolation(violation));
   }
 
   #sleep(delayMs: number): Promise<void> {
@@ -142,7 +142,7 @@ export class Judge {
   }
 }
 
-function violationWords({ path, contradiction, operations }: Violation): string {
+function formatViolation({ path, contradiction, operations }: Violation): string {
   return [`${path}: ${contradiction}`, ...operations.map((operation) => `    ${operationLine(operation)}`)].join("\n");
 }
 

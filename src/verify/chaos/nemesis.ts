@@ -147,8 +147,8 @@ export class Nemesis {
   async #damageDatabase(server: ServerName, lastsMs: number): Promise<void> {
     const { cluster, random, say } = this.#ports;
     await cluster.kill(server);
-    const { words, undo } = cluster.damageDatabase(server, random);
-    say(`  ${server}: ${words}`);
+    const { description, undo } = cluster.damageDatabase(server, random);
+    say(`  ${server}: ${description}`);
     await this.#sleep(lastsMs);
     try {
       await this.#start(server);

@@ -9,7 +9,7 @@ import type { Client } from "../../client/client.ts";
 import type { Runtime } from "../../ports.ts";
 import { failedChange } from "../check/failure.ts";
 import type { Precondition, RecordedListing, RecordedOperation } from "../check/history.ts";
-import { ChaosCounts, type Kind } from "./chaos-counts.ts";
+import { ChaosCounts, type OperationKind } from "./chaos-counts.ts";
 import { Contents, valueIdOf } from "./contents.ts";
 import { type Recorded, Round } from "./round.ts";
 
@@ -173,7 +173,7 @@ export class Workload {
     precondition: Precondition | undefined,
     work: () => Promise<{ readonly version: number }>,
   ): Promise<boolean> {
-    const kind: Kind = call.kind === "rm" ? "rm" : "put";
+    const kind: OperationKind = call.kind === "rm" ? "rm" : "put";
     const what = { ...call, valueId, ...(precondition === undefined ? {} : { precondition }) };
     try {
       const { version } = await work();
@@ -205,7 +205,7 @@ export class Workload {
     this.#record(round, recorded);
   }
 
-  async #counted(kind: Kind, work: () => Promise<unknown>): Promise<boolean> {
+  async #counted(kind: OperationKind, work: () => Promise<unknown>): Promise<boolean> {
     try {
       await work();
       this.counts.ok(kind);
@@ -216,7 +216,7 @@ export class Workload {
     }
   }
 
-  #failed(kind: Kind, error: unknown): void {
+  #failed(kind: OperationKind, error: unknown): void {
     const code = codeOf(error);
     if (code === undefined) throw error;
     this.#ports.failed(`${kind} failed: ${code}: ${messageOf(error)}`);

@@ -13,7 +13,7 @@
  */
 import { Claims } from "./claims.ts";
 import type { RecordedOperation } from "./history.ts";
-import { agrees, answers, changed, ERASED, type FileState, NEVER_WRITTEN, roleOf, versionOf } from "./model.ts";
+import { agrees, answers, applyChange, ERASED, type FileState, NEVER_WRITTEN, roleOf, versionOf } from "./model.ts";
 import { OpenChanges } from "./open-changes.ts";
 import { Unplaced } from "./unplaced.ts";
 
@@ -127,7 +127,7 @@ class FileSearch {
     for (const group of this.#open.groupsFor(version)) {
       const operation = this.#open.candidate(group, horizonNs);
       if (operation === undefined || this.#claims?.allows(version, operation) === false) continue;
-      const after = changed(state, operation);
+      const after = applyChange(state, operation);
       if (after !== undefined) choices.push({ state: after, group });
     }
     const isEmpty = state.version === 0 && state.last > 0; // all versions were discarded
@@ -139,7 +139,7 @@ class FileSearch {
   #done(state: FileState, index: number): readonly Choice[] {
     const operation = this.#unplaced.operations[index];
     if (operation === undefined || roleOf(operation) !== "change") return [];
-    const after = changed(state, operation);
+    const after = applyChange(state, operation);
     return after !== undefined && answers(after, operation) ? [{ state: after, required: index }] : [];
   }
 

@@ -26,9 +26,9 @@ export const ERASED: FileState = { ...NEVER_WRITTEN, restarted: true };
  * The role of an operation in the search. `change`: it took effect once. `open`: it may have taken effect once. `observation`: it
  * left the file unchanged, but its answer says something about it. `nothing`: it has neither an effect nor a relevant answer.
  */
-export type Role = "change" | "open" | "observation" | "nothing";
+export type OperationRole = "change" | "open" | "observation" | "nothing";
 
-export function roleOf(operation: RecordedOperation): Role {
+export function roleOf(operation: RecordedOperation): OperationRole {
   const { kind, outcome, guarantee, refusal } = operation;
   if (kind === "get") return outcome === "ok" && guarantee !== "eventual" ? "observation" : "nothing";
   switch (outcome) {
@@ -44,7 +44,7 @@ export function roleOf(operation: RecordedOperation): Role {
 }
 
 /** The file after a change to `state`. Undefined if the change is impossible there. Does not compare the answer. */
-export function changed(state: FileState, operation: RecordedOperation): FileState | undefined {
+export function applyChange(state: FileState, operation: RecordedOperation): FileState | undefined {
   if (!conditionHolds(state, operation)) return undefined;
   const version = state.last + 1;
   const next = { version, last: version, restarted: state.restarted };

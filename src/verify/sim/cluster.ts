@@ -88,8 +88,8 @@ export interface ClientHost extends Host {
 /** `kill`: its connections break and the address refuses. `power`: the peers are not told. */
 export type Death = "kill" | "power";
 
-function hostOf(place: string): string {
-  return /^[^:/]+/.exec(place)?.[0] ?? place;
+function hostOf(endpoint: string): string {
+  return /^[^:/]+/.exec(endpoint)?.[0] ?? endpoint;
 }
 
 export class SimCluster {
@@ -151,7 +151,7 @@ export class SimCluster {
    */
   get map(): ClusterMap {
     const stored = this.superHosts.flatMap(({ maps, isCopy }) => (isCopy ? [] : (maps.map ?? [])));
-    const adopted = this.dataHosts.flatMap(({ disk }) => disk.store.facts.map ?? []);
+    const adopted = this.dataHosts.flatMap(({ disk }) => disk.store.diskState.map ?? []);
     return [...stored, ...adopted].reduce((newest, map) => (isNewerMap(map, newest) ? map : newest), this.firstMap);
   }
 
@@ -386,15 +386,15 @@ export class SimCluster {
     const host: ClientHost = { ...this.#host(name), client: undefined };
     this.clientHosts.push(host);
     const proc = this.#begin(host);
-    const { place } = proc;
+    const { endpoint } = proc;
     assemble({
       addresses: [SUPERNODE, ...this.dataHosts.map((data) => `${data.name}:1`)],
       cache: noMapCache,
       runtime: proc,
-      control: new MemoryControlDialer(network, place, proc),
+      control: new MemoryControlDialer(network, endpoint, proc),
       sessions: (counter, clusterId) =>
-        new MemorySessionDialer(network, place, proc, counter, () => ({ clusterId: clusterId(), node: 0, version: VERSION })),
-      bulk: new MemoryBulkClient(network, place, proc),
+        new MemorySessionDialer(network, endpoint, proc, counter, () => ({ clusterId: clusterId(), node: 0, version: VERSION })),
+      bulk: new MemoryBulkClient(network, endpoint, proc),
     }).then(
       (client) => {
         if (proc.over) return;
@@ -417,7 +417,7 @@ export class SimCluster {
     this.#trace.event(`${host.name} dies (${death})`);
     host.proc = undefined;
     this.network.release(host.name);
-    this.network.silence(proc.place);
+    this.network.silence(proc.endpoint);
     for (const listener of listeners) listener.vanish();
     proc.end();
     if (death === "power") {
@@ -466,14 +466,14 @@ export class SimCluster {
     host.listeners = [];
     this.#starts += 1;
     const random = seededRandom(this.#seed + 7919 * this.#starts);
-    const place = `${host.name}/${this.#starts}`;
+    const endpoint = `${host.name}/${this.#starts}`;
     const trace = this.#trace;
     const say = (message: string, fields?: Readonly<Record<string, unknown>>): void => {
       if (trace.verbose) trace.say(`${host.name} says: ${message}${fields === undefined ? "" : ` ${JSON.stringify(fields)}`}`);
     };
     const proc = new SimProcess({
       runtime: this.runtime,
-      place,
+      endpoint,
       wall: host.wall,
       random,
       log: { debug: () => {}, info: say, warn: say },

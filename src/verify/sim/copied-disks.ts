@@ -68,7 +68,7 @@ export class CopiedDisks {
 
   /** Called when a DataNode begins to serve. */
   serves(disk: Disk): void {
-    const known = disk.store.facts.map?.supernodes ?? [];
+    const known = disk.store.diskState.map?.supernodes ?? [];
     if (this.#replaced.has(disk) && !known.includes(`${this.#cluster.superHost.name}:1`)) this.#unchecked.add(disk);
   }
 
@@ -78,7 +78,7 @@ export class CopiedDisks {
     this.#violations.check(!this.#newest.has(host.disk), "P34", () => `the newest disk of ${host.name} is refused`);
     this.#cluster.runtime.timers.after(REACTS_MS, () => {
       const { dataHosts } = this.#cluster;
-      if (host.proc !== undefined || !dataHosts.includes(host) || host.disk.store.facts.refused === undefined) return;
+      if (host.proc !== undefined || !dataHosts.includes(host) || host.disk.store.diskState.refused === undefined) return;
       if (dataHosts.some((other) => other !== host && other.disk.diskId === host.disk.diskId)) {
         this.#cluster.bury(host);
         return;

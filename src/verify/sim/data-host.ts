@@ -1,10 +1,10 @@
 /** Starts a simulated DataNode on its disk, in the same steps as datanode/serve.ts, but without sockets. */
 import { STORE_LEVEL } from "../../cluster/store-level.ts";
 import { DataNode } from "../../datanode/datanode.ts";
-import { generationOf, lifeOf } from "../../datanode/membership/adopted-map.ts";
+import { followedIncarnation, generationOf } from "../../datanode/membership/adopted-map.ts";
 import { admit } from "../../datanode/membership/joining.ts";
 import { knownSuperNodes, SuperNodes } from "../../datanode/membership/supernodes.ts";
-import { beginRun } from "../../datanode/replica/witness.ts";
+import { beginIncarnation } from "../../datanode/replica/witness.ts";
 import { MemoryBulkClient } from "../../transport/memory/bulk.ts";
 import { MemoryControlDialer } from "../../transport/memory/control.ts";
 import type { MemoryNetwork } from "../../transport/memory/network.ts";
@@ -38,11 +38,11 @@ export interface DataNodeBoot {
 /** Returns the DataNode, ready to serve. Rejects as serveDataNode does. */
 export async function dataNodeOn(boot: DataNodeBoot): Promise<DataNode> {
   const { disk, proc, network, grpc, http, version, onFatal } = boot;
-  const { place } = proc;
+  const { endpoint } = proc;
   const store = storeOf(disk, proc);
-  const runs = beginRun(store, place);
-  const given = boot.supernode(store.facts.map !== undefined);
-  const supernodes = new SuperNodes(proc, new MemoryControlDialer(network, place, proc), [given], knownSuperNodes(store));
+  const incarnations = beginIncarnation(store, endpoint);
+  const given = boot.supernode(store.diskState.map !== undefined);
+  const supernodes = new SuperNodes(proc, new MemoryControlDialer(network, endpoint, proc), [given], knownSuperNodes(store));
   const joined = {
     clusterId: disk.number === 0 ? "" : boot.clusterId,
     number: disk.number,
@@ -55,10 +55,10 @@ export async function dataNodeOn(boot: DataNodeBoot): Promise<DataNode> {
     version,
     format: boot.format,
     storeLevel: STORE_LEVEL,
-    mapGeneration: generationOf(store.facts.map, store.facts.followed),
-    mapVersion: store.facts.map?.version ?? 0,
-    life: lifeOf(store.facts.map, store.facts.followed),
-    runs,
+    mapGeneration: generationOf(store.diskState.map, store.diskState.followed),
+    mapVersion: store.diskState.map?.version ?? 0,
+    life: followedIncarnation(store.diskState.map, store.diskState.followed),
+    runs: incarnations,
     alone: false,
   };
   let node: DataNode | undefined;
@@ -74,8 +74,8 @@ export async function dataNodeOn(boot: DataNodeBoot): Promise<DataNode> {
     runtime: proc,
     store,
     files: filesOf(disk, proc),
-    sessions: (counter, hello, disks) => new MemorySessionDialer(network, place, proc, counter, hello, disks),
-    bulk: new MemoryBulkClient(network, place, proc),
+    sessions: (counter, hello, disks) => new MemorySessionDialer(network, endpoint, proc, counter, hello, disks),
+    bulk: new MemoryBulkClient(network, endpoint, proc),
     supernodes,
     joined,
     self: disk.number,

@@ -129,7 +129,7 @@ export class Departures {
 
   /** The node reports that it stops. If the message arrives, the node counts as down at once. */
   #stops({ disk: { number, store } }: DataHost): void {
-    const { facts, commits } = store;
+    const { diskState, commits } = store;
     const { superHost, map } = this.#cluster;
     const load = { number, opsPerSec: 0, inFlight: 0 };
     const sizes = { usedBytes: 0, capacityBytes: 0, freeBytes: 1e9, catchingUp: 0, reads: 0, writes: 0 };
@@ -146,7 +146,7 @@ export class Departures {
       storeLevel: STORE_LEVEL,
       peers: [],
       leaving: true,
-      run: facts.runs.at(-1)?.id ?? "",
+      run: diskState.incarnations.at(-1)?.id ?? "",
       commits,
       ...sizes,
     };

@@ -93,7 +93,7 @@ export class DiskFaults {
       .filter((chunk) => others(chunkPartitionOf(map, chunk)).some(({ files }) => files.names().includes(chunk)));
     const inline = disk.store.rows
       .paths()
-      .flatMap((path) => disk.store.rows.contents(path).map((random) => ({ path, random })))
+      .flatMap((path) => disk.store.rows.contents(path).map((operationId) => ({ path, random: operationId })))
       .filter(({ path, random }) =>
         others(partitionOf(map, path)).some(({ store }) => store.content(path, random) !== undefined),
       );

@@ -77,7 +77,7 @@ export function storeOf({ store }: Disk, proc: SimProcess): NodeStore {
   return {
     register: (path) => store.register(path),
     current: (path) => store.current(path),
-    content: (path, random) => store.content(path, random),
+    content: (path, operationId) => store.content(path, operationId),
     commit: (writes) => {
       proc.use();
       return proc.over ? never() : store.commit(writes).finally(() => proc.awake());
@@ -86,9 +86,9 @@ export function storeOf({ store }: Disk, proc: SimProcess): NodeStore {
     get sequence() {
       return store.sequence;
     },
-    addRun: (run, from) => store.addRun(run, from),
-    get facts() {
-      return store.facts;
+    addIncarnation: (incarnation, from) => store.addIncarnation(incarnation, from),
+    get diskState() {
+      return store.diskState;
     },
     get commits() {
       return store.commits;

@@ -103,7 +103,7 @@ export class Faults {
     this.superNode.completeRecoveries();
     for (const host of dataHosts) {
       // This DataNode waits for a SuperNode that no longer exists, and knows no other. Admitted or not, it has no map.
-      if (host.node === undefined && host.disk.store.facts.map === undefined && superHosts.length > 1)
+      if (host.node === undefined && host.disk.store.diskState.map === undefined && superHosts.length > 1)
         this.#cluster.kill(host, "kill");
       this.#processes.restart(host);
     }

@@ -80,7 +80,7 @@ async function change(operation: PlannedOperation, call: Call, context: Operatio
   let ending: Ending;
   let words: string;
   try {
-    const { version, guarantee } = await changed(operation, call, context);
+    const { version, guarantee } = await applyChange(operation, call, context);
     ending = { outcome: "ok", version: call.kind === "discard" ? null : version, guarantee };
     words = `version ${version}${guarantee === "linearizable" ? "" : ` ${guarantee}`}`;
     known.set(call.path, Math.max(version, known.get(call.path) ?? 0));
@@ -89,14 +89,14 @@ async function change(operation: PlannedOperation, call: Call, context: Operatio
     if (context.over()) return code;
     ending = failedChange(error);
     if (operation.kind === "copy") ending = { outcome: ending.outcome, version: null }; // a refusal is about the source
-    words = wordsOf(code, error);
+    words = formatError(code, error);
     if (code === "CORRUPT" || code === "BAD_REQUEST") bug(error, context);
   }
   if (!context.over()) recorder.operation(call, ending);
   return words;
 }
 
-async function changed(
+async function applyChange(
   { kind, budgetMs, sizeBytes, index, choice, from }: PlannedOperation,
   { path, precondition, of = 1 }: Call,
   context: OperationContext,
@@ -135,7 +135,7 @@ async function changed(
 export async function read(operation: PlannedOperation, call: Call, context: OperationContext): Promise<string> {
   const { recorder, known } = context;
   try {
-    const found = await found_(operation, call, context);
+    const found = await readFile(operation, call, context);
     if (context.over()) return "";
     recorder.operation(call, { outcome: "ok", ...found });
     if (found.version !== null && call.of === undefined) known.set(call.path, Math.max(found.version, known.get(call.path) ?? 0));
@@ -146,14 +146,14 @@ export async function read(operation: PlannedOperation, call: Call, context: Ope
     if (code === "NOT_FOUND") recorder.operation(call, { outcome: "ok", version: null, valueId: null });
     else recorder.operation(call, { outcome: "fail", version: null });
     if (code === "CORRUPT") bug(error, context);
-    return wordsOf(code, error);
+    return formatError(code, error);
   }
 }
 
 type Found = { readonly version: number | null; readonly valueId: string | null };
 const NOTHING: Found = { version: null, valueId: null };
 
-async function found_({ kind, budgetMs }: PlannedOperation, { path, of = 0 }: Call, context: OperationContext): Promise<Found> {
+async function readFile({ kind, budgetMs }: PlannedOperation, { path, of = 0 }: Call, context: OperationContext): Promise<Found> {
   const { client } = context;
   const timeoutMs = budgetMs;
   switch (kind) {
@@ -199,7 +199,7 @@ async function list({ client: number }: PlannedOperation, context: OperationCont
     if (!context.over()) recorder.listing({ client: number, path: DIRECTORY, callNs, entries, complete: incomplete === "" });
     return `${entries.length} files${incomplete === "" ? "" : ", perhaps not all"}`;
   } catch (error) {
-    return wordsOf(operatingCode(error, context), error);
+    return formatError(operatingCode(error, context), error);
   }
 }
 
@@ -212,7 +212,7 @@ export async function listAll(client: Client): Promise<{ readonly entries: reado
 
 // ----------------------------------------------------------------------------------------------------------- failures
 
-function wordsOf(code: ErrorCode, error: unknown): string {
+function formatError(code: ErrorCode, error: unknown): string {
   return `${code}: ${messageOf(error)}`;
 }
 

@@ -13,7 +13,7 @@ export interface WallClock {
 
 export interface SimProcessParts {
   readonly runtime: Runtime;
-  readonly place: string;
+  readonly endpoint: string;
   readonly wall: WallClock;
   readonly random: Random;
   readonly log: Log;
@@ -22,7 +22,7 @@ export interface SimProcessParts {
 const NOBODY = (): void => {};
 
 export class SimProcess implements Runtime {
-  readonly place: string;
+  readonly endpoint: string;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
@@ -35,9 +35,9 @@ export class SimProcess implements Runtime {
   #usesLeft = Number.POSITIVE_INFINITY;
   #atLast: () => void = NOBODY;
 
-  constructor({ runtime, place, wall, random, log }: SimProcessParts) {
+  constructor({ runtime, endpoint, wall, random, log }: SimProcessParts) {
     this.#runtime = runtime;
-    this.place = place;
+    this.endpoint = endpoint;
     this.random = random;
     this.log = log;
     this.clock = {

@@ -14,6 +14,7 @@ import type { RecordedOperation } from "../check/history.ts";
 import { judge } from "../check/judge.ts";
 import { SimCluster } from "./cluster.ts";
 import { Faults } from "./faults.ts";
+import { formatAnswer, formatCommit } from "./format.ts";
 import { disagreement, leftovers, listingDifference, notWhole, unfinished } from "./invariants/convergence.ts";
 import { DetectionInvariants, unsteady } from "./invariants/detection.ts";
 import type { DiskView } from "./invariants/disk-view.ts";
@@ -27,7 +28,6 @@ import type { FaultKind } from "./recipes.ts";
 import { Recorder } from "./recorder.ts";
 import { Trace } from "./trace.ts";
 import { type Violation, Violations } from "./violation.ts";
-import { answerWords, commitWords } from "./words.ts";
 import { Workload } from "./workload.ts";
 
 export interface RunResult {
@@ -108,12 +108,12 @@ class Run {
     this.#maps = new MapInvariants(this.#violations);
     this.#cluster = new SimCluster(this.#runtime, plan.shape, seed, this.#trace, {
       durable: (disk, writes) => {
-        if (keepTrace) this.#say(disk.diskId, commitWords(writes));
+        if (keepTrace) this.#say(disk.diskId, formatCommit(writes));
         this.#registers.durable(disk, writes);
         this.#maps.durable(disk, writes);
       },
       served: (host, request, answer) => {
-        if (keepTrace) this.#say(host.name, answerWords(request, answer));
+        if (keepTrace) this.#say(host.name, formatAnswer(request, answer));
         this.#registers.served(host.disk, request, answer);
       },
       serves: (disk) => {

@@ -58,12 +58,12 @@ export async function recoveredSuperNode(boot: SuperNodeBoot): Promise<SuperNode
   const maps = mapsOf(disk.maps, proc, () => {});
   const map = await beginMap({
     runtime: proc,
-    control: new MemoryControlDialer(network, proc.place, proc),
+    control: new MemoryControlDialer(network, proc.endpoint, proc),
     maps,
     recoverFrom: maps.load() === undefined ? disk.recoverFrom : undefined, // as its operator would do
     restored: disk.isRestored,
     diskId: disk.diskId,
-    life: proc.place,
+    incarnation: proc.endpoint,
     alone: !disk.isCopy,
     early: boot.front,
     address,
@@ -86,8 +86,8 @@ export function superNodeOn(boot: SuperNodeBoot): SuperNode {
     maps,
     catalogue: catalogueOf(disk.catalogue, proc),
     events: new MemoryEventStore(),
-    dialer: new MemorySessionDialer(network, proc.place, proc, counter, () => ({ clusterId, node: 0, version })),
-    control: new MemoryControlDialer(network, proc.place, proc),
+    dialer: new MemorySessionDialer(network, proc.endpoint, proc, counter, () => ({ clusterId, node: 0, version })),
+    control: new MemoryControlDialer(network, proc.endpoint, proc),
     counter,
     map,
     sign: signed,

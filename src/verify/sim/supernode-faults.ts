@@ -94,7 +94,7 @@ export class SuperNodeFaults {
     if (this.#cluster.superHosts.every(({ proc }) => proc === undefined)) this.#cluster.replaceSuperNode(this.#addresses());
     // New DataNodes may still wait for the SuperNode that ended. The operator gives them the address of the present one.
     for (const host of this.#cluster.dataHosts) {
-      if (host.proc === undefined || host.disk.store.facts.map !== undefined) continue;
+      if (host.proc === undefined || host.disk.store.diskState.map !== undefined) continue;
       this.#cluster.kill(host, "kill");
       this.#cluster.startDataNode(host);
     }
@@ -126,9 +126,9 @@ export class SuperNodeFaults {
     if (superHosts.some(({ proc, superNode }) => proc !== undefined && superNode === undefined)) return;
     const { generation = 0, lives = [] } = superHost.maps.map ?? {};
     const isElsewhere = ({ disk }: DataHost): boolean => {
-      const followed = disk.store.facts.followed;
+      const followed = disk.store.diskState.followed;
       if (followed === undefined || followed.generation < generation) return false;
-      return followed.generation > generation || !lives.some(({ id }) => id === followed.life);
+      return followed.generation > generation || !lives.some(({ id }) => id === followed.incarnation);
     };
     if (!dataHosts.some(isElsewhere)) return;
     for (const host of superHosts) if (host.proc !== undefined) this.#cluster.kill(host, "kill");

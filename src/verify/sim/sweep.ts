@@ -96,7 +96,7 @@ async function runOne(options: PlanOptions, keepTrace: boolean, ports: SweepPort
   await warmUpChecksums(CHECKSUMS);
   const result = simulate(planOf(options), keepTrace);
   await ports.pause();
-  const strays = ports.strays().map((error): Violation => ({ of: "bug", what: `uncaught error: ${wordsOf(error)}` }));
+  const strays = ports.strays().map((error): Violation => ({ of: "bug", what: `uncaught error: ${formatError(error)}` }));
   return strays.length === 0 ? result : { ...result, violations: [...result.violations, ...strays] };
 }
 
@@ -107,6 +107,6 @@ async function failureOf(options: PlanOptions, result: RunResult, ports: SweepPo
   return { seed: options.seed, recipe: options.recipe ?? "swarm", violations, shortest, trace, replay: replayCommand(smallest) };
 }
 
-function wordsOf(error: unknown): string {
+function formatError(error: unknown): string {
   return error instanceof Error ? (error.stack ?? error.message) : String(error);
 }

@@ -13,9 +13,9 @@ export interface DetectionObserver {
   /** A map has become durable. */
   mapped(map: ClusterMap): void;
   /** This run of a DataNode was admitted, or has joined again. `atMs`: when it asked. */
-  joined(node: NodeNumber, run: string, atMs: number): void;
+  joined(node: NodeNumber, incarnation: string, atMs: number): void;
   /** This run of a DataNode has said that it stops. */
-  left(node: NodeNumber, run: string): void;
+  left(node: NodeNumber, incarnation: string): void;
   /** A heartbeat was answered. `atMs`: when it arrived. The answer may have waited for a map to be stored. */
   heard(node: NodeNumber, atMs: number): void;
 }
@@ -38,9 +38,9 @@ export function watchedSuperNode(
       const atMs = clock.monotonicMs();
       const reply = await superNode.join(request, caller);
       const member = reply.map.nodes.find(({ number }) => number === reply.number);
-      const run = request.runs.at(-1)?.id ?? "";
-      const isAdmitted = !member?.entering && (member?.run?.id ?? "") === run;
-      if (counts() && isAdmitted) observer.joined(reply.number, run, atMs);
+      const incarnation = request.runs.at(-1)?.id ?? "";
+      const isAdmitted = !member?.entering && (member?.run?.id ?? "") === incarnation;
+      if (counts() && isAdmitted) observer.joined(reply.number, incarnation, atMs);
       return reply;
     },
     heartbeat: async (request, caller) => {
@@ -51,6 +51,6 @@ export function watchedSuperNode(
       return reply;
     },
     metrics: () => superNode.metrics(),
-    requireInPlace: () => superNode.requireInPlace(),
+    requireNotReplaced: () => superNode.requireNotReplaced(),
   };
 }

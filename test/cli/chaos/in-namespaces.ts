@@ -2,7 +2,7 @@
 import { connect, type Socket } from "node:net";
 import { parseAddress } from "../../../src/base/units.ts";
 import { NamespaceNetwork } from "../../../src/cli/chaos/namespace-network.ts";
-import type { Place } from "../../../src/cli/chaos/network.ts";
+import type { Host } from "../../../src/cli/chaos/network.ts";
 import { CLIENT } from "../../../src/verify/chaos/faults.ts";
 
 const ECHO = `
@@ -20,7 +20,7 @@ const AGAIN_MS = 120_000;
 
 const incidents: string[] = [];
 const network = new NamespaceNetwork((line) => incidents.push(line));
-const places = { a: await network.place("a"), b: await network.place("b") };
+const places = { a: await network.host("a"), b: await network.host("b") };
 const servers = await Promise.all(Object.values(places).map(echoServer));
 const sockets = { a: await dial(places.a), b: await dial(places.b) };
 
@@ -47,14 +47,14 @@ for (const server of servers) server.kill();
 network.close();
 process.exit(0);
 
-async function echoServer({ command, address }: Place) {
+async function echoServer({ command, address }: Host) {
   const { host, port } = parseAddress(address);
   const server = Bun.spawn([...command, process.execPath, "-e", ECHO, host, String(port)], { stdin: "pipe", stdout: "pipe" });
   await server.stdout.getReader().read();
   return server;
 }
 
-function dial({ address }: Place): Promise<Socket> {
+function dial({ address }: Host): Promise<Socket> {
   return new Promise((resolve, reject) => {
     const socket = connect(parseAddress(address), () => resolve(socket));
     socket.once("error", reject);

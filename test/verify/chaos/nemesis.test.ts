@@ -59,10 +59,10 @@ class FakeCluster implements ClusterUnderTest {
     return "damaged";
   }
 
-  damageDatabase(server: string): { words: string; undo: Undo } {
+  damageDatabase(server: string): { description: string; undo: Undo } {
     expect(this.down.has(server)).toBe(true);
     this.#rotten.add(server);
-    return { words: "damaged", undo: () => void this.#rotten.delete(server) };
+    return { description: "damaged", undo: () => void this.#rotten.delete(server) };
   }
 
   shiftClock(server: string, shiftMs: number): void {

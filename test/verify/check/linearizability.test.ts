@@ -1,10 +1,9 @@
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { searchOrder } from "../../../src/verify/check/file-search.ts";
-
+import { operationLine } from "../../../src/verify/check/format.ts";
 import type { RecordedOperation } from "../../../src/verify/check/history.ts";
 import { checkHistory } from "../../../src/verify/check/linearizability.ts";
-import { operationLine } from "../../../src/verify/check/words.ts";
 import { spoiltHistory, trueHistory } from "./arbitrary.ts";
 import { failedPut, get, put, restore, rm, unknownPut, unknownRm } from "./write.ts";
 

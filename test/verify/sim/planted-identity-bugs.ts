@@ -34,7 +34,7 @@ export const IDENTITY_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "src/cluster/lineage.ts",
-        find: 'return lacks(runs[at + 1], heard.commits) ? "older" : undefined;',
+        find: 'return lacks(incarnations[at + 1], heard.commits) ? "older" : undefined;',
         replace: "return undefined;",
       },
     ],
@@ -60,12 +60,12 @@ export const IDENTITY_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "src/supernode/recovery/begin.ts",
-        find: "await takePlace({ runtime, control, address, alone, early }, begun)",
+        find: "await takeOver({ runtime, control, address, alone, early }, begun)",
         replace: "begun",
       },
       {
         file: "src/datanode/membership/adopted-map.ts",
-        find: "if (this.#flawOf(map.generation, map.lives ?? []) !== undefined) return;",
+        find: "if (this.#validateLineage(map.generation, map.lives ?? []) !== undefined) return;",
         replace: "",
       },
     ],

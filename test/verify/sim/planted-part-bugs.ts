@@ -322,7 +322,7 @@ export const PART_BUGS: readonly PartBug[] = [
     name: "logged-count-forgotten",
     wrong: "after its restart, the SuperNode admits a disk that lacks commits which the catalogue has listed (P34)",
     edits: [
-      { file: "src/supernode/membership/testimony.ts", find: "this.#catalogue.heard(member.diskId)", replace: "undefined" },
+      { file: "src/supernode/membership/join-checks.ts", find: "this.#catalogue.heard(member.diskId)", replace: "undefined" },
     ],
     test: "test/supernode/membership.test.ts",
   },

@@ -8,7 +8,7 @@ export const REPAIR_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "src/datanode/assemble.ts",
-        find: "mapDisk, store.facts.followed);",
+        find: "mapDisk, store.diskState.followed);",
         replace: "mapDisk);",
       },
     ],
@@ -40,12 +40,12 @@ export const REPAIR_BUGS: readonly PlantedBug[] = [
       { file: "src/supernode/recovery/begin.ts", find: "if (parts.recoverFrom !== undefined) throw inUse(stored);", replace: "" },
       {
         file: "src/supernode/recovery/begin.ts",
-        find: "await takePlace({ runtime, control, address, alone, early }, begun)",
+        find: "await takeOver({ runtime, control, address, alone, early }, begun)",
         replace: "begun",
       },
       {
         file: "src/datanode/membership/adopted-map.ts",
-        find: "if (this.#flawOf(map.generation, map.lives ?? []) !== undefined) return;",
+        find: "if (this.#validateLineage(map.generation, map.lives ?? []) !== undefined) return;",
         replace: "",
       },
     ],
@@ -148,7 +148,7 @@ export const REPAIR_BUGS: readonly PlantedBug[] = [
   {
     name: "chunks-not-compared",
     wrong: "files are compared, but chunks are not",
-    edits: [{ file: "src/datanode/repair/anti-entropy.ts", find: "if (place.chunks) break;", replace: "break;" }],
+    edits: [{ file: "src/datanode/repair/anti-entropy.ts", find: "if (position.chunks) break;", replace: "break;" }],
     recipe: "divergence",
     seed: 1,
   },

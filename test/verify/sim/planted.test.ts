@@ -110,7 +110,7 @@ test("every edit fits its source, so no planted bug is lost unnoticed", () => {
 });
 
 test("an edit still fits after its code was moved or formatted", () => {
-  const find = "function  lacks(\n  run: Run|undefined,\n  commits: number,\n)";
+  const find = "function  lacks(\n  incarnation: Run|undefined,\n  commits: number,\n)";
   const files = edited({ name: "x", wrong: "", edits: [{ file: "src/gone.ts", find, replace: "planted" }] });
   expect([...files.keys()]).toEqual([join(ROOT, "src/cluster/lineage.ts")]);
   expect([...files.values()][0]).toContain("planted: boolean {");
@@ -119,5 +119,7 @@ test("an edit still fits after its code was moved or formatted", () => {
 test("an edit still fits after names in its code were changed, and plants the new names", () => {
   const find = "return earlier !== undefined && earlier.from < oldCount - (earlier.moved";
   const edits = [{ file: "src/cluster/lineage.ts", find, replace: "return earlier.from > oldCount - (earlier.moved" }];
-  expect([...edited({ name: "x", wrong: "", edits }).values()][0]).toContain("return run.from > commits - (run.moved ?");
+  expect([...edited({ name: "x", wrong: "", edits }).values()][0]).toContain(
+    "return incarnation.from > commits - (incarnation.moved ?",
+  );
 });

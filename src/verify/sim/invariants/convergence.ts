@@ -42,7 +42,7 @@ export function disagreement(view: DiskView, paths: readonly Path[]): string | u
 export function unfinished(view: DiskView): string | undefined {
   const { map } = view;
   for (const { number } of map.nodes) {
-    const adopted = view.diskOfNode(number)?.store.facts.map?.partitions;
+    const adopted = view.diskOfNode(number)?.store.diskState.map?.partitions;
     if (adopted !== undefined && !map.partitions.every((configuration, at) => configuration.number === adopted[at]?.number))
       return `${nodeName(number)} has not adopted the newest configurations`;
   }
@@ -89,22 +89,22 @@ export function notWhole(view: DiskView, paths: readonly Path[]): string | undef
       if (disk === undefined) continue;
       const { register, contents, chunks } = holdingsOf(map, number, path, head);
       for (const { version, operation, checksum } of register === "serving" ? contents : []) {
-        const flaw = flawOf(disk.store.content(path, operation.random), checksum);
-        if (flaw !== undefined) return `the content of ${path}@${version} is ${flaw} at ${nodeName(number)}`;
+        const problem = validateCopy(disk.store.content(path, operation.random), checksum);
+        if (problem !== undefined) return `the content of ${path}@${version} is ${problem} at ${nodeName(number)}`;
       }
       for (const { chunk, checksum, role } of chunks) {
         if (role !== "serving") continue;
-        const flaw = !disk.store.rowsOfChunk(chunk).some(({ owner }) => owner === path)
+        const problem = !disk.store.rowsOfChunk(chunk).some(({ owner }) => owner === path)
           ? "not indexed"
-          : flawOf(disk.files.peek(chunk), checksum);
-        if (flaw !== undefined) return `chunk ${chunk} of ${path} is ${flaw} at ${nodeName(number)}`;
+          : validateCopy(disk.files.peek(chunk), checksum);
+        if (problem !== undefined) return `chunk ${chunk} of ${path} is ${problem} at ${nodeName(number)}`;
       }
     }
   }
   return undefined;
 }
 
-function flawOf(bytes: Uint8Array | undefined, checksum: string): string | undefined {
+function validateCopy(bytes: Uint8Array | undefined, checksum: string): string | undefined {
   if (bytes === undefined) return "missing";
   return checksumOf(bytes) === checksum ? undefined : "damaged";
 }

@@ -18,7 +18,7 @@ interface Seen {
   backMs: number;
   /** When the present run was first heard after it joined. */
   heardMs: number | undefined;
-  run: string;
+  incarnation: string;
 }
 
 export class DetectionInvariants implements DetectionObserver {
@@ -38,7 +38,7 @@ export class DetectionInvariants implements DetectionObserver {
     for (const node of map.nodes) {
       const seen = this.#of(node.number);
       seen.away = isAway(node);
-      seen.run = node.run?.id ?? "";
+      seen.incarnation = node.run?.id ?? "";
     }
   }
 
@@ -63,22 +63,22 @@ export class DetectionInvariants implements DetectionObserver {
     });
   }
 
-  joined(node: NodeNumber, run: string, atMs: number): void {
+  joined(node: NodeNumber, incarnation: string, atMs: number): void {
     const seen = this.#of(node);
     // What was heard while this join waited for its map may count for either run.
-    if (!seen.away && seen.heardMs !== undefined && seen.heardMs < atMs && seen.run !== run) {
+    if (!seen.away && seen.heardMs !== undefined && seen.heardMs < atMs && seen.incarnation !== incarnation) {
       seen.vanished += 1;
       seen.away = true;
     }
-    if (seen.run !== run) seen.heardMs = undefined;
-    seen.run = run;
+    if (seen.incarnation !== incarnation) seen.heardMs = undefined;
+    seen.incarnation = incarnation;
     this.#present(node, seen, atMs);
   }
 
   /** The SuperNode does not listen to a run that its map does not name. */
-  left(node: NodeNumber, run: string): void {
+  left(node: NodeNumber, incarnation: string): void {
     const named = this.#map?.nodes.find(({ number }) => number === node)?.run;
-    if (!named || named.id === run) this.#of(node).away = true;
+    if (!named || named.id === incarnation) this.#of(node).away = true;
   }
 
   heard(node: NodeNumber, atMs: number): void {
@@ -105,7 +105,7 @@ export class DetectionInvariants implements DetectionObserver {
   #of(node: NodeNumber): Seen {
     let seen = this.#seen.get(node);
     if (seen === undefined) {
-      seen = { vanished: 0, away: false, backMs: 0, heardMs: undefined, run: "" };
+      seen = { vanished: 0, away: false, backMs: 0, heardMs: undefined, incarnation: "" };
       this.#seen.set(node, seen);
     }
     return seen;

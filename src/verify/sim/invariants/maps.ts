@@ -55,7 +55,7 @@ export class MapInvariants {
 
   /** Called when a DataNode begins to serve. */
   serves({ number, diskId, store }: Disk): void {
-    const map = store.facts.map;
+    const map = store.diskState.map;
     if (map !== undefined && hasShare(map, diskId)) this.#member(map.generation, number, diskId);
   }
 

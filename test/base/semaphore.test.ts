@@ -1,8 +1,8 @@
 import { expect, test } from "bun:test";
-import { Slots } from "../../src/base/slots.ts";
+import { Semaphore } from "../../src/base/semaphore.ts";
 
 test("those that wait for slots are served in order, whatever they want", async () => {
-  const slots = new Slots(4);
+  const slots = new Semaphore(4);
   const served: string[] = [];
   const wait = (name: string, count: number) => slots.wait(count).then(() => served.push(name));
   expect(slots.take(3)).toBe(true);

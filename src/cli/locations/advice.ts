@@ -5,41 +5,43 @@ import { type ErrorCode, QdfsError } from "../../base/errors.ts";
 import { isExact } from "../../base/path.ts";
 import { shellCommand } from "../../base/shell.ts";
 import { OTHER_MEANINGS } from "../entry/other-names.ts";
-import { NAMED, parsePlace, readClusters, TAKE_PLACES } from "./clusters.ts";
+import { NAMED, parseLocation, readClusters, TAKE_LOCATIONS } from "./clusters.ts";
 
 const MISTAKES: readonly ErrorCode[] = ["NOT_FOUND", "BAD_PATH", "BAD_USAGE"];
 
 /** The error, with a hint if there is one. `places`: the arguments as they were typed, without flags. */
-export function withAdvice(error: unknown, verb: string, places: readonly string[]): unknown {
+export function withAdvice(error: unknown, verb: string, locations: readonly string[]): unknown {
   if (!(error instanceof QdfsError) || !MISTAKES.includes(error.code) || error.details.hint !== undefined) return error;
-  const hint = (error.code === "BAD_USAGE" ? OTHER_MEANINGS[verb] : undefined) ?? adviceOn(verb, places);
+  const hint = (error.code === "BAD_USAGE" ? OTHER_MEANINGS[verb] : undefined) ?? adviceOn(verb, locations);
   return hint === undefined ? error : new QdfsError(error.code, error.message, { ...error.details, hint });
 }
 
-function adviceOn(verb: string, places: readonly string[]): string | undefined {
-  if (["cp", "mv"].includes(verb) && (places.slice(0, -1).some(existsSync) || isLocal(places.at(-1) ?? "")))
+function adviceOn(verb: string, locations: readonly string[]): string | undefined {
+  if (["cp", "mv"].includes(verb) && (locations.slice(0, -1).some(existsSync) || isLocal(locations.at(-1) ?? "")))
     return `${verb} works within the cluster; \`qdfs put\` stores local files, and \`qdfs get\` fetches files`;
   if (verb === "import") return undefined; // its first argument is a URL
-  if (verb === "find" && places.some((place) => /[*?]/.test(place)))
+  if (verb === "find" && locations.some((location) => /[*?]/.test(location)))
     return "`qdfs find --name '*.txt'` finds files by their names";
-  for (const place of places.filter((one) => !one.startsWith("/") && !isExact(one))) {
-    const [name = "", ...below] = place.split("/");
+  for (const location of locations.filter((one) => !one.startsWith("/") && !isExact(one))) {
+    const [name = "", ...below] = location.split("/");
     if (readClusters().has(name)) return `if you mean the cluster ${name}, write ${name}:/${below.join("/")}`;
-    const [, unknown] = NAMED.exec(place) ?? [];
-    if (unknown !== undefined && parsePlace(place) === undefined && !existsSync(place))
+    const [, unknown] = NAMED.exec(location) ?? [];
+    if (unknown !== undefined && parseLocation(location) === undefined && !existsSync(location))
       return `if ${unknown} is a cluster, \`${shellCommand`qdfs cluster add ${unknown} HOST:PORT`}\` makes it known`;
   }
-  return inCluster(verb, places).some(isLocal) ? "/ is the top directory of the cluster, and there is no current one" : undefined;
+  return inCluster(verb, locations).some(isLocal)
+    ? "/ is the top directory of the cluster, and there is no current one"
+    : undefined;
 }
 
 /** The arguments that cannot be local. */
-function inCluster(verb: string, places: readonly string[]): readonly string[] {
-  if (verb === "put") return places.slice(-1);
-  if (verb === "get") return places.slice(0, -1);
-  return TAKE_PLACES.includes(verb) ? [] : places;
+function inCluster(verb: string, locations: readonly string[]): readonly string[] {
+  if (verb === "put") return locations.slice(-1);
+  if (verb === "get") return locations.slice(0, -1);
+  return TAKE_LOCATIONS.includes(verb) ? [] : locations;
 }
 
 /** `.`, `..` and what begins with them cannot be in a cluster. */
-function isLocal(place: string): boolean {
-  return /^\.{1,2}(\/|$)/.test(place);
+function isLocal(location: string): boolean {
+  return /^\.{1,2}(\/|$)/.test(location);
 }

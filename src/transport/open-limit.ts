@@ -3,7 +3,7 @@ import { QdfsError } from "../base/errors.ts";
 
 const SHARE_MAX = 1 / 4;
 
-export class Slots {
+export class OpenLimit {
   readonly #what: string;
   readonly #max: number;
   #taken = 0;

@@ -118,14 +118,14 @@ export function addressesOf(name: string | undefined, clusters = readClusters())
   }
 }
 
-export interface Place {
+export interface Location {
   /** Undefined: the cluster that is used if none is named. */
   readonly cluster: string | undefined;
   readonly path: string;
 }
 
 /** Commands whose arguments may be local, or in different clusters. All others work on one cluster. */
-export const TAKE_PLACES: readonly string[] = ["completion", "diff", "sync", "import"];
+export const TAKE_LOCATIONS: readonly string[] = ["completion", "diff", "sync", "import"];
 
 /** The name of a cluster, and what follows its colon. */
 export const NAMED = /^([a-z0-9][a-z0-9_.-]*):(.*)$/is;
@@ -134,7 +134,7 @@ export const NAMED = /^([a-z0-9][a-z0-9_.-]*):(.*)$/is;
  * `home:/path` is a place in the cluster `home`, and `qdfs:/path` is one in the usual cluster. Undefined: `text` is neither. The
  * first slash may be missing, as with rclone, if there is such a cluster: files have names like `12:30`, too.
  */
-export function parsePlace(text: string): Place | undefined {
+export function parseLocation(text: string): Location | undefined {
   const [, name, path] = NAMED.exec(text) ?? [];
   if (name === undefined || path === undefined || isExact(text)) return undefined;
   const isUsual = name === USUAL;

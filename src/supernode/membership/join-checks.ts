@@ -7,7 +7,7 @@ import { countIn } from "../../access/signed-count.ts";
 import { codeOf, QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName } from "../../base/ids.ts";
 import { accountsIn, isOpen } from "../../cluster/accounts.ts";
-import { flawOf, flawWords, heardOf } from "../../cluster/lineage.ts";
+import { formatDiskRefusal, heardOf, validateLineage } from "../../cluster/lineage.ts";
 import { PROBE_MS } from "../../limits.ts";
 import type { SessionDialer } from "../../ports.ts";
 import type { CatalogueStore, Heard } from "../../supernode-ports.ts";
@@ -15,7 +15,7 @@ import type { HeardDisk, Run } from "../../wire/messages.ts";
 import { type ClusterMap, type Node, NodeState, type SequenceAt } from "../../wire/messages.ts";
 import type { Membership } from "./membership.ts";
 
-export class Testimony {
+export class JoinChecks {
   readonly #membership: Membership;
   readonly #dialer: SessionDialer;
   readonly #catalogue: CatalogueStore;
@@ -30,11 +30,15 @@ export class Testimony {
    * Compares the runs with what the disk has told this SuperNode: in its last heartbeat, when it joined, and with its change log.
    * @throws QdfsError DISK_REFUSED
    */
-  recall(member: Node, runs: readonly Run[]): void {
+  checkRecords(member: Node, incarnations: readonly Run[]): void {
     const logged = this.#catalogue.heard(member.diskId);
     // The map may have gone on to a later run, or have forgotten all runs (P39).
-    const loggedByRun = logged?.run === member.run?.id ? logged : undefined;
-    refuseFlawed(member, runs, [this.#membership.liveness(member.number)?.heartbeat, heardOf(member.run), loggedByRun]);
+    const loggedByIncarnation = logged?.run === member.run?.id ? logged : undefined;
+    requireLineage(member, incarnations, [
+      this.#membership.liveness(member.number)?.heartbeat,
+      heardOf(member.run),
+      loggedByIncarnation,
+    ]);
   }
 
   /**
@@ -42,13 +46,13 @@ export class Testimony {
    * known. An older copy would then take the place of the disk, and both would be refused. False if an answer is missing.
    * @throws QdfsError DISK_REFUSED
    */
-  async askWitnesses(map: ClusterMap, member: Node, runs: readonly Run[]): Promise<boolean> {
-    if (runs.length === 0 || runs.at(-1)?.id === member.run?.id) return true;
+  async checkWithPeers(map: ClusterMap, member: Node, incarnations: readonly Run[]): Promise<boolean> {
+    if (incarnations.length === 0 || incarnations.at(-1)?.id === member.run?.id) return true;
     const others = map.nodes.filter(({ number }) => number !== member.number);
     const ask = async ({ grpc, state }: Node) => (state === NodeState.DOWN ? undefined : await this.#ask(grpc, member.number));
     const answers = await Promise.all(others.map(ask));
     const told = answers.map((answer) => (answer?.heard?.diskId === member.diskId ? believed(map, answer.heard) : undefined));
-    refuseFlawed(member, runs, told);
+    requireLineage(member, incarnations, told);
     return !answers.includes(undefined);
   }
 
@@ -73,11 +77,11 @@ export class Testimony {
 }
 
 /** @throws QdfsError DISK_REFUSED if the runs contradict anything that was heard of the disk */
-function refuseFlawed(member: Node, runs: readonly Run[], allHeard: readonly (Heard | undefined)[]): void {
-  if (runs.length === 0) return; // a program version that does not report runs
+function requireLineage(member: Node, incarnations: readonly Run[], allHeard: readonly (Heard | undefined)[]): void {
+  if (incarnations.length === 0) return; // a program version that does not report runs
   for (const heard of allHeard) {
-    const flaw = flawOf(heard, runs);
-    if (flaw !== undefined) throw new QdfsError("DISK_REFUSED", flawWords(member, flaw));
+    const problem = validateLineage(heard, incarnations);
+    if (problem !== undefined) throw new QdfsError("DISK_REFUSED", formatDiskRefusal(member, problem));
   }
 }
 

@@ -7,7 +7,7 @@
  *
  * * Do all DataNodes answer? If one does not, it may know newer maps than this directory, or follow a SuperNode with a
  *   copy of it.
- * * Has the previous process certainly ended (storage/files/place.ts)? If not, it may still issue maps.
+ * * Has the previous process certainly ended (storage/files/fingerprint.ts)? If not, it may still issue maps.
  *
  * If both answers are yes, nothing else is needed. If the previous process still answers, the new life ends. Otherwise all
  * configurations get new numbers, higher than any that others may have issued. The SuperNode also waits for as many DataNodes as
@@ -21,9 +21,9 @@
 import { codeOf, QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName } from "../../base/ids.ts";
 import { sleep } from "../../base/sleep.ts";
-import { andList } from "../../base/words.ts";
-import { followNeed, renumberedLife } from "../../cluster/generation.ts";
-import { type Flaw, flawOf, withRun } from "../../cluster/lineage.ts";
+import { andList } from "../../base/text.ts";
+import { followNeed, renumberedIncarnation } from "../../cluster/generation.ts";
+import { type LineageError, validateLineage, withIncarnation } from "../../cluster/lineage.ts";
 import { nodeOf } from "../../cluster/map.ts";
 import { distinctSets } from "../../cluster/replica-sets.ts";
 import { areOfTwoRestores } from "../../cluster/snapshot.ts";
@@ -37,7 +37,7 @@ import { copied, outdated, stillServed, superseded } from "./replaced.ts";
 /** How long a starting SuperNode waits for enough DataNodes of every replica set (P36). */
 export const CLAIM_PATIENCE_MS = 5_000;
 
-export interface LifeParts {
+export interface IncarnationParts {
   readonly runtime: Runtime;
   readonly control: ControlDialer;
   /** HOST:PORT of this SuperNode. */
@@ -56,8 +56,8 @@ export interface EarlyCalls {
 }
 
 /** Adds a life. The caller stores the map before it tells any other server. */
-export function withLife(map: ClusterMap, id: string): ClusterMap {
-  return { ...map, version: map.version + 1, lives: withRun(map.lives ?? [], id, map.version) };
+export function withNewIncarnation(map: ClusterMap, id: string): ClusterMap {
+  return { ...map, version: map.version + 1, lives: withIncarnation(map.lives ?? [], id, map.version) };
 }
 
 /**
@@ -65,7 +65,10 @@ export function withLife(map: ClusterMap, id: string): ClusterMap {
  * first.
  * @throws QdfsError SUPERSEDED: a DataNode follows another SuperNode; DATA_DIR_UNUSABLE: this directory is an older state
  */
-export async function takePlace({ runtime, control, address, alone, early }: LifeParts, map: ClusterMap): Promise<ClusterMap> {
+export async function takeOver(
+  { runtime, control, address, alone, early }: IncarnationParts,
+  map: ClusterMap,
+): Promise<ClusterMap> {
   const followers = new Followers();
   /** A refusal without a proof. */
   let doubtful: QdfsError | undefined;
@@ -92,8 +95,8 @@ export async function takePlace({ runtime, control, address, alone, early }: Lif
   };
   const askAll = async (dryRun: boolean): Promise<void> => {
     const late = sleep(runtime.timers, PROBE_MS);
-    const places = new Set([...map.nodes.map(({ grpc }) => grpc), ...early.callers]);
-    await Promise.all([...places].map((at) => Promise.race([ask(at, dryRun), late])));
+    const addresses = new Set([...map.nodes.map(({ grpc }) => grpc), ...early.callers]);
+    await Promise.all([...addresses].map((at) => Promise.race([ask(at, dryRun), late])));
   };
   const isAway = (number: NodeNumber): boolean => !followers.has(nodeOf(map, number));
   const isFollowed = (set: ReplicaSet): boolean => set.nodes.length - set.nodes.filter(isAway).length >= followNeed(set);
@@ -103,16 +106,17 @@ export async function takePlace({ runtime, control, address, alone, early }: Lif
   for (;;) {
     await askAll(true); // if one refuses this life, the others must not promise to follow it
     if (!map.security)
-      for (const [life, version] of early.reported) if (ownFlaw(map, life, version) === "older") throw outdated(map);
+      for (const [incarnation, version] of early.reported)
+        if (validateOwnIncarnation(map, incarnation, version) === "older") throw outdated(map);
     await askAll(false);
     const away = map.nodes.filter((node) => standingOf(node) !== Standing.DEAD && isAway(node.number));
     if (alone && away.length === 0) return map;
-    if (distinctSets(map).every(isFollowed)) return endingOthers(renumberedLife(map, alone));
-    if (alone && doubtful === undefined && away.every(({ grpc }) => heard.has(grpc))) return renumberedLife(map, alone);
+    if (distinctSets(map).every(isFollowed)) return endingOthers(renumberedIncarnation(map, alone));
+    if (alone && doubtful === undefined && away.every(({ grpc }) => heard.has(grpc))) return renumberedIncarnation(map, alone);
     if (runtime.clock.monotonicMs() >= endMs) {
       if (doubtful !== undefined) throw doubtful;
       runtime.log.warn(`starting without ${andList(away.map(({ number }) => nodeName(number)))}: no answer yet`);
-      return renumberedLife(map, alone);
+      return renumberedIncarnation(map, alone);
     }
     await sleep(runtime.timers, RECOVERY_RETRY_MS);
   }
@@ -147,8 +151,13 @@ export async function requireEnded(map: ClusterMap, address: string, runtime: Ru
  * may take this map next.
  */
 function endingOthers(map: ClusterMap): ClusterMap {
-  const lives = map.lives ?? [];
-  return { ...map, lives: lives.map((life, at) => (at === lives.length - 1 ? { ...life, from: map.version } : life)) };
+  const incarnations = map.lives ?? [];
+  return {
+    ...map,
+    lives: incarnations.map((incarnation, at) =>
+      at === incarnations.length - 1 ? { ...incarnation, from: map.version } : incarnation,
+    ),
+  };
 }
 
 /**
@@ -178,12 +187,16 @@ export function replacedBy(own: ClusterMap, other: ClusterMap): QdfsError | unde
   if (areOfTwoRestores(own, other)) return undefined;
   if (generation > own.generation) return superseded(own, generation);
   if (generation < own.generation) return undefined;
-  const flaw = ownFlaw(own, lives?.at(-1)?.id ?? "", version);
-  if (flaw === "copied") return copied(own);
-  return flaw === "older" || version > own.version ? outdated(own) : undefined;
+  const problem = validateOwnIncarnation(own, lives?.at(-1)?.id ?? "", version);
+  if (problem === "copied") return copied(own);
+  return problem === "older" || version > own.version ? outdated(own) : undefined;
 }
 
 /** What is wrong with our directory, judged by the life and map version of a DataNode of our generation. */
-export function ownFlaw({ lives = [] }: ClusterMap, life: string, version: number): Flaw | undefined {
-  return lives.length === 0 ? undefined : flawOf({ run: life, commits: version }, lives);
+export function validateOwnIncarnation(
+  { lives = [] }: ClusterMap,
+  incarnation: string,
+  version: number,
+): LineageError | undefined {
+  return lives.length === 0 ? undefined : validateLineage({ run: incarnation, commits: version }, lives);
 }

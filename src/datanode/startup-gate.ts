@@ -3,10 +3,10 @@
  * Until then, calls are refused.
  */
 
+import { withAuditEvent } from "../access/audit-events.ts";
 import { type AuditLog, pageOf } from "../access/audit-log.ts";
 import { audited } from "../access/control-calls.ts";
-import { noting } from "../access/deeds.ts";
-import { pathFlaw } from "../access/table.ts";
+import { validatePathAccess } from "../access/table.ts";
 import { QdfsError } from "../base/errors.ts";
 import { HeapCollector } from "../base/heap-collector.ts";
 import type { BulkHandler, Caller, DiskWitness, Handlers, LamportCounter, Runtime, SessionHandler } from "../ports.ts";
@@ -21,7 +21,7 @@ import type { DataNode } from "./datanode.ts";
 const SERVED_CALLS = DATANODE_CALLS.filter((name) => name !== "audit");
 type ServedCall = (typeof SERVED_CALLS)[number];
 
-export class LateNode implements SessionHandler, LamportCounter, DiskWitness {
+export class StartupGate implements SessionHandler, LamportCounter, DiskWitness {
   #node: DataNode | undefined;
   readonly #collector: HeapCollector;
 
@@ -62,9 +62,9 @@ export class LateNode implements SessionHandler, LamportCounter, DiskWitness {
   /** An admin may be limited to some directories. The audit log gets each purge once, and every refusal. */
   #purge(request: PurgeRequest, caller: Caller): Promise<PurgeReply> {
     const { prefix: path, step, dryRun } = request;
-    const denied = caller.grant && pathFlaw(caller.grant, path);
+    const denied = caller.grant && validatePathAccess(caller.grant, path);
     const isNoted = denied !== undefined || (!dryRun && step !== PurgeStep.BEGIN && !this.served().isPurging(request));
-    return noting(caller, isNoted ? { what: "purge", path } : undefined, async () => {
+    return withAuditEvent(caller, isNoted ? { what: "purge", path } : undefined, async () => {
       if (denied !== undefined) throw new QdfsError("ACCESS_DENIED", denied);
       return await this.served().purge(request);
     });

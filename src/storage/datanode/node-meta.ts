@@ -4,30 +4,30 @@
  */
 
 import { QdfsError } from "../../base/errors.ts";
-import { withRun } from "../../cluster/lineage.ts";
+import { withIncarnation } from "../../cluster/lineage.ts";
 import { storeLevelOf } from "../../cluster/store-level.ts";
-import type { DiskFacts, NodeWrites } from "../../datanode-ports.ts";
+import type { DiskState, NodeWrites } from "../../datanode-ports.ts";
 import { mapCodec } from "../../wire/codec.ts";
-import { factsAfter } from "../commit-rules.ts";
+import { diskStateAfter } from "../commit-rules.ts";
 import type { Database } from "../sqlite/sqlite.ts";
 import {
   followedIn,
   followedText,
   heardIn,
   heardText,
+  incarnationsIn,
+  incarnationsText,
   isCount,
   movedText,
-  runsIn,
-  runsText,
   storedCount,
   storedMap,
 } from "../stored-values.ts";
 import type { NodeStatements } from "./node-schema.ts";
 
-export class NodeFacts {
+export class NodeMeta {
   readonly #database: Database;
   readonly #sql: NodeStatements;
-  #committed: DiskFacts;
+  #committed: DiskState;
 
   /** @throws QdfsError DATA_DIR_UNUSABLE if it is damaged or belongs to another disk than `diskId` */
   constructor(database: Database, sql: NodeStatements, diskId: string) {
@@ -42,22 +42,22 @@ export class NodeFacts {
       followed: followedIn(meta("followed"), database.path),
       scrub: typeof scrub === "string" ? scrub : undefined,
       unloggedCommits: storedCount(meta("facts") ?? 0, "count of commits", database.path),
-      runs: runsIn(meta("runs"), meta("moved"), database.path),
+      incarnations: incarnationsIn(meta("runs"), meta("moved"), database.path),
       heard: heardIn(meta("heard")),
       refused: refused === undefined ? undefined : String(refused),
       writtenAtMs: storedCount(meta("written") ?? 0, "time of the last commit", database.path),
     };
   }
 
-  get committed(): DiskFacts {
+  get committed(): DiskState {
     return this.#committed;
   }
 
-  addRun(id: string, from: number): void {
-    const runs = withRun(this.#committed.runs, id, from);
-    this.#database.transaction(() => this.#sql.putMeta.run("runs", runsText(runs)), this.#database.pageBytes);
+  addIncarnation(id: string, from: number): void {
+    const incarnations = withIncarnation(this.#committed.incarnations, id, from);
+    this.#database.transaction(() => this.#sql.putMeta.run("runs", incarnationsText(incarnations)), this.#database.pageBytes);
     this.#database.syncNow();
-    this.#committed = { ...this.#committed, runs };
+    this.#committed = { ...this.#committed, incarnations };
   }
 
   cursor(diskId: string): number {
@@ -67,7 +67,7 @@ export class NodeFacts {
 
   /** Runs within a transaction. */
   write(writes: NodeWrites): void {
-    const { runs, unloggedCommits } = factsAfter(this.#committed, writes);
+    const { incarnations, unloggedCommits } = diskStateAfter(this.#committed, writes);
     if (writes.ceiling !== undefined) this.#sql.putMeta.run("ceiling", writes.ceiling);
     if (writes.map !== undefined) {
       this.#sql.putMeta.run("map", mapCodec.encode(writes.map));
@@ -77,7 +77,7 @@ export class NodeFacts {
     for (const { diskId, sequence } of writes.cursors ?? []) this.#sql.putCursor.run(diskId, sequence);
     if (writes.scrub !== undefined) this.#sql.putMeta.run("scrub", writes.scrub);
     if (writes.heard !== undefined) this.#sql.putMeta.run("heard", heardText(writes.heard));
-    if (writes.moved) this.#sql.putMeta.run("moved", movedText(runs));
+    if (writes.moved) this.#sql.putMeta.run("moved", movedText(incarnations));
     if (writes.refused !== undefined) this.#sql.putMeta.run("refused", writes.refused);
     if (writes.writtenAtMs !== undefined) this.#sql.putMeta.run("written", writes.writtenAtMs);
     if (unloggedCommits !== this.#committed.unloggedCommits) this.#sql.putMeta.run("facts", unloggedCommits);
@@ -85,7 +85,7 @@ export class NodeFacts {
 
   /** Called when these writes are durable. */
   keep(writes: NodeWrites): void {
-    this.#committed = factsAfter(this.#committed, writes);
+    this.#committed = diskStateAfter(this.#committed, writes);
   }
 
   /** A database that belongs to another disk must not be used: this node never made its promises. */

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { openSnapshot } from "../../src/cluster/snapshot.ts";
 import type { ControlConnection } from "../../src/ports.ts";
-import { CLAIM_PATIENCE_MS, replacedBy, takePlace, withLife } from "../../src/supernode/membership/lives.ts";
+import { CLAIM_PATIENCE_MS, replacedBy, takeOver, withNewIncarnation } from "../../src/supernode/membership/incarnations.ts";
 import type { ClusterMap, StatusReply } from "../../src/wire/messages.ts";
 import { testMap } from "../client/fakes.ts";
 import { codeFrom } from "../refusal.ts";
@@ -25,8 +25,8 @@ async function copyBeside(original: Partial<ControlConnection>, address = "copy:
   world.lies.set("original:1", original);
   const early = { callers: new Set<string>(), reported: new Map<string, number>() };
   const parts = { runtime: world.runtime, control: world, address, alone: false, early };
-  const code = await codeFrom(world.runtime.until(takePlace(parts, withLife(MAP, "second")), 4 * CLAIM_PATIENCE_MS));
-  return { code, followers: [...world.adopted.values()].filter(({ maps }) => maps.life === "second").length };
+  const code = await codeFrom(world.runtime.until(takeOver(parts, withNewIncarnation(MAP, "second")), 4 * CLAIM_PATIENCE_MS));
+  return { code, followers: [...world.adopted.values()].filter(({ maps }) => maps.incarnation === "second").length };
 }
 
 test("a copy of a SuperNode's directory ends while the original answers, and no DataNode follows it", async () => {
@@ -39,7 +39,7 @@ test("a SuperNode starts although two of three DataNodes are dead, because it ha
 
 test("a map from after an earlier restore of the same snapshot does not end a SuperNode", () => {
   const stored = testMap({ generation: 1, lives: [{ id: "before", from: 0 }] });
-  const [first, second] = ["first", "second"].map((life) => openSnapshot(stored, life, "super:1"));
+  const [first, second] = ["first", "second"].map((incarnation) => openSnapshot(stored, incarnation, "super:1"));
   if (first === undefined || second === undefined) throw new Error("nothing was restored");
   expect(replacedBy(second, { ...first, generation: 5, version: 900 })).toBeUndefined();
   expect(replacedBy(stored, first)?.code).toBe("SUPERSEDED");

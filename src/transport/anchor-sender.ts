@@ -4,8 +4,8 @@ import { open } from "node:fs/promises";
 const SEND_MS = 10_000;
 
 /** Returns a function that sends a line. It rejects if the line has not arrived. */
-export function senderTo(place: string): (line: string) => Promise<void> {
-  return /^https?:\/\//.test(place) ? (line) => post(place, line) : (line) => append(place, line);
+export function senderTo(destination: string): (line: string) => Promise<void> {
+  return /^https?:\/\//.test(destination) ? (line) => post(destination, line) : (line) => append(destination, line);
 }
 
 async function post(url: string, body: string): Promise<void> {

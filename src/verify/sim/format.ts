@@ -10,7 +10,7 @@ function versionOf(head: Uint8Array): string {
 }
 
 /** Undefined for commits without accepts. */
-export function commitWords({ accepts }: NodeWrites): string | undefined {
+export function formatCommit({ accepts }: NodeWrites): string | undefined {
   if (accepts.length === 0) return undefined;
   return accepts
     .map(
@@ -20,7 +20,7 @@ export function commitWords({ accepts }: NodeWrites): string | undefined {
 }
 
 /** Undefined for requests that are not about a file's register. */
-export function answerWords(request: Request, answer: AnswerBody): string | undefined {
+export function formatAnswer(request: Request, answer: AnswerBody): string | undefined {
   const { prepare, accept, read, mutate, settle } = request;
   const about = prepare ?? accept ?? read ?? mutate ?? settle;
   if (!about) return undefined;
@@ -33,10 +33,10 @@ export function answerWords(request: Request, answer: AnswerBody): string | unde
         : mutate
           ? ["mutate", `attempt ${mutate.attempt}`]
           : ["settle", ""];
-  return `${kind} ${about.path} ${details}: ${outcomeWords(answer)}`;
+  return `${kind} ${about.path} ${details}: ${formatOutcome(answer)}`;
 }
 
-function outcomeWords({ failure, promised, accepted, refused, held, mutated, settled }: AnswerBody): string {
+function formatOutcome({ failure, promised, accepted, refused, held, mutated, settled }: AnswerBody): string {
   if (failure) return failure.code;
   const value = promised ?? held;
   if (value)

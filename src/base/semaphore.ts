@@ -1,5 +1,5 @@
 /** A counting semaphore. Waiting callers are served in order. */
-export class Slots {
+export class Semaphore {
   readonly #count: number;
   #free: number;
   readonly #waiting: { readonly count: number; readonly go: () => void }[] = [];

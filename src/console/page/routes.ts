@@ -1,6 +1,6 @@
 /** Addresses of views, as in `#/files/photos`. The parts of a path are encoded one by one. */
 
-export function placeOf(view: string, path = ""): string {
+export function routeOf(view: string, path = ""): string {
   return `#/${view}${path.split("/").map(encodeURIComponent).join("/")}`;
 }
 

@@ -7,7 +7,7 @@
 const REMEMBERED_MS = 600_000;
 const ADDRESSES_MAX = 100;
 
-export class Strangers {
+export class AnonymousCallers {
   /** When each address was last seen. The clock is monotonic. */
   readonly #seenMs = new Map<string, number>();
 

@@ -13,28 +13,28 @@ export const BENCH_CHILD_ENV = "QDFS_CHILD_OF_BENCH";
 /** The descriptor of the file to which a child writes its operations. */
 export const RECORD_DESCRIPTOR = 3;
 
-export type ParentWord =
+export type ParentMessage =
   | { readonly word: "job"; readonly job: FleetJob; readonly share: Share }
   | { readonly word: "clock" }
   /** `atMs` is a time on the child's clock. */
   | { readonly word: "start"; readonly atMs: number }
   | { readonly word: "stop" };
 
-export type ChildWord =
+export type ChildMessage =
   | { readonly word: "ready" }
   | { readonly word: "clock"; readonly nowMs: number }
   | { readonly word: "interval"; readonly index: number; readonly counts: LoadCountsWire; readonly whole: boolean }
   | { readonly word: "done"; readonly endMs: number; readonly found: readonly (readonly [node: string, files: number])[] };
 
 /** @throws AssertionFailed: the parent is another program */
-export function parentWord(line: string): ParentWord {
-  const word: ParentWord = parsed(line);
+export function parseParentMessage(line: string): ParentMessage {
+  const word: ParentMessage = parsed(line);
   return word;
 }
 
 /** @throws AssertionFailed: the child is another program */
-export function childWord(line: string): ChildWord {
-  const word: ChildWord = parsed(line);
+export function parseChildMessage(line: string): ChildMessage {
+  const word: ChildMessage = parsed(line);
   return word;
 }
 

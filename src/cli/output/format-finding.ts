@@ -1,9 +1,9 @@
 import { typedName } from "../../base/path.ts";
-import { oneLine } from "../../base/words.ts";
+import { oneLine } from "../../base/text.ts";
 import type { Finding } from "../../client/connect.ts";
 
 /** `content of /a@3: the bytes are missing; repaired`. */
-export function findingWords({ what, path, name, why, repaired }: Finding): string {
+export function formatFinding({ what, path, name, why, repaired }: Finding): string {
   const subject = what === "chunk" ? `chunk ${name} of ${typedName(path)}` : `${what} of ${typedName(path)}${name}`;
   return `${subject}: ${oneLine(why)}; ${repaired ? "repaired" : "not repaired yet"}`;
 }

@@ -2,7 +2,7 @@
  * Translates between the headers of S3 and the fields of a version (head.proto). `metadata` holds the user metadata, and
  * `headers` the other headers.
  */
-import type { ObjectFacts } from "../client/objects.ts";
+import type { ObjectAttributes } from "../client/objects.ts";
 import type { FileVersion } from "../client/types.ts";
 import { DATE_MS_MAX, HEADERS_BYTES_MAX, PARTS_MAX } from "../limits.ts";
 import { algorithmOf } from "./checksums.ts";
@@ -53,7 +53,7 @@ export function etagOf({ headers, checksum, version }: Pick<FileVersion, "header
  * The metadata and headers of the object that the request creates.
  * @throws S3Error InvalidTag, InvalidStorageClass, InvalidArgument
  */
-export function factsIn({ request: { headers: all } }: { readonly request: Pick<S3Request, "headers"> }): ObjectFacts {
+export function attributesIn({ request: { headers: all } }: { readonly request: Pick<S3Request, "headers"> }): ObjectAttributes {
   const headers: Record<string, string> = {};
   for (const name of KEPT) {
     const value = all.get(name);

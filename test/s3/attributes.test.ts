@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { PARTS_MAX } from "../../src/limits.ts";
-import { PARTS, partSizes, partsHeader } from "../../src/s3/facts.ts";
+import { PARTS, partSizes, partsHeader } from "../../src/s3/attributes.ts";
 
 const sizesIn = (text: string) => partSizes({ headers: { [PARTS]: text }, sizeBytes: 1 });
 

@@ -8,19 +8,19 @@ import { join } from "node:path";
 import { systemCode } from "./file-failure.ts";
 
 /** Holds `boot device inode birth` of the lock file. It is not flushed, because it is worthless after a power loss. */
-export const PLACE = "place";
+export const FINGERPRINT_FILE = "place";
 
-export function isSamePlace(directory: string, lock: string): boolean {
-  const place = placeOf(join(directory, lock));
-  return place !== undefined && readText(join(directory, PLACE)) === place;
+export function hasSameFingerprint(directory: string, lock: string): boolean {
+  const fingerprint = fingerprintOf(join(directory, lock));
+  return fingerprint !== undefined && readText(join(directory, FINGERPRINT_FILE)) === fingerprint;
 }
 
 /** Only called once this server has been admitted. Until then, another process may act for the disk. */
-export function keepPlace(directory: string, lock: string): void {
-  writeFileSync(join(directory, PLACE), placeOf(join(directory, lock)) ?? "");
+export function saveFingerprint(directory: string, lock: string): void {
+  writeFileSync(join(directory, FINGERPRINT_FILE), fingerprintOf(join(directory, lock)) ?? "");
 }
 
-function placeOf(file: string): string | undefined {
+function fingerprintOf(file: string): string | undefined {
   const boot = bootId();
   if (boot === undefined) return undefined;
   const { dev, ino, birthtimeNs } = statSync(file, { bigint: true });

@@ -21,7 +21,7 @@ export function judgementLines(judgement: Judgement): readonly string[] {
 export function operationLine(operation: RecordedOperation | RecordedListing): string {
   const { client, callNs, returnNs } = operation;
   const span = returnNs === null ? `${ms(callNs)} …` : `${ms(callNs)} … ${ms(returnNs)}`;
-  return `${span} ms  client ${client}  ${operation.kind === "ls" ? listingWords(operation) : wordsOf(operation)}`;
+  return `${span} ms  client ${client}  ${operation.kind === "ls" ? formatListing(operation) : formatOperation(operation)}`;
 }
 
 function verdictLine(judgement: Judgement): string {
@@ -53,13 +53,13 @@ function count(number: number, what: string): string {
   return `${formatCount(number)} ${what}${number === 1 ? "" : "s"}`;
 }
 
-function listingWords({ path, entries, complete, guarantee }: RecordedListing): string {
+function formatListing({ path, entries, complete, guarantee }: RecordedListing): string {
   const shown = entries.length === 0 ? "without it" : entries.map((entry) => `${entry.path} version ${entry.version}`).join(", ");
   const incomplete = complete === false ? " (reported as incomplete)" : "";
   return `ls ${path} → ${shown}${incomplete}${labelOf(guarantee)}`;
 }
 
-function wordsOf(operation: RecordedOperation): string {
+function formatOperation(operation: RecordedOperation): string {
   const { kind, path, of, precondition, valueId, guarantee } = operation;
   const parts: string[] = [kind, of === undefined ? path : `${path}@${of}`];
   if (precondition !== undefined) parts.push("absent" in precondition ? "if absent" : `if version ${precondition.version}`);

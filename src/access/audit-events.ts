@@ -1,13 +1,17 @@
 /** Says what callers do, in the words of the audit log (audit-log.ts). */
 import { codeOf } from "../base/errors.ts";
 import { isUpload, isWebhook } from "../base/register-name.ts";
-import type { Caller, Deed } from "../ports.ts";
+import type { AuditEvent, Caller } from "../ports.ts";
 import type { Mutate } from "../wire/messages.ts";
 import { type AnswerBody, type RequestBody, Want } from "../wire/messages.ts";
 import { changeIn, kindOf } from "./table.ts";
 
 /** Does what the caller wants, and notes the outcome. Rejects as `work` does. `deed`: undefined if there is nothing to note. */
-export async function noting<T>({ note }: Caller, deed: Omit<Deed, "outcome"> | undefined, work: () => Promise<T>): Promise<T> {
+export async function withAuditEvent<T>(
+  { note }: Caller,
+  event: Omit<AuditEvent, "outcome"> | undefined,
+  work: () => Promise<T>,
+): Promise<T> {
   let outcome = "done";
   try {
     return await work();
@@ -15,7 +19,7 @@ export async function noting<T>({ note }: Caller, deed: Omit<Deed, "outcome"> | 
     outcome = codeOf(error) ?? "BUG";
     throw error;
   } finally {
-    if (deed !== undefined) note?.({ ...deed, outcome });
+    if (event !== undefined) note?.({ ...event, outcome });
   }
 }
 
@@ -35,7 +39,7 @@ export function noteAnswer({ note }: Caller, request: RequestBody, answer: Answe
 }
 
 /** Undefined: this is only a step of an upload, or a gateway records how far it has notified a webhook. */
-function changeOf(mutate: Mutate, { failure, mutated }: AnswerBody): Deed | undefined {
+function changeOf(mutate: Mutate, { failure, mutated }: AnswerBody): AuditEvent | undefined {
   const { path, copy } = mutate;
   const outcome = failure?.code ?? (mutated?.outcome.refusal || "done");
   if (outcome === "done" && (isUpload(path) || isWebhook(path))) return undefined;

@@ -17,7 +17,7 @@ export interface ServerAnswer {
   readonly mapVersion: number;
 }
 
-export interface ServerFacts {
+export interface ServerObservation {
   readonly name: string;
   /** gRPC address, HOST:PORT. */
   readonly address: string;
@@ -37,7 +37,7 @@ export interface ThinFile {
   readonly lacking: readonly { readonly node: NodeNumber; readonly what: string }[];
 }
 
-export interface FileFacts {
+export interface FileObservations {
   /** Number of files whose replicas were compared. `isAll`: these are all files of the cluster. */
   readonly checked: number;
   readonly isAll: boolean;
@@ -56,23 +56,23 @@ export interface KnownAccount extends Account {
   readonly leftMs: number | undefined;
 }
 
-export interface Facts {
+export interface Observations {
   /** When the facts were collected, by our own clock, Unix epoch. */
   readonly wallMs: number;
   /** The newest map that any server has. */
   readonly map: ClusterMap;
-  readonly superNodes: readonly ServerFacts[];
-  readonly nodes: ReadonlyMap<NodeNumber, ServerFacts>;
+  readonly superNodes: readonly ServerObservation[];
+  readonly nodes: ReadonlyMap<NodeNumber, ServerObservation>;
   /** Undefined if no SuperNode answers. */
   readonly status: StatusReply | undefined;
   /** Undefined if the files could not be checked, because no SuperNode lists them. */
-  readonly files: FileFacts | undefined;
+  readonly files: FileObservations | undefined;
   /** Undefined: the cluster is open, no SuperNode answers, or we are not an admin. */
   readonly accounts?: readonly KnownAccount[] | undefined;
 }
 
 /** The DataNodes that answer requests which use the newest map. */
-export function answering({ nodes, status }: Facts): ReadonlySet<NodeNumber> {
+export function answering({ nodes, status }: Observations): ReadonlySet<NodeNumber> {
   const answers = [...nodes].filter(
     ([number, { answer }]) => typeof answer !== "string" && !alarmAbout(status, number, "elsewhere"),
   );
@@ -80,7 +80,7 @@ export function answering({ nodes, status }: Facts): ReadonlySet<NodeNumber> {
 }
 
 /** The number of files in these partitions; undefined if no SuperNode reports it. */
-export function filesIn({ status }: Facts, partitions: readonly number[]): number | undefined {
+export function filesIn({ status }: Observations, partitions: readonly number[]): number | undefined {
   const counts = status?.partitionFiles ?? [];
   if (counts.length === 0) return undefined;
   return partitions.reduce((sum, partition) => sum + (counts[partition] ?? 0), 0);
