@@ -6,7 +6,7 @@ import { describe, expect } from "bun:test";
 import fc from "fast-check";
 import { warmUpChecksums } from "../../src/base/checksum.ts";
 import type { Client } from "../../src/client/client.ts";
-import type { PutOptions, ReadOptions } from "../../src/client/types.ts";
+import type { PutOptions, ReadOptions, ReadResult } from "../../src/client/types.ts";
 import { collect } from "../client/fakes.ts";
 import { MemoryCluster } from "../datanode/memory-cluster.ts";
 import { fuzzing, outcomeOfPromise } from "./fuzz.ts";
@@ -14,6 +14,9 @@ import { anyText } from "./texts.ts";
 
 /** In this time, every operation ends. */
 const ENOUGH_MS = 500;
+
+/** The cluster is secure, so this is the author of every change, whatever `by` says. */
+const CLIENT = "client";
 
 const fuzz = fuzzing(import.meta.path);
 const number = fc.oneof(
@@ -73,10 +76,12 @@ const operation = fc.oneof(
 );
 type Operation = typeof operation extends fc.Arbitrary<infer T> ? T : never;
 
+const contentOf = (size: number) => Uint8Array.from({ length: size }, (_, at) => at + size);
+
 async function run(client: Client, asked: Operation): Promise<unknown> {
   switch (asked.do) {
     case "put":
-      return await client.put(asked.path, new Uint8Array(asked.size), asked.options);
+      return await client.put(asked.path, contentOf(asked.size), asked.options);
     case "read":
       return await client.read(asked.path, asked.options);
     case "stat":
@@ -94,25 +99,64 @@ async function run(client: Client, asked: Operation): Promise<unknown> {
   }
 }
 
+/** The version that a restore, a copy or a move starts from. To restore version 0 is to restore the last one with content. */
+async function sourceOf(client: Client, asked: Operation): Promise<ReadResult> {
+  if (asked.do !== "restore") return await client.read(asked.path);
+  const kept = (await client.versions(asked.path)).filter(({ tombstone }) => !tombstone).map(({ version }) => version);
+  return await client.read(asked.path, { version: asked.version || Math.max(0, ...kept) });
+}
+
+/** Compares what a change that succeeded has stored with what was asked for. `before`: the version that it starts from. */
+async function expectStored(client: Client, asked: Operation, before: ReadResult | undefined): Promise<void> {
+  switch (asked.do) {
+    case "put": {
+      const { contentType = "", metadata = {}, mode = 0, modifiedAtMs } = asked.options;
+      const { version, bytes } = await client.read(asked.path);
+      expect([version.contentType, version.mode]).toEqual([contentType, mode + 0]);
+      expect(new Map(Object.entries(version.metadata))).toEqual(new Map(Object.entries(metadata)));
+      expect(version.by).toBe(CLIENT);
+      // Times are whole milliseconds. Adding 0 turns -0 into 0.
+      if (modifiedAtMs !== undefined) expect(version.modifiedAtMs + 0).toBe(Math.round(modifiedAtMs) + 0);
+      expect(Buffer.from(bytes)).toEqual(Buffer.from(contentOf(asked.size)));
+      return;
+    }
+    case "remove": {
+      const [newest] = (await client.versions(asked.path)).toSorted((a, b) => b.version - a.version);
+      expect(newest).toMatchObject({ tombstone: true, by: CLIENT });
+      return;
+    }
+    case "restore":
+    case "copy":
+    case "move": {
+      const { version, bytes } = await client.read(asked.do === "restore" ? asked.path : asked.to);
+      const { contentType, metadata, mode } = before.version;
+      expect(version).toMatchObject({ contentType, metadata, mode, by: CLIENT });
+      expect(Buffer.from(bytes)).toEqual(Buffer.from(before.bytes));
+    }
+  }
+}
+
 describe("a client", () => {
   fuzz(
-    "does what it is asked or says why not, and never leaves that open",
+    "stores what it is asked to or says why not, and never leaves that open",
     fc.array(operation, { minLength: 1, maxLength: 8 }),
     async (operations) => {
       await warmUpChecksums(8); // failed uploads do not return their hashers
       const cluster = new MemoryCluster();
-      const client = await cluster.client();
+      const client = await cluster.client(CLIENT);
+      await cluster.until(client.put("/b", contentOf(5), { contentType: "text/b", metadata: { b: "1" }, mode: 0o640 }));
       for (const asked of operations) {
+        const before = await cluster.until(outcomeOfPromise(sourceOf(client, asked)));
         const outcome = await cluster.until(outcomeOfPromise(run(client, asked)));
         if ("code" in outcome) {
           const honest = ["BAD_PATH", "BAD_USAGE", "BAD_REQUEST", "NOT_FOUND", "ALREADY_EXISTS", "VERSION_DIFFERS"];
           const isHurried = asked.do === "remove" && (asked.options.timeoutMs ?? ENOUGH_MS) < ENOUGH_MS;
           expect(isHurried ? [...honest, "DEADLINE", "OUTCOME_UNKNOWN"] : honest).toContain(outcome.code);
-        }
+        } else await cluster.until(expectStored(client, asked, before.value));
       }
       await cluster.until(client.put("/a", new Uint8Array(1)));
       expect(cluster.fatal).toEqual([]);
     },
-    { runs: 20 },
+    { runs: 30 },
   );
 });
