@@ -1,16 +1,22 @@
 /**
  * `QDFS_PLANT=NAME bun --preload test/verify/sim/plant.ts …` loads the sources with one planted bug. Fails if an edit does not
- * fit its source.
+ * fit its source. Instead of a name, the variable may hold a mistake as JSON.
  */
 import { readFileSync } from "node:fs";
+import fc from "fast-check";
 import { edited } from "./edited.ts";
 import { HARMLESS, PLANTED_BUGS } from "./planted-bugs.ts";
 import { PART_BUGS } from "./planted-part-bugs.ts";
 
 const name = process.env.QDFS_PLANT ?? "";
-const bug = [...PLANTED_BUGS, ...PART_BUGS, ...HARMLESS].find((candidate) => candidate.name === name);
+const bug = name.startsWith("{")
+  ? JSON.parse(name)
+  : [...PLANTED_BUGS, ...PART_BUGS, ...HARMLESS].find((candidate) => candidate.name === name);
 if (bug === undefined) throw new Error(`unknown planted bug ${JSON.stringify(name)}`);
 const files = edited(bug);
+
+// The report of a failed property must show whether an expectation has failed, or something else.
+fc.configureGlobal({ includeErrorInReport: true });
 
 Bun.plugin({
   name: "plant",

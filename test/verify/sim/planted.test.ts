@@ -4,10 +4,11 @@ import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { LONG } from "../../long.ts";
 import { edited } from "./edited.ts";
-import type { PartBug, PlantedBug } from "./planted-bug.ts";
-import { BUGS_BY_PART, HARMLESS, PLANTED_BUGS } from "./planted-bugs.ts";
+import type { Mistake, PartBug, PlantedBug } from "./planted-bug.ts";
+import { HARMLESS, PLANTED_BUGS } from "./planted-bugs.ts";
 import { PART_BUGS } from "./planted-part-bugs.ts";
 import { bugsByRule } from "./rules.ts";
+import { unknownNames } from "./unknown-names.ts";
 
 /** The tests wait for each other, and some of them run hundreds of seeds. */
 setDefaultTimeout(3_600_000);
@@ -28,9 +29,12 @@ const SEEDS_HARMLESS = 4;
 /** Hunts are short, so the engine's last compiler costs more than it saves. */
 const ENGINE = { BUN_JSC_useFTLJIT: "0" };
 
-/** The first bug of each part, and the first one that a unit test finds. All others are long tests. */
-const usual: ReadonlySet<PlantedBug | PartBug | undefined> = new Set([...BUGS_BY_PART, PART_BUGS].map(([first]) => first));
-const isUsual = (bug: PlantedBug | PartBug): boolean => LONG || usual.has(bug);
+/** The first bug of a list. All others are long tests. */
+const isUsual = (_: Mistake, index: number): boolean => LONG || index === 0;
+
+/** How the engine reports code that is broken. Only the message of an error reaches another node, so its class is not enough. */
+const BROKEN_CODE =
+  /\b(Reference|Type|Syntax)Error\b|is not (defined|a function|an object|a constructor|iterable)|before initialization/;
 
 /** Hunts that may still start: one at a time for each processor. */
 let idle = availableParallelism();
@@ -56,9 +60,26 @@ interface Found {
   readonly what?: string;
 }
 
-async function hunt({ name, recipe }: PlantedBug, first: number, seeds: number): Promise<Found> {
-  const command = [process.execPath, "--preload", PLANT, HUNT, recipe, `${first}`, `${seeds}`];
-  const env = { ...process.env, ...ENGINE, QDFS_PLANT: name };
+/** Whether a promise was broken, as opposed to the program or the run. */
+function isViolation({ of, what = "" }: Found): boolean {
+  return of !== undefined && of !== "crash" && !BROKEN_CODE.test(what);
+}
+
+/** What the bug's test prints up to its first failure, without the names of tests and the lines of source. */
+async function failureOf(bug: PartBug): Promise<string> {
+  const command = [process.execPath, "test", "--bail", "--timeout", "600000", "--preload", PLANT, `./${bug.test}`];
+  const env = { ...process.env, ...ENGINE, NO_COLOR: "1", QDFS_PLANT: JSON.stringify(bug) };
+  const child = Bun.spawn(command, { cwd: ROOT, env, stdout: "ignore", stderr: "pipe" });
+  return (await new Response(child.stderr).text()).replace(/^(\(pass\)| *\d+ \|).*\n/gm, "");
+}
+
+function isFailedExpectation(output: string): boolean {
+  return output.includes("(fail)") && /\bexpect\(received\)|^Expected\b/m.test(output) && !BROKEN_CODE.test(output);
+}
+
+async function hunt(bug: PlantedBug, first: number, seeds: number): Promise<Found> {
+  const command = [process.execPath, "--preload", PLANT, HUNT, bug.recipe, `${first}`, `${seeds}`];
+  const env = { ...process.env, ...ENGINE, QDFS_PLANT: JSON.stringify(bug) };
   const child = Bun.spawn(command, { cwd: ROOT, env, stdout: "pipe", stderr: "pipe" });
   const [stdout, stderr] = await Promise.all([new Response(child.stdout).text(), new Response(child.stderr).text()]);
   expect({ exit: await child.exited, stderr }).toEqual({ exit: 0, stderr: "" });
@@ -67,7 +88,10 @@ async function hunt({ name, recipe }: PlantedBug, first: number, seeds: number):
 
 /** Tries seeds near the bug's own, and then others. If it needs others, it prints which seed the entry should name. */
 async function find(bug: PlantedBug): Promise<Found> {
-  const near = await hunt(bug, bug.seed, SEEDS);
+  let near = await hunt(bug, bug.seed, SEEDS);
+  // A real mistake may crash one run, and break a promise in the next.
+  for (let done = near.seeds; done < SEEDS && !isViolation(near); done += near.seeds)
+    near = await hunt(bug, bug.seed + done, SEEDS - done);
   if (near.of !== undefined) return near;
   const far = await hunt(bug, OTHERS_FROM, OTHER_SEEDS);
   const { name, recipe, seed } = bug;
@@ -84,19 +108,38 @@ test("every rule of the protocol has a planted bug that breaks it, and all names
 });
 
 test.concurrent.each(PLANTED_BUGS.filter(isUsual))("finds $name: $wrong", async (bug) => {
-  const { of, what } = await inTurn(() => find(bug));
-  expect(of).toBeDefined();
-  // the edit uses a name that its source no longer has, so this is not the planted mistake
-  expect(what).not.toEndWith("is not defined");
+  const found = await inTurn(() => find(bug));
+  expect(isViolation(found), JSON.stringify(found)).toBe(true);
 });
 
-test.concurrent.each(PART_BUGS.filter(isUsual))("$test finds $name: $wrong", async ({ name, test: file }) => {
-  const command = [process.execPath, "test", "--bail", "--timeout", "600000", "--preload", PLANT, `./${file}`];
-  const output = await inTurn(async () => {
-    const child = Bun.spawn(command, { cwd: ROOT, env: { ...process.env, QDFS_PLANT: name }, stdout: "ignore", stderr: "pipe" });
-    return await new Response(child.stderr).text();
-  });
-  expect(output).toContain("(fail)");
+test.concurrent.each(PART_BUGS.filter(isUsual))("$test finds $name: $wrong", async (bug) => {
+  const output = await inTurn(() => failureOf(bug));
+  expect(isFailedExpectation(output), output).toBe(true);
+});
+
+/** Edits that plant no mistake of the protocol. */
+const BROKEN: readonly Mistake[] = ["return noSuchName;", "return a.noSuchField.node;", "return a.node -;"].map((replace) => ({
+  name: replace,
+  wrong: "",
+  edits: [{ file: "src/register/ballot.ts", find: "return a.node - b.node;", replace }],
+}));
+
+test.concurrent.each(BROKEN.filter(isUsual))(
+  "an edit that only breaks the code does not count as found: $name",
+  async (broken) => {
+    const output = await inTurn(() => failureOf({ ...broken, test: "test/register/acceptor.test.ts" }));
+    expect(output).toMatch(/error/i);
+    expect(isFailedExpectation(output)).toBe(false);
+    const found = await inTurn(() => hunt({ ...broken, recipe: "hot", seed: 1 }, 1, 1)).catch(() => ({ seeds: 0, of: "crash" }));
+    expect([found.of !== undefined, isViolation(found)]).toEqual([true, false]);
+  },
+);
+
+// A field that is gone throws nothing, and an error may be caught. Either could lead to some other violation.
+test.concurrent.if(LONG)("no edit uses a name that its source does not have", async () => {
+  const silent = { name: "silent", wrong: "", edits: [{ ...BROKEN[0].edits[0], replace: "return a.noSuchField - b.node;" }] };
+  const errors = await inTurn(() => unknownNames([...PLANTED_BUGS, ...PART_BUGS, ...HARMLESS, silent]));
+  expect(errors).toEqual([expect.stringMatching(/^silent: .*noSuchField/)]);
 });
 
 test.concurrent.each(LONG ? [...HARMLESS] : [])("finds nothing wrong with the harmless change $name", async (bug) => {

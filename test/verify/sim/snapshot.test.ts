@@ -172,6 +172,7 @@ test.each(SEEDS)("after a restore, all reads return the newest version that any 
     const calm = restored.startDataNodes().then(() => sleep(restored.runtime.timers, 10_000));
     const seen = await Promise.all(INLINE.map((path) => restored.readAll(path, calm)));
     const client = await restored.client();
+    for (const path of PATHS) expect([path, await codeFrom(client.stat(path))]).toEqual([path, undefined]);
     const listed = new Map((await Array.fromAsync(client.list("/d"))).map(({ path, version }) => [path, version]));
     for (const [at, path] of INLINE.entries()) {
       const { version } = (await client.read(path)).version;
