@@ -9,7 +9,7 @@ import { readdirSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { assert } from "../base/errors.ts";
-import { ROOT } from "./repository.ts";
+import { BINARY, ROOT } from "./repository.ts";
 
 const MINUTE_MS = 60_000;
 const ALL_MINUTES_MAX = 88;
@@ -76,8 +76,9 @@ interface Outcome extends Readonly<Counts> {
 async function run({ name, minutesMax, tests }: Part, limitMs: number): Promise<Outcome> {
   const flags = [`--timeout=${Math.ceil(limitMs)}`, "--timings=test/timings.json", `--parallel=${2 * availableParallelism()}`];
   const command = [process.execPath, "test", ...flags, ...tests.map((path) => `test/${path}`)];
-  // With CI=true, tests that lack a prerequisite fail instead of being skipped.
-  const env = { ...process.env, CI: "true", QDFS_LONG: "1", QDFS_CATCH_UP_COST: "50000,500", SHOW: "1" };
+  // With CI=true, tests that lack a prerequisite fail instead of being skipped. QDFS_BIN saves each file the check
+  // whether the build is current.
+  const env = { ...process.env, CI: "true", QDFS_BIN: BINARY, QDFS_LONG: "1", QDFS_CATCH_UP_COST: "50000,500", SHOW: "1" };
   // Use a separate process group, so that all its processes can be ended together.
   const child = Bun.spawn(command, { cwd: ROOT, env, stdin: "ignore", stdout: "inherit", stderr: "pipe", detached: true });
   const endAll = (): void => {
