@@ -5,6 +5,7 @@ import { FORMAT_LEVEL } from "../../src/cluster/format-level.ts";
 import { PATH_BYTES_MAX, RETRY_BASE_MS } from "../../src/limits.ts";
 import { ABSENT } from "../../src/register/ballot.ts";
 import { NodeState } from "../../src/wire/messages.ts";
+import { codeFrom } from "../refusal.ts";
 import {
   HELD_ABSENT,
   held,
@@ -363,4 +364,15 @@ test("a watch ends with its signal, even during a pause between two tries", asyn
   const kinds = async () => (await Array.fromAsync(client.watch("/", { signal: over.signal }))).map(({ kind }) => kind);
   expect(await c.run(kinds())).toEqual(["position"]);
   expect(clock.monotonicMs() - abortedMs).toBeLessThan(50);
+});
+
+test("a client whose SuperNode is gone asks the DataNodes where its successor is", async () => {
+  const c = testCluster();
+  const connect = c.control.connect.bind(c.control);
+  const events = async () => ({ events: [] });
+  c.control.connect = (address) => ({ ...connect(address), ...(address === "new:1" && { events }) });
+  const client = await c.client();
+  c.control.maps.clear();
+  c.control.maps.set("n1:1", () => testMap({ generation: 2, version: 2, supernodes: ["new:1"] }));
+  expect(await codeFrom(c.run(client.events()))).toBeUndefined();
 });

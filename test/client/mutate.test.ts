@@ -293,3 +293,10 @@ test("a time limit is named in words, not with all its digits", async () => {
   const { message } = await c.failure(client.remove("/f", { timeoutMs: 9.870206999999994 }));
   expect(message).toContain("no result within 9.9 ms");
 });
+
+test("an early answer of W replicas is not final unless the coordinator says so, because another set may count, too", async () => {
+  const c = testCluster();
+  c.sessions.scripts.set(1, ({ mutate }) => ({ mutated: { ...mutated(mutate, 1).mutated, chosen: false } }));
+  const client = await c.client();
+  expect(await c.run(client.put("/f", bytes, { ack: 2 }))).toMatchObject({ guarantee: "early-ack", acks: 2 });
+});

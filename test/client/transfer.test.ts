@@ -371,3 +371,20 @@ test("uploads that fail give their memory back", async () => {
   }
   for (const path of ["/a", "/b", "/c"]) expect((await c.failure(client.put(path, failing()))).code).toBe("LOCAL_FILE");
 });
+
+test("a large file that is overwritten while it is read is not called missing, and a whole read begins again", async () => {
+  const c = testCluster();
+  const kept = remembering(c);
+  const client = await c.client();
+  const [old, newer] = [someBytes(5000, 1), someBytes(5000, 2)];
+  await c.run(client.put("/big", old));
+  const [first, { body }] = [kept.current, await c.run(client.get("/big"))];
+  for (const chunks of c.bulk.chunks.values()) chunks.clear(); // they were collected
+  await c.run(client.put("/big", newer));
+  expect((await c.failure(collect(body))).code).toBe("CONFLICT");
+
+  const late = new Set([1, 2, 3]);
+  for (const [node, script] of [...c.sessions.scripts])
+    c.sessions.scripts.set(node, (...asked) => (late.delete(node) ? held(testHead(first), undefined, 4) : script(...asked)));
+  expect(Buffer.compare((await c.run(client.read("/big"))).bytes, newer)).toBe(0);
+});

@@ -1,7 +1,11 @@
 /** Data that a disk lost without the protocol noticing is found by comparing replicas, fetched again, and reported. */
+
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { warmUpChecksums } from "../../src/base/checksum.ts";
+import { AntiEntropyRepair } from "../../src/datanode/reconciler/anti-entropy-repair.ts";
 import { COMPARE_PAUSE_MS } from "../../src/datanode/repair/anti-entropy.ts";
+import { ABSENT } from "../../src/register/ballot.ts";
+import { ballot } from "../client/fakes.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
 
 setDefaultTimeout(600_000);
@@ -134,4 +138,23 @@ test("a peer's log that ends before the point already read is read again from it
   cluster.runtime.advance(1_500); // before the first comparison
   expect(store.register("/a")).toBeDefined();
   expect(store.cursor(cluster.disk(1).diskId)).toBeLessThan(1_000);
+});
+
+test.each([
+  ["lost", [[1, 2, 3]]],
+  [
+    "late",
+    [
+      [2, 3, 4],
+      [1, 2, 3],
+    ],
+  ],
+])("a value that a replica has read in a peer's log and lacks is %s if the sets are %j (P15)", async (kind, sets) => {
+  const configuration = { number: 4, sets: sets.map((nodes) => ({ nodes, w: 2, r: 2 })) };
+  const repair = new AntiEntropyRepair({
+    maps: { self: 1, partitionOf: () => 0, configurationOf: () => configuration },
+    replica: { accepted: () => ({ ballot: ABSENT }), erasureOf: () => ({ floor: ABSENT }) },
+    reconciler: { complete: async () => ({ sizeBytes: 1 }) },
+  });
+  expect(await repair.file({ path: "/a", peer: 2, ballot: ballot(5), chosen: true, followed: true })).toMatchObject({ kind });
 });

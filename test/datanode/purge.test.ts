@@ -236,7 +236,7 @@ test("a chunk that is put again while two callers collect it is not lost", async
   // The first settle is from before the put, the second from after it.
   const [first, second] = [Promise.withResolvers<object>(), Promise.withResolvers<object>()];
   const settles = [first.promise, second.promise];
-  const coordinator = { settleAnew: () => settles.shift() };
+  const coordinator = { settledHead: () => settles.shift() };
   const parts = { runtime: proc, store, chunks: node.chunks, maps: { numberOf: () => 1 }, coordinator };
   const collector = new ChunkCollector(parts as never);
   const group = { key: "", owner: "/f", rows };
@@ -245,9 +245,9 @@ test("a chunk that is put again while two callers collect it is not lost", async
   for (const row of rows) await until(node.chunks.stays(row));
   collecting.push(collector.collect(group));
   cluster.runtime.advance(100);
-  first.resolve({ head: headCodec.encode(absentHead(0)) });
+  first.resolve(absentHead(0));
   cluster.runtime.advance(100);
-  second.resolve({ head: named });
+  second.resolve(headCodec.decode(named));
   await until(Promise.all(collecting));
   expect([store.chunksAfter("", 10).length, (await until(client.read("/f"))).bytes]).toEqual([2, large(1)]);
 });
@@ -306,4 +306,14 @@ test("a bucket keeps its versions if an older gateway has added a setting that n
     cluster.runtime.advance(60_000);
     expect([name, await versions(`/${name}/f`)]).toEqual([name, [3, 2, 1]]);
   }
+});
+
+test("a tombstone loses its versions before it is erased, so it names no bytes that are gone if it is settled again", async () => {
+  const cluster = new MemoryCluster({ n: 3, w: 2, r: 2, garbage: { tombstoneGraceMs: 5_000, orphanAgeMs: 5_000 } });
+  const client = await cluster.client();
+  await cluster.until(client.put("/a", new Uint8Array(1)));
+  await cluster.until(client.remove("/a"));
+  const isErased = () => cluster.members.every(({ store }) => store.register("/a") === undefined);
+  expect(cluster.runtime.advanceUntil(isErased, 120_000)).toBe(true);
+  expect(headCodec.decode(cluster.accepts.at(-1).head)).toMatchObject({ current: { tombstone: true }, history: [] });
 });

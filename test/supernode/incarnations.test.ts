@@ -53,3 +53,25 @@ test("a SuperNode takes the place of one that no longer answers, whoever has its
   expect(await copyBeside(serving({ ...MAP, clusterId: "another" }))).toEqual(takesOver);
   expect(await copyBeside(serving(MAP), "original:1")).toEqual(takesOver); // it would ask itself
 });
+
+/** Starts a SuperNode while dn-1 and dn-3 are away for this long. Its first map, and how many DataNodes follow it. */
+async function startedWithout(awayMs: number) {
+  const world = members(MAP);
+  for (const { number, grpc } of MAP.nodes) if (number !== 2) world.away.add(grpc);
+  world.runtime.timers.after(awayMs, () => world.away.clear());
+  const early = { callers: new Set<string>(), reported: new Map<string, number>() };
+  const parts = { runtime: world.runtime, control: world, address: "copy:1", alone: false, early };
+  const map = await world.runtime.until(takePlace(parts, withLife(MAP, "second")), 4 * CLAIM_PATIENCE_MS);
+  return { map, followers: [...world.adopted.values()].filter(({ maps }) => maps.life === "second").length };
+}
+
+test("a SuperNode waits for DataNodes that do not answer, because they may follow a copy of its directory", async () => {
+  expect((await startedWithout(CLAIM_PATIENCE_MS / 2)).followers).toBe(3);
+});
+
+test("a SuperNode that starts without some DataNodes skips the numbers that another life may have told them", async () => {
+  const { map } = await startedWithout(2 * CLAIM_PATIENCE_MS);
+  expect(map.version).toBeGreaterThan(MAP.version + 10_000);
+  expect(map.partitions[0]?.number).toBeGreaterThan(MAP.partitions[0].number + 100);
+  expect(map.nextNode).toBeGreaterThan(MAP.nextNode + 10);
+});

@@ -193,3 +193,33 @@ test("a refused disk is still shown after a restart of the SuperNode, until its 
   expect(cluster.superNode.map.nodes.filter(({ refused }) => refused)).toEqual([]);
   expect(await kinds()).not.toContain("refused");
 });
+
+test("with W = N, a DataNode is replaced although another replica of its partitions is held back", async () => {
+  const cluster = await four("n=3,w=3,r=1");
+  for (let flaps = 0; flaps < 7; flaps++) {
+    cluster.node(2).reach = "silent";
+    cluster.runtime.advance(8_000);
+    cluster.node(2).reach = "up";
+    cluster.runtime.advance(600);
+  }
+  const shared = () => partitionsOf(cluster.superNode.map, 4).filter((one) => partitionsOf2.has(one)).length;
+  const partitionsOf2 = new Set(partitionsOf(cluster.superNode.map, 2));
+  const before = shared();
+  await leave(cluster, 4, LeaveStep.DRAIN);
+  cluster.runtime.advance(20_000);
+  expect(cluster.superNode.map.nodes[1]?.held).toBe(true);
+  expect(shared()).toBeLessThan(before);
+});
+
+test("a DataNode gets no share before its first heartbeat, because it may not know that it was admitted (P17)", async () => {
+  const cluster = await ScriptedCluster.of(3);
+  const node = cluster.addNode();
+  for (let tries = 0; tries < 60; tries++) {
+    await cluster.until(cluster.superNode.join(joinRequest(node))); // the answer is lost
+    cluster.runtime.advance(500);
+  }
+  expect(held(cluster, 4)).toBe(0);
+  await cluster.join(node);
+  cluster.runtime.advance(30_000);
+  expect(held(cluster, 4)).toBeGreaterThan(0);
+});

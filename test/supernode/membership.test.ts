@@ -181,6 +181,23 @@ describe("admission", () => {
       expect(await refusal(cluster.superNode.heartbeat(heartbeat(2, { run: "a", commits: 99 })))).toMatch(/^NOT_ALLOWED/);
     });
 
+    test("is refused by what a DataNode knows that has only just started, while the session to it still pauses (P34)", async () => {
+      const cluster = await ScriptedCluster.of(3);
+      const known = { ...joinRequest(cluster.node(2)), clusterId: cluster.superNode.map.clusterId };
+      const join = (...runs: Run[]) => cluster.until(cluster.superNode.join({ ...known, runs }));
+      await join(run("a", 0));
+      const [witness, session] = [cluster.node(1), cluster.session.bind(cluster)];
+      const answer = witness.answer.bind(witness);
+      const heard = { node: 2, diskId: known.diskId, run: "a", commits: 90 };
+      witness.answer = async (body) => (body.sequence ? { sequence: { ...(await answer(body)).sequence, heard } } : answer(body));
+      const close = () => {
+        witness.reach = "up";
+      };
+      witness.reach = "unreachable";
+      cluster.session = (address) => ({ ...session(address), ...(address === witness.grpc && { state: "unreachable", close }) });
+      expect(await refusal(join(run("a", 0), run("b", 89)))).toMatch(/^DISK_REFUSED: dn-2 .* older copy/);
+    });
+
     test("is refused after a restart of the SuperNode if it lacks commits that came with its change log (P34)", async () => {
       const cluster = await ScriptedCluster.of(3);
       const { clusterId, generation: mapGeneration } = cluster.superNode.map;

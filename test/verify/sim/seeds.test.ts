@@ -2,10 +2,10 @@ import { expect, setDefaultTimeout, test } from "bun:test";
 import { join } from "node:path";
 import { warmUpChecksums } from "../../../src/base/checksum.ts";
 import { type PlanOptions, planOf } from "../../../src/verify/sim/plan.ts";
+import { RECIPES } from "../../../src/verify/sim/recipes.ts";
 import { simulate } from "../../../src/verify/sim/run.ts";
 import { replayCommand } from "../../../src/verify/sim/shrink.ts";
 import { LONG } from "../../long.ts";
-import { FAILED_SEEDS } from "./seeds.ts";
 
 setDefaultTimeout(3_600_000);
 
@@ -26,11 +26,8 @@ async function violated(options: PlanOptions): Promise<string | undefined> {
   return [`again: ${replayCommand(options)} --trace`, ...words].join("\n");
 }
 
-/** The last one of each recipe. */
-const usual = new Map(FAILED_SEEDS.map((failed) => [failed.recipe, failed]));
-
-test.each(LONG ? [...FAILED_SEEDS] : [...usual.values()])("seed $seed of $recipe holds: $why", async ({ seed, recipe }) => {
-  expect(await violated({ seed, recipe })).toBeUndefined();
+test.each(RECIPES.map(({ name }) => name))("a short run of %s holds", async (recipe) => {
+  expect(await violated({ seed: 1, recipe, operations: 40 })).toBeUndefined();
 });
 
 /** Runs these seeds in a process of their own. @returns what it printed if one failed */

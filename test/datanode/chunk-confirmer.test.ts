@@ -1,0 +1,29 @@
+import { expect, test } from "bun:test";
+import { warmUpChecksums } from "../../src/base/checksum.ts";
+import { QdfsError } from "../../src/base/errors.ts";
+import { sleep } from "../../src/base/sleep.ts";
+import { ChunkConfirmer } from "../../src/datanode/coordinator/chunk-confirmer.ts";
+import { QUORUM_PATIENCE_MS } from "../../src/limits.ts";
+import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
+import { testMap } from "../client/fakes.ts";
+import { codeFrom } from "../refusal.ts";
+import { MemoryCluster } from "./memory-cluster.ts";
+
+test("a coordinator waits for the copy of a chunk no longer than for a quorum, because other operations wait with it", async () => {
+  await warmUpChecksums(8);
+  const cluster = new MemoryCluster();
+  const client = await cluster.client();
+  await cluster.until(client.put("/a", new Uint8Array(2_000)));
+  const [version] = await cluster.until(client.versions("/a"));
+
+  const runtime = new FakeRuntime();
+  const call = async (node, _, { confirm }, timeoutMs) => {
+    if (confirm) return { confirmed: { missing: node === 1 ? [] : confirm.indexes } };
+    await sleep(runtime.timers, timeoutMs);
+    throw new QdfsError("NODE_SILENT", "no answer");
+  };
+  const beganMs = runtime.clock.monotonicMs();
+  const confirming = new ChunkConfirmer({ map: testMap() }, { call }).confirm("/a", version, undefined);
+  expect(await codeFrom(runtime.until(confirming, 120_000))).toBe("CHUNKS_MISSING");
+  expect(runtime.clock.monotonicMs() - beganMs).toBe(QUORUM_PATIENCE_MS);
+});

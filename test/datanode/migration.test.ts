@@ -1,0 +1,72 @@
+/** Partitions change hands, although requests are lost and the data is not as the scan has found it. */
+import { afterEach, beforeAll, expect, mock, spyOn, test } from "bun:test";
+import { warmUpChecksums } from "../../src/base/checksum.ts";
+import { partitionsOf } from "../../src/cluster/leave.ts";
+import { chunkPartitionOf, configurationOf, partitionOf, replicasOf } from "../../src/cluster/map.ts";
+import { Backfill } from "../../src/datanode/migration/backfill.ts";
+import { LeaveStep } from "../../src/wire/messages.ts";
+import { MemoryCluster } from "./memory-cluster.ts";
+
+beforeAll(() => warmUpChecksums(8));
+afterEach(() => mock.restore());
+
+const NO_WRITES = { accepts: [], trims: [], chunks: [], droppedChunks: [] };
+const fourNodes = () => new MemoryCluster({ n: 3, w: 2, r: 2, nodes: 4 });
+
+/** Starts to drain the node. The result says whether that ends within the given time. */
+async function drain(cluster: MemoryCluster, node: number): Promise<(withinMs: number) => boolean> {
+  await cluster.until(cluster.superNode.leave({ node, step: LeaveStep.DRAIN, dryRun: false, acceptLoss: false }));
+  return (withinMs) => cluster.runtime.advanceUntil(() => partitionsOf(cluster.map, node).length === 0, withinMs);
+}
+
+test("a migration does not wait for a chunk whose bytes no replica has any more", async () => {
+  const cluster = fourNodes();
+  const row = { chunk: "00000000000000ff-0", owner: "/a", sizeBytes: 5, checksum: "xxh3:0000000000000000" };
+  const replicas = replicasOf(configurationOf(cluster.map, chunkPartitionOf(cluster.map, row.chunk)));
+  for (const node of replicas) await cluster.until(cluster.disk(node).store.commit({ ...NO_WRITES, chunks: [row] }));
+  const take = spyOn(Backfill.prototype, "take");
+  expect((await drain(cluster, replicas[0]))(60_000)).toBe(true);
+  expect(take).toHaveBeenCalled();
+});
+
+test("a migration whose request for chunks is lost asks again within seconds", async () => {
+  const cluster = fourNodes();
+  const client = await cluster.client();
+  await cluster.until(client.put("/a", new Uint8Array(2_000)));
+  cluster.runtime.advance(1_000);
+  const holds = ({ store }) => store.chunksAfter("", 1).length > 0;
+  const joining = cluster.members.find((member) => !holds(member));
+  const take = spyOn(Backfill.prototype, "take").mockImplementation(() => new Promise(() => {}));
+  const endsWithin = await drain(cluster, cluster.members.find(holds).number);
+  expect(cluster.runtime.advanceUntil(() => take.mock.calls.length > 0, 60_000)).toBe(true);
+  cluster.runtime.advance(100); // the requests to the other replicas are lost, too
+  take.mockRestore();
+  expect([endsWithin(30_000), holds(joining)]).toEqual([true, true]);
+});
+
+test("a DataNode that has joined partitions looks at once for what it lacks of them", async () => {
+  const cluster = new MemoryCluster({ n: 3, w: 2, r: 2, nodes: 4 }, 1, "comparing"); // the scrub's period never ends
+  const { scrub } = cluster.member(1).node.repairs;
+  scrub.force();
+  expect(cluster.runtime.advanceUntil(() => scrub.state?.finishedAtMs > 0, 60_000)).toBe(true);
+  const { pass } = scrub.state;
+  expect((await drain(cluster, 4))(60_000)).toBe(true);
+  expect(cluster.runtime.advanceUntil(() => scrub.state.pass > pass, 60_000)).toBe(true);
+});
+
+test("a replica that was ready to erase a tombstone which it never had can still be given the file (P14, P16)", async () => {
+  const cluster = new MemoryCluster();
+  const client = await cluster.client();
+  cluster.crash(3);
+  await cluster.until(client.put("/a", new Uint8Array(1)));
+  await cluster.until(client.remove("/a"));
+  cluster.runtime.advance(1_000);
+  const { ballot } = cluster.disk(1).store.register("/a");
+  const { store } = cluster.disk(3);
+  const partition = partitionOf(cluster.map, "/a");
+  await cluster.until(store.commit({ ...NO_WRITES, erasures: [{ partition, floor: ballot, forgotten: 0 }] }));
+  cluster.restart(3);
+  const { reconciler } = cluster.member(3).node.repairs;
+  await cluster.until(reconciler.complete({ path: "/a", ballot }, configurationOf(cluster.map, partition)));
+  expect(store.register("/a")?.ballot.counter).toBeGreaterThan(ballot.counter);
+});
