@@ -35,7 +35,7 @@ test("after a restart, a DataNode knows the address of the SuperNode that it fol
   const store = new MemoryNodeStore();
   await store.commit(writes({ map: testMap({ supernodes: ["old:1"] }) }));
   expect(knownSuperNodes(store)).toEqual(["old:1"]);
-  await store.commit(writes({ followed: { generation: 2, life: "next", supernode: "new:1" } }));
+  await store.commit(writes({ followed: { generation: 2, incarnation: "next", supernode: "new:1" } }));
   expect(knownSuperNodes(store)).toEqual(["new:1"]);
 });
 
@@ -56,20 +56,22 @@ test("a DataNode does not take its SuperNode's address from a map that is older 
   expect(runtime.advanceUntil(() => isAdmitted, 60_000)).toBe(true);
 });
 
-test.each([true, false])("a start waits to announce its run only if a SuperNode has answered (%p)", async (hasAnswered) => {
-  const runtime = new FakeRuntime();
-  const map = testMap({ nodes: [{ ...testNode(1), run: { id: "earlier", from: 0 } }] });
-  const startup = new Startup({
-    runtime,
-    self: 1,
-    maps: { map },
-    joined: { runs: [{ id: "this", from: 1 }] },
-    supernodes: { hasAnswered },
-    heartbeats: { announceRun: () => new Promise(() => {}) },
-    replica: { facts: {} },
-    witness: { serve: () => {} },
-  });
-  const beganMs = runtime.clock.monotonicMs();
-  await runtime.until(startup.enter(), 60_000);
-  expect(runtime.clock.monotonicMs() > beganMs).toBe(hasAnswered);
-});
+test.each([true, false])(
+  "a start waits to announce its incarnation only if a SuperNode has answered (%p)",
+  async (hasAnswered) => {
+    const runtime = new FakeRuntime();
+    const map = testMap({ nodes: [{ ...testNode(1), run: { id: "earlier", from: 0 } }] });
+    const startup = new Startup({
+      runtime,
+      self: 1,
+      maps: { map },
+      joined: { runs: [{ id: "this", from: 1 }] },
+      supernodes: { hasAnswered },
+      heartbeats: { announceIncarnation: () => new Promise(() => {}) },
+      witness: { serve: () => {} },
+    });
+    const beganMs = runtime.clock.monotonicMs();
+    await runtime.until(startup.enter(), 60_000);
+    expect(runtime.clock.monotonicMs() > beganMs).toBe(hasAnswered);
+  },
+);

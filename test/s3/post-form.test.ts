@@ -78,8 +78,8 @@ describe("a form", () => {
     const file = "hello\r\n--qaq\r\n";
     const body = bodyOf({ key: "a" }, file);
     for (let border = 0; border < Buffer.byteLength(body); border += 1) {
-      const { request, accessKey, payload } = await parse(body, [border, border + 3]);
-      expect([request.key, accessKey, await textOf(payload.body)]).toEqual(["a", undefined, file]);
+      const { request, signed, payload } = await parse(body, [border, border + 3]);
+      expect([request.key, signed, await textOf(payload.body)]).toEqual(["a", undefined, file]);
     }
   });
 

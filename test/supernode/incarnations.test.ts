@@ -61,15 +61,15 @@ async function startedWithout(awayMs: number) {
   world.runtime.timers.after(awayMs, () => world.away.clear());
   const early = { callers: new Set<string>(), reported: new Map<string, number>() };
   const parts = { runtime: world.runtime, control: world, address: "copy:1", alone: false, early };
-  const map = await world.runtime.until(takePlace(parts, withLife(MAP, "second")), 4 * CLAIM_PATIENCE_MS);
-  return { map, followers: [...world.adopted.values()].filter(({ maps }) => maps.life === "second").length };
+  const map = await world.runtime.until(takeOver(parts, withNewIncarnation(MAP, "second")), 4 * CLAIM_PATIENCE_MS);
+  return { map, followers: [...world.adopted.values()].filter(({ maps }) => maps.incarnation === "second").length };
 }
 
 test("a SuperNode waits for DataNodes that do not answer, because they may follow a copy of its directory", async () => {
   expect((await startedWithout(CLAIM_PATIENCE_MS / 2)).followers).toBe(3);
 });
 
-test("a SuperNode that starts without some DataNodes skips the numbers that another life may have told them", async () => {
+test("a SuperNode that starts without some DataNodes skips the numbers that another incarnation may have told them", async () => {
   const { map } = await startedWithout(2 * CLAIM_PATIENCE_MS);
   expect(map.version).toBeGreaterThan(MAP.version + 10_000);
   expect(map.partitions[0]?.number).toBeGreaterThan(MAP.partitions[0].number + 100);
