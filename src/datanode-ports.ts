@@ -109,7 +109,7 @@ export interface NodeWrites {
   readonly heard?: readonly HeardDisk[];
   /** The time of this write, Unix epoch. It later shows how old the disk's state is. */
   readonly writtenAtMs?: number;
-  /** This run has moved (P35). */
+  /** This incarnation has moved (P35). */
   readonly moved?: boolean;
   /** Why no DataNode may use this disk any more. */
   readonly refused?: string;
@@ -155,7 +155,7 @@ export interface DiskState {
   /** Undefined: no SuperNode has asked to be followed. */
   readonly followed: Followed | undefined;
   readonly scrub: string | undefined;
-  /** The runs of this disk, oldest first (P33). */
+  /** The incarnations of this disk, oldest first (P33). */
   readonly incarnations: readonly Run[];
   /** What it has heard of other disks (P34). */
   readonly heard: readonly HeardDisk[];
@@ -205,7 +205,7 @@ export interface NodeStore {
   chunksAfter(after: string, limit: number): readonly ChunkRow[];
   /** As of the last commit. The object does not change, so ask again after a commit. */
   readonly diskState: DiskState;
-  /** Durably adds a run. A DataNode does this before it sends anything. `from`: the current commit count. */
+  /** Durably adds an incarnation. A DataNode does this before it sends anything. `from`: the current commit count. */
   addIncarnation(incarnation: string, from: number): void;
   /** The commit count (P34). Like `sequence`, it covers only committed writes. */
   readonly commits: number;

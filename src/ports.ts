@@ -97,8 +97,8 @@ export interface DiskWitness {
    */
   met(hello: Hello): QdfsError | undefined;
   /**
-   * A batch brought the commit count of another DataNode, which serves. From now on, we remember its run. `from`: its hello at
-   * the start of the session.
+   * A batch brought the commit count of another DataNode, which serves. From now on, we remember its incarnation. `from`: its
+   * hello at the start of the session.
    */
   heard(from: Hello, commits: number, signed?: string): void;
   /**

@@ -15,7 +15,7 @@ import type {
   NamesRequest,
 } from "./wire/messages.ts";
 
-/** A run of a disk, and the highest commit count that it has reported. */
+/** An incarnation of a disk, and the highest commit count that it has reported. */
 export type Heard = Pick<HeardDisk, "run" | "commits">;
 
 // -------------------------------------------------------------------------------------- stable storage

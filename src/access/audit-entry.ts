@@ -10,11 +10,11 @@ export interface AuditEntry {
   readonly time: string;
   /** The server that noted it, as in "dn-3". */
   readonly server: string;
-  /** Empty: a stranger. A server notes under its own name when it starts. */
+  /** Empty: an anonymous caller. A server notes under its own name when it starts. */
   readonly who: string;
   /** The caller's address. */
   readonly from: string;
-  /** As in Deed (ports.ts). The same goes for the fields below. */
+  /** As in AuditEvent (ports.ts). The same goes for the fields below. */
   readonly what: string;
   readonly path?: Path | undefined;
   readonly source?: Path | undefined;

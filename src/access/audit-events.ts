@@ -6,7 +6,7 @@ import type { Mutate } from "../wire/messages.ts";
 import { type AnswerBody, type RequestBody, Want } from "../wire/messages.ts";
 import { changeIn, kindOf } from "./table.ts";
 
-/** Does what the caller wants, and notes the outcome. Rejects as `work` does. `deed`: undefined if there is nothing to note. */
+/** Does what the caller wants, and notes the outcome. Rejects as `work` does. `event`: undefined if there is nothing to note. */
 export async function withAuditEvent<T>(
   { note }: Caller,
   event: Omit<AuditEvent, "outcome"> | undefined,

@@ -68,7 +68,7 @@ export class Gatekeeper implements Gate {
     this.#known = new Map([...known, this.#supernode].map((one) => [one.keyId, one]));
     this.#owners = new Map(owners.map((owner) => [owner.name, knownAs(owner)]));
     const enrolled = accounts.filter(({ role }) => role === "datanode").length;
-    if (enrolled !== this.#enrolled) this.#anonymous.forget(); // one of the strangers was a DataNode that has keys now
+    if (enrolled !== this.#enrolled) this.#anonymous.forget(); // an anonymous caller was a DataNode that has keys now
     this.#enrolled = enrolled;
     this.#security = security;
   }

@@ -17,7 +17,7 @@ export interface ObjectPutOptions extends PutOptions {
 }
 
 export interface ObjectCopyOptions extends CopyOptions, Pick<PutOptions, "ifAbsent" | "ifVersion"> {
-  /** Replace all facts of the source. With them, a file can also be copied to itself. */
+  /** Replace all attributes of the source. With them, a file can also be copied to itself. */
   readonly attributes?: ObjectAttributes;
 }
 

@@ -72,7 +72,7 @@ export function followNeed({ nodes, w, r }: ReplicaSet): number {
   return Math.max(nodes.length - least + 1, least);
 }
 
-/** The first map of a generation, based on the newest map that a follower has. `life`, `address`: the new SuperNode's. */
+/** The first map of a generation, based on the newest map that a follower has. `incarnation`, `address`: the new SuperNode's. */
 export function openGeneration(
   newest: ClusterMap,
   generation: number,
@@ -94,8 +94,8 @@ export function openGeneration(
 }
 
 /**
- * The map with a new version and new configuration numbers, higher than any that another life of this generation may
- * have issued (P36). A joint configuration can then end only in its new set, as after a recovery. If the other life may
+ * The map with a new version and new configuration numbers, higher than any that another incarnation of this generation may
+ * have issued (P36). A joint configuration can then end only in its new set, as after a recovery. If the other incarnation may
  * still run, new DataNodes get higher numbers, too: two disks with one number would issue the same ballots (I3).
  */
 export function renumberedIncarnation(map: ClusterMap, isOtherOver: boolean): ClusterMap {

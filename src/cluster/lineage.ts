@@ -1,10 +1,11 @@
 /**
- * Which process may act for a disk (P33, P34). Each start of a server on its data directory is a *run* with a random id.
- * The disk lists its runs, each with the disk's commit count at that moment. Other servers remember the latest run of the
- * disk and the highest commit count that they heard. This reveals two mistakes of operators:
+ * Which process may act for a disk (P33, P34). Each start of a server on its data directory is an *incarnation* with a random id.
+ * Messages call it `run` for a DataNode and `life` for a SuperNode; the message `Run` describes either.
+ * The disk lists its incarnations, each with the disk's commit count at that moment. Other servers remember the latest
+ * incarnation of the disk and the highest commit count that they heard. This reveals two mistakes of operators:
  *
- * * The data directory was copied, and both copies run. Each has a run that the other does not list.
- * * The data directory was put back to an older state. Then a run began at a lower count than the run before had already
+ * * The data directory was copied, and both copies run. Each has an incarnation that the other does not list.
+ * * The data directory was put back to an older state. Then an incarnation began at a lower count than the one before had already
  *   reported.
  */
 import { nodeName } from "../base/ids.ts";
@@ -24,7 +25,7 @@ export function isRemembered({ ceiling, map, followed, erasures = [] }: NodeWrit
   return ceiling !== undefined || map !== undefined || followed !== undefined || erasures.length > 0;
 }
 
-/** The form of the ids of runs and disks. Ids from other servers end up in our files and messages. */
+/** The form of the ids of incarnations and disks. Ids from other servers end up in our files and messages. */
 const ID = /^\S{0,64}$/;
 
 export function isId(text: string): boolean {
@@ -37,42 +38,45 @@ export function areIncarnations(incarnations: readonly Run[]): boolean {
 
 export type LineageError = "copied" | "older";
 
-/** What a run in the map says about its disk: the disk has reported at least the count at which the run began. */
+/**
+ * What an incarnation in the map says about its disk: the disk has reported at least the count at which the incarnation began.
+ */
 export function heardOf(incarnation: Run | null | undefined): Heard | undefined {
   return incarnation ? { run: incarnation.id, commits: incarnation.from } : undefined;
 }
 
 /**
- * Why the last of these runs may not act for the disk; undefined: it may. `heard`: what was last heard of the disk.
- * `runs`: oldest first.
+ * Why the last of these incarnations may not act for the disk; undefined: it may. `heard`: what was last heard of the disk.
+ * `incarnations`: oldest first.
  */
 export function validateLineage(heard: Heard | undefined, incarnations: readonly Run[]): LineageError | undefined {
   if (heard === undefined || heard.run === "") return undefined;
   const at = incarnations.findIndex(({ id }) => id === heard.run);
-  // A full list has dropped its first runs. The run that was heard may be one of them.
+  // A full list has dropped its first incarnations. The incarnation that was heard may be one of them.
   if (at < 0)
     return incarnations.length >= INCARNATIONS_KEPT_MAX && !lacks(incarnations[0], heard.commits) ? undefined : "copied";
   return lacks(incarnations[at + 1], heard.commits) ? "older" : undefined;
 }
 
-/** Whether this run began without commits that the previous run had reported. */
+/** Whether this incarnation began without commits that the previous incarnation had reported. */
 function lacks(incarnation: Run | undefined, commits: number): boolean {
   return incarnation !== undefined && incarnation.from < commits - (incarnation.moved ? LACKING_MAX : 0);
 }
 
 /**
- * True if the map does not list this life of its generation. The life then belongs to another SuperNode than the map (P36).
+ * True if the map does not list this incarnation of its generation. The incarnation then belongs to another SuperNode than the
+ * map (P36).
  */
 export function isAnotherIncarnation({ lives = [] }: ClusterMap, incarnation: string): boolean {
   return incarnation !== "" && lives.length > 0 && !lives.some(({ id }) => id === incarnation);
 }
 
-/** The same runs, after the last one has found that it has moved. */
+/** The same incarnations, after the last one has found that it has moved. */
 export function withMoved(incarnations: readonly Run[]): readonly Run[] {
   return incarnations.map((incarnation, at) => (at === incarnations.length - 1 ? { ...incarnation, moved: true } : incarnation));
 }
 
-/** Adds a run that begins at this commit count. */
+/** Adds an incarnation that begins at this commit count. */
 export function withIncarnation(incarnations: readonly Run[], id: string, from: number): readonly Run[] {
   return [...incarnations, { id, from }].slice(-INCARNATIONS_KEPT_MAX);
 }

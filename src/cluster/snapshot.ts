@@ -13,7 +13,7 @@ import type { ClusterMap, Configuration, JoinRequest, Node, ReplicaSet } from ".
 import { NodeState } from "../wire/messages.ts";
 import { openGeneration } from "./generation.ts";
 
-/** The first map after the restore. `stored`: the map in the snapshot. `life`, `address`: the SuperNode's. */
+/** The first map after the restore. `stored`: the map in the snapshot. `incarnation`, `address`: the SuperNode's. */
 export function openSnapshot(stored: ClusterMap, incarnation: string, address: string): ClusterMap {
   const opened = openGeneration(stored, stored.generation + 1, incarnation, address, stored.nextNode);
   return {

@@ -1,4 +1,4 @@
-/** The ticket of a command names the leader that may carry it out, by its life, and the command, by a random id (P46). */
+/** The ticket of a command names the leader that may carry it out, by its incarnation, and the command, by a random id (P46). */
 import type { ClusterMap } from "../wire/messages.ts";
 
 /** For the leader that has issued this map. */

@@ -1,4 +1,4 @@
-/** The state of the cluster as the page shows it, from the same facts and functions as `qdfs doctor`. Pure. */
+/** The state of the cluster as the page shows it, from the same observations and functions as `qdfs doctor`. Pure. */
 
 import { type NodeNumber, nodeName } from "../base/ids.ts";
 import { formatCount, formatMany } from "../base/units.ts";

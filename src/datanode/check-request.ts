@@ -113,7 +113,7 @@ const WORD = /^[^\p{Cc}\s]{1,300}$/u;
  */
 export function checkFollow({ generation, life, supernode }: Omit<FollowRequest, "clusterId">, followed: number): void {
   if (!WORD.test(life) || !WORD.test(supernode))
-    throw bad("a request to follow a SuperNode must contain its life and its address");
+    throw bad("a request to follow a SuperNode must contain its incarnation and its address");
   if (generation < 1 || generation > Math.min(followed + GENERATION_LEAP_MAX, GENERATION_MAX))
     throw bad(`generation ${generation} does not follow ${followed}`);
 }

@@ -40,7 +40,7 @@ import { StartupGate } from "./startup-gate.ts";
 
 const NEWEST_AMONG = 100;
 
-/** Hexadecimal digits in the id of a run. */
+/** Hexadecimal digits in the id of an incarnation. */
 const INCARNATION_DIGITS = 16;
 
 export interface DataNodeOptions {

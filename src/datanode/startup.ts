@@ -45,8 +45,8 @@ export class Startup {
   }
 
   /**
-   * A DataNode that has moved also fetches what its disk may lack (P35). The others record its run only if nobody has refused the
-   * disk.
+   * A DataNode that has moved also fetches what its disk may lack (P35). The others record its incarnation only if nobody has
+   * refused the disk.
    * @throws QdfsError DISK_REFUSED
    */
   async enter(): Promise<void> {
@@ -56,7 +56,7 @@ export class Startup {
     await this.#announceIncarnation();
     await this.#fetchLacking();
     witness.serve();
-    await this.#greetOthers(); // our messages now carry the commit count, so the others record this run
+    await this.#greetOthers(); // our messages now carry the commit count, so the others record this incarnation
     await this.#requireAccepted();
   }
 

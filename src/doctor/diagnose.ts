@@ -1,4 +1,4 @@
-/** Turns facts into findings, worst first. Pure: the same facts give the same findings. */
+/** Turns observations into findings, worst first. Pure: the same observations give the same findings. */
 import { accessFindings } from "./access.ts";
 import { changeFindings } from "./changes.ts";
 import { copyFindings } from "./copies.ts";

@@ -57,7 +57,7 @@ export interface KnownAccount extends Account {
 }
 
 export interface Observations {
-  /** When the facts were collected, by our own clock, Unix epoch. */
+  /** When the observations were collected, by our own clock, Unix epoch. */
   readonly wallMs: number;
   /** The newest map that any server has. */
   readonly map: ClusterMap;

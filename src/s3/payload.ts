@@ -111,7 +111,7 @@ export function payloadOf(
     body: verified(),
     sizeBytes,
     summary: () => {
-      assert(summary !== undefined, "the facts of a payload are known when its body has ended");
+      assert(summary !== undefined, "the summary of a payload is known when its body has ended");
       return summary;
     },
   };

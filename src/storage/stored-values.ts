@@ -49,7 +49,7 @@ export function movedText(incarnations: readonly Run[]): string {
   return incarnations.flatMap(({ id, moved }) => (moved ? [id] : [])).join(" ");
 }
 
-/** `movedIds`: the ids of the runs that have moved. @throws QdfsError DATA_DIR_UNUSABLE */
+/** `movedIds`: the ids of the incarnations that have moved. @throws QdfsError DATA_DIR_UNUSABLE */
 export function incarnationsIn(value: unknown, movedIds: unknown, database: string): readonly Run[] {
   if (value === undefined) return [];
   const moved = new Set(String(movedIds ?? "").split(" "));

@@ -27,7 +27,7 @@ export type SuperNodeCalls = Handlers<ServedCall> & {
 
 /** Callers remembered during the start. Further DataNodes are found through the map. */
 const CALLERS_MAX = 1_000;
-/** How many SuperNode lives are remembered from the maps that callers report. */
+/** How many SuperNode incarnations are remembered from the maps that callers report. */
 const REPORTED_MAX = 100;
 
 /** What the front does around a call. `pass` has the SuperNode answer it. */
@@ -53,7 +53,7 @@ export class SuperNodeFront {
   #superNode: SuperNodeCalls | undefined;
   /** HOST:PORT of DataNodes that tried to join. */
   readonly callers = new Set<string>();
-  /** The highest map version that DataNodes reported, by the life of the SuperNode that they follow. */
+  /** The highest map version that DataNodes reported, by the incarnation of the SuperNode that they follow. */
   readonly reported = new Map<string, number>();
 
   /** What the ports of the SuperNode offer. */

@@ -88,7 +88,7 @@ export interface ServedSuperNode {
   drain(): Promise<void>;
 }
 
-/** Hex digits in the id of a life. */
+/** Hex digits in the id of an incarnation. */
 const INCARNATION_DIGITS = 16;
 
 /**

@@ -116,8 +116,8 @@ function stateOf(map: ClusterMap, unreachable: ReadonlySet<NodeNumber>): "ok" | 
 
 /**
  * The status of each node. Its files and bytes are those of the partitions that it replicates. It may also hold chunks of other
- * files (`usedBytes`). It leads the partitions whose writes go to it: clients ask the first replica that is up, steady and not
- * full (client/cluster/router.ts). Nodes that are full or down lead nothing.
+ * files (`usedBytes`). It is the home of the partitions whose writes go to it (`leads`): clients ask the first replica that is
+ * up, steady and not full (client/cluster/router.ts). Nodes that are full or down are the home of none.
  */
 function nodeStatuses({ map, totals, liveness }: StatusInput): NodeStatus[] {
   const ranks = new Map(map.nodes.map((node) => [node.number, writeRank(mapRank(node), node)]));

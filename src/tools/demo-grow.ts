@@ -76,7 +76,7 @@ async function grow(cluster: LocalCluster): Promise<void> {
   timeline.at("all nodes have their share");
   narrator.expect(
     Math.min(...leads) > Math.max(...leads) / 2,
-    `five nodes lead ${leads.join(", ")} partitions, ${seconds(grown.tookMs)} after they joined`,
+    `five nodes are the home of ${leads.join(", ")} partitions, ${seconds(grown.tookMs)} after they joined`,
     leads.join(", "),
   );
 }

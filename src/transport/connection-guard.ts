@@ -1,6 +1,6 @@
 /**
- * Keeps strangers from using up the file descriptors of a server with connections to its HTTP port. The runtime accepts every
- * connection, and shows none before its first request. So when descriptors get scarce, the guard asks the system for the
+ * Keeps anonymous callers from using up the file descriptors of a server with connections to its HTTP port. The runtime accepts
+ * every connection, and shows none before its first request. So when descriptors get scarce, the guard asks the system for the
  * connections, and ends those on which nobody has proved anything, of the busiest addresses first. It works on Linux only.
  */
 import { messageOf } from "../base/errors.ts";

@@ -206,7 +206,7 @@ export function nodeColumns(rows: readonly NodeRow[]): readonly Column<NodeRow>[
     { title: "files", cell: (row) => formatCount(row.files), right: true },
     { title: "bytes", cell: (row) => formatSize(row.bytes), right: true },
     { title: "capacity", cell: (row) => (row.capacityBytes === 0 ? "-" : formatSize(row.capacityBytes)), right: true },
-    { title: "leads", cell: (row) => formatCount(row.leads), right: true },
+    { title: "home", cell: (row) => formatCount(row.leads), right: true },
     { title: "ops/s", cell: (row) => formatCount(Math.round(row.opsPerSec)), right: true },
   ];
 }

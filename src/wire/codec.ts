@@ -14,12 +14,12 @@ export interface Codec<T> {
   decode(bytes: Uint8Array): T;
 }
 
-/** The most sub-messages in a message from a stranger. A batch of the smallest prepares and hints has 40,000. */
+/** The most sub-messages in a message from an untrusted peer. A batch of the smallest prepares and hints has 40,000. */
 export const PARTS_MAX = 65_536;
 
 /**
- * The codec of a message type of qdfs.v1, by its name in the .proto file. `partsMax` is for messages from strangers, because an
- * empty part takes 2 bytes there, and a hundred times as much when it is decoded.
+ * The codec of a message type of qdfs.v1, by its name in the .proto file. `partsMax` is for messages from untrusted peers,
+ * because an empty part takes 2 bytes there, and a hundred times as much when it is decoded.
  */
 export function codecOf<Name extends MessageName>(name: Name, partsMax?: number): Codec<Messages[Name]> {
   const type = MESSAGES[name];

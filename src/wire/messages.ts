@@ -143,7 +143,7 @@ export interface Hello {
   readonly node: NodeNumber;
   /** the program's version */
   readonly version: string;
-  /** the runs of a DataNode's disk, oldest first; the last one is the sender (P33) */
+  /** the incarnations of a DataNode's disk, oldest first; the last one is the sender (P33) */
   readonly runs?: readonly Run[];
   /** the id of that disk */
   readonly diskId?: string;
@@ -154,7 +154,7 @@ export interface Hello {
 /** One start of a server on its data directory (src/cluster/lineage.ts). */
 export interface Run {
   readonly id: string;
-  /** the disk's commit count when the run began */
+  /** the disk's commit count when the incarnation began */
   readonly from: number;
   /** it began at another address, and first copied what its disk may lack (P35) */
   readonly moved?: boolean;
@@ -571,7 +571,7 @@ export interface ChangeBatch {
   readonly generation: number;
   /** of that SuperNode (P36) */
   readonly life?: string;
-  /** the node's run */
+  /** the node's incarnation */
   readonly run?: string;
   /** the commit count of its disk (P34) */
   readonly commits?: number;
@@ -592,9 +592,9 @@ export interface HeardDisk {
   readonly node: NodeNumber;
   /** two disks can have the same number for a while, if a lost SuperNode had given it to the first */
   readonly diskId: string;
-  /** its latest run */
+  /** its latest incarnation */
   readonly run: string;
-  /** the highest commit count that this run has reported */
+  /** the highest commit count that this incarnation has reported */
   readonly commits: number;
   /** the latest count that it has signed (src/access/signed-count.ts) */
   readonly signed?: string;
@@ -714,7 +714,7 @@ export interface Node {
   readonly state: NodeState;
   readonly diskId: string;
   readonly standing?: Standing;
-  /** The latest run of its disk that is known; a later one may have begun (P33). Absent: none was reported yet. */
+  /** The latest incarnation of its disk that is known; a later one may have begun (P33). Absent: none was reported yet. */
   readonly run?: Run | null;
   /** it moved in the map of this version and does not vote yet (P35); 0: it votes */
   readonly entering?: number;
@@ -794,7 +794,10 @@ export interface ClusterMap {
   /** the number of the next new DataNode; 0: the map is older than this field */
   readonly nextNode: number;
   readonly gone?: readonly Gone[];
-  /** The lives of this generation, oldest first; the last one issued the map (P36). `from`: the version before its first map. */
+  /**
+   * The incarnations of this generation, oldest first; the last one issued the map (P36). `from`: the version before its first
+   * map.
+   */
   readonly lives?: readonly Run[];
   /** the generation in which all disks were restored from a snapshot; 0: never */
   readonly restored?: number;
@@ -802,7 +805,7 @@ export interface ClusterMap {
   readonly format?: number;
   /** absent: the cluster is open, and callers prove nothing */
   readonly security?: Security | null;
-  /** The life of the SuperNode that restored them. Two restores of one snapshot begin the same generation. */
+  /** The incarnation of the SuperNode that restored them. Two restores of one snapshot begin the same generation. */
   readonly restoredBy?: string;
   /** the store level in force (P45). It binds servers only */
   readonly storeLevel?: number;
@@ -1054,13 +1057,13 @@ export interface JoinRequest {
   readonly mapVersion?: number;
   /** the first set of each partition in its map (P39) */
   readonly replicas?: readonly ReplicaSet[];
-  /** the runs of its disk, oldest first; the last one is the sender (P33) */
+  /** the incarnations of its disk, oldest first; the last one is the sender (P33) */
   readonly runs: readonly Run[];
-  /** the previous run has certainly ended (P35) */
+  /** the previous incarnation has certainly ended (P35) */
   readonly alone: boolean;
   /** when the newest file on the disk was written, Unix epoch; 0: it has none */
   readonly writtenAtMs?: number;
-  /** the SuperNode's life that it follows (P36); empty: none yet */
+  /** the SuperNode's incarnation that it follows (P36); empty: none yet */
   readonly life?: string;
   /** `entering` from the map, once it has fetched what the others hold (P35) */
   readonly entered?: number;
@@ -1068,7 +1071,7 @@ export interface JoinRequest {
   readonly hostId?: string;
   /** as in Node */
   readonly format: number;
-  /** it joins again after greeting the other DataNodes, if the map lacks its run (P33) */
+  /** it joins again after greeting the other DataNodes, if the map lacks its incarnation (P33) */
   readonly tentative?: boolean;
   /** as in Node */
   readonly storeLevel?: number;
@@ -1107,11 +1110,11 @@ export interface HeartbeatRequest {
   readonly alarms: readonly Alarm[];
   /** the program's version */
   readonly version: string;
-  /** the current run of its disk (P33) */
+  /** the current incarnation of its disk (P33) */
   readonly run: string;
   /** the commit count of its disk (P34) */
   readonly commits: number;
-  /** the SuperNode's life that it follows (P36) */
+  /** the SuperNode's incarnation that it follows (P36) */
   readonly life?: string;
   /** as in Node */
   readonly format: number;
@@ -1558,7 +1561,7 @@ export interface LeaveRequest {
   readonly dryRun: boolean;
   /** with REMOVE_DEAD: continue although acknowledged writes may be lost */
   readonly acceptLoss: boolean;
-  /** LIFE.ID: only the leader with this life carries it out, and only once (P46) */
+  /** INCARNATION.ID: only the leader with this incarnation carries it out, and only once (P46) */
   readonly ticket?: string;
 }
 

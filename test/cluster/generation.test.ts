@@ -12,7 +12,7 @@ const sets = [1, 2, 3, 4, 5, 6, 7].flatMap((n) =>
   ),
 );
 
-test("the followers of a generation meet every quorum, every barrier and the followers of any other life (P17)", () => {
+test("the followers of a generation meet every quorum, every barrier and the followers of any other incarnation (P17)", () => {
   for (const set of sets) {
     const n = set.nodes.length;
     const meets = (count: number) => followNeed(set) + count > n;
@@ -38,7 +38,7 @@ test("a new generation numbers every configuration above all that older ones can
   expect(new Set(third.partitions.map(({ number }) => number))).toEqual(new Set([131_073]));
 });
 
-test("a generation that has used up its numbers is followed by numbers that no life in between can have issued", () => {
+test("a generation that has used up its numbers is followed by numbers that no incarnation in between can have issued", () => {
   const used = testMap({ version: 9 }).partitions.map((configuration) => ({ ...configuration, number: 65_535 }));
   const newest = { ...testMap({ version: 9 }), partitions: used };
   const numbersOf = ({ partitions }: { partitions: readonly { number: number }[] }) => [

@@ -47,7 +47,7 @@ export function nodeStoreConformance(name: string, open: () => OpenNodeStore): v
         expect(store.usage().files).toBe(1);
       }));
 
-    test("a disk keeps its runs, which of them has moved, and what it has heard of others (P33 to P35)", () =>
+    test("a disk keeps its incarnations, which of them has moved, and what it has heard of others (P33 to P35)", () =>
       using(async ({ store, reopen }) => {
         store.addIncarnation("first", 0);
         store.addIncarnation("second", 5);

@@ -89,7 +89,7 @@ test("a map counts only once it is durable (P16)", async () => {
 
 const life = { generation: 2, incarnation: "one", supernode: "new:1" };
 
-test("a node that follows a generation takes no older map, and no map of another life in that generation (P17)", async () => {
+test("a node that follows a generation takes no older map, and no map of another incarnation in that generation (P17)", async () => {
   const written: object[] = [];
   const maps = new AdoptedMap(1, FORMING, {
     diskId: "d1",
@@ -108,7 +108,7 @@ test("a node that follows a generation takes no older map, and no map of another
   expect(codeOf(refused)).toBe("SUPERSEDED");
   expect(refused).toMatchObject({ details: { generation: 2 } });
   expect(await codeFrom(maps.follow({ ...life, generation: 1 }))).toBe("SUPERSEDED");
-  await maps.follow(life); // following the same life again writes nothing
+  await maps.follow(life); // following the same incarnation again writes nothing
   expect(written).toHaveLength(1);
   await maps.follow({ ...life, supernode: "elsewhere:1" });
   const issued = { ...FORMING, generation: 2, version: 3, partitions };

@@ -38,7 +38,7 @@ test("a disk that was restored to a state before its last known commit is refuse
   expect(disks.met(hello(ORIGINAL, COPY))?.message).toContain("older copy");
 });
 
-test("the commit count of an old process that wakes up does not affect the run that replaced it", () => {
+test("the commit count of an old process that wakes up does not affect the incarnation that replaced it", () => {
   const disks = witness();
   disks.met(hello(ORIGINAL));
   disks.heard(hello(ORIGINAL), 10);
@@ -57,7 +57,7 @@ test("a DataNode that has moved may lack the last commits of its old process", (
   expect(disks.met(hello(ORIGINAL, { ...COPY, moved: true }))).toBeUndefined();
 });
 
-test("a run that is refused before it serves does not count against the disk", () => {
+test("an incarnation that is refused before it serves does not count against the disk", () => {
   const disks = witness();
   disks.heard(hello(ORIGINAL), 5); // this witness has missed the latest commits, but others refuse the older copy
   expect(disks.met(hello(ORIGINAL, COPY))).toBeUndefined();
@@ -75,8 +75,8 @@ test("a disk is not taken for a copy of another one that a lost SuperNode had gi
 });
 
 /**
- * dn-2 runs as `original` on this disk, and signs its commit count. What dn-1 then says about a disk with these runs; whether the
- * DataNode with that disk ends.
+ * dn-2 runs as `original` on this disk, and signs its commit count. What dn-1 then says about a disk with these incarnations;
+ * whether the DataNode with that disk ends.
  */
 function refusedDisk(...incarnations: readonly Run[]) {
   const key = countKeyOf(pemOf(newMemberKey()));

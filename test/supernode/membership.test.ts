@@ -134,7 +134,7 @@ describe("admission", () => {
       expect(cluster.maps.load()?.nodes[1]).toMatchObject(state);
     });
 
-    test("has vanished once, although the map names its new run while it waits", async () => {
+    test("has vanished once, although the map names its new incarnation while it waits", async () => {
       const cluster = await ScriptedCluster.of(3);
       cluster.runtime.advance(600);
       const request = await moved(cluster, { runs: [run("a", 0), run("b", 0)] });
@@ -166,7 +166,7 @@ describe("admission", () => {
       expect((await cluster.until(cluster.superNode.join(request))).number).toBe(2);
     });
 
-    test("is refused when another run has served since, or when commits are missing (P33, P34)", async () => {
+    test("is refused when another incarnation has served since, or when commits are missing (P33, P34)", async () => {
       const cluster = await ScriptedCluster.of(3);
       const { clusterId } = cluster.superNode.map;
       const join = (...incarnations: Run[]) =>
@@ -451,7 +451,7 @@ describe("status", () => {
     expect((await new ScriptedCluster().superNode.status({ eventual: true })).state).toBe("unavailable");
   });
 
-  test("counts a full node as one that cannot be written and leads nothing, also after a restart of the SuperNode", async () => {
+  test("counts a full node as one that cannot be written and is no home, also after a restart of the SuperNode", async () => {
     const cluster = await ScriptedCluster.of(3);
     const status = () => cluster.until(cluster.superNode.status({ eventual: true }));
     const report = async (freeBytes: number) => {

@@ -21,7 +21,7 @@ test("with too few replicas the error says which set lacks which nodes, and no m
     "QUORUM_UNAVAILABLE too few DataNodes follow the new generation 2: of dn-1, dn-2 and dn-3 (1024 partitions, w=2, r=2) 2 are needed, and 1 follows (dn-2: n2:1: connection refused; dn-3: n3:1: connection refused)",
   );
   world.away.delete("n3:1");
-  expect((await world.recover(["n1:1"])).generation).toBe(2); // the same life resumes the recovery
+  expect((await world.recover(["n1:1"])).generation).toBe(2); // the same incarnation resumes the recovery
 });
 
 test("a joint configuration needs enough replicas of the old set and of the new set (P10)", async () => {
@@ -40,7 +40,7 @@ test("a joint configuration needs enough replicas of the old set and of the new 
   expect(partitions[0]).toEqual({ number: 65_537, sets, recovered: true });
 });
 
-test("two lives never open the same generation", async () => {
+test("two incarnations never open the same generation", async () => {
   const world = members();
   const [one, two] = await Promise.all([
     world.recover(["n1:1"], { life: "one" }),

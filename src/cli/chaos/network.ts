@@ -1,4 +1,4 @@
-/** The network between the servers and clients of a chaos run. It gives each server its place, and makes links fail. */
+/** The network between the servers and clients of a chaos run. It gives each server its host, and makes links fail. */
 import type { Undo } from "../../verify/chaos/cluster.ts";
 import type { CLIENT, FaultKind, ServerName } from "../../verify/chaos/faults.ts";
 
@@ -8,9 +8,9 @@ export type Party = ServerName | typeof CLIENT;
 /** Selects the links that a fault affects. */
 export type Meets = (from: Party, to: Party) => boolean;
 
-/** Where a server runs. It keeps its place across restarts. */
+/** Where a server runs. It keeps its host across restarts. */
 export interface Host {
-  /** Prefix of the server's command line that starts it in its place; may be empty. */
+  /** Prefix of the server's command line that starts it on its host; may be empty. */
   readonly command: readonly string[];
   /** The gRPC port to use; 0: any free port. */
   readonly port: number;

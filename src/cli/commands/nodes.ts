@@ -15,8 +15,8 @@ export class NodesCommand extends ClientCommand {
     details: `
       Lists the DataNodes.
 
-      \`leads\` is the number of partitions whose writes this DataNode coordinates. In each partition, the first replica
-      that is up and has room does that.
+      \`home\` is the number of partitions whose home this DataNode is: it coordinates their writes. The home is the first
+      replica that is up and has room. With --json, the field is \`leads\`.
 
       \`phi\` is the suspicion level: the higher, the less likely the DataNode is still alive (2 = suspect, 8 = down).
 

@@ -13,7 +13,7 @@ export const TOPICS: readonly Topic[] = [
   },
   {
     name: "concepts",
-    summary: "what DataNode, partition, quorum, leads and phi mean",
+    summary: "what DataNode, partition, quorum, home and phi mean",
     load: async () => (await import("./topics/concepts.ts")).concepts(),
   },
   {

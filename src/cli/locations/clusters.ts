@@ -131,8 +131,8 @@ export const TAKE_LOCATIONS: readonly string[] = ["completion", "diff", "sync", 
 export const NAMED = /^([a-z0-9][a-z0-9_.-]*):(.*)$/is;
 
 /**
- * `home:/path` is a place in the cluster `home`, and `qdfs:/path` is one in the usual cluster. Undefined: `text` is neither. The
- * first slash may be missing, as with rclone, if there is such a cluster: files have names like `12:30`, too.
+ * `home:/path` is a location in the cluster `home`, and `qdfs:/path` is one in the usual cluster. Undefined: `text` is neither.
+ * The first slash may be missing, as with rclone, if there is such a cluster: files have names like `12:30`, too.
  */
 export function parseLocation(text: string): Location | undefined {
   const [, name, path] = NAMED.exec(text) ?? [];

@@ -1,6 +1,6 @@
 /**
- * Collects the facts for the doctor (doctor/observations.ts): asks every server directly, the SuperNode about the cluster, and
- * replicas about files. Changes nothing.
+ * Collects the observations for the doctor (doctor/observations.ts): asks every server directly, the SuperNode about the cluster,
+ * and replicas about files. Changes nothing.
  */
 import { codeOf, messageOf } from "../../base/errors.ts";
 import { type NodeNumber, nodeName } from "../../base/ids.ts";

@@ -62,14 +62,14 @@ export class MultipartUploads {
     this.#names = names;
   }
 
-  /** Begins an upload. `facts` are those of the future file. */
+  /** Begins an upload. `attributes` are those of the future file. */
   async begin(path: Path, attributes: ObjectAttributes, by: string): Promise<MultipartUpload> {
     const id = this.#ports.runtime.random.hex(16);
     await this.#store(multipartName(path, id), NO_BYTES, { ...attributes, by });
     return { path, id };
   }
 
-  /** The facts of the future file. @throws QdfsError NOT_FOUND: there is no such upload, or it has ended */
+  /** The attributes of the future file. @throws QdfsError NOT_FOUND: there is no such upload, or it has ended */
   async attributes({ path, id }: MultipartUpload): Promise<Version> {
     const request = { path: multipartName(path, id), version: 0, want: "head", budgetMs: OPERATION_BUDGET_MS } as const;
     const { head } = await readStrong(this.#ports, request);
@@ -77,7 +77,10 @@ export class MultipartUploads {
     throw new QdfsError("NOT_FOUND", `there is no upload ${id} to ${path}`, { path, upload: id });
   }
 
-  /** Stores a part, or replaces the one with this number. @throws QdfsError NOT_FOUND (see `facts`), and what a put throws */
+  /**
+   * Stores a part, or replaces the one with this number.
+   * @throws QdfsError NOT_FOUND (see `attributes`), and what a put throws
+   */
   async put(of: MultipartUpload, number: number, content: Content, { sizeHintBytes = 0, headers }: PartOptions): Promise<Part> {
     const { path, id } = of;
     await this.attributes(of);

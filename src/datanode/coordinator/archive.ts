@@ -1,6 +1,6 @@
 /**
  * The archive of a file (P37): old versions that must stay although the head has no room for them. Each gets a register of its
- * own, in the file's partition. It has the version's content, facts and time, and owns its chunks.
+ * own, in the file's partition. It has the version's content, attributes and time, and owns its chunks.
  *
  * **Moving a version.** The coordinator first writes the registers. Then it proposes a head that lists the numbers instead of
  * the versions. In between, each version is in both places. If the coordinator is interrupted there, the next one writes the
@@ -90,7 +90,7 @@ export class Archive {
   }
 
   /** What is known of an archived version. Undefined: it has no register. */
-  async factsOf(path: Path, version: number): Promise<Version | undefined> {
+  async attributesOf(path: Path, version: number): Promise<Version | undefined> {
     const stored = await this.stored(path, version);
     return stored && fromArchive(stored, version);
   }

@@ -131,7 +131,8 @@ export class LifecycleCollector {
     const at = async (index: number): Promise<Version | undefined> =>
       index < 0
         ? head.current
-        : (head.history[index] ?? (await coordinator.archive.factsOf(path, archivedAt(head, index - head.history.length) ?? 0)));
+        : (head.history[index] ??
+          (await coordinator.archive.attributesOf(path, archivedAt(head, index - head.history.length) ?? 0)));
     const mayGo = (old: Version) => concerns(rule, key, old) && !isLocked(old.headers, nowMs, false);
     let version = await at(count - 1);
     for (let index = count - 1; index >= Math.max(0, count - DISCARDED_MAX) && !this.rounds.isStopped; index -= 1) {

@@ -116,7 +116,7 @@ export class Purge {
       const version =
         index < 0
           ? (head.history.at(-1) ?? head.current)
-          : await this.#parts.coordinator.archive.factsOf(path, archivedAt(head, index) ?? 0);
+          : await this.#parts.coordinator.archive.attributesOf(path, archivedAt(head, index) ?? 0);
       if (version === undefined) continue;
       if (version.writtenAtMs > this.#scope.beforeMs) return;
       if (older !== undefined) yield older;

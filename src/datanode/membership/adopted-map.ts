@@ -5,7 +5,8 @@
  * Which maps may be adopted:
  * * In a secure cluster, only maps that the SuperNode has signed. So another DataNode can pass on a map, but not invent one.
  * * Only newer maps, and none with a lower store level (P45).
- * * No map of an older generation than the one that this node follows. Within that generation, only maps of the SuperNode life
+ * * No map of an older generation than the one that this node follows. Within that generation, only maps of the SuperNode
+ * incarnation
  *   that it follows (P17). The promise to follow counts once it is on disk.
  * * No map that lists another disk under this node's number. It can happen when a SuperNode admits this node and is lost, and its
  *   successor assigns the number again. Two disks with one number would issue the same ballots (I3).
@@ -33,7 +34,7 @@ import type { ClusterMap, Configuration, Run } from "../../wire/messages.ts";
 /** Writes the adopted map and the followed generation to disk. */
 export interface MapDisk {
   readonly diskId: string;
-  /** The runs of this disk, oldest first. The last one is this process (P33). */
+  /** The incarnations of this disk, oldest first. The last one is this process (P33). */
   readonly incarnations: readonly Run[];
   /**
    * Writes the map, and drops what this node holds of the partitions that it joins. `inForce` is called when both are durable,
@@ -57,8 +58,8 @@ export function isAhead({ generation, incarnation }: Followed, map: ClusterMap |
 }
 
 /**
- * The SuperNode life that a node with this map and this promise follows (P36). Empty if there is none, or if the map comes from a
- * version without lives.
+ * The SuperNode incarnation that a node with this map and this promise follows (P36). Empty if there is none, or if the map comes
+ * from a version without incarnations.
  */
 export function followedIncarnation(map: ClusterMap | undefined, followed: Followed | undefined): string {
   if (followed !== undefined && isAhead(followed, map)) return followed.incarnation;
@@ -94,7 +95,7 @@ export class AdoptedMap {
     return generationOf(this.#map, this.#followed);
   }
 
-  /** The SuperNode life that this replica follows (P36). */
+  /** The SuperNode incarnation that this replica follows (P36). */
   get incarnation(): string {
     return followedIncarnation(this.#map, this.#followed);
   }
@@ -105,9 +106,9 @@ export class AdoptedMap {
   }
 
   /**
-   * Follows a SuperNode that was rebuilt (P17) or started again (P36: `lives`). Resolves with the newest adopted map when the
-   * promise is durable. The same life may ask again.
-   * @throws QdfsError SUPERSEDED if this replica follows another life of this generation, or a newer generation. Details:
+   * Follows a SuperNode that was rebuilt (P17) or started again (P36: `incarnations`). Resolves with the newest adopted map when
+   * the promise is durable. The same incarnation may ask again.
+   * @throws QdfsError SUPERSEDED if this replica follows another incarnation of this generation, or a newer generation. Details:
    * `generation` and `flaw`. NOT_ALLOWED if the SuperNode knows levels up to `storeLevel` only, and a higher one is in force
    */
   follow(claim: Followed, incarnations: readonly Run[] = [], dryRun = false, storeLevel = 0): Promise<ClusterMap> {
@@ -131,8 +132,8 @@ export class AdoptedMap {
   }
 
   /**
-   * Why the last of these lives may not succeed the one that this replica follows. Undefined if it may, or if it belongs to
-   * another generation.
+   * Why the last of these incarnations may not succeed the one that this replica follows. Undefined if it may, or if it belongs
+   * to another generation.
    */
   #validateLineage(generation: number, incarnations: readonly Run[]): LineageError | undefined {
     if (generation !== this.generation || incarnations.length === 0) return undefined;
@@ -187,8 +188,8 @@ export class AdoptedMap {
   }
 
   /**
-   * A map lists only the latest lives. If it no longer lists the one that this node has promised to follow, that promise would
-   * look like one to a rival of the map (`isAhead`). So it passes to the life that has issued the map.
+   * A map lists only the latest incarnations. If it no longer lists the one that this node has promised to follow, that promise
+   * would look like one to a rival of the map (`isAhead`). So it passes to the incarnation that has issued the map.
    */
   async #followOn(map: ClusterMap): Promise<void> {
     const followed = this.#followed;
@@ -202,7 +203,7 @@ export class AdoptedMap {
     this.#followed = claim;
   }
 
-  /** `run` is called when another disk, or another run of this one, has taken this node's place in the cluster. */
+  /** `run` is called when another disk, or another incarnation of this one, has taken this node's place in the cluster. */
   onDisplaced(run: (error: QdfsError) => void): void {
     this.#onDisplaced = run;
   }

@@ -111,8 +111,8 @@ export class Heartbeats {
   }
 
   /**
-   * Whether the map has another address for this node. A delayed Join of an earlier run may have arrived while this run did not
-   * answer at its address. Without a new Join, no other node would reach this one.
+   * Whether the map has another address for this node. A delayed Join of an earlier incarnation may have arrived while this
+   * incarnation did not answer at its address. Without a new Join, no other node would reach this one.
    */
   #isTakenForMoved(): boolean {
     const own = this.#maps.map.nodes.find(({ number }) => number === this.#maps.self);
@@ -120,8 +120,8 @@ export class Heartbeats {
   }
 
   /**
-   * Joins, because the map does not name this run. If another run has taken this node's place, the disk is refused. After any
-   * other failure, the next heartbeat tries again.
+   * Joins, because the map does not name this incarnation. If another incarnation has taken this node's place, the disk is
+   * refused. After any other failure, the next heartbeat tries again.
    */
   async announceIncarnation(): Promise<void> {
     try {

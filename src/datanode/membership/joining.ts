@@ -62,7 +62,7 @@ async function firstMap(runtime: Runtime, supernodes: SuperNodes, admission: Adm
   // A new address needs no fence if the old process has certainly ended (`alone`). `entering`: a move is not complete yet.
   const hasMoved = member !== undefined && member.grpc !== request.grpc && !request.alone;
   if (hasMoved || member?.entering) return (await join(runtime, supernodes, request, known)).map;
-  // The SuperNode may leave this run out of the map until the other DataNodes have seen its disk (P33).
+  // The SuperNode may leave this incarnation out of the map until the other DataNodes have seen its disk (P33).
   const joinTentatively = (supernode: SuperNodeApi) => supernode.join({ ...request, tentative: true });
   try {
     return (await supernodes.call(joinTentatively)).map;

@@ -342,8 +342,8 @@ function commitSpans(tracer: Tracer | undefined, { waiting }: CommitBatch): read
   if (tracer === undefined) return NO_SPANS;
   return waiting.flatMap(({ entry: { trace } }) => {
     if (!trace) return [];
-    const facts = { "qdfs.requests": waiting.length };
-    return tracer.begin({ name: "commit", kind: "internal", parent: trace, attributes: facts }) ?? [];
+    const attributes = { "qdfs.requests": waiting.length };
+    return tracer.begin({ name: "commit", kind: "internal", parent: trace, attributes }) ?? [];
   });
 }
 

@@ -1,7 +1,7 @@
 /**
  * What this DataNode reports about its disk, and what it remembers about the disks of others (P33, P34). Each session begins with
- * the runs of both disks, and every batch carries the sender's commit count. So a DataNode that knew a disk before refuses a copy
- * or an older state of it.
+ * the incarnations of both disks, and every batch carries the sender's commit count. So a DataNode that knew a disk before
+ * refuses a copy or an older state of it.
  *
  * A refused disk never serves again. In a secure cluster, one compromised DataNode could stop all the others this way. So in such
  * a cluster a refusal needs a proof that the refused DataNode itself signed earlier (access/signed-count.ts).
@@ -19,8 +19,8 @@ import type { ClusterMap, HeardDisk, Hello, Run } from "../../wire/messages.ts";
 const KEEP_EVERY_MS = 1_000;
 
 /**
- * Begins a run of the disk (P33). The run is durable before any other process hears of it.
- * @throws QdfsError DISK_REFUSED if the disk was refused in an earlier run
+ * Begins an incarnation of the disk (P33). The incarnation is durable before any other process hears of it.
+ * @throws QdfsError DISK_REFUSED if the disk was refused in an earlier incarnation
  */
 export function beginIncarnation(store: NodeStore, id: string): readonly Run[] {
   if (store.diskState.refused !== undefined) throw new QdfsError("DISK_REFUSED", store.diskState.refused);
@@ -59,7 +59,7 @@ export class Witness implements DiskWitness {
     for (const heard of store.diskState.heard) this.#heard.set(heard.node, { ...heard });
   }
 
-  /** From now on, the others record this run (P33). */
+  /** From now on, the others record this incarnation (P33). */
   serve(): void {
     this.#isServing = true;
   }
@@ -105,7 +105,7 @@ export class Witness implements DiskWitness {
     const known = this.#heard.get(node);
     const last = known?.diskId === diskId ? known : undefined;
     if (last?.run !== latest.id) {
-      // A session of an earlier run may still be open. Its count says nothing about the latest run.
+      // A session of an earlier incarnation may still be open. Its count says nothing about the latest incarnation.
       const isEarlier = last
         ? validateLineage(last, runs) !== undefined
         : known && nodeOf(this.#options.map(), node).diskId !== diskId;

@@ -1,6 +1,6 @@
-/// A DataNode comes back with a copy of its disk while its old run lives on (P35; src/supernode/membership/fencing.ts,
-/// CatchUp.enter). Here the new run is a node of its own. Configuration 3 is configuration 1 with the new run in place of the old
-/// one.
+/// A DataNode comes back with a copy of its disk while its old incarnation lives on (P35; src/supernode/membership/fencing.ts,
+/// CatchUp.enter). Here the new incarnation is a node of its own. Configuration 3 is configuration 1 with the new incarnation in
+/// place of the old one.
 module entering {
   import words.* from "./words"
   import acceptor.* from "./acceptor"
@@ -10,7 +10,7 @@ module entering {
   pure val OLD_RUN: Node = 1
   pure val NEW_RUN: Node = 6
 
-  /// The disk is copied, and the new numbers are issued. The old run never adopts them, and goes on as before.
+  /// The disk is copied, and the new numbers are issued. The old incarnation never adopts them, and goes on as before.
   pure def comesBack(s: State): State = {
     val copy = { ...restart(s.replicas.get(OLD_RUN), true, s.rules.planted), configuration: 0 }
     { ...withReplica(s, NEW_RUN, copy), move: { ...s.move, issued: 3 } }
@@ -19,7 +19,8 @@ module entering {
   pure def isEntering(s: State): bool =
     s.replicas.keys().contains(NEW_RUN) and s.move.issued == 3 and s.replicas.get(NEW_RUN).configuration == 0
 
-  /// The new run asks replicas that have adopted the new numbers. The others first settle any value not known to be chosen.
+  /// The new incarnation asks replicas that have adopted the new numbers. The others first settle any value not known to be
+  /// chosen.
   pure def mayCopyHeld(s: State, n: Node): bool = {
     val other = s.replicas.get(n)
     and {
@@ -36,8 +37,8 @@ module entering {
       move: { ...s.move, scanned: s.move.scanned.union(Set(n)) } }
   }
 
-  /// The new run adopts the new numbers, and can vote from then on. Before that, the barrier of P16 must shut out the old run,
-  /// and R others must have been asked.
+  /// The new incarnation adopts the new numbers, and can vote from then on. Before that, the barrier of P16 must shut out the old
+  /// incarnation, and R others must have been asked.
   pure def mayEnter(s: State): bool = or {
     barrier(s) and (scannedEnough(s) or s.rules.planted == "copies-nothing"),
     scannedEnough(s) and s.rules.planted == "no-fence",

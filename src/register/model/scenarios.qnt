@@ -61,7 +61,7 @@ module scenarios {
     replacing({ nodes: Set(1, 2, 3), w: 3, r: 2 }, { nodes: Set(1, 2, 4), w: 2, r: 2 }),
     replacing({ nodes: Set(1, 2, 3, 5), w: 3, r: 2 }, { nodes: Set(1, 2, 4), w: 2, r: 2 }))
 
-  /// Node 1 comes back as another run (P35). With R = 1 or R = N, the others cannot shut out the old run.
+  /// Node 1 comes back as another incarnation (P35). With R = 1 or R = N, the others cannot shut out the old incarnation.
   pure def returning(n: int, w: int, r: int): int -> Configuration = Map(
     1 -> Set({ nodes: 1.to(n), w: w, r: r }), 3 -> Set({ nodes: 2.to(n).union(Set(NEW_RUN)), w: w, r: r }))
   pure val RETURNS: Set[int -> Configuration] = Set(
@@ -246,7 +246,8 @@ module scenarios {
   /// A read returned the value that 1 holds and 3 held, while W is all three.
   action initSurvivorsTooFew = {
     val t = begin(weak("survivors-too-few", { ...SOUND, dead: Set(3),
-      configurations: replacing({ nodes: Set(1, 2, 3), w: 3, r: 2 }, { nodes: Set(1, 2, 4), w: 2, r: 2 }) }), Map(2 -> operation(Put, 2)))
+      configurations: replacing({ nodes: Set(1, 2, 3), w: 3, r: 2 }, { nodes: Set(1, 2, 4), w: 2, r: 2 }) }), Map(2 ->
+      operation(Put, 2)))
     s' = { ...standingAt(t, 1, LIVE, Set(1, 3)), acknowledged: [], hints: Set(),
       replicas: standingAt(t, 1, LIVE, Set(1, 3)).replicas.keys().mapBy(n =>
         { ...standingAt(t, 1, LIVE, Set(1, 3)).replicas.get(n), chosen: false }) }

@@ -203,7 +203,7 @@ function isPlainRead(request: S3Request): boolean {
   return (request.method === "GET" || request.method === "HEAD") && request.bucket !== "" && !isSelective(request);
 }
 
-/** Strangers need not know the name of the gateway, or which buckets it can read. */
+/** Anonymous callers need not know the name of the gateway, or which buckets it can read. */
 function asUnsigned(error: unknown): never {
   throw codeOf(error) === "ACCESS_DENIED" ? notSigned() : error;
 }

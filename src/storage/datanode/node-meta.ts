@@ -1,6 +1,6 @@
 /**
- * Everything in a DataNode's database besides files and chunks: the identity and runs of its disk, the ceiling, the map, the
- * SuperNode that it follows, what it has heard of other disks, log cursors, and the state of the scrub.
+ * Everything in a DataNode's database besides files and chunks: the identity and incarnations of its disk, the ceiling, the map,
+ * the SuperNode that it follows, what it has heard of other disks, log cursors, and the state of the scrub.
  */
 
 import { QdfsError } from "../../base/errors.ts";

@@ -97,7 +97,7 @@ export class Catalogue {
 
   /**
    * The commit count is stored with the first entries that are listed from this batch. So no listing has shown a write that the
-   * disk could forget unnoticed (P34). A run that the map does not name may be that of a copy, so it is not believed.
+   * disk could forget unnoticed (P34). An incarnation that the map does not name may be that of a copy, so it is not believed.
    */
   #hear({ diskId, run = "", commits = 0, changes }: ChangeBatch): void {
     if (changes.length > 0 && this.#map().nodes.some((node) => node.diskId === diskId && node.run?.id === run))

@@ -47,7 +47,7 @@ export class LogFollower {
   unreached: Unreached | undefined;
   readonly #pauses: Pauses;
 
-  /** `heard` is called with the generation and life that the node follows. */
+  /** `heard` is called with the generation and incarnation that the node follows. */
   constructor(
     number: NodeNumber,
     runtime: Runtime,

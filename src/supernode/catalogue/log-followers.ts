@@ -49,7 +49,7 @@ export class LogFollowers {
     void follower.run();
   }
 
-  /** A node has answered, and reports the generation and life that it follows. */
+  /** A node has answered, and reports the generation and incarnation that it follows. */
   #heard(number: NodeNumber, generation: number, incarnation: string): void {
     const { nodes, generationGuard, isHeard } = this.#parts;
     generationGuard.heard(generation, incarnation);

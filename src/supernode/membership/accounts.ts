@@ -162,7 +162,7 @@ export class Accounts {
     this.#heard.set(node, { ...heard, atMs });
   }
 
-  /** What still works without keys, while the cluster is mixed. `strangers`: who came to this server without a proof. */
+  /** What still works without keys, while the cluster is mixed. `anonymousCallers`: who came to this server without a proof. */
   insecure(anonymousCallers: readonly string[]): Insecure | null {
     const { map } = this.#maps;
     if (map.security?.former) return { nodes: formerNodes(map).map(({ number }) => number), clients: [], former: true };
@@ -239,7 +239,8 @@ function secure(map: ClusterMap, caller: Caller | undefined): ClusterMap {
 }
 
 /**
- * The same map, for a change that decides for good which servers may join. A mixed cluster lets strangers in, but not do that.
+ * The same map, for a change that decides for good which servers may join. A mixed cluster lets anonymous callers in, but not do
+ * that.
  * @throws QdfsError ACCESS_DENIED
  */
 export function refuseAnonymous(map: ClusterMap, caller: Caller | undefined): ClusterMap {

@@ -3,7 +3,7 @@
  * 1. The map identifies the applicant (applicant.ts).
  * 2. Its disk and its address are checked (join-checks.ts). A process that still answers keeps its place.
  * 3. If it has moved, a map fences its old process (fencing.ts).
- * 4. A map records its address and its run.
+ * 4. A map records its address and its incarnation.
  */
 
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
@@ -66,8 +66,8 @@ export class Admission {
   }
 
   /**
-   * Asks the DataNodes. `tentative`: a DataNode that may know better has not answered, so the map does not name the new run yet
-   * (P33).
+   * Asks the DataNodes. `tentative`: a DataNode that may know better has not answered, so the map does not name the new
+   * incarnation yet (P33).
    * @throws QdfsError DISK_REFUSED, NOT_ALLOWED
    */
   async #examine(map: ClusterMap, { request, number, member }: Applicant): Promise<"passed" | "tentative"> {
@@ -113,9 +113,9 @@ export class Admission {
 }
 
 /**
- * Whether the map can do without the new run until the DataNode has greeted the others itself (P33). That is safe at its old
- * address, where it may even start without a SuperNode. A DataNode that has moved needs its fence first (P35). An older program
- * must be in the map at once, or a level could rise.
+ * Whether the map can do without the new incarnation until the DataNode has greeted the others itself (P33). That is safe at its
+ * old address, where it may even start without a SuperNode. A DataNode that has moved needs its fence first (P35). An older
+ * program must be in the map at once, or a level could rise.
  */
 function mayPutOff({ nodes }: ClusterMap, number: NodeNumber, request: JoinRequest): boolean {
   const member = nodes.find((node) => node.number === number);

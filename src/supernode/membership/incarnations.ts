@@ -1,15 +1,14 @@
 /**
- * Lives of a SuperNode (P36). Each start on its data directory is a life, as each start of a DataNode is a run
- * (cluster/lineage.ts).
+ * Incarnations of a SuperNode (P36). Each start on its data directory is one, as with a DataNode (cluster/lineage.ts).
  *
- * Before a new life issues a map, it asks the DataNodes to follow it. A DataNode that follows a life which the new one
- * does not know refuses, and the new SuperNode ends. What else the new life needs depends on two questions:
+ * Before a new incarnation issues a map, it asks the DataNodes to follow it. A DataNode that follows an incarnation which the new
+ * one does not know refuses, and the new SuperNode ends. What else the new incarnation needs depends on two questions:
  *
  * * Do all DataNodes answer? If one does not, it may know newer maps than this directory, or follow a SuperNode with a
  *   copy of it.
  * * Has the previous process certainly ended (storage/files/fingerprint.ts)? If not, it may still issue maps.
  *
- * If both answers are yes, nothing else is needed. If the previous process still answers, the new life ends. Otherwise all
+ * If both answers are yes, nothing else is needed. If the previous process still answers, the new incarnation ends. Otherwise all
  * configurations get new numbers, higher than any that others may have issued. The SuperNode also waits for as many DataNodes as
  * a recovery needs (P17), but no longer than CLAIM_PATIENCE_MS. It has to start even if DataNodes are dead, in order to replace
  * them.
@@ -51,17 +50,17 @@ export interface IncarnationParts {
 export interface EarlyCalls {
   /** HOST:PORT of the DataNodes that tried to join. */
   readonly callers: ReadonlySet<string>;
-  /** The highest map version that they have, by the life of the SuperNode that they follow. */
+  /** The highest map version that they have, by the incarnation of the SuperNode that they follow. */
   readonly reported: ReadonlyMap<string, number>;
 }
 
-/** Adds a life. The caller stores the map before it tells any other server. */
+/** Adds an incarnation. The caller stores the map before it tells any other server. */
 export function withNewIncarnation(map: ClusterMap, id: string): ClusterMap {
   return { ...map, version: map.version + 1, lives: withIncarnation(map.lives ?? [], id, map.version) };
 }
 
 /**
- * Asks the DataNodes to follow this life. Resolves with the first map that it may issue, which the caller must store
+ * Asks the DataNodes to follow this incarnation. Resolves with the first map that it may issue, which the caller must store
  * first.
  * @throws QdfsError SUPERSEDED: a DataNode follows another SuperNode; DATA_DIR_UNUSABLE: this directory is an older state
  */
@@ -104,7 +103,7 @@ export async function takeOver(
   if (!alone) await requireEnded(map, address, runtime, control);
   const endMs = runtime.clock.monotonicMs() + CLAIM_PATIENCE_MS;
   for (;;) {
-    await askAll(true); // if one refuses this life, the others must not promise to follow it
+    await askAll(true); // if one refuses this incarnation, the others must not promise to follow it
     if (!map.security)
       for (const [incarnation, version] of early.reported)
         if (validateOwnIncarnation(map, incarnation, version) === "older") throw outdated(map);
@@ -146,8 +145,8 @@ export async function requireEnded(map: ClusterMap, address: string, runtime: Ru
 }
 
 /**
- * Ends all other lives. Enough DataNodes follow this one that no value can be chosen without one of them
- * (generation.ts). So maps that another life has issued meanwhile had no effect, and a DataNode that knows one of them
+ * Ends all other incarnations. Enough DataNodes follow this one that no value can be chosen without one of them
+ * (generation.ts). So maps that another incarnation has issued meanwhile had no effect, and a DataNode that knows one of them
  * may take this map next.
  */
 function endingOthers(map: ClusterMap): ClusterMap {
@@ -163,7 +162,7 @@ function endingOthers(map: ClusterMap): ClusterMap {
 /**
  * Why this SuperNode must end after a DataNode's refusal; undefined: it need not end. A DataNode may follow a newer
  * generation that never issued a map, because its recovery was interrupted. A DataNode with an older program version
- * does not report lives.
+ * does not report incarnations.
  */
 function refusal(map: ClusterMap, { code, details: { generation, issued, flaw } }: QdfsError): QdfsError | undefined {
   if (code !== "SUPERSEDED") return undefined;
@@ -192,7 +191,7 @@ export function replacedBy(own: ClusterMap, other: ClusterMap): QdfsError | unde
   return problem === "older" || version > own.version ? outdated(own) : undefined;
 }
 
-/** What is wrong with our directory, judged by the life and map version of a DataNode of our generation. */
+/** What is wrong with our directory, judged by the incarnation and map version of a DataNode of our generation. */
 export function validateOwnIncarnation(
   { lives = [] }: ClusterMap,
   incarnation: string,

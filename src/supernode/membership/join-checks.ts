@@ -27,12 +27,13 @@ export class JoinChecks {
   }
 
   /**
-   * Compares the runs with what the disk has told this SuperNode: in its last heartbeat, when it joined, and with its change log.
+   * Compares the incarnations with what the disk has told this SuperNode: in its last heartbeat, when it joined, and with its
+   * change log.
    * @throws QdfsError DISK_REFUSED
    */
   checkRecords(member: Node, incarnations: readonly Run[]): void {
     const logged = this.#catalogue.heard(member.diskId);
-    // The map may have gone on to a later run, or have forgotten all runs (P39).
+    // The map may have gone on to a later incarnation, or have forgotten all incarnations (P39).
     const loggedByIncarnation = logged?.run === member.run?.id ? logged : undefined;
     requireLineage(member, incarnations, [
       this.#membership.liveness(member.number)?.heartbeat,
@@ -42,8 +43,9 @@ export class JoinChecks {
   }
 
   /**
-   * Compares a new run with what the disk has told the other DataNodes. This SuperNode may have forgotten that, or may never have
-   * known. An older copy would then take the place of the disk, and both would be refused. False if an answer is missing.
+   * Compares a new incarnation with what the disk has told the other DataNodes. This SuperNode may have forgotten that, or may
+   * never have known. An older copy would then take the place of the disk, and both would be refused. False if an answer is
+   * missing.
    * @throws QdfsError DISK_REFUSED
    */
   async checkWithPeers(map: ClusterMap, member: Node, incarnations: readonly Run[]): Promise<boolean> {
@@ -76,9 +78,9 @@ export class JoinChecks {
   }
 }
 
-/** @throws QdfsError DISK_REFUSED if the runs contradict anything that was heard of the disk */
+/** @throws QdfsError DISK_REFUSED if the incarnations contradict anything that was heard of the disk */
 function requireLineage(member: Node, incarnations: readonly Run[], allHeard: readonly (Heard | undefined)[]): void {
-  if (incarnations.length === 0) return; // a program version that does not report runs
+  if (incarnations.length === 0) return; // a program version that does not report incarnations
   for (const heard of allHeard) {
     const problem = validateLineage(heard, incarnations);
     if (problem !== undefined) throw new QdfsError("DISK_REFUSED", formatDiskRefusal(member, problem));

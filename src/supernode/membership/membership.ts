@@ -79,7 +79,7 @@ export class Membership {
   joined(node: Node, known: Node | undefined): Node {
     this.#waiting.delete(node.number);
     this.#refusals.delete(node.number);
-    // While a node that has moved waits to be admitted, the map names its new run already.
+    // While a node that has moved waits to be admitted, the map names its new incarnation already.
     const isSameIncarnation = node.run != null && known?.run?.id === node.run.id && !known.entering;
     const nowMs = this.#runtime.clock.monotonicMs();
     const watch = this.#watch(node);

@@ -8,10 +8,10 @@
  * has a map of a newer generation, because such a map is issued only after enough members follow it. Until then it may
  * continue: the followers accept none of its changes, and its listings do not count them (listing-wait.ts).
  *
- * One report is enough if it names one of our own lives, and a map version that this life never reached according to our
- * directory. Only a DataNode that was given such a map can say that. It may have joined after the copy was made, so our map
- * need not list it. In a secure cluster, one report is not enough, because a compromised DataNode could end every
- * SuperNode. There, the signed maps of the members decide.
+ * One report is enough if it names one of our own incarnations, and a map version that this incarnation never reached according
+ * to our directory. Only a DataNode that was given such a map can say that. It may have joined after the copy was made, so our
+ * map need not list it. In a secure cluster, one report is not enough, because a compromised DataNode could end every SuperNode.
+ * There, the signed maps of the members decide.
  */
 import { codeOf, QdfsError } from "../../base/errors.ts";
 import { nodeName } from "../../base/ids.ts";
@@ -50,15 +50,15 @@ export class GenerationGuard {
     if (this.#error !== undefined) throw this.#error;
   }
 
-  /** A member reports the generation and life that it follows. */
+  /** A member reports the generation and incarnation that it follows. */
   heard(generation: number, incarnation: string): void {
     const own = this.#map();
-    const goesByOther = incarnation !== "" && incarnation !== own.lives?.at(-1)?.id; // an earlier life may have issued a map that we lack
+    const goesByOther = incarnation !== "" && incarnation !== own.lives?.at(-1)?.id; // an earlier incarnation may have issued a map that we lack
     if (generation > own.generation || (generation === own.generation && goesByOther)) void this.#look();
   }
 
   /**
-   * A caller reports the generation and life that it follows, and its map version. `address`: where it answers, HOST:PORT.
+   * A caller reports the generation and incarnation that it follows, and its map version. `address`: where it answers, HOST:PORT.
    * @throws QdfsError SUPERSEDED: the caller must use another SuperNode
    */
   claimed(generation: number, version: number, incarnation = "", address?: string): void {

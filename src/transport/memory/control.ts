@@ -11,7 +11,7 @@ export class MemoryControlDialer implements ControlDialer {
   readonly #from: string;
   readonly #runtime: Runtime;
 
-  /** `from` is this process's place in the network. */
+  /** `from` is this process's endpoint in the network. */
   constructor(network: MemoryNetwork, from: string, runtime: Runtime) {
     this.#network = network;
     this.#from = from;

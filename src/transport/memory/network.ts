@@ -1,6 +1,6 @@
 /**
  * A network inside one process. Servers register by address. The test or the simulator decides how long a message takes between
- * two places, and whether it is lost or duplicated. Time and randomness come from a Runtime, so a seeded run can be replayed
+ * two endpoints, and whether it is lost or duplicated. Time and randomness come from a Runtime, so a seeded run can be replayed
  * exactly.
  */
 import { QdfsError } from "../../base/errors.ts";
@@ -8,7 +8,7 @@ import type { BulkHandler, Caller, Credentials, Grant, Runtime } from "../../por
 import type { ControlApi } from "../control-methods.ts";
 import type { SessionService } from "../session/wire.ts";
 
-/** One direction between two places. It may be changed at any time. A message in transit is lost if the link is cut. */
+/** One direction between two endpoints. It may be changed at any time. A message in transit is lost if the link is cut. */
 export interface Link {
   cut: boolean;
   /** Drawn for each message. Different delays reorder messages. */
@@ -67,7 +67,7 @@ export class MemoryNetwork {
   readonly #runtime: Runtime;
   readonly #listeners = new Map<string, MemoryListener>();
   readonly #links = new Map<string, Link>();
-  /** By place: the link between the two hosts, looked up only once. */
+  /** By endpoint: the link between the two hosts, looked up only once. */
   readonly #between = new Map<string, Map<string, Link>>();
   readonly #dead = new Set<string>();
   readonly #held = new Map<string, (() => void)[]>();
@@ -76,8 +76,8 @@ export class MemoryNetwork {
   readonly #security: MemorySecurity | undefined;
 
   /**
-   * `delayMs` is the initial one-way delay of every link. `hostOf` maps places to hosts; places on one host share its links.
-   * Without `security`, callers prove nothing, as in an open cluster.
+   * `delayMs` is the initial one-way delay of every link. `hostOf` maps endpoints to hosts; endpoints on one host share its
+   * links. Without `security`, callers prove nothing, as in an open cluster.
    */
   constructor(
     runtime: Runtime,
@@ -95,7 +95,7 @@ export class MemoryNetwork {
     return this.#security?.checkMap;
   }
 
-  /** What a server learns about the process at this place. */
+  /** What a server learns about the process at this endpoint. */
   callerAt(endpoint: string): Caller {
     return { address: endpoint, node: 0, grant: this.#security?.grantOf(this.#hostOf(endpoint)) };
   }
@@ -114,7 +114,7 @@ export class MemoryNetwork {
     return listener?.open ? listener : undefined;
   }
 
-  /** The link from one place to another. Places are addresses of servers and names of clients. */
+  /** The link from one endpoint to another. Endpoints are addresses of servers and names of clients. */
   link(from: string, to: string): Link {
     const links = this.#between.get(from) ?? new Map<string, Link>();
     this.#between.set(from, links);
@@ -133,7 +133,7 @@ export class MemoryNetwork {
     return link;
   }
 
-  /** From now on, no message leaves or reaches this place. */
+  /** From now on, no message leaves or reaches this endpoint. */
   silence(endpoint: string): void {
     this.#dead.add(endpoint);
   }

@@ -141,7 +141,7 @@ function refuse({ network, from, to, events }: Ends): Wire {
 }
 
 export class MemorySessionDialer extends SessionPool {
-  /** `from` is this process's place in the network. */
+  /** `from` is this process's endpoint in the network. */
   constructor(
     network: MemoryNetwork,
     from: string,

@@ -12,9 +12,9 @@ export interface DetectionObserver {
   begins(map: ClusterMap): void;
   /** A map has become durable. */
   mapped(map: ClusterMap): void;
-  /** This run of a DataNode was admitted, or has joined again. `atMs`: when it asked. */
+  /** This incarnation of a DataNode was admitted, or has joined again. `atMs`: when it asked. */
   joined(node: NodeNumber, incarnation: string, atMs: number): void;
-  /** This run of a DataNode has said that it stops. */
+  /** This incarnation of a DataNode has said that it stops. */
   left(node: NodeNumber, incarnation: string): void;
   /** A heartbeat was answered. `atMs`: when it arrived. The answer may have waited for a map to be stored. */
   heard(node: NodeNumber, atMs: number): void;

@@ -17,7 +17,7 @@ export const IDENTITY_BUGS: readonly PlantedBug[] = [
   },
   {
     name: "two-runs-of-one-disk",
-    wrong: "nobody checks which run of a disk is sending (P33)",
+    wrong: "nobody checks which incarnation of a disk is sending (P33)",
     edits: [
       {
         file: "src/cluster/lineage.ts",

@@ -335,7 +335,7 @@ export const PART_BUGS: readonly PartBug[] = [
   {
     // The simulator needs thousands of seeds: the SuperNode must be cut off, and must not know better itself.
     name: "run-named-too-soon",
-    wrong: "the map names the run of an older copy although those who know better have not answered (P33)",
+    wrong: "the map names the incarnation of an older copy although those who know better have not answered (P33)",
     edits: [{ file: "src/supernode/membership/admission.ts", find: "if (!haveAllAnswered &&", replace: "if (false &&" }],
     test: "test/supernode/membership.test.ts",
   },

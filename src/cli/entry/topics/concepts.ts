@@ -20,8 +20,8 @@ const CONCEPTS: readonly Term[] = [
       the same replicas. The chunks of a large file have partitions of their own, so they are usually on other DataNodes, too.`,
   },
   {
-    name: "leads",
-    text: "the number of partitions whose writes a DataNode coordinates. While it is down, other replicas do that.",
+    name: "home",
+    text: "the replica that coordinates the writes of a partition. While it is down, other replicas do that.",
   },
   {
     name: "phi",

@@ -75,7 +75,7 @@ export class DetectionInvariants implements DetectionObserver {
     this.#present(node, seen, atMs);
   }
 
-  /** The SuperNode does not listen to a run that its map does not name. */
+  /** The SuperNode does not listen to an incarnation that its map does not name. */
   left(node: NodeNumber, incarnation: string): void {
     const named = this.#map?.nodes.find(({ number }) => number === node)?.run;
     if (!named || named.id === incarnation) this.#of(node).away = true;

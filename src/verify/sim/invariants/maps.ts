@@ -2,10 +2,12 @@
  * What must hold whenever a DataNode with a share adopts a cluster map (P17, I8). A map that no such DataNode has adopted may be
  * lost with the SuperNode's disk, even if a newcomer was admitted with it.
  *
- * - There is only one map for each generation, version and life of the SuperNode. Two lives may issue the same version: if an
+ * - There is only one map for each generation, version and incarnation of the SuperNode. Two incarnations may issue the same
+ * version: if an
  *   operator put the directory back to an older copy, and only DataNodes that it does not know had the newer maps (P36, Limits).
  * - Within a generation, a node number belongs to one disk: a disk must not vote on what another one has lost (I2). A number may
- *   be given again if only a lost life of the SuperNode had given it, and no other node has heard of it. Then none of that disk's
+ *   be given again if only a lost incarnation of the SuperNode had given it, and no other node has heard of it. Then none of that
+ * disk's
  *   votes has counted.
  * - For each partition, a configuration number stands for one list of replica sets.
  * - A disk never adopts a map of an older generation than it follows, and never a lower configuration number for a partition.
@@ -24,7 +26,7 @@ interface Known {
 
 export class MapInvariants {
   readonly #violations: Violations;
-  /** By generation, version and life. */
+  /** By generation, version and incarnation. */
   readonly #maps = new Map<string, bigint>();
   /** By partition and number. */
   readonly #configurations = new Map<string, string>();
