@@ -8,7 +8,7 @@ import type { ObjectCopyOptions } from "../objects.ts";
 import type { ChangeOptions, ChangeResult, PutResult } from "../types.ts";
 import { change } from "./change.ts";
 import { levelOfName, requireLevel } from "./format.ts";
-import { type MutatePorts, mutate } from "./mutate.ts";
+import { type MutatePorts, type Mutation, mutate } from "./mutate.ts";
 import { newVersion } from "./new-version.ts";
 import { preconditionOf } from "./preconditions.ts";
 import { type ReadPorts, readStrong, versionIn } from "./read.ts";
@@ -74,7 +74,7 @@ async function copiedFrom(ports: CopyPorts, from: Path, to: Path, options: Objec
     const { version, operation, sizeBytes, checksum } = source;
     const writtenAtMs = clock.wallMs();
     const replaced = attributes && newVersion(source, attributes, writtenAtMs);
-    const change = { copy: { from, version, random: operation.random, writtenAtMs, by, attributes: replaced } };
+    const change: Mutation["change"] = { copy: { from, version, random: operation.random, writtenAtMs, by, facts: replaced } };
     const leftMs = Math.max(1, budgetMs - (clock.monotonicMs() - startedMs));
     try {
       const done = await mutate(ports, { path: to, change, precondition, ack: 0, budgetMs: leftMs });
