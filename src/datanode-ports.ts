@@ -3,8 +3,9 @@
 import type { Histogram } from "./base/histogram.ts";
 import type { ChunkId, Path } from "./base/ids.ts";
 import type { SealedBlob } from "./ports.ts";
-import type { Ballot, ClusterMap, HeardDisk, Run } from "./wire/messages.ts";
+import type { Ballot, ClusterMap, HeardDisk, Run, Stripe } from "./wire/messages.ts";
 import type { OwnedChunk } from "./wire/owned-chunk.ts";
+import type { ShardName } from "./wire/stripe.ts";
 
 export interface StoredRegister {
   /** Its position in the change log. */
@@ -41,6 +42,21 @@ export interface VersionBytes {
 export interface ChunkRow extends OwnedChunk {
   readonly sizeBytes: number;
   readonly checksum: string;
+}
+
+/** The stripe that a replica has recorded for a chunk (P40). */
+export interface StripeRow {
+  readonly chunk: ChunkId;
+  readonly stripe: Stripe;
+  /** The chunk's file is here, too. */
+  readonly hasCopy: boolean;
+  /** When its holders last changed, Unix epoch. */
+  readonly recordedAtMs: number;
+}
+
+export interface ShardRow {
+  readonly shard: ShardName;
+  readonly sizeBytes: number;
 }
 
 /**
@@ -100,8 +116,13 @@ export interface NodeWrites {
   readonly spared?: readonly OwnedChunk[];
   readonly doomed?: readonly OwnedChunk[];
   readonly chunks: readonly ChunkRow[];
-  /** Dropping a row removes its mark, too. */
+  /** Each replaces the chunk's earlier stripe. It is not written if the chunk has no row. */
+  readonly stripes?: readonly StripeRow[];
+  readonly droppedStripes?: readonly ChunkId[];
+  /** Dropping a row removes its mark, too. A stripe goes with the chunk's last row. */
   readonly droppedChunks: readonly OwnedChunk[];
+  readonly shards?: readonly ShardRow[];
+  readonly droppedShards?: readonly ShardName[];
   readonly ceiling?: number;
   readonly map?: ClusterMap;
   readonly followed?: Followed;
@@ -216,6 +237,16 @@ export interface NodeStore {
   cursor(diskId: string): number;
   /** The rows of a chunk, one for each owner. None: the chunk is not here. */
   rowsOfChunk(chunk: ChunkId): readonly ChunkRow[];
+  /** The stripe of a chunk. Undefined also if it is damaged. This and the next three also show a commit that is being flushed. */
+  stripeOf(chunk: ChunkId): StripeRow | undefined;
+  /** At most `limit` stripes, in the order of their chunks. An empty result means the end. */
+  stripesAfter(after: ChunkId, limit: number): readonly StripeRow[];
+  /** The size of a shard. Undefined: it has no row. */
+  shardBytes(shard: ShardName): number | undefined;
+  /** As `stripesAfter`. */
+  shardsAfter(after: ShardName, limit: number): readonly ShardRow[];
+  /** Number and size of all shards. */
+  shardUsage(): { readonly shards: number; readonly sizeBytes: number };
   /** Rows with a sequence number above `after` and up to `through`, in this order, read from disk. */
   rowsAfter(after: number, through: number, limit: number): readonly StoredRow[];
   /** All rows of a file, read from disk, in any order. Call it only while no accept of the file is being committed. */
@@ -233,7 +264,7 @@ export interface NodeStore {
   close(): void;
 }
 
-/** The files that hold chunks, next to the database. */
+/** The files that hold chunks, next to the database. A shard is stored like a chunk, under its own name. */
 export interface ChunkFiles {
   /**
    * Stores the stream under the chunk's name, and resolves with its size when it is durable (file and directory). If it rejects,

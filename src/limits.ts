@@ -24,6 +24,12 @@ export const INLINE_BYTES_MAX = 64 * KIB;
 /** The initial chunk size. It doubles for files that would need more than CHUNKS_MAX. Larger chunks are no faster. */
 export const CHUNK_BYTES_DEFAULT = 4 * MIB;
 export const CHUNK_BYTES_MAX = 64 * MIB;
+/** The most data shards of an erasure code. A read or a rebuild of one chunk needs so many DataNodes. */
+export const DATA_SHARDS_MAX = 16;
+/** The most parity shards of an erasure code. */
+export const PARITY_SHARDS_MAX = 4;
+/** The most shards or stripes in one request. */
+export const SHARDS_ASKED_MAX = 256;
 /** Chunks of one version; each takes 8 bytes in the head. */
 export const CHUNKS_MAX = 32 * KIB;
 /** Extents of one version. Each takes up to EXTENT_BYTES in the head besides its checksums. */

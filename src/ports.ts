@@ -7,7 +7,16 @@
 import type { QdfsError } from "./base/errors.ts";
 import type { ChunkId, NodeNumber, Path } from "./base/ids.ts";
 import type { AnswerOf, Api, CallName, RequestOf, SuperNodeCall } from "./wire/calls.ts";
-import type { AnswerBody, Chosen, ClusterMap, Grant as GrantMessage, Hello, Request, RequestBody } from "./wire/messages.ts";
+import type {
+  AnswerBody,
+  Chosen,
+  ClusterMap,
+  Grant as GrantMessage,
+  Hello,
+  Request,
+  RequestBody,
+  Stripe,
+} from "./wire/messages.ts";
 
 // ----------------------------------------------------------------------------------------- time, chance, words
 
@@ -361,10 +370,10 @@ export interface BulkHandler {
   reportChunk(chunk: ChunkId): Promise<void>;
 }
 
-/** The bytes of an encrypted file. They have to be in memory before they can be sent. */
+/** Bytes that have to be in memory before they can be sent: those of an encrypted file, or of a chunk that is in shards. */
 export interface SealedBlob {
   readonly size: number;
-  /** @throws QdfsError CORRUPT */
+  /** @throws QdfsError CORRUPT; QUORUM_UNAVAILABLE: too few shards are within reach */
   open(): Promise<Blob>;
 }
 
@@ -375,4 +384,6 @@ export interface OpenedChunk {
   readonly owners: readonly Path[];
   readonly checksum: string;
   readonly sizeBytes: number;
+  /** Only if this node has no copy. Then `blob` reads the chunk from the shards. */
+  readonly stripe?: Stripe;
 }

@@ -51,7 +51,7 @@ const ROLES = ["supernode", "datanode", "client"];
 const VERIFY = ["verify/bench", "verify/chaos", "verify/check", "verify/sim"];
 const ADAPTERS = ["transport", "telemetry", "storage", "runtime"];
 const PORTS = ["ports.ts", "supernode-ports.ts", "datanode-ports.ts"];
-const PURE = ["base", "limits.ts", ...PORTS, "wire", "cluster", "routing", "register", "access"];
+const PURE = ["base", "limits.ts", ...PORTS, "wire", "cluster", "routing", "register", "erasure", "access"];
 
 const BUCKETS = ["buckets", "buckets/settings"];
 
@@ -65,6 +65,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   wire: ["base", "limits.ts"],
   cluster: ["base", "limits.ts", ...PORTS, "wire"],
   access: ["base", "limits.ts", "ports.ts", "wire", "cluster"],
+  erasure: ["base", "limits.ts", "ports.ts", "wire", "routing"],
   routing: ["base", "limits.ts", "ports.ts"],
   register: ["base", "limits.ts", ...PORTS, "wire", "cluster"],
   doctor: ["base", "limits.ts", "ports.ts", "wire", "cluster", "register"],
@@ -253,6 +254,7 @@ describe("what a DataNode should hold", () => {
     const fetches = /\b(replica\.(learn|fill)|bulk\.getChunk|chunks\.shareOne)\(/;
     const files = sources.filter(({ file, code }) => file.startsWith("src/datanode/") && fetches.test(code));
     expect(files.map(({ file }) => file).sort()).toEqual([
+      "src/datanode/chunks/shard-holders.ts", // shards, which no head names
       "src/datanode/reconciler/chunk-repair.ts",
       "src/datanode/reconciler/reconciler.ts",
     ]);

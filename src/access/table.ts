@@ -45,6 +45,9 @@ const REQUESTS = {
   erase: DATANODES,
   remember: DATANODES,
   release: DATANODES,
+  vouch: READERS, // of shards whose names they know
+  needs: DATANODES,
+  recheck: DATANODES,
 } as const satisfies Readonly<Record<RequestField | Special, readonly AccessRole[]>>;
 
 export type RequestField = Exclude<keyof RequestBody, "trace">;
@@ -56,6 +59,8 @@ export const LOGIN_ADVICE = "Log in with a token: qdfs login TOKEN. An administr
 
 /** Requests about a chunk. Its owners are registers of files. */
 const CHUNKS = { store: WRITERS, read: READERS } as const;
+/** Only replicas make shards (P44). A shard has no owners: a replica tells its name to those who may read the chunk. */
+const SHARDS = { store: DATANODES, read: READERS } as const;
 
 const FIELDS = Object.keys(REQUESTS).filter((kind): kind is RequestField => !kind.includes(" "));
 
@@ -113,6 +118,14 @@ export function checkChunk(what: keyof typeof CHUNKS, owners: readonly Path[], {
 export function roleRefusalOf(what: string, allowed: readonly AccessRole[], { grant }: Caller): QdfsError | undefined {
   const why = grant && validateRole(what, allowed, grant);
   return why === undefined ? undefined : new QdfsError("ACCESS_DENIED", why);
+}
+
+/** @throws QdfsError ACCESS_DENIED: the caller may not do this with a shard */
+export function checkShard(what: keyof typeof SHARDS, { grant, note }: Caller): void {
+  const why = grant && validateRole(`${what} a shard`, SHARDS[what], grant);
+  if (why === undefined) return;
+  note?.({ what: `${what} shards`, outcome: "ACCESS_DENIED", isRead: true });
+  throw new QdfsError("ACCESS_DENIED", why);
 }
 
 /** Undefined: the token has not expired. */

@@ -5,3 +5,8 @@ export const NO_BYTES = new Uint8Array(0);
 export function textBytes(texts: Readonly<Record<string, string>>): number {
   return Object.entries(texts).reduce((sum, [key, value]) => sum + Buffer.byteLength(key) + Buffer.byteLength(value), 0);
 }
+
+/** A body of one piece. */
+export async function* once(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
+  yield bytes;
+}

@@ -1,8 +1,10 @@
 /** Checks a map that comes from outside (a server's answer, a file) before it is used. The rest of the program relies on this. */
+
 import { QdfsError } from "../base/errors.ts";
 import { VERSION } from "../base/version.ts";
 import { CHUNK_BYTES_MAX, INLINE_BYTES_MAX, PARTITIONS, REPLICAS_MAX } from "../limits.ts";
 import type { ClusterMap, Configuration, Policy, ReplicaSet } from "../wire/messages.ts";
+import { isCode } from "../wire/stripe.ts";
 import { FORMAT_LEVEL, formatTooOld, levelOf } from "./format-level.ts";
 
 const CLUSTER_ID = /^[\w-]{1,64}$/;
@@ -24,6 +26,10 @@ export function checkedMap(map: ClusterMap): ClusterMap {
   const nowhere = nodes.find(({ grpc, http }) => grpc === "" || http === "");
   if (nowhere !== undefined) throw bad(`node ${nowhere.number} has no address`);
   if (!isPartitionCount(partitions.length)) throw bad(`it has ${partitions.length} partitions`);
+  const { storage } = map;
+  if (storage && !isCode(storage)) throw bad(`${storage.k}+${storage.m} is not an erasure code`);
+  if (storage && storage.holders.length > 0 && storage.holders.length !== partitions.length * (storage.k + storage.m))
+    throw bad(`it has ${storage.holders.length} holders of shards for ${partitions.length} partitions`);
   const held = new Set<Configuration>(); // equal configurations are one object (wire/interned.ts), so few need a check
   partitions.forEach((configuration, partition) => {
     if (held.has(configuration)) return;

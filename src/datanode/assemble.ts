@@ -2,6 +2,7 @@
  * Builds a DataNode in three layers. A part uses only earlier parts, and its `…Parts` type says which. `Upward` lists the few
  * calls in the other direction.
  */
+
 import type { AuditLog } from "../access/audit-log.ts";
 import type { RecentCallers } from "../access/last-seen.ts";
 import type { CountKey } from "../access/signed-count.ts";
@@ -13,6 +14,8 @@ import { BallotCounter } from "../register/counter.ts";
 import { LeapBudget } from "../register/leap-budget.ts";
 import type { ClusterMap, Hello, JoinRequest } from "../wire/messages.ts";
 import { ChunkStore } from "./chunks/chunk-store.ts";
+import { Holders } from "./chunks/shard-holders.ts";
+import { StripeRecords } from "./chunks/stripe-records.ts";
 import { Coordinator } from "./coordinator/coordinator.ts";
 import { Dispatcher } from "./dispatcher.ts";
 import { GarbageCollector } from "./garbage/garbage-collector.ts";
@@ -36,6 +39,7 @@ import { ChangeLog } from "./replica/change-log.ts";
 import { Replica } from "./replica/replica.ts";
 import { Witness } from "./replica/witness.ts";
 import { Startup } from "./startup.ts";
+import { Stripes } from "./stripes/stripes.ts";
 
 export interface DataNodeParts {
   readonly runtime: Runtime;
@@ -129,12 +133,15 @@ function withRegisters(given: DataNodeParts, { adopt, follow, submit, report, en
   return { ...given, counter, maps, witness, replica, heartbeats, greeting, dialer, peers, mapRefresh, coordinator };
 }
 
-/** Chunks, repair, garbage collection and migration. */
+/** Chunks, stripes, repair, garbage collection and migration. */
 function withUpkeep(below: ReturnType<typeof withRegisters>) {
   const alarms = new Alarms(below.runtime.log);
   const health = { alarms, copyFaults: new CopyFaults(alarms), load: new LoadMeter(below.runtime.clock) };
-  const node = { ...below, ...health, chunks: new ChunkStore({ ...below, ...health }) };
-  const isBusy = (): boolean => node.load.perSec() > QUIET_OPERATIONS_PER_SEC;
+  const isBusy = (): boolean => health.load.perSec() > QUIET_OPERATIONS_PER_SEC;
+  const holders = new Holders(below);
+  const base = { ...below, ...health, holders, stripeRecords: new StripeRecords({ ...below, holders }) };
+  const chunks = new ChunkStore(base);
+  const node = { ...base, chunks, stripes: new Stripes({ ...base, chunks, isBusy }) };
   const repairs = new Repairs({ ...node, periodMs: node.scrubPeriodMs, isBusy });
   return {
     ...node,

@@ -14,6 +14,7 @@ import {
   GENERATION_LEAP_MAX,
   HEADERS_BYTES_MAX,
   METADATA_BYTES_MAX,
+  SHARDS_ASKED_MAX,
   TAKE_CHUNKS_MAX,
 } from "../limits.ts";
 import type { Caller } from "../ports.ts";
@@ -27,12 +28,15 @@ import type {
   Mutate,
   Policy,
   Put,
+  Recheck,
   Release,
   Request,
   Take,
   Version,
 } from "../wire/messages.ts";
+import { isShardName } from "../wire/stripe.ts";
 
+const CHUNK_ID = /^[0-9a-f]{16}-(0|[1-9]\d{0,8})$/;
 const CHECKSUM = /^xxh3:[0-9a-f]{16}$/;
 
 function bad(message: string): QdfsError {
@@ -81,7 +85,8 @@ export function checkAccept({ path, ballot, head, random, next = 0 }: Accept): v
 }
 
 /** Limits the number of chunks, because each costs a look-up. @throws QdfsError BAD_REQUEST */
-export function checkConfirm({ path, indexes, from }: Confirm): void {
+export function checkConfirm({ path, indexes, from, stripes }: Confirm): void {
+  if (stripes && indexes.length > SHARDS_ASKED_MAX) throw bad(`at most ${SHARDS_ASKED_MAX} stripes can be asked for at a time`);
   if (from) checkedName(path);
   if (indexes.length > CHUNKS_MAX) throw bad(`${indexes.length} chunks to confirm, but a version has at most ${CHUNKS_MAX}`);
 }
@@ -91,10 +96,23 @@ export function checkTake({ chunks }: Take): void {
   if (chunks.length > TAKE_CHUNKS_MAX)
     throw bad(`${chunks.length} chunks to fetch, but at most ${TAKE_CHUNKS_MAX} are allowed at a time`);
   for (const { chunk, owner, checksum } of chunks) {
-    if (!/^[0-9a-f]{16}-(0|[1-9]\d{0,8})$/.test(chunk)) throw bad("a chunk name must consist of its upload and its index");
+    if (!CHUNK_ID.test(chunk)) throw bad("a chunk name must consist of its upload and its index");
     if (!CHECKSUM.test(checksum)) throw bad("a checksum must be xxh3: and 16 hex digits");
     checkedName(owner);
   }
+}
+
+/** The names of shards become file names. @throws QdfsError BAD_REQUEST */
+export function checkShards(shards: readonly string[], most: number = SHARDS_ASKED_MAX): void {
+  if (shards.length > most) throw bad(`the request names ${shards.length} shards, but at most ${most} are allowed`);
+  if (!shards.every(isShardName)) throw bad("a shard's name must consist of its chunk, a digest and a checksum");
+}
+
+/** @throws QdfsError BAD_REQUEST */
+export function checkRecheck({ chunks, shards }: Recheck): void {
+  checkShards(shards);
+  if (chunks.length > SHARDS_ASKED_MAX || !chunks.every((chunk) => CHUNK_ID.test(chunk)))
+    throw bad(`a hint can name at most ${SHARDS_ASKED_MAX} chunks, each by its upload and its index`);
 }
 
 /** @throws QdfsError BAD_PATH, BAD_REQUEST */

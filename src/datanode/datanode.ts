@@ -32,6 +32,7 @@ import type { ChunkStore } from "./chunks/chunk-store.ts";
 import { knownSuperNodes } from "./membership/supernodes.ts";
 import type { Repairs } from "./repair/repairs.ts";
 import type { Reply } from "./replica/commit-batch.ts";
+import type { Stripes } from "./stripes/stripes.ts";
 
 export class DataNode implements SessionHandler, Handlers<Exclude<DataNodeCall, "audit">> {
   readonly #given: DataNodeParts;
@@ -39,6 +40,7 @@ export class DataNode implements SessionHandler, Handlers<Exclude<DataNodeCall, 
   readonly counter: BallotCounter;
   readonly disks: DiskWitness;
   readonly chunks: ChunkStore;
+  readonly stripes: Stripes;
   readonly repairs: Repairs;
 
   constructor(given: DataNodeParts) {
@@ -48,6 +50,7 @@ export class DataNode implements SessionHandler, Handlers<Exclude<DataNodeCall, 
     this.counter = counter;
     this.disks = witness;
     this.chunks = chunks;
+    this.stripes = this.#parts.stripes;
     this.repairs = repairs;
     maps.watch((map, before) => {
       given.onMap?.(map);
@@ -131,12 +134,13 @@ export class DataNode implements SessionHandler, Handlers<Exclude<DataNodeCall, 
     this.#parts.unownedData.stop();
     this.#parts.migration.stop();
     this.#parts.garbage.stop();
+    const stripesEnded = this.stripes.stop();
     const patience = sleep(this.#given.runtime.timers, DRAIN_MS);
     await Promise.race([this.#parts.coordinator.idle(), patience]);
     await this.#parts.heartbeats.stop();
     this.#parts.dialer.close();
     this.#given.bulk.close();
-    const ended = [this.repairs.ended(), this.#parts.migration.idle(), this.#parts.garbage.idle()];
+    const ended = [this.repairs.ended(), this.#parts.migration.idle(), this.#parts.garbage.idle(), stripesEnded];
     await Promise.race([Promise.all(ended), patience]);
     try {
       await this.#parts.replica.flush();

@@ -25,13 +25,16 @@ import {
   checkAccept,
   checkConfirm,
   checkMutate,
+  checkRecheck,
   checkRelease,
+  checkShards,
   checkTake,
   olderCallerError,
   validateBallot,
   validateOutsider,
 } from "./check-request.ts";
 import type { ChunkStore } from "./chunks/chunk-store.ts";
+import type { StripeRecords } from "./chunks/stripe-records.ts";
 import type { Coordinator } from "./coordinator/coordinator.ts";
 import type { GarbageCollector } from "./garbage/garbage-collector.ts";
 import type { Alarms } from "./health/alarms.ts";
@@ -46,6 +49,7 @@ import type { Repairs } from "./repair/repairs.ts";
 import type { ChangeLog } from "./replica/change-log.ts";
 import type { Reply } from "./replica/commit-batch.ts";
 import type { Replica } from "./replica/replica.ts";
+import type { Stripes } from "./stripes/stripes.ts";
 
 const LEAPS_PERIOD_MS = 1_000;
 
@@ -59,6 +63,8 @@ export interface DispatcherParts {
   readonly replica: Replica;
   readonly coordinator: Coordinator;
   readonly chunks: ChunkStore;
+  readonly stripes: Stripes;
+  readonly stripeRecords: StripeRecords;
   readonly changes: ChangeLog;
   /** What was heard of the disk of another DataNode. */
   readonly heardOf: (node: NodeNumber) => HeardDisk | undefined;
@@ -236,6 +242,8 @@ export class Dispatcher {
         admit: checkConfirm,
         run: (confirm, reply) => {
           if (confirm.from) this.#answerLater(chunks.share(confirm), (missing) => reply({ confirmed: { missing } }), reply);
+          else if (confirm.stripes)
+            reply({ confirmed: { missing: chunks.missing(confirm), stripes: chunks.stripesOf(confirm) } });
           else reply({ confirmed: { missing: chunks.missing(confirm) } });
         },
       },
@@ -259,6 +267,22 @@ export class Dispatcher {
       suspect: {
         run: ({ path }, reply) => {
           repairs.files.suspect(checkedName(path));
+          reply({ noted: {} });
+        },
+      },
+      vouch: {
+        admit: ({ shards, verify }) => checkShards(shards, verify ? 1 : undefined),
+        run: (vouch, reply) =>
+          this.#answerLater(parts.stripes.shards.vouch(vouch), (missing) => reply({ vouched: { missing } }), reply),
+      },
+      needs: {
+        admit: ({ shards }) => checkShards(shards),
+        run: (needs, reply) => this.#answerLater(parts.stripeRecords.needed(needs), (needed) => reply({ needed }), reply),
+      },
+      recheck: {
+        admit: checkRecheck,
+        run: (recheck, reply) => {
+          parts.stripes.recheck(recheck);
           reply({ noted: {} });
         },
       },

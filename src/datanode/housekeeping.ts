@@ -1,4 +1,5 @@
 /** What a DataNode looks after every HOUSEKEEPING_MS: its disk, its peers, and whether it may have missed something. */
+
 import type { AuditLog } from "../access/audit-log.ts";
 import { codeOf } from "../base/errors.ts";
 import type { NodeNumber } from "../base/ids.ts";
@@ -12,6 +13,7 @@ import type { AdoptedMap } from "./membership/adopted-map.ts";
 import type { Peers } from "./membership/peers.ts";
 import type { Repairs } from "./repair/repairs.ts";
 import type { Replica } from "./replica/replica.ts";
+import type { Stripes } from "./stripes/stripes.ts";
 
 /** How often an idle DataNode checks whether it has missed anything. */
 export const CATCH_UP_EVERY_MS = 60_000;
@@ -31,6 +33,7 @@ export interface HousekeepingParts {
   readonly maps: AdoptedMap;
   readonly peers: Peers;
   readonly repairs: Repairs;
+  readonly stripes: Stripes;
   readonly alarms: Alarms;
   readonly load: LoadMeter;
   readonly audit?: AuditLog | undefined;
@@ -81,6 +84,7 @@ export class Housekeeping {
       this.#checkDisk();
       this.#watchPeers(wasStalled, nowMs);
       this.#parts.repairs.scrub.tick();
+      this.#parts.stripes.tick();
     } catch (error) {
       onFatal(error);
       return;
@@ -121,6 +125,7 @@ export class Housekeeping {
       if (state === "ready" && isBack) {
         repairs.chunks.hurry();
         repairs.files.hurry();
+        this.#parts.stripes.peerIsBack();
       }
       if (state === "ready" && (isBack || repairs.catchUp.hasFailed(number))) void repairs.catchUp.with(number);
       this.#peerStates.set(number, state);

@@ -1,4 +1,5 @@
 /** The maintenance requests of operators to one DataNode (proto/qdfs/v1/maintenance.proto): scrub, and repair of single files. */
+
 import { QdfsError } from "../base/errors.ts";
 import type { Path } from "../base/ids.ts";
 import { checkedName } from "../base/register-name.ts";
@@ -9,6 +10,7 @@ import type { Finding, RepairReply, RepairRequest, ScrubReport, ScrubRequest } f
 import type { ChunkStore } from "./chunks/chunk-store.ts";
 import type { CopyFaults } from "./health/copy-faults.ts";
 import type { Repairs } from "./repair/repairs.ts";
+import type { Stripes } from "./stripes/stripes.ts";
 
 /** A repair call answers with its progress after this long, well within CONTROL_CALL_MS. */
 export const REPAIR_ANSWER_MS = 2_500;
@@ -17,6 +19,7 @@ export interface MaintenanceParts {
   readonly runtime: Runtime;
   readonly repairs: Repairs;
   readonly chunks: ChunkStore;
+  readonly stripes: Stripes;
   readonly copyFaults: CopyFaults;
   readonly onFatal: (error: unknown) => void;
 }
@@ -31,9 +34,12 @@ export class Maintenance implements Handlers<"scrub" | "repair"> {
   }
 
   async scrub({ start }: ScrubRequest): Promise<ScrubReport> {
-    const { copyFaults, repairs } = this.#parts;
+    const { copyFaults, repairs, stripes } = this.#parts;
     const { files, scrub } = repairs;
-    if (start) scrub.force();
+    if (start) {
+      scrub.force();
+      stripes.audit.again();
+    }
     const { state } = scrub;
     return {
       pass: state?.pass ?? 0,
@@ -51,7 +57,7 @@ export class Maintenance implements Handlers<"scrub" | "repair"> {
       found: scrub.found,
       repaired: scrub.repaired,
       unrepaired: copyFaults.openCount,
-      untried: files.untried + repairs.chunks.untried,
+      untried: files.untried + repairs.chunks.untried + stripes.shards.untried,
       findings: copyFaults.since(scrub.since).map(plain),
     };
   }

@@ -1,4 +1,5 @@
 /** The reports of a DataNode: to the SuperNode with every heartbeat, and at /metrics. */
+
 import type { AuditLog } from "../access/audit-log.ts";
 import type { RecentCallers } from "../access/last-seen.ts";
 import { amounts, durations, metric } from "../base/exposition.ts";
@@ -14,6 +15,7 @@ import type { NodeReport } from "./membership/heartbeats.ts";
 import type { Peers } from "./membership/peers.ts";
 import type { Repairs } from "./repair/repairs.ts";
 import type { Replica } from "./replica/replica.ts";
+import type { Stripes } from "./stripes/stripes.ts";
 
 export interface NodeMetricsParts {
   readonly self: NodeNumber;
@@ -29,6 +31,7 @@ export interface NodeMetricsParts {
   readonly peers: Peers;
   readonly dispatcher: Dispatcher;
   readonly garbage: GarbageCollector;
+  readonly stripes: Stripes;
   readonly audit?: AuditLog | undefined;
   readonly callers?: RecentCallers | undefined;
   readonly anonymousCallers?: (() => readonly string[]) | undefined;
@@ -117,6 +120,7 @@ export class NodeMetrics {
       writeTimes: this.#parts.dispatcher.operations.timesOf("writes"),
       peers: this.#parts.peers.times(),
       garbage: this.#parts.garbage.report(),
+      storage: this.#parts.stripes.report(),
       audit: this.#parts.audit?.sealed,
       callers: this.#parts.callers?.report(wasHeard) ?? [],
       strangers: this.#parts.anonymousCallers?.() ?? [],

@@ -138,12 +138,12 @@ export class StartupGate implements SessionHandler, LamportCounter, DiskWitness 
 
   readonly bulk: BulkHandler = {
     putChunk: async (chunk, owner, body, checksum) =>
-      await this.served().chunks.putChunk(chunk, owner, this.#counted(body), checksum),
+      await this.served().stripes.bulk.putChunk(chunk, owner, this.#counted(body), checksum),
     openChunk: async (chunk) => {
-      const opened = await this.served().chunks.openChunk(chunk);
-      if (opened && !(opened.blob instanceof Blob)) this.#collector.moved(opened.sizeBytes); // it will be decrypted in memory
+      const opened = await this.served().stripes.bulk.openChunk(chunk);
+      if (opened && !(opened.blob instanceof Blob)) this.#collector.moved(opened.sizeBytes); // it will be in memory
       return opened;
     },
-    reportChunk: async (chunk) => await this.served().chunks.reportChunk(chunk),
+    reportChunk: async (chunk) => await this.served().stripes.bulk.reportChunk(chunk),
   };
 }

@@ -186,6 +186,9 @@ export interface RequestBody {
   readonly erase?: Erase | null;
   readonly remember?: Remember | null;
   readonly release?: Release | null;
+  readonly vouch?: Vouch | null;
+  readonly needs?: Needs | null;
+  readonly recheck?: Recheck | null;
   /**
    * Where the request belongs in a trace: a `traceparent` (W3C Trace Context). Only sent with traced operations. Callers may send
    * anything.
@@ -349,6 +352,8 @@ export interface Confirm {
   readonly configurations: readonly number[];
   /** First make the file an owner of those chunks that this other register owns (format level 2). Empty: do not. */
   readonly from?: Path;
+  /** also say which of the chunks have a stripe here; at most SHARDS_ASKED_MAX chunks */
+  readonly stripes?: boolean;
 }
 
 /** Answered as soon as there are entries after `after`, or after wait_ms. */
@@ -449,6 +454,69 @@ export interface ChunkAt {
 }
 
 /**
+ * The k+m shards of a chunk, as one replica has recorded them. It is an on-disk format, too. src/wire/stripe.ts names the shards.
+ */
+export interface Stripe {
+  /** data shards; any k shards give the chunk */
+  readonly k: number;
+  /** parity shards */
+  readonly m: number;
+  /** of the chunk */
+  readonly sizeBytes: number;
+  /** of the chunk */
+  readonly checksum: string;
+  /** the SHA-256 of the chunk, in hex */
+  readonly digest: string;
+  /** of the shards, by place */
+  readonly checksums: readonly string[];
+  /** the node that has vouched for each shard; 0: the place is empty */
+  readonly holders: readonly NodeNumber[];
+}
+
+export interface RecordedStripe {
+  /** of the chunk in its upload */
+  readonly index: number;
+  readonly stripe: Stripe;
+  /** the replica has not dropped its copy yet */
+  readonly hasCopy: boolean;
+}
+
+/** Asks a holder whether it has these shards on disk. It then keeps them until it has asked the replicas anew (P40, P42). */
+export interface Vouch {
+  readonly shards: readonly string[];
+  /** read them first */
+  readonly verify: boolean;
+}
+
+export interface Vouched {
+  /** indexes of those that it lacks, or knows to be damaged */
+  readonly missing: readonly number[];
+}
+
+/** A holder asks a replica whether it needs these shards there (P42). */
+export interface Needs {
+  readonly holder: NodeNumber;
+  readonly shards: readonly string[];
+  /** for each shard, the holder's configuration number of its chunk's partition */
+  readonly configurations: readonly number[];
+}
+
+export interface Needed {
+  /** indexes of the shards that it does not need */
+  readonly unneeded: readonly number[];
+  /** it cannot tell of some others now, so they are worth asking about again */
+  readonly unsure: boolean;
+}
+
+/** A hint to look at stripes or shards soon. */
+export interface Recheck {
+  /** to a replica: shards of these may be missing */
+  readonly chunks: readonly string[];
+  /** to a holder: these may not be needed any more */
+  readonly shards: readonly string[];
+}
+
+/**
  * Asks for digests of the files or chunks in the partitions that the receiver shares with `node`, whose map has this generation
  * and version. They cover the names after `after`, up to `through` (empty: to the end), in ranges of `size` names.
  */
@@ -486,6 +554,8 @@ export interface AnswerBody {
   readonly compared?: Compared | null;
   readonly erased?: Erased | null;
   readonly remembered?: Remembered | null;
+  readonly vouched?: Vouched | null;
+  readonly needed?: Needed | null;
 }
 
 export interface Answer extends AnswerBody {
@@ -548,6 +618,8 @@ export interface Settled {
 
 export interface Confirmed {
   readonly missing: readonly number[];
+  /** if they were asked for */
+  readonly stripes?: readonly RecordedStripe[];
 }
 
 export interface Change {
@@ -811,10 +883,57 @@ export interface ClusterMap {
   readonly storeLevel?: number;
   /** all DataNodes are encrypted, and no other may join (store level 1) */
   readonly encrypted?: boolean;
+  /** the erasure code (store level 1); absent: chunks are stored as copies */
+  readonly storage?: Storage | null;
   /** Only in a secure cluster. It covers the fields before it, which have lower numbers. */
   readonly signature?: MapSignature | null;
   /** who may use a secure cluster. Readers and writers get the map without them */
   readonly accounts?: readonly Account[];
+}
+
+/** How chunks should be stored. This is a wish: where shards really are, only the stripes at the replicas say (P40). */
+export interface Storage {
+  /** data shards of a chunk */
+  readonly k: number;
+  /** parity shards */
+  readonly m: number;
+  /** how long a replica keeps its copy beside a complete stripe (P41) */
+  readonly dropCopiesAfterMs: number;
+  /** who should hold the shards: k+m for each partition, in order; 0: the place waits */
+  readonly holders: readonly NodeNumber[];
+}
+
+/**
+ * What a DataNode has of erasure coding. As a replica, it counts chunks in a survey from time to time. A chunk has N replicas.
+ */
+export interface StorageReport {
+  /** of the map in the last survey; 0: there was none yet */
+  readonly mapVersion: number;
+  /** chunks of which it has a copy */
+  readonly copyBytes: number;
+  /** of these, chunks that wait to be coded, or for their copy to be dropped */
+  readonly waitingBytes: number;
+  /** chunks of which it has only the stripe, by their own size */
+  readonly codedBytes: number;
+  /** of these, chunks that wait to be copies again */
+  readonly restoringBytes: number;
+  /** of these, how many can lose 0, 1, … more shards. Holders that do not answer count as lost */
+  readonly spares: readonly number[];
+  /** of these, how many have fewer than k shards within reach */
+  readonly unreadable: number;
+  /** stripes whose shards are not all where the map wants them */
+  readonly moving: number;
+  /** why that work makes no progress, as text; empty: nothing holds it up */
+  readonly waitsFor: string;
+  /** that it holds now, with those that are arriving. A drained node may leave at 0 (P43) */
+  readonly shards: number;
+  readonly shardBytes: number;
+  /** shards that it has rebuilt since the process started */
+  readonly rebuiltBytes: number;
+  /** shards that it has deleted since then */
+  readonly collectedBytes: number;
+  /** replicas that do not answer, so that shards cannot be deleted (P42) */
+  readonly collectingWaitsFor: readonly NodeNumber[];
 }
 
 export interface Security {
@@ -1131,6 +1250,8 @@ export interface HeartbeatRequest {
   /** addresses of clients that prove nothing, while the cluster becomes secure */
   readonly strangers?: readonly string[];
   readonly garbage?: Garbage | null;
+  /** absent: its map has no code, and it has no stripe and no shard */
+  readonly storage?: StorageReport | null;
   /** ids of keys (src/access/keys.ts) that were used here, each about once an hour */
   readonly callers?: readonly string[];
   /**
@@ -1636,7 +1757,7 @@ export interface SetQuorumReply {
 
 /** Data of a file that was damaged or missing. */
 export interface Finding {
-  /** chunk | content | head | version */
+  /** chunk | shard | content | head | version */
   readonly what: string;
   readonly path: Path;
   /** a chunk's id; for content, the version, as in "@3"; otherwise empty */
@@ -1793,6 +1914,13 @@ export interface Messages {
   readonly Release: Release;
   readonly Moving: Moving;
   readonly ChunkAt: ChunkAt;
+  readonly Stripe: Stripe;
+  readonly RecordedStripe: RecordedStripe;
+  readonly Vouch: Vouch;
+  readonly Vouched: Vouched;
+  readonly Needs: Needs;
+  readonly Needed: Needed;
+  readonly Recheck: Recheck;
   readonly Compare: Compare;
   readonly Answer: Answer;
   readonly Failure: Failure;
@@ -1826,6 +1954,8 @@ export interface Messages {
   readonly ReplicaSet: ReplicaSet;
   readonly Configuration: Configuration;
   readonly ClusterMap: ClusterMap;
+  readonly Storage: Storage;
+  readonly StorageReport: StorageReport;
   readonly Security: Security;
   readonly MapSignature: MapSignature;
   readonly SetSecurityRequest: SetSecurityRequest;

@@ -17,6 +17,8 @@ const MAY_BE_ABSENT = new Set([
   "Batch.hello",
   "ClusterMap.security",
   "ClusterMap.signature",
+  "ClusterMap.storage",
+  "HeartbeatRequest.storage",
   "Copy.facts",
   "Head.older",
   "HeartbeatReply.map",

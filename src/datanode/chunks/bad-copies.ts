@@ -44,7 +44,8 @@ export class BadCopies {
     const { files, store } = this.#parts;
     for (const chunk of files.quarantined()) {
       const [row] = this.has(chunk) ? [] : store.rowsOfChunk(chunk);
-      if (row !== undefined && files.blob(chunk) === undefined) this.add(row, "it was found damaged before the last start");
+      const lacksCopy = row !== undefined && files.blob(chunk) === undefined && store.stripeOf(chunk)?.hasCopy !== false;
+      if (lacksCopy) this.add(row, "it was found damaged before the last start");
     }
   }
 

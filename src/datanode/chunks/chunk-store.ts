@@ -3,8 +3,11 @@
  * so copying a file only adds rows. A chunk counts as held once a row of it is committed, which is after its bytes and their
  * directory are on disk (I6). The bytes are deleted with the last row.
  *
+ * With an erasure code, a stripe can stand in for the bytes (../stripes). Such a chunk is held and served like any other.
+ *
  * A copy that is found damaged or missing is not held until it is replaced (bad-copies.ts).
  */
+import { once } from "../../base/bytes.ts";
 import { checksumOf } from "../../base/checksum.ts";
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import type { ChunkId, Path } from "../../base/ids.ts";
@@ -13,7 +16,7 @@ import type { ChunkFiles, ChunkRow, NodeStore } from "../../datanode-ports.ts";
 import { CHUNK_BYTES_MAX } from "../../limits.ts";
 import type { BulkHandler, OpenedChunk, Receipt, Runtime } from "../../ports.ts";
 import { chunkId } from "../../wire/extents.ts";
-import type { ChunkAt, Confirm } from "../../wire/messages.ts";
+import type { ChunkAt, Confirm, RecordedStripe } from "../../wire/messages.ts";
 import type { OwnedChunk } from "../../wire/owned-chunk.ts";
 import { rowName } from "../../wire/owned-chunk.ts";
 import type { Alarms } from "../health/alarms.ts";
@@ -21,6 +24,8 @@ import type { CopyFaults } from "../health/copy-faults.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Replica } from "../replica/replica.ts";
 import { BadCopies } from "./bad-copies.ts";
+import type { Holders } from "./shard-holders.ts";
+import type { StripeRecords } from "./stripe-records.ts";
 
 export interface ChunkStoreParts {
   readonly runtime: Runtime;
@@ -30,6 +35,8 @@ export interface ChunkStoreParts {
   readonly maps: AdoptedMap;
   readonly alarms: Alarms;
   readonly copyFaults: CopyFaults;
+  readonly holders: Holders;
+  readonly stripeRecords: StripeRecords;
   readonly diskId: string;
   readonly onFatal: (error: unknown) => void;
 }
@@ -40,12 +47,15 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
   readonly bad: BadCopies;
   /** Chunks whose bytes are being written. */
   readonly #arriving = new Map<ChunkId, Promise<Receipt>>();
-  /** Chunks whose rows are being dropped. Their files are deleted after that, so a new copy has to wait. */
-  readonly #leaving = new Map<ChunkId, Promise<void>>();
+  /** Chunks whose rows or copy are being dropped. Their files are deleted after that, so a new copy has to wait. */
+  readonly #leaving = new Map<ChunkId, Promise<unknown>>();
   /** Rows that are marked for deletion, by name (P22). They are not confirmed to anyone. */
   readonly #doomed: Map<string, OwnedChunk>;
   #onArrival: (row: OwnedChunk) => void = () => undefined;
   #onConfirm: (confirm: Confirm) => void = () => undefined;
+  /** Since the process started: how often chunks were put or read, and how often they came or went. */
+  transfers = 0;
+  changes = 0;
 
   constructor(parts: ChunkStoreParts) {
     this.#parts = parts;
@@ -80,6 +90,7 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
    */
   async putChunk(chunk: ChunkId, owner: Path, body: AsyncIterable<Uint8Array>, checksum: string): Promise<Receipt> {
     const wanted = { chunk, owner };
+    this.transfers += 1;
     this.#onArrival(wanted);
     await this.stays(wanted);
     const held = this.held(chunk);
@@ -99,25 +110,36 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
     }
     this.#parts.alarms.requireRoom();
     if (this.bad.has(chunk) && !this.bad.canReplace(chunk, checksum)) throw otherBytes(chunk);
-    const receipt = this.#keep(wanted, body, checksum);
+    return await this.#arrive(chunk, () => this.#keep(wanted, body, checksum));
+  }
+
+  async #arrive(chunk: ChunkId, keep: () => Promise<Receipt>): Promise<Receipt> {
+    const receipt = this.#parts.stripeRecords.during([chunk], keep);
     this.#arriving.set(chunk, receipt);
     try {
       return await receipt;
     } finally {
       this.#arriving.delete(chunk);
+      this.changes += 1;
     }
   }
 
-  async #keep({ chunk, owner }: OwnedChunk, body: AsyncIterable<Uint8Array>, checksum: string): Promise<Receipt> {
-    const { files, onFatal, replica, store } = this.#parts;
+  #write(chunk: ChunkId, body: AsyncIterable<Uint8Array>, checksum: string): Promise<number> {
+    const { files, onFatal, store } = this.#parts;
     const indexed = store.rowsOfChunk(chunk).length > 0;
-    const sizeBytes = await files.write(chunk, body, checksum, CHUNK_BYTES_MAX, indexed).catch((error) => {
+    return files.write(chunk, body, checksum, CHUNK_BYTES_MAX, indexed).catch((error) => {
       if (codeOf(error) === "DATA_DIR_UNUSABLE") onFatal(error); // treated like a failed commit
       throw error;
     });
+  }
+
+  /** A new copy also replaces a stripe, which may be what was bad. */
+  async #keep({ chunk, owner }: OwnedChunk, body: AsyncIterable<Uint8Array>, checksum: string): Promise<Receipt> {
+    const { replica } = this.#parts;
+    const sizeBytes = await this.#write(chunk, body, checksum);
     const row: ChunkRow = { chunk, owner, sizeBytes, checksum };
     const lacking = this.bad.othersLacking(row);
-    await replica.write({ chunks: [row, ...lacking.filter((other) => !this.isDoomed(other))] });
+    await replica.write({ chunks: [row, ...lacking.filter((other) => !this.isDoomed(other))], droppedStripes: [chunk] });
     this.bad.replaced(chunk, [row, ...lacking]);
     return this.#receipt(row);
   }
@@ -126,7 +148,16 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
     const rows = this.held(chunk);
     const [row] = rows;
     if (row === undefined) return undefined;
-    const blob = this.#parts.files.blob(chunk);
+    this.transfers += 1;
+    const { files, holders, stripeRecords } = this.#parts;
+    const opened = { owners: rows.map(({ owner }) => owner), checksum: row.checksum, sizeBytes: row.sizeBytes };
+    const recorded = stripeRecords.of(chunk);
+    if (recorded?.hasCopy === false) {
+      const { stripe } = recorded;
+      const open = async (): Promise<Blob> => new Blob([await holders.read(chunk, stripe)]);
+      return { ...opened, stripe, blob: { size: row.sizeBytes, open } };
+    }
+    const blob = files.blob(chunk);
     if (blob === undefined || blob.size !== row.sizeBytes) {
       await this.bad.setAside(
         row,
@@ -134,7 +165,7 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
       );
       return undefined;
     }
-    return { blob, owners: rows.map(({ owner }) => owner), checksum: row.checksum, sizeBytes: row.sizeBytes };
+    return { ...opened, blob };
   }
 
   /** A reader has reported a damaged copy: verifies it, and sets it aside if the reader is right. */
@@ -143,23 +174,33 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
     if (row !== undefined) await this.verify(row);
   }
 
-  /** Reads a copy, and sets it aside if it is damaged. True if it is good or about to be deleted. */
-  async verify(row: ChunkRow): Promise<boolean> {
-    if (this.isDoomed(row)) return true;
-    const found = await this.checksumOnDisk(row.chunk);
-    if (found === row.checksum || this.#parts.store.rowsOfChunk(row.chunk).length === 0) return true;
-    await this.bad.setAside(
-      row,
-      found === undefined ? "its file is missing" : `expected checksum ${row.checksum}, found: ${found}`,
-    );
-    return false;
+  /** Reads a copy, and sets it aside if it is damaged. The shards of a chunk are verified by their holders. */
+  async verify(row: ChunkRow): Promise<void> {
+    if (!this.isDoomed(row)) await this.readCopy(row);
+  }
+
+  /** The verified bytes of the copy. Undefined if there should be none, or if it is damaged. Then it is set aside. */
+  async readCopy(row: ChunkRow): Promise<Uint8Array | undefined> {
+    if (!this.hasCopy(row.chunk)) return undefined;
+    const bytes = await this.#readFile(row.chunk);
+    const found = bytes instanceof Uint8Array ? checksumOf(bytes) : bytes;
+    if (found === row.checksum && bytes instanceof Uint8Array) return bytes;
+    if (this.#parts.store.rowsOfChunk(row.chunk).length === 0 || !this.hasCopy(row.chunk)) return undefined;
+    const why = found === undefined ? "its file is missing" : `expected checksum ${row.checksum}, found: ${found}`;
+    await this.bad.setAside(row, why);
+    return undefined;
   }
 
   /** The checksum of the file. Undefined if there is no file; an error message if it cannot be read. */
   async checksumOnDisk(chunk: ChunkId): Promise<string | undefined> {
+    const bytes = await this.#readFile(chunk);
+    return bytes instanceof Uint8Array ? checksumOf(bytes) : bytes;
+  }
+
+  /** Undefined if there is no file; an error message if it cannot be read. */
+  async #readFile(chunk: ChunkId): Promise<Uint8Array | string | undefined> {
     try {
-      const bytes = await this.#parts.files.read(chunk);
-      return bytes && checksumOf(bytes);
+      return await this.#parts.files.read(chunk);
     } catch (error) {
       if (codeOf(error) === undefined) throw error;
       return messageOf(error);
@@ -168,6 +209,46 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
 
   #receipt({ chunk, sizeBytes, checksum }: ChunkRow): Receipt {
     return { chunk, diskId: this.#parts.diskId, sizeBytes, checksum };
+  }
+
+  // --------------------------------------------------------------------------------------------------------- stripes
+
+  /** False if a stripe stands in for the chunk's bytes. */
+  hasCopy(chunk: ChunkId): boolean {
+    return this.#parts.stripeRecords.of(chunk)?.hasCopy !== false;
+  }
+
+  /** The stripes of those chunks that are held for this owner. */
+  stripesOf({ path, upload, indexes }: Confirm): RecordedStripe[] {
+    return indexes.flatMap((index) => {
+      const chunk = chunkId(upload, index);
+      const recorded = this.rowOf({ chunk, owner: path }) && this.#parts.stripeRecords.of(chunk);
+      return recorded === undefined ? [] : [{ index, stripe: recorded.stripe, hasCopy: recorded.hasCopy }];
+    });
+  }
+
+  /**
+   * Deletes a chunk's file if, after `commit`, a stripe stands in for it (P41). Without one, it deletes what a crash has left.
+   */
+  async dropCopy(
+    chunk: ChunkId,
+    commit: () => Promise<unknown> = () => this.#parts.replica.lookThrough(() => {}),
+  ): Promise<void> {
+    await this.#leave([chunk], commit());
+  }
+
+  /** Stores the verified bytes of a chunk that has only a stripe, and then drops the stripe (P41). */
+  async restoreCopy(row: ChunkRow, bytes: Uint8Array): Promise<void> {
+    const { alarms, files, replica, store } = this.#parts;
+    const { chunk, checksum } = row;
+    if (this.#leaving.has(chunk) || this.#arriving.has(chunk)) return;
+    alarms.requireRoom();
+    await this.#arrive(chunk, async () => {
+      await this.#write(chunk, once(bytes), checksum);
+      await replica.write({ droppedStripes: [chunk] });
+      if (store.rowsOfChunk(chunk).length === 0) await files.remove(chunk); // it was collected meanwhile
+      return this.#receipt(row);
+    });
   }
 
   // ------------------------------------------------------------------------------------------------------------ rows
@@ -289,23 +370,28 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
 
   /** Drops rows. `commit` deletes them; the files of chunks without rows are deleted afterwards. */
   async drop(rows: readonly OwnedChunk[], commit: () => Promise<void>): Promise<void> {
-    const chunks = new Set(rows.map(({ chunk }) => chunk));
-    const dropped = commit().then(() => this.#removeFiles(chunks));
-    const quietly = dropped.catch(() => undefined);
+    const chunks = [...new Set(rows.map(({ chunk }) => chunk))];
+    await this.#leave(chunks, this.#parts.stripeRecords.during(chunks, commit));
+  }
+
+  /** Deletes the files that are not needed after a commit. */
+  async #leave(chunks: readonly ChunkId[], commit: Promise<unknown>): Promise<void> {
+    const dropped = commit.then(() => this.#removeFiles(chunks));
+    const quietly = Promise.allSettled([dropped, ...chunks.flatMap((chunk) => this.#leaving.get(chunk) ?? [])]);
     for (const chunk of chunks) this.#leaving.set(chunk, quietly);
-    try {
-      await dropped;
-    } finally {
-      for (const chunk of chunks) this.#leaving.delete(chunk);
-    }
+    await quietly;
+    for (const chunk of chunks) if (this.#leaving.get(chunk) === quietly) this.#leaving.delete(chunk);
+    this.changes += 1;
+    await dropped;
   }
 
   /** A file that remains only takes up space. */
   async #removeFiles(chunks: Iterable<ChunkId>): Promise<void> {
     const { files, runtime, store } = this.#parts;
     for (const chunk of chunks) {
-      if (store.rowsOfChunk(chunk).length > 0 || this.#arriving.has(chunk)) continue; // it has an owner, or is being put again
-      this.bad.giveUp(chunk);
+      const isOwned = store.rowsOfChunk(chunk).length > 0;
+      if ((isOwned && this.hasCopy(chunk)) || this.#arriving.has(chunk)) continue; // it is needed, or is being put again
+      if (!isOwned) this.bad.giveUp(chunk);
       await files.remove(chunk).catch((error) => {
         runtime.log.warn("the file of a dropped chunk could not be deleted", { chunk, why: messageOf(error) });
       });

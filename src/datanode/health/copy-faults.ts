@@ -13,9 +13,10 @@ const FINDINGS_MAX = 200;
 /** A damaged, missing or outdated part of a file on this node. */
 export interface CopyFault {
   /** `version`: this replica has an older value than the others, or none. */
-  readonly what: "chunk" | "content" | "head" | "version";
+  readonly what: "chunk" | "shard" | "content" | "head" | "version";
+  /** Empty for a shard, whose holder does not know its files. */
   readonly path: Path;
-  /** The id of a chunk, the version of content as in `@3`, or empty. */
+  /** The id of a chunk, the name of a shard, the version of content as in `@3`, or empty. */
   readonly name: string;
   readonly why: string;
 }
@@ -101,11 +102,11 @@ function kindOf({ what }: Pick<CopyFault, "what">): AlarmKind {
 
 /** Files can share a chunk, so its fault does not depend on the file. */
 function subjectOf({ what, path, name }: FaultId): string {
-  return what === "chunk" ? `chunk ${name}` : `register ${path}`;
+  return what === "chunk" || what === "shard" ? `${what} ${name}` : `register ${path}`;
 }
 
 function keyOf({ what, path, name }: FaultId): string {
-  return what === "chunk" ? `chunk ${name}` : `${what} ${name} ${path}`;
+  return what === "chunk" || what === "shard" ? `${what} ${name}` : `${what} ${name} ${path}`;
 }
 
 function isSame(a: FaultId, b: FaultId): boolean {
@@ -116,6 +117,8 @@ function formatFault({ what, path, name }: CopyFault): string {
   switch (what) {
     case "chunk":
       return `chunk ${name} of ${path}`;
+    case "shard":
+      return `shard ${name}`;
     case "content":
       return `content of ${path}${name}`;
     case "head":

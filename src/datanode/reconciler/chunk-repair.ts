@@ -6,6 +6,7 @@
  * * `want`: the chunk is queued. This is for the chunks of a head that is about to be learned.
  * * `check`: the copy here is examined first, and queued if it is bad. `replaceNow` waits for its turn in that queue.
  */
+import { once } from "../../base/bytes.ts";
 import { checksumOf } from "../../base/checksum.ts";
 import { codeOf, messageOf } from "../../base/errors.ts";
 import type { ChunkId } from "../../base/ids.ts";
@@ -16,6 +17,7 @@ import { ownedIn, roleForChunk } from "../../register/holdings.ts";
 import type { ChunkAt } from "../../wire/messages.ts";
 import { faultOf } from "../chunks/bad-copies.ts";
 import type { ChunkStore } from "../chunks/chunk-store.ts";
+import type { Holders } from "../chunks/shard-holders.ts";
 import { anyHead } from "../coordinator/settler.ts";
 import type { Alarms } from "../health/alarms.ts";
 import type { CopyFaults } from "../health/copy-faults.ts";
@@ -23,6 +25,7 @@ import { RetryQueue } from "../health/retry-queue.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
 import type { Replica } from "../replica/replica.ts";
+import type { Stripes } from "../stripes/stripes.ts";
 
 /** Chunks that a DataNode repairs at a time. Repair is a background job. */
 const CHUNK_REPAIRS_IN_FLIGHT = 2;
@@ -32,6 +35,8 @@ export interface ChunkRepairParts {
   readonly store: NodeStore;
   readonly replica: Replica;
   readonly chunks: ChunkStore;
+  readonly stripes: Stripes;
+  readonly holders: Holders;
   readonly bulk: BulkClient;
   readonly maps: AdoptedMap;
   readonly peers: Peers;
@@ -116,11 +121,11 @@ export class ChunkRepair {
   }
 
   /**
-   * A verified copy from another replica, the quickest first. Replicas with a damaged copy are told about it. `lost`: all
-   * replicas answered, and none has an intact copy.
+   * A verified copy from another replica, the quickest first, or else from this replica's own stripe. Replicas with a damaged
+   * copy are told about it. `lost`: all replicas answered, and none has an intact copy.
    */
   async #fetch({ chunk, checksum }: Pick<ChunkAt, "chunk" | "checksum">): Promise<Uint8Array | "lost" | "unknown"> {
-    const { bulk, maps, peers } = this.#parts;
+    const { bulk, holders, maps, peers, store } = this.#parts;
     const { map, self } = maps;
     const others = replicasOf(configurationOf(map, chunkPartitionOf(map, chunk))).filter((node) => node !== self);
     let answers = 0;
@@ -136,6 +141,13 @@ export class ChunkRepair {
         if (code === undefined) throw error;
         if (code === "NOT_FOUND" || code === "CORRUPT") answers += 1;
       }
+    }
+    const stripe = store.stripeOf(chunk)?.stripe;
+    try {
+      if (stripe?.checksum === checksum) return await holders.readToStore(chunk, stripe);
+    } catch (error) {
+      if (codeOf(error) === undefined) throw error;
+      if (codeOf(error) !== "CORRUPT") return "unknown";
     }
     return answers === others.length ? "lost" : "unknown";
   }
@@ -163,6 +175,7 @@ export class ChunkRepair {
     const { chunks } = this.#parts;
     await chunks.stays(wanted);
     if (chunks.rowOf(wanted) !== undefined || (await chunks.shareOne(wanted))) return "held";
+    if (!chunks.bad.has(wanted.chunk) && (await this.#parts.stripes.steps.takeOver(wanted))) return { sizeBytes: 0 };
     const bytes = await this.#fetch(wanted);
     if (bytes === "unknown") return "unavailable";
     if (bytes === "lost") return "lost";
@@ -215,7 +228,7 @@ export class ChunkRepair {
     if (row === undefined) {
       if (!(await chunks.shareOne(wanted))) this.#lackIfNotJoining(wanted);
     } else if (!this.holds(wanted)) await this.#reindex(row, wanted);
-    else if (deep) await chunks.verify(row);
+    else if (deep) await Promise.all([chunks.verify(row), this.#parts.stripes.repair(row)]);
   }
 
   /**
@@ -230,15 +243,11 @@ export class ChunkRepair {
 
   /** The index and the head differ. The bytes show which of them is damaged. */
   async #reindex(row: ChunkRow, wanted: ChunkRow): Promise<void> {
-    const { chunks, replica, runtime } = this.#parts;
-    const found = await chunks.checksumOnDisk(row.chunk);
+    const { chunks, replica, runtime, store } = this.#parts;
+    const found = chunks.hasCopy(row.chunk) ? await chunks.checksumOnDisk(row.chunk) : store.stripeOf(row.chunk)?.stripe.checksum;
     if (found === wanted.checksum) await replica.write({ chunks: [wanted] });
     else if (found === row.checksum)
       runtime.log.warn("the checksum of a chunk differs from the one in its file's head", { ...wanted, found });
     else await chunks.bad.setAside(wanted, "its index row and its bytes both differ from its file's head");
   }
-}
-
-async function* once(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
-  yield bytes;
 }

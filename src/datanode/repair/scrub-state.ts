@@ -13,11 +13,12 @@ export interface ScrubState {
   readonly startedAtMs: number;
   /** 0 until the pass has ended. */
   readonly finishedAtMs: number;
-  /** Rows of the database come first, then chunk files. */
-  phase: "rows" | "chunks";
+  /** Rows of the database come first, then chunk files, then shards. */
+  phase: "rows" | "chunks" | "shards";
   /** The last row that was read, and the last one that belongs to this pass. Later rows belong to the next pass. */
   afterRow: number;
   readonly throughRow: number;
+  /** The last chunk or shard that was read. */
   afterChunk: ChunkId;
   /** Counts what was read so far. */
   bytes: number;
@@ -68,6 +69,6 @@ function isState(value: unknown): value is ScrubState {
     NUMBERS.every((name) => Number.isSafeInteger(field.get(name))) &&
     typeof field.get("forced") === "boolean" &&
     typeof field.get("afterChunk") === "string" &&
-    (phase === "rows" || phase === "chunks")
+    (phase === "rows" || phase === "chunks" || phase === "shards")
   );
 }

@@ -1,8 +1,8 @@
 /**
  * The scrub reads every stored byte of this node from the disk within a period, and verifies it. Without it, damage to data that
  * nobody reads would go unnoticed until the last good copy is needed. A pass reads the rows of the database in their stored
- * order, then the chunk files. For the accepted value of each file, it also checks that everything in the head is here.
- * FileRepair and ChunkRepair repair what it finds. Damaged copies are never served.
+ * order, then the files of chunks and shards. For the accepted value of each file, it also checks that everything in the head is
+ * here. FileRepair and ChunkRepair repair what it finds. Damaged copies are never served.
  *
  * It verifies inline bytes and chunks by their checksums, and heads as far as FileRepair can. It has two limits. Bytes in the
  * system's cache are read from there. And promises, marks, cursors and the map have no checksum in the database; SQLite checks
@@ -14,7 +14,7 @@ import type { NodeNumber, Path } from "../../base/ids.ts";
 import { Pauses } from "../../base/sleep.ts";
 import { formatDuration } from "../../base/units.ts";
 import { chunkPartitionOf, configurationOf, partitionOf, replicasOf } from "../../cluster/map.ts";
-import type { NodeStore, StoredRow } from "../../datanode-ports.ts";
+import type { ChunkFiles, NodeStore, StoredRow } from "../../datanode-ports.ts";
 import { CONTROL_CALL_MS, MIB } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import { isInline } from "../../register/head.ts";
@@ -30,6 +30,7 @@ import type { Peers } from "../membership/peers.ts";
 import type { FileRepair } from "../reconciler/file-repair.ts";
 import { validateContent, validateHead } from "../reconciler/register-repair.ts";
 import type { Replica } from "../replica/replica.ts";
+import type { Stripes } from "../stripes/stripes.ts";
 import { formatScrubState, newPass, parseScrubState, type ScrubState } from "./scrub-state.ts";
 
 /** A pass aims to finish after this share of the period. Until then it yields to client load; afterwards it keeps its pace. */
@@ -56,6 +57,8 @@ export interface ScrubParts {
   readonly store: NodeStore;
   readonly replica: Replica;
   readonly chunks: ChunkStore;
+  readonly files: ChunkFiles;
+  readonly stripes: Stripes;
   readonly fileRepair: FileRepair;
   readonly maps: AdoptedMap;
   readonly peers: Peers;
@@ -200,9 +203,12 @@ export class Scrub {
       }
       const beganMs = clock.monotonicMs();
       const before = state.bytes;
-      const over = state.phase === "rows" ? await this.#rows(state) : await this.#chunks(state);
+      const over = await this.#read(state);
       if (over && state.phase === "rows") state.phase = "chunks";
-      else if (over && this.#state === state) {
+      else if (over && state.phase === "chunks" && this.#parts.store.shardUsage().shards > 0) {
+        state.phase = "shards";
+        state.afterChunk = "";
+      } else if (over && this.#state === state) {
         this.#state = { ...state, finishedAtMs: Math.max(1, clock.wallMs()) };
         await this.#save();
         return;
@@ -212,6 +218,12 @@ export class Scrub {
       const dueMs = beganMs + ((state.bytes - before) * 1000) / this.#bytesPerSec(state);
       await this.#pauses.for(Math.max(1, dueMs - nowMs, this.#politePauseMs(state, nowMs - beganMs)));
     }
+  }
+
+  /** Reads on. True when the phase is over. */
+  #read(state: ScrubState): Promise<boolean> {
+    if (state.phase === "rows") return this.#rows(state);
+    return state.phase === "chunks" ? this.#chunks(state) : this.#shards(state);
   }
 
   /**
@@ -309,7 +321,7 @@ export class Scrub {
 
   /** Reads the next chunk files. True when there are no more. */
   async #chunks(state: ScrubState): Promise<boolean> {
-    const { chunks, maps, replica, store } = this.#parts;
+    const { chunks, files, maps, replica, store } = this.#parts;
     const rows = await replica.lookThrough(() => store.chunksAfter(state.afterChunk, SCRUB_CHUNKS));
     const before = state.bytes;
     for (const row of rows) {
@@ -317,8 +329,27 @@ export class Scrub {
       const isNext = parseRowName(state.afterChunk).chunk !== row.chunk; // a chunk is read once, however many owners it has
       state.afterChunk = rowName(row);
       if (!isNext) continue;
+      if (!chunks.hasCopy(row.chunk)) {
+        if (files.blob(row.chunk) !== undefined) await chunks.dropCopy(row.chunk);
+        continue;
+      }
       if (maps.numberOfPartition(chunkPartitionOf(maps.map, row.chunk)) !== undefined) await chunks.verify(row);
       state.bytes += row.sizeBytes;
+      state.chunks += 1;
+    }
+    return rows.length === 0;
+  }
+
+  /** Reads the next shards, which count as chunks. True when there are no more. */
+  async #shards(state: ScrubState): Promise<boolean> {
+    const { replica, store, stripes } = this.#parts;
+    const rows = await replica.lookThrough(() => store.shardsAfter(state.afterChunk, SCRUB_CHUNKS));
+    const before = state.bytes;
+    for (const { shard, sizeBytes } of rows) {
+      if (this.#stopped || state.bytes - before >= SCRUB_STEP_BYTES) break;
+      state.afterChunk = shard;
+      await stripes.shards.verify(shard);
+      state.bytes += sizeBytes;
       state.chunks += 1;
     }
     return rows.length === 0;

@@ -1,6 +1,6 @@
 /**
  * Chunks as files. `chunks/<first two digits of the id>/<id>` holds only the chunk's bytes. In an encrypted directory, they are
- * sealed under the name `chunk <id>` (sealing-key.ts).
+ * sealed under the name `chunk <id>` (sealing-key.ts). A shard is stored in the same way, under its own name.
  *
  * A chunk is hashed while it is written to `chunks/incoming/`, and then renamed. When `write` resolves, file and directory are
  * durable. So a chunk with a row in the index always has a complete file. The next start removes what a crash leaves in
@@ -18,6 +18,7 @@ import { QdfsError } from "../../base/errors.ts";
 import type { ChunkId } from "../../base/ids.ts";
 import type { ChunkFiles } from "../../datanode-ports.ts";
 import type { SealedBlob } from "../../ports.ts";
+import { isShardName } from "../../wire/stripe.ts";
 import { DirectorySync, syncDirectoryNow } from "../files/directory-sync.ts";
 import { diskSpace } from "../files/disk-space.ts";
 import { fileFailure, systemCode } from "../files/file-failure.ts";
@@ -27,9 +28,10 @@ import { SEAL_BYTES, type Sealing, type SealingKey } from "../files/sealing-key.
 
 const CHUNK_ID = /^[0-9a-f]{16}-(0|[1-9]\d{0,8})$/;
 
-/** @throws QdfsError BAD_REQUEST if this is not a chunk id. Such a name must not become a file name. */
+/** @throws QdfsError BAD_REQUEST if this is neither a chunk id nor a shard's name. Such a name must not become a file name. */
 export function checkChunkId(chunk: string): ChunkId {
-  if (!CHUNK_ID.test(chunk)) throw new QdfsError("BAD_REQUEST", `${JSON.stringify(chunk.slice(0, 80))} is not a chunk id`);
+  if (!CHUNK_ID.test(chunk) && !isShardName(chunk))
+    throw new QdfsError("BAD_REQUEST", `${JSON.stringify(chunk.slice(0, 80))} is not a chunk id`);
   return chunk;
 }
 

@@ -1,19 +1,22 @@
-/** The table of chunks on a DataNode's disk. */
+/** The table of chunks on a DataNode's disk, and their stripes. Its writes return how many bytes the copies have grown by. */
 
 import type { ChunkId } from "../../base/ids.ts";
-import type { ChunkRow } from "../../datanode-ports.ts";
+import type { ChunkRow, StripeRow } from "../../datanode-ports.ts";
 import type { OwnedChunk } from "../../wire/owned-chunk.ts";
 import { parseRowName } from "../../wire/owned-chunk.ts";
 import type { NodeStatements } from "./node-schema.ts";
+import type { StripeTables } from "./stripe-tables.ts";
 
 export class ChunkIndex {
   readonly #sql: NodeStatements;
+  readonly #stripes: StripeTables;
 
-  constructor(sql: NodeStatements) {
+  constructor(sql: NodeStatements, stripes: StripeTables) {
     this.#sql = sql;
+    this.#stripes = stripes;
   }
 
-  /** Total size of all chunks, each counted once. Reads the whole table. */
+  /** Total size of all copies, each counted once. Reads the whole table. */
   bytes(): number {
     return this.#sql.chunkBytes.row()?.[0] ?? 0;
   }
@@ -29,22 +32,35 @@ export class ChunkIndex {
       .map(([chunk, owner, sizeBytes, checksum]) => ({ chunk, owner, sizeBytes, checksum }));
   }
 
-  /** Returns the number of bytes added to the total. */
   put({ chunk, owner, sizeBytes, checksum }: ChunkRow): number {
-    const before = this.#sizeOf(chunk);
-    this.#sql.putChunk.run(chunk, owner, sizeBytes, checksum);
-    return this.#sizeOf(chunk) - before;
+    return this.#growth(chunk, () => this.#sql.putChunk.run(chunk, owner, sizeBytes, checksum));
   }
 
-  /** Also removes its mark for deletion. Returns the number of bytes removed from the total. */
+  /** Also removes its mark for deletion, and the stripe with the last row. */
   drop({ chunk, owner }: OwnedChunk): number {
-    const before = this.#sizeOf(chunk);
-    this.#sql.dropChunk.run(chunk, owner);
-    this.#sql.spare.run(chunk, owner);
-    return before - this.#sizeOf(chunk);
+    return this.#growth(chunk, () => {
+      this.#sql.dropChunk.run(chunk, owner);
+      this.#sql.spare.run(chunk, owner);
+      if (this.rowsOf(chunk).length === 0) this.#stripes.dropStripe(chunk);
+    });
   }
 
-  #sizeOf(chunk: ChunkId): number {
-    return this.#sql.rowsOfChunk.rows(chunk).reduce((most, [, sizeBytes]) => Math.max(most, sizeBytes), 0);
+  putStripe(row: StripeRow): number {
+    return this.rowsOf(row.chunk).length === 0 ? 0 : this.#growth(row.chunk, () => this.#stripes.putStripe(row));
+  }
+
+  dropStripe(chunk: ChunkId): number {
+    return this.#growth(chunk, () => this.#stripes.dropStripe(chunk));
+  }
+
+  #growth(chunk: ChunkId, write: () => void): number {
+    const before = this.#copyBytes(chunk);
+    write();
+    return this.#copyBytes(chunk) - before;
+  }
+
+  #copyBytes(chunk: ChunkId): number {
+    const sizeBytes = this.#sql.rowsOfChunk.rows(chunk).reduce((most, [, size]) => Math.max(most, size), 0);
+    return sizeBytes > 0 && this.#stripes.hasCopy(chunk) ? sizeBytes : 0;
   }
 }

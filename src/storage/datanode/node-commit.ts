@@ -2,10 +2,12 @@
  * One commit of a node store. It writes the rows within a transaction, and collects what changes in memory. The store applies
  * those changes once the commit is durable, so that no read shows it earlier.
  */
+
 import type { Path } from "../../base/ids.ts";
 import type { NodeWrites, VersionBytes } from "../../datanode-ports.ts";
 import type { Ballot } from "../../wire/messages.ts";
 import { rowName } from "../../wire/owned-chunk.ts";
+import type { ShardName } from "../../wire/stripe.ts";
 import { type NewRow, type RowTransaction, type VersionRow, writeRows } from "../commit-rules.ts";
 import type { ChunkIndex } from "./chunk-index.ts";
 import type { GarbageTables } from "./garbage-tables.ts";
@@ -13,10 +15,12 @@ import type { NodeMeta } from "./node-meta.ts";
 import type { NodeStatements } from "./node-schema.ts";
 import type { PathIndex } from "./path-index.ts";
 import type { CachedRegister } from "./register-cache.ts";
+import type { StripeTables } from "./stripe-tables.ts";
 
 export interface NodeTables {
   readonly sql: NodeStatements;
   readonly chunks: ChunkIndex;
+  readonly stripes: StripeTables;
   readonly index: PathIndex;
   readonly garbage: GarbageTables;
   readonly meta: NodeMeta;
@@ -29,6 +33,8 @@ export interface Totals {
   readonly oldest: number;
   readonly files: number;
   readonly chunkBytes: number;
+  readonly shards: number;
+  readonly shardBytes: number;
 }
 
 export class NodeCommit implements RowTransaction<VersionRow> {
@@ -51,6 +57,8 @@ export class NodeCommit implements RowTransaction<VersionRow> {
   #oldest: number;
   #files: number;
   #chunkBytes: number;
+  #shards: number;
+  #shardBytes: number;
 
   /** `newest`: the committed accepted value of a file. */
   constructor(tables: NodeTables, writes: NodeWrites, totals: Totals, newest: (path: Path) => CachedRegister | undefined) {
@@ -62,11 +70,20 @@ export class NodeCommit implements RowTransaction<VersionRow> {
     this.#oldest = totals.oldest;
     this.#files = totals.files;
     this.#chunkBytes = totals.chunkBytes;
+    this.#shards = totals.shards;
+    this.#shardBytes = totals.shardBytes;
   }
 
   /** The counters after this commit. */
   get totals(): Totals {
-    return { sequence: this.#sequence, oldest: this.#oldest, files: this.#files, chunkBytes: this.#chunkBytes };
+    return {
+      sequence: this.#sequence,
+      oldest: this.#oldest,
+      files: this.#files,
+      chunkBytes: this.#chunkBytes,
+      shards: this.#shards,
+      shardBytes: this.#shardBytes,
+    };
   }
 
   /** Must run within a transaction. */
@@ -77,8 +94,22 @@ export class NodeCommit implements RowTransaction<VersionRow> {
     index.deleteOldest();
     garbage.write(writes);
     for (const chunk of writes.chunks) this.#chunkBytes += chunks.put(chunk);
-    for (const chunk of writes.droppedChunks) this.#chunkBytes -= chunks.drop(chunk);
+    for (const stripe of writes.stripes ?? []) this.#chunkBytes += chunks.putStripe(stripe);
+    for (const chunk of writes.droppedStripes ?? []) this.#chunkBytes += chunks.dropStripe(chunk);
+    for (const chunk of writes.droppedChunks) this.#chunkBytes += chunks.drop(chunk);
+    for (const { shard, sizeBytes } of writes.shards ?? []) this.#setShard(shard, sizeBytes);
+    for (const shard of writes.droppedShards ?? []) this.#setShard(shard, undefined);
     meta.write(writes);
+  }
+
+  /** Undefined drops it. */
+  #setShard(shard: ShardName, sizeBytes: number | undefined): void {
+    const { stripes } = this.#tables;
+    const before = stripes.shardBytes(shard);
+    if (sizeBytes === undefined) stripes.dropShard(shard);
+    else stripes.putShard({ shard, sizeBytes });
+    this.#shards += Number(sizeBytes !== undefined) - Number(before !== undefined);
+    this.#shardBytes += (sizeBytes ?? 0) - (before ?? 0);
   }
 
   touch(path: Path): CachedRegister | undefined {

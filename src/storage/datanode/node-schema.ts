@@ -117,7 +117,8 @@ export function nodeStatements(database: Database) {
     putChunk: database.prepare<[]>("INSERT OR REPLACE INTO chunks VALUES (?, ?, ?, ?)"),
     dropChunk: database.prepare<[]>("DELETE FROM chunks WHERE chunk = ? AND owner = ?"),
     chunkBytes: database.prepare<[number]>(
-      "SELECT coalesce(sum(size), 0) FROM (SELECT max(size) AS size FROM chunks GROUP BY chunk)",
+      `SELECT coalesce(sum(size), 0) FROM (SELECT chunk, max(size) AS size FROM chunks GROUP BY chunk)
+       LEFT JOIN stripes USING (chunk) WHERE copy IS NOT 0`,
     ),
     doomed: database.prepare<[string, string]>("SELECT chunk, owner FROM doomed"),
     doom: database.prepare<[]>("INSERT OR REPLACE INTO doomed VALUES (?, ?)"),

@@ -10,14 +10,17 @@ import type {
   HeldFile,
   NodeStore,
   NodeWrites,
+  ShardRow,
   StoredChange,
   StoredRegister,
   StoredRow,
+  StripeRow,
 } from "../../datanode-ports.ts";
 import { KIB, MIB } from "../../limits.ts";
 import { sameBallot } from "../../register/ballot.ts";
 import type { Ballot } from "../../wire/messages.ts";
 import { type OwnedChunk, rowName } from "../../wire/owned-chunk.ts";
+import type { ShardName } from "../../wire/stripe.ts";
 import { highestSequence } from "../commit-rules.ts";
 import type { SealingKey } from "../files/sealing-key.ts";
 import { Database, damaged, LARGE_PAGE_BYTES } from "../sqlite/sqlite.ts";
@@ -31,6 +34,7 @@ import { NodeMeta } from "./node-meta.ts";
 import { NODE_MIGRATIONS, type NodeStatements, nodeStatements, type RegisterRow } from "./node-schema.ts";
 import { PathIndex } from "./path-index.ts";
 import { type CachedRegister, RegisterCache } from "./register-cache.ts";
+import { STRIPE_TABLES, StripeTables } from "./stripe-tables.ts";
 
 /** A longer write-ahead log is checkpointed after a commit. That takes about 10 ms, and later commits wait for the disk. */
 const NODE_CHECKPOINT_BYTES = 16 * MIB;
@@ -55,6 +59,7 @@ export class SqliteNodeStore implements NodeStore {
   readonly #database: Database;
   readonly #sql: NodeStatements;
   readonly #chunks: ChunkIndex;
+  readonly #stripes: StripeTables;
   readonly #index: PathIndex;
   readonly #garbage: GarbageTables;
   readonly #meta: NodeMeta;
@@ -74,7 +79,13 @@ export class SqliteNodeStore implements NodeStore {
    * @throws QdfsError DATA_DIR_UNUSABLE (also if it belongs to another disk), DATA_DIR_LOCKED, STORAGE_FULL
    */
   static open(path: string, diskId: string, { youngMax = YOUNG_ROWS_MAX, key }: NodeStoreOptions = {}): SqliteNodeStore {
-    const options = { synchronous: "NORMAL", pageBytes: LARGE_PAGE_BYTES, migrations: NODE_MIGRATIONS, key } as const;
+    const options = {
+      synchronous: "NORMAL",
+      pageBytes: LARGE_PAGE_BYTES,
+      migrations: NODE_MIGRATIONS,
+      additions: STRIPE_TABLES,
+      key,
+    } as const;
     const database = Database.open(path, options);
     try {
       const store = database.reading(() => new SqliteNodeStore(database, diskId, youngMax));
@@ -89,15 +100,29 @@ export class SqliteNodeStore implements NodeStore {
   private constructor(database: Database, diskId: string, youngMax: number) {
     this.#database = database;
     this.#sql = nodeStatements(database);
-    this.#chunks = new ChunkIndex(this.#sql);
+    this.#stripes = new StripeTables(database);
+    this.#chunks = new ChunkIndex(this.#sql, this.#stripes);
     this.#meta = new NodeMeta(database, this.#sql, diskId);
     const highest = storedCount(this.#sql.lastSequence.row()?.[0] ?? 0, "last sequence", database.path);
     const sequence = Math.max(highest, storedCount(this.#sql.meta.row("last")?.[0] ?? 0, "last sequence", database.path));
     this.#index = new PathIndex(database, sequence, youngMax);
     this.#garbage = new GarbageTables(database, this.#sql);
-    this.#tables = { sql: this.#sql, chunks: this.#chunks, index: this.#index, garbage: this.#garbage, meta: this.#meta };
+    this.#tables = {
+      sql: this.#sql,
+      chunks: this.#chunks,
+      stripes: this.#stripes,
+      index: this.#index,
+      garbage: this.#garbage,
+      meta: this.#meta,
+    };
     const oldest = Math.min(0, this.#sql.firstSequence.row()?.[0] ?? 0);
-    this.#totals = { sequence, oldest, files: this.#index.filesAtFirst, chunkBytes: this.#chunks.bytes() };
+    this.#totals = {
+      sequence,
+      oldest,
+      files: this.#index.filesAtFirst,
+      chunkBytes: this.#chunks.bytes(),
+      ...this.#stripes.shardUsage(),
+    };
     const marks = this.#sql.meta.row("chosen")?.[0];
     this.#marks = new ChosenMarks(typeof marks === "string" ? marks : "", sequence, (after) =>
       this.#sql.pathsAfter.rows(after).flatMap(([at, path]) => (this.#index.newest(path) === at ? [at] : [])),
@@ -182,7 +207,8 @@ export class SqliteNodeStore implements NodeStore {
       throw error;
     }
     if (saving) this.#marks.saved();
-    if (writes.accepts.length <= FLUSH_HERE_ACCEPTS && writes.chunks.length === 0) this.#database.syncNow();
+    const bulkRows = writes.chunks.length + (writes.stripes?.length ?? 0) + (writes.shards?.length ?? 0);
+    if (writes.accepts.length <= FLUSH_HERE_ACCEPTS && bulkRows === 0) this.#database.syncNow();
     else await this.#database.sync();
     this.#checkpointIfDue();
     commit.before.clear();
@@ -312,6 +338,26 @@ export class SqliteNodeStore implements NodeStore {
     return coming === undefined || coming.size === 0 ? rows : rows.filter((row) => !coming.has(rowName(row)));
   }
 
+  stripeOf(chunk: ChunkId): StripeRow | undefined {
+    return this.#database.reading(() => this.#stripes.stripeOf(chunk));
+  }
+
+  stripesAfter(after: ChunkId, limit: number): readonly StripeRow[] {
+    return this.#database.reading(() => this.#stripes.stripesAfter(after, limit));
+  }
+
+  shardBytes(shard: ShardName): number | undefined {
+    return this.#database.reading(() => this.#stripes.shardBytes(shard));
+  }
+
+  shardsAfter(after: ShardName, limit: number): readonly ShardRow[] {
+    return this.#database.reading(() => this.#stripes.shardsAfter(after, limit));
+  }
+
+  shardUsage(): { readonly shards: number; readonly sizeBytes: number } {
+    return { shards: this.#totals.shards, sizeBytes: this.#totals.shardBytes };
+  }
+
   rowsAfter(after: number, through: number, limit: number): readonly StoredRow[] {
     const rows = this.#database.reading(() => this.#sql.rowsAfter.rows(after, Math.min(through, this.#totals.sequence), limit));
     const left = rows.filter(([sequence]) => !this.#index.isTrimmed(sequence));
@@ -341,7 +387,8 @@ export class SqliteNodeStore implements NodeStore {
   }
 
   usage(): { readonly files: number; readonly bytes: number } {
-    return { files: this.#totals.files, bytes: this.#database.usedBytes() + this.#totals.chunkBytes };
+    const { files, chunkBytes, shardBytes } = this.#totals;
+    return { files, bytes: this.#database.usedBytes() + chunkBytes + shardBytes };
   }
 
   reusableBytes(): number {
@@ -404,8 +451,12 @@ function hasContent(register: CachedRegister): register is CachedRegister & { re
 }
 
 /** Approximate growth of the write-ahead log: the accepted data, and a page for each trim and chunk. */
-function logBytesOf({ accepts, trims, chunks, contents = [], dropped = [], erased = [] }: NodeWrites, pageBytes: number): number {
+function logBytesOf(
+  { accepts, trims, chunks, contents = [], dropped = [], erased = [], stripes = [], shards = [] }: NodeWrites,
+  pageBytes: number,
+): number {
   let bytes = (2 + trims.length + chunks.length + dropped.length + 2 * (contents.length + erased.length)) * pageBytes;
+  bytes += (stripes.length + shards.length) * pageBytes;
   for (const { head, content } of contents) bytes += head.length + content.length;
   for (const { head, content, earlier = [] } of accepts)
     for (const row of [{ head, content }, ...earlier]) bytes += row.head.length + (row.content?.length ?? 0);

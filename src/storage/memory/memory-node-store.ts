@@ -4,6 +4,7 @@
  * A crash undoes the transaction, or keeps it although no caller was told. It also loses the chosen marks that `maintain` has not
  * saved.
  */
+
 import { assert, QdfsError } from "../../base/errors.ts";
 import { Histogram } from "../../base/histogram.ts";
 import type { ChunkId, Path } from "../../base/ids.ts";
@@ -16,14 +17,17 @@ import type {
   HeldFile,
   NodeStore,
   NodeWrites,
+  ShardRow,
   StoredChange,
   StoredRow,
+  StripeRow,
 } from "../../datanode-ports.ts";
 import type { Timers } from "../../ports.ts";
 import { sameBallot } from "../../register/ballot.ts";
 import type { Ballot } from "../../wire/messages.ts";
 import type { OwnedChunk } from "../../wire/owned-chunk.ts";
 import { parseRowName, rowName } from "../../wire/owned-chunk.ts";
+import type { ShardName } from "../../wire/stripe.ts";
 import { diskStateAfter, writeRows } from "../commit-rules.ts";
 import { JournaledMap } from "../journaled-map.ts";
 import { type MemoryRow, MemoryRows } from "./memory-rows.ts";
@@ -61,7 +65,9 @@ export class MemoryNodeStore implements NodeStore {
   readonly #cursors = new JournaledMap<string, number>();
   readonly #erasures = new JournaledMap<number, Erasure>();
   readonly #doomed = new JournaledMap<string, OwnedChunk>();
-  readonly #tables = [this.rows, this.#chunks, this.#cursors, this.#erasures, this.#doomed];
+  readonly #stripes = new JournaledMap<ChunkId, StripeRow>();
+  readonly #shards = new JournaledMap<ShardName, ShardRow>();
+  readonly #tables = [this.rows, this.#chunks, this.#stripes, this.#shards, this.#cursors, this.#erasures, this.#doomed];
   /** The commit that is being flushed. */
   #flushing: { readonly writes: NodeWrites } | undefined;
 
@@ -100,7 +106,11 @@ export class MemoryNodeStore implements NodeStore {
     for (const table of this.#tables) table.begin();
     writeRows(this.rows, writes);
     for (const row of writes.chunks) this.#replaceChunkRow(row, [{ ...row }]);
+    for (const row of writes.stripes ?? []) if (this.#chunks.now.has(row.chunk)) this.#stripes.set(row.chunk, row);
+    for (const chunk of writes.droppedStripes ?? []) this.#stripes.set(chunk, undefined);
     for (const row of writes.droppedChunks) this.#replaceChunkRow(row, []);
+    for (const row of writes.shards ?? []) this.#shards.set(row.shard, row);
+    for (const shard of writes.droppedShards ?? []) this.#shards.set(shard, undefined);
     for (const row of writes.spared ?? []) this.#doomed.set(rowName(row), undefined);
     for (const row of writes.doomed ?? []) this.#doomed.set(rowName(row), row);
     for (const row of writes.droppedChunks) this.#doomed.set(rowName(row), undefined);
@@ -111,6 +121,7 @@ export class MemoryNodeStore implements NodeStore {
   #replaceChunkRow({ chunk, owner }: OwnedChunk, by: readonly ChunkRow[]): void {
     const rows = [...(this.#chunks.now.get(chunk) ?? []).filter((row) => row.owner !== owner), ...by];
     this.#chunks.set(chunk, rows.length > 0 ? rows : undefined);
+    if (rows.length === 0) this.#stripes.set(chunk, undefined);
   }
 
   #makeDurable(writes: NodeWrites): void {
@@ -135,6 +146,8 @@ export class MemoryNodeStore implements NodeStore {
     assert(!other.isFlushing, "a copy holds whole commits");
     this.rows.copyFrom(other.rows);
     this.#chunks.copyFrom(other.#chunks);
+    this.#stripes.copyFrom(other.#stripes);
+    this.#shards.copyFrom(other.#shards);
     this.#cursors.copyFrom(other.#cursors);
     this.#erasures.copyFrom(other.#erasures);
     this.#doomed.copyFrom(other.#doomed);
@@ -143,6 +156,11 @@ export class MemoryNodeStore implements NodeStore {
 
   loseChunk(chunk: ChunkId): void {
     this.#chunks.set(chunk, undefined);
+    this.#stripes.set(chunk, undefined);
+  }
+
+  loseShard(shard: ShardName): void {
+    this.#shards.set(shard, undefined);
   }
 
   /** True while a commit is being flushed. What `content` shows of it may still be lost, and files cannot be scanned. */
@@ -229,6 +247,27 @@ export class MemoryNodeStore implements NodeStore {
     return (this.#chunks.now.get(chunk) ?? []).filter(({ owner }) => !coming.some((row) => row.owner === owner));
   }
 
+  stripeOf(chunk: ChunkId): StripeRow | undefined {
+    return this.#stripes.now.get(chunk);
+  }
+
+  stripesAfter(after: ChunkId, limit: number): readonly StripeRow[] {
+    return pageOf(this.#stripes.now, after, limit);
+  }
+
+  shardBytes(shard: ShardName): number | undefined {
+    return this.#shards.now.get(shard)?.sizeBytes;
+  }
+
+  shardsAfter(after: ShardName, limit: number): readonly ShardRow[] {
+    return pageOf(this.#shards.now, after, limit);
+  }
+
+  shardUsage(): { readonly shards: number; readonly sizeBytes: number } {
+    const { now } = this.#shards;
+    return { shards: now.size, sizeBytes: now.values().reduce((sum, { sizeBytes }) => sum + sizeBytes, 0) };
+  }
+
   rowsAfter(after: number, through: number, limit: number): readonly StoredRow[] {
     const rows = this.rows.all().filter(({ sequence }) => sequence > after && sequence <= through);
     rows.sort((a, b) => a.sequence - b.sequence);
@@ -248,8 +287,8 @@ export class MemoryNodeStore implements NodeStore {
   usage(): { readonly files: number; readonly bytes: number } {
     const paths = this.rows.paths();
     let bytes = paths.reduce((sum, path) => sum + bytesOf(this.rows.of(path)), 0);
-    for (const [row] of this.#chunks.now.values()) bytes += row?.sizeBytes ?? 0;
-    return { files: paths.length, bytes };
+    for (const [chunk, [row]] of this.#chunks.now) if (this.stripeOf(chunk)?.hasCopy !== false) bytes += row?.sizeBytes ?? 0;
+    return { files: paths.length, bytes: bytes + this.shardUsage().sizeBytes };
   }
 
   reusableBytes(): number {
@@ -266,6 +305,12 @@ export class MemoryNodeStore implements NodeStore {
     this.maintain();
     this.crash();
   }
+}
+
+function pageOf<Row>(rows: ReadonlyMap<string, Row>, after: string, limit: number): readonly Row[] {
+  if (rows.size === 0) return [];
+  const names = [...rows.keys()].filter((name) => name > after).sort();
+  return names.slice(0, limit).flatMap((name) => rows.get(name) ?? []);
 }
 
 function bytesOf(rows: readonly Pick<MemoryRow, "head" | "content">[]): number {

@@ -50,6 +50,8 @@ export interface DatabaseOptions {
   readonly pageBytes: number;
   /** Entry i brings a database from format i to i + 1. There is no way back. Never change an entry that was released. */
   readonly migrations: readonly string[];
+  /** Creates tables if they do not exist. Older programs pass over them, so the format stays. */
+  readonly additions?: string;
   /** Undefined: the database is not encrypted. */
   readonly key?: SealingKey | undefined;
 }
@@ -150,6 +152,8 @@ export class Database {
       setModes(driver, path, options.synchronous);
       const database = new Database(path, driver);
       database.#migrate(version % FORMATS_PER_LEVEL, options.migrations);
+      const { additions } = options;
+      if (additions !== undefined) database.transaction(() => database.#driver.exec(additions), 0);
       return database;
     } catch (error) {
       if (driver !== undefined) closeDriver(driver, path);

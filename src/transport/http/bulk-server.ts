@@ -1,7 +1,8 @@
 /**
  * Chunks over HTTP: PUT, GET with Range and HEAD of /chunks/<id>, the digest of a chunk, and reports of bad copies.
  */
-import { checkChunk } from "../../access/table.ts";
+
+import { checkChunk, checkShard } from "../../access/table.ts";
 import { sha256 } from "../../base/checksum.ts";
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import type { ChunkId, Path } from "../../base/ids.ts";
@@ -9,6 +10,7 @@ import { checkedName } from "../../base/register-name.ts";
 import { Semaphore } from "../../base/semaphore.ts";
 import type { BulkHandler, Caller, OpenedChunk, SealedBlob } from "../../ports.ts";
 import { traffic } from "../../telemetry/traffic.ts";
+import { isShardName } from "../../wire/stripe.ts";
 import { receivedPieces } from "./bodies.ts";
 import { CHECKSUM_HEADER, OWNER_HEADER, parseChunkPath, parseRange } from "./bulk-wire.ts";
 import type { UnsentAnswers } from "./unsent-answers.ts";
@@ -63,8 +65,9 @@ async function report(chunk: ChunkId, handler: BulkHandler, caller: Caller): Pro
 async function put(chunk: ChunkId, request: Request, handler: BulkHandler, caller: Caller): Promise<Response> {
   const checksum = request.headers.get(CHECKSUM_HEADER) ?? "";
   if (!CHECKSUM.test(checksum)) throw new QdfsError("BAD_REQUEST", `the header ${CHECKSUM_HEADER} is missing or malformed`);
-  const owner = ownerIn(request.headers.get(OWNER_HEADER) ?? "");
-  checkChunk("store", [owner], caller);
+  const owner = isShardName(chunk) ? "" : ownerIn(request.headers.get(OWNER_HEADER) ?? "");
+  if (isShardName(chunk)) checkShard("store", caller);
+  else checkChunk("store", [owner], caller);
   const receipt = await handler.putChunk(chunk, owner, receivedPieces(request, caller), checksum);
   traffic.receivedBytes += receipt.sizeBytes;
   return Response.json(receipt);
@@ -85,7 +88,8 @@ function ownerIn(header: string): Path {
 async function open(chunk: ChunkId, handler: BulkHandler, caller: Caller): Promise<OpenedChunk> {
   const opened = await handler.openChunk(chunk);
   if (opened === undefined) throw new QdfsError("NOT_FOUND", `no chunk ${chunk} here`);
-  checkChunk("read", opened.owners, caller);
+  if (isShardName(chunk)) checkShard("read", caller);
+  else checkChunk("read", opened.owners, caller);
   return opened;
 }
 

@@ -7,9 +7,9 @@ export const OWNER_HEADER = "x-qdfs-owner";
 /** `xxh3:` and 16 hex digits, for the whole chunk. */
 export const CHECKSUM_HEADER = "x-qdfs-checksum";
 
-const CHUNK_PATH = /^\/chunks\/([0-9a-f]{16}-(?:0|[1-9]\d{0,8}))(\/report|\/sha256)?$/;
+const CHUNK_PATH = /^\/chunks\/([0-9a-f]{16}-(?:0|[1-9]\d{0,8})(?:-[0-9a-f]{32}-[0-9a-f]{16})?)(\/report|\/sha256)?$/;
 
-/** Parses /chunks/<id>, and what may follow it. Undefined for any other path. */
+/** Parses /chunks/<id>, and what may follow it. The id may be a shard's name. Undefined for any other path. */
 export function parseChunkPath(pathname: string): { chunk: ChunkId; about: "" | "/report" | "/sha256" } | undefined {
   const [, chunk, about = ""] = CHUNK_PATH.exec(pathname) ?? [];
   return chunk === undefined ? undefined : { chunk, about: about === "/report" || about === "/sha256" ? about : "" };

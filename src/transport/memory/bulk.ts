@@ -1,10 +1,13 @@
 /** The bulk plane over a MemoryNetwork. Bytes are copied, as a socket would do. */
-import { checkChunk } from "../../access/table.ts";
+
+import { checkChunk, checkShard } from "../../access/table.ts";
+import { once } from "../../base/bytes.ts";
 import { sha256 } from "../../base/checksum.ts";
 import { QdfsError } from "../../base/errors.ts";
 import type { ChunkId, Path } from "../../base/ids.ts";
 import { CHUNK_STALL_MS } from "../../limits.ts";
 import type { BulkClient, BulkHandler, ChunkRequest, Receipt, Runtime } from "../../ports.ts";
+import { isShardName } from "../../wire/stripe.ts";
 import { exchange } from "./exchange.ts";
 import type { MemoryNetwork } from "./network.ts";
 
@@ -23,7 +26,9 @@ export class MemoryBulkClient implements BulkClient {
   putChunk(http: string, chunk: ChunkId, owner: Path, bytes: Uint8Array, checksum: string): Promise<Receipt> {
     const copy = new Uint8Array(bytes);
     return this.#ask(http, (handler) => {
-      checkChunk("store", [owner], this.#network.callerAt(this.#from));
+      const caller = this.#network.callerAt(this.#from);
+      if (isShardName(chunk)) checkShard("store", caller);
+      else checkChunk("store", [owner], caller);
       return handler.putChunk(chunk, owner, once(copy), checksum);
     });
   }
@@ -32,7 +37,9 @@ export class MemoryBulkClient implements BulkClient {
     return this.#ask(http, async (handler) => {
       const opened = await handler.openChunk(chunk);
       if (opened === undefined) throw new QdfsError("NOT_FOUND", `no chunk ${chunk} here`);
-      checkChunk("read", opened.owners, this.#network.callerAt(this.#from));
+      const caller = this.#network.callerAt(this.#from);
+      if (isShardName(chunk)) checkShard("read", caller);
+      else checkChunk("read", opened.owners, caller);
       const { blob, sizeBytes } = opened;
       if (range !== undefined && range.start >= sizeBytes) throw new QdfsError("BAD_REQUEST", `the chunk has ${sizeBytes} bytes`);
       const whole = blob instanceof Blob ? blob : await blob.open();
@@ -69,8 +76,4 @@ export class MemoryBulkClient implements BulkClient {
       failure: (why, sent) => new QdfsError(sent ? "NODE_SILENT" : "NODE_UNREACHABLE", why, { http }),
     });
   }
-}
-
-async function* once(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
-  yield bytes;
 }

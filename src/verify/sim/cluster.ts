@@ -11,7 +11,7 @@ import { FORMAT_LEVEL } from "../../cluster/format-level.ts";
 import { isNewerMap } from "../../cluster/map.ts";
 import type { DataNode } from "../../datanode/datanode.ts";
 import type { NodeWrites } from "../../datanode-ports.ts";
-import type { BulkHandler, Grant, SessionHandler } from "../../ports.ts";
+import type { Grant, SessionHandler } from "../../ports.ts";
 import type { FakeRuntime } from "../../runtime/fake-runtime.ts";
 import { seededRandom } from "../../runtime/seeded-random.ts";
 import { type SuperNodeCalls, SuperNodeFront } from "../../supernode/front.ts";
@@ -251,7 +251,7 @@ export class SimCluster {
     const handler = this.#watched(host, node);
     const budget = new SessionBudget();
     const sessions = { handler, hello: () => node.greeting(), counter: node.counter, disks: node.disks, budget };
-    host.listeners.push(network.listen(grpc, { sessions, control: node }), network.listen(http, { bulk: bulkOf(node) }));
+    host.listeners.push(network.listen(grpc, { sessions, control: node }), network.listen(http, { bulk: node.stripes.bulk }));
     node.start();
     this.#observer.serves(disk);
     this.#trace.event(`${host.name} serves as ${nodeName(disk.number)}`);
@@ -503,12 +503,4 @@ export class SimCluster {
       onDurable: (disk, writes) => this.#observer.durable(disk, writes),
     });
   }
-}
-
-function bulkOf(node: DataNode): BulkHandler {
-  return {
-    putChunk: node.chunks.putChunk.bind(node.chunks),
-    openChunk: node.chunks.openChunk.bind(node.chunks),
-    reportChunk: node.chunks.reportChunk.bind(node.chunks),
-  };
 }

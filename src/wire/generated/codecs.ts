@@ -295,6 +295,9 @@ function readRequest(r: StrictReader, outer: number): Message {
       case 250: m.erase = readErase(r, r.enter()); body += 1; break;
       case 258: m.remember = readRemember(r, r.enter()); body += 1; break;
       case 322: m.release = readRelease(r, r.enter()); body += 1; break;
+      case 330: m.vouch = readVouch(r, r.enter()); body += 1; break;
+      case 338: m.needs = readNeeds(r, r.enter()); body += 1; break;
+      case 346: m.recheck = readRecheck(r, r.enter()); body += 1; break;
       case 266: m.trace = r.string(); break;
       default: r.skip(tag);
     }
@@ -326,6 +329,9 @@ function writeRequest(w: DirectWriter, m: Message): void {
   if (m.remember != null) { w.uint32(258).fork(); writeRemember(w, m.remember); w.ldelim(); }
   if (m.trace != null) w.uint32(266).string(m.trace);
   if (m.release != null) { w.uint32(322).fork(); writeRelease(w, m.release); w.ldelim(); }
+  if (m.vouch != null) { w.uint32(330).fork(); writeVouch(w, m.vouch); w.ldelim(); }
+  if (m.needs != null) { w.uint32(338).fork(); writeNeeds(w, m.needs); w.ldelim(); }
+  if (m.recheck != null) { w.uint32(346).fork(); writeRecheck(w, m.recheck); w.ldelim(); }
 }
 function readPrepare(r: StrictReader, outer: number): Message {
   const m: Message = { path: "", ballot: null };
@@ -640,7 +646,7 @@ function writeSettle(w: DirectWriter, m: Message): void {
   if (m.anew != null) w.uint32(24).bool(m.anew);
 }
 function readConfirm(r: StrictReader, outer: number): Message {
-  const m: Message = { path: "", upload: "", indexes: [], configurations: [], from: "" };
+  const m: Message = { path: "", upload: "", indexes: [], configurations: [], from: "", stripes: false };
   while (r.pos < r.len) {
     const tag = r.uint32();
     switch (tag) {
@@ -649,6 +655,7 @@ function readConfirm(r: StrictReader, outer: number): Message {
       case 26: case 24: r.uint32s(tag, m.indexes); break;
       case 34: case 32: r.uint32s(tag, m.configurations); break;
       case 42: m.from = r.string(); break;
+      case 48: m.stripes = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -661,6 +668,7 @@ function writeConfirm(w: DirectWriter, m: Message): void {
   if (m.indexes?.length > 0) { w.uint32(26).fork(); for (const value of m.indexes) w.uint32(value); w.ldelim(); }
   if (m.configurations?.length > 0) { w.uint32(34).fork(); for (const value of m.configurations) w.uint32(value); w.ldelim(); }
   if (m.from != null) w.uint32(42).string(m.from);
+  if (m.stripes != null) w.uint32(48).bool(m.stripes);
 }
 function readChanges(r: StrictReader, outer: number): Message {
   const m: Message = { after: 0, limit: 0, waitMs: 0, heads: false };
@@ -899,6 +907,138 @@ function writeChunkAt(w: DirectWriter, m: Message): void {
   if (m.owner != null) w.uint32(18).string(m.owner);
   if (m.checksum != null) w.uint32(26).string(m.checksum);
 }
+function readStripe(r: StrictReader, outer: number): Message {
+  const m: Message = { k: 0, m: 0, sizeBytes: 0, checksum: "", digest: "", checksums: [], holders: [] };
+  while (r.pos < r.len) {
+    const tag = r.uint32();
+    switch (tag) {
+      case 8: m.k = r.uint32(); break;
+      case 16: m.m = r.uint32(); break;
+      case 24: m.sizeBytes = r.uint32(); break;
+      case 34: m.checksum = r.string(); break;
+      case 42: m.digest = r.string(); break;
+      case 50: m.checksums.push(r.string()); break;
+      case 58: case 56: r.uint32s(tag, m.holders); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeStripe(w: DirectWriter, m: Message): void {
+  if (m.k != null) w.uint32(8).uint32(m.k);
+  if (m.m != null) w.uint32(16).uint32(m.m);
+  if (m.sizeBytes != null) w.uint32(24).uint32(m.sizeBytes);
+  if (m.checksum != null) w.uint32(34).string(m.checksum);
+  if (m.digest != null) w.uint32(42).string(m.digest);
+  if (m.checksums != null) for (const value of m.checksums) w.uint32(50).string(value);
+  if (m.holders?.length > 0) { w.uint32(58).fork(); for (const value of m.holders) w.uint32(value); w.ldelim(); }
+}
+function readRecordedStripe(r: StrictReader, outer: number): Message {
+  const m: Message = { index: 0, stripe: null, hasCopy: false };
+  while (r.pos < r.len) {
+    const tag = r.uint32();
+    switch (tag) {
+      case 8: m.index = r.uint32(); break;
+      case 18: m.stripe = readStripe(r, r.enter()); break;
+      case 24: m.hasCopy = r.bool(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  if (m.stripe === null) throw new RangeError("missing required 'stripe'");
+  return m;
+}
+function writeRecordedStripe(w: DirectWriter, m: Message): void {
+  if (m.index != null) w.uint32(8).uint32(m.index);
+  { w.uint32(18).fork(); writeStripe(w, m.stripe); w.ldelim(); }
+  if (m.hasCopy != null) w.uint32(24).bool(m.hasCopy);
+}
+function readVouch(r: StrictReader, outer: number): Message {
+  const m: Message = { shards: [], verify: false };
+  while (r.pos < r.len) {
+    const tag = r.uint32();
+    switch (tag) {
+      case 10: m.shards.push(r.string()); break;
+      case 16: m.verify = r.bool(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeVouch(w: DirectWriter, m: Message): void {
+  if (m.shards != null) for (const value of m.shards) w.uint32(10).string(value);
+  if (m.verify != null) w.uint32(16).bool(m.verify);
+}
+function readVouched(r: StrictReader, outer: number): Message {
+  const m: Message = { missing: [] };
+  while (r.pos < r.len) {
+    const tag = r.uint32();
+    switch (tag) {
+      case 10: case 8: r.uint32s(tag, m.missing); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeVouched(w: DirectWriter, m: Message): void {
+  if (m.missing?.length > 0) { w.uint32(10).fork(); for (const value of m.missing) w.uint32(value); w.ldelim(); }
+}
+function readNeeds(r: StrictReader, outer: number): Message {
+  const m: Message = { holder: 0, shards: [], configurations: [] };
+  while (r.pos < r.len) {
+    const tag = r.uint32();
+    switch (tag) {
+      case 8: m.holder = r.uint32(); break;
+      case 18: m.shards.push(r.string()); break;
+      case 26: case 24: r.uint32s(tag, m.configurations); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeNeeds(w: DirectWriter, m: Message): void {
+  if (m.holder != null) w.uint32(8).uint32(m.holder);
+  if (m.shards != null) for (const value of m.shards) w.uint32(18).string(value);
+  if (m.configurations?.length > 0) { w.uint32(26).fork(); for (const value of m.configurations) w.uint32(value); w.ldelim(); }
+}
+function readNeeded(r: StrictReader, outer: number): Message {
+  const m: Message = { unneeded: [], unsure: false };
+  while (r.pos < r.len) {
+    const tag = r.uint32();
+    switch (tag) {
+      case 10: case 8: r.uint32s(tag, m.unneeded); break;
+      case 16: m.unsure = r.bool(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeNeeded(w: DirectWriter, m: Message): void {
+  if (m.unneeded?.length > 0) { w.uint32(10).fork(); for (const value of m.unneeded) w.uint32(value); w.ldelim(); }
+  if (m.unsure != null) w.uint32(16).bool(m.unsure);
+}
+function readRecheck(r: StrictReader, outer: number): Message {
+  const m: Message = { chunks: [], shards: [] };
+  while (r.pos < r.len) {
+    const tag = r.uint32();
+    switch (tag) {
+      case 10: m.chunks.push(r.string()); break;
+      case 18: m.shards.push(r.string()); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeRecheck(w: DirectWriter, m: Message): void {
+  if (m.chunks != null) for (const value of m.chunks) w.uint32(10).string(value);
+  if (m.shards != null) for (const value of m.shards) w.uint32(18).string(value);
+}
 function readCompare(r: StrictReader, outer: number): Message {
   const m: Message = { node: 0, generation: 0, version: 0, chunks: false, after: "", through: "", size: 0 };
   while (r.pos < r.len) {
@@ -953,6 +1093,8 @@ function readAnswer(r: StrictReader, outer: number): Message {
       case 242: m.compared = readCompared(r, r.enter()); body += 1; break;
       case 250: m.erased = readErased(r, r.enter()); body += 1; break;
       case 258: m.remembered = readRemembered(r, r.enter()); body += 1; break;
+      case 330: m.vouched = readVouched(r, r.enter()); body += 1; break;
+      case 338: m.needed = readNeeded(r, r.enter()); body += 1; break;
       default: r.skip(tag);
     }
   }
@@ -982,6 +1124,8 @@ function writeAnswer(w: DirectWriter, m: Message): void {
   if (m.compared != null) { w.uint32(242).fork(); writeCompared(w, m.compared); w.ldelim(); }
   if (m.erased != null) { w.uint32(250).fork(); writeErased(w, m.erased); w.ldelim(); }
   if (m.remembered != null) { w.uint32(258).fork(); writeRemembered(w, m.remembered); w.ldelim(); }
+  if (m.vouched != null) { w.uint32(330).fork(); writeVouched(w, m.vouched); w.ldelim(); }
+  if (m.needed != null) { w.uint32(338).fork(); writeNeeded(w, m.needed); w.ldelim(); }
 }
 function readFailure(r: StrictReader, outer: number): Message {
   const m: Message = { code: "", message: "", details: "" };
@@ -1140,11 +1284,12 @@ function writeSettled(w: DirectWriter, m: Message): void {
   if (m.head != null) w.uint32(18).bytes(m.head);
 }
 function readConfirmed(r: StrictReader, outer: number): Message {
-  const m: Message = { missing: [] };
+  const m: Message = { missing: [], stripes: [] };
   while (r.pos < r.len) {
     const tag = r.uint32();
     switch (tag) {
       case 10: case 8: r.uint32s(tag, m.missing); break;
+      case 18: m.stripes.push(readRecordedStripe(r, r.enter())); break;
       default: r.skip(tag);
     }
   }
@@ -1153,6 +1298,7 @@ function readConfirmed(r: StrictReader, outer: number): Message {
 }
 function writeConfirmed(w: DirectWriter, m: Message): void {
   if (m.missing?.length > 0) { w.uint32(10).fork(); for (const value of m.missing) w.uint32(value); w.ldelim(); }
+  if (m.stripes != null) for (const value of m.stripes) { w.uint32(18).fork(); writeRecordedStripe(w, value); w.ldelim(); }
 }
 function readChange(r: StrictReader, outer: number): Message {
   const m: Message = { sequence: 0, path: "", ballot: null, chosen: false, head: NO_BYTES, erased: false };
@@ -1614,7 +1760,7 @@ function writeConfiguration(w: DirectWriter, m: Message): void {
   if (m.recovered != null) w.uint32(24).bool(m.recovered);
 }
 function readClusterMap(r: StrictReader, outer: number): Message {
-  const m: Message = { clusterId: "", generation: 0, version: 0, policy: null, nodes: [], partitions: [], supernodes: [], waitingFor: "", nextNode: 0, gone: [], lives: [], restored: 0, format: 0, security: null, restoredBy: "", storeLevel: 0, encrypted: false, signature: null, accounts: [] };
+  const m: Message = { clusterId: "", generation: 0, version: 0, policy: null, nodes: [], partitions: [], supernodes: [], waitingFor: "", nextNode: 0, gone: [], lives: [], restored: 0, format: 0, security: null, restoredBy: "", storeLevel: 0, encrypted: false, storage: null, signature: null, accounts: [] };
   while (r.pos < r.len) {
     const tag = r.uint32();
     switch (tag) {
@@ -1635,6 +1781,7 @@ function readClusterMap(r: StrictReader, outer: number): Message {
       case 122: m.restoredBy = r.string(); break;
       case 152: m.storeLevel = r.uint32(); break;
       case 160: m.encrypted = r.bool(); break;
+      case 242: m.storage = readStorage(r, r.enter()); break;
       case 8002: m.signature = readMapSignature(r, r.enter()); break;
       case 8010: m.accounts.push(readAccount(r, r.enter())); break;
       default: r.skip(tag);
@@ -1662,8 +1809,71 @@ function writeClusterMap(w: DirectWriter, m: Message): void {
   if (m.restoredBy != null) w.uint32(122).string(m.restoredBy);
   if (m.storeLevel != null) w.uint32(152).uint32(m.storeLevel);
   if (m.encrypted != null) w.uint32(160).bool(m.encrypted);
+  if (m.storage != null) { w.uint32(242).fork(); writeStorage(w, m.storage); w.ldelim(); }
   if (m.signature != null) { w.uint32(8002).fork(); writeMapSignature(w, m.signature); w.ldelim(); }
   if (m.accounts != null) for (const value of m.accounts) { w.uint32(8010).fork(); writeAccount(w, value); w.ldelim(); }
+}
+function readStorage(r: StrictReader, outer: number): Message {
+  const m: Message = { k: 0, m: 0, dropCopiesAfterMs: 0, holders: [] };
+  while (r.pos < r.len) {
+    const tag = r.uint32();
+    switch (tag) {
+      case 8: m.k = r.uint32(); break;
+      case 16: m.m = r.uint32(); break;
+      case 24: m.dropCopiesAfterMs = r.uint64(); break;
+      case 34: case 32: r.uint32s(tag, m.holders); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeStorage(w: DirectWriter, m: Message): void {
+  if (m.k != null) w.uint32(8).uint32(m.k);
+  if (m.m != null) w.uint32(16).uint32(m.m);
+  if (m.dropCopiesAfterMs != null) w.uint32(24).uint64(m.dropCopiesAfterMs);
+  if (m.holders?.length > 0) { w.uint32(34).fork(); for (const value of m.holders) w.uint32(value); w.ldelim(); }
+}
+function readStorageReport(r: StrictReader, outer: number): Message {
+  const m: Message = { mapVersion: 0, copyBytes: 0, waitingBytes: 0, codedBytes: 0, restoringBytes: 0, spares: [], unreadable: 0, moving: 0, waitsFor: "", shards: 0, shardBytes: 0, rebuiltBytes: 0, collectedBytes: 0, collectingWaitsFor: [] };
+  while (r.pos < r.len) {
+    const tag = r.uint32();
+    switch (tag) {
+      case 8: m.mapVersion = r.uint64(); break;
+      case 16: m.copyBytes = r.uint64(); break;
+      case 24: m.waitingBytes = r.uint64(); break;
+      case 32: m.codedBytes = r.uint64(); break;
+      case 40: m.restoringBytes = r.uint64(); break;
+      case 50: case 48: r.uint64s(tag, m.spares); break;
+      case 56: m.unreadable = r.uint64(); break;
+      case 64: m.moving = r.uint64(); break;
+      case 74: m.waitsFor = r.string(); break;
+      case 80: m.shards = r.uint64(); break;
+      case 88: m.shardBytes = r.uint64(); break;
+      case 96: m.rebuiltBytes = r.uint64(); break;
+      case 104: m.collectedBytes = r.uint64(); break;
+      case 114: case 112: r.uint32s(tag, m.collectingWaitsFor); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeStorageReport(w: DirectWriter, m: Message): void {
+  if (m.mapVersion != null) w.uint32(8).uint64(m.mapVersion);
+  if (m.copyBytes != null) w.uint32(16).uint64(m.copyBytes);
+  if (m.waitingBytes != null) w.uint32(24).uint64(m.waitingBytes);
+  if (m.codedBytes != null) w.uint32(32).uint64(m.codedBytes);
+  if (m.restoringBytes != null) w.uint32(40).uint64(m.restoringBytes);
+  if (m.spares?.length > 0) { w.uint32(50).fork(); for (const value of m.spares) w.uint64(value); w.ldelim(); }
+  if (m.unreadable != null) w.uint32(56).uint64(m.unreadable);
+  if (m.moving != null) w.uint32(64).uint64(m.moving);
+  if (m.waitsFor != null) w.uint32(74).string(m.waitsFor);
+  if (m.shards != null) w.uint32(80).uint64(m.shards);
+  if (m.shardBytes != null) w.uint32(88).uint64(m.shardBytes);
+  if (m.rebuiltBytes != null) w.uint32(96).uint64(m.rebuiltBytes);
+  if (m.collectedBytes != null) w.uint32(104).uint64(m.collectedBytes);
+  if (m.collectingWaitsFor?.length > 0) { w.uint32(114).fork(); for (const value of m.collectingWaitsFor) w.uint32(value); w.ldelim(); }
 }
 function readSecurity(r: StrictReader, outer: number): Message {
   const m: Message = { recovery: NO_BYTES, mode: 0, revoked: [], former: "" };
@@ -2241,7 +2451,7 @@ function writeJoinReply(w: DirectWriter, m: Message): void {
   { w.uint32(18).fork(); ClusterMap.write(w, m.map); w.ldelim(); }
 }
 function readHeartbeatRequest(r: StrictReader, outer: number): Message {
-  const m: Message = { clusterId: "", load: null, mapVersion: 0, mapGeneration: 0, usedBytes: 0, capacityBytes: 0, freeBytes: 0, leaving: false, catchingUp: 0, reads: 0, writes: 0, peers: [], badCopiesFound: 0, badCopiesRepaired: 0, alarms: [], version: "", run: "", commits: 0, life: "", format: 0, storeLevel: 0, mapStoreLevel: 0, encrypted: false, mapEncrypted: false, audit: null, strangers: [], garbage: null, callers: [], readTimes: [], writeTimes: [] };
+  const m: Message = { clusterId: "", load: null, mapVersion: 0, mapGeneration: 0, usedBytes: 0, capacityBytes: 0, freeBytes: 0, leaving: false, catchingUp: 0, reads: 0, writes: 0, peers: [], badCopiesFound: 0, badCopiesRepaired: 0, alarms: [], version: "", run: "", commits: 0, life: "", format: 0, storeLevel: 0, mapStoreLevel: 0, encrypted: false, mapEncrypted: false, audit: null, strangers: [], garbage: null, storage: null, callers: [], readTimes: [], writeTimes: [] };
   while (r.pos < r.len) {
     const tag = r.uint32();
     switch (tag) {
@@ -2272,6 +2482,7 @@ function readHeartbeatRequest(r: StrictReader, outer: number): Message {
       case 226: m.audit = readSeal(r, r.enter()); break;
       case 234: m.strangers.push(r.string()); break;
       case 242: m.garbage = readGarbage(r, r.enter()); break;
+      case 482: m.storage = readStorageReport(r, r.enter()); break;
       case 250: m.callers.push(r.string()); break;
       case 322: case 320: r.uint64s(tag, m.readTimes); break;
       case 330: case 328: r.uint64s(tag, m.writeTimes); break;
@@ -2313,6 +2524,7 @@ function writeHeartbeatRequest(w: DirectWriter, m: Message): void {
   if (m.mapStoreLevel != null) w.uint32(408).uint32(m.mapStoreLevel);
   if (m.encrypted != null) w.uint32(416).bool(m.encrypted);
   if (m.mapEncrypted != null) w.uint32(424).bool(m.mapEncrypted);
+  if (m.storage != null) { w.uint32(482).fork(); writeStorageReport(w, m.storage); w.ldelim(); }
 }
 function readSeal(r: StrictReader, outer: number): Message {
   const m: Message = { batch: 0, hash: "" };
@@ -3512,6 +3724,13 @@ export const MESSAGES: { readonly [Name in MessageName]: MessageType<Messages[Na
   Release: { read: readRelease, write: writeRelease },
   Moving: { read: readMoving, write: writeMoving },
   ChunkAt: { read: readChunkAt, write: writeChunkAt },
+  Stripe: { read: readStripe, write: writeStripe },
+  RecordedStripe: { read: readRecordedStripe, write: writeRecordedStripe },
+  Vouch: { read: readVouch, write: writeVouch },
+  Vouched: { read: readVouched, write: writeVouched },
+  Needs: { read: readNeeds, write: writeNeeds },
+  Needed: { read: readNeeded, write: writeNeeded },
+  Recheck: { read: readRecheck, write: writeRecheck },
   Compare: { read: readCompare, write: writeCompare },
   Answer: { read: readAnswer, write: writeAnswer },
   Failure: { read: readFailure, write: writeFailure },
@@ -3545,6 +3764,8 @@ export const MESSAGES: { readonly [Name in MessageName]: MessageType<Messages[Na
   ReplicaSet: { read: readReplicaSet, write: writeReplicaSet },
   Configuration,
   ClusterMap,
+  Storage: { read: readStorage, write: writeStorage },
+  StorageReport: { read: readStorageReport, write: writeStorageReport },
   Security: { read: readSecurity, write: writeSecurity },
   MapSignature: { read: readMapSignature, write: writeMapSignature },
   SetSecurityRequest: { read: readSetSecurityRequest, write: writeSetSecurityRequest },

@@ -89,7 +89,7 @@ export const GARBAGE_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "src/datanode/chunks/chunk-store.ts",
-        find: "if (store.rowsOfChunk(chunk).length > 0 || this.#arriving.has(chunk)) continue;",
+        find: "if ((isOwned && this.hasCopy(chunk)) || this.#arriving.has(chunk)) continue;",
         replace: "if (this.#arriving.has(chunk)) continue;",
       },
     ],

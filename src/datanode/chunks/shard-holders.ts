@@ -1,0 +1,150 @@
+/** How a replica reaches the holders of shards: it has them vouch, sends and fetches shards, and reads chunks from them. */
+import { checksumOf, sha256 } from "../../base/checksum.ts";
+import { codeOf, QdfsError } from "../../base/errors.ts";
+import { type ChunkId, type NodeNumber, nodeName } from "../../base/ids.ts";
+import { chunkPartitionOf, nodeOf } from "../../cluster/map.ts";
+import { standingOf } from "../../cluster/standing.ts";
+import { isSameCode, shardHoldersOf } from "../../cluster/storage.ts";
+import { readStripe } from "../../erasure/read-stripe.ts";
+import { CONTROL_CALL_MS } from "../../limits.ts";
+import type { BulkClient, ChunkRequest, Runtime } from "../../ports.ts";
+import { NodeState, type Recheck, Standing, type Stripe } from "../../wire/messages.ts";
+import { checksumOfShard, NO_HOLDER, type ShardName, shardName } from "../../wire/stripe.ts";
+import type { AdoptedMap } from "../membership/adopted-map.ts";
+import type { Peers } from "../membership/peers.ts";
+
+/** A reader is waiting, and asks another replica after twice this time. */
+const SHARD_HEDGE_MS = 250;
+
+export interface HoldersParts {
+  readonly runtime: Runtime;
+  readonly maps: AdoptedMap;
+  readonly peers: Peers;
+  readonly bulk: BulkClient;
+}
+
+/** What a holder says of a shard. */
+export type Vouched = "held" | "missing" | "silent";
+
+export class Holders {
+  readonly #parts: HoldersParts;
+  #onMissing: (chunk: ChunkId) => void = () => undefined;
+
+  constructor(parts: HoldersParts) {
+    this.#parts = parts;
+  }
+
+  /** `run` is called when a read has found a shard of the chunk missing or damaged. */
+  onMissing(run: (chunk: ChunkId) => void): void {
+    this.#onMissing = run;
+  }
+
+  /** Whether the node may ever answer again. False for an empty place, too. */
+  exists(node: NodeNumber): boolean {
+    const member = this.#parts.maps.map.nodes.find(({ number }) => number === node);
+    return member !== undefined && standingOf(member) !== Standing.DEAD;
+  }
+
+  /** Whether the node will probably answer. */
+  isUp(node: NodeNumber): boolean {
+    const { maps, peers } = this.#parts;
+    if (node === maps.self) return true;
+    // Without a SuperNode, the map may call a node down long after it is back.
+    return this.exists(node) && (nodeOf(maps.map, node).state === NodeState.DOWN ? peers.ready(node) : !peers.doubtful(node));
+  }
+
+  /** Where the map wants the shards of this stripe, by place. None if it wants another code. */
+  wantedFor(chunk: ChunkId, stripe: Stripe): readonly NodeNumber[] {
+    const { map } = this.#parts.maps;
+    return isSameCode(stripe, map.storage) ? shardHoldersOf(map, chunkPartitionOf(map, chunk)) : [];
+  }
+
+  /** What a holder says of each of these shards (P40). `verify`: it reads them first. */
+  async vouch(node: NodeNumber, shards: readonly ShardName[], verify = false): Promise<readonly Vouched[]> {
+    if (!this.exists(node)) return shards.map(() => "missing");
+    try {
+      const { vouched } = await this.#parts.peers.call(node, 0, { vouch: { shards, verify } }, CONTROL_CALL_MS);
+      const missing = new Set(vouched?.missing);
+      if (vouched) return shards.map((_, index) => (missing.has(index) ? "missing" : "held"));
+    } catch (error) {
+      if (codeOf(error) === undefined) throw error;
+    }
+    return shards.map(() => "silent");
+  }
+
+  /** What these nodes say of the shards of their places. */
+  async vouchAll(chunk: ChunkId, stripe: Stripe, nodes: readonly NodeNumber[], verify = false): Promise<readonly Vouched[]> {
+    return (await Promise.all(nodes.map((node, place) => this.vouch(node, [shardName(chunk, stripe, place)], verify)))).flat();
+  }
+
+  /** Stores a shard at a holder, which thereby vouches for it. @throws as BulkClient.putChunk */
+  async send(node: NodeNumber, shard: ShardName, bytes: Uint8Array): Promise<void> {
+    const { bulk, maps } = this.#parts;
+    await bulk.putChunk(nodeOf(maps.map, node).http, shard, "", bytes, checksumOfShard(shard));
+  }
+
+  /** One verified shard. Undefined: this node does not provide it now. */
+  async fetch(node: NodeNumber, shard: ShardName): Promise<Uint8Array | undefined> {
+    if (!this.isUp(node)) return undefined;
+    try {
+      const bytes = await this.#get(node, shard, {});
+      if (checksumOf(bytes) === checksumOfShard(shard)) return bytes;
+    } catch (error) {
+      if (codeOf(error) === undefined) throw error;
+    }
+    return undefined;
+  }
+
+  /**
+   * The verified bytes of a chunk. A shard that is not where the stripe says is looked for where the map wants it, because
+   * another replica may have rebuilt it there. @throws as readStripe
+   */
+  async read(chunk: ChunkId, stripe: Stripe): Promise<Uint8Array> {
+    const { bulk, maps, runtime } = this.#parts;
+    const wanted = this.wantedFor(chunk, stripe);
+    const nodesOf = (place: number): readonly NodeNumber[] =>
+      [...new Set([stripe.holders[place] ?? NO_HOLDER, wanted[place] ?? NO_HOLDER])].filter((node) => this.exists(node));
+    return await readStripe(chunk, stripe, {
+      timers: runtime.timers,
+      hedgeMs: SHARD_HEDGE_MS,
+      fetch: (place, allocate, signal) => this.#getFromAny(nodesOf(place), shardName(chunk, stripe, place), { allocate, signal }),
+      isDoubtful: (place) => !this.isUp(stripe.holders[place] ?? NO_HOLDER),
+      onBad: (place) => {
+        const shard = shardName(chunk, stripe, place);
+        for (const node of nodesOf(place)) bulk.reportChunk(nodeOf(maps.map, node).http, shard).catch(() => {});
+        this.#onMissing(chunk);
+      },
+    });
+  }
+
+  /** As `read`, for bytes that are stored again. They must also have the stripe's digest (P44). */
+  async readToStore(chunk: ChunkId, stripe: Stripe): Promise<Uint8Array> {
+    const bytes = await this.read(chunk, stripe);
+    if (sha256(bytes) === stripe.digest) return bytes;
+    throw new QdfsError("CORRUPT", `the shards of chunk ${chunk} do not give its digest`, { chunk });
+  }
+
+  /** Rejects with NOT_FOUND only if all of the nodes have said that they lack it. */
+  async #getFromAny(nodes: readonly NodeNumber[], shard: ShardName, request: ChunkRequest): Promise<Uint8Array> {
+    let failure: unknown = new QdfsError("NOT_FOUND", `it is not at ${nodes.map(nodeName).join(" or ") || "any DataNode"}`);
+    for (const node of nodes.toSorted((a, b) => Number(this.isUp(b)) - Number(this.isUp(a)))) {
+      try {
+        return await this.#get(node, shard, request);
+      } catch (error) {
+        if (codeOf(error) === undefined || request.signal?.aborted) throw error;
+        if (codeOf(error) !== "NOT_FOUND" && codeOf(error) !== "CORRUPT") failure = error;
+      }
+    }
+    throw failure;
+  }
+
+  #get(node: NodeNumber, shard: ShardName, request: ChunkRequest): Promise<Uint8Array> {
+    const { bulk, maps } = this.#parts;
+    return bulk.getChunk(nodeOf(maps.map, node).http, shard, request);
+  }
+
+  /** Sends a hint. If it is lost, that only costs time. */
+  hint(node: NodeNumber, recheck: Recheck): void {
+    if (this.isUp(node)) this.#parts.peers.call(node, 0, { recheck }, CONTROL_CALL_MS).catch(() => {});
+  }
+}

@@ -1,0 +1,129 @@
+/**
+ * The stripes that this replica has recorded, and the answers to holders who ask whether it needs their shards (P42).
+ *
+ * A stripe is written only by an *attempt*, one at a time for each chunk. While it runs, the replica needs every shard of the
+ * chunk. So a shard for which a holder has vouched stays until the stripe that names it is on disk. An attempt writes nothing if
+ * the chunk's rows or its copy have changed meanwhile.
+ */
+import type { ChunkId } from "../../base/ids.ts";
+import { chunkPartitionOf } from "../../cluster/map.ts";
+import type { NodeStore, NodeWrites, StripeRow } from "../../datanode-ports.ts";
+import type { Needed, Needs, Stripe } from "../../wire/messages.ts";
+import { chunkOfShard, NO_HOLDER, shardName } from "../../wire/stripe.ts";
+import type { AdoptedMap } from "../membership/adopted-map.ts";
+import type { Replica } from "../replica/replica.ts";
+import type { Holders } from "./shard-holders.ts";
+
+export interface StripeRecordsParts {
+  readonly store: NodeStore;
+  readonly replica: Replica;
+  readonly maps: AdoptedMap;
+  readonly holders: Holders;
+}
+
+export interface Attempt {
+  readonly chunk: ChunkId;
+  /** The chunk's rows or its copy have changed since the attempt began. */
+  isVoid: boolean;
+}
+
+export class StripeRecords {
+  readonly #parts: StripeRecordsParts;
+  readonly #attempts = new Map<ChunkId, { readonly attempt: Attempt; readonly ended: Promise<void> }>();
+  /** How many changes of its rows or its copy are under way, by chunk. */
+  readonly #changes = new Map<ChunkId, number>();
+  /** Counts the writes of stripes, so that others can tell that something has changed. */
+  writes = 0;
+
+  constructor(parts: StripeRecordsParts) {
+    this.#parts = parts;
+  }
+
+  /** Whether any stripe is recorded. */
+  get isEmpty(): boolean {
+    return this.#parts.store.stripesAfter("", 1).length === 0;
+  }
+
+  of(chunk: ChunkId): StripeRow | undefined {
+    return this.#parts.store.stripeOf(chunk);
+  }
+
+  /** Runs `work` when no other attempt on the chunk is under way. */
+  async attempt<T>(chunk: ChunkId, work: (attempt: Attempt) => Promise<T>): Promise<T> {
+    while (this.#attempts.has(chunk)) await this.#attempts.get(chunk)?.ended;
+    const attempt = { chunk, isVoid: this.#changes.has(chunk) };
+    const { promise: ended, resolve } = Promise.withResolvers<void>();
+    this.#attempts.set(chunk, { attempt, ended });
+    const before = this.of(chunk);
+    try {
+      return await work(attempt);
+    } finally {
+      this.#attempts.delete(chunk);
+      resolve();
+      if (before !== undefined) this.#release(chunk, before.stripe);
+    }
+  }
+
+  /** Commits, unless the attempt is void when its turn comes. True if it has. */
+  async write(attempt: Attempt, writes: Partial<NodeWrites>): Promise<boolean> {
+    let isWritten = false;
+    await this.#parts.replica.write(() => {
+      isWritten = !attempt.isVoid;
+      return isWritten ? writes : {};
+    });
+    if (isWritten) this.writes += 1;
+    return isWritten;
+  }
+
+  /** Runs a change of the rows or the copies of these chunks. It may drop their stripes. */
+  async during<T>(chunks: readonly ChunkId[], change: () => Promise<T>): Promise<T> {
+    const before = chunks.flatMap((chunk) => this.of(chunk) ?? []);
+    for (const chunk of chunks) {
+      this.#changes.set(chunk, (this.#changes.get(chunk) ?? 0) + 1);
+      const running = this.#attempts.get(chunk);
+      if (running !== undefined) running.attempt.isVoid = true;
+    }
+    try {
+      return await change();
+    } finally {
+      for (const chunk of chunks) {
+        const others = (this.#changes.get(chunk) ?? 1) - 1;
+        if (others === 0) this.#changes.delete(chunk);
+        else this.#changes.set(chunk, others);
+      }
+      this.writes += before.length;
+      for (const { chunk, stripe } of before) this.#release(chunk, stripe);
+    }
+  }
+
+  /** Tells the holders that the chunk's stripe does not name any more. */
+  #release(chunk: ChunkId, before: Stripe): void {
+    const now = this.of(chunk)?.stripe;
+    for (const [place, node] of before.holders.entries()) {
+      if (node === NO_HOLDER || now?.holders[place] === node) continue;
+      this.#parts.holders.hint(node, { chunks: [], shards: [shardName(chunk, before, place)] });
+    }
+  }
+
+  /** P42. It answers between two commits, because a crash could undo one that is being flushed. */
+  needed({ holder, shards, configurations }: Needs): Promise<Needed> {
+    const { maps, replica } = this.#parts;
+    return replica.lookThrough(() => {
+      let unsure = false;
+      const unneeded = shards.flatMap((shard, index) => {
+        const chunk = chunkOfShard(shard);
+        const stripe = this.of(chunk)?.stripe;
+        // The shard of an empty place is kept anywhere: its holder may only have been silent.
+        const names = stripe?.holders.some(
+          (node, place) => (node === holder || node === NO_HOLDER) && shardName(chunk, stripe, place) === shard,
+        );
+        if (names) return [];
+        const isSameConfiguration = maps.numberOfPartition(chunkPartitionOf(maps.map, chunk)) === configurations[index];
+        if (isSameConfiguration && !this.#attempts.has(chunk)) return [index];
+        unsure = true;
+        return [];
+      });
+      return { unneeded, unsure };
+    });
+  }
+}

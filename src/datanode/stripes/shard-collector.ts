@@ -1,0 +1,142 @@
+/**
+ * Deletes the shards that no replica needs (P42). Replicas say when they give up a shard. In case such a hint is lost, all shards
+ * are looked at from time to time.
+ *
+ * Why no stripe ever names a deleted shard. The shard is doomed first. Then every replica of the chunk answers, in this node's
+ * configuration, that neither its stripe nor an attempt under way needs it. A stripe that names this node later comes from an
+ * attempt that began later, at one of these replicas or at one that joins. That attempt has asked this node to vouch (P40). If it
+ * asked before the deletion, it cancelled the doom. Otherwise it was told that the shard is missing. No clock is involved.
+ */
+import { codeOf, messageOf } from "../../base/errors.ts";
+import type { NodeNumber } from "../../base/ids.ts";
+import { chunkPartitionOf, configurationOf, replicasOf } from "../../cluster/map.ts";
+import { orphanAgeMs } from "../../cluster/retention.ts";
+import type { NodeStore } from "../../datanode-ports.ts";
+import { CONTROL_CALL_MS, SHARDS_ASKED_MAX } from "../../limits.ts";
+import type { Runtime } from "../../ports.ts";
+import type { Configuration } from "../../wire/messages.ts";
+import { chunkOfShard, type ShardName } from "../../wire/stripe.ts";
+import { Pace } from "../health/pace.ts";
+import type { AdoptedMap } from "../membership/adopted-map.ts";
+import type { Peers } from "../membership/peers.ts";
+import type { Replica } from "../replica/replica.ts";
+import { BackgroundWork } from "./background-work.ts";
+import type { ShardStore } from "./shard-store.ts";
+
+/** Hints beyond this number are replaced by a look at all shards. */
+const HINTS_MAX = 100_000;
+/** How fast all shards are looked at. */
+const SHARDS_PER_SEC = 2_000;
+/** Shards that could not be asked about are looked at again after this time. */
+const AGAIN_MS = 10_000;
+
+export interface ShardCollectorParts {
+  readonly runtime: Runtime;
+  readonly store: NodeStore;
+  readonly replica: Replica;
+  readonly maps: AdoptedMap;
+  readonly peers: Peers;
+  readonly shards: ShardStore;
+  readonly onFatal: (error: unknown) => void;
+}
+
+export class ShardCollector {
+  readonly #parts: ShardCollectorParts;
+  readonly work: BackgroundWork;
+  readonly #pace: Pace;
+  readonly #hinted = new Set<ShardName>();
+  /** When the next look at all shards is due, monotonic. */
+  #dueMs = 0;
+  /** The last shard of that look so far. Undefined: none is under way. */
+  #after: ShardName | undefined;
+  collectedBytes = 0;
+  /** The replicas that keep shards from being deleted, because they do not answer. */
+  readonly waitsFor = new Set<NodeNumber>();
+
+  constructor(parts: ShardCollectorParts) {
+    this.#parts = parts;
+    this.#pace = new Pace(parts.runtime.clock, parts.runtime.timers, SHARDS_PER_SEC);
+    this.work = new BackgroundWork(() => this.#step(), parts.onFatal);
+  }
+
+  /** A replica does not need these shards any more. */
+  hint(shards: readonly ShardName[]): void {
+    if (this.#hinted.size >= HINTS_MAX) this.lookAgain();
+    else for (const shard of shards) this.#hinted.add(shard);
+  }
+
+  /** Hints may have been lost, or other replicas are asked now. */
+  lookAgain(): void {
+    this.#dueMs = Math.min(this.#dueMs, this.#parts.runtime.clock.monotonicMs() + AGAIN_MS);
+  }
+
+  /** False if nothing is left to do now. */
+  async #step(): Promise<boolean> {
+    const { maps, replica, runtime, store } = this.#parts;
+    if (this.#hinted.size > 0) {
+      const hinted = this.#hinted.values().take(SHARDS_ASKED_MAX).toArray();
+      for (const shard of hinted) this.#hinted.delete(shard);
+      await this.#collect(hinted);
+      return true;
+    }
+    const nowMs = runtime.clock.monotonicMs();
+    if (this.#after === undefined) {
+      if (nowMs < this.#dueMs) return false;
+      this.#dueMs = nowMs + Math.max(AGAIN_MS, orphanAgeMs(maps.map.policy));
+      this.waitsFor.clear();
+      if (store.shardUsage().shards === 0) return false;
+    }
+    const page = await replica.lookThrough(() => store.shardsAfter(this.#after ?? "", SHARDS_ASKED_MAX));
+    this.#after = page.at(-1)?.shard;
+    await this.#collect(page.map(({ shard }) => shard));
+    await this.#pace.spend(page.length);
+    return true;
+  }
+
+  async #collect(candidates: readonly ShardName[]): Promise<void> {
+    try {
+      const freedBytes = await this.#parts.shards.collect(candidates, (shards) => this.#findUnneeded(shards));
+      this.collectedBytes += freedBytes;
+    } catch (error) {
+      if (codeOf(error) === undefined) throw error;
+      this.#parts.runtime.log.warn("shards could not be deleted", { why: messageOf(error) });
+      this.lookAgain();
+    }
+  }
+
+  async #findUnneeded(shards: readonly ShardName[]): Promise<readonly ShardName[]> {
+    const { map } = this.#parts.maps;
+    const configurations = new Map(
+      shards.map((shard) => [shard, configurationOf(map, chunkPartitionOf(map, chunkOfShard(shard)))]),
+    );
+    const asked = new Map<NodeNumber, Map<ShardName, Configuration>>();
+    for (const [shard, configuration] of configurations) {
+      for (const node of replicasOf(configuration)) asked.set(node, (asked.get(node) ?? new Map()).set(shard, configuration));
+    }
+    const answers = await Promise.all([...asked].map(([node, some]) => this.#keptFor(node, some)));
+    const kept = new Set(answers.flat());
+    return shards.filter((shard) => !kept.has(shard));
+  }
+
+  /** The shards that this replica needs, or may need. */
+  async #keptFor(node: NodeNumber, asked: ReadonlyMap<ShardName, Configuration>): Promise<readonly ShardName[]> {
+    const { maps, peers } = this.#parts;
+    const shards = [...asked.keys()];
+    if (!peers.doubtful(node)) {
+      try {
+        const needs = { holder: maps.self, shards, configurations: [...asked.values()].map(({ number }) => number) };
+        const { needed } = await peers.call(node, 0, { needs }, CONTROL_CALL_MS);
+        if (needed) {
+          if (needed.unsure) this.lookAgain();
+          const unneeded = new Set(needed.unneeded);
+          return shards.filter((_, index) => !unneeded.has(index));
+        }
+      } catch (error) {
+        if (codeOf(error) === undefined) throw error;
+      }
+      this.lookAgain();
+    }
+    this.waitsFor.add(node); // its return causes another look
+    return shards;
+  }
+}

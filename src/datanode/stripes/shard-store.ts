@@ -1,0 +1,198 @@
+/**
+ * The shards that this node holds. They never change, and the node does not know whose they are. A shard counts as held once its
+ * row is committed, which is after its file is on disk. It is deleted only by P42 (shard-collector.ts).
+ *
+ * A shard that is found damaged or missing keeps its row, and is not held until a replica sends it again.
+ */
+import { checksumOf } from "../../base/checksum.ts";
+import { codeOf, messageOf } from "../../base/errors.ts";
+import { nodeName } from "../../base/ids.ts";
+import { chunkPartitionOf } from "../../cluster/map.ts";
+import { staleError } from "../../cluster/stale.ts";
+import { shardHoldersOf } from "../../cluster/storage.ts";
+import type { ChunkFiles, NodeStore } from "../../datanode-ports.ts";
+import { CHUNK_BYTES_MAX } from "../../limits.ts";
+import type { OpenedChunk, Receipt, Runtime } from "../../ports.ts";
+import type { Vouch } from "../../wire/messages.ts";
+import { checksumOfShard, chunkOfShard, type ShardName } from "../../wire/stripe.ts";
+import type { Alarms } from "../health/alarms.ts";
+import type { CopyFaults } from "../health/copy-faults.ts";
+import type { AdoptedMap } from "../membership/adopted-map.ts";
+import type { Replica } from "../replica/replica.ts";
+
+/** The replicas usually replace a bad shard within this time. */
+const REPLACEMENT_MS = 10_000;
+
+export interface ShardStoreParts {
+  readonly runtime: Runtime;
+  readonly store: NodeStore;
+  readonly replica: Replica;
+  readonly files: ChunkFiles;
+  readonly maps: AdoptedMap;
+  readonly alarms: Alarms;
+  readonly copyFaults: CopyFaults;
+  readonly diskId: string;
+  readonly onFatal: (error: unknown) => void;
+}
+
+export class ShardStore {
+  readonly #parts: ShardStoreParts;
+  /** Shards that are being written or deleted. They are not held meanwhile. */
+  readonly #changing = new Map<ShardName, Promise<unknown>>();
+  /** Shards that are damaged or missing, and since when (monotonic). */
+  readonly #bad = new Map<ShardName, number>();
+  /** Shards that are deleted unless somebody asks for them first (P42). */
+  readonly #doomed = new Set<ShardName>();
+  #onBad: (shard: ShardName) => void = () => undefined;
+
+  constructor(parts: ShardStoreParts) {
+    this.#parts = parts;
+  }
+
+  /** `run` is called when a shard is found damaged or missing. */
+  onBad(run: (shard: ShardName) => void): void {
+    this.#onBad = run;
+  }
+
+  /** Shards that are being written or deleted. */
+  get inFlight(): number {
+    return this.#changing.size;
+  }
+
+  /** Bad shards that the replicas have had no time to replace. */
+  get untried(): number {
+    const sinceMs = this.#parts.runtime.clock.monotonicMs() - REPLACEMENT_MS;
+    return [...this.#bad.values()].filter((foundMs) => foundMs > sinceMs).length;
+  }
+
+  /**
+   * Stores a shard; it is on disk when this resolves. The receipt is a vouch (P40).
+   * @throws QdfsError CONFIGURATION_STALE: the map does not make this node a holder, so a drained node stays empty (P43);
+   * otherwise as ChunkFiles.write
+   */
+  async put(shard: ShardName, body: AsyncIterable<Uint8Array>): Promise<Receipt> {
+    const { alarms, diskId, maps, store } = this.#parts;
+    while (this.#changing.has(shard)) await this.#changing.get(shard);
+    const receipt = { chunk: shard, diskId, checksum: checksumOfShard(shard) };
+    if (this.#vouches(shard)) {
+      const sizeBytes = store.shardBytes(shard) ?? 0;
+      for await (const _ of body); // let the sender finish
+      return { ...receipt, sizeBytes };
+    }
+    if (!shardHoldersOf(maps.map, chunkPartitionOf(maps.map, chunkOfShard(shard))).includes(maps.self))
+      throw staleError(`${nodeName(maps.self)} is not a holder of the shards of ${chunkOfShard(shard)}`, maps.map, false);
+    alarms.requireRoom();
+    return { ...receipt, sizeBytes: await this.#change([shard], this.#write(shard, body)) };
+  }
+
+  async #write(shard: ShardName, body: AsyncIterable<Uint8Array>): Promise<number> {
+    const { files, onFatal, replica, store } = this.#parts;
+    const isIndexed = store.shardBytes(shard) !== undefined;
+    const sizeBytes = await files.write(shard, body, checksumOfShard(shard), CHUNK_BYTES_MAX, isIndexed).catch((error) => {
+      if (codeOf(error) === "DATA_DIR_UNUSABLE") onFatal(error); // treated like a failed commit
+      throw error;
+    });
+    await replica.write({ shards: [{ shard, sizeBytes }] });
+    this.#forgive(shard);
+    return sizeBytes;
+  }
+
+  /** The indexes of the shards that are not held. The others are not deleted because of what replicas have said so far (P42). */
+  async vouch({ shards, verify }: Vouch): Promise<number[]> {
+    if (verify) for (const shard of shards) await this.verify(shard);
+    return shards.flatMap((shard, index) => (this.#vouches(shard) ? [] : [index]));
+  }
+
+  #vouches(shard: ShardName): boolean {
+    this.#doomed.delete(shard);
+    return this.#held(shard) !== undefined;
+  }
+
+  /** For a reader. Undefined: it is not held. */
+  open(shard: ShardName): OpenedChunk | undefined {
+    return this.#held(shard);
+  }
+
+  #held(shard: ShardName): OpenedChunk | undefined {
+    const sizeBytes = this.#indexedBytes(shard);
+    if (sizeBytes === undefined) return undefined;
+    const blob = this.#parts.files.blob(shard);
+    if (blob?.size === sizeBytes) return { blob, owners: [], checksum: checksumOfShard(shard), sizeBytes };
+    this.#setAside(shard, blob === undefined ? "its file is missing" : `its file has ${blob.size} bytes, not ${sizeBytes}`);
+    return undefined;
+  }
+
+  /** Undefined if the shard has no committed row, or is bad. */
+  #indexedBytes(shard: ShardName): number | undefined {
+    return this.#changing.has(shard) || this.#bad.has(shard) ? undefined : this.#parts.store.shardBytes(shard);
+  }
+
+  /** Reads a shard, and sets it aside if it is damaged. */
+  async verify(shard: ShardName): Promise<void> {
+    if (this.#bad.has(shard)) this.#onBad(shard); // the first hint may have been lost
+    if (this.#held(shard) === undefined) return;
+    const why = await this.#parts.files.read(shard).then(
+      (bytes) => (bytes && checksumOf(bytes) === checksumOfShard(shard) ? undefined : "its bytes do not match their checksum"),
+      (error: unknown) => {
+        if (codeOf(error) === undefined) throw error;
+        return messageOf(error);
+      },
+    );
+    if (why !== undefined && this.#indexedBytes(shard) !== undefined) this.#setAside(shard, why);
+  }
+
+  #setAside(shard: ShardName, why: string): void {
+    const { copyFaults, files, onFatal, runtime } = this.#parts;
+    this.#bad.set(shard, runtime.clock.monotonicMs());
+    copyFaults.damaged({ what: "shard", path: "", name: shard, why });
+    // A lost disk of shards would leave millions of empty files there.
+    const moving = files.blob(shard) === undefined ? Promise.resolve() : files.quarantine(shard);
+    this.#change([shard], moving).catch((error: unknown) => {
+      if (codeOf(error) === undefined) onFatal(error);
+      else runtime.log.warn("a damaged shard could not be set aside", { shard, why: messageOf(error) });
+    });
+    this.#onBad(shard);
+  }
+
+  #forgive(shard: ShardName): void {
+    if (this.#bad.delete(shard)) this.#parts.copyFaults.repaired({ what: "shard", path: "", name: shard });
+  }
+
+  /**
+   * P42: deletes those of the shards that `findUnneeded` returns, unless they are put or vouched for while it runs. One call at a
+   * time. Resolves with the number of bytes that were freed.
+   */
+  async collect(
+    candidates: readonly ShardName[],
+    findUnneeded: (shards: readonly ShardName[]) => Promise<readonly ShardName[]>,
+  ): Promise<number> {
+    const { store } = this.#parts;
+    const doomed = candidates.filter((shard) => !this.#changing.has(shard) && store.shardBytes(shard) !== undefined);
+    for (const shard of doomed) this.#doomed.add(shard);
+    try {
+      const gone = (await findUnneeded(doomed)).filter((shard) => this.#doomed.has(shard) && !this.#changing.has(shard));
+      const sizeBytes = gone.reduce((sum, shard) => sum + (store.shardBytes(shard) ?? 0), 0);
+      if (gone.length > 0) await this.#change(gone, this.#delete(gone));
+      return sizeBytes;
+    } finally {
+      this.#doomed.clear();
+    }
+  }
+
+  /** The files go first. That frees space on a full disk, and a crash leaves no file that nobody knows of. */
+  async #delete(shards: readonly ShardName[]): Promise<void> {
+    const { files, replica } = this.#parts;
+    for (const shard of shards) await files.remove(shard);
+    await replica.write({ droppedShards: shards });
+    for (const shard of shards) this.#forgive(shard);
+  }
+
+  async #change<T>(shards: readonly ShardName[], work: Promise<T>): Promise<T> {
+    const ended = (): void => {
+      for (const shard of shards) this.#changing.delete(shard);
+    };
+    const quietly = work.then(ended, ended);
+    for (const shard of shards) this.#changing.set(shard, quietly);
+    return await work;
+  }
+}

@@ -1,0 +1,118 @@
+/**
+ * Finds out which shards are not where this replica's stripes say. It empties their places, and the keeper fills them again.
+ * Holders and readers say when they miss a shard. A holder cannot know what it has lost with its rows, though. So all holders are
+ * asked to vouch for all stripes: after a start, when a DataNode is back, with `qdfs scrub`, and every hour.
+ */
+import { codeOf } from "../../base/errors.ts";
+import type { ChunkId, NodeNumber } from "../../base/ids.ts";
+import { several } from "../../base/parallel.ts";
+import { chunkPartitionOf } from "../../cluster/map.ts";
+import type { NodeStore, StripeRow } from "../../datanode-ports.ts";
+import { SHARDS_ASKED_MAX } from "../../limits.ts";
+import type { Runtime } from "../../ports.ts";
+import { shardName } from "../../wire/stripe.ts";
+import type { Holders } from "../chunks/shard-holders.ts";
+import { Pace } from "../health/pace.ts";
+import type { AdoptedMap } from "../membership/adopted-map.ts";
+import type { Replica } from "../replica/replica.ts";
+import { BackgroundWork } from "./background-work.ts";
+import type { StripeSteps } from "./stripe-steps.ts";
+
+const AUDIT_EVERY_MS = 3_600_000;
+/** An audit that has missed a holder is repeated after this time. */
+const AGAIN_MS = 10_000;
+const STRIPES_PER_SEC = 1_000;
+/** Hints beyond this number are replaced by an audit of all stripes. */
+const HINTS_MAX = 100_000;
+const CHECKS_IN_FLIGHT = 32;
+
+export interface StripeAuditParts {
+  readonly runtime: Runtime;
+  readonly store: NodeStore;
+  readonly replica: Replica;
+  readonly maps: AdoptedMap;
+  readonly holders: Holders;
+  readonly stripeSteps: StripeSteps;
+  readonly onFatal: (error: unknown) => void;
+}
+
+export class StripeAudit {
+  readonly #parts: StripeAuditParts;
+  readonly work: BackgroundWork;
+  readonly #pace: Pace;
+  readonly #hinted = new Set<ChunkId>();
+  /** When the next audit of all stripes is due, monotonic. */
+  #dueMs = 0;
+  /** The last chunk of that audit so far. Undefined: none is under way. */
+  #after: ChunkId | undefined;
+
+  constructor(parts: StripeAuditParts) {
+    this.#parts = parts;
+    this.#pace = new Pace(parts.runtime.clock, parts.runtime.timers, STRIPES_PER_SEC);
+    this.work = new BackgroundWork(() => this.#step(), parts.onFatal);
+  }
+
+  /** Shards of these chunks may be missing. */
+  hint(chunks: readonly ChunkId[]): void {
+    if (this.#hinted.size >= HINTS_MAX) this.again();
+    else for (const chunk of chunks) this.#hinted.add(chunk);
+  }
+
+  /** Audits all stripes, when the audit under way has ended. */
+  again(afterMs = 0): void {
+    this.#dueMs = Math.min(this.#dueMs, this.#parts.runtime.clock.monotonicMs() + afterMs);
+  }
+
+  /** False if nothing is left to do now. */
+  async #step(): Promise<boolean> {
+    const { maps, replica, runtime, store } = this.#parts;
+    if (this.#hinted.size > 0) {
+      const hinted = this.#hinted.values().take(SHARDS_ASKED_MAX).toArray();
+      for (const chunk of hinted) this.#hinted.delete(chunk);
+      await this.#check(hinted);
+      return true;
+    }
+    if (this.#after === undefined) {
+      const nowMs = runtime.clock.monotonicMs();
+      if (nowMs < this.#dueMs) return false;
+      this.#dueMs = nowMs + AUDIT_EVERY_MS;
+      if (store.stripesAfter("", 1).length === 0) return false;
+    }
+    const page = await replica.lookThrough(() => store.stripesAfter(this.#after ?? "", SHARDS_ASKED_MAX));
+    this.#after = page.at(-1)?.chunk;
+    const ours = page.filter(({ chunk }) => maps.numberOfPartition(chunkPartitionOf(maps.map, chunk)) !== undefined);
+    await this.#check(await this.#incomplete(ours));
+    await this.#pace.spend(page.length);
+    return true;
+  }
+
+  /** The chunks of which a holder lacks a shard. Each holder is asked once. */
+  async #incomplete(rows: readonly StripeRow[]): Promise<readonly ChunkId[]> {
+    const { holders } = this.#parts;
+    const places = rows.flatMap(({ chunk, stripe }) =>
+      stripe.holders.map((node, place) => ({ chunk, node, shard: shardName(chunk, stripe, place) })),
+    );
+    const incomplete = new Set<ChunkId>();
+    const ask = async ([node, all]: readonly [NodeNumber, typeof places]): Promise<void> => {
+      const asked = all.slice(0, SHARDS_ASKED_MAX); // a node has more only while its places change
+      const shards = asked.map(({ shard }) => shard);
+      const answers = await holders.vouch(node, shards);
+      if (answers.includes("silent")) this.again(AGAIN_MS);
+      for (const [at, { chunk }] of all.entries()) if ((answers[at] ?? "missing") === "missing") incomplete.add(chunk);
+    };
+    const byNode = [...Map.groupBy(places, ({ node }) => node)];
+    await Promise.all(byNode.filter(([node]) => holders.isUp(node)).map(ask));
+    return [...incomplete];
+  }
+
+  async #check(chunks: readonly ChunkId[]): Promise<void> {
+    await several(chunks, CHECKS_IN_FLIGHT, async (chunk) => {
+      try {
+        if (!this.work.isStopped) await this.#parts.stripeSteps.check(chunk, false);
+      } catch (error) {
+        if (codeOf(error) === undefined) throw error;
+        this.again(AGAIN_MS);
+      }
+    });
+  }
+}

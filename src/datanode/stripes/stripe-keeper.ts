@@ -1,0 +1,295 @@
+/**
+ * Keeps the chunks of this replica stored as the map wants. It surveys all of them, takes the next step with those that have one
+ * (next-step.ts), and surveys again. So new puts, old data, lost disks and another code are all the same work, and nothing of it
+ * has to survive a restart. The stripes with the fewest shards come first.
+ *
+ * Every replica has to record a stripe, but one is enough to send its shards. So the first replica that is up begins at once, and
+ * the others a little later, and from the other end.
+ */
+import { codeOf, messageOf } from "../../base/errors.ts";
+import { type ChunkId, type NodeNumber, nodeName } from "../../base/ids.ts";
+import { several } from "../../base/parallel.ts";
+import { Pauses } from "../../base/sleep.ts";
+import { chunkPartitionOf, configurationOf, replicasOf } from "../../cluster/map.ts";
+import type { ChunkFiles, ChunkRow, NodeStore, StripeRow } from "../../datanode-ports.ts";
+import { LOW_SPACE_BYTES, SCAN_PAGE_MAX } from "../../limits.ts";
+import type { Runtime } from "../../ports.ts";
+import type { StorageReport } from "../../wire/messages.ts";
+import { rowName } from "../../wire/owned-chunk.ts";
+import { NO_HOLDER } from "../../wire/stripe.ts";
+import type { ChunkStore } from "../chunks/chunk-store.ts";
+import type { StripeRecords } from "../chunks/stripe-records.ts";
+import type { AdoptedMap } from "../membership/adopted-map.ts";
+import type { Replica } from "../replica/replica.ts";
+import { BackgroundWork } from "./background-work.ts";
+import { type NextStep, nextStep, type Situation, STEPS, type Step } from "./next-step.ts";
+import type { StripeSteps } from "./stripe-steps.ts";
+
+/** Chunks that are worked on at a time. Each is in memory with its shards. */
+const STEPS_IN_FLIGHT = 4;
+/** The most steps that one survey notes. The most urgent are kept. */
+const TASKS_MAX = 50_000;
+/** A survey is followed by work or a pause that take this many times as long, so that surveys cost little. */
+const SURVEY_RATIO = 10;
+/** The least time for work between two surveys. */
+const WORK_MS_MIN = 10_000;
+/** How long a new chunk waits before it is coded. Many are moved or deleted at once. */
+const YOUNG_MS = 2_000;
+/** While clients use this node, it waits for up to this time. */
+const YOUNG_BUSY_MS = 60_000;
+/** The head start of the replica that sends the shards. */
+const HEAD_START_MS = 3_000;
+/** While clients use this node, each step that only saves space is followed by a pause of this many times its duration. */
+const BUSY_PAUSE_RATIO = 9;
+/** A step that has failed is tried again after the first of these times, and then after ever longer ones. */
+const RETRY_MS_MIN = 1_000;
+const RETRY_MS_MAX = 60_000;
+
+export interface StripeKeeperParts {
+  readonly runtime: Runtime;
+  readonly store: NodeStore;
+  readonly replica: Replica;
+  readonly files: ChunkFiles;
+  readonly maps: AdoptedMap;
+  readonly chunks: ChunkStore;
+  readonly stripeRecords: StripeRecords;
+  readonly stripeSteps: StripeSteps;
+  /** Whether clients are using this node. */
+  readonly isBusy: () => boolean;
+  readonly onFatal: (error: unknown) => void;
+}
+
+interface Task {
+  readonly chunk: ChunkId;
+  readonly step: Step;
+  /** Lower is more urgent. */
+  readonly rank: number;
+  /** Whether this node is the one that sends the shards. */
+  readonly isFirst: boolean;
+  /** When a survey first found this step, monotonic. */
+  readonly sinceMs: number;
+  failures: number;
+  retryAtMs: number;
+}
+
+/** What a survey has found. */
+export type Survey = Omit<StorageReport, "shards" | "shardBytes" | "rebuiltBytes" | "collectedBytes" | "collectingWaitsFor">;
+type Counts = { -readonly [Field in Exclude<keyof Survey, "spares" | "waitsFor">]: number };
+
+const NOTHING_COUNTED: Counts = {
+  copyBytes: 0,
+  waitingBytes: 0,
+  codedBytes: 0,
+  restoringBytes: 0,
+  moving: 0,
+  unreadable: 0,
+  mapVersion: 0,
+};
+
+export class StripeKeeper {
+  readonly #parts: StripeKeeperParts;
+  readonly work: BackgroundWork;
+  readonly #pauses: Pauses;
+  #tasks = new Map<ChunkId, Task>();
+  /** What the last survey rested on. If that changes, another is due. */
+  #basis = "";
+  /** When another survey is due in any case, and when the next may begin. Monotonic. */
+  #dueMs = 0;
+  #notBeforeMs = 0;
+  #workMs = WORK_MS_MIN;
+  #failure = "";
+  /** Undefined: this node has nothing to do with stripes, or has not looked yet. */
+  survey: Survey | undefined;
+
+  constructor(parts: StripeKeeperParts) {
+    this.#parts = parts;
+    this.#pauses = new Pauses(parts.runtime.timers);
+    this.work = new BackgroundWork(() => this.#round(), parts.onFatal);
+  }
+
+  stop(): Promise<void> {
+    const stopped = this.work.stop();
+    this.#pauses.end();
+    return stopped;
+  }
+
+  /** False if nothing is left to do now. */
+  async #round(): Promise<boolean> {
+    const { maps, runtime, stripeRecords } = this.#parts;
+    if (!maps.map.storage && stripeRecords.isEmpty) {
+      this.survey = undefined;
+      this.#tasks.clear();
+      return false;
+    }
+    const beganMs = runtime.clock.monotonicMs();
+    const basis = this.#currentBasis();
+    if (beganMs >= this.#notBeforeMs && (basis !== this.#basis || beganMs >= this.#dueMs)) {
+      this.#basis = basis;
+      await this.#survey();
+      const pauseMs = SURVEY_RATIO * (runtime.clock.monotonicMs() - beganMs);
+      this.#notBeforeMs = beganMs + pauseMs;
+      this.#workMs = Math.max(WORK_MS_MIN, pauseMs);
+    }
+    return await this.#work();
+  }
+
+  #currentBasis(): string {
+    const { chunks, maps, stripeRecords, stripeSteps } = this.#parts;
+    const { generation, version, nodes } = maps.map;
+    const { isUp } = stripeSteps.situation;
+    const away = nodes.map(({ number }) => number).filter((node) => !isUp(node));
+    return `${generation} ${version} ${chunks.changes} ${stripeRecords.writes} ${this.#hasRoomForCopies()} ${away}`;
+  }
+
+  /** Going back to copies must not fill the disk. */
+  #hasRoomForCopies(): boolean {
+    const { files, store } = this.#parts;
+    return files.freeBytes() > Math.max(LOW_SPACE_BYTES, store.usage().bytes / 10);
+  }
+
+  // ---------------------------------------------------------------------------------------------------------- survey
+
+  async #survey(): Promise<void> {
+    const { chunks, maps, runtime, stripeRecords, stripeSteps } = this.#parts;
+    const situation = remembering(stripeSteps.situation);
+    const counts = { ...NOTHING_COUNTED, mapVersion: situation.map.version };
+    const spares: number[] = [];
+    const waitsFor = new Set<string>();
+    const hasRoom = this.#hasRoomForCopies();
+    let tasks: Task[] = [];
+    this.#dueMs = Number.POSITIVE_INFINITY;
+    for await (const page of this.#pages()) {
+      for (const { chunk, sizeBytes } of page) {
+        if (maps.numberOfPartition(chunkPartitionOf(maps.map, chunk)) === undefined) continue;
+        const recorded = stripeRecords.of(chunk);
+        const next = nextStep(situation, chunk, sizeBytes, recorded);
+        const spare = recorded === undefined || recorded.hasCopy ? undefined : spareOf(recorded, situation);
+        count(counts, spares, sizeBytes, spare, next);
+        if (next === undefined || chunks.bad.has(chunk)) continue;
+        for (const node of next.waitsFor) waitsFor.add(node === NO_HOLDER ? "a DataNode for an empty place" : nodeName(node));
+        const isWhole = spare !== undefined && spare === recorded?.stripe.m;
+        if (next.step === "restore-copy" && isWhole && !hasRoom) waitsFor.add("room for copies");
+        else if (next.waitMs > 0) this.#dueMs = Math.min(this.#dueMs, runtime.clock.monotonicMs() + next.waitMs);
+        else if (next.waitsFor.length === 0) tasks.push(this.#taskFor(chunk, next.step, isWhole ? undefined : spare, situation));
+      }
+      if (tasks.length > 2 * TASKS_MAX) tasks = inOrder(tasks).slice(0, TASKS_MAX);
+    }
+    if (this.work.isStopped) return;
+    this.#tasks = new Map(inOrder(tasks).map((task) => [task.chunk, task]));
+    if (!tasks.some(({ failures }) => failures > 0)) this.#failure = "";
+    this.survey = { ...counts, spares: Array.from(spares, (stripes = 0) => stripes), waitsFor: [...waitsFor].sort().join(", ") };
+  }
+
+  /** Why the work makes no progress. Empty: nothing holds it up. */
+  get waitsFor(): string {
+    return this.survey?.waitsFor || this.#failure;
+  }
+
+  /** One row of each chunk. */
+  async *#pages(): AsyncGenerator<readonly ChunkRow[], undefined> {
+    const { replica, store } = this.#parts;
+    for (let last: ChunkRow | undefined; !this.work.isStopped; ) {
+      const before = last;
+      const rows = await replica.lookThrough(() => store.chunksAfter(before === undefined ? "" : rowName(before), SCAN_PAGE_MAX));
+      yield rows.filter(({ chunk }, at) => chunk !== (rows[at - 1] ?? before)?.chunk);
+      last = rows.at(-1);
+      if (last === undefined) return;
+    }
+  }
+
+  /** `spare`: of a stripe that lacks shards, and has no copy here. */
+  #taskFor(chunk: ChunkId, step: Step, spare: number | undefined, { map, isUp }: Situation): Task {
+    const { maps, runtime } = this.#parts;
+    const isFirst = replicasOf(configurationOf(map, chunkPartitionOf(map, chunk))).find(isUp) === maps.self;
+    const known = this.#tasks.get(chunk);
+    const { sinceMs = runtime.clock.monotonicMs(), failures = 0, retryAtMs = 0 } = known?.step === step ? known : {};
+    const isUrgent = spare !== undefined && step !== "move";
+    return { chunk, step, rank: isUrgent ? spare - 100 : STEPS.indexOf(step), isFirst, sinceMs, failures, retryAtMs };
+  }
+
+  // ------------------------------------------------------------------------------------------------------------ work
+
+  /** Takes the steps that are due, until it is time for another survey. False if there were none. */
+  async #work(): Promise<boolean> {
+    const { clock } = this.#parts.runtime;
+    const endMs = clock.monotonicMs() + this.#workMs;
+    const isPolite = this.#isPolite();
+    const due = this.#tasks
+      .values()
+      .filter((task) => this.#isDue(task, isPolite))
+      .toArray();
+    await several(due, STEPS_IN_FLIGHT, async (task) => {
+      if (!this.work.isStopped && clock.monotonicMs() < endMs) await this.#run(task);
+    });
+    return due.length > 0;
+  }
+
+  /** Whether work that only saves space gives way to clients. It does not when space is short. */
+  #isPolite(): boolean {
+    const { files, isBusy, store } = this.#parts;
+    return isBusy() && files.freeBytes() > store.usage().bytes / 4;
+  }
+
+  #isDue({ step, isFirst, sinceMs, retryAtMs }: Task, isPolite: boolean): boolean {
+    const youngMs = step !== "code" ? 0 : isPolite ? YOUNG_BUSY_MS : YOUNG_MS;
+    const headStartMs = isFirst || step === "drop-copy" || step === "restore-copy" ? 0 : HEAD_START_MS;
+    return this.#parts.runtime.clock.monotonicMs() >= Math.max(retryAtMs, sinceMs + youngMs + headStartMs);
+  }
+
+  async #run(task: Task): Promise<void> {
+    const { runtime, stripeSteps } = this.#parts;
+    const { chunk, step, rank } = task;
+    const beganMs = runtime.clock.monotonicMs();
+    // The disk may have filled up since the survey. A stripe that lacks shards gets its copy anyway.
+    const mayRun = step !== "restore-copy" || rank < 0 || this.#hasRoomForCopies();
+    try {
+      if (mayRun) await stripeSteps.take(chunk);
+      // It may have done nothing. If the next survey still finds the step, it is tried again.
+      task.retryAtMs = runtime.clock.monotonicMs() + RETRY_MS_MIN;
+    } catch (error) {
+      if (codeOf(error) === undefined) throw error;
+      this.#failure = messageOf(error);
+      runtime.log.debug("a chunk is not stored as it should be yet", { chunk, step, why: this.#failure });
+      task.retryAtMs = runtime.clock.monotonicMs() + Math.min(RETRY_MS_MAX, RETRY_MS_MIN * 2 ** Math.min(task.failures, 10));
+      task.failures += 1;
+    }
+    this.#dueMs = Math.min(this.#dueMs, task.retryAtMs);
+    if (rank >= 0 && step !== "rebuild" && !this.work.isStopped && this.#isPolite())
+      await this.#pauses.for(Math.min(WORK_MS_MIN, BUSY_PAUSE_RATIO * (runtime.clock.monotonicMs() - beganMs)));
+  }
+
+  /** A DataNode is back, so failed steps are tried again now. */
+  hurry(): void {
+    for (const task of this.#tasks.values()) if (task.failures > 0) task.retryAtMs = 0;
+  }
+}
+
+/** A survey asks about each node millions of times. */
+function remembering(situation: Situation): Situation {
+  const up = new Set<NodeNumber>(situation.map.nodes.map(({ number }) => number).filter(situation.isUp));
+  return { ...situation, isUp: (node) => up.has(node) };
+}
+
+/** How many more shards the stripe can lose. Negative: it cannot be read now. */
+function spareOf({ stripe }: StripeRow, { isUp }: Situation): number {
+  return stripe.holders.filter(isUp).length - stripe.k;
+}
+
+/** `spare` is undefined if the chunk has a copy here. */
+function count(counts: Counts, spares: number[], sizeBytes: number, spare: number | undefined, next: NextStep | undefined): void {
+  if (next?.step === "move" || next?.step === "rebuild") counts.moving += 1;
+  if (spare === undefined) {
+    counts.copyBytes += sizeBytes;
+    if (next !== undefined) counts.waitingBytes += sizeBytes;
+    return;
+  }
+  counts.codedBytes += sizeBytes;
+  if (next?.step === "restore-copy") counts.restoringBytes += sizeBytes;
+  if (spare < 0) counts.unreadable += 1;
+  else spares[spare] = (spares[spare] ?? 0) + 1;
+}
+
+function inOrder(tasks: readonly Task[]): Task[] {
+  const byName = (a: Task, b: Task): number => (a.chunk < b.chunk === a.isFirst ? -1 : 1);
+  return tasks.toSorted((a, b) => a.rank - b.rank || Number(b.isFirst) - Number(a.isFirst) || byName(a, b));
+}

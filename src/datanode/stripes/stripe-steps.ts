@@ -1,0 +1,253 @@
+/**
+ * The steps by which a replica changes how one chunk is stored (next-step.ts). Each is one attempt (chunks/stripe-records.ts),
+ * and may fail at any point: what it leaves behind are shards that nobody needs, and their holders collect these.
+ *
+ *     copy  --code-->  copy and stripe  --drop-copy-->  stripe  --rebuild, move-->  stripe  --restore-copy-->  copy
+ */
+import { codeOf, QdfsError } from "../../base/errors.ts";
+import { type ChunkId, type NodeNumber, nodeName } from "../../base/ids.ts";
+import { chunkPartitionOf, configurationOf, replicasOf } from "../../cluster/map.ts";
+import { isSameCode } from "../../cluster/storage.ts";
+import type { ChunkRow, NodeStore, StripeRow } from "../../datanode-ports.ts";
+import { type EncodedStripe, encodeStripe } from "../../erasure/encode-stripe.ts";
+import { QUORUM_PATIENCE_MS } from "../../limits.ts";
+import type { Runtime } from "../../ports.ts";
+import { partsOfId } from "../../wire/extents.ts";
+import type { ChunkAt, Stripe } from "../../wire/messages.ts";
+import { isValidStripe, NO_HOLDER, shardName } from "../../wire/stripe.ts";
+import type { ChunkStore } from "../chunks/chunk-store.ts";
+import type { Holders, Vouched } from "../chunks/shard-holders.ts";
+import type { Attempt, StripeRecords } from "../chunks/stripe-records.ts";
+import type { AdoptedMap } from "../membership/adopted-map.ts";
+import type { Peers } from "../membership/peers.ts";
+import { type NextStep, nextStep, type Situation } from "./next-step.ts";
+
+export interface StripeStepsParts {
+  readonly runtime: Runtime;
+  readonly store: NodeStore;
+  readonly maps: AdoptedMap;
+  readonly peers: Peers;
+  readonly chunks: ChunkStore;
+  readonly holders: Holders;
+  readonly stripeRecords: StripeRecords;
+}
+
+export class StripeSteps {
+  readonly #parts: StripeStepsParts;
+  /** Bytes of shards that this node has sent in place of lost ones, since the process started. */
+  rebuiltBytes = 0;
+
+  constructor(parts: StripeStepsParts) {
+    this.#parts = parts;
+  }
+
+  get situation(): Situation {
+    const { holders, maps, runtime } = this.#parts;
+    return { map: maps.map, wallMs: runtime.clock.wallMs(), isUp: (node) => holders.isUp(node) };
+  }
+
+  /** Takes the next step with a chunk, if there is one that need not wait. @throws QdfsError if it has failed */
+  async take(chunk: ChunkId): Promise<void> {
+    const { chunks, maps, stripeRecords } = this.#parts;
+    await stripeRecords.attempt(chunk, async (attempt) => {
+      const [row] = chunks.held(chunk);
+      if (row === undefined || maps.numberOfPartition(chunkPartitionOf(maps.map, chunk)) === undefined) return;
+      const recorded = stripeRecords.of(chunk);
+      const next = nextStep(this.situation, chunk, row.sizeBytes, recorded);
+      if (next === undefined || next.waitMs > 0 || next.waitsFor.length > 0) return;
+      if (recorded === undefined) await this.#code(attempt, row);
+      else if (next.step === "drop-copy") await this.#dropCopy(attempt, recorded);
+      else if (next.step === "restore-copy") await this.#restoreCopy(attempt, row, recorded);
+      else await this.#move(attempt, row, recorded, next);
+    });
+  }
+
+  /** P40. Every replica encodes its own copy, so none relies on the parity that another has made. */
+  async #code(attempt: Attempt, row: ChunkRow): Promise<void> {
+    const { chunks, holders, maps } = this.#parts;
+    const code = maps.map.storage;
+    const bytes = await chunks.readCopy(row);
+    if (bytes === undefined || !code) return;
+    const { stripe, shards } = encodeStripe(bytes, code);
+    const wanted = holders.wantedFor(row.chunk, stripe);
+    const { vouching, failure } = await this.#supply(
+      row.chunk,
+      stripe,
+      wanted,
+      [...shards.keys()],
+      async (place) => shards[place],
+    );
+    if (vouching.size < shards.length) throw failure;
+    await this.#record(attempt, { ...stripe, holders: wanted }, true);
+  }
+
+  /** P41. The home has the holders read their shards. So the last copy goes only if these are really whole. */
+  async #dropCopy(attempt: Attempt, recorded: StripeRow): Promise<void> {
+    const { chunks, holders, maps, stripeRecords } = this.#parts;
+    const { chunk, stripe } = recorded;
+    const isHome = replicasOf(configurationOf(maps.map, chunkPartitionOf(maps.map, chunk)))[0] === maps.self;
+    const answers = await holders.vouchAll(chunk, stripe, stripe.holders, isHome);
+    if (answers.every((answer) => answer === "held"))
+      await chunks.dropCopy(chunk, () => stripeRecords.write(attempt, { stripes: [{ ...recorded, hasCopy: false }] }));
+    else if ((await this.#strikeMissing(attempt, recorded, answers)) === 0)
+      throw silence(stripe.holders[answers.indexOf("silent")]);
+  }
+
+  /** P41: the stripe goes only when a verified copy is on disk. */
+  async #restoreCopy(attempt: Attempt, row: ChunkRow, recorded: StripeRow): Promise<void> {
+    const { chunks, stripeRecords } = this.#parts;
+    const bytes = await this.#read(row, recorded);
+    if (recorded.hasCopy) await stripeRecords.write(attempt, { droppedStripes: [row.chunk] });
+    else if (!attempt.isVoid) await chunks.restoreCopy(row, bytes);
+  }
+
+  /** P43: brings shards to the holders that the map wants, from their old holders or from the chunk. */
+  async #move(attempt: Attempt, row: ChunkRow, recorded: StripeRow, { places }: NextStep): Promise<void> {
+    const { holders } = this.#parts;
+    const { chunk, stripe } = recorded;
+    const wanted = holders.wantedFor(chunk, stripe);
+    let encoding: Promise<EncodedStripe> | undefined;
+    const { vouching, failure } = await this.#supply(chunk, stripe, wanted, places, async (place) => {
+      const moved = await holders.fetch(stripe.holders[place] ?? NO_HOLDER, shardName(chunk, stripe, place));
+      if (moved !== undefined) return moved;
+      encoding ??= this.#read(row, recorded).then((bytes) => encodeStripe(bytes, stripe));
+      const rebuilt = (await encoding).shards[place];
+      this.rebuiltBytes += rebuilt?.length ?? 0;
+      return rebuilt;
+    });
+    const isComplete = vouching.size === places.length;
+    const moves = (node: NodeNumber, place: number): boolean => vouching.has(place) && (isComplete || !holders.isUp(node));
+    const next = stripe.holders.map((node, place) => (moves(node, place) ? (wanted[place] ?? node) : node));
+    if (stripe.holders.some(moves)) await this.#record(attempt, { ...stripe, holders: next }, recorded.hasCopy);
+    if (!isComplete) throw failure;
+  }
+
+  /**
+   * Has the nodes vouch for the shards of these places, and sends those that they lack. Says for which places they have vouched.
+   */
+  async #supply(
+    chunk: ChunkId,
+    stripe: Stripe,
+    nodes: readonly NodeNumber[],
+    places: readonly number[],
+    shardOf: (place: number) => Promise<Uint8Array | undefined>,
+  ): Promise<{ readonly vouching: ReadonlySet<number>; readonly failure: unknown }> {
+    const { holders } = this.#parts;
+    const vouching = new Set<number>();
+    let failure: unknown;
+    const supply = async (place: number): Promise<void> => {
+      const [node, shard] = [nodes[place] ?? NO_HOLDER, shardName(chunk, stripe, place)];
+      try {
+        const [answer] = await holders.vouch(node, [shard]);
+        const bytes = answer === "missing" && holders.exists(node) ? await shardOf(place) : undefined;
+        // The holder refuses bytes that do not match the name (P44).
+        if (bytes !== undefined) await holders.send(node, shard, bytes);
+        else if (answer !== "held") throw silence(node);
+        vouching.add(place);
+      } catch (error) {
+        if (codeOf(error) === undefined) throw error;
+        failure = error;
+      }
+    };
+    await Promise.all(places.map(supply));
+    return { vouching, failure };
+  }
+
+  /** The chunk's verified bytes. If they are lost here, the chunk is repaired from other replicas. @throws as readStripe */
+  async #read(row: ChunkRow, { stripe, hasCopy }: StripeRow): Promise<Uint8Array> {
+    const { chunks, holders, stripeRecords } = this.#parts;
+    if (hasCopy) {
+      const bytes = await chunks.readCopy(row);
+      if (bytes === undefined) throw new QdfsError("CORRUPT", `the copy of chunk ${row.chunk} is being repaired`);
+      return bytes;
+    }
+    try {
+      return await holders.readToStore(row.chunk, stripe);
+    } catch (error) {
+      if (codeOf(error) === "CORRUPT" && stripeRecords.of(row.chunk)?.hasCopy === false)
+        chunks.bad.add(row, `fewer than ${stripe.k} of its shards are left`);
+      throw error;
+    }
+  }
+
+  /**
+   * Asks the holders of a chunk's stripe to vouch again, and empties the places of those that lack their shard. Resolves with the
+   * number of these.
+   */
+  async check(chunk: ChunkId, verify: boolean): Promise<number> {
+    const { holders, stripeRecords } = this.#parts;
+    return await stripeRecords.attempt(chunk, async (attempt) => {
+      const recorded = stripeRecords.of(chunk);
+      if (recorded === undefined) return 0;
+      const { stripe } = recorded;
+      const asked = stripe.holders.map((node) => (holders.isUp(node) ? node : NO_HOLDER));
+      const answers = await holders.vouchAll(chunk, stripe, asked, verify);
+      const known = answers.map((answer, place) => (asked[place] === NO_HOLDER ? "silent" : answer));
+      return await this.#strikeMissing(attempt, recorded, known);
+    });
+  }
+
+  async #strikeMissing(attempt: Attempt, { stripe, hasCopy }: StripeRow, answers: readonly Vouched[]): Promise<number> {
+    const holders = stripe.holders.map((node, place) => (answers[place] === "missing" ? NO_HOLDER : node));
+    const struck = holders.filter((node, place) => node !== stripe.holders[place]).length;
+    if (struck > 0) await this.#record(attempt, { ...stripe, holders }, hasCopy);
+    return struck;
+  }
+
+  async #record(attempt: Attempt, stripe: Stripe, hasCopy: boolean): Promise<void> {
+    const { runtime, stripeRecords } = this.#parts;
+    const recordedAtMs = runtime.clock.wallMs();
+    await stripeRecords.write(attempt, { stripes: [{ chunk: attempt.chunk, stripe, hasCopy, recordedAtMs }] });
+  }
+
+  /**
+   * P43: gets a chunk that this replica lacks by recording the stripe of another replica that has dropped its copy. So a disk
+   * that joins needs no room for copies. False if it needs a copy after all.
+   */
+  async takeOver(wanted: ChunkAt): Promise<boolean> {
+    const { holders, maps, runtime, store, stripeRecords } = this.#parts;
+    const { chunk, owner, checksum } = wanted;
+    if (!maps.map.storage) return false;
+    return await stripeRecords.attempt(chunk, async (attempt) => {
+      const stripe = store.rowsOfChunk(chunk).length > 0 ? undefined : await this.#stripeOfOthers(wanted);
+      if (stripe === undefined) return false;
+      const answers = await holders.vouchAll(chunk, stripe, stripe.holders);
+      const held = stripe.holders.map((node, place) => (answers[place] === "held" ? node : NO_HOLDER));
+      // A silent holder is found again only where the map names it.
+      const known = holders.wantedFor(chunk, stripe);
+      const forgets = stripe.holders.some((node, place) => answers[place] === "silent" && known[place] !== node);
+      if (forgets || held.filter((node) => node !== NO_HOLDER).length < stripe.k) return false;
+      const row = { chunk, stripe: { ...stripe, holders: held }, hasCopy: false, recordedAtMs: runtime.clock.wallMs() };
+      return await stripeRecords.write(attempt, {
+        chunks: [{ chunk, owner, checksum, sizeBytes: stripe.sizeBytes }],
+        stripes: [row],
+      });
+    });
+  }
+
+  /** What the first other replica that holds the chunk has instead of a copy. */
+  async #stripeOfOthers({ chunk, owner, checksum }: ChunkAt): Promise<Stripe | undefined> {
+    const { maps, peers } = this.#parts;
+    const configuration = configurationOf(maps.map, chunkPartitionOf(maps.map, chunk));
+    const { upload, index } = partsOfId(chunk);
+    const confirm = { path: owner, upload, indexes: [index], configurations: [configuration.number], stripes: true };
+    for (const node of peers.inOrder(replicasOf(configuration))) {
+      if (node === maps.self || peers.doubtful(node)) continue;
+      try {
+        const { confirmed } = await peers.call(node, 0, { confirm }, QUORUM_PATIENCE_MS);
+        if (!confirmed || confirmed.missing.length > 0) continue;
+        const [found] = confirmed.stripes ?? [];
+        if (found === undefined || found.hasCopy) return undefined;
+        const { stripe } = found;
+        return isValidStripe(stripe) && stripe.checksum === checksum && isSameCode(stripe, maps.map.storage) ? stripe : undefined;
+      } catch (error) {
+        if (codeOf(error) === undefined) throw error;
+      }
+    }
+    return undefined;
+  }
+}
+
+function silence(node: NodeNumber = NO_HOLDER): QdfsError {
+  return new QdfsError("NODE_SILENT", node === NO_HOLDER ? "a place has no holder" : `${nodeName(node)} does not answer`);
+}

@@ -1,0 +1,145 @@
+/**
+ * Builds and connects the parts of erasure coding (P40 to P44). As a *replica* of a chunk, a DataNode records its
+ * stripe: which shards it has, and who holds them. As a *holder*, it stores shards for replicas. Without a code, all of it is
+ * idle.
+ */
+import { codeOf } from "../../base/errors.ts";
+import type { ChunkId } from "../../base/ids.ts";
+import { chunkPartitionOf, configurationOf, replicasOf } from "../../cluster/map.ts";
+import type { ChunkRow } from "../../datanode-ports.ts";
+import type { BulkHandler } from "../../ports.ts";
+import type { Recheck, StorageReport } from "../../wire/messages.ts";
+import { chunkOfShard, isShardName, NO_HOLDER } from "../../wire/stripe.ts";
+import type { CopyFault, CopyFaults } from "../health/copy-faults.ts";
+import { ShardCollector, type ShardCollectorParts } from "./shard-collector.ts";
+import { ShardStore, type ShardStoreParts } from "./shard-store.ts";
+import { StripeAudit, type StripeAuditParts } from "./stripe-audit.ts";
+import { StripeKeeper, type StripeKeeperParts } from "./stripe-keeper.ts";
+import { StripeSteps, type StripeStepsParts } from "./stripe-steps.ts";
+
+/** A node counts as busy for this time after a client has moved a chunk or a shard. */
+const BUSY_MS = 2_000;
+
+type AllParts = ShardStoreParts & ShardCollectorParts & StripeStepsParts & StripeKeeperParts & StripeAuditParts;
+export type StripesParts = Omit<AllParts, "shards" | "stripeSteps"> & { readonly copyFaults: CopyFaults };
+
+export class Stripes {
+  readonly #parts: StripesParts;
+  readonly shards: ShardStore;
+  readonly steps: StripeSteps;
+  readonly audit: StripeAudit;
+  readonly #collector: ShardCollector;
+  readonly #keeper: StripeKeeper;
+  /** The bulk plane: chunks and shards, told apart by their names. */
+  readonly bulk: BulkHandler;
+  /** Stripes that `repair` has reported, and that still lack shards. */
+  readonly #reported = new Map<ChunkId, CopyFault>();
+  #transfers = 0;
+  #busyUntilMs = 0;
+
+  constructor(parts: StripesParts) {
+    const { chunks, holders, maps, runtime } = parts;
+    const shards = new ShardStore(parts);
+    const stripeSteps = new StripeSteps(parts);
+    const isBusy = (): boolean => parts.isBusy() || runtime.clock.monotonicMs() < this.#busyUntilMs;
+    this.#parts = parts;
+    this.shards = shards;
+    this.steps = stripeSteps;
+    this.audit = new StripeAudit({ ...parts, stripeSteps });
+    this.#collector = new ShardCollector({ ...parts, shards });
+    this.#keeper = new StripeKeeper({ ...parts, stripeSteps, isBusy });
+    this.bulk = {
+      putChunk: (name, owner, body, checksum) =>
+        isShardName(name) ? shards.put(name, body) : chunks.putChunk(name, owner, body, checksum),
+      openChunk: async (name) => (isShardName(name) ? shards.open(name) : await chunks.openChunk(name)),
+      reportChunk: async (name) => {
+        if (isShardName(name)) return await shards.verify(name);
+        if (parts.stripeRecords.of(name) !== undefined) this.audit.hint([name]);
+        await chunks.reportChunk(name);
+      },
+    };
+    holders.onMissing((chunk) => this.audit.hint([chunk]));
+    shards.onBad((shard) => {
+      const chunk = chunkOfShard(shard);
+      const replicas = replicasOf(configurationOf(maps.map, chunkPartitionOf(maps.map, chunk)));
+      for (const node of replicas) holders.hint(node, { chunks: [chunk], shards: [] });
+      this.#collector.hint([shard]); // perhaps nobody needs it
+    });
+    maps.watch(() => this.#collector.lookAgain());
+  }
+
+  /** Call this regularly. */
+  tick(): void {
+    const { chunks, copyFaults, runtime } = this.#parts;
+    if (chunks.transfers !== this.#transfers) this.#busyUntilMs = runtime.clock.monotonicMs() + BUSY_MS;
+    this.#transfers = chunks.transfers;
+    for (const { work } of [this.#keeper, this.audit, this.#collector]) work.wake();
+    for (const [chunk, fault] of this.#reported) {
+      if (this.#lacksShards(chunk)) continue;
+      this.#reported.delete(chunk);
+      copyFaults.repaired(fault);
+    }
+  }
+
+  /** A DataNode is back. It may have lost shards, and may have missed hints. */
+  peerIsBack(): void {
+    this.audit.again();
+    this.#collector.lookAgain();
+    this.#keeper.hurry();
+  }
+
+  recheck({ chunks, shards }: Recheck): void {
+    this.audit.hint(chunks);
+    this.#collector.hint(shards);
+  }
+
+  /** For `qdfs repair`: has the holders read the shards of a chunk, and replaces bad ones now. */
+  async repair({ chunk, owner }: ChunkRow): Promise<void> {
+    const { copyFaults, stripeRecords } = this.#parts;
+    if (stripeRecords.of(chunk) === undefined) return;
+    const fault = { what: "chunk", path: owner, name: chunk, why: "shards of it are damaged or missing" } as const;
+    try {
+      await this.steps.check(chunk, true);
+      if (!this.#lacksShards(chunk)) return;
+      copyFaults.damaged(fault);
+      this.#reported.set(chunk, fault);
+      await this.steps.take(chunk);
+    } catch (error) {
+      if (codeOf(error) === undefined) throw error; // the keeper goes on trying
+    }
+    if (!this.#lacksShards(chunk) && this.#reported.delete(chunk)) copyFaults.repaired(fault);
+  }
+
+  #lacksShards(chunk: ChunkId): boolean {
+    return this.#parts.stripeRecords.of(chunk)?.stripe.holders.includes(NO_HOLDER) ?? false;
+  }
+
+  /** Resolves when no work is under way any more. */
+  async stop(): Promise<void> {
+    await Promise.all([this.#keeper.stop(), this.audit.work.stop(), this.#collector.work.stop()]);
+  }
+
+  /** Undefined: the map has no code, and this node has no stripe and no shard. */
+  report(): StorageReport | undefined {
+    const { maps, store, stripeRecords } = this.#parts;
+    const { shards, sizeBytes } = store.shardUsage();
+    if (!maps.map.storage && shards + this.shards.inFlight === 0 && stripeRecords.isEmpty) return undefined;
+    const { survey, waitsFor } = this.#keeper;
+    return {
+      copyBytes: survey?.copyBytes ?? 0,
+      waitingBytes: survey?.waitingBytes ?? 0,
+      codedBytes: survey?.codedBytes ?? 0,
+      restoringBytes: survey?.restoringBytes ?? 0,
+      moving: survey?.moving ?? 0,
+      unreadable: survey?.unreadable ?? 0,
+      spares: survey?.spares ?? [],
+      mapVersion: survey?.mapVersion ?? 0,
+      waitsFor,
+      shards: shards + this.shards.inFlight,
+      shardBytes: sizeBytes,
+      rebuiltBytes: this.steps.rebuiltBytes,
+      collectedBytes: this.#collector.collectedBytes,
+      collectingWaitsFor: [...this.#collector.waitsFor],
+    };
+  }
+}

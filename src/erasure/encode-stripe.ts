@@ -1,0 +1,29 @@
+/** Cuts a chunk into shards. Pure. */
+import { checksumOf, sha256 } from "../base/checksum.ts";
+import type { Stripe } from "../wire/messages.ts";
+import { NO_HOLDER, shardBytesOf } from "../wire/stripe.ts";
+import { encodeParity } from "./reed-solomon.ts";
+
+export interface EncodedStripe {
+  /** All its places are empty. */
+  readonly stripe: Stripe;
+  /** By place. Data shards are views into the chunk's bytes, where they can be. */
+  readonly shards: readonly Uint8Array[];
+}
+
+export function encodeStripe(bytes: Uint8Array, { k, m }: Pick<Stripe, "k" | "m">): EncodedStripe {
+  const sizeBytes = bytes.length;
+  const shardBytes = shardBytesOf({ k, sizeBytes });
+  const data = Array.from({ length: k }, (_, place) => {
+    const part = bytes.subarray(place * shardBytes, (place + 1) * shardBytes);
+    if (part.length === shardBytes) return part;
+    const filled = new Uint8Array(shardBytes);
+    filled.set(part);
+    return filled;
+  });
+  const parity = Array.from({ length: m }, () => new Uint8Array(shardBytes));
+  encodeParity(data, parity);
+  const shards = [...data, ...parity];
+  const [checksums, holders] = [shards.map(checksumOf), shards.map(() => NO_HOLDER)];
+  return { stripe: { k, m, sizeBytes, checksum: checksumOf(bytes), digest: sha256(bytes), checksums, holders }, shards };
+}

@@ -1,0 +1,62 @@
+import { expect, test } from "bun:test";
+import { QdfsError } from "../../src/base/errors.ts";
+import { encodeStripe } from "../../src/erasure/encode-stripe.ts";
+import { readStripe } from "../../src/erasure/read-stripe.ts";
+import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
+
+const CHUNK = Uint8Array.from({ length: 1_001 }, (_, at) => at * 31);
+const { stripe, shards } = encodeStripe(CHUNK, { k: 4, m: 2 });
+
+/** Reads the chunk. `faults` says by place what goes wrong. */
+async function read(faults = {}, { doubtful = [], of = stripe } = {}) {
+  const runtime = new FakeRuntime(1);
+  const [asked, bad, late] = [[], [], []];
+  const fetch = async (place, allocate) => {
+    asked.push(place);
+    const fault = faults[place];
+    if (fault === "NOT_FOUND" || fault === "NODE_UNREACHABLE") throw new QdfsError(fault, fault);
+    const bytes = allocate(shards[place].length);
+    if (fault === "late") await new Promise(() => late.push(bytes));
+    bytes.set(shards[place]);
+    if (fault === "damaged") bytes[3] ^= 1;
+    return bytes;
+  };
+  const source = {
+    timers: runtime.timers,
+    hedgeMs: 100,
+    fetch,
+    isDoubtful: (at) => doubtful.includes(at),
+    onBad: (at) => bad.push(at),
+  };
+  const result = await runtime.until(
+    readStripe("c", of, source).catch(({ code }) => code),
+    10_000,
+  );
+  for (const bytes of late) bytes.fill(0xff);
+  return { result, asked, bad };
+}
+
+test("a whole stripe is read from its data shards alone", async () => {
+  expect(await read()).toEqual({ result: CHUNK, asked: [0, 1, 2, 3], bad: [] });
+});
+
+test("parity replaces a missing and a damaged shard, and both are reported", async () => {
+  expect(await read({ 0: "NOT_FOUND", 3: "damaged" })).toEqual({ result: CHUNK, asked: [0, 1, 2, 3, 4, 5], bad: [0, 3] });
+});
+
+test("a late shard is replaced, and its transfer cannot spoil the result", async () => {
+  expect(await read({ 1: "late" })).toEqual({ result: CHUNK, asked: [0, 1, 2, 3, 4], bad: [] });
+});
+
+test("a holder that is probably down is not asked while others suffice", async () => {
+  expect(await read({}, { doubtful: [2] })).toEqual({ result: CHUNK, asked: [0, 1, 3, 4], bad: [] });
+});
+
+test("a chunk counts as lost only if more than m shards are certainly gone", async () => {
+  expect((await read({ 0: "NOT_FOUND", 1: "damaged", 5: "NODE_UNREACHABLE" })).result).toBe("QUORUM_UNAVAILABLE");
+  expect((await read({ 0: "NOT_FOUND", 1: "damaged", 5: "NOT_FOUND" })).result).toBe("CORRUPT");
+});
+
+test("shards that match their list, but do not give the chunk, are refused", async () => {
+  expect((await read({}, { of: { ...stripe, checksum: "xxh3:0000000000000000" } })).result).toBe("CORRUPT");
+});
