@@ -5,11 +5,11 @@ import { untilEmpty } from "../../src/cli/leave.ts";
 import { Output } from "../../src/cli/output/output.ts";
 import type { StatusReply } from "../../src/wire/messages.ts";
 import { Standing } from "../../src/wire/messages.ts";
-import { attributesOf } from "../doctor/fakes.ts";
+import { observationsOf } from "../doctor/fakes.ts";
 
 /** dn-4 is being drained. */
 function draining(partitions: number): StatusReply {
-  const { status } = attributesOf({ statuses: { 4: { partitions } } });
+  const { status } = observationsOf({ statuses: { 4: { partitions } } });
   if (status === undefined) throw new Error("the SuperNode answers");
   const nodes = status.nodes.map((row) =>
     row.node.number === 4 ? { ...row, node: { ...row.node, standing: Standing.DRAINING } } : row,

@@ -1,10 +1,10 @@
 /** What the page says about made-up clusters. */
 import { expect, test } from "bun:test";
 import { statusOf } from "../../src/console/status.ts";
-import { attributesOf } from "../doctor/fakes.ts";
+import { observationsOf } from "../doctor/fakes.ts";
 
 test("a dead DataNode: what is wrong once, what it costs, and the commands without their comments", () => {
-  const status = statusOf(attributesOf({ dead: [2] }));
+  const status = statusOf(observationsOf({ dead: [2] }));
   expect(status.headline.sentence).toBe("All files can be read and written, but dn-2 does not answer.");
   expect(status.findings).toMatchObject([
     {
@@ -33,23 +33,23 @@ test("a dead DataNode: what is wrong once, what it costs, and the commands witho
 });
 
 test("what only a SuperNode knows is unknown without one, and never zero", () => {
-  const { stored, backedUpAtMs, nodes } = statusOf(attributesOf({ headless: true }));
+  const { stored, backedUpAtMs, nodes } = statusOf(observationsOf({ headless: true }));
   expect([stored, backedUpAtMs]).toEqual([null, null]);
   expect(nodes[0]).toMatchObject({ severity: "note", opsPerSec: null, behind: null, usedBytes: null, leads: null });
 });
 
 test("all is well only if nothing is wrong", () => {
-  expect(statusOf(attributesOf()).headline).toMatchObject({ severity: "note", short: "All well" });
+  expect(statusOf(observationsOf()).headline).toMatchObject({ severity: "note", short: "All well" });
   const raised = [{ node: 2, alarm: { kind: "unreadable", count: 1, words: ["disk I/O error"] } }];
-  const { headline } = statusOf(attributesOf({ status: { raised } }));
+  const { headline } = statusOf(observationsOf({ status: { raised } }));
   expect(headline).toEqual({ severity: "critical", short: "1 problem", sentence: "All files can be read and written." });
 });
 
 test("what would stop includes files that cannot be written now, and could not be read then", () => {
-  expect(statusOf(attributesOf({ full: [1], dead: [2] })).nodes[2]?.ifItDied).toBe("3 partitions would stop");
+  expect(statusOf(observationsOf({ full: [1], dead: [2] })).nodes[2]?.ifItDied).toBe("3 partitions would stop");
 });
 
 test("names of machines are not changed", () => {
-  const [finding] = statusOf(attributesOf({ nodes: 4, hosts: ["alpha", "alpha", "beta", "beta"] })).findings;
+  const [finding] = statusOf(observationsOf({ nodes: 4, hosts: ["alpha", "alpha", "beta", "beta"] })).findings;
   expect(finding?.details[0]).toStartWith("alpha (dn-1 and dn-2): ");
 });

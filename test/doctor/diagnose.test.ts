@@ -14,9 +14,9 @@ import type { KnownAccount } from "../../src/doctor/observations.ts";
 import { FREE_BYTES_MIN, LOW_SPACE_BYTES } from "../../src/limits.ts";
 import { statusReply } from "../../src/supernode/status.ts";
 import { NodeState, SecurityMode } from "../../src/wire/messages.ts";
-import { attributesOf, mapOf, single, type World } from "./fakes.ts";
+import { mapOf, observationsOf, single, type World } from "./fakes.ts";
 
-const findings = (world: World) => diagnose(attributesOf(world));
+const findings = (world: World) => diagnose(observationsOf(world));
 const kinds = (world: World) => findings(world).map(({ kind, severity }) => `${severity} ${kind}`);
 
 function found(world: World, kind: string): DoctorFinding {
@@ -69,14 +69,14 @@ describe("what the death of a machine would cost", () => {
   const shared = { nodes: 5, hosts: ["a", "a", "b", "c", "d"] };
 
   test("is counted in partitions and files, beside what one DataNode's death costs", () => {
-    const [a, b] = hostRows(attributesOf(shared));
+    const [a, b] = hostRows(observationsOf(shared));
     expect(a).toMatchObject({
       hostId: "a",
       nodes: ["dn-1", "dn-2"],
       ifItDied: { unreadable: 2, unwritable: 2, unreadableFiles: 20, unwritableFiles: 20, lost: 0 },
     });
     expect(b?.ifItDied.words).toBe("fewer copies, nothing else");
-    expect(hostRows(attributesOf({ ...shared, headless: true }))[0]?.ifItDied.unreadableFiles).toBeNull();
+    expect(hostRows(observationsOf({ ...shared, headless: true }))[0]?.ifItDied.unreadableFiles).toBeNull();
   });
 
   test("is a note that names the machine's DataNodes, and the cluster stays healthy", () => {
@@ -91,27 +91,27 @@ describe("what the death of a machine would cost", () => {
 
   test("is left out if every DataNode has its own machine, or no machine is known", () => {
     expect(kinds({ hosts: ["a", "b", "c", "d"] })).toEqual([]);
-    expect(hostRows(attributesOf())).toEqual([]);
+    expect(hostRows(observationsOf())).toEqual([]);
   });
 });
 
 describe("the newest backup", () => {
-  const WALL_MS = attributesOf().wallMs;
+  const WALL_MS = observationsOf().wallMs;
 
   test("is shown with its age and the command that makes another one", () => {
     const world = { status: { backedUpAtMs: WALL_MS - 3 * 3_600_000 } };
-    expect(backupAge(attributesOf(world))).toEqual({
+    expect(backupAge(observationsOf(world))).toEqual({
       ageMs: 10_800_000,
       words: "the SuperNode's state was last backed up 3 h ago",
       make: "qdfs backup FILE",
     });
-    expect(backupAge(attributesOf({ status: { backedUpAtMs: WALL_MS + 5_000 } }))?.ageMs).toBe(0); // its clock is ahead
+    expect(backupAge(observationsOf({ status: { backedUpAtMs: WALL_MS + 5_000 } }))?.ageMs).toBe(0); // its clock is ahead
   });
 
   test("that was never made is reported, but is not a problem", () => {
-    expect(backupAge(attributesOf())?.words).toContain("no backup of");
+    expect(backupAge(observationsOf())?.words).toContain("no backup of");
     expect(isHealthy(findings({}))).toBe(true);
-    expect(backupAge(attributesOf({ headless: true }))).toBeUndefined();
+    expect(backupAge(observationsOf({ headless: true }))).toBeUndefined();
   });
 });
 
@@ -152,7 +152,7 @@ describe("the diagnosis", () => {
   });
 
   test("a node is started again on its disk and at its place, so that no data moves", () => {
-    const observations = attributesOf({ dead: [2] });
+    const observations = observationsOf({ dead: [2] });
     const nodes = observations.map.nodes.map((node) => (node.number === 2 ? { ...node, zone: "rack 1", weight: 2 } : node));
     const fix = diagnose({ ...observations, map: { ...observations.map, nodes } }).find(({ kind }) => kind === "node-down")?.fix;
     expect(fix?.[0]).toBe(
@@ -207,7 +207,7 @@ describe("the diagnosis", () => {
   });
 
   test("a node that hangs, one that the SuperNode does not hear, and one that flaps", () => {
-    const observations = attributesOf({ dead: [2] });
+    const observations = observationsOf({ dead: [2] });
     const status = observations.status;
     if (status === undefined) throw new Error("no status");
     const heard = status.nodes.map((one) => ({ ...one, node: { ...one.node, state: NodeState.UP } }));
@@ -215,7 +215,7 @@ describe("the diagnosis", () => {
       "node-unreachable",
     );
     const unheard = status.nodes.map((one) => ({ ...one, node: { ...one.node, state: NodeState.SUSPECT } }));
-    expect(diagnose({ ...attributesOf(), status: { ...status, nodes: unheard } }).map(({ kind }) => kind)).toContain(
+    expect(diagnose({ ...observationsOf(), status: { ...status, nodes: unheard } }).map(({ kind }) => kind)).toContain(
       "node-unheard",
     );
     const flapping = found({ statuses: { 3: { flaps: 5, heldForMs: 20_000 } } }, "node-flapping");
@@ -234,7 +234,7 @@ describe("the diagnosis", () => {
   });
 
   test("a new SuperNode only asks DataNodes that have an address", () => {
-    const observations = attributesOf({ headless: true });
+    const observations = observationsOf({ headless: true });
     const nodes = observations.map.nodes.map((node) => (node.number === 1 ? { ...node, grpc: NO_ADDRESS } : node));
     const fix = diagnose({ ...observations, map: { ...observations.map, nodes } }).find(
       ({ kind }) => kind === "supernode-down",
@@ -244,7 +244,7 @@ describe("the diagnosis", () => {
   });
 
   test("a new SuperNode of a secure cluster needs the recovery key", () => {
-    const observations = attributesOf({ headless: true });
+    const observations = observationsOf({ headless: true });
     const map = {
       ...observations.map,
       supernodes: ["127.0.0.1:7000"],
@@ -336,7 +336,7 @@ describe("the diagnosis", () => {
       joint: [],
     };
     const none = { rebalance: null, adaptive: null, insecure: null, isExposed: false, standstillMs: 0, backedUpAtMs: 0 };
-    const { alarms } = statusReply({ map: attributesOf().map, ...about, ...none, own: ["the audit log cannot be written"] });
+    const { alarms } = statusReply({ map: observationsOf().map, ...about, ...none, own: ["the audit log cannot be written"] });
     const { severity, what } = found({ status: { alarms } }, "supernode-alarm");
     expect([severity, what]).toEqual(["warning", "alarm for the SuperNode: the audit log cannot be written"]);
   });
@@ -363,7 +363,7 @@ describe("the diagnosis", () => {
   });
 
   test("DataNodes that keep the others from using new formats are named, with the commands that start them again", () => {
-    const observations = attributesOf();
+    const observations = observationsOf();
     const nodes = observations.map.nodes.map((node) => ({ ...node, format: node.number === 2 ? 0 : 2 }));
     const found = diagnose({ ...observations, map: { ...observations.map, nodes } }).find(({ kind }) => kind === "format-waits");
     expect(found?.what).toContain("as soon as dn-2 is upgraded");
@@ -393,9 +393,9 @@ describe("the diagnosis", () => {
       token("dn-1", { unused: 100, role: "datanode" }),
     ];
     const s3 = { accessKey: "AK", secret: NO_BYTES };
-    const [ofS3] = diagnose({ ...attributesOf(), accounts: [{ ...token("camera", { days: 30, left: 2 }), s3 }] });
+    const [ofS3] = diagnose({ ...observationsOf(), accounts: [{ ...token("camera", { days: 30, left: 2 }), s3 }] });
     expect(ofS3?.fix[0]).toStartWith("qdfs token create --s3 --role writer --prefix /a ");
-    const found = diagnose({ ...attributesOf(), accounts });
+    const found = diagnose({ ...observationsOf(), accounts });
     expect(found.map(({ severity, kind, what, examples }) => [severity, kind, examples.join() || what])).toEqual([
       ["warning", "token-ends", "the token year expires in 13 d"],
       ["warning", "token-ends", "the token month-ends expires in 2 d"],
@@ -415,7 +415,7 @@ describe("the diagnosis", () => {
   });
 
   test("each server has a row with the cost of its death", () => {
-    const rows = healthRows(attributesOf({ dead: [2] }));
+    const rows = healthRows(observationsOf({ dead: [2] }));
     expect(rows.map(({ id, state }) => `${id} ${state}`)).toEqual([
       "SuperNode s:7000 up",
       "dn-1 up",

@@ -75,7 +75,7 @@ export function single(nodes: readonly number[], w: number, r: number): Configur
   return { number: 1, sets: [{ nodes, w, r }] };
 }
 
-export function attributesOf(world: World = {}): Observations {
+export function observationsOf(world: World = {}): Observations {
   const map = mapOf(world);
   const { dead = [], answers = {}, headless = false } = world;
   return {

@@ -5,10 +5,10 @@ import { diagnose } from "../../src/doctor/diagnose.ts";
 import { headline } from "../../src/doctor/headline.ts";
 import { answering } from "../../src/doctor/observations.ts";
 import { Standing } from "../../src/wire/messages.ts";
-import { attributesOf, type World } from "./fakes.ts";
+import { observationsOf, type World } from "./fakes.ts";
 
 function said(world: World): readonly [string, string] {
-  const observations = attributesOf(world);
+  const observations = observationsOf(world);
   const { severity, sentence } = headline(observations.map, answering(observations), observations.status, observations.files);
   return [severity, sentence];
 }
@@ -27,7 +27,7 @@ describe("the sentence about a cluster", () => {
   test("does not say that all files can be read if one has no copy, or may have none", () => {
     const files = { checked: 1, isAll: true, thin: [{ path: "/big", copies: 0, n: 3, lacking: [] }], sameNames: [] };
     expect(said({ files })).toEqual(["critical", "1 file cannot be read: chunks are missing."]);
-    const observations = attributesOf({});
+    const observations = observationsOf({});
     const status = observations.status && {
       ...observations.status,
       raised: [{ node: 1, alarm: { kind: "corrupt", count: 1, words: [] } }],
@@ -51,7 +51,7 @@ describe("the sentence about a cluster", () => {
 
   test("names a DataNode that was declared dead only while files cannot be used without it", () => {
     const declared = (world: World) => {
-      const { map, ...observations } = attributesOf({ dead: [3], ...world });
+      const { map, ...observations } = observationsOf({ dead: [3], ...world });
       const nodes = map.nodes.map((node) => (node.number === 3 ? { ...node, standing: Standing.DEAD } : node));
       return headline({ ...map, nodes }, answering({ map, ...observations }), observations.status).sentence;
     };
@@ -66,7 +66,7 @@ describe("the sentence about a cluster", () => {
 
 describe("findings for people", () => {
   test("name a dead DataNode once, with all that follows from it and each command once", () => {
-    const [first, ...others] = byCause(diagnose(attributesOf({ dead: [2] })));
+    const [first, ...others] = byCause(diagnose(observationsOf({ dead: [2] })));
     expect(first).toMatchObject({
       kind: "node-down",
       severity: "warning",
@@ -85,6 +85,6 @@ describe("findings for people", () => {
   });
 
   test("are as severe as the worst consequence", () => {
-    expect(byCause(diagnose(attributesOf({ nodes: 3, dead: [1, 3] })))[0]).toMatchObject({ severity: "critical", count: 2 });
+    expect(byCause(diagnose(observationsOf({ nodes: 3, dead: [1, 3] })))[0]).toMatchObject({ severity: "critical", count: 2 });
   });
 });

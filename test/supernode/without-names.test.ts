@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import type { Grant } from "../../src/ports.ts";
 import { statusWithoutNames, withoutNames } from "../../src/supernode/without-names.ts";
-import { attributesOf } from "../doctor/fakes.ts";
+import { observationsOf } from "../doctor/fakes.ts";
 
 const NAMES = "chunk 0123456789abcdef-0 of /secret/plan is not repaired yet";
 const OF_NODE = "the disk is full";
@@ -16,7 +16,7 @@ const seen = {
   incomplete: `not settled in time: ${NAMES}`,
   rebalance: REBALANCE,
 };
-const { status } = attributesOf({ status: seen });
+const { status } = observationsOf({ status: seen });
 if (status === undefined) throw new Error("there is no status");
 
 const guest = (prefix: string): Grant => ({ name: "guest", role: "reader", prefixes: [prefix] });

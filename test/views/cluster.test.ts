@@ -1,10 +1,10 @@
 /** What is news about a cluster. */
 import { expect, test } from "bun:test";
 import { clusterNews } from "../../src/views/cluster.ts";
-import { attributesOf, type World } from "../doctor/fakes.ts";
+import { observationsOf, type World } from "../doctor/fakes.ts";
 
 function newsOf(world: World): object {
-  const { status } = attributesOf(world);
+  const { status } = observationsOf(world);
   if (status === undefined) throw new Error("a SuperNode answers");
   return clusterNews(status);
 }

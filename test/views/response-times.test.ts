@@ -1,7 +1,7 @@
 /** Which DataNode is slow, and what another quorum would cost, from what the DataNodes measure of each other. */
 import { expect, test } from "bun:test";
 import { responseTimes, timesAsSeenBy, timesWith } from "../../src/views/response-times.ts";
-import { attributesOf, type World } from "../doctor/fakes.ts";
+import { observationsOf, type World } from "../doctor/fakes.ts";
 
 const SLOW = 3;
 
@@ -17,7 +17,7 @@ function clusterWith(world: World = {}) {
       acceptDeviationMs: 0,
     }));
   const statuses = Object.fromEntries(numbers.map((number) => [number, { peers: seenBy(number) }]));
-  const { map, status } = attributesOf({ statuses, ...world });
+  const { map, status } = observationsOf({ statuses, ...world });
   if (status === undefined) throw new Error("a SuperNode answers");
   return { map, nodes: status.nodes };
 }
@@ -45,6 +45,6 @@ test("nothing is said about a quorum that cannot be served now, or has too few D
   expect(times({ w: 3, r: 1 })).toEqual({ readMs: expect.any(Number), writeMs: null });
   const unknown = { readMs: null, writeMs: null };
   expect(timesWith(map, nodes, 5)({ w: 3, r: 3 })).toEqual(unknown);
-  const { map: quiet, status } = attributesOf();
+  const { map: quiet, status } = observationsOf();
   expect(timesWith(quiet, status?.nodes ?? [], 3)({ w: 2, r: 2 })).toEqual(unknown);
 });

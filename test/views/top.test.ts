@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { orderAfter, topLines, topOf } from "../../src/views/top.ts";
 import type { Series } from "../../src/wire/messages.ts";
-import { attributesOf } from "../doctor/fakes.ts";
+import { observationsOf } from "../doctor/fakes.ts";
 
 const GIB = 2 ** 30;
 const LOAD: Series = {
@@ -25,7 +25,7 @@ function topWith(dead: readonly number[]) {
     2: { opsPerSec: 1_234.5 },
     3: { peers: [timesOf(1, 2.5), timesOf(2, 80)] },
   };
-  const { map, status } = attributesOf({ dead, statuses });
+  const { map, status } = observationsOf({ dead, statuses });
   if (status === undefined) throw new Error("a SuperNode answers");
   const event = { serial: 7, atMs: 1_700_000_000_000, kind: "node-down", node: 4, words: "dn-4 is down", severity: "warning" };
   return topOf({
@@ -51,7 +51,7 @@ test("the screen says how the cluster is, how fast, and what one more failure wo
 });
 
 test("a disk is full as soon as nothing more fits, whoever fills it", () => {
-  const { map, status } = attributesOf({ statuses: { 1: { usedBytes: GIB, capacityBytes: 100 * GIB, freeBytes: 2 ** 20 } } });
+  const { map, status } = observationsOf({ statuses: { 1: { usedBytes: GIB, capacityBytes: 100 * GIB, freeBytes: 2 ** 20 } } });
   if (status === undefined) throw new Error("a SuperNode answers");
   const history = { stepMs: 5_000, endMs: 0, series: [LOAD] };
   const top = topOf({ map, failuresTolerated: 1, status, history, events: [], wallMs: 0 });

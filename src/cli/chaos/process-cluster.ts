@@ -182,14 +182,14 @@ export class ProcessCluster implements ClusterUnderTest {
     const { dir, log } = this.#options;
     const role = name === SUPERNODE ? "supernode" : "datanode";
     const dataDir = this.fillable.includes(name) && this.#disk !== undefined ? join(this.#disk.path, "data") : join(dir, name);
-    const { command, port, args: placeArgs, address } = await this.#network.host(name, (port) => child.serving?.[port]);
+    const { command, port, args: hostArgs, address } = await this.#network.host(name, (port) => child.serving?.[port]);
     const child: ChildServer = new ChildServer({
       role,
       name,
       port,
       samePorts: false,
       command,
-      args: ["--data", dataDir, ...(role === "supernode" ? ["--insecure"] : []), ...placeArgs, ...args],
+      args: ["--data", dataDir, ...(role === "supernode" ? ["--insecure"] : []), ...hostArgs, ...args],
       parent: "chaos",
       say: (written, server) => {
         const line = `${server}: ${written}`;

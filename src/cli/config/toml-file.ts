@@ -20,7 +20,7 @@ export interface TomlFile {
 export function readTomlFile(file: string): TomlFile {
   const text = readSmallFile(file);
   const lines = text.split("\n");
-  const placeAfter = (isBefore: (root: Table) => boolean): string => {
+  const locationAfter = (isBefore: (root: Table) => boolean): string => {
     const last = lines.findLastIndex((_, index) => {
       const root = parseIfValid(`${lines.slice(0, index + 1).join("\n")}\n`);
       return root !== undefined && isBefore(root);
@@ -28,12 +28,12 @@ export function readTomlFile(file: string): TomlFile {
     return `${file}:${last + 2}`;
   };
   try {
-    return { root: parse(text), locationOf: (keys) => placeAfter((root) => valueAt(root, keys) === undefined) };
+    return { root: parse(text), locationOf: (keys) => locationAfter((root) => valueAt(root, keys) === undefined) };
   } catch (error) {
     // The parser quotes what it has found, and that may be a token.
     const why = messageOf(error).replace(/^TOML Parse error: |: ".*$/gs, "");
     const hint = lines.some((line) => UNQUOTED.test(line)) ? 'text needs straight quotes, as in host = "10.0.0.1"' : undefined;
-    throw new QdfsError("BAD_USAGE", `${placeAfter(() => true)}: this is not valid TOML: ${why}`, hint ? { hint } : {});
+    throw new QdfsError("BAD_USAGE", `${locationAfter(() => true)}: this is not valid TOML: ${why}`, hint ? { hint } : {});
   }
 }
 

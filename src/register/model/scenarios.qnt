@@ -246,8 +246,7 @@ module scenarios {
   /// A read returned the value that 1 holds and 3 held, while W is all three.
   action initSurvivorsTooFew = {
     val t = begin(weak("survivors-too-few", { ...SOUND, dead: Set(3),
-      configurations: replacing({ nodes: Set(1, 2, 3), w: 3, r: 2 }, { nodes: Set(1, 2, 4), w: 2, r: 2 }) }), Map(2 ->
-      operation(Put, 2)))
+      configurations: replacing({ nodes: Set(1, 2, 3), w: 3, r: 2 }, { nodes: Set(1, 2, 4), w: 2, r: 2 }) }), Map(2 -> operation(Put, 2)))
     s' = { ...standingAt(t, 1, LIVE, Set(1, 3)), acknowledged: [], hints: Set(),
       replicas: standingAt(t, 1, LIVE, Set(1, 3)).replicas.keys().mapBy(n =>
         { ...standingAt(t, 1, LIVE, Set(1, 3)).replicas.get(n), chosen: false }) }

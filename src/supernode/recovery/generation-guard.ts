@@ -53,7 +53,8 @@ export class GenerationGuard {
   /** A member reports the generation and incarnation that it follows. */
   heard(generation: number, incarnation: string): void {
     const own = this.#map();
-    const goesByOther = incarnation !== "" && incarnation !== own.lives?.at(-1)?.id; // an earlier incarnation may have issued a map that we lack
+    // An earlier incarnation may have issued a map that we lack.
+    const goesByOther = incarnation !== "" && incarnation !== own.lives?.at(-1)?.id;
     if (generation > own.generation || (generation === own.generation && goesByOther)) void this.#look();
   }
 
