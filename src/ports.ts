@@ -186,8 +186,16 @@ export interface Caller {
    * allowed, because the cluster is open, or only becoming secure.
    */
   readonly grant?: Grant | undefined;
+  /** With what it has proved that. Set together with `grant`. */
+  readonly proved?: Proved | undefined;
   /** Writes into the audit log of this server what the caller has done, or was refused. Undefined: there is no such log. */
   readonly note?: ((event: AuditEvent) => void) | undefined;
+}
+
+/** The id of a key (access/keys.ts), and the owner of an S3 key for whom its holder speaks; empty: for itself. */
+export interface Proved {
+  readonly keyId: string;
+  readonly owner: string;
 }
 
 /** What a caller did, or wanted to do. */
@@ -250,6 +258,12 @@ export interface Gate {
    * @throws QdfsError ACCESS_DENIED
    */
   callerOf(authorization: string | null, address: string): Caller;
+  /**
+   * A control call waits for this before `callerOf`. If the caller is unknown, the server makes sure that its accounts are the
+   * newest ones. Undefined: there is nothing to wait for.
+   * @throws QdfsError SUPERSEDED: it cannot find that out
+   */
+  catchUpFor?(authorization: string | null): Promise<void> | undefined;
   /** What newcomers need besides the CA. Anybody can read it. Must fit into JSON. */
   introduction?(): Readonly<Record<string, unknown>>;
 }

@@ -13,6 +13,7 @@ import type {
   ListKind,
   NamePage,
   NamesRequest,
+  StoredVote,
 } from "./wire/messages.ts";
 
 /** An incarnation of a disk, and the highest commit count that it has reported. */
@@ -20,7 +21,7 @@ export type Heard = Pick<HeardDisk, "run" | "commits">;
 
 // -------------------------------------------------------------------------------------- stable storage
 
-/** Keeps the newest cluster map, which is all that a SuperNode must never forget. */
+/** Keeps all that a SuperNode must never forget: the newest map that it knows to be in force, and its vote. */
 export interface MapStore {
   /** The last saved map; undefined: none was ever saved. @throws QdfsError DATA_DIR_UNUSABLE (it is damaged) */
   load(): ClusterMap | undefined;
@@ -29,6 +30,10 @@ export interface MapStore {
    * @throws QdfsError STORAGE_FULL (the old map stays), DATA_DIR_UNUSABLE
    */
   save(map: ClusterMap): Promise<void>;
+  /** The last saved vote (P25). A backup has none. @throws QdfsError DATA_DIR_UNUSABLE */
+  loadVote(): StoredVote;
+  /** Like `save`. Only for a cluster that has had several SuperNodes. */
+  saveVote(vote: StoredVote): Promise<void>;
   /**
    * `load` returns a restored backup. It may be older than maps issued since, so no map may be based on it alone (P17).
    * False after `save`.
@@ -41,6 +46,8 @@ export interface MapStore {
 export interface BackupSource {
   /** Returns a new backup and records the time. @throws QdfsError STORAGE_FULL, DATA_DIR_UNUSABLE */
   backup(wallMs: number): Uint8Array;
+  /** Records the time of a backup that another SuperNode has made. @throws QdfsError like `backup` */
+  noteBackup(wallMs: number): void;
   /** When the last backup was made, Unix epoch; 0: never, as far as this disk knows. */
   readonly backedUpAtMs: number;
 }
@@ -59,6 +66,10 @@ export interface EventStore {
    * @throws QdfsError STORAGE_FULL …
    */
   add(event: Omit<ClusterEvent, "serial">): Promise<void>;
+  /** Puts events of another SuperNode in place of all own ones from their first serial number on. @throws QdfsError like `add` */
+  replace(events: readonly ClusterEvent[]): void;
+  /** The serial number of the newest event; 0: there is none. */
+  readonly last: number;
   /** The matching events among the newest EVENTS_KEPT_MAX, the oldest first. */
   find(request: EventsRequest): readonly ClusterEvent[];
   close(): void;

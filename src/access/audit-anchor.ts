@@ -39,6 +39,11 @@ export class AuditAnchor {
     await this.#sendNow();
   }
 
+  /** Stops without sending. */
+  cancel(): void {
+    this.#cancel();
+  }
+
   #sendLater(): void {
     this.#cancel = this.#runtime.timers.after(EVERY_MS, () => {
       this.#sendLater();

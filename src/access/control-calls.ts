@@ -2,10 +2,12 @@
  * The table of the control plane: a row for each call of the .proto files. The carriers, the clients' stubs and the fronts of the
  * servers are derived from it. A call is handled by the method of the same name of `SuperNode` or `DataNode`.
  */
+
 import type { QdfsError } from "../base/errors.ts";
 import { type AccessRole, nodeName, type Path } from "../base/ids.ts";
 import { SECURITY_MODES } from "../cluster/accounts.ts";
 import { formatQuorum } from "../cluster/quorum-spec.ts";
+import { superNodeName } from "../cluster/supernodes.ts";
 import type { AuditEvent, Caller } from "../ports.ts";
 import { type AnswerOf, type CallName, methodOf, type RequestOf } from "../wire/calls.ts";
 import { type Paging, taggedPages } from "../wire/known-pages.ts";
@@ -24,6 +26,10 @@ interface ControlCall<Request, Answer> {
   readonly mapIn?: (answer: Answer) => ClusterMap | null;
   /** The entries of an answer are only sent if the caller does not have them. */
   readonly paging?: Paging<Request, Answer>;
+  /** Only the leader can answer, so the other SuperNodes pass the call on to it. */
+  readonly forLeader?: true | ((request: Request) => boolean);
+  /** The request can have a map. */
+  readonly isLarge?: true;
 }
 
 /** The commands by LeaveStep. */
@@ -41,32 +47,63 @@ export const CONTROL_CALLS: { readonly [Name in CallName]: ControlCall<RequestOf
   purge: { roles: ADMINS }, // the DataNode audits it itself, because that depends on how far the purge is
 
   // SuperNodes
-  join: { roles: DATANODES, mapIn: ({ map }) => map },
-  heartbeat: { roles: DATANODES, mapIn: ({ map }) => map },
+  join: { roles: DATANODES, forLeader: true, mapIn: ({ map }) => map },
+  heartbeat: { roles: DATANODES, forLeader: true, mapIn: ({ map }) => map },
   list: { roles: READERS, audit: reading("list"), paging: taggedPages() },
   names: { roles: READERS, audit: reading("list"), paging: taggedPages() },
   watch: { roles: READERS, audit: reading("watch") },
-  usage: { roles: READERS, audit: reading("usage") },
-  status: { roles: READERS },
-  history: { roles: READERS },
-  events: { roles: READERS },
-  backup: { roles: ADMINS, command: () => "backup" },
+  usage: { roles: READERS, forLeader: ({ reclaimable = false }) => reclaimable, audit: reading("usage") },
+  status: { roles: READERS, forLeader: true },
+  history: { roles: READERS, forLeader: true },
+  events: { roles: READERS, forLeader: true },
+  backup: { roles: ADMINS, forLeader: true, command: () => "backup" },
   leave: {
     roles: ADMINS,
+    forLeader: true,
     command: ({ dryRun, step, node }) => (dryRun ? undefined : `${LEAVE_COMMANDS[step]} ${nodeName(node)}`),
   },
-  setQuorum: { roles: ADMINS, command: (request) => (request.dryRun ? undefined : `quorum set ${formatQuorum(request)}`) },
-  enroll: { roles: ["newcomer"] },
-  addAccount: { roles: ADMINS, command: formatTokenCreate },
-  removeAccount: { roles: ADMINS, command: ({ name }) => `token revoke ${name}` },
+  setQuorum: {
+    roles: ADMINS,
+    forLeader: true,
+    command: (request) => (request.dryRun ? undefined : `quorum set ${formatQuorum(request)}`),
+  },
+  enroll: { roles: ["newcomer"], forLeader: true },
+  addAccount: { roles: ADMINS, forLeader: true, command: formatTokenCreate },
+  removeAccount: { roles: ADMINS, forLeader: true, command: ({ name }) => `token revoke ${name}` },
   signingKeys: { roles: ["gateway"], paging: taggedPages() },
   setSecurity: {
     roles: ADMINS,
+    forLeader: true,
     command: ({ mode }) => `security ${Object.keys(SECURITY_MODES).find((name) => SECURITY_MODES[name] === mode)}`,
   },
+  removeSuperNode: {
+    roles: ADMINS,
+    forLeader: true,
+    command: ({ dryRun, number }) => (dryRun ? undefined : `remove ${superNodeName(number)}`),
+  },
   // These two are made by whoever first uses a feature that needs them.
-  raiseStoreLevel: { roles: [...WRITERS, "gateway"], audit: ({ level }) => ({ what: `raise the store level to ${level}` }) },
-  requireEncryption: { roles: [...WRITERS, "gateway"], audit: () => ({ what: "let only encrypted DataNodes join" }) },
+  raiseStoreLevel: {
+    roles: [...WRITERS, "gateway"],
+    forLeader: true,
+    audit: ({ level }) => ({ what: `raise the store level to ${level}` }),
+  },
+  requireEncryption: {
+    roles: [...WRITERS, "gateway"],
+    forLeader: true,
+    audit: () => ({ what: "let only encrypted DataNodes join" }),
+  },
+
+  // Among SuperNodes
+  joinSuperNode: {
+    roles: SUPERNODES,
+    forLeader: true,
+    audit: ({ dryRun, member }) => (dryRun ? undefined : { what: `join of the SuperNode at ${member.address}` }),
+    mapIn: ({ map }) => map,
+  },
+  vote: { roles: SUPERNODES, mapIn: ({ inForce }) => inForce ?? null },
+  lead: { roles: SUPERNODES, isLarge: true, mapIn: ({ inForce }) => inForce ?? null },
+  confirm: { roles: SUPERNODES, mapIn: ({ map }) => map },
+  forward: { roles: SUPERNODES }, // the call in it is checked and audited as that of its first caller
 };
 
 function reading(what: string): (request: { readonly prefix: Path }) => Omit<AuditEvent, "outcome"> {
@@ -76,6 +113,11 @@ function reading(what: string): (request: { readonly prefix: Path }) => Omit<Aud
 function formatTokenCreate({ account: { role, name, prefixes, s3 } }: AddAccountRequest): string {
   const rights = `--role ${role} --prefix ${prefixes.join(" --prefix ")}`;
   return `token create ${role === "newcomer" ? "--node" : `${s3 ? "--s3 " : ""}${rights}`} --name ${name}`;
+}
+
+export function isForLeader<Name extends CallName>(name: Name, request: RequestOf<Name>): boolean {
+  const { forLeader } = CONTROL_CALLS[name];
+  return forLeader === true || (forLeader?.(request) ?? false);
 }
 
 /** Why the caller may not make this call; undefined: it may. */

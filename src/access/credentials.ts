@@ -69,7 +69,11 @@ function formerIn({ security, accounts = [] }: Pick<ClusterMap, "security" | "ac
 }
 
 /** `former`: the SuperNode's previous keys, if it has them. */
-export function serverCredentials({ ca, key }: ServerKeys, allowsOpen: () => boolean, former?: ServerKeys): Credentials {
+export function serverCredentials(
+  { ca, key }: Pick<ServerKeys, "ca" | "key">,
+  allowsOpen: () => boolean,
+  former?: ServerKeys,
+): Credentials {
   const formerKey = former && createPrivateKey(former.key);
   return credentialsOf(ca, createPrivateKey(key), { isServer: true, allowsOpen, formerKey });
 }

@@ -5,16 +5,16 @@
  * While the cluster is only becoming secure, callers without a proof are let in, too. A wrong proof is refused even then.
  */
 import { NO_BYTES } from "../base/bytes.ts";
-import { assert, codeOf, QdfsError } from "../base/errors.ts";
+import { codeOf, QdfsError } from "../base/errors.ts";
 import { type NodeNumber, parseNodeName } from "../base/ids.ts";
-import type { Caller, Clock, Gate, Grant } from "../ports.ts";
+import type { Caller, Clock, Gate, Grant, Proved } from "../ports.ts";
 import type { ClusterMap } from "../wire/messages.ts";
 import { type Account, type Security, SecurityMode } from "../wire/messages.ts";
 import { AnonymousCallers } from "./anonymous-callers.ts";
 import type { AuditLog } from "./audit-log.ts";
 import { certifiedNameOf, keyIdOf, publicPartOf, type ServerKeys } from "./keys.ts";
 import { RecentCallers } from "./last-seen.ts";
-import { ProofChecker, proofAndOwner } from "./proof.ts";
+import { keyIdNamedIn, keyRefusalOf, ProofChecker, proofAndOwner } from "./proof.ts";
 import { identityOf, validateExpiry } from "./table.ts";
 
 interface Known {
@@ -42,6 +42,7 @@ export class Gatekeeper implements Gate {
   #enrolled = 0;
   /** Undefined until there is a map with accounts. */
   #security: Security | undefined;
+  #catchUp: (() => Promise<void>) | undefined;
 
   /** `audit`: where to note what callers do, and who was refused. */
   constructor(keys: ServerKeys, clock: Clock, audit?: AuditLog) {
@@ -97,11 +98,40 @@ export class Gatekeeper implements Gate {
     return { recovery: Buffer.from(recovery).toString("base64"), former };
   }
 
+  /** For a server that may lack the newest accounts. `catchUp` resolves when it has them, and `know` was called. */
+  onUnknown(catchUp: () => Promise<void>): void {
+    this.#catchUp = catchUp;
+  }
+
+  catchUpFor(authorization: string | null): Promise<void> | undefined {
+    if (this.#catchUp === undefined) return undefined;
+    const { proof, owner = "" } = proofAndOwner(authorization);
+    return this.#catchUpFor({ keyId: keyIdNamedIn(proof), owner });
+  }
+
+  #catchUpFor({ keyId, owner }: Proved): Promise<void> | undefined {
+    const isKnown = this.#known.has(keyId) && (owner === "" || this.#owners.has(owner));
+    return isKnown || keyId === "" ? undefined : this.#catchUp?.();
+  }
+
+  /**
+   * The caller of a call that another SuperNode has passed on. That one has verified the proof, but may have older accounts.
+   * @throws QdfsError ACCESS_DENIED, SUPERSEDED
+   */
+  async callerBehind(proved: Proved, address: string): Promise<Caller> {
+    await this.#catchUpFor(proved);
+    return this.#noting(address, () => this.#callerWith(proved, address));
+  }
+
   callerOf(authorization: string | null, address: string): Caller {
+    return this.#noting(address, () => this.#callerOf(authorization, address));
+  }
+
+  #noting(address: string, identify: () => Caller): Caller {
     const audit = this.#audit;
-    if (audit === undefined) return this.#callerOf(authorization, address);
+    if (audit === undefined) return identify();
     try {
-      const caller = this.#callerOf(authorization, address);
+      const caller = identify();
       return { ...caller, note: (event) => audit.note(caller, event) };
     } catch (error) {
       if (codeOf(error) === "ACCESS_DENIED") audit.note({ address, node: 0 }, { what: "enter", outcome: "ACCESS_DENIED" });
@@ -116,13 +146,19 @@ export class Gatekeeper implements Gate {
       return { address, node: 0 };
     }
     const { proof, owner } = proofAndOwner(authorization);
-    const id = this.#proofs.keyIdIn(proof, (wanted) => this.#keyOf(wanted));
-    const known = this.#known.get(id);
-    assert(known !== undefined, "a proof was made with a known key");
+    if (owner === "") throw new QdfsError("ACCESS_DENIED", "the request speaks for an S3 key without a name");
+    return this.#callerWith({ keyId: this.#proofs.keyIdIn(proof, (wanted) => this.#keyOf(wanted)), owner: owner ?? "" }, address);
+  }
+
+  /** @throws QdfsError ACCESS_DENIED */
+  #callerWith(proved: Proved, address: string): Caller {
+    const { keyId, owner } = proved;
+    const known = this.#known.get(keyId);
+    if (known === undefined) throw keyRefusalOf(keyId);
     this.#checkEnd(known);
-    this.callers.saw(id);
-    const { node, grant } = owner === undefined ? known : this.#ownerNamed(owner, known.grant);
-    return { address, node, grant };
+    this.callers.saw(keyId);
+    const { node, grant } = owner === "" ? known : this.#ownerNamed(owner, known.grant);
+    return { address, node, grant, proved };
   }
 
   /** The owner of an S3 key, for whom a gateway speaks. @throws QdfsError ACCESS_DENIED */

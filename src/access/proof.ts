@@ -26,6 +26,11 @@ export function proofAndOwner(authorization: string | null): {
 
 const PROOF = /^qdfs ([0-9a-f]{16})\.([\w-]{80,120})$/;
 
+/** The id of the key that a proof names. Nothing is verified. Empty: this is no proof. */
+export function keyIdNamedIn(proof: string | null): string {
+  return PROOF.exec(proof ?? "")?.[1] ?? "";
+}
+
 function textFor(server: string): Buffer {
   return Buffer.from(`qdfs caller of ${server}\n`);
 }
@@ -68,14 +73,15 @@ export class ProofChecker {
     const key = id === "" ? undefined : keyOf(id);
     const known = this.#verified.get(id);
     if (key !== undefined && known?.has(signature)) return id;
-    if (key === undefined || !isSigned(this.#text, Buffer.from(signature, "base64url"), key)) throw refusalOf(id);
+    if (key === undefined || !isSigned(this.#text, Buffer.from(signature, "base64url"), key)) throw keyRefusalOf(id);
     if (known === undefined || known.size >= REMEMBERED_MAX) this.#verified.set(id, new Set([signature]));
     else known.add(signature);
     return id;
   }
 }
 
-function refusalOf(id: string): QdfsError {
+/** For a caller with the unknown key of this id, or with none. */
+export function keyRefusalOf(id: string): QdfsError {
   const why =
     id === ""
       ? "this cluster is secure, and the request has no credentials"

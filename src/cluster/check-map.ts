@@ -30,6 +30,7 @@ export function checkedMap(map: ClusterMap): ClusterMap {
   if (storage && !isCode(storage)) throw bad(`${storage.k}+${storage.m} is not an erasure code`);
   if (storage && storage.holders.length > 0 && storage.holders.length !== partitions.length * (storage.k + storage.m))
     throw bad(`it has ${storage.holders.length} holders of shards for ${partitions.length} partitions`);
+  if (!areSuperNodes(map)) throw bad("its SuperNodes and their voters do not fit together");
   const held = new Set<Configuration>(); // equal configurations are one object (wire/interned.ts), so few need a check
   partitions.forEach((configuration, partition) => {
     if (held.has(configuration)) return;
@@ -38,6 +39,14 @@ export function checkedMap(map: ClusterMap): ClusterMap {
     if (why !== undefined) throw bad(`partition ${partition} ${why}`);
   });
   return map;
+}
+
+function areSuperNodes({ members = [], voters = [], leader }: ClusterMap): boolean {
+  if (members.length === 0) return voters.length === 0;
+  const isSet = (numbers: readonly number[]): boolean =>
+    numbers.length > 0 && !numbers.includes(0) && new Set(numbers).size === numbers.length;
+  const sets = [members.map(({ number }) => number), ...voters.map(({ numbers }) => numbers)];
+  return Boolean(leader) && voters.length >= 1 && voters.length <= SETS_MAX && sets.every(isSet);
 }
 
 /** A power of two: real clusters have PARTITIONS, simulated ones fewer. Any other number means that some were lost on the way. */

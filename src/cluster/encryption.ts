@@ -8,7 +8,7 @@ import { andList } from "../base/text.ts";
 import { type ClusterMap, type Node, Standing } from "../wire/messages.ts";
 import { renumbered } from "./moves.ts";
 import { standingOf } from "./standing.ts";
-import { membersBelow, requireMembersKnow, withStoreLevel } from "./store-level.ts";
+import { requireMembersKnow, serversBelow, withStoreLevel } from "./store-level.ts";
 
 /** The store level of `ClusterMap.encrypted`. */
 const ENCRYPTION_LEVEL = 1;
@@ -41,7 +41,7 @@ export function withEncryption(map: ClusterMap): ClusterMap {
 
 /** Whether `withEncryption` would change the map. */
 export function canRequireEncryption(map: ClusterMap): boolean {
-  return !map.encrypted && unencryptedMembers(map).length === 0 && membersBelow(map, ENCRYPTION_LEVEL).length === 0;
+  return !map.encrypted && unencryptedMembers(map).length === 0 && serversBelow(map, ENCRYPTION_LEVEL).length === 0;
 }
 
 /** @throws QdfsError NOT_ALLOWED */

@@ -2,6 +2,12 @@
 
 export const EVENT_KINDS = {
   "supernode-started": "note",
+  "supernode-joined": "note",
+  "supernode-removed": "note",
+  /** One of several SuperNodes has taken over. */
+  "supernode-leads": "note",
+  "supernode-down": "warning",
+  "supernode-up": "note",
   "node-joined": "note",
   "node-moved": "note",
   "node-up": "note",

@@ -38,7 +38,7 @@ export function formatTooOld(map: Pick<ClusterMap, "clusterId" | "format">, vers
  * know that buckets can have versioning, and would drop what they keep (P37).
  */
 export function withLevel(map: ClusterMap): ClusterMap {
-  const format = Math.min(FORMAT_LEVEL, ...membersOf(map).map(levelOf));
+  const format = Math.min(FORMAT_LEVEL, ...membersOf(map).map(levelOf), ...(map.members ?? []).map(levelOf));
   if (format <= levelOf(map)) return map;
   return { ...map, format, partitions: map.partitions.map(renumbered) };
 }

@@ -88,6 +88,7 @@ export function openGeneration(
     version: newest.version + 1,
     partitions: newest.partitions.map((configuration) => renumberedFor(configuration, newest.generation, generation)),
     supernodes: [address],
+    ...(newest.members?.length ? { members: [], leader: null, voters: [] } : {}), // the others must join again (P32)
     nextNode,
     lives: [{ id: incarnation, from: newest.version }],
   };

@@ -5,12 +5,15 @@
  * The level rises when a feature first needs it, so until then the servers can go back to the release before.
  * A new feature calls `requireStoreLevel` of the client, or `withStoreLevel` within a change of the map, before it writes.
  */
+
 import { QdfsError } from "../base/errors.ts";
 import { nodeName } from "../base/ids.ts";
 import { andList } from "../base/text.ts";
+import type { SuperNodeMember } from "../wire/messages.ts";
 import { type ClusterMap, type Node, Standing } from "../wire/messages.ts";
 import { renumbered } from "./moves.ts";
 import { standingOf } from "./standing.ts";
+import { superNodeName } from "./supernodes.ts";
 
 /** The highest store level that this program knows. */
 export const STORE_LEVEL = 1;
@@ -20,14 +23,20 @@ export function storeLevelOf({ storeLevel = 0 }: { readonly storeLevel?: number 
   return storeLevel;
 }
 
-/** The members that do not know this level. Those that are down count with their last report. The dead do not return. */
-export function membersBelow({ nodes }: ClusterMap, level: number): readonly Node[] {
-  return nodes.filter((node) => standingOf(node) !== Standing.DEAD && storeLevelOf(node) < level);
+/**
+ * The names of the servers that do not know this level. Those that are down count with their last report. The dead do not return.
+ */
+export function serversBelow({ nodes, members = [] }: ClusterMap, level: number): readonly string[] {
+  const isBelow = (server: Node | SuperNodeMember): boolean => storeLevelOf(server) < level;
+  return [
+    ...members.filter(isBelow).map(({ number }) => superNodeName(number)),
+    ...nodes.filter((node) => standingOf(node) !== Standing.DEAD && isBelow(node)).map(({ number }) => nodeName(number)),
+  ];
 }
 
 /** `what` begins the message, as in "a bucket can have a policy". @throws QdfsError WRONG_STATE: a member is too old */
 export function requireMembersKnow(map: ClusterMap, level: number, what: string): void {
-  const names = membersBelow(map, level).map(({ number }) => nodeName(number));
+  const names = serversBelow(map, level);
   if (names.length === 0) return;
   const why = `${what} once all servers know store level ${level}`;
   throw new QdfsError("WRONG_STATE", `${why}. Upgrade the SuperNode and ${andList(names)}`, { nodes: names });
@@ -51,7 +60,7 @@ export function withStoreLevel(map: ClusterMap, level: number): ClusterMap {
 
 /** Whether `withStoreLevel` would raise the level. */
 export function canRaiseStoreLevel(map: ClusterMap, level: number): boolean {
-  return level > storeLevelOf(map) && level <= STORE_LEVEL && membersBelow(map, level).length === 0;
+  return level > storeLevelOf(map) && level <= STORE_LEVEL && serversBelow(map, level).length === 0;
 }
 
 /** Refuses a server whose program knows levels up to `known`. The code is one that all releases know. Undefined: it may serve. */

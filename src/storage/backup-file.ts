@@ -23,6 +23,7 @@ export function sealedBackups(maps: BackupSource, { current }: KeyFiles): Backup
   const key = readKeyFile(current);
   return {
     backup: (wallMs) => Buffer.concat([SEALED, key.seal(NAME, maps.backup(wallMs))]),
+    noteBackup: (wallMs) => maps.noteBackup(wallMs),
     get backedUpAtMs() {
       return maps.backedUpAtMs;
     },

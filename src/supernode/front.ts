@@ -1,25 +1,32 @@
 /**
  * Takes the calls of a SuperNode: checks what the caller may see, writes the audit log, and passes the call on. While the
- * SuperNode is starting, it refuses all calls. It must listen early, because a recovery tells DataNodes its address.
+ * SuperNode is starting, it refuses all calls. It must listen early, because a recovery tells DataNodes its address,
+ * and the leader calls a SuperNode back that wants to join. While it stands by, calls for the leader go there (forwarding.ts).
  */
 
 import { type AuditLog, pageOf } from "../access/audit-log.ts";
-import { audited, CONTROL_CALLS } from "../access/control-calls.ts";
+import { audited, CONTROL_CALLS, isForLeader } from "../access/control-calls.ts";
+import type { Gatekeeper } from "../access/gatekeeper.ts";
 import { requireSight, requireSightOfNames, wayThrough } from "../access/visible.ts";
-import { QdfsError } from "../base/errors.ts";
+import { codeOf, QdfsError } from "../base/errors.ts";
 import type { Path } from "../base/ids.ts";
 import type { Caller, Handlers, Log } from "../ports.ts";
 import { type AnswerOf, forEachCall, type RequestOf, SUPERNODE_CALLS, type SuperNodeCall } from "../wire/calls.ts";
-import type { ListReply } from "../wire/messages.ts";
+import type { ForwardReply, ForwardRequest, ListReply } from "../wire/messages.ts";
+import { answerForwarded, forwarded } from "./forwarding.ts";
 import type { LastSeenAccounts } from "./membership/last-seen.ts";
 import { statusWithoutNames, withoutNames } from "./without-names.ts";
 
-/** The calls that a SuperNode answers once it serves. The audit log is there before. */
-export const SERVED_CALLS = SUPERNODE_CALLS.filter((name) => name !== "audit");
+/** The calls that a SuperNode answers once it serves. The front answers the others itself. */
+export const SERVED_CALLS = SUPERNODE_CALLS.filter((name) => name !== "audit" && name !== "forward");
 export type ServedCall = (typeof SERVED_CALLS)[number];
 
 /** A SuperNode that serves. */
 export type SuperNodeCalls = Handlers<ServedCall> & {
+  /** False while it stands by. */
+  readonly leads: boolean;
+  /** @throws QdfsError SUPERSEDED: no leader answers; or the leader's error */
+  passOn(request: ForwardRequest): Promise<ForwardReply>;
   metrics(): string;
   /** @throws QdfsError SUPERSEDED, DATA_DIR_UNUSABLE */
   requireNotReplaced(): void;
@@ -46,7 +53,18 @@ function listOf(directories: readonly Path[], after: string): ListReply {
   return { entries, more: false, incomplete: "", ageMs: 0, prefixIsFile: false };
 }
 
+export interface FrontParts {
+  /** The identity of the data directory. Only a SuperNode that joins others needs it. */
+  readonly diskId?: string;
+  /** Only a secure cluster has an audit log, and accounts. */
+  readonly audit?: AuditLog | undefined;
+  readonly gate?: Gatekeeper | undefined;
+  readonly lastSeen?: LastSeenAccounts | undefined;
+}
+
 export class SuperNodeFront {
+  readonly #diskId: string | undefined;
+  readonly #gate: Gatekeeper | undefined;
   readonly #log: Log;
   readonly #audit: AuditLog | undefined;
   readonly #lastSeen: LastSeenAccounts | undefined;
@@ -62,13 +80,15 @@ export class SuperNodeFront {
       SERVED_CALLS,
       <Name extends ServedCall>(name: Name) =>
         (request: RequestOf<Name>, caller: Caller) =>
-          this.#handle(name, request, caller),
+          this.#route(name, request, caller),
     ),
     audit: (request, caller) => pageOf(this.#audit, request, caller),
+    forward: (request) => answerForwarded(request, SERVED_CALLS, this.#gate, (...call) => this.#handle(...call)),
   };
 
-  /** Only a secure cluster has an audit log, and accounts. */
-  constructor(log: Log, audit?: AuditLog, lastSeen?: LastSeenAccounts) {
+  constructor(log: Log, { diskId, audit, gate, lastSeen }: FrontParts = {}) {
+    this.#diskId = diskId;
+    this.#gate = gate;
     this.#log = log;
     this.#audit = audit;
     this.#lastSeen = lastSeen;
@@ -81,12 +101,27 @@ export class SuperNodeFront {
   /** @throws QdfsError CLUSTER_WAITING, SUPERSEDED, DATA_DIR_UNUSABLE */
   #served(): SuperNodeCalls {
     if (this.#superNode === undefined)
-      throw new QdfsError("CLUSTER_WAITING", "this SuperNode is still starting, or recovering its map");
+      throw new QdfsError("CLUSTER_WAITING", "this SuperNode is still starting, or recovering its map", { diskId: this.#diskId });
     this.#superNode.requireNotReplaced();
     return this.#superNode;
   }
 
   /** Every call comes through here, after its caller's role was checked. */
+  #route<Name extends ServedCall>(name: Name, request: RequestOf<Name>, caller: Caller): Promise<AnswerOf<Name>> {
+    const isOwn = this.#superNode?.leads !== false || !isForLeader(name, request);
+    return isOwn ? this.#handle(name, request, caller) : this.#passOn(name, request, caller);
+  }
+
+  async #passOn<Name extends ServedCall>(name: Name, request: RequestOf<Name>, caller: Caller): Promise<AnswerOf<Name>> {
+    try {
+      return await forwarded(name, request, caller, (call) => this.#served().passOn(call));
+    } catch (error) {
+      // A status is needed most when no SuperNode leads.
+      if (name !== "status" || codeOf(error) !== "SUPERSEDED") throw error;
+      return await this.#handle(name, request, caller);
+    }
+  }
+
   async #handle<Name extends ServedCall>(name: Name, request: RequestOf<Name>, caller: Caller): Promise<AnswerOf<Name>> {
     const filter: Filters[Name] = this.#filters[name];
     const pass = (): Promise<AnswerOf<Name>> => {

@@ -7,9 +7,6 @@ import type { Catalogue } from "./catalogue/catalogue.ts";
 import type { CatalogueSettler } from "./catalogue/catalogue-settler.ts";
 import type { ListingWait } from "./catalogue/listing-wait.ts";
 import type { LogFollowers } from "./catalogue/log-followers.ts";
-import type { MapInForce } from "./membership/map-in-force.ts";
-import type { ChangeAges } from "./rebalancing/change-ages.ts";
-import type { Rebalancer } from "./rebalancing/rebalancer.ts";
 
 /** How often the SuperNode does deferred work: storing cursors, checkpoints. */
 const SUPERNODE_MAINTENANCE_MS = 1_000;
@@ -19,13 +16,12 @@ const SWEEP_MS = 100;
 export interface HousekeepingParts {
   readonly runtime: Runtime;
   readonly store: CatalogueStore;
-  readonly maps: MapInForce;
   readonly catalogue: Catalogue;
   readonly settler: CatalogueSettler;
   readonly listingWait: ListingWait;
   readonly followers: LogFollowers;
-  readonly rebalancer: Rebalancer;
-  readonly changes: ChangeAges;
+  /** Further work, done whenever the progress is stored. */
+  readonly onMaintenance: () => void;
 }
 
 export class Housekeeping {
@@ -68,11 +64,11 @@ export class Housekeeping {
   }
 
   #armMaintenance(): void {
-    const { runtime, maps, rebalancer, changes } = this.#parts;
+    const { runtime, onMaintenance } = this.#parts;
     this.#cancelMaintenance = runtime.timers.after(SUPERNODE_MAINTENANCE_MS, () => {
       this.#armMaintenance();
       this.#storeProgress();
-      changes.look(maps.map, rebalancer.progress(), runtime.clock.monotonicMs());
+      onMaintenance();
     });
   }
 

@@ -14,13 +14,13 @@ export interface OwnAddress {
 }
 
 /**
- * The host under which others reach a SuperNode without --advertise. On a wildcard, that is the host in its stored map while the
- * machine has it, or else the only address of the machine. Of several, none is chosen.
+ * The host under which others reach a SuperNode without --advertise. On a wildcard, that is the host of its `last` address while
+ * the machine has it, or else the only address of the machine. Of several, none is chosen.
  */
-export function reachableHost(host: string, own: OwnHosts, stored: ClusterMap | undefined): string {
+export function reachableHost(host: string, own: OwnHosts, last: string | undefined): string {
   if (!isWildcard(host)) return host;
   const candidates = candidatesFor(host, own.all());
-  const known = hostOf(stored?.supernodes[0] ?? NO_ADDRESS);
+  const known = hostOf(last ?? NO_ADDRESS);
   if (candidates.includes(known)) return known;
   return candidates.length > 1 ? host : (candidates[0] ?? "127.0.0.1");
 }

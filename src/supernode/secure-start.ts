@@ -1,6 +1,8 @@
 /** The keys of a starting SuperNode, and who may use its cluster from then on. */
+
 import { createPrivateKey, createPublicKey, type KeyObject } from "node:crypto";
 import { makeCaCertificate } from "../access/certificates.ts";
+import { serverCredentials } from "../access/credentials.ts";
 import { certificateFor, certified, clusterKeysOf, type Founded, found } from "../access/founding.ts";
 import { newTlsKey, type ServerKeys, signatureOf } from "../access/keys.ts";
 import { type Sign, signedMap } from "../access/map-signature.ts";
@@ -9,19 +11,20 @@ import { S3Secrets } from "../access/s3-keys.ts";
 import { NO_BYTES } from "../base/bytes.ts";
 import { assert, codeOf, messageOf, QdfsError } from "../base/errors.ts";
 import { isOpen } from "../cluster/accounts.ts";
+import { FIRST_SUPERNODE, memberWith, superNodeName } from "../cluster/supernodes.ts";
 import type { Random, Runtime } from "../ports.ts";
 import type { DataDir } from "../storage/data-dir.ts";
 import { readFormerKeys, readServerKeys } from "../storage/files/server-keys.ts";
 import type { MapStore } from "../supernode-ports.ts";
+import { HttpControlDialer } from "../transport/http/control.ts";
 import { askIntroduction } from "../transport/http/introduction.ts";
 import type { ClusterMap } from "../wire/messages.ts";
 import { SecurityMode } from "../wire/messages.ts";
 import type { ClusterKeyHolder } from "./membership/accounts.ts";
 import { checkNotHidden, checkReachable, type OwnAddress } from "./own-address.ts";
 import type { Access } from "./supernode.ts";
+import { askInTurn, joinMembers } from "./voting/join.ts";
 
-/** There is only one SuperNode so far. */
-export const SUPERNODE_ID = "sn-1";
 const PEM_END = "-----END CERTIFICATE-----";
 
 export interface KeyOptions {
@@ -29,7 +32,7 @@ export interface KeyOptions {
   readonly secure?: boolean | undefined;
   /** An open cluster is to become secure. */
   readonly becomeSecure?: boolean | undefined;
-  /** Needed to replace the lost SuperNode of a secure cluster. */
+  /** Needed to join the SuperNodes of a secure cluster, or to replace a lost one. */
   readonly recoveryKey?: string | undefined;
   /** Replaces the cluster key and all tokens, if `keys.json` was deleted or renamed to `old-keys.json`. */
   readonly replaceKeys?: boolean | undefined;
@@ -38,9 +41,15 @@ export interface KeyOptions {
    * to those in the backup.
    */
   readonly recoverFrom?: readonly string[] | undefined;
+  /** HOST:PORT of SuperNodes whose cluster an empty directory joins. */
+  readonly join?: readonly string[] | undefined;
 }
 
-type StartOptions = KeyOptions & OwnAddress & { readonly runtime: Runtime };
+interface StartOptions extends KeyOptions, OwnAddress {
+  readonly runtime: Runtime;
+  /** How long a join waits for the leader. */
+  readonly patienceMs: number;
+}
 
 /** The keys of a starting SuperNode, and what has become of its previous keys. */
 export interface KeysAtStart {
@@ -56,6 +65,8 @@ export interface KeysAtStart {
   readonly replacesKeys: boolean;
   /** Who may use the cluster until its map is known. Undefined: there is no cluster yet. */
   readonly before: Access | undefined;
+  /** The name of this SuperNode, as in "sn-2". A SuperNode that joins an open cluster does not know it yet. */
+  readonly name: string;
 }
 
 /**
@@ -68,7 +79,10 @@ export async function keysAtStart(
   maps: MapStore,
   stored: ClusterMap | undefined,
 ): Promise<KeysAtStart> {
-  const { runtime } = options;
+  const { runtime, join } = options;
+  if (stored === undefined && join !== undefined) return await keysToJoin(options, join, dataDir);
+  const isMember = stored !== undefined && !maps.isBackup;
+  const name = superNodeName((isMember ? memberWith(stored, dataDir.identity.diskId)?.number : undefined) ?? FIRST_SUPERNODE);
   const wasOpen = stored !== undefined && !maps.isBackup && isOpen(stored);
   const kept = readServerKeys(dataDir);
   const mayReplaceKeys = stored !== undefined && !wasOpen && !maps.isBackup;
@@ -79,10 +93,46 @@ export async function keysAtStart(
   if (options.recoverFrom !== undefined || maps.isBackup || founds) checkReachable(options);
   checkNotHidden(options, stored, options.recoverFrom);
   const former = replacesKeys || stored?.security?.former ? readFormerKeys(dataDir) : undefined;
-  const keys = wasOpen && !founds ? undefined : (kept ?? (await newKeys(options, maps, founds, former)));
+  const keys = wasOpen && !founds ? undefined : (kept ?? (await newKeys(name, options, maps, founds, former)));
   const replaced = replacesKeys && keys && former && stored ? underFormerKey(stored, former, keys, runtime.random) : undefined;
   const before = wasOpen && stored ? mixed(stored) : replacesKeys ? replaced : stored;
-  return { keys, kept, former, wasOpen, replacesKeys, before };
+  return { keys, kept, former, wasOpen, replacesKeys, before, name };
+}
+
+/**
+ * The keys of a SuperNode that joins others. It opens the sealed cluster key as a recovery does, asks the leader which number it
+ * will get, and makes its own certificate.
+ * @throws QdfsError BAD_USAGE, ACCESS_DENIED, or like joinMembers
+ */
+async function keysToJoin(options: StartOptions, addresses: readonly string[], dataDir: DataDir): Promise<KeysAtStart> {
+  const { runtime, recoveryKey, patienceMs } = options;
+  checkReachable(options);
+  checkNotHidden(options, undefined, addresses);
+  const asking = { runtime, addresses, patienceMs };
+  const recovery = await askInTurn(asking, async (address) => {
+    try {
+      const sealed = (await askIntroduction(runtime, address)).more.recovery;
+      if (typeof sealed === "string" && sealed !== "") return sealed;
+    } catch (error) {
+      if (codeOf(error) === "ACCESS_DENIED") return undefined; // the cluster is open
+      throw error;
+    }
+    throw new QdfsError("CLUSTER_WAITING", `the server at ${address} is still starting`);
+  });
+  const start = { kept: undefined, former: undefined, wasOpen: false, replacesKeys: false };
+  if (recovery === undefined) {
+    if (recoveryKey === undefined && !options.becomeSecure) return { ...start, keys: undefined, before: undefined, name: "" };
+    throw new QdfsError("BAD_USAGE", "this cluster is open. Join it without --secure and --recovery-key");
+  }
+  const lost = { sealed: [Buffer.from(recovery, "base64")], recoveryKey };
+  const control = new HttpControlDialer(
+    runtime,
+    serverCredentials(await clusterKeysOf(keyOfLost(lost)), () => false),
+  );
+  const member = { number: 0, address: "", diskId: dataDir.identity.diskId, encrypted: dataDir.key !== undefined };
+  const { number, map } = await joinMembers({ ...asking, control, member, dryRun: true });
+  const name = superNodeName(number);
+  return { ...start, keys: await newSuperNodeKeys(name, runtime.random, lost), before: map, name };
 }
 
 /** The first accounts under new keys. Undefined: the cluster is open, or keeps its accounts. */
@@ -100,6 +150,7 @@ export function foundedBy(start: KeysAtStart, map: ClusterMap, address: string, 
  * open.
  */
 async function newKeys(
+  name: string,
   options: StartOptions,
   maps: MapStore,
   founds: boolean,
@@ -109,7 +160,7 @@ async function newKeys(
   const isNew = founds && recoverFrom === undefined && !maps.isBackup;
   const sealed = isNew ? [] : await sealedKeysOf(runtime, maps.load(), recoverFrom);
   if (sealed.length === 0 && !isNew) return undefined;
-  return await newSuperNodeKeys(SUPERNODE_ID, runtime.random, isNew ? undefined : { sealed, recoveryKey }, former);
+  return await newSuperNodeKeys(name, runtime.random, isNew ? undefined : { sealed, recoveryKey }, former);
 }
 
 /**

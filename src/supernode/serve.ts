@@ -5,11 +5,12 @@ import type { AuditLog, AuditOptions } from "../access/audit-log.ts";
 import { serverCredentials } from "../access/credentials.ts";
 import type { Founded } from "../access/founding.ts";
 import { Gatekeeper } from "../access/gatekeeper.ts";
-import { QdfsError } from "../base/errors.ts";
+import { codeOf, QdfsError } from "../base/errors.ts";
 import { formatAddress, isLoopback, parseAddress } from "../base/units.ts";
 import { VERSION } from "../base/version.ts";
 import type { QuorumSpec } from "../cluster/quorum-spec.ts";
 import type { Retention } from "../cluster/retention.ts";
+import { memberWith, parseSuperNodeName, SUPERNODES_MAX } from "../cluster/supernodes.ts";
 import { DRAIN_MS } from "../limits.ts";
 import type { Runtime } from "../ports.ts";
 import { HeardCounter } from "../register/heard-counter.ts";
@@ -33,11 +34,12 @@ import type { ClusterMap } from "../wire/messages.ts";
 import { SecurityMode } from "../wire/messages.ts";
 import { SuperNodeFront } from "./front.ts";
 import { otherQuorum } from "./membership/first-map.ts";
+import { INCARNATION_DIGITS } from "./membership/incarnations.ts";
 import { LastSeenAccounts } from "./membership/last-seen.ts";
 import { type OwnAddress, reachableHost } from "./own-address.ts";
 import type { AdaptivePace } from "./rebalancing/quorum-controller.ts";
 import { beginMap } from "./recovery/begin.ts";
-import { accessOf, clusterKeyHolder, foundedBy, type KeyOptions, keysAtStart, SUPERNODE_ID, signerOf } from "./secure-start.ts";
+import { accessOf, clusterKeyHolder, foundedBy, type KeyOptions, keysAtStart, signerOf } from "./secure-start.ts";
 import { type Access, SuperNode } from "./supernode.ts";
 
 /** How long a SuperNode that is being rebuilt waits for enough DataNodes to follow it. */
@@ -58,7 +60,9 @@ export interface SuperNodeOptions extends OwnAddress, KeyOptions {
   readonly keyFiles?: KeyFiles | undefined;
   /** All disks of the cluster were restored from a snapshot. */
   readonly restored?: boolean | undefined;
-  /** How long a recovery waits for enough DataNodes; undefined: RECOVERY_PATIENCE_MS. */
+  /** The other SuperNodes are gone for ever (P32). */
+  readonly withoutOthers?: boolean | undefined;
+  /** How long a recovery waits for enough DataNodes, and a join for the leader; undefined: RECOVERY_PATIENCE_MS. */
   readonly recoveryPatienceMs?: number | undefined;
   /** Called when the SuperNode must end, because it was replaced or its disk fails. */
   readonly onFatal?: ((error: unknown) => void) | undefined;
@@ -88,9 +92,6 @@ export interface ServedSuperNode {
   drain(): Promise<void>;
 }
 
-/** Hex digits in the id of an incarnation. */
-const INCARNATION_DIGITS = 16;
-
 /**
  * Opens the data directory, listens, recovers lost state, and serves. Nothing of a new cluster is stored before the ports
  * are open.
@@ -98,7 +99,18 @@ const INCARNATION_DIGITS = 16;
  * replaced it), BAD_USAGE (a recovery needs an address that others can reach), or any error of beginMap
  */
 export async function serveSuperNode(options: SuperNodeOptions): Promise<ServedSuperNode> {
-  const { runtime, host } = options;
+  for (let tries = 1; ; tries += 1) {
+    try {
+      return await serveOnce(options);
+    } catch (error) {
+      // Another SuperNode has joined at the same moment, and has got the name that is in our certificate.
+      if (codeOf(error) !== "ALREADY_EXISTS" || tries === SUPERNODES_MAX) throw error;
+    }
+  }
+}
+
+async function serveOnce(options: SuperNodeOptions): Promise<ServedSuperNode> {
+  const { runtime, host, retention, recoveryPatienceMs: patienceMs = RECOVERY_PATIENCE_MS } = options;
   const undo: (() => unknown)[] = [];
   try {
     const dataDir = openDataDir(options.dataDir, "supernode", runtime.random, options.keyFiles);
@@ -107,12 +119,14 @@ export async function serveSuperNode(options: SuperNodeOptions): Promise<ServedS
     undo.push(() => maps.close());
     const stored = maps.load();
     checkOwn(dataDir, stored);
-    const reachable = reachableHost(host, ownHosts, stored);
-    const keysNow = await keysAtStart({ ...options, host: reachable }, dataDir, maps, stored);
-    const { keys, kept, former, before } = keysNow;
+    const { diskId } = dataDir.identity;
+    const reachable = reachableHost(host, ownHosts, stored && (memberWith(stored, diskId)?.address ?? stored.supernodes[0]));
+    const keysNow = await keysAtStart({ ...options, host: reachable, patienceMs }, dataDir, maps, stored);
+    const { keys, kept, former, before, name } = keysNow;
     const audit = openAuditLog(runtime, dataDir, keys?.server, options.audit);
     undo.push(() => audit?.close());
-    const anchor = anchorOf(options, audit);
+    const anchor = anchorOf(options, name, audit);
+    undo.push(() => anchor?.cancel());
     const gate = keys && new Gatekeeper(keys, runtime.clock, audit);
     const credentials = keys && serverCredentials(keys, () => gate?.isMixed ?? false, former);
     const know = (access: Access): void => {
@@ -122,7 +136,7 @@ export async function serveSuperNode(options: SuperNodeOptions): Promise<ServedS
     if (before !== undefined) know(before);
     const lastSeen = gate && new LastSeenAccounts(runtime, gate, lastSeenFile(dataDir.path));
     undo.push(() => lastSeen?.save());
-    const front = new SuperNodeFront(runtime.log, audit, lastSeen);
+    const front = new SuperNodeFront(runtime.log, { diskId, audit, gate, lastSeen });
     const { httpPort, page } = options;
     const metrics = () => front.metrics();
     const ownCluster = () => dataDir.identity.clusterId;
@@ -137,6 +151,8 @@ export async function serveSuperNode(options: SuperNodeOptions): Promise<ServedS
     undo.push(() => grpc.stop());
     const at = options.advertise ?? formatAddress(reachable, parseAddress(address).port);
     const control = new HttpControlDialer(runtime, credentials);
+    const isEncrypted = dataDir.key !== undefined;
+    const getsKeys = keysNow.replacesKeys || (keysNow.wasOpen && keys !== undefined); // which the others would lack
     const begun = await beginMap({
       runtime,
       control,
@@ -144,13 +160,15 @@ export async function serveSuperNode(options: SuperNodeOptions): Promise<ServedS
       quorum: options.quorum,
       recoverFrom: options.recoverFrom,
       restored: options.restored,
-      diskId: dataDir.identity.diskId,
+      join: options.join && { addresses: options.join, number: parseSuperNodeName(name), isEncrypted, retention },
+      withoutOthers: options.withoutOthers === true || getsKeys,
+      diskId,
       incarnation: runtime.random.hex(INCARNATION_DIGITS),
       alone: dataDir.isAlone,
       early: front,
       address: at,
       onMap: (map) => gate?.know(map),
-      patienceMs: options.recoveryPatienceMs ?? RECOVERY_PATIENCE_MS,
+      patienceMs,
     });
     const founded = foundedBy(keysNow, begun, at, runtime);
     if (keys && keys !== kept) writeServerKeys(dataDir, keys);
@@ -179,7 +197,11 @@ export async function serveSuperNode(options: SuperNodeOptions): Promise<ServedS
       control,
       counter,
       map: begun,
-      retention: options.retention,
+      diskId,
+      isEncrypted,
+      audit,
+      lastSeen,
+      retention,
       expect: options.expect,
       replaceAfterMs: options.replaceAfterMs,
       adaptive: options.adaptive,
@@ -189,6 +211,7 @@ export async function serveSuperNode(options: SuperNodeOptions): Promise<ServedS
       anonymousCallers: () => gate?.anonymousCallers ?? [],
       clusterKey: keys && clusterKeyHolder(keys, runtime.random),
       sign: signing && signerOf(signing, former),
+      checkMap: credentials?.checkMap,
       alarms: () => [audit, anchor].flatMap((one) => one?.trouble || []),
       onMap: (newest) => {
         know(newest);
@@ -202,6 +225,7 @@ export async function serveSuperNode(options: SuperNodeOptions): Promise<ServedS
     dataDir.joinCluster(clusterId, 0);
     dataDir.saveFingerprint();
     front.serve(superNode);
+    gate?.onUnknown(() => superNode.catchUp());
     isServing = true;
     grpc.setServing(true);
 
@@ -210,7 +234,7 @@ export async function serveSuperNode(options: SuperNodeOptions): Promise<ServedS
       for (const port of [dialer, catalogue, events, maps, dataDir]) port.close();
     };
     return {
-      id: SUPERNODE_ID,
+      id: superNode.name,
       clusterId,
       grpc: address,
       http: http.address,
@@ -219,6 +243,7 @@ export async function serveSuperNode(options: SuperNodeOptions): Promise<ServedS
       isSecure: access.security?.mode === SecurityMode.SECURE,
       drain: async () => {
         superNode.endWatches();
+        await superNode.resign();
         await Promise.all([grpc.drain(DRAIN_MS / 2), http.drain()]);
         await audit?.close();
         lastSeen?.save();
@@ -233,9 +258,13 @@ export async function serveSuperNode(options: SuperNodeOptions): Promise<ServedS
 }
 
 /** @throws QdfsError BAD_USAGE */
-function anchorOf({ runtime, auditAnchor }: SuperNodeOptions, audit: AuditLog | undefined): AuditAnchor | undefined {
+function anchorOf(
+  { runtime, auditAnchor }: SuperNodeOptions,
+  name: string,
+  audit: AuditLog | undefined,
+): AuditAnchor | undefined {
   if (auditAnchor === undefined) return undefined;
-  if (audit !== undefined) return new AuditAnchor(runtime, SUPERNODE_ID, audit, senderTo(auditAnchor));
+  if (audit !== undefined) return new AuditAnchor(runtime, name, audit, senderTo(auditAnchor));
   throw new QdfsError("BAD_USAGE", "--audit-anchor needs an audit log, which only a secure cluster has");
 }
 

@@ -45,6 +45,23 @@ export interface StatusInput {
   readonly own: readonly string[];
 }
 
+/** What only the leader knows. */
+export type LeaderStatus = Pick<
+  StatusInput,
+  "liveness" | "rebalance" | "formatWaiting" | "formatRefusal" | "adaptive" | "insecure" | "joint" | "standstillMs"
+>;
+
+export const STANDING_BY: LeaderStatus = {
+  liveness: () => undefined,
+  rebalance: null,
+  formatWaiting: () => "",
+  formatRefusal: () => "",
+  adaptive: null,
+  insecure: null,
+  joint: [],
+  standstillMs: 0,
+};
+
 /** The largest parts of a status are built only on request. */
 type Wanted = Pick<StatusRequest, "partitions" | "peers">;
 
@@ -167,8 +184,9 @@ function nodeAlarms(node: Node, input: StatusInput): Alarm[] {
   if (isDown || node.state === NodeState.SUSPECT) {
     const duration = formatDuration(nowMs - (known?.heardMs ?? nowMs));
     const silence = known?.heartbeat?.leaving ? `shut down ${duration} ago` : `no heartbeat for ${duration}`;
-    if (isDown) add("down", `down, ${silence}`);
-    else add("suspect", `may be down, ${silence} (phi ${formatPhi(known?.suspicion ?? 0)})`);
+    if (known === undefined) add(isDown ? "down" : "suspect", `${isDown ? "down" : "may be down"}, as far as is known`);
+    else if (isDown) add("down", `down, ${silence}`);
+    else add("suspect", `may be down, ${silence} (phi ${formatPhi(known.suspicion)})`);
   } else {
     alarms.push(...(known?.heartbeat?.alarms ?? []));
     const freeBytes = known?.heartbeat?.freeBytes ?? LOW_SPACE_BYTES;

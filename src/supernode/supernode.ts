@@ -1,31 +1,39 @@
 /**
- * The SuperNode: membership, the cluster map, the catalogue and its queries (assemble.ts). It is not on the data path. While it
- * is down, puts and gets continue, and their changes are listed when it is back. It uses the outside world only through ports.
+ * A SuperNode. Each one has a catalogue and answers queries (assemble.ts). One of them leads: it admits servers and changes the
+ * cluster map (leader.ts). They are not on the data path. While all are down, puts and gets continue, and their changes are
+ * listed later. A SuperNode uses the outside world only through ports.
  */
 
-import { codeOf, QdfsError } from "../base/errors.ts";
+import { codeOf, messageOf, QdfsError } from "../base/errors.ts";
 import { VERSION } from "../base/version.ts";
 import { isOpen } from "../cluster/accounts.ts";
 import { withEncryption } from "../cluster/encryption.ts";
 import { withRetention } from "../cluster/retention.ts";
-import { isUntouched } from "../cluster/snapshot.ts";
 import { withStoreLevel } from "../cluster/store-level.ts";
+import { memberWith, superNodeName, withMembers } from "../cluster/supernodes.ts";
 import type { Caller } from "../ports.ts";
 import type {
   AccountReply,
   AddAccountRequest,
   BackupReply,
   ClusterMap,
+  ConfirmReply,
+  ConfirmRequest,
   EnrollReply,
   EnrollRequest,
   EventsReply,
   EventsRequest,
+  ForwardReply,
+  ForwardRequest,
   HeartbeatReply,
   HeartbeatRequest,
   HistoryReply,
   HistoryRequest,
   JoinReply,
   JoinRequest,
+  JoinSuperNodeReply,
+  JoinSuperNodeRequest,
+  LeadRequest,
   LeaveReply,
   LeaveRequest,
   ListReply,
@@ -35,6 +43,8 @@ import type {
   NamesRequest,
   RaiseStoreLevelRequest,
   RemoveAccountRequest,
+  RemoveSuperNodeReply,
+  RemoveSuperNodeRequest,
   SetQuorumReply,
   SetQuorumRequest,
   SetSecurityRequest,
@@ -44,16 +54,24 @@ import type {
   StatusRequest,
   UsageReply,
   UsageRequest,
+  VoteReply,
+  VoteRequest,
   WatchReply,
   WatchRequest,
 } from "../wire/messages.ts";
 import { type Assembled, assemble, type SuperNodeParts } from "./assemble.ts";
 import type { SuperNodeCalls } from "./front.ts";
-import { enrolledAs, refuseAnonymous } from "./membership/accounts.ts";
+import { Leader } from "./leader.ts";
+import { refuseAnonymous, signingKeysIn } from "./membership/accounts.ts";
 import { requireCluster } from "./membership/membership.ts";
 import { gauges } from "./metrics.ts";
 import { formatMissingNodes } from "./snapshot-age.ts";
-import { type StatusInput, statusReply } from "./status.ts";
+import { STANDING_BY, statusReply } from "./status.ts";
+import { joinMembers } from "./voting/join.ts";
+import type { Leadership } from "./voting/leadership.ts";
+import { SharedRecords } from "./voting/records.ts";
+import { withSuperNodes } from "./voting/status.ts";
+import { Voting } from "./voting/voting.ts";
 
 /** Who may use the cluster. */
 export type Access = Pick<ClusterMap, "security" | "accounts">;
@@ -61,41 +79,119 @@ export type Access = Pick<ClusterMap, "security" | "accounts">;
 export class SuperNode implements SuperNodeCalls {
   readonly #given: SuperNodeParts;
   readonly #parts: Assembled;
+  readonly #voting: Voting;
+  /** Undefined while it stands by. */
+  #leader: Leader | undefined;
   #stopped = false;
 
-  constructor(given: SuperNodeParts) {
-    this.#given = given;
+  constructor(parts: SuperNodeParts) {
     const onFatal = (error: unknown): void => {
       this.stop();
-      given.onFatal(error);
+      parts.onFatal(error);
     };
-    this.#parts = assemble({ ...given, onFatal });
-    this.#parts.maps.onChange((before) => this.#mapChanged(before));
+    const given = { ...parts, onFatal };
+    this.#given = given;
+    this.#parts = assemble(given, () => this.#leader);
+    this.#voting = new Voting({
+      ...given,
+      ...this.#parts,
+      store: given.maps,
+      records: new SharedRecords(given.runtime.log, given),
+      sign: given.sign ?? ((map) => map),
+      alarms: given.alarms ?? (() => []),
+      onLead: (leadership) => this.#tookOver(leadership),
+      onStandBy: (error) => this.#standBy(error),
+      onRemoved: (error) => this.#parts.generationGuard.end(error),
+    });
+    const leadership = this.#voting.leadAlone();
+    this.#leader = leadership && new Leader(given, this.#parts, leadership);
   }
 
+  /** The newest map that it knows to be in force. */
   get map(): ClusterMap {
-    return this.#parts.maps.map;
+    return this.#parts.known.map;
+  }
+
+  /** As in "sn-2". */
+  get name(): string {
+    return superNodeName(this.#parts.peers.number);
+  }
+
+  get leads(): boolean {
+    return this.#leader !== undefined;
   }
 
   /**
-   * Stores the first map and begins to follow the change logs. `address`: HOST:PORT of this SuperNode. `access`: who may use the
-   * cluster from now on; undefined: as in the map. Must have resolved before any of the calls below.
+   * Begins to follow the change logs. A sole voter stores its first map; one of several stands by. `address`: HOST:PORT of this
+   * SuperNode. `access`: who may use the cluster from now on; undefined: as in the map. Must have resolved before any of the
+   * calls below.
    * @throws QdfsError STORAGE_FULL, DATA_DIR_UNUSABLE
    */
   async start(address: string, access?: Access): Promise<void> {
-    await this.#parts.maps.change((map) => {
+    const leader = this.#leader;
+    this.#parts.peers.address = address;
+    await leader?.maps.change((map) => {
       const policy = withRetention(map.policy, this.#given.retention ?? {});
       const { security, accounts } = access ?? map;
       const unsigned = !security && map.signature ? { signature: null } : {}; // it was for a map with security
-      return { map: { ...map, supernodes: [address], policy, security, accounts, ...unsigned } };
+      return { map: { ...this.#atAddress(map, address), policy, security, accounts, ...unsigned } };
     });
-    this.#parts.monitoring.started(VERSION);
-    this.#parts.membership.start();
+    leader?.monitoring.started(VERSION);
+    leader?.start();
     this.#parts.followers.followMembers();
-    this.#parts.rebalancer.start();
-    this.#parts.leaving.start();
     this.#parts.housekeeping.start();
-    this.#parts.quorumController.start();
+    this.#voting.start();
+    if (leader === undefined) void this.#sendFlags();
+  }
+
+  #atAddress(map: ClusterMap, address: string): ClusterMap {
+    const { members = [] } = map;
+    if (members.length === 0) return { ...map, supernodes: [address] };
+    const own = memberWith(map, this.#given.diskId);
+    return withMembers(
+      map,
+      members.map((member) => (member === own ? { ...member, address } : member)),
+    );
+  }
+
+  /** The flags for retention count when a member starts, not when it takes over. So the last start decides, as with one. */
+  async #sendFlags(): Promise<void> {
+    const { runtime, control, diskId, retention = {} } = this.#given;
+    const member = memberWith(this.map, diskId);
+    if (member === undefined || Object.values(retention).every((value) => value === undefined)) return;
+    const asking = { runtime, addresses: this.map.supernodes, patienceMs: Number.POSITIVE_INFINITY, isOver: () => this.#stopped };
+    try {
+      await joinMembers({ ...asking, control, member, retention });
+    } catch (error) {
+      if (codeOf(error) === undefined) throw error;
+      if (!this.#stopped) runtime.log.warn("the leader has not taken the flags for retention", { error: messageOf(error) });
+    }
+  }
+
+  #tookOver(leadership: Leadership): void {
+    const leader = new Leader(this.#given, this.#parts, leadership);
+    this.#leader = leader;
+    leader.monitoring.tookOver(this.name, VERSION);
+    leader.start();
+    void leader.tellAll();
+  }
+
+  #standBy(error: QdfsError): void {
+    if (this.#stopped) return;
+    if (this.#leader !== undefined) this.#given.runtime.log.info(error.message);
+    this.#leader?.stop(error);
+    this.#leader = undefined;
+  }
+
+  /** @throws QdfsError SUPERSEDED */
+  #leading(): Leader {
+    if (this.#leader === undefined) throw new QdfsError("SUPERSEDED", `${this.name} stands by`);
+    return this.#leader;
+  }
+
+  /** Before it stops: lets another voter take over at once. */
+  async resign(): Promise<void> {
+    await this.#voting.resign();
   }
 
   /** Ends all background work. The stores stay open. */
@@ -103,12 +199,8 @@ export class SuperNode implements SuperNodeCalls {
     if (this.#stopped) return;
     this.#stopped = true;
     this.endWatches();
-    this.#parts.rebalancer.stop();
-    this.#parts.leaving.stop();
-    this.#parts.liveQuorum.stop();
-    this.#parts.quorumController.stop();
-    this.#parts.membership.stop();
-    this.#parts.maps.stop();
+    this.#leader?.stop();
+    this.#voting.stop();
     this.#parts.followers.stop();
     this.#parts.housekeeping.stop();
   }
@@ -125,53 +217,21 @@ export class SuperNode implements SuperNodeCalls {
     const wallMs = this.#given.runtime.clock.wallMs();
     return {
       map: this.map,
-      loads: this.#parts.membership.loads(),
+      loads: this.#leader?.membership.loads() ?? [],
       counter: this.#given.counter.current(),
       wallMs,
       version: VERSION,
     };
   }
 
-  /** @throws QdfsError WRONG_CLUSTER, NOT_ALLOWED, BAD_REQUEST, STORAGE_FULL */
+  /** @throws QdfsError like Leader.join */
   async join(request: JoinRequest, caller?: Caller): Promise<JoinReply> {
-    requireCluster(this.map, request.clusterId);
-    const enrolled = enrolledAs(caller, request.number);
-    this.#parts.generationGuard.claimed(request.mapGeneration, request.mapVersion ?? 0, request.life, request.grpc);
-    const before = this.map;
-    const reply = await this.#unlessReplaced(() => this.#parts.admission.join(request, enrolled));
-    const member = before.nodes.find(({ number }) => number === reply.number);
-    if (member !== undefined && isUntouched(before, member))
-      this.#parts.snapshot.joined(reply.map, reply.number, request.writtenAtMs ?? 0);
-    return reply;
+    return await this.#leading().join(request, caller);
   }
 
-  /**
-   * Before it refuses a DataNode, makes sure that this SuperNode was not replaced. Otherwise it might lack members, or
-   * their present addresses.
-   */
-  async #unlessReplaced<T>(answer: () => T | Promise<T>): Promise<T> {
-    // This process was stalled. If it was replaced meanwhile, its map would cut the DataNode off from the others.
-    if (this.#parts.membership.wasStalled) {
-      await this.#parts.generationGuard.lookNow();
-      this.#parts.membership.endStall();
-    }
-    try {
-      return await answer();
-    } catch (error) {
-      if (codeOf(error) === "NOT_ALLOWED" || codeOf(error) === "DISK_REFUSED") await this.#parts.generationGuard.lookNow();
-      throw error;
-    }
-  }
-
-  /** @throws QdfsError WRONG_CLUSTER, NOT_ALLOWED, DISK_REFUSED, STORAGE_FULL */
+  /** @throws QdfsError like Leader.heartbeat */
   async heartbeat(request: HeartbeatRequest, caller?: Caller): Promise<HeartbeatReply> {
-    requireCluster(this.map, request.clusterId);
-    const { number } = request.load;
-    this.#parts.accounts.heard(number, { ...request, hasProved: enrolledAs(caller, number) === number });
-    this.#parts.generationGuard.claimed(request.mapGeneration, request.mapVersion, request.life);
-    const reply = await this.#unlessReplaced(() => this.#parts.membership.heartbeat(request));
-    this.#parts.monitoring.heard(request);
-    return reply;
+    return await this.#leading().heartbeat(request, caller);
   }
 
   /** @throws QdfsError BAD_PATH, NOT_FOUND (no such DataNode) */
@@ -200,107 +260,134 @@ export class SuperNode implements SuperNodeCalls {
 
   async status(request: StatusRequest): Promise<StatusReply> {
     const incomplete = request.eventual ? "" : await this.#parts.listingWait.untilComplete();
-    return statusReply(this.#statusInput(incomplete), request);
+    return this.#status(incomplete, request);
   }
 
   async history(request: HistoryRequest): Promise<HistoryReply> {
-    return this.#parts.monitoring.history(request);
+    return this.#leading().monitoring.history(request);
   }
 
   async events(request: EventsRequest): Promise<EventsReply> {
-    return this.#parts.monitoring.find(request);
+    return this.#leading().monitoring.find(request);
   }
 
-  #statusInput(incomplete: string): StatusInput {
-    return {
-      map: this.map,
-      totals: this.#given.catalogue.totals(),
-      liveness: (number) => this.#parts.membership.liveness(number),
-      nowMs: this.#given.runtime.clock.monotonicMs(),
-      incomplete,
-      rebalance: this.#parts.rebalancer.progress(),
-      logAlarm: (number) => this.#parts.followers.alarm(number),
-      elsewhere: (number) => this.#parts.followers.elsewhere(number),
-      unreached: (number) => this.#parts.followers.unreached(number),
-      formatWaiting: (number) => this.#parts.membership.formatWaiting(number),
-      formatRefusal: (number) => this.#parts.membership.formatRefusal(number),
-      adaptive: this.#parts.quorumController.status(),
-      backedUpAtMs: this.#given.backups?.backedUpAtMs ?? 0,
-      isExposed: this.#given.isExposed === true && isOpen(this.map),
-      insecure: this.#parts.accounts.insecure(this.#given.anonymousCallers?.() ?? []),
-      own: [...(this.#given.alarms?.() ?? []), ...formatMissingNodes(this.map)],
-      ...this.#parts.changes.status(this.#given.runtime.clock.monotonicMs()),
-    };
+  #status(incomplete: string, request?: StatusRequest): StatusReply {
+    const { runtime, catalogue, backups, isExposed, alarms } = this.#given;
+    const { followers, peers } = this.#parts;
+    const { map } = this;
+    const status = statusReply(
+      {
+        ...(this.#leader?.status() ?? STANDING_BY),
+        map,
+        totals: catalogue.totals(),
+        nowMs: runtime.clock.monotonicMs(),
+        incomplete,
+        logAlarm: (number) => followers.alarm(number),
+        elsewhere: (number) => followers.elsewhere(number),
+        unreached: (number) => followers.unreached(number),
+        backedUpAtMs: backups?.backedUpAtMs ?? 0,
+        isExposed: isExposed === true && isOpen(map),
+        own: [...(alarms?.() ?? []), ...formatMissingNodes(map)],
+      },
+      request,
+    );
+    return withSuperNodes(status, map, peers, this.leads);
   }
 
   /** Removes, drains or admits a DataNode. @throws QdfsError like Leaving.leave */
   async leave(request: LeaveRequest): Promise<LeaveReply> {
-    return await this.#parts.leaving.leave(request);
+    return await this.#leading().leaving.leave(request);
   }
 
   /** @throws QdfsError BAD_QUORUM, CLUSTER_WAITING (fewer DataNodes than n), STORAGE_FULL */
   async setQuorum(request: SetQuorumRequest): Promise<SetQuorumReply> {
-    return await this.#parts.liveQuorum.set(request);
+    return await this.#leading().liveQuorum.set(request);
   }
 
   /** @throws QdfsError NOT_ALLOWED, STORAGE_FULL */
   async backup(): Promise<BackupReply> {
     if (this.#given.backups === undefined) throw new QdfsError("NOT_ALLOWED", "this SuperNode has no disk to back up");
+    const { monitoring } = this.#leading();
+    await this.catchUp();
     const { clusterId, generation, version, nodes } = this.map;
     const file = this.#given.backups.backup(this.#given.runtime.clock.wallMs());
-    this.#parts.monitoring.events.record("backup", 0, "the state of the SuperNode was backed up");
+    monitoring.events.record("backup", 0, "the state of the SuperNode was backed up");
     return { file, clusterId, generation, mapVersion: version, nodes: nodes.length };
   }
 
   /** Calls of secure clusters. @throws QdfsError like Accounts */
   async enroll(request: EnrollRequest, caller?: Caller): Promise<EnrollReply> {
     requireCluster(this.map, request.clusterId); // a node of another cluster would lose its keys
-    return await this.#parts.accounts.enroll(request, caller);
+    return await this.#leading().accounts.enroll(request, caller);
   }
 
   async addAccount(request: AddAccountRequest, caller?: Caller): Promise<AccountReply> {
-    return { account: await this.#parts.accounts.add(request, caller) };
+    return { account: await this.#leading().accounts.add(request, caller) };
   }
 
   async removeAccount({ name }: RemoveAccountRequest, caller?: Caller): Promise<AccountReply> {
-    return { account: await this.#parts.accounts.remove(name, caller) };
+    return { account: await this.#leading().accounts.remove(name, caller) };
   }
 
   async setSecurity({ mode }: SetSecurityRequest, caller?: Caller): Promise<Record<string, never>> {
-    await this.#parts.accounts.setMode(mode, caller);
+    await this.#leading().accounts.setMode(mode, caller);
     return {};
   }
 
   /** @throws QdfsError WRONG_STATE, STORAGE_FULL, ACCESS_DENIED */
   async raiseStoreLevel({ level }: RaiseStoreLevelRequest, caller?: Caller): Promise<Record<string, never>> {
-    await this.#parts.maps.change((map) => ({ map: withStoreLevel(refuseAnonymous(map, caller), level) }));
-    await this.#parts.tellAll();
+    const leader = this.#leading();
+    await leader.maps.change((map) => ({ map: withStoreLevel(refuseAnonymous(map, caller), level) }));
+    await leader.tellAll();
     return {};
   }
 
   /** @throws QdfsError WRONG_STATE, STORAGE_FULL, ACCESS_DENIED */
   async requireEncryption(_: Record<string, never>, caller?: Caller): Promise<Record<string, never>> {
-    await this.#parts.maps.change((map) => ({ map: withEncryption(refuseAnonymous(map, caller)) }));
-    await this.#parts.tellAll();
+    const leader = this.#leading();
+    await leader.maps.change((map) => ({ map: withEncryption(refuseAnonymous(map, caller)) }));
+    await leader.tellAll();
     return {};
   }
 
   async signingKeys(_: SigningKeysRequest, caller?: Caller): Promise<SigningKeysReply> {
-    return { entries: this.#parts.accounts.signingKeys(caller) };
+    return { entries: signingKeysIn(this.map, this.#given.clusterKey, this.#given.runtime.clock.wallMs(), caller) };
+  }
+
+  /** @throws QdfsError like Members.remove */
+  async removeSuperNode(request: RemoveSuperNodeRequest): Promise<RemoveSuperNodeReply> {
+    return await this.#leading().members.remove(request);
+  }
+
+  /** Calls among SuperNodes. @throws QdfsError like Members.join and Voting */
+  async joinSuperNode(request: JoinSuperNodeRequest): Promise<JoinSuperNodeReply> {
+    return await this.#leading().members.join(request);
+  }
+
+  async vote(request: VoteRequest): Promise<VoteReply> {
+    return await this.#voting.vote(request);
+  }
+
+  async lead(request: LeadRequest): Promise<VoteReply> {
+    return await this.#voting.lead(request);
+  }
+
+  async confirm(request: ConfirmRequest): Promise<ConfirmReply> {
+    this.#leading();
+    return await this.#voting.confirm(request);
+  }
+
+  async passOn(request: ForwardRequest): Promise<ForwardReply> {
+    return await this.#voting.callLeader((leader) => leader.forward(request));
+  }
+
+  /** See Voting.catchUp. */
+  async catchUp(): Promise<void> {
+    await this.#voting.catchUp();
   }
 
   /** The text of /metrics. */
   metrics(): string {
-    return gauges(statusReply(this.#statusInput("")), this.map, this.#parts.catalogue.pendingFiles);
-  }
-
-  #mapChanged(before: ClusterMap): void {
-    this.#given.onMap?.(this.map);
-    this.#parts.membership.changed(before);
-    const progress = this.#parts.rebalancer.progress();
-    this.#parts.monitoring.changed(this.map, progress !== null);
-    this.#parts.changes.look(this.map, progress, this.#given.runtime.clock.monotonicMs());
-    this.#parts.followers.followMembers();
-    this.#parts.rebalancer.poke();
+    return gauges(this.#status(""), this.map, this.#parts.catalogue.pendingFiles);
   }
 }

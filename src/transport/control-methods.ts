@@ -4,33 +4,41 @@ import { CONTROL_CALLS, callRefusalOf } from "../access/control-calls.ts";
 import { withoutAccounts } from "../access/map-signature.ts";
 import { checkedMap } from "../cluster/check-map.ts";
 import type { Caller, Credentials, Handlers } from "../ports.ts";
-import { type AnswerOf, type Api, CALL_NAMES, type CallName, forEachCall, methodOf, type RequestOf } from "../wire/calls.ts";
-import { type Codec, codecOf, PARTS_MAX } from "../wire/codec.ts";
-import { RPCS } from "../wire/generated/rpcs.ts";
+import {
+  type AnswerOf,
+  type Api,
+  CALL_NAMES,
+  type CallName,
+  codecsOf,
+  forEachCall,
+  methodOf,
+  type RequestOf,
+} from "../wire/calls.ts";
 import type { MapReply } from "../wire/messages.ts";
 
 /** A server serves the calls for which it has a handler. */
 export type ControlApi = Handlers<"getMap"> & Partial<Handlers<CallName>>;
 
-/** A method and the function that serves it. HTTP and gRPC use the same path for it. `run` rejects with QdfsError. */
+/** A method and the function that serves it. `run` rejects with QdfsError. */
 export interface ServedMethod {
   readonly path: string;
+  /** Its request can be as large as an answer. */
+  readonly isLarge: boolean;
   readonly run: (request: Uint8Array, caller: Caller) => Promise<Buffer>;
 }
 
-function wireFormOf<Name extends CallName>(
-  name: Name,
-): { readonly path: string; readonly request: Codec<RequestOf<Name>>; readonly answer: Codec<AnswerOf<Name>> } {
-  const request: (typeof RPCS)[Name]["request"] = RPCS[name].request;
-  const answer: (typeof RPCS)[Name]["answer"] = RPCS[name].answer;
-  return { path: `/qdfs.v1.${methodOf(name)}`, request: codecOf(request, PARTS_MAX), answer: codecOf(answer) };
+/** HTTP and gRPC use the same path. */
+function pathOf(name: CallName): string {
+  return `/qdfs.v1.${methodOf(name)}`;
 }
 
 function served<Name extends CallName>(name: Name, handler: Handlers<CallName>[Name], api: ControlApi): ServedMethod {
-  const { path, request, answer } = wireFormOf(name);
+  const path = pathOf(name);
+  const { request, answer } = codecsOf(name);
   const encodePage = CONTROL_CALLS[name].paging?.encoder(answer);
   return {
     path,
+    isLarge: CONTROL_CALLS[name].isLarge ?? false,
     run: async (bytes, caller) => {
       const refusal = callRefusalOf(name, caller);
       if (refusal !== undefined) {
@@ -69,7 +77,8 @@ export function calledApi(
   checkMap?: Credentials["checkMap"],
 ): Api<CallName> {
   const stubs = forEachCall(CALL_NAMES, <Name extends CallName>(name: Name) => {
-    const { path, request, answer } = wireFormOf(name);
+    const path = pathOf(name);
+    const { request, answer } = codecsOf(name);
     const { mapIn, paging } = CONTROL_CALLS[name];
     const ask = async (message: RequestOf<Name>): Promise<AnswerOf<Name>> => {
       const reply = answer.decode(await call(path, request.encode(message ?? {})));

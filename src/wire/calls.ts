@@ -1,4 +1,5 @@
 /** The calls of the control plane as types and functions. Their names and messages come from the services in the .proto files. */
+import { type Codec, codecOf, PARTS_MAX } from "./codec.ts";
 import { RPCS } from "./generated/rpcs.ts";
 import type { Messages } from "./messages.ts";
 
@@ -33,6 +34,14 @@ export type DataNodeCall = (typeof DATANODE_CALLS)[number];
 /** The service and the method, as in "SuperNode/Join". */
 export function methodOf(name: CallName): string {
   return `${RPCS[name].service}/${RPCS[name].method}`;
+}
+
+export function codecsOf<Name extends CallName>(
+  name: Name,
+): { readonly request: Codec<RequestOf<Name>>; readonly answer: Codec<AnswerOf<Name>> } {
+  const request: Rpcs[Name]["request"] = RPCS[name].request;
+  const answer: Rpcs[Name]["answer"] = RPCS[name].answer;
+  return { request: codecOf(request, PARTS_MAX), answer: codecOf(answer) };
 }
 
 /** An object with a function for each of these calls. `Extra`: what the functions take after the request. */

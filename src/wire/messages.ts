@@ -859,7 +859,7 @@ export interface ClusterMap {
   readonly nodes: readonly Node[];
   /** index = partition; empty until N DataNodes have joined */
   readonly partitions: readonly Configuration[];
-  /** HOST:PORT */
+  /** HOST:PORT of all SuperNodes, the leader first */
   readonly supernodes: readonly string[];
   /** what the cluster waits for, as text; empty: nothing */
   readonly waitingFor: string;
@@ -879,6 +879,14 @@ export interface ClusterMap {
   readonly security?: Security | null;
   /** The incarnation of the SuperNode that restored them. Two restores of one snapshot begin the same generation. */
   readonly restoredBy?: string;
+  /** The SuperNodes, by number (store level 1). None: there is one, sn-1, which never had others. */
+  readonly members?: readonly SuperNodeMember[];
+  /** who has issued the map; absent without `members` */
+  readonly leader?: Leader | null;
+  /** one set; two while they change (P29); none without `members` */
+  readonly voters?: readonly Voters[];
+  /** the number of the next new SuperNode; 0: 2 */
+  readonly nextMember?: number;
   /** the store level in force (P45). It binds servers only */
   readonly storeLevel?: number;
   /** all DataNodes are encrypted, and no other may join (store level 1) */
@@ -934,6 +942,33 @@ export interface StorageReport {
   readonly collectedBytes: number;
   /** replicas that do not answer, so that shards cannot be deleted (P42) */
   readonly collectingWaitsFor: readonly NodeNumber[];
+}
+
+/** A SuperNode of the cluster. Like a DataNode, it is its disk. */
+export interface SuperNodeMember {
+  /** never reused; shown as "sn-<number>" */
+  readonly number: number;
+  /** HOST:PORT */
+  readonly address: string;
+  readonly diskId: string;
+  /** as in Node */
+  readonly format: number;
+  /** as in Node */
+  readonly storeLevel: number;
+  /** its data directory is encrypted */
+  readonly encrypted?: boolean;
+  /** it is taken out of the map as soon as it is no voter */
+  readonly leaving?: boolean;
+}
+
+export interface Leader {
+  readonly number: number;
+  readonly round: number;
+}
+
+/** The numbers of the SuperNodes of which a majority chooses a map (P25). */
+export interface Voters {
+  readonly numbers: readonly number[];
 }
 
 export interface Security {
@@ -1570,6 +1605,28 @@ export interface StatusReply {
   readonly backedUpAtMs: number;
   /** absent: the cluster is open or secure, and not between the two */
   readonly insecure?: Insecure | null;
+  /** Also a sole one. An older SuperNode sends none. If none of them leads, this status has nothing from heartbeats. */
+  readonly supernodes?: readonly SuperNodeStatus[];
+  /** how many more voters may fail while the map can still change */
+  readonly supernodesMayFail?: number;
+}
+
+export interface SuperNodeStatus {
+  readonly number: number;
+  /** HOST:PORT */
+  readonly address: string;
+  readonly leads: boolean;
+  /** false: it only lists */
+  readonly votes: boolean;
+  readonly up: boolean;
+  /** if it is not up: for how long the SuperNode that answers has not heard it */
+  readonly silentMs: number;
+  /** the program's version; empty: unknown */
+  readonly version: string;
+  /** of the newest map that it has reported; 0: unknown */
+  readonly mapVersion: number;
+  /** it is being removed */
+  readonly leaving: boolean;
 }
 
 /** Who has no keys, or only old ones, and would be locked out of a secure cluster. */
@@ -1753,6 +1810,146 @@ export interface SetQuorumReply {
   readonly sizeBytes: number;
   /** how long this takes at least */
   readonly aboutMs: number;
+}
+
+/** One try of a SuperNode to lead (P25). Terms are ordered by these fields. */
+export interface Term {
+  readonly generation: number;
+  readonly round: number;
+  readonly incarnation: string;
+}
+
+/** What a voter must not forget. An on-disk format, too. */
+export interface StoredVote {
+  /** absent: none yet */
+  readonly promised: Term | null;
+  /** the last map that was proposed to it. It is not signed, and may never come into force */
+  readonly accepted: ClusterMap | null;
+}
+
+/** Who sends a call to another SuperNode, and which disk it expects there. */
+export interface Sender {
+  readonly number: number;
+  readonly diskId: string;
+  /** HOST:PORT */
+  readonly address: string;
+  readonly toDiskId: string;
+  /** of the newest map that it knows to be in force */
+  readonly mapGeneration: number;
+  readonly mapVersion: number;
+}
+
+/** A SuperNode asks for a promise (P26). */
+export interface VoteRequest {
+  readonly sender: Sender;
+  /** absent: only answer whether you would promise */
+  readonly term: Term | null;
+}
+
+/** The leader calls all members twice a second, and whenever the map changes. */
+export interface LeadRequest {
+  readonly sender: Sender;
+  readonly term: Term;
+  /** to be accepted (P25) */
+  readonly proposed?: ClusterMap | null;
+  /** sent if the member may lack it */
+  readonly inForce?: ClusterMap | null;
+  /** the sender leads no more */
+  readonly resigning?: boolean;
+  /** They replace the member's events from the first of these serial numbers on. */
+  readonly events?: readonly ClusterEvent[];
+  /** sent if it has changed */
+  readonly lastSeen?: LastSeen | null;
+  /** as in StatusReply */
+  readonly backedUpAtMs?: number;
+}
+
+/** The answer to both. */
+export interface VoteReply {
+  readonly granted: boolean;
+  /** the highest term that the member knows */
+  readonly promised: Term;
+  /** to a VoteRequest: the map in its vote, if that may still come into force */
+  readonly accepted?: ClusterMap | null;
+  /** sent if it is newer than the sender's */
+  readonly inForce?: ClusterMap | null;
+  /** of the newest map that it knows to be in force */
+  readonly mapVersion: number;
+  /** the program's version */
+  readonly version: string;
+  /** as in Node */
+  readonly format: number;
+  /** as in Node */
+  readonly storeLevel: number;
+  /** the serial number of its newest event */
+  readonly lastEvent?: number;
+  /** as in HeartbeatRequest */
+  readonly audit?: Seal | null;
+  /** sent if it has changed */
+  readonly lastSeen?: LastSeen | null;
+  /** its alarms about itself, as text */
+  readonly alarms?: readonly string[];
+}
+
+/** Asks the leader for its map, once a majority has confirmed that it still leads (P25). */
+export interface ConfirmRequest {
+  readonly mapGeneration: number;
+  readonly mapVersion: number;
+}
+
+export interface ConfirmReply {
+  readonly map: ClusterMap | null;
+}
+
+/** A call that a SuperNode passes on to the leader. */
+export interface ForwardRequest {
+  /** as in "SuperNode/Leave" */
+  readonly method: string;
+  readonly request: Uint8Array;
+  /** where the call came from */
+  readonly address: string;
+  /** of the key that the caller has proved to have (src/access/keys.ts); empty: none */
+  readonly keyId: string;
+  /** the owner of an S3 key, for whom that caller speaks; empty: nobody */
+  readonly owner: string;
+}
+
+export interface ForwardReply {
+  readonly reply: Uint8Array;
+}
+
+/** A SuperNode asks to be a member. A member sends it at each start, for its flags. */
+export interface JoinSuperNodeRequest {
+  /** with number 0, it takes any number */
+  readonly member: SuperNodeMember;
+  /** only answer which number it would get */
+  readonly dryRun: boolean;
+  readonly retention?: RetentionFlags | null;
+}
+
+/** The flags for retention. Each list has the value of its flag, or is empty. See Policy. */
+export interface RetentionFlags {
+  readonly tombstoneGraceMs: readonly number[];
+  readonly orphanAgeMs: readonly number[];
+  readonly keepVersions: readonly number[];
+  readonly keepForMs: readonly number[];
+}
+
+export interface JoinSuperNodeReply {
+  readonly number: number;
+  readonly map: ClusterMap;
+}
+
+export interface RemoveSuperNodeRequest {
+  readonly number: number;
+  /** only report the consequences */
+  readonly dryRun: boolean;
+}
+
+export interface RemoveSuperNodeReply {
+  readonly remaining: readonly SuperNodeMember[];
+  /** the numbers of those that vote from now on */
+  readonly voters: readonly number[];
 }
 
 /** Data of a file that was damaged or missing. */
@@ -1956,6 +2153,9 @@ export interface Messages {
   readonly ClusterMap: ClusterMap;
   readonly Storage: Storage;
   readonly StorageReport: StorageReport;
+  readonly SuperNodeMember: SuperNodeMember;
+  readonly Leader: Leader;
+  readonly Voters: Voters;
   readonly Security: Security;
   readonly MapSignature: MapSignature;
   readonly SetSecurityRequest: SetSecurityRequest;
@@ -2011,6 +2211,7 @@ export interface Messages {
   readonly NodeStatus: NodeStatus;
   readonly NodeAlarm: NodeAlarm;
   readonly StatusReply: StatusReply;
+  readonly SuperNodeStatus: SuperNodeStatus;
   readonly Insecure: Insecure;
   readonly Joint: Joint;
   readonly AdaptiveStatus: AdaptiveStatus;
@@ -2026,6 +2227,21 @@ export interface Messages {
   readonly QuorumShare: QuorumShare;
   readonly SetQuorumRequest: SetQuorumRequest;
   readonly SetQuorumReply: SetQuorumReply;
+  readonly Term: Term;
+  readonly StoredVote: StoredVote;
+  readonly Sender: Sender;
+  readonly VoteRequest: VoteRequest;
+  readonly LeadRequest: LeadRequest;
+  readonly VoteReply: VoteReply;
+  readonly ConfirmRequest: ConfirmRequest;
+  readonly ConfirmReply: ConfirmReply;
+  readonly ForwardRequest: ForwardRequest;
+  readonly ForwardReply: ForwardReply;
+  readonly JoinSuperNodeRequest: JoinSuperNodeRequest;
+  readonly RetentionFlags: RetentionFlags;
+  readonly JoinSuperNodeReply: JoinSuperNodeReply;
+  readonly RemoveSuperNodeRequest: RemoveSuperNodeRequest;
+  readonly RemoveSuperNodeReply: RemoveSuperNodeReply;
   readonly Finding: Finding;
   readonly ScrubRequest: ScrubRequest;
   readonly ScrubReport: ScrubReport;

@@ -1,7 +1,7 @@
 /** A SuperNode that has been replaced (P17), and how a rebuilt SuperNode treats DataNodes that it does not know. */
 import { expect, test } from "bun:test";
 import { SuperNodeFront } from "../../src/supernode/front.ts";
-import { GenerationGuard, refuseIfReplaced, refuseIfServed } from "../../src/supernode/recovery/generation-guard.ts";
+import { GenerationGuard, refuseIfServed } from "../../src/supernode/recovery/generation-guard.ts";
 import type { ClusterMap, JoinRequest } from "../../src/wire/messages.ts";
 import { ANYONE } from "../client/fakes.ts";
 import { codeFrom } from "../refusal.ts";
@@ -87,10 +87,24 @@ test("a SuperNode ends after its replacement although all members have other add
   expect(cluster.ended).toEqual(["SUPERSEDED"]);
 });
 
+/** The code with which a SuperNode with this map ends, when it has asked the DataNodes. */
+function lookedAt({ runtime, control }: ScriptedCluster, own: ClusterMap) {
+  return codeFrom(
+    runtime.until(
+      new GenerationGuard(
+        runtime,
+        control,
+        () => own,
+        () => undefined,
+      ).lookNow(),
+    ),
+  );
+}
+
 test("an older copy of a SuperNode's directory is detected by the map versions of the members", async () => {
   const cluster = await ScriptedCluster.of(3);
   const { map } = cluster.superNode;
-  const look = () => codeFrom(cluster.until(refuseIfReplaced(cluster.runtime, cluster.control, () => map)));
+  const look = () => lookedAt(cluster, map);
   expect(await look()).toBeUndefined(); // nobody answers, as in a cluster that is just starting
   have(cluster, map);
   expect(await look()).toBeUndefined();
@@ -105,7 +119,7 @@ test("an older copy is detected even if its own map has a higher version by now 
   const { map } = cluster.superNode;
   const lives = [{ id: "before", from: 0 }];
   const own = { ...map, version: 40, lives: [...lives, { id: "own", from: 20 }] };
-  const look = () => codeFrom(cluster.until(refuseIfReplaced(cluster.runtime, cluster.control, () => own)));
+  const look = () => lookedAt(cluster, own);
   have(cluster, { ...map, version: 20, lives });
   expect(await look()).toBeUndefined();
   have(cluster, { ...map, version: 21, lives });

@@ -194,6 +194,7 @@ export class ScriptedCluster implements SessionDialer {
     const map = firstMap(maps, parseQuorumSpec(this.#quorum), runtime.random);
     const superNode = new SuperNode({
       runtime,
+      diskId: "super-disk",
       maps: slowStore(maps, async () => (this.saveMs > 0 ? await sleep(runtime.timers, this.saveMs) : undefined)),
       catalogue,
       events: this.events,
@@ -331,6 +332,8 @@ export function slowStore(store: MapStore, wait: () => Promise<void>): MapStore 
       await wait();
       await store.save(map);
     },
+    loadVote: () => store.loadVote(),
+    saveVote: (vote) => store.saveVote(vote),
     isBackup: store.isBackup,
     close: () => store.close(),
   };

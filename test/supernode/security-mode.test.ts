@@ -9,7 +9,7 @@ import { ACCOUNTS_MAX } from "../../src/limits.ts";
 import type { Caller } from "../../src/ports.ts";
 import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
 import { MemoryMapStore } from "../../src/storage/memory/memory-super-store.ts";
-import { Accounts } from "../../src/supernode/membership/accounts.ts";
+import { Accounts, signingKeysIn } from "../../src/supernode/membership/accounts.ts";
 import { MapInForce } from "../../src/supernode/membership/map-in-force.ts";
 import { type Account, SecurityMode } from "../../src/wire/messages.ts";
 import { testMap } from "../client/fakes.ts";
@@ -32,7 +32,7 @@ function clusterIn(mode: SecurityMode, accounts: readonly Account[] = [account("
   const maps = new MapInForce(parts);
   const s3 = new S3Secrets(newTlsKey(), runtime.random);
   const holder = { certify: async (server: string) => `certificate of ${server}`, s3 };
-  return { runtime, maps, accounts: new Accounts(maps, runtime.clock, holder, async () => {}) };
+  return { runtime, maps, holder, accounts: new Accounts(maps, runtime.clock, holder, async () => {}) };
 }
 
 test("a DataNode gets keys and keeps its number; a new one gets the next number", async () => {
@@ -46,14 +46,14 @@ test("a DataNode gets keys and keeps its number; a new one gets the next number"
 });
 
 test("whoever proves nothing cannot decide who gets in later", async () => {
-  const { maps, accounts } = clusterIn(MIXED);
+  const { maps, holder, accounts } = clusterIn(MIXED);
   const before = maps.map;
   for (const tried of [
     accounts.add({ account: account("me", "admin") }, STRANGER),
     accounts.remove("admin", STRANGER),
     accounts.enroll(newcomer(1), STRANGER),
     accounts.setMode(OPEN, STRANGER),
-    Promise.resolve().then(() => accounts.signingKeys(STRANGER)),
+    Promise.resolve().then(() => signingKeysIn(maps.map, holder, 0, STRANGER)),
   ])
     expect(await refusal(tried)).toStartWith("ACCESS_DENIED: this needs the token of an administrator");
   expect(maps.map).toBe(before);

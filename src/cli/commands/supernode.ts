@@ -45,6 +45,11 @@ export class SuperNodeCommand extends ServerCommand {
       Runs a SuperNode until SIGTERM or SIGINT. It admits DataNodes, decides which of them hold which files, and keeps the
       catalogue. Files are read and written without it.
 
+      One SuperNode is enough to begin with. With three, one may fail, and with five, two: all of them list, one leads, and
+      another takes over by itself. Start the others with --join and empty directories, in a secure cluster also with the
+      recovery key. Later starts need neither. Each must keep its address. If a majority of them is lost for good, stop those that
+      are left, and start one of them once with --without-others.
+
       SPEC is n=3,w=2,r=2, or majority (the default), read-optimized (r=1, w=n), write-optimized (w=1, r=n) or adaptive.
       A number of copies can follow each name, as in read-optimized,n=5. R + W must be greater than N. --quorum applies only
       when the cluster is created. Later, use \`qdfs quorum set\`.
@@ -77,6 +82,7 @@ export class SuperNodeCommand extends ServerCommand {
         "Replace a DataNode only after it has been down for an hour",
         "$0 supernode --port 7000 --data ./super --replace-after 1h",
       ],
+      ["A further SuperNode of the same cluster", "$0 supernode --port 7001 --data ./super-2 --join 127.0.0.1:7000"],
       ["Five copies", "$0 supernode --port 7000 --data ./super --quorum majority,n=5"],
       ["All disks were restored from a snapshot", "$0 supernode --port 7000 --data ./super --restored"],
       [
@@ -91,6 +97,12 @@ export class SuperNodeCommand extends ServerCommand {
     description: "K when the cluster is created, wait for this many DataNodes (default: n)",
   });
 
+  readonly join = Option.String("--join", {
+    description: "HOST:PORT[,…] become a further SuperNode of the cluster of these SuperNodes; ignored once --data DIR is in use",
+  });
+  readonly withoutOthers = Option.Boolean("--without-others", false, {
+    description: "the other SuperNodes are lost for good: go on alone, and refuse them for ever",
+  });
   readonly recoverFrom = Option.String("--recover-from", {
     description: "HOST:PORT[,…] rebuild a lost SuperNode from these DataNodes; needs an empty --data DIR",
   });
@@ -98,7 +110,7 @@ export class SuperNodeCommand extends ServerCommand {
     description: "all disks of the cluster were restored from a snapshot: start from their data",
   });
   readonly timeout = Option.String("--timeout", {
-    description: "DURATION how long a recovery waits for enough DataNodes (default: 1m)",
+    description: "DURATION how long a recovery waits for enough DataNodes, and --join for a leader (default: 1m)",
   });
   readonly secure = Option.Boolean("--secure", false, {
     description: "make the new cluster secure, also on 127.0.0.1, or begin to make an open one secure (see docs/security.md)",
@@ -107,7 +119,7 @@ export class SuperNodeCommand extends ServerCommand {
     description: "make the new cluster open: everybody who reaches it may do everything",
   });
   readonly recoveryKey = Option.String("--recovery-key", {
-    description: "KEY recovery key of a secure cluster, to replace its lost SuperNode",
+    description: "KEY recovery key of a secure cluster, to join its SuperNodes or to replace a lost one",
   });
   readonly recoveryKeyFile = Option.String("--recovery-key-file", { description: "FILE read the recovery key from this file" });
   readonly secretsFile = secretsFileOption();
@@ -137,6 +149,7 @@ export class SuperNodeCommand extends ServerCommand {
     const quorum = this.quorum === undefined ? undefined : parseQuorumSpec(this.quorum);
     const expect = this.expect === undefined ? undefined : parseCount(this.expect, "--expect", 1, NODES_MAX);
     const recoverFrom = this.recoverFrom === undefined ? undefined : addressesIn(parseAddresses(this.recoverFrom, DATANODE_PORT));
+    const members = this.join === undefined ? undefined : addressesIn(parseAddresses(this.join, PORT_DEFAULT));
     const recoveryPatienceMs = this.timeout === undefined ? undefined : parseSeconds(this.timeout);
     const retention = retentionOf(this);
     const replaceAfterMs = this.#replaceAfterMs();
@@ -147,8 +160,9 @@ export class SuperNodeCommand extends ServerCommand {
     const listening = this.listening(PORT_DEFAULT);
     const recoveryKey = secretOfFlag("--recovery-key", this.recoveryKey, this.recoveryKeyFile);
     const dataDir = parseDataDir(this.data);
+    this.#checkWayIn(existsSync(join(dataDir, "map.db")));
     const { secretsFile } = this;
-    const mayFound = this.newKeys || (this.#isSecure() && !existsSync(join(dataDir, "keys.json")));
+    const mayFound = this.newKeys || (this.#isSecure() && members === undefined && !existsSync(join(dataDir, "keys.json")));
     if (secretsFile !== undefined && mayFound) requireWritable(secretsFile, dataDir);
     const [{ serveSuperNode }, runtime] = await Promise.all([
       import("../../supernode/serve.ts"),
@@ -165,6 +179,8 @@ export class SuperNodeCommand extends ServerCommand {
       replaceAfterMs,
       adaptive,
       recoverFrom,
+      join: members,
+      withoutOthers: this.withoutOthers,
       restored: this.restored,
       recoveryPatienceMs,
       secure: this.#isSecure(),
@@ -186,6 +202,17 @@ export class SuperNodeCommand extends ServerCommand {
     const words =
       founded === undefined ? (isSecure ? SECURE_HINT : shellCommand`  export QDFS_SUPERNODE=${grpc}`) : formatFounded(founded);
     return await this.serve(output, "supernode", server, dataDir, words, founded);
+  }
+
+  /** A mistake here would found a second cluster, or join one that was to be recovered. @throws QdfsError BAD_USAGE */
+  #checkWayIn(isUsed: boolean): void {
+    const usage = (why: string): QdfsError => new QdfsError("BAD_USAGE", why);
+    if (this.recoverFrom !== undefined && this.join !== undefined) throw usage("--join cannot be combined with --recover-from");
+    if (isUsed) return;
+    if (this.withoutOthers)
+      throw usage("--without-others needs the data directory of one of the SuperNodes, and this one is empty");
+    if (this.join !== undefined && (this.restored || this.newKeys))
+      throw usage("--restored and --new-keys need a data directory that is in use. A SuperNode that joins has an empty one");
   }
 
   /** @throws QdfsError BAD_USAGE */

@@ -1,10 +1,12 @@
 /** Reads the audit logs of all servers (access/audit-log.ts), and checks them. */
+
 import { type Anchors, ChainCheck, type ChainReport, isSeal } from "../../access/audit-chain.ts";
 import { type AuditEntry, entriesIn } from "../../access/audit-entry.ts";
 import { isSuperNode } from "../../access/server-names.ts";
 import { QdfsError } from "../../base/errors.ts";
 import { nodeName } from "../../base/ids.ts";
 import { isOpen, openCluster } from "../../cluster/accounts.ts";
+import { hasSeveral, superNodeName, superNodesOf } from "../../cluster/supernodes.ts";
 import type { ControlConnection } from "../../ports.ts";
 import type { Seal } from "../../wire/messages.ts";
 import type { MapHolder } from "../cluster/map-holder.ts";
@@ -21,12 +23,15 @@ interface Server {
   readonly connection: ControlConnection;
 }
 
-/** The SuperNode comes first. @throws QdfsError WRONG_STATE: the cluster is open */
+/** The SuperNodes come first. @throws QdfsError WRONG_STATE: the cluster is open */
 function serversOf(holder: MapHolder): readonly Server[] {
-  const { supernodes, nodes } = holder.map;
+  const { nodes } = holder.map;
   if (isOpen(holder.map)) throw openCluster();
   return [
-    ...supernodes.map((address, index) => ({ name: `sn-${index + 1}`, connection: holder.server(address) })),
+    ...superNodesOf(holder.map).map(({ number, address }) => ({
+      name: superNodeName(number),
+      connection: holder.server(address),
+    })),
     ...nodes.map(({ number, grpc }) => ({ name: nodeName(number), connection: holder.server(grpc) })),
   ];
 }
@@ -96,6 +101,9 @@ export async function* auditEntries(holder: MapHolder, sinceMs: number, onMissin
  * @throws QdfsError WRONG_STATE: the cluster is open; ACCESS_DENIED
  */
 export async function* checkedLogs(holder: MapHolder, anchors: Anchors, onMissing: OnMissing): AsyncGenerator<CheckedLog> {
+  // Each SuperNode has anchored the others while it led. So all anchors are needed before the first log is checked.
+  for (const server of hasSeveral(holder.map) ? serversOf(holder).filter(({ name }) => isSuperNode(name)) : [])
+    for await (const { lines } of pagesOf(server, 0, () => undefined)) for (const line of lines) anchors.take(line);
   for (const server of serversOf(holder)) {
     const { name } = server;
     const check = new ChainCheck(anchors.of(name));

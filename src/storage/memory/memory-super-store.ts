@@ -1,7 +1,9 @@
 /** The SuperNode's stores in memory, for tests and the simulator. */
+
 import type { Path } from "../../base/ids.ts";
 import { isAtOrBelow, isMarker, isOwn, markerOf, unmarked } from "../../base/register-name.ts";
 import { compareUtf8 } from "../../base/utf8-order.ts";
+import { NO_VOTE } from "../../cluster/votes.ts";
 import { EVENTS_KEPT_MAX } from "../../limits.ts";
 import { compareBallots } from "../../register/ballot.ts";
 import type {
@@ -20,7 +22,7 @@ import type {
   MapStore,
   NamesQuery,
 } from "../../supernode-ports.ts";
-import type { ClusterEvent, EventsRequest, NameEntry } from "../../wire/messages.ts";
+import type { ClusterEvent, EventsRequest, NameEntry, StoredVote } from "../../wire/messages.ts";
 import { type ClusterMap, Kind, type ListEntry, ListKind } from "../../wire/messages.ts";
 import { firstAfter, type Logged, noteErased, noteListed, type Steps, sequenceOf } from "../catalogue-log.ts";
 import { namePage, nameRange } from "../name-page.ts";
@@ -28,6 +30,7 @@ import { namePage, nameRange } from "../name-page.ts";
 export class MemoryMapStore implements MapStore {
   /** The content of the simulated disk. */
   map: ClusterMap | undefined;
+  vote = NO_VOTE;
   isBackup = false;
 
   load(): ClusterMap | undefined {
@@ -39,6 +42,14 @@ export class MemoryMapStore implements MapStore {
     this.isBackup = false;
   }
 
+  loadVote(): StoredVote {
+    return this.isBackup ? NO_VOTE : this.vote;
+  }
+
+  async saveVote(vote: StoredVote): Promise<void> {
+    this.vote = structuredClone(vote);
+  }
+
   close(): void {}
 }
 
@@ -46,8 +57,17 @@ export class MemoryEventStore implements EventStore {
   #events: readonly ClusterEvent[] = [];
 
   async add(event: Omit<ClusterEvent, "serial">): Promise<void> {
-    const serial = (this.#events.at(-1)?.serial ?? 0) + 1;
-    this.#events = [...this.#events, { serial, ...event }].slice(-EVENTS_KEPT_MAX);
+    this.replace([{ serial: this.last + 1, ...event }]);
+  }
+
+  replace(events: readonly ClusterEvent[]): void {
+    const [first] = events;
+    if (first === undefined) return;
+    this.#events = [...this.#events.filter(({ serial }) => serial < first.serial), ...events].slice(-EVENTS_KEPT_MAX);
+  }
+
+  get last(): number {
+    return this.#events.at(-1)?.serial ?? 0;
   }
 
   find({ after, sinceMs, limit }: EventsRequest): readonly ClusterEvent[] {

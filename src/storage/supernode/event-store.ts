@@ -29,7 +29,8 @@ type Row = readonly [serial: number, atMs: number, kind: string, node: number, s
 function statements(database: Database) {
   return {
     last: database.prepare<[number | null]>("SELECT max(serial) FROM events"),
-    add: database.prepare<[]>("INSERT INTO events VALUES (?, ?, ?, ?, ?, ?)"),
+    add: database.prepare<[]>("INSERT OR REPLACE INTO events VALUES (?, ?, ?, ?, ?, ?)"),
+    cut: database.prepare<[]>("DELETE FROM events WHERE serial >= ?"),
     trim: database.prepare<[]>("DELETE FROM events WHERE serial <= ?"),
     newest: database.prepare<Row>("SELECT * FROM events WHERE serial > ? AND at_ms >= ? ORDER BY serial DESC LIMIT ?"),
   };
@@ -60,16 +61,32 @@ export class SqliteEventStore implements EventStore {
     }
   }
 
-  async add({ atMs, kind, node, severity, words }: Omit<ClusterEvent, "serial">): Promise<void> {
+  async add(event: Omit<ClusterEvent, "serial">): Promise<void> {
     if (this.#isClosed) return; // the SuperNode has stopped, and only reports what it was doing
-    const serial = this.#last + 1;
-    this.#database.transaction(() => {
-      this.#sql.add.run(serial, atMs, kind, node, severity, words);
-      this.#sql.trim.run(serial - EVENTS_KEPT_MAX);
-    }, 2 * this.#database.pageBytes);
-    this.#last = serial;
-    this.#database.maintain();
+    this.replace([{ ...event, serial: this.#last + 1 }]);
     await this.#database.sync();
+  }
+
+  replace(events: readonly ClusterEvent[]): void {
+    const [first] = events;
+    if (first === undefined || this.#isClosed) return;
+    const last = events.reduce((highest, { serial }) => Math.max(highest, serial), 0);
+    const sizeBytes = events.reduce((sum, { words }) => sum + words.length, 0);
+    this.#database.transaction(
+      () => {
+        this.#sql.cut.run(first.serial);
+        for (const { serial, atMs, kind, node, severity, words } of events)
+          this.#sql.add.run(serial, atMs, kind, node, severity, words);
+        this.#sql.trim.run(last - EVENTS_KEPT_MAX);
+      },
+      2 * (this.#database.pageBytes + sizeBytes),
+    );
+    this.#last = last;
+    this.#database.maintain();
+  }
+
+  get last(): number {
+    return this.#last;
   }
 
   find({ after, sinceMs, limit }: EventsRequest): readonly ClusterEvent[] {

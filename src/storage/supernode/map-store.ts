@@ -3,14 +3,22 @@
  *
  *   state     one row: id INTEGER (1), map BLOB (a qdfs.v1.ClusterMap message), next_node INTEGER
  *   backup    at most one row: id INTEGER (1), made_at_ms INTEGER (Unix epoch): time of the last backup, only for display
+ *   vote      at most one row: id INTEGER (1), vote BLOB (a qdfs.v1.StoredVote message)
+ *
+ * The table `vote` is created with the first vote, which marks the database with store level 1. So the directory of a SuperNode
+ * that never had others stays readable for programs that know no votes.
  *
  * A backup is the same file with `PRAGMA application_id` BACKUP_KIND. If such a file becomes a map.db, however it got there, the
  * SuperNode must open a new generation before it issues maps (P17). Saving the new state removes the mark.
  */
+import { codeOf, messageOf } from "../../base/errors.ts";
+import { checkedMap } from "../../cluster/check-map.ts";
 import { storeLevelOf } from "../../cluster/store-level.ts";
+import { MEMBERS_LEVEL } from "../../cluster/supernodes.ts";
+import { NO_VOTE } from "../../cluster/votes.ts";
 import type { BackupSource, MapStore } from "../../supernode-ports.ts";
-import { mapCodec } from "../../wire/codec.ts";
-import type { ClusterMap } from "../../wire/messages.ts";
+import { codecOf, mapCodec } from "../../wire/codec.ts";
+import type { ClusterMap, StoredVote } from "../../wire/messages.ts";
 import type { SealingKey } from "../files/sealing-key.ts";
 import { Database, damaged, refuseNewerFormat, rowIn, SMALL_PAGE_BYTES, type Statement } from "../sqlite/sqlite.ts";
 import { storedCount, storedMap } from "../stored-values.ts";
@@ -19,6 +27,9 @@ export const MAP_MIGRATIONS = [
   "CREATE TABLE state (id INTEGER PRIMARY KEY CHECK (id = 1), map BLOB NOT NULL, next_node INTEGER NOT NULL) STRICT;",
   "CREATE TABLE backup (id INTEGER PRIMARY KEY CHECK (id = 1), made_at_ms INTEGER NOT NULL) STRICT;",
 ];
+
+const CREATE_VOTE = "CREATE TABLE IF NOT EXISTS vote (id INTEGER PRIMARY KEY CHECK (id = 1), vote BLOB NOT NULL) STRICT";
+const voteCodec = codecOf("StoredVote");
 
 /** "qdsb": a qdfs SuperNode's backup. */
 const BACKUP_KIND = 0x71_64_73_62;
@@ -86,6 +97,40 @@ export class SqliteMapStore implements MapStore, BackupSource {
     this.#database.maintain();
   }
 
+  loadVote(): StoredVote {
+    const database = this.#database;
+    const row = database.reading(() =>
+      this.#hasVotes() ? database.prepare<[Buffer]>("SELECT vote FROM vote").row() : undefined,
+    );
+    if (row === undefined || this.#isBackup) return NO_VOTE;
+    try {
+      const vote = voteCodec.decode(row[0]);
+      if (vote.accepted) checkedMap(vote.accepted);
+      return vote;
+    } catch (error) {
+      if (codeOf(error) !== "BAD_REQUEST") throw error;
+      throw damaged(database.path, `its vote cannot be read: ${messageOf(error)}`);
+    }
+  }
+
+  async saveVote(vote: StoredVote): Promise<void> {
+    const database = this.#database;
+    const bytes = voteCodec.encode(vote);
+    database.transaction(
+      () => {
+        database.prepare<[]>(CREATE_VOTE).run();
+        database.prepare<[]>("INSERT OR REPLACE INTO vote VALUES (1, ?)").run(bytes);
+        database.markStoreLevel(Math.max(MEMBERS_LEVEL, storeLevelOf(vote.accepted ?? {})));
+      },
+      4 * database.pageBytes + bytes.length,
+    );
+    database.maintain();
+  }
+
+  #hasVotes(): boolean {
+    return this.#database.prepare<[number]>("SELECT 1 FROM sqlite_schema WHERE name = 'vote'").row() !== undefined;
+  }
+
   /** Stores the map of a backup. From then on, this database is a backup. */
   restore(map: ClusterMap): void {
     this.#save(map, true);
@@ -120,9 +165,13 @@ export class SqliteMapStore implements MapStore, BackupSource {
   backup(wallMs: number): Buffer {
     const bytes = this.#database.content();
     bytes.writeUInt32BE(BACKUP_KIND, KIND_OFFSET);
+    this.noteBackup(wallMs);
+    return bytes;
+  }
+
+  noteBackup(wallMs: number): void {
     this.#database.transaction(() => this.#replaceBackup.run(wallMs), 2 * this.#database.pageBytes);
     this.#backedUpAtMs = wallMs;
-    return bytes;
   }
 
   close(): void {

@@ -27,6 +27,7 @@ import {
 } from "../../cluster/accounts.ts";
 import { standingOf } from "../../cluster/standing.ts";
 import { withStoreLevel } from "../../cluster/store-level.ts";
+import { hasSeveral } from "../../cluster/supernodes.ts";
 import { ACCOUNTS_MAX, HEARTBEAT_MS } from "../../limits.ts";
 import type { Caller, Clock } from "../../ports.ts";
 import type { HeartbeatRequest } from "../../wire/messages.ts";
@@ -123,12 +124,6 @@ export class Accounts {
     return account;
   }
 
-  /** The secrets that a gateway needs to verify S3 signatures. @throws QdfsError WRONG_STATE: the cluster is open */
-  signingKeys(caller?: Caller): readonly SigningKey[] {
-    if (this.#holder === undefined) throw openCluster();
-    return this.#holder.s3.signingKeys(accountsIn(secure(this.#maps.map, caller)), this.#clock.wallMs());
-  }
-
   /**
    * Gives a newcomer a number, an account and a certificate. It joins as that DataNode. A member whose keys were revoked keeps
    * its number, and so does a member whose keys predate the current cluster key. Repeating the same request gives the same name.
@@ -195,6 +190,11 @@ export class Accounts {
       const { security } = changeable(map, caller);
       if (security?.former && mode !== SecurityMode.SECURE)
         throw new QdfsError("WRONG_STATE", "the old keys of this cluster still work. End that first: qdfs security secure");
+      if (mode !== SecurityMode.SECURE && hasSeveral(map))
+        throw new QdfsError(
+          "WRONG_STATE",
+          "this needs a cluster with one SuperNode. Take the others away, as in: qdfs remove sn-2",
+        );
       const lacking = security?.former ? formerNodes(map) : this.withoutKeys(map);
       const away = mode === SecurityMode.SECURE ? lacking : [];
       if (away.length > 0) {
@@ -212,6 +212,17 @@ export class Accounts {
     });
     await this.#tellAll();
   }
+}
+
+/** The secrets that a gateway needs to verify S3 signatures. @throws QdfsError WRONG_STATE: the cluster is open */
+export function signingKeysIn(
+  map: ClusterMap,
+  holder: ClusterKeyHolder | undefined,
+  wallMs: number,
+  caller?: Caller,
+): readonly SigningKey[] {
+  if (holder === undefined) throw openCluster();
+  return holder.s3.signingKeys(accountsIn(secure(map, caller)), wallMs);
 }
 
 /**

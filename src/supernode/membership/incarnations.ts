@@ -36,6 +36,9 @@ import { copied, outdated, stillServed, superseded } from "./replaced.ts";
 /** How long a starting SuperNode waits for enough DataNodes of every replica set (P36). */
 export const CLAIM_PATIENCE_MS = 5_000;
 
+/** Hex digits in the id of an incarnation. */
+export const INCARNATION_DIGITS = 16;
+
 export interface IncarnationParts {
   readonly runtime: Runtime;
   readonly control: ControlDialer;
@@ -100,7 +103,8 @@ export async function takeOver(
   const isAway = (number: NodeNumber): boolean => !followers.has(nodeOf(map, number));
   const isFollowed = (set: ReplicaSet): boolean => set.nodes.length - set.nodes.filter(isAway).length >= followNeed(set);
 
-  if (!alone) await requireEnded(map, address, runtime, control);
+  // Other members may run. They only list, and follow this incarnation.
+  if (!alone) await requireEnded({ ...map, supernodes: map.supernodes.slice(0, 1) }, address, runtime, control);
   const endMs = runtime.clock.monotonicMs() + CLAIM_PATIENCE_MS;
   for (;;) {
     await askAll(true); // if one refuses this incarnation, the others must not promise to follow it
@@ -124,7 +128,7 @@ export async function takeOver(
 /**
  * Without this check, the DataNodes would follow a copy of the directory, or a recovered SuperNode, and the healthy SuperNode
  * would end. `address`: this SuperNode's address.
- * @throws QdfsError SUPERSEDED: the SuperNode that the map names still answers
+ * @throws QdfsError SUPERSEDED: a SuperNode that the map names still answers
  */
 export async function requireEnded(map: ClusterMap, address: string, runtime: Runtime, control: ControlDialer): Promise<void> {
   for (const at of map.supernodes) {

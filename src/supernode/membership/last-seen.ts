@@ -11,9 +11,10 @@ export class LastSeenAccounts {
   readonly #runtime: Runtime;
   readonly #gate: Gatekeeper;
   readonly #file: LastSeenFile;
-  readonly #sinceMs: number;
+  #sinceMs: number;
   /** When each account was last used, by key id. */
   readonly #atMs: Map<string, number>;
+  #revision = 0;
   #cancelSave: Cancel | undefined;
 
   /** `gate`: this SuperNode's gatekeeper, which knows all accounts. */
@@ -28,10 +29,27 @@ export class LastSeenAccounts {
 
   /** A DataNode reports these callers. The SuperNode's own callers are added. */
   saw(keyIds: readonly string[]): void {
-    const seen = [...keyIds, ...this.#gate.callers.report(true)].filter((keyId) => this.#gate.knows(keyId));
-    if (seen.length === 0) return;
-    const nowMs = this.#runtime.clock.wallMs();
-    for (const keyId of seen) this.#atMs.set(keyId, nowMs);
+    const atMs = this.#runtime.clock.wallMs();
+    this.#note([...keyIds, ...this.#gate.callers.report(true)].map((keyId) => ({ keyId, atMs })));
+  }
+
+  /** Adds what another SuperNode knows. */
+  merge({ sinceMs, accounts }: LastSeen): void {
+    this.#sinceMs = Math.min(this.#sinceMs, sinceMs);
+    this.#note(accounts);
+  }
+
+  /** Rises whenever `list` has something new. */
+  get revision(): number {
+    this.saw([]);
+    return this.#revision;
+  }
+
+  #note(accounts: LastSeen["accounts"]): void {
+    const later = accounts.filter(({ keyId, atMs }) => atMs > (this.#atMs.get(keyId) ?? 0) && this.#gate.knows(keyId));
+    if (later.length === 0) return;
+    for (const { keyId, atMs } of later) this.#atMs.set(keyId, atMs);
+    this.#revision += 1;
     this.#cancelSave ??= this.#runtime.timers.after(SAVE_MS, () => this.save());
   }
 

@@ -5,6 +5,9 @@
  * The next map is stored first. Only then is it in force: it is sent to other servers and acted upon, and the callers that
  * requested its changes get their answers (P27). All changes requested while a map is being stored go into the next map.
  *
+ * If there are several SuperNodes, a majority accepts each map before it is stored. And if nothing changes, a majority confirms
+ * that this one still leads, before anybody gets an answer (P25).
+ *
  * The SuperNode of a secure cluster signs each map here, so that DataNodes can pass it on.
  */
 import { assert, codeOf, messageOf, QdfsError } from "../../base/errors.ts";
@@ -26,6 +29,18 @@ interface Waiting {
   readonly fail: (error: unknown) => void;
 }
 
+/** The voters, as the leader reaches them. Once its term has ended, all fails with SUPERSEDED. */
+export interface Majority {
+  /** False if the leader is the only SuperNode, before this map and with it. */
+  isNeededFor(map: ClusterMap): boolean;
+  /** Resolves when the map is chosen. @throws QdfsError SUPERSEDED (it may yet be), STORAGE_FULL (nobody has seen it) */
+  accept(map: ClusterMap): Promise<void>;
+  /** Resolves when it is certain that no other leader had been elected when this was called. */
+  confirm(): Promise<void>;
+  /** Ends the term. Returns the error for those who wait. */
+  end(why: string): QdfsError;
+}
+
 export interface MapInForceParts {
   readonly runtime: Runtime;
   readonly store: MapStore;
@@ -33,6 +48,8 @@ export interface MapInForceParts {
   readonly map: ClusterMap;
   /** Signs a map (access/map-signature.ts). Undefined: the cluster is open. */
   readonly sign?: ((map: ClusterMap) => ClusterMap) | undefined;
+  /** Undefined: there is never another SuperNode. */
+  readonly majority?: Majority;
   /** DataNodes that must have joined before partitions are assigned; at least n. */
   readonly expect: number;
   /** Called when the disk fails. */
@@ -45,7 +62,7 @@ export class MapInForce {
   #onChange: (before: ClusterMap) => void = () => undefined;
   #waiting: Waiting[] = [];
   #isBusy = false;
-  #stopped = false;
+  #stopped: QdfsError | undefined;
 
   constructor(parts: MapInForceParts) {
     this.#parts = parts;
@@ -65,15 +82,16 @@ export class MapInForce {
     return this.#parts.sign?.(map) ?? map;
   }
 
-  /** Changes that have not been stored by now fail with SHUTTING_DOWN. */
-  stop(): void {
-    this.#stopped = true;
+  /** Changes that have not been stored by now fail with this error. */
+  stop(error = new QdfsError("SHUTTING_DOWN", "the SuperNode is stopping")): void {
+    this.#stopped ??= error;
   }
 
   /**
    * Calls `decide` once, with the newest map. If it throws, nothing changes. It never sets the version. Resolves with its
    * result as soon as that is in force.
-   * @throws QdfsError like `decide`; STORAGE_FULL, DATA_DIR_UNUSABLE, SHUTTING_DOWN: nothing has changed
+   * @throws QdfsError like `decide`; STORAGE_FULL, DATA_DIR_UNUSABLE, SHUTTING_DOWN: nothing has changed; SUPERSEDED: the next
+   * leader may complete the change
    */
   change<T extends Decided>(decide: (newest: ClusterMap) => T): Promise<T> {
     return new Promise((resolve, fail) => {
@@ -104,7 +122,10 @@ export class MapInForce {
         return answer;
       });
       try {
-        if (next !== this.#map) await this.#issue(next);
+        const { majority } = this.#parts;
+        const before = this.#map;
+        if (next !== before) await this.#issue(next);
+        if (this.#map === before && majority?.isNeededFor(before)) await majority.confirm();
         for (const answer of answers) answer();
       } catch (error) {
         for (const { fail } of turn) fail(error);
@@ -115,21 +136,24 @@ export class MapInForce {
 
   /** Stores the map, unless it says the same as the current one, and puts it in force. */
   async #issue(next: ClusterMap): Promise<void> {
-    const { runtime, store, expect, onFatal } = this.#parts;
+    const { runtime, store, majority, expect, onFatal } = this.#parts;
     const before = this.#map;
     const complete = withLevel(withQuorumSince(withPartitions(next, expect), runtime.clock.wallMs()));
     if (Bun.deepEquals(complete, before)) return;
-    if (this.#stopped) throw new QdfsError("SHUTTING_DOWN", "the SuperNode is stopping");
+    if (this.#stopped !== undefined) throw this.#stopped;
     assert(
       next.nodes.every(({ number }) => number < next.nextNode),
       "node numbers are never reused",
     );
-    const map = this.#signed({ ...complete, version: before.version + 1 });
+    const proposed = { ...complete, version: before.version + 1 };
+    const voters = majority?.isNeededFor(proposed) ? majority : undefined;
+    if (voters !== undefined) await voters.accept(proposed);
+    const map = this.#signed(proposed);
     try {
       await store.save(map);
     } catch (error) {
       if (codeOf(error) !== "STORAGE_FULL") onFatal(error); // the map on disk is unknown now
-      throw error;
+      throw voters?.end(messageOf(error)) ?? error; // a chosen map must not be followed by another of its version
     }
     this.#map = map;
     this.#onChange(before);

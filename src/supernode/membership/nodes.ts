@@ -2,9 +2,10 @@
 import { codeOf } from "../../base/errors.ts";
 import type { NodeNumber } from "../../base/ids.ts";
 import { sleep } from "../../base/sleep.ts";
+import { checkedMap } from "../../cluster/check-map.ts";
 import { NO_ADDRESS } from "../../cluster/map.ts";
 import { QUORUM_PATIENCE_MS, RECONNECT_BASE_MS } from "../../limits.ts";
-import type { Runtime, Session, SessionDialer } from "../../ports.ts";
+import type { Credentials, Runtime, Session, SessionDialer } from "../../ports.ts";
 import { mapCodec } from "../../wire/codec.ts";
 import { type AnswerBody, type ClusterMap, type Node, NodeState, type RequestBody } from "../../wire/messages.ts";
 
@@ -29,8 +30,16 @@ export class DialedNodes implements Nodes {
   readonly map: () => ClusterMap;
   readonly #dialer: SessionDialer;
   readonly #runtime: Pick<Runtime, "clock" | "timers">;
+  readonly #checkMap: Credentials["checkMap"] | undefined;
 
-  constructor(map: () => ClusterMap, dialer: SessionDialer, runtime: Pick<Runtime, "clock" | "timers">) {
+  /** `checkMap`: undefined in an open cluster. */
+  constructor(
+    map: () => ClusterMap,
+    dialer: SessionDialer,
+    runtime: Pick<Runtime, "clock" | "timers">,
+    checkMap?: Credentials["checkMap"],
+  ) {
+    this.#checkMap = checkMap;
     this.map = map;
     this.#dialer = dialer;
     this.#runtime = runtime;
@@ -64,6 +73,16 @@ export class DialedNodes implements Nodes {
         await sleep(timers, RECONNECT_BASE_MS);
       }
     }
+  }
+
+  /** The map of this node, if it has a newer one. @throws QdfsError like `call`; BAD_REQUEST: it is not genuine */
+  async newerMap(number: NodeNumber, timeoutMs: number): Promise<ClusterMap | undefined> {
+    const { generation, version } = this.map();
+    const answer = await this.call(number, 0, { map: { generation, version } }, timeoutMs);
+    if (!answer.map?.map.length) return undefined;
+    const map = mapCodec.decode(answer.map.map);
+    this.#checkMap?.(map);
+    return checkedMap(map);
   }
 
   async tell(numbers: readonly NodeNumber[]): Promise<void> {

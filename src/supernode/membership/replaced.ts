@@ -1,6 +1,8 @@
 /** The errors with which a SuperNode ends because another one has replaced it, or because its directory is an older copy. */
+
 import { QdfsError } from "../../base/errors.ts";
-import type { ClusterMap } from "../../wire/messages.ts";
+import { hasSeveral, superNodeName } from "../../cluster/supernodes.ts";
+import type { ClusterMap, SuperNodeMember } from "../../wire/messages.ts";
 
 const HOW = "`qdfs supernode --recover-from HOST:PORT[,…] --data DIR`, with an empty DIR and the addresses of DataNodes";
 
@@ -21,7 +23,15 @@ export function copied({ clusterId }: ClusterMap): QdfsError {
 }
 
 /** `address`: HOST:PORT of the other SuperNode. */
-export function stillServed({ clusterId }: ClusterMap, address: string): QdfsError {
+export function stillServed(map: ClusterMap, address: string): QdfsError {
+  const { clusterId } = map;
+  if (hasSeveral(map)) {
+    const way = "If a majority of them is lost, stop all that are left, and start one with --without-others";
+    return new QdfsError("SUPERSEDED", `a SuperNode of cluster ${clusterId} is still running at ${address}. ${way}`, {
+      clusterId,
+      address,
+    });
+  }
   return new QdfsError(
     "SUPERSEDED",
     `the SuperNode of cluster ${clusterId} is still running at ${address}. To replace it with this one, stop it first`,
@@ -34,5 +44,25 @@ export function outdated({ clusterId, version }: ClusterMap): QdfsError {
     "DATA_DIR_UNUSABLE",
     `this SuperNode is refused: its data directory was put back to an older copy. DataNodes of cluster ${clusterId} have a newer cluster map. Put the newest directory back, or create a new SuperNode: ${HOW}`,
     { clusterId, version },
+  );
+}
+
+const JOIN_AGAIN = "`qdfs supernode --join HOST:PORT --data DIR`, with an empty DIR";
+
+export function removed({ clusterId }: ClusterMap, number: number): QdfsError {
+  return new QdfsError(
+    "SUPERSEDED",
+    `${superNodeName(number)} was removed from cluster ${clusterId}. It can join as a new SuperNode: ${JOIN_AGAIN}`,
+    { clusterId },
+  );
+}
+
+/** A copy of its directory could run at the old address, and the two would vote as one. */
+export function moved({ number, address }: SuperNodeMember, now: string): QdfsError {
+  const name = superNodeName(number);
+  return new QdfsError(
+    "WRONG_STATE",
+    `${name} belongs at ${address}, not at ${now}: one of several SuperNodes cannot move. Start it there. Or run \`qdfs remove ${name}\`, and then ${JOIN_AGAIN}`,
+    { address },
   );
 }

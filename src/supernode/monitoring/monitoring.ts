@@ -34,6 +34,10 @@ export class Monitoring {
     this.events.record("supernode-started", NOBODY, `the SuperNode has started (version ${version})`);
   }
 
+  tookOver(name: string, version: string): void {
+    this.events.record("supernode-leads", NOBODY, `${name} leads now (version ${version})`);
+  }
+
   heard(heartbeat: HeartbeatRequest): void {
     this.#history.heard(heartbeat.load.number, heartbeat);
     this.#reports.heard(heartbeat.load.number, heartbeat);

@@ -1,17 +1,34 @@
 /**
  * Decides which map a SuperNode starts with: the one on its disk, one recovered from the DataNodes if that is lost or a
- * backup, or a new cluster's.
+ * backup, that of the cluster which it joins, or a new cluster's.
  */
+
 import { QdfsError } from "../../base/errors.ts";
+import { isNewerMap } from "../../cluster/map.ts";
 import type { QuorumSpec } from "../../cluster/quorum-spec.ts";
+import type { Retention } from "../../cluster/retention.ts";
 import { openSnapshot } from "../../cluster/snapshot.ts";
+import { refuseOlderServer, STORE_LEVEL } from "../../cluster/store-level.ts";
+import { hasSeveral, isSoleVoter, leaderOf, memberWith, withLeader, withoutOthers } from "../../cluster/supernodes.ts";
+import { baseOf, promisedBy, termOf } from "../../cluster/votes.ts";
 import type { ControlDialer, Runtime } from "../../ports.ts";
 import type { MapStore } from "../../supernode-ports.ts";
 import type { ClusterMap } from "../../wire/messages.ts";
 import { firstMap } from "../membership/first-map.ts";
-import { type EarlyCalls, takeOver, withNewIncarnation } from "../membership/incarnations.ts";
-import { refuseIfServed } from "./generation-guard.ts";
+import { type EarlyCalls, requireEnded, takeOver, withNewIncarnation } from "../membership/incarnations.ts";
+import { moved, removed, superseded } from "../membership/replaced.ts";
+import { joinMembers } from "../voting/join.ts";
+import { mapsAt, refuseIfServed } from "./generation-guard.ts";
 import { recoverMap } from "./recovery.ts";
+
+export interface Joining {
+  /** HOST:PORT of members. */
+  readonly addresses: readonly string[];
+  /** The number in its certificate; undefined: it has none. */
+  readonly number?: number | undefined;
+  readonly isEncrypted?: boolean;
+  readonly retention?: Retention | undefined;
+}
 
 export interface BeginParts {
   readonly runtime: Runtime;
@@ -23,6 +40,10 @@ export interface BeginParts {
   readonly recoverFrom?: readonly string[] | undefined;
   /** All disks of the cluster were restored from a snapshot. */
   readonly restored?: boolean | undefined;
+  /** For an empty directory: how to become a member of an existing cluster. */
+  readonly join?: Joining | undefined;
+  /** The other SuperNodes are gone for ever (P32). */
+  readonly withoutOthers?: boolean | undefined;
   /** The identities of this SuperNode's disk and of this start. */
   readonly diskId: string;
   readonly incarnation: string;
@@ -33,36 +54,87 @@ export interface BeginParts {
   readonly address: string;
   /** Called with maps that a recovery finds. They say who takes part in the cluster. */
   readonly onMap?: ((map: ClusterMap) => void) | undefined;
-  /** How long a recovery waits for enough DataNodes. */
+  /** How long a recovery waits for enough DataNodes, and a join for the leader. */
   readonly patienceMs: number;
 }
 
 /**
  * Returns the map to start with. A recovered map is already stored; that of a new cluster is not.
  * @throws QdfsError DATA_DIR_UNUSABLE (a recovery was requested but the stored map is not a backup, or it is an
- * older copy), SUPERSEDED, BAD_QUORUM, STORAGE_FULL, or any error of recoverMap
+ * older copy), SUPERSEDED, BAD_QUORUM, STORAGE_FULL, WRONG_STATE (it has moved), or any error of recoverMap and joinMembers
  */
 export async function beginMap(parts: BeginParts): Promise<ClusterMap> {
-  const { runtime, control, maps, quorum, recoverFrom = [], incarnation, alone, early, address } = parts;
+  const { runtime, control, maps, quorum, recoverFrom = [], join, diskId, address, patienceMs } = parts;
   const stored = maps.load();
   if (stored !== undefined && !maps.isBackup) {
     if (parts.recoverFrom !== undefined) throw inUse(stored);
-    if (parts.restored === true) {
-      await refuseIfServed(runtime, control, stored);
-      const opened = openSnapshot(stored, incarnation, address);
-      await maps.save(opened);
-      return opened;
-    }
-    const begun = withNewIncarnation(stored, incarnation);
-    await maps.save(begun); // before any DataNode hears of it (I1)
-    await maps.save(await takeOver({ runtime, control, address, alone, early }, begun));
+    await resume(parts, stored);
+  } else if (stored === undefined && join !== undefined) {
+    const { addresses, number = 0, isEncrypted: encrypted = false, retention } = join;
+    const member = { number, address, diskId, encrypted };
+    const { map } = await joinMembers({ runtime, control, addresses, patienceMs, member, retention });
+    await maps.save(map);
+    requireSameAddress(map, diskId, address);
   } else if (stored !== undefined || parts.recoverFrom !== undefined) {
-    const { diskId, patienceMs, onMap } = parts;
+    const { onMap } = parts;
     const from = { addresses: recoverFrom, backup: stored };
     const map = await recoverMap({ runtime, control, ...from, id: diskId, address, patienceMs, onMap });
     await maps.save(map); // before any DataNode hears of it (I1)
   }
   return firstMap(maps, quorum, runtime.random);
+}
+
+/** Stores the first map of this incarnation, if this is the only voter. One of several keeps its map, and stands by. */
+async function resume(parts: BeginParts, stored: ClusterMap): Promise<void> {
+  const { runtime, control, maps, diskId, incarnation, early, address } = parts;
+  refuseOlderServer(stored, "this SuperNode", STORE_LEVEL);
+  const vote = maps.loadVote();
+  const self = memberWith(stored, diskId);
+  if (self === undefined && stored.members?.length) throw removed(stored, leaderOf(stored)); // it has issued that map itself
+  if (parts.restored === true) {
+    await refuseIfServed(runtime, control, stored);
+    if (hasSeveral(stored)) await requireEnded(stored, address, runtime, control);
+    const opened = openSnapshot(stored, incarnation, address);
+    await maps.save(self === undefined ? opened : withoutOthers(opened, { ...self, address })); // before any DataNode hears of it (I1)
+    return;
+  }
+  const strikesOff = self !== undefined && parts.withoutOthers === true;
+  const inForce = strikesOff ? await newestInForce(parts, stored, self.number) : stored;
+  const base = strikesOff ? withoutOthers(baseOf(inForce, vote.accepted), self) : baseOf(stored, vote.accepted);
+  if (!isSoleVoter(base, diskId)) {
+    requireSameAddress(stored, diskId, address);
+    return;
+  }
+  const round = Math.max(promisedBy(vote, inForce).round, termOf(base).round) + 1;
+  const begun = withNewIncarnation(self === undefined ? base : withLeader(base, self.number, round), incarnation);
+  const alone = parts.alone && !strikesOff; // the others may only be cut off, and may issue maps
+  await maps.save(begun); // before any DataNode hears of it (I1)
+  await maps.save(await takeOver({ runtime, control, address, alone, early }, begun));
+}
+
+/**
+ * The newest map that this member or a DataNode has (P32).
+ * @throws QdfsError SUPERSEDED: another member runs, or that map has struck this one off
+ */
+async function newestInForce(parts: BeginParts, stored: ClusterMap, number: number): Promise<ClusterMap> {
+  const { runtime, control, diskId, address, early } = parts;
+  let newest = stored;
+  let before: ClusterMap;
+  do {
+    before = newest; // a newer map may name more DataNodes
+    for (const [, map] of await mapsAt(runtime, control, before, early.callers)) if (isNewerMap(map, newest)) newest = map;
+  } while (newest !== before);
+  if (newest.generation > stored.generation) throw superseded(stored, newest.generation);
+  if (memberWith(newest, diskId) === undefined) throw removed(stored, number);
+  refuseOlderServer(newest, "this SuperNode", STORE_LEVEL);
+  await requireEnded(newest, address, runtime, control);
+  return newest;
+}
+
+/** @throws QdfsError WRONG_STATE */
+function requireSameAddress(map: ClusterMap, diskId: string, address: string): void {
+  const self = memberWith(map, diskId);
+  if (self !== undefined && self.address !== address) throw moved(self, address);
 }
 
 /** The stored map may be newer than anything the DataNodes know, so a recovery must not replace it. */

@@ -12,21 +12,37 @@
  * to our directory. Only a DataNode that was given such a map can say that. It may have joined after the copy was made, so our
  * map need not list it. In a secure cluster, one report is not enough, because a compromised DataNode could end every SuperNode.
  * There, the signed maps of the members decide.
+ *
+ * One of several SuperNodes need not end if a newer map continues its own and lists it. Another member has issued that map, so
+ * this one takes it (P26).
  */
+
 import { codeOf, QdfsError } from "../../base/errors.ts";
 import { nodeName } from "../../base/ids.ts";
 import { sleep } from "../../base/sleep.ts";
 import { andList } from "../../base/text.ts";
+import { isAnotherIncarnation } from "../../cluster/lineage.ts";
 import { isNewerMap } from "../../cluster/map.ts";
+import { olderServerError, STORE_LEVEL } from "../../cluster/store-level.ts";
+import { hasSeveral, isStruckOff, memberWith } from "../../cluster/supernodes.ts";
+import { continues } from "../../cluster/votes.ts";
 import { PROBE_MS } from "../../limits.ts";
 import type { ControlDialer, Runtime } from "../../ports.ts";
 import type { ClusterMap } from "../../wire/messages.ts";
 import { replacedBy, validateOwnIncarnation } from "../membership/incarnations.ts";
-import { copied, outdated, superseded } from "../membership/replaced.ts";
+import { copied, outdated, removed, superseded } from "../membership/replaced.ts";
 
 const ELSEWHERE_MAX = 100;
 
+/** This SuperNode as one of several. */
+interface Member {
+  readonly diskId: string;
+  /** Takes a map of another member. */
+  readonly take: (map: ClusterMap) => void;
+}
+
 export class GenerationGuard {
+  readonly #member: Member | undefined;
   readonly #runtime: Runtime;
   readonly #control: ControlDialer;
   readonly #map: () => ClusterMap;
@@ -38,7 +54,14 @@ export class GenerationGuard {
   #looking: Promise<void> | undefined;
 
   /** `onReplaced` is called once, and then this SuperNode must end. */
-  constructor(runtime: Runtime, control: ControlDialer, map: () => ClusterMap, onReplaced: (error: QdfsError) => void) {
+  constructor(
+    runtime: Runtime,
+    control: ControlDialer,
+    map: () => ClusterMap,
+    onReplaced: (error: QdfsError) => void,
+    member?: Member,
+  ) {
+    this.#member = member;
     this.#runtime = runtime;
     this.#control = control;
     this.#map = map;
@@ -53,8 +76,11 @@ export class GenerationGuard {
   /** A member reports the generation and incarnation that it follows. */
   heard(generation: number, incarnation: string): void {
     const own = this.#map();
-    // An earlier incarnation may have issued a map that we lack.
-    const goesByOther = incarnation !== "" && incarnation !== own.lives?.at(-1)?.id;
+    // A sole SuperNode may lack a map of an earlier incarnation. Among several, DataNodes often hear of a new leader a moment
+    // later.
+    const goesByOther = hasSeveral(own)
+      ? isAnotherIncarnation(own, incarnation)
+      : incarnation !== "" && incarnation !== own.lives?.at(-1)?.id;
     if (generation > own.generation || (generation === own.generation && goesByOther)) void this.#look();
   }
 
@@ -71,7 +97,7 @@ export class GenerationGuard {
       this.#elsewhere.add(address);
     if (problem !== undefined) {
       const error = problem === "older" ? outdated(own) : copied(own);
-      if (problem === "older" && !own.security) this.#end(error);
+      if (problem === "older" && !own.security) this.end(error);
       else void this.#look();
       throw error;
     }
@@ -95,35 +121,31 @@ export class GenerationGuard {
 
   async #askMembers(): Promise<void> {
     if (this.#error !== undefined) return;
-    try {
-      await refuseIfReplaced(this.#runtime, this.#control, this.#map, this.#elsewhere);
-      this.#elsewhere.clear();
-    } catch (error) {
-      if (!(error instanceof QdfsError)) throw error;
-      this.#end(error);
-    }
+    for (const [, map] of await mapsAt(this.#runtime, this.#control, this.#map(), this.#elsewhere)) this.learn(map);
+    this.#elsewhere.clear();
   }
 
-  #end(error: QdfsError): void {
+  /** Another server has this map, which was checked. This SuperNode takes it, ends because of it, or knows better. */
+  learn(other: ClusterMap): void {
+    const own = this.#map();
+    if (this.#error !== undefined || other.clusterId !== own.clusterId) return;
+    const member = this.#member;
+    const self = member && memberWith(own, member.diskId);
+    if (self !== undefined && isNewerMap(other, own) && other.generation === own.generation && isStruckOff(other, self)) {
+      this.end(removed(own, self.number));
+      return;
+    }
+    const isTaken = self !== undefined && hasSeveral(own) && continues(other, own);
+    const error = isTaken ? olderServerError(other, "this SuperNode", STORE_LEVEL) : replacedBy(own, other);
+    if (error !== undefined) this.end(error);
+    else if (isTaken) member?.take(other);
+  }
+
+  /** From now on, this SuperNode answers no calls. */
+  end(error: QdfsError): void {
     if (this.#error !== undefined) return;
     this.#error = error;
     this.#onReplaced(error);
-  }
-}
-
-/**
- * Asks all members for their maps. If none answers, the cluster is just starting. `elsewhere`: HOST:PORT of further DataNodes.
- * @throws QdfsError SUPERSEDED, DATA_DIR_UNUSABLE
- */
-export async function refuseIfReplaced(
-  runtime: Runtime,
-  control: ControlDialer,
-  own: () => ClusterMap,
-  elsewhere: Iterable<string> = [],
-): Promise<void> {
-  for (const [, map] of await mapsAt(runtime, control, own(), elsewhere)) {
-    const error = replacedBy(own(), map);
-    if (error !== undefined) throw error;
   }
 }
 
@@ -144,7 +166,7 @@ export async function refuseIfServed(runtime: Runtime, control: ControlDialer, m
  * The maps of the members that answer within PROBE_MS, and of the DataNodes at further addresses. Ignores nodes of other clusters
  * that use a member's address now.
  */
-async function mapsAt(
+export async function mapsAt(
   runtime: Runtime,
   control: ControlDialer,
   { clusterId, nodes }: ClusterMap,

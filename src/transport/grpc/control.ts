@@ -14,9 +14,9 @@ import {
 import { QdfsError } from "../../base/errors.ts";
 import { Semaphore } from "../../base/semaphore.ts";
 import { CONNECT_MS, CONTROL_CALL_MS, CONTROL_REPLY_BYTES_MAX } from "../../limits.ts";
-import type { Runtime } from "../../ports.ts";
+import type { Gate, Runtime } from "../../ports.ts";
 import { type ControlApi, servedMethods } from "../control-methods.ts";
-import type { CallerOf } from "./callers.ts";
+import { authorizationIn, type CallerOf } from "./callers.ts";
 import { asItIs, clientOf, methodDefinition } from "./options.ts";
 import { errorFromStatus, reasonOf, statusOf } from "./status.ts";
 
@@ -28,13 +28,16 @@ const CONTROL_CHANNEL_OPTIONS = { "grpc.max_receive_message_length": CONTROL_REP
 /**
  * Adds the service Cluster, and others that `api` supports. A rejection other than a QdfsError is a bug and stops the process.
  */
-export function addControlService(server: Server, api: ControlApi, callerOf: CallerOf): void {
+export function addControlService(server: Server, api: ControlApi, callerOf: CallerOf, gate?: Gate): void {
   for (const { path, run } of servedMethods(api)) {
     server.addService(
       { call: methodDefinition(path, false) },
       {
         call: (call: ServerUnaryCall<Buffer, Buffer>, callback: sendUnaryData<Buffer>) => {
-          const answer = async (): Promise<Buffer> => await run(call.request, callerOf(call));
+          const answer = async (): Promise<Buffer> => {
+            await gate?.catchUpFor?.(authorizationIn(call) ?? null);
+            return await run(call.request, callerOf(call));
+          };
           answer().then(
             (bytes) => callback(null, bytes),
             (error) => {

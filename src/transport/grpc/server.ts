@@ -59,7 +59,7 @@ export class GrpcServer {
     this.#health = new Health(services);
     this.#sessions = sessions && new SessionHost(runtime, sessions);
     if (this.#sessions !== undefined) this.#addSessions(this.#sessions, callerOf);
-    if (control !== undefined) addControlService(this.#server, control, callerOf);
+    if (control !== undefined) addControlService(this.#server, control, callerOf, gate);
     this.#health.addTo(this.#server);
     addReflection(this.#server, [...services, "grpc.health.v1.Health", "grpc.reflection.v1.ServerReflection"], callerOf);
   }

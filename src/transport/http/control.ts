@@ -2,10 +2,11 @@
  * The control plane over HTTP, between our own processes. A call is a POST to the path of the gRPC method, with the same
  * messages. Other programs use gRPC (grpc/control.ts).
  */
+
 import { isSuperNode } from "../../access/server-names.ts";
 import { QdfsError } from "../../base/errors.ts";
 import { formatDuration } from "../../base/units.ts";
-import { CONNECT_MS, CONTROL_CALL_MS, MIB } from "../../limits.ts";
+import { CONNECT_MS, CONTROL_CALL_MS, CONTROL_REPLY_BYTES_MAX, MIB } from "../../limits.ts";
 import type { Caller, ControlConnection, ControlDialer, Credentials, Runtime } from "../../ports.ts";
 import { type ControlApi, calledApi, servedMethods } from "../control-methods.ts";
 import { HttpRequests, HttpTimeout, httpFailure } from "../http-requests.ts";
@@ -33,7 +34,8 @@ export function controlHandler(api: ControlApi, clusterId = () => ""): ControlHa
     const method = methods.get(path);
     if (method === undefined) throw new QdfsError("NOT_ALLOWED", `this is another kind of server: it does not know ${path}`);
     requireOwn(request.headers.get(CLUSTER_HEADER), clusterId());
-    return new Response(await method.run(await receivedBytes(request, caller, CONTROL_REQUEST_BYTES_MAX), caller));
+    const sizeBytesMax = method.isLarge ? CONTROL_REPLY_BYTES_MAX : CONTROL_REQUEST_BYTES_MAX;
+    return new Response(await method.run(await receivedBytes(request, caller, sizeBytesMax), caller));
   };
 }
 

@@ -246,6 +246,7 @@ function answering(options: HttpServerOptions, unsent: UnsentAnswers): Answering
     const isMetrics = pathname === "/metrics" && reading;
     // If a server listens only on an external address, requests from its own machine come from that address.
     if (isMetrics && (isLoopback(from) || from === host)) return new Response(metrics());
+    if (pathname.startsWith(CONTROL_PREFIX)) await gate?.catchUpFor?.(request.headers.get("authorization"));
     const caller = identify();
     if (isMetrics) return new Response(metrics());
     if (controlled && request.method === "POST" && pathname.startsWith(CONTROL_PREFIX) && !isFromWebPage(request))

@@ -83,6 +83,7 @@ export function superNodeOn(boot: SuperNodeBoot): SuperNode {
   const counter = new HeardCounter();
   return new SuperNode({
     runtime: proc,
+    diskId: disk.diskId,
     maps,
     catalogue: catalogueOf(disk.catalogue, proc),
     events: new MemoryEventStore(),
@@ -91,6 +92,7 @@ export function superNodeOn(boot: SuperNodeBoot): SuperNode {
     counter,
     map,
     sign: signed,
+    checkMap: network.checkMap,
     rebalance,
     replaceAfterMs,
     onFatal,
@@ -108,6 +110,11 @@ function mapsOf(store: MemoryMapStore, proc: SimProcess, onIssued: (map: Cluster
       await sleep(proc.timers, SAVE_MS_MAX * proc.random.unit() ** 8);
       onIssued(map);
       await store.save(map);
+    },
+    loadVote: () => store.loadVote(),
+    saveVote: async (vote) => {
+      await sleep(proc.timers, SAVE_MS_MAX * proc.random.unit() ** 8);
+      await store.saveVote(vote);
     },
     get isBackup() {
       return store.isBackup;

@@ -50,6 +50,10 @@ export function watchedSuperNode(
       if (!request.leaving && counts()) observer.heard(request.load.number, atMs);
       return reply;
     },
+    get leads() {
+      return superNode.leads;
+    },
+    passOn: (request) => superNode.passOn(request),
     metrics: () => superNode.metrics(),
     requireNotReplaced: () => superNode.requireNotReplaced(),
   };

@@ -1760,7 +1760,7 @@ function writeConfiguration(w: DirectWriter, m: Message): void {
   if (m.recovered != null) w.uint32(24).bool(m.recovered);
 }
 function readClusterMap(r: StrictReader, outer: number): Message {
-  const m: Message = { clusterId: "", generation: 0, version: 0, policy: null, nodes: [], partitions: [], supernodes: [], waitingFor: "", nextNode: 0, gone: [], lives: [], restored: 0, format: 0, security: null, restoredBy: "", storeLevel: 0, encrypted: false, storage: null, signature: null, accounts: [] };
+  const m: Message = { clusterId: "", generation: 0, version: 0, policy: null, nodes: [], partitions: [], supernodes: [], waitingFor: "", nextNode: 0, gone: [], lives: [], restored: 0, format: 0, security: null, restoredBy: "", members: [], leader: null, voters: [], nextMember: 0, storeLevel: 0, encrypted: false, storage: null, signature: null, accounts: [] };
   while (r.pos < r.len) {
     const tag = r.uint32();
     switch (tag) {
@@ -1779,6 +1779,10 @@ function readClusterMap(r: StrictReader, outer: number): Message {
       case 104: m.format = r.uint32(); break;
       case 114: m.security = readSecurity(r, r.enter()); break;
       case 122: m.restoredBy = r.string(); break;
+      case 130: m.members.push(readSuperNodeMember(r, r.enter())); break;
+      case 138: m.leader = readLeader(r, r.enter()); break;
+      case 146: m.voters.push(readVoters(r, r.enter())); break;
+      case 168: m.nextMember = r.uint32(); break;
       case 152: m.storeLevel = r.uint32(); break;
       case 160: m.encrypted = r.bool(); break;
       case 242: m.storage = readStorage(r, r.enter()); break;
@@ -1807,8 +1811,12 @@ function writeClusterMap(w: DirectWriter, m: Message): void {
   if (m.format != null) w.uint32(104).uint32(m.format);
   if (m.security != null) { w.uint32(114).fork(); writeSecurity(w, m.security); w.ldelim(); }
   if (m.restoredBy != null) w.uint32(122).string(m.restoredBy);
+  if (m.members != null) for (const value of m.members) { w.uint32(130).fork(); writeSuperNodeMember(w, value); w.ldelim(); }
+  if (m.leader != null) { w.uint32(138).fork(); writeLeader(w, m.leader); w.ldelim(); }
+  if (m.voters != null) for (const value of m.voters) { w.uint32(146).fork(); writeVoters(w, value); w.ldelim(); }
   if (m.storeLevel != null) w.uint32(152).uint32(m.storeLevel);
   if (m.encrypted != null) w.uint32(160).bool(m.encrypted);
+  if (m.nextMember != null) w.uint32(168).uint32(m.nextMember);
   if (m.storage != null) { w.uint32(242).fork(); writeStorage(w, m.storage); w.ldelim(); }
   if (m.signature != null) { w.uint32(8002).fork(); writeMapSignature(w, m.signature); w.ldelim(); }
   if (m.accounts != null) for (const value of m.accounts) { w.uint32(8010).fork(); writeAccount(w, value); w.ldelim(); }
@@ -1874,6 +1882,65 @@ function writeStorageReport(w: DirectWriter, m: Message): void {
   if (m.rebuiltBytes != null) w.uint32(96).uint64(m.rebuiltBytes);
   if (m.collectedBytes != null) w.uint32(104).uint64(m.collectedBytes);
   if (m.collectingWaitsFor?.length > 0) { w.uint32(114).fork(); for (const value of m.collectingWaitsFor) w.uint32(value); w.ldelim(); }
+}
+function readSuperNodeMember(r: StrictReader, outer: number): Message {
+  const m: Message = { number: 0, address: "", diskId: "", format: 0, storeLevel: 0, encrypted: false, leaving: false };
+  while (r.pos < r.len) {
+    const tag = r.uint32();
+    switch (tag) {
+      case 8: m.number = r.uint32(); break;
+      case 18: m.address = r.string(); break;
+      case 26: m.diskId = r.string(); break;
+      case 32: m.format = r.uint32(); break;
+      case 40: m.storeLevel = r.uint32(); break;
+      case 48: m.encrypted = r.bool(); break;
+      case 56: m.leaving = r.bool(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeSuperNodeMember(w: DirectWriter, m: Message): void {
+  if (m.number != null) w.uint32(8).uint32(m.number);
+  if (m.address != null) w.uint32(18).string(m.address);
+  if (m.diskId != null) w.uint32(26).string(m.diskId);
+  if (m.format != null) w.uint32(32).uint32(m.format);
+  if (m.storeLevel != null) w.uint32(40).uint32(m.storeLevel);
+  if (m.encrypted != null) w.uint32(48).bool(m.encrypted);
+  if (m.leaving != null) w.uint32(56).bool(m.leaving);
+}
+function readLeader(r: StrictReader, outer: number): Message {
+  const m: Message = { number: 0, round: 0 };
+  while (r.pos < r.len) {
+    const tag = r.uint32();
+    switch (tag) {
+      case 8: m.number = r.uint32(); break;
+      case 16: m.round = r.uint64(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeLeader(w: DirectWriter, m: Message): void {
+  if (m.number != null) w.uint32(8).uint32(m.number);
+  if (m.round != null) w.uint32(16).uint64(m.round);
+}
+function readVoters(r: StrictReader, outer: number): Message {
+  const m: Message = { numbers: [] };
+  while (r.pos < r.len) {
+    const tag = r.uint32();
+    switch (tag) {
+      case 10: case 8: r.uint32s(tag, m.numbers); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeVoters(w: DirectWriter, m: Message): void {
+  if (m.numbers?.length > 0) { w.uint32(10).fork(); for (const value of m.numbers) w.uint32(value); w.ldelim(); }
 }
 function readSecurity(r: StrictReader, outer: number): Message {
   const m: Message = { recovery: NO_BYTES, mode: 0, revoked: [], former: "" };
@@ -3090,7 +3157,7 @@ function writeNodeAlarm(w: DirectWriter, m: Message): void {
   { w.uint32(18).fork(); writeAlarm(w, m.alarm); w.ldelim(); }
 }
 function readStatusReply(r: StrictReader, outer: number): Message {
-  const m: Message = { clusterId: "", mapVersion: 0, policy: null, state: "", files: 0, bytes: 0, nodes: [], alarms: [], waitingFor: "", incomplete: "", rebalance: null, garbage: null, adaptive: null, quorums: [], raised: [], version: "", partitionFiles: [], joint: [], standstillMs: 0, backedUpAtMs: 0, insecure: null };
+  const m: Message = { clusterId: "", mapVersion: 0, policy: null, state: "", files: 0, bytes: 0, nodes: [], alarms: [], waitingFor: "", incomplete: "", rebalance: null, garbage: null, adaptive: null, quorums: [], raised: [], version: "", partitionFiles: [], joint: [], standstillMs: 0, backedUpAtMs: 0, insecure: null, supernodes: [], supernodesMayFail: 0 };
   while (r.pos < r.len) {
     const tag = r.uint32();
     switch (tag) {
@@ -3115,6 +3182,8 @@ function readStatusReply(r: StrictReader, outer: number): Message {
       case 192: m.standstillMs = r.uint64(); break;
       case 200: m.backedUpAtMs = r.uint64(); break;
       case 210: m.insecure = readInsecure(r, r.enter()); break;
+      case 218: m.supernodes.push(readSuperNodeStatus(r, r.enter())); break;
+      case 224: m.supernodesMayFail = r.uint32(); break;
       default: r.skip(tag);
     }
   }
@@ -3143,7 +3212,40 @@ function writeStatusReply(w: DirectWriter, m: Message): void {
   if (m.standstillMs != null) w.uint32(192).uint64(m.standstillMs);
   if (m.backedUpAtMs != null) w.uint32(200).uint64(m.backedUpAtMs);
   if (m.insecure != null) { w.uint32(210).fork(); writeInsecure(w, m.insecure); w.ldelim(); }
+  if (m.supernodes != null) for (const value of m.supernodes) { w.uint32(218).fork(); writeSuperNodeStatus(w, value); w.ldelim(); }
+  if (m.supernodesMayFail != null) w.uint32(224).uint32(m.supernodesMayFail);
   if (m.garbage != null) { w.uint32(242).fork(); writeGarbage(w, m.garbage); w.ldelim(); }
+}
+function readSuperNodeStatus(r: StrictReader, outer: number): Message {
+  const m: Message = { number: 0, address: "", leads: false, votes: false, up: false, silentMs: 0, version: "", mapVersion: 0, leaving: false };
+  while (r.pos < r.len) {
+    const tag = r.uint32();
+    switch (tag) {
+      case 8: m.number = r.uint32(); break;
+      case 18: m.address = r.string(); break;
+      case 24: m.leads = r.bool(); break;
+      case 32: m.votes = r.bool(); break;
+      case 40: m.up = r.bool(); break;
+      case 48: m.silentMs = r.uint64(); break;
+      case 58: m.version = r.string(); break;
+      case 64: m.mapVersion = r.uint64(); break;
+      case 72: m.leaving = r.bool(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeSuperNodeStatus(w: DirectWriter, m: Message): void {
+  if (m.number != null) w.uint32(8).uint32(m.number);
+  if (m.address != null) w.uint32(18).string(m.address);
+  if (m.leads != null) w.uint32(24).bool(m.leads);
+  if (m.votes != null) w.uint32(32).bool(m.votes);
+  if (m.up != null) w.uint32(40).bool(m.up);
+  if (m.silentMs != null) w.uint32(48).uint64(m.silentMs);
+  if (m.version != null) w.uint32(58).string(m.version);
+  if (m.mapVersion != null) w.uint32(64).uint64(m.mapVersion);
+  if (m.leaving != null) w.uint32(72).bool(m.leaving);
 }
 function readInsecure(r: StrictReader, outer: number): Message {
   const m: Message = { nodes: [], clients: [], former: false };
@@ -3484,6 +3586,317 @@ function writeSetQuorumReply(w: DirectWriter, m: Message): void {
   if (m.sizeBytes != null) w.uint32(48).uint64(m.sizeBytes);
   if (m.aboutMs != null) w.uint32(56).uint64(m.aboutMs);
 }
+function readTerm(r: StrictReader, outer: number): Message {
+  const m: Message = { generation: 0, round: 0, incarnation: "" };
+  while (r.pos < r.len) {
+    const tag = r.uint32();
+    switch (tag) {
+      case 8: m.generation = r.uint32(); break;
+      case 16: m.round = r.uint64(); break;
+      case 26: m.incarnation = r.string(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeTerm(w: DirectWriter, m: Message): void {
+  if (m.generation != null) w.uint32(8).uint32(m.generation);
+  if (m.round != null) w.uint32(16).uint64(m.round);
+  if (m.incarnation != null) w.uint32(26).string(m.incarnation);
+}
+function readStoredVote(r: StrictReader, outer: number): Message {
+  const m: Message = { promised: null, accepted: null };
+  while (r.pos < r.len) {
+    const tag = r.uint32();
+    switch (tag) {
+      case 10: m.promised = readTerm(r, r.enter()); break;
+      case 18: m.accepted = ClusterMap.read(r, r.enter()); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeStoredVote(w: DirectWriter, m: Message): void {
+  if (m.promised != null) { w.uint32(10).fork(); writeTerm(w, m.promised); w.ldelim(); }
+  if (m.accepted != null) { w.uint32(18).fork(); ClusterMap.write(w, m.accepted); w.ldelim(); }
+}
+function readSender(r: StrictReader, outer: number): Message {
+  const m: Message = { number: 0, diskId: "", address: "", toDiskId: "", mapGeneration: 0, mapVersion: 0 };
+  while (r.pos < r.len) {
+    const tag = r.uint32();
+    switch (tag) {
+      case 8: m.number = r.uint32(); break;
+      case 18: m.diskId = r.string(); break;
+      case 26: m.address = r.string(); break;
+      case 34: m.toDiskId = r.string(); break;
+      case 40: m.mapGeneration = r.uint32(); break;
+      case 48: m.mapVersion = r.uint64(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeSender(w: DirectWriter, m: Message): void {
+  if (m.number != null) w.uint32(8).uint32(m.number);
+  if (m.diskId != null) w.uint32(18).string(m.diskId);
+  if (m.address != null) w.uint32(26).string(m.address);
+  if (m.toDiskId != null) w.uint32(34).string(m.toDiskId);
+  if (m.mapGeneration != null) w.uint32(40).uint32(m.mapGeneration);
+  if (m.mapVersion != null) w.uint32(48).uint64(m.mapVersion);
+}
+function readVoteRequest(r: StrictReader, outer: number): Message {
+  const m: Message = { sender: null, term: null };
+  while (r.pos < r.len) {
+    const tag = r.uint32();
+    switch (tag) {
+      case 10: m.sender = readSender(r, r.enter()); break;
+      case 18: m.term = readTerm(r, r.enter()); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  if (m.sender === null) throw new RangeError("missing required 'sender'");
+  return m;
+}
+function writeVoteRequest(w: DirectWriter, m: Message): void {
+  { w.uint32(10).fork(); writeSender(w, m.sender); w.ldelim(); }
+  if (m.term != null) { w.uint32(18).fork(); writeTerm(w, m.term); w.ldelim(); }
+}
+function readLeadRequest(r: StrictReader, outer: number): Message {
+  const m: Message = { sender: null, term: null, proposed: null, inForce: null, resigning: false, events: [], lastSeen: null, backedUpAtMs: 0 };
+  while (r.pos < r.len) {
+    const tag = r.uint32();
+    switch (tag) {
+      case 10: m.sender = readSender(r, r.enter()); break;
+      case 18: m.term = readTerm(r, r.enter()); break;
+      case 26: m.proposed = ClusterMap.read(r, r.enter()); break;
+      case 34: m.inForce = ClusterMap.read(r, r.enter()); break;
+      case 40: m.resigning = r.bool(); break;
+      case 50: m.events.push(readEvent(r, r.enter())); break;
+      case 58: m.lastSeen = readLastSeen(r, r.enter()); break;
+      case 64: m.backedUpAtMs = r.uint64(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  if (m.sender === null) throw new RangeError("missing required 'sender'");
+  if (m.term === null) throw new RangeError("missing required 'term'");
+  return m;
+}
+function writeLeadRequest(w: DirectWriter, m: Message): void {
+  { w.uint32(10).fork(); writeSender(w, m.sender); w.ldelim(); }
+  { w.uint32(18).fork(); writeTerm(w, m.term); w.ldelim(); }
+  if (m.proposed != null) { w.uint32(26).fork(); ClusterMap.write(w, m.proposed); w.ldelim(); }
+  if (m.inForce != null) { w.uint32(34).fork(); ClusterMap.write(w, m.inForce); w.ldelim(); }
+  if (m.resigning != null) w.uint32(40).bool(m.resigning);
+  if (m.events != null) for (const value of m.events) { w.uint32(50).fork(); writeEvent(w, value); w.ldelim(); }
+  if (m.lastSeen != null) { w.uint32(58).fork(); writeLastSeen(w, m.lastSeen); w.ldelim(); }
+  if (m.backedUpAtMs != null) w.uint32(64).uint64(m.backedUpAtMs);
+}
+function readVoteReply(r: StrictReader, outer: number): Message {
+  const m: Message = { granted: false, promised: null, accepted: null, inForce: null, mapVersion: 0, version: "", format: 0, storeLevel: 0, lastEvent: 0, audit: null, lastSeen: null, alarms: [] };
+  while (r.pos < r.len) {
+    const tag = r.uint32();
+    switch (tag) {
+      case 8: m.granted = r.bool(); break;
+      case 18: m.promised = readTerm(r, r.enter()); break;
+      case 26: m.accepted = ClusterMap.read(r, r.enter()); break;
+      case 34: m.inForce = ClusterMap.read(r, r.enter()); break;
+      case 40: m.mapVersion = r.uint64(); break;
+      case 50: m.version = r.string(); break;
+      case 56: m.format = r.uint32(); break;
+      case 64: m.storeLevel = r.uint32(); break;
+      case 72: m.lastEvent = r.uint64(); break;
+      case 82: m.audit = readSeal(r, r.enter()); break;
+      case 90: m.lastSeen = readLastSeen(r, r.enter()); break;
+      case 98: m.alarms.push(r.string()); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  if (m.promised === null) throw new RangeError("missing required 'promised'");
+  return m;
+}
+function writeVoteReply(w: DirectWriter, m: Message): void {
+  if (m.granted != null) w.uint32(8).bool(m.granted);
+  { w.uint32(18).fork(); writeTerm(w, m.promised); w.ldelim(); }
+  if (m.accepted != null) { w.uint32(26).fork(); ClusterMap.write(w, m.accepted); w.ldelim(); }
+  if (m.inForce != null) { w.uint32(34).fork(); ClusterMap.write(w, m.inForce); w.ldelim(); }
+  if (m.mapVersion != null) w.uint32(40).uint64(m.mapVersion);
+  if (m.version != null) w.uint32(50).string(m.version);
+  if (m.format != null) w.uint32(56).uint32(m.format);
+  if (m.storeLevel != null) w.uint32(64).uint32(m.storeLevel);
+  if (m.lastEvent != null) w.uint32(72).uint64(m.lastEvent);
+  if (m.audit != null) { w.uint32(82).fork(); writeSeal(w, m.audit); w.ldelim(); }
+  if (m.lastSeen != null) { w.uint32(90).fork(); writeLastSeen(w, m.lastSeen); w.ldelim(); }
+  if (m.alarms != null) for (const value of m.alarms) w.uint32(98).string(value);
+}
+function readConfirmRequest(r: StrictReader, outer: number): Message {
+  const m: Message = { mapGeneration: 0, mapVersion: 0 };
+  while (r.pos < r.len) {
+    const tag = r.uint32();
+    switch (tag) {
+      case 8: m.mapGeneration = r.uint32(); break;
+      case 16: m.mapVersion = r.uint64(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeConfirmRequest(w: DirectWriter, m: Message): void {
+  if (m.mapGeneration != null) w.uint32(8).uint32(m.mapGeneration);
+  if (m.mapVersion != null) w.uint32(16).uint64(m.mapVersion);
+}
+function readConfirmReply(r: StrictReader, outer: number): Message {
+  const m: Message = { map: null };
+  while (r.pos < r.len) {
+    const tag = r.uint32();
+    switch (tag) {
+      case 10: m.map = ClusterMap.read(r, r.enter()); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeConfirmReply(w: DirectWriter, m: Message): void {
+  if (m.map != null) { w.uint32(10).fork(); ClusterMap.write(w, m.map); w.ldelim(); }
+}
+function readForwardRequest(r: StrictReader, outer: number): Message {
+  const m: Message = { method: "", request: NO_BYTES, address: "", keyId: "", owner: "" };
+  while (r.pos < r.len) {
+    const tag = r.uint32();
+    switch (tag) {
+      case 10: m.method = r.string(); break;
+      case 18: m.request = r.bytes(); break;
+      case 26: m.address = r.string(); break;
+      case 34: m.keyId = r.string(); break;
+      case 42: m.owner = r.string(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeForwardRequest(w: DirectWriter, m: Message): void {
+  if (m.method != null) w.uint32(10).string(m.method);
+  if (m.request != null) w.uint32(18).bytes(m.request);
+  if (m.address != null) w.uint32(26).string(m.address);
+  if (m.keyId != null) w.uint32(34).string(m.keyId);
+  if (m.owner != null) w.uint32(42).string(m.owner);
+}
+function readForwardReply(r: StrictReader, outer: number): Message {
+  const m: Message = { reply: NO_BYTES };
+  while (r.pos < r.len) {
+    const tag = r.uint32();
+    switch (tag) {
+      case 10: m.reply = r.bytes(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeForwardReply(w: DirectWriter, m: Message): void {
+  if (m.reply != null) w.uint32(10).bytes(m.reply);
+}
+function readJoinSuperNodeRequest(r: StrictReader, outer: number): Message {
+  const m: Message = { member: null, dryRun: false, retention: null };
+  while (r.pos < r.len) {
+    const tag = r.uint32();
+    switch (tag) {
+      case 10: m.member = readSuperNodeMember(r, r.enter()); break;
+      case 16: m.dryRun = r.bool(); break;
+      case 26: m.retention = readRetentionFlags(r, r.enter()); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  if (m.member === null) throw new RangeError("missing required 'member'");
+  return m;
+}
+function writeJoinSuperNodeRequest(w: DirectWriter, m: Message): void {
+  { w.uint32(10).fork(); writeSuperNodeMember(w, m.member); w.ldelim(); }
+  if (m.dryRun != null) w.uint32(16).bool(m.dryRun);
+  if (m.retention != null) { w.uint32(26).fork(); writeRetentionFlags(w, m.retention); w.ldelim(); }
+}
+function readRetentionFlags(r: StrictReader, outer: number): Message {
+  const m: Message = { tombstoneGraceMs: [], orphanAgeMs: [], keepVersions: [], keepForMs: [] };
+  while (r.pos < r.len) {
+    const tag = r.uint32();
+    switch (tag) {
+      case 10: case 8: r.uint64s(tag, m.tombstoneGraceMs); break;
+      case 18: case 16: r.uint64s(tag, m.orphanAgeMs); break;
+      case 26: case 24: r.uint64s(tag, m.keepVersions); break;
+      case 34: case 32: r.uint64s(tag, m.keepForMs); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeRetentionFlags(w: DirectWriter, m: Message): void {
+  if (m.tombstoneGraceMs?.length > 0) { w.uint32(10).fork(); for (const value of m.tombstoneGraceMs) w.uint64(value); w.ldelim(); }
+  if (m.orphanAgeMs?.length > 0) { w.uint32(18).fork(); for (const value of m.orphanAgeMs) w.uint64(value); w.ldelim(); }
+  if (m.keepVersions?.length > 0) { w.uint32(26).fork(); for (const value of m.keepVersions) w.uint64(value); w.ldelim(); }
+  if (m.keepForMs?.length > 0) { w.uint32(34).fork(); for (const value of m.keepForMs) w.uint64(value); w.ldelim(); }
+}
+function readJoinSuperNodeReply(r: StrictReader, outer: number): Message {
+  const m: Message = { number: 0, map: null };
+  while (r.pos < r.len) {
+    const tag = r.uint32();
+    switch (tag) {
+      case 8: m.number = r.uint32(); break;
+      case 18: m.map = ClusterMap.read(r, r.enter()); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  if (m.map === null) throw new RangeError("missing required 'map'");
+  return m;
+}
+function writeJoinSuperNodeReply(w: DirectWriter, m: Message): void {
+  if (m.number != null) w.uint32(8).uint32(m.number);
+  { w.uint32(18).fork(); ClusterMap.write(w, m.map); w.ldelim(); }
+}
+function readRemoveSuperNodeRequest(r: StrictReader, outer: number): Message {
+  const m: Message = { number: 0, dryRun: false };
+  while (r.pos < r.len) {
+    const tag = r.uint32();
+    switch (tag) {
+      case 8: m.number = r.uint32(); break;
+      case 16: m.dryRun = r.bool(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeRemoveSuperNodeRequest(w: DirectWriter, m: Message): void {
+  if (m.number != null) w.uint32(8).uint32(m.number);
+  if (m.dryRun != null) w.uint32(16).bool(m.dryRun);
+}
+function readRemoveSuperNodeReply(r: StrictReader, outer: number): Message {
+  const m: Message = { remaining: [], voters: [] };
+  while (r.pos < r.len) {
+    const tag = r.uint32();
+    switch (tag) {
+      case 10: m.remaining.push(readSuperNodeMember(r, r.enter())); break;
+      case 18: case 16: r.uint32s(tag, m.voters); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeRemoveSuperNodeReply(w: DirectWriter, m: Message): void {
+  if (m.remaining != null) for (const value of m.remaining) { w.uint32(10).fork(); writeSuperNodeMember(w, value); w.ldelim(); }
+  if (m.voters?.length > 0) { w.uint32(18).fork(); for (const value of m.voters) w.uint32(value); w.ldelim(); }
+}
 function readFinding(r: StrictReader, outer: number): Message {
   const m: Message = { what: "", path: "", name: "", why: "", repaired: false };
   while (r.pos < r.len) {
@@ -3766,6 +4179,9 @@ export const MESSAGES: { readonly [Name in MessageName]: MessageType<Messages[Na
   ClusterMap,
   Storage: { read: readStorage, write: writeStorage },
   StorageReport: { read: readStorageReport, write: writeStorageReport },
+  SuperNodeMember: { read: readSuperNodeMember, write: writeSuperNodeMember },
+  Leader: { read: readLeader, write: writeLeader },
+  Voters: { read: readVoters, write: writeVoters },
   Security: { read: readSecurity, write: writeSecurity },
   MapSignature: { read: readMapSignature, write: writeMapSignature },
   SetSecurityRequest: { read: readSetSecurityRequest, write: writeSetSecurityRequest },
@@ -3821,6 +4237,7 @@ export const MESSAGES: { readonly [Name in MessageName]: MessageType<Messages[Na
   NodeStatus: { read: readNodeStatus, write: writeNodeStatus },
   NodeAlarm: { read: readNodeAlarm, write: writeNodeAlarm },
   StatusReply: { read: readStatusReply, write: writeStatusReply },
+  SuperNodeStatus: { read: readSuperNodeStatus, write: writeSuperNodeStatus },
   Insecure: { read: readInsecure, write: writeInsecure },
   Joint: { read: readJoint, write: writeJoint },
   AdaptiveStatus: { read: readAdaptiveStatus, write: writeAdaptiveStatus },
@@ -3836,6 +4253,21 @@ export const MESSAGES: { readonly [Name in MessageName]: MessageType<Messages[Na
   QuorumShare: { read: readQuorumShare, write: writeQuorumShare },
   SetQuorumRequest: { read: readSetQuorumRequest, write: writeSetQuorumRequest },
   SetQuorumReply: { read: readSetQuorumReply, write: writeSetQuorumReply },
+  Term: { read: readTerm, write: writeTerm },
+  StoredVote: { read: readStoredVote, write: writeStoredVote },
+  Sender: { read: readSender, write: writeSender },
+  VoteRequest: { read: readVoteRequest, write: writeVoteRequest },
+  LeadRequest: { read: readLeadRequest, write: writeLeadRequest },
+  VoteReply: { read: readVoteReply, write: writeVoteReply },
+  ConfirmRequest: { read: readConfirmRequest, write: writeConfirmRequest },
+  ConfirmReply: { read: readConfirmReply, write: writeConfirmReply },
+  ForwardRequest: { read: readForwardRequest, write: writeForwardRequest },
+  ForwardReply: { read: readForwardReply, write: writeForwardReply },
+  JoinSuperNodeRequest: { read: readJoinSuperNodeRequest, write: writeJoinSuperNodeRequest },
+  RetentionFlags: { read: readRetentionFlags, write: writeRetentionFlags },
+  JoinSuperNodeReply: { read: readJoinSuperNodeReply, write: writeJoinSuperNodeReply },
+  RemoveSuperNodeRequest: { read: readRemoveSuperNodeRequest, write: writeRemoveSuperNodeRequest },
+  RemoveSuperNodeReply: { read: readRemoveSuperNodeReply, write: writeRemoveSuperNodeReply },
   Finding: { read: readFinding, write: writeFinding },
   ScrubRequest: { read: readScrubRequest, write: writeScrubRequest },
   ScrubReport: { read: readScrubReport, write: writeScrubReport },

@@ -257,13 +257,13 @@ export const PART_BUGS: readonly PartBug[] = [
     wrong: "a SuperNode that has been replaced refuses members that only its successor knows (P17)",
     edits: [
       {
-        file: "src/supernode/supernode.ts",
-        find: "this.#parts.generationGuard.claimed(request.mapGeneration, request.mapVersion ?? 0, request.life, request.grpc);",
-        replace: "this.#parts.generationGuard.check();",
+        file: "src/supernode/leader.ts",
+        find: "generationGuard.claimed(request.mapGeneration, request.mapVersion ?? 0, request.life, request.grpc);",
+        replace: "generationGuard.check();",
       },
       {
-        file: "src/supernode/supernode.ts",
-        find: 'if (codeOf(error) === "NOT_ALLOWED" || codeOf(error) === "DISK_REFUSED") await this.#parts.generationGuard.lookNow();',
+        file: "src/supernode/leader.ts",
+        find: 'if (codeOf(error) === "NOT_ALLOWED" || codeOf(error) === "DISK_REFUSED") await this.#requireNotReplaced();',
         replace: "",
       },
     ],

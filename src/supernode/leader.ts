@@ -1,0 +1,187 @@
+/**
+ * What only the leader runs: all that changes the map, and all that it knows from heartbeats. It is built anew for each term, so
+ * a take-over forgets what a restart forgets.
+ */
+import { codeOf, type QdfsError } from "../base/errors.ts";
+import type { NodeNumber } from "../base/ids.ts";
+import { isUntouched } from "../cluster/snapshot.ts";
+import { upIn } from "../cluster/up-nodes.ts";
+import type { Caller } from "../ports.ts";
+import type { ClusterMap, HeartbeatReply, HeartbeatRequest, JoinReply, JoinRequest } from "../wire/messages.ts";
+import type { Assembled, SuperNodeParts } from "./assemble.ts";
+import { Accounts, enrolledAs } from "./membership/accounts.ts";
+import { Admission } from "./membership/admission.ts";
+import { JoinChecks } from "./membership/join-checks.ts";
+import { MapInForce } from "./membership/map-in-force.ts";
+import { Membership, requireCluster } from "./membership/membership.ts";
+import { EventLog } from "./monitoring/event-log.ts";
+import { Monitoring } from "./monitoring/monitoring.ts";
+import { ChangeAges } from "./rebalancing/change-ages.ts";
+import { Leaving } from "./rebalancing/leaving.ts";
+import { LiveQuorum } from "./rebalancing/live-quorum.ts";
+import { QuorumController } from "./rebalancing/quorum-controller.ts";
+import { Rebalancer } from "./rebalancing/rebalancer.ts";
+import { SnapshotAge } from "./snapshot-age.ts";
+import type { LeaderStatus } from "./status.ts";
+import type { Leadership } from "./voting/leadership.ts";
+import { Members } from "./voting/members.ts";
+
+export class Leader {
+  readonly maps: MapInForce;
+  readonly membership: Membership;
+  readonly monitoring: Monitoring;
+  readonly accounts: Accounts;
+  readonly members: Members;
+  readonly leaving: Leaving;
+  readonly liveQuorum: LiveQuorum;
+  readonly #given: SuperNodeParts;
+  readonly #shared: Assembled;
+  readonly #leadership: Leadership;
+  readonly #admission: Admission;
+  readonly #rebalancer: Rebalancer;
+  readonly #quorumController: QuorumController;
+  readonly #changes = new ChangeAges();
+  readonly #snapshot: SnapshotAge;
+
+  constructor(given: SuperNodeParts, shared: Assembled, leadership: Leadership) {
+    const { runtime, control, catalogue, dialer, sign, expect = 0, isEncrypted = false, clusterKey, onFatal } = given;
+    const { known, nodes, peers } = shared;
+    this.#given = given;
+    this.#shared = shared;
+    this.#leadership = leadership;
+    const maps = new MapInForce({ runtime, store: given.maps, map: known.map, majority: leadership, sign, expect, onFatal });
+    this.maps = maps;
+    maps.onChange((before) => this.#mapChanged(before));
+
+    const events = new EventLog(runtime, given.events);
+    const membership = new Membership(runtime, maps, events);
+    this.membership = membership;
+    const heartbeat = (node: NodeNumber) => this.lastHeartbeat(node);
+    const isHeard = (node: NodeNumber): boolean => heartbeat(node) !== undefined;
+    const tellAll = (): Promise<void> => this.tellAll();
+    this.monitoring = new Monitoring(runtime, given.events, events, maps.map, (node) => heartbeat(node)?.leaving === true);
+    this.#admission = new Admission(maps, membership, new JoinChecks(membership, dialer, catalogue));
+    this.accounts = new Accounts(maps, runtime.clock, clusterKey, tellAll);
+    this.members = new Members({
+      runtime,
+      control,
+      maps,
+      peers,
+      events,
+      isEncrypted,
+      usesKeys: clusterKey !== undefined,
+      tellAll,
+    });
+    this.#snapshot = new SnapshotAge(runtime.log);
+
+    const rebalancer = new Rebalancer({ runtime, nodes, maps, ...given.rebalance, isHeard });
+    this.#rebalancer = rebalancer;
+    const planned = { runtime, maps, totals: () => catalogue.totals(), rates: () => rebalancer.rates() };
+    this.leaving = new Leaving({ ...planned, members: membership, replaceAfterMs: given.replaceAfterMs });
+    this.liveQuorum = new LiveQuorum({ ...planned, progress: () => rebalancer.progress() });
+    this.#quorumController = new QuorumController(runtime, { map: () => maps.map, heartbeat }, this.liveQuorum, given.adaptive);
+  }
+
+  start(): void {
+    this.membership.start();
+    this.#rebalancer.start();
+    this.leaving.start();
+    this.#quorumController.start();
+    this.#leadership.onTick(() => this.members.look());
+  }
+
+  /** `error`: for the changes that still wait; undefined: the process ends. */
+  stop(error?: QdfsError): void {
+    this.#rebalancer.stop();
+    this.leaving.stop();
+    this.liveQuorum.stop();
+    this.#quorumController.stop();
+    this.membership.stop();
+    this.maps.stop(error);
+  }
+
+  /** Sends the map to all servers that are up, so that a change takes effect at once. */
+  async tellAll(): Promise<void> {
+    await Promise.all([this.#shared.nodes.tell([...upIn(this.maps.map)]), this.#leadership.told()]);
+  }
+
+  lastHeartbeat(node: NodeNumber): HeartbeatRequest | undefined {
+    return this.membership.liveness(node)?.heartbeat;
+  }
+
+  /** @throws QdfsError WRONG_CLUSTER, NOT_ALLOWED, BAD_REQUEST, STORAGE_FULL */
+  async join(request: JoinRequest, caller?: Caller): Promise<JoinReply> {
+    const { generationGuard } = this.#shared;
+    const before = this.maps.map;
+    requireCluster(before, request.clusterId);
+    const enrolled = enrolledAs(caller, request.number);
+    generationGuard.claimed(request.mapGeneration, request.mapVersion ?? 0, request.life, request.grpc);
+    const reply = await this.#unlessReplaced(() => this.#admission.join(request, enrolled));
+    const member = before.nodes.find(({ number }) => number === reply.number);
+    if (member !== undefined && isUntouched(before, member))
+      this.#snapshot.joined(reply.map, reply.number, request.writtenAtMs ?? 0);
+    return reply;
+  }
+
+  /** @throws QdfsError WRONG_CLUSTER, NOT_ALLOWED, DISK_REFUSED, STORAGE_FULL */
+  async heartbeat(request: HeartbeatRequest, caller?: Caller): Promise<HeartbeatReply> {
+    requireCluster(this.maps.map, request.clusterId);
+    const { number } = request.load;
+    this.accounts.heard(number, { ...request, hasProved: enrolledAs(caller, number) === number });
+    this.#shared.generationGuard.claimed(request.mapGeneration, request.mapVersion, request.life);
+    const reply = await this.#unlessReplaced(() => this.membership.heartbeat(request));
+    this.monitoring.heard(request);
+    return reply;
+  }
+
+  /**
+   * Before it refuses a DataNode, makes sure that this SuperNode was not replaced. Otherwise it might lack members, or
+   * their present addresses.
+   */
+  async #unlessReplaced<T>(answer: () => T | Promise<T>): Promise<T> {
+    // This process was stalled. If it was replaced meanwhile, its map would cut the DataNode off from the others.
+    if (this.membership.wasStalled) {
+      await this.#requireNotReplaced();
+      this.membership.endStall();
+    }
+    try {
+      return await answer();
+    } catch (error) {
+      if (codeOf(error) === "NOT_ALLOWED" || codeOf(error) === "DISK_REFUSED") await this.#requireNotReplaced();
+      throw error;
+    }
+  }
+
+  /** The DataNodes know of a recovery or a copy, and the voters of another leader. */
+  async #requireNotReplaced(): Promise<void> {
+    if (this.#leadership.isNeededFor(this.maps.map)) await this.#leadership.confirm();
+    await this.#shared.generationGuard.lookNow();
+  }
+
+  status(): LeaderStatus {
+    return {
+      liveness: (number) => this.membership.liveness(number),
+      rebalance: this.#rebalancer.progress(),
+      formatWaiting: (number) => this.membership.formatWaiting(number),
+      formatRefusal: (number) => this.membership.formatRefusal(number),
+      adaptive: this.#quorumController.status(),
+      insecure: this.accounts.insecure(this.#given.anonymousCallers?.() ?? []),
+      ...this.#changes.status(this.#given.runtime.clock.monotonicMs()),
+    };
+  }
+
+  /** Notes how long the changes of replicas have been going on. */
+  lookAtChanges(): void {
+    this.#changes.look(this.maps.map, this.#rebalancer.progress(), this.#given.runtime.clock.monotonicMs());
+  }
+
+  #mapChanged(before: ClusterMap): void {
+    const { map } = this.maps;
+    this.membership.changed(before);
+    this.members.changed(before);
+    this.monitoring.changed(map, this.#rebalancer.progress() !== null);
+    this.lookAtChanges();
+    this.#shared.known.issued(map);
+    this.#rebalancer.poke();
+  }
+}

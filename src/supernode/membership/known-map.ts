@@ -1,0 +1,50 @@
+/** The newest map that this SuperNode knows to be in force. It has issued that map itself, or has it from the leader. */
+import { codeOf, messageOf } from "../../base/errors.ts";
+import { isNewerMap } from "../../cluster/map.ts";
+import type { Log } from "../../ports.ts";
+import type { MapStore } from "../../supernode-ports.ts";
+import type { ClusterMap } from "../../wire/messages.ts";
+
+export class KnownMap {
+  readonly #log: Log;
+  readonly #store: MapStore;
+  readonly #onFatal: (error: unknown) => void;
+  readonly #listeners: (() => void)[] = [];
+  #map: ClusterMap;
+
+  /** `onFatal` is called when the disk fails. */
+  constructor(log: Log, store: MapStore, map: ClusterMap, onFatal: (error: unknown) => void) {
+    this.#log = log;
+    this.#store = store;
+    this.#map = map;
+    this.#onFatal = onFatal;
+  }
+
+  get map(): ClusterMap {
+    return this.#map;
+  }
+
+  /** `run` is called with every new map. */
+  onChange(run: () => void): void {
+    this.#listeners.push(run);
+  }
+
+  /** This SuperNode has put a map in force, and has stored it. */
+  issued(map: ClusterMap): void {
+    if (!isNewerMap(map, this.#map)) return;
+    this.#map = map;
+    for (const run of this.#listeners) run();
+  }
+
+  /**
+   * Takes a map of another SuperNode, which continues this one (GenerationGuard.learn). Nothing waits for the disk: a majority of
+   * the voters has that map, so it is learned again after a crash.
+   */
+  take(map: ClusterMap): void {
+    this.#store.save(map).catch((error: unknown) => {
+      if (codeOf(error) === "STORAGE_FULL") this.#log.warn("the cluster map could not be stored", { error: messageOf(error) });
+      else this.#onFatal(error);
+    });
+    this.issued(map);
+  }
+}

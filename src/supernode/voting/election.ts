@@ -1,0 +1,135 @@
+/**
+ * How a SuperNode that stands by takes over (P26). When the leader has been silent, it waits a random moment, and then:
+ * 1. It asks whether the voters would promise, and asks the DataNodes for newer maps. Voters that still hear a leader say no. So
+ *    a member that was only cut off unseats nobody.
+ * 2. It collects the promises of a majority for a new term, and with them the map to go on from.
+ *
+ * A member that does not vote takes the first step, too. The answers tell it who is up, and whether it was removed.
+ */
+import { codeOf, messageOf } from "../../base/errors.ts";
+import { sleep } from "../../base/sleep.ts";
+import { isMajority, isVoter, withLeader } from "../../cluster/supernodes.ts";
+import { baseOf, compareTerms, termOf } from "../../cluster/votes.ts";
+import type { Cancel, Runtime } from "../../ports.ts";
+import type { ClusterMap, Term } from "../../wire/messages.ts";
+import { INCARNATION_DIGITS, withNewIncarnation } from "../membership/incarnations.ts";
+import type { KnownMap } from "../membership/known-map.ts";
+import { LEAD_MS, type Peers } from "./peers.ts";
+import type { Voter } from "./voter.ts";
+
+/** The longest random wait before a try. It keeps the voters from trying at the same moment. */
+const SPREAD_MS = 250;
+/** How long a try waits for the DataNodes. The machine of a frozen leader often has one of them. */
+const DATANODES_MS = 300;
+/** How long it waits for the voters. They write to their disks, and may have to be connected first. */
+const VOTERS_MS = 1_000;
+
+export interface ElectionParts {
+  readonly runtime: Runtime;
+  readonly known: KnownMap;
+  readonly voter: Voter;
+  readonly peers: Peers;
+  /** Asks all DataNodes for a newer map, and learns it. Never rejects with QdfsError. */
+  readonly askDataNodes: () => Promise<void>;
+  /** Called before each try. */
+  readonly onSilence: () => void;
+  /** Called with the first map of a term that a majority has promised. Then no more tries follow until `tryAfter`. */
+  readonly onElected: (first: ClusterMap) => void;
+}
+
+export class Election {
+  readonly #parts: ElectionParts;
+  #cancel: Cancel = () => undefined;
+  /** Rises whenever a try in progress has to give up. */
+  #serial = 0;
+  /** The highest round that a voter has named. */
+  #round = 0;
+
+  constructor(parts: ElectionParts) {
+    this.#parts = parts;
+  }
+
+  /** Puts the next try off for this long, and a random moment. A try in progress gives up. */
+  tryAfter(delayMs: number): void {
+    this.stop();
+    const { timers, random } = this.#parts.runtime;
+    const serial = this.#serial;
+    this.#cancel = timers.after(delayMs + SPREAD_MS * random.unit(), () => void this.#run(() => serial === this.#serial));
+  }
+
+  stop(): void {
+    this.#cancel();
+    this.#serial += 1;
+  }
+
+  async #run(isWanted: () => boolean): Promise<void> {
+    const { runtime, onSilence, onElected } = this.#parts;
+    onSilence();
+    let first: ClusterMap | undefined;
+    try {
+      first = isWanted() ? await this.#try(isWanted) : undefined;
+    } catch (error) {
+      if (codeOf(error) === undefined) throw error;
+      runtime.log.warn("this SuperNode cannot take over", { error: messageOf(error) });
+    }
+    if (!isWanted()) return;
+    if (first === undefined) this.tryAfter(LEAD_MS / 2);
+    else onElected(first);
+  }
+
+  /** Undefined: it has failed. @throws QdfsError STORAGE_FULL, DATA_DIR_UNUSABLE */
+  async #try(isWanted: () => boolean): Promise<ClusterMap | undefined> {
+    const { runtime, known, voter, peers, askDataNodes } = this.#parts;
+    const asked = Promise.race([askDataNodes(), sleep(runtime.timers, DATANODES_MS)]);
+    const [wouldPromise] = await Promise.all([this.#collect(null), asked]);
+    if (wouldPromise === undefined || !isWanted()) return undefined;
+    const round = Math.max(this.#round, voter.promised.round) + 1;
+    const term = { generation: known.map.generation, round, incarnation: runtime.random.hex(INCARNATION_DIGITS) };
+    const base = (await voter.promise(term)) ? await this.#collect(term) : undefined;
+    if (base === undefined || compareTerms(termOf(base), term) >= 0) return undefined;
+    return withLeader(withNewIncarnation(base, term.incarnation), peers.number, round);
+  }
+
+  /**
+   * Asks for promises; without a term, only whether they would be given. Resolves with the map to go on from, once a majority of
+   * each set of voters in that very map agrees. An answer may bring a later map with other voters, who are then asked, too.
+   */
+  #collect(term: Term | null): Promise<ClusterMap | undefined> {
+    const { runtime, known, voter, peers } = this.#parts;
+    const proposals: (ClusterMap | null | undefined)[] = [voter.accepted];
+    const asked = new Set<string>();
+    const agreed = new Set([peers.diskId]);
+    let open = 0;
+    let isOver = false;
+    return new Promise((resolve) => {
+      const end = (base?: ClusterMap): void => {
+        isOver = true;
+        cancel();
+        resolve(base);
+      };
+      const cancel = runtime.timers.after(VOTERS_MS, end);
+      const check = (): void => {
+        if (isOver) return;
+        const base = baseOf(known.map, ...proposals);
+        for (const member of peers.others(base).filter(({ diskId }) => !asked.has(diskId))) {
+          asked.add(member.diskId);
+          open += 1;
+          void peers
+            .call(member, (other, sender) => other.vote({ sender, term }))
+            .then((reply) => {
+              open -= 1;
+              if (reply?.granted) agreed.add(member.diskId);
+              proposals.push(reply?.accepted);
+              this.#round = Math.max(this.#round, reply?.promised.round ?? 0);
+              check();
+            });
+        }
+        const agrees = (number: number): boolean =>
+          base.members?.some((one) => one.number === number && agreed.has(one.diskId)) ?? false;
+        if (isVoter(base, peers.number) && isMajority(base, agrees)) end(base);
+        else if (open === 0) end();
+      };
+      check();
+    });
+  }
+}

@@ -1,0 +1,95 @@
+/** How a SuperNode asks to be a member of a cluster. Any member passes the request on to the leader (members.ts). */
+import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
+import { sleep } from "../../base/sleep.ts";
+import { FORMAT_LEVEL } from "../../cluster/format-level.ts";
+import type { Retention } from "../../cluster/retention.ts";
+import { STORE_LEVEL } from "../../cluster/store-level.ts";
+import type { ControlDialer, Runtime } from "../../ports.ts";
+import type { JoinSuperNodeReply, RetentionFlags, SuperNodeMember } from "../../wire/messages.ts";
+import { LEAD_MS } from "./peers.ts";
+
+/** With these, no SuperNode has decided yet. */
+const UNDECIDED: ReadonlySet<string | undefined> = new Set([
+  "CLUSTER_UNREACHABLE",
+  "CLUSTER_WAITING",
+  "SHUTTING_DOWN",
+  "SUPERSEDED",
+]);
+
+export interface Asking {
+  readonly runtime: Runtime;
+  /** HOST:PORT of members. */
+  readonly addresses: readonly string[];
+  /** How long to wait for one that decides. */
+  readonly patienceMs: number;
+  /** True once the answer is not needed any more. */
+  readonly isOver?: () => boolean;
+}
+
+export interface Applying extends Asking {
+  readonly control: ControlDialer;
+  /** Number 0: any. */
+  readonly member: Omit<SuperNodeMember, "format" | "storeLevel">;
+  readonly retention?: Retention | undefined;
+  /** Only find out which number it would get. */
+  readonly dryRun?: boolean;
+}
+
+/** @throws QdfsError like Members.join and askInTurn; NOT_ALLOWED: an address is not that of a SuperNode that takes others */
+export async function joinMembers(applying: Applying): Promise<JoinSuperNodeReply> {
+  const { control, dryRun = false } = applying;
+  const member = { ...applying.member, format: FORMAT_LEVEL, storeLevel: STORE_LEVEL };
+  const request = { member, dryRun, retention: flagsOf(applying.retention ?? {}) };
+  return await askInTurn(applying, async (address) => {
+    const connection = control.connect(address);
+    try {
+      return await connection.joinSuperNode(request);
+    } catch (error) {
+      if (codeOf(error) !== "NOT_ALLOWED") throw error;
+      throw new QdfsError("NOT_ALLOWED", `the server at ${address} is a DataNode, or a SuperNode that must be upgraded first`);
+    } finally {
+      connection.close();
+    }
+  });
+}
+
+/** Asks at one address after the other, until a server decides. @throws QdfsError CLUSTER_UNREACHABLE; that server's refusal */
+export async function askInTurn<T>(asking: Asking, ask: (address: string) => Promise<T>): Promise<T> {
+  const { runtime, addresses, patienceMs, isOver } = asking;
+  const endMs = runtime.clock.monotonicMs() + patienceMs;
+  for (let tries = 1; ; tries += 1) {
+    const causes: string[] = [];
+    for (const address of addresses) {
+      try {
+        return await ask(address);
+      } catch (error) {
+        if (!UNDECIDED.has(codeOf(error))) throw error;
+        causes.push(messageOf(error));
+      }
+    }
+    const why = `no SuperNode that leads has answered (${causes.join("; ")})`;
+    if (runtime.clock.monotonicMs() >= endMs) throw new QdfsError("CLUSTER_UNREACHABLE", why, { causes });
+    if (tries % 20 === 8) runtime.log.warn(`still waiting: ${why}`); // a short wait is normal when servers start together
+    await sleep(runtime.timers, LEAD_MS / 2);
+    if (isOver?.()) throw new QdfsError("SHUTTING_DOWN", "the SuperNode is stopping");
+  }
+}
+
+function flagsOf({ tombstoneGraceMs, orphanAgeMs, keepVersions, keepForMs }: Retention): RetentionFlags {
+  const listOf = (value: number | undefined): readonly number[] => (value === undefined ? [] : [value]);
+  return {
+    tombstoneGraceMs: listOf(tombstoneGraceMs),
+    orphanAgeMs: listOf(orphanAgeMs),
+    keepVersions: listOf(keepVersions),
+    keepForMs: listOf(keepForMs),
+  };
+}
+
+export function retentionIn(flags: RetentionFlags | null | undefined): Retention {
+  return {
+    tombstoneGraceMs: flags?.tombstoneGraceMs[0],
+    orphanAgeMs: flags?.orphanAgeMs[0],
+    keepVersions: flags?.keepVersions[0],
+    keepForMs: flags?.keepForMs[0],
+  };
+}

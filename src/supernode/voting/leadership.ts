@@ -1,0 +1,231 @@
+/**
+ * One term of this SuperNode as the leader: its calls to the other members (P25). Every call has the map that is proposed, if
+ * there is one, and the map in force if the member lacks it. Each need for a majority gets a serial number. It is met once a
+ * majority has agreed to a call that was sent later, so needs that arise together share their calls.
+ *
+ * A SuperNode without others calls nobody, and has no timer.
+ */
+import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
+import { Pauses, sleep } from "../../base/sleep.ts";
+import { hasSeveral, isMajority, isSoleVoter, superNodeName } from "../../cluster/supernodes.ts";
+import { compareTerms } from "../../cluster/votes.ts";
+import { PROBE_MS } from "../../limits.ts";
+import type { Cancel, Runtime } from "../../ports.ts";
+import type { ClusterMap, LeadRequest, SuperNodeMember, Term, VoteReply } from "../../wire/messages.ts";
+import type { KnownMap } from "../membership/known-map.ts";
+import type { Majority } from "../membership/map-in-force.ts";
+import { LEAD_MS, type Peers } from "./peers.ts";
+import type { RecordsSent, SharedRecords } from "./records.ts";
+import type { Voter } from "./voter.ts";
+
+/** A leader that has had no majority for this long stands by. */
+const MAJORITY_MS = 5_000;
+
+export interface LeadershipParts {
+  readonly runtime: Runtime;
+  readonly known: KnownMap;
+  readonly voter: Voter;
+  readonly peers: Peers;
+  readonly records: SharedRecords;
+  readonly term: Term;
+  /** Called once, when the term has ended. */
+  readonly onEnd: (error: QdfsError) => void;
+}
+
+/** What a member has had from this leader. */
+interface Link {
+  /** The serial numbers of the last call to it, and of the last one to which it has agreed. */
+  sent: number;
+  agreed: number;
+  /** Calls that it has not answered yet. */
+  open: number;
+  mapVersion: number;
+  readonly records: RecordsSent;
+}
+
+interface Need {
+  readonly serial: number;
+  /** Its voters count. */
+  readonly map: ClusterMap;
+  readonly sinceMs: number;
+  readonly met: () => void;
+  readonly fail: (error: QdfsError) => void;
+}
+
+export class Leadership implements Majority {
+  readonly term: Term;
+  readonly #parts: LeadershipParts;
+  /** By the number of the member. */
+  readonly #links = new Map<number, Link>();
+  readonly #answers: Pauses;
+  #needs: readonly Need[] = [];
+  #serial = 0;
+  #proposed: ClusterMap | undefined;
+  #cancelTick: Cancel | undefined;
+  #onTick: () => void = () => undefined;
+  #ended: QdfsError | undefined;
+
+  constructor(parts: LeadershipParts) {
+    this.#parts = parts;
+    this.term = parts.term;
+    this.#answers = new Pauses(parts.runtime.timers);
+  }
+
+  get hasEnded(): boolean {
+    return this.#ended !== undefined;
+  }
+
+  /** `run` is called every LEAD_MS while there are other members. */
+  onTick(run: () => void): void {
+    this.#onTick = run;
+  }
+
+  isNeededFor(map: ClusterMap): boolean {
+    return hasSeveral(map) || hasSeveral(this.#parts.known.map);
+  }
+
+  async accept(map: ClusterMap): Promise<void> {
+    const { voter, peers } = this.#parts;
+    if (this.#ended !== undefined) throw this.#ended;
+    const proposed = { ...map, signature: null }; // DataNodes would adopt a signed one
+    let isAccepted: boolean;
+    try {
+      isAccepted = await voter.accept(proposed);
+    } catch (error) {
+      // Nobody else has seen the map. But another voter may have room for the next one.
+      throw codeOf(error) === undefined || isSoleVoter(map, peers.diskId) ? error : this.end(messageOf(error));
+    }
+    if (!isAccepted) throw this.end("it has promised a later term");
+    this.#proposed = proposed;
+    await this.#need(proposed);
+    this.#proposed = undefined;
+  }
+
+  confirm(): Promise<void> {
+    return this.#need(this.#parts.known.map);
+  }
+
+  /** Sends the map in force to the members. */
+  announce(): void {
+    if (this.#ended !== undefined || !hasSeveral(this.#parts.known.map)) return;
+    this.#serial += 1;
+    this.#callAll(false);
+  }
+
+  /** Resolves when the members that are up have the map in force, or after PROBE_MS. */
+  async told(): Promise<void> {
+    const { runtime, known, peers } = this.#parts;
+    const { version } = known.map;
+    const lacks = ({ number }: SuperNodeMember): boolean => peers.isUp(number) && this.#link(number).mapVersion < version;
+    const endMs = runtime.clock.monotonicMs() + PROBE_MS;
+    while (this.#ended === undefined && peers.others().some(lacks) && runtime.clock.monotonicMs() < endMs)
+      await this.#answers.for(endMs - runtime.clock.monotonicMs());
+  }
+
+  /** Ends the term, and tells the members, so that one of them takes over at once. */
+  end(why: string): QdfsError {
+    void this.resign(why);
+    return this.stop(why);
+  }
+
+  /** The same. Resolves when the members have heard it, or after PROBE_MS. */
+  async resign(why: string): Promise<void> {
+    if (this.#ended !== undefined) return;
+    const { runtime, peers } = this.#parts;
+    this.stop(why);
+    const told = peers.others().map((member) => this.#send(member, { resigning: true }));
+    await Promise.race([Promise.all(told), sleep(runtime.timers, PROBE_MS)]);
+  }
+
+  /** Ends the term without a word. Returns the error with which all that needs a majority fails. */
+  stop(why: string): QdfsError {
+    if (this.#ended !== undefined) return this.#ended;
+    const error = new QdfsError("SUPERSEDED", `${superNodeName(this.#parts.peers.number)} leads no more: ${why}`);
+    this.#ended = error;
+    this.#cancelTick?.();
+    for (const { fail } of this.#needs) fail(error);
+    this.#needs = [];
+    this.#answers.end();
+    this.#parts.onEnd(error);
+    return error;
+  }
+
+  #need(map: ClusterMap, isRegular = false): Promise<void> {
+    if (this.#ended !== undefined) return Promise.reject(this.#ended);
+    return new Promise((met, fail) => {
+      this.#serial += 1;
+      this.#needs = [...this.#needs, { serial: this.#serial, map, sinceMs: this.#parts.runtime.clock.monotonicMs(), met, fail }];
+      this.#callAll(isRegular);
+      this.#count();
+    });
+  }
+
+  #count(): void {
+    const own = this.#parts.peers.number;
+    const isMet = ({ serial, map }: Need): boolean =>
+      isMajority(map, (number) => number === own || (this.#links.get(number)?.agreed ?? 0) >= serial);
+    const met = this.#needs.filter(isMet);
+    this.#needs = this.#needs.filter((need) => !isMet(need));
+    for (const need of met) need.met();
+  }
+
+  #tick(): void {
+    const { runtime, known } = this.#parts;
+    this.#cancelTick = undefined;
+    const [oldest] = this.#needs;
+    if (oldest !== undefined && runtime.clock.monotonicMs() - oldest.sinceMs >= MAJORITY_MS) {
+      this.end("no majority of the SuperNodes answers");
+      return;
+    }
+    this.#need(known.map, true).catch(() => undefined); // it fails only if the term ends
+    this.#onTick();
+  }
+
+  /** A member that has not answered is called again only by the regular calls. */
+  #callAll(isRegular: boolean): void {
+    const { runtime, peers } = this.#parts;
+    const all = [...peers.others(), ...(this.#proposed ? peers.others(this.#proposed) : [])];
+    const members = new Map(all.map((member) => [member.number, member]));
+    for (const member of members.values()) if (isRegular || this.#link(member.number).open === 0) void this.#call(member);
+    if (members.size > 0) this.#cancelTick ??= runtime.timers.after(LEAD_MS, () => this.#tick());
+  }
+
+  async #call(member: SuperNodeMember): Promise<void> {
+    const { records } = this.#parts;
+    const link = this.#link(member.number);
+    const serial = this.#serial;
+    const offer = records.offer(link.records);
+    link.sent = serial;
+    link.open += 1;
+    const reply = await this.#send(member, { proposed: this.#proposed ?? null, ...offer.fields });
+    link.open -= 1;
+    if (reply === undefined || this.#ended !== undefined) return;
+    if (compareTerms(reply.promised, this.term) > 0) {
+      this.end(`${superNodeName(member.number)} knows a later term`);
+      return;
+    }
+    link.mapVersion = reply.mapVersion;
+    if (reply.granted) {
+      link.agreed = Math.max(link.agreed, serial);
+      offer.taken(superNodeName(member.number), reply);
+    }
+    this.#count();
+    this.#answers.end();
+    if (link.open === 0 && link.sent < this.#serial) void this.#call(member);
+  }
+
+  #send(member: SuperNodeMember, fields: Omit<LeadRequest, "sender" | "term">): Promise<VoteReply | undefined> {
+    const { known, peers } = this.#parts;
+    // A member that is away would be sent the whole map twice a second.
+    const lacksMap = peers.isUp(member.number) && this.#link(member.number).mapVersion < known.map.version;
+    const inForce = lacksMap ? known.map : null;
+    return peers.call(member, (other, sender) => other.lead({ sender, term: this.term, inForce, ...fields }));
+  }
+
+  #link(number: number): Link {
+    const mapVersion = this.#parts.peers.lastReply(number)?.mapVersion ?? 0;
+    const link = this.#links.get(number) ?? { sent: 0, agreed: 0, open: 0, mapVersion, records: {} };
+    this.#links.set(number, link);
+    return link;
+  }
+}

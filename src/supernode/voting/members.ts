@@ -1,0 +1,248 @@
+/** The leader admits and removes SuperNodes, and changes the voters to match (P29). */
+import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
+import { andList } from "../../base/text.ts";
+import { parseAddress } from "../../base/units.ts";
+import { FORMAT_LEVEL, levelOf } from "../../cluster/format-level.ts";
+import { hostOf, isWildcard } from "../../cluster/hosts.ts";
+import { isId } from "../../cluster/lineage.ts";
+import { withRetention } from "../../cluster/retention.ts";
+import { requireMembersKnow, STORE_LEVEL, storeLevelOf, withStoreLevel } from "../../cluster/store-level.ts";
+import {
+  isMajority,
+  isVoter,
+  MEMBERS_LEVEL,
+  memberWith,
+  nextMemberOf,
+  SUPERNODES_MAX,
+  superNodeName,
+  superNodesOf,
+  wantedVoters,
+  withLeader,
+  withMembers,
+  withNextVoters,
+} from "../../cluster/supernodes.ts";
+import type { ControlDialer, Runtime } from "../../ports.ts";
+import {
+  type ClusterMap,
+  type JoinSuperNodeReply,
+  type JoinSuperNodeRequest,
+  type RemoveSuperNodeReply,
+  type RemoveSuperNodeRequest,
+  SecurityMode,
+  type SuperNodeMember,
+} from "../../wire/messages.ts";
+import { type MapInForce, storedOrLogged } from "../membership/map-in-force.ts";
+import type { EventLog } from "../monitoring/event-log.ts";
+import { retentionIn } from "./join.ts";
+import type { Peers } from "./peers.ts";
+
+/** After this much silence, an event says that a member is down. A restart is quicker. */
+const DOWN_MS = 5_000;
+const ADDRESS_LENGTH_MAX = 300;
+
+export interface MembersParts {
+  readonly runtime: Runtime;
+  readonly control: ControlDialer;
+  readonly maps: MapInForce;
+  readonly peers: Peers;
+  readonly events: EventLog;
+  /** This SuperNode's directory is encrypted. */
+  readonly isEncrypted: boolean;
+  /** It demands or makes proofs with the cluster key. */
+  readonly usesKeys: boolean;
+  /** Sends the map to all servers. */
+  readonly tellAll: () => Promise<void>;
+}
+
+export class Members {
+  readonly #parts: MembersParts;
+  /** When this leader began to call each member; monotonic. */
+  readonly #calledSinceMs = new Map<number, number>();
+  readonly #down = new Set<number>();
+  #isStepping = false;
+
+  constructor(parts: MembersParts) {
+    this.#parts = parts;
+  }
+
+  /**
+   * Admits a SuperNode, which only lists until the voters change. Of a member, it takes the flags.
+   * @throws QdfsError BAD_REQUEST, WRONG_STATE, ALREADY_EXISTS (another one has got the number that it asks for)
+   */
+  async join({ member, dryRun, retention }: JoinSuperNodeRequest): Promise<JoinSuperNodeReply> {
+    const { maps } = this.#parts;
+    if (member.diskId === "" || !isId(member.diskId) || member.address.length > ADDRESS_LENGTH_MAX)
+      throw new QdfsError("BAD_REQUEST", "a SuperNode must say which disk and which address it has");
+    const asked = retentionIn(retention);
+    const { number } = await maps.change((map) => ({ ...this.#admitted(map, member), map }));
+    if (dryRun) return { number, map: maps.map };
+    if (memberWith(maps.map, member.diskId) === undefined) await this.#callBack(member);
+    const admitted = await maps.change((before) => {
+      const { map, number } = this.#admitted(before, member);
+      return { map: { ...map, policy: withRetention(map.policy, asked) }, number };
+    });
+    void this.#parts.tellAll();
+    return { number: admitted.number, map: maps.map };
+  }
+
+  /** The map with this member. One that had its address before is taken out, because its disk is not there any more. */
+  #admitted(map: ClusterMap, applicant: SuperNodeMember): { readonly map: ClusterMap; readonly number: number } {
+    const { peers, isEncrypted } = this.#parts;
+    const known = memberWith(map, applicant.diskId);
+    if (known !== undefined) return { map, number: known.number };
+    const number = nextMemberOf(map);
+    if (applicant.number !== 0 && applicant.number !== number)
+      throw new QdfsError("ALREADY_EXISTS", `the name ${superNodeName(applicant.number)} is not free`);
+    const own = { number: peers.number, address: peers.address, diskId: peers.diskId, encrypted: isEncrypted };
+    const members = map.members?.length ? map.members : [{ ...own, format: FORMAT_LEVEL, storeLevel: STORE_LEVEL }];
+    const staying = members.filter(({ address }) => address !== applicant.address);
+    this.#requireRoom(map, staying, applicant);
+    const voters = map.voters?.length ? map.voters : [{ numbers: [peers.number] }];
+    const grown = { ...withStoreLevel(map, MEMBERS_LEVEL), voters, nextMember: number + 1 };
+    const all = [...staying, { ...applicant, number, leaving: false }];
+    return { map: withLeader({ ...grown, members: all }, peers.number, map.leader?.round ?? 0), number };
+  }
+
+  /** @throws QdfsError WRONG_STATE */
+  #requireRoom(map: ClusterMap, members: readonly SuperNodeMember[], applicant: SuperNodeMember): void {
+    const { peers, usesKeys } = this.#parts;
+    const refusal = (why: string): QdfsError => new QdfsError("WRONG_STATE", why);
+    const { security } = map;
+    if (security?.former || security?.mode === SecurityMode.MIXED)
+      throw refusal("no SuperNode can join while the cluster gets keys. End that first: qdfs security secure");
+    if (security?.mode === SecurityMode.OPEN && usesKeys)
+      throw refusal("no SuperNode can join while the cluster becomes open. Restart all its servers first");
+    if (applicant.address === peers.address)
+      throw refusal(`${superNodeName(peers.number)} is at ${peers.address}. Give the new SuperNode an address of its own`);
+    if (isWildcard(hostOf(peers.address)))
+      throw refusal(`other SuperNodes cannot connect to ${peers.address}. Restart the first one with --advertise HOST`);
+    if (members.length >= SUPERNODES_MAX)
+      throw refusal(`a cluster has at most ${SUPERNODES_MAX} SuperNodes. Take one away first, as in: qdfs remove sn-2`);
+    if (!applicant.encrypted && members.every(({ encrypted }) => encrypted))
+      throw refusal("the SuperNodes of this cluster are encrypted. Use an empty directory, and add --encrypt --key-file FILE");
+    requireMembersKnow(map, MEMBERS_LEVEL, "a cluster can have several SuperNodes");
+    if (applicant.format < levelOf(map) || applicant.storeLevel < Math.max(MEMBERS_LEVEL, storeLevelOf(map)))
+      throw refusal("this SuperNode does not know the formats that the cluster uses. Install a newer version of qdfs");
+  }
+
+  /** A SuperNode that is starting says which disk it has (front.ts). @throws QdfsError WRONG_STATE, BAD_USAGE */
+  async #callBack({ address, diskId }: SuperNodeMember): Promise<void> {
+    parseAddress(address);
+    const connection = this.#parts.control.connect(address);
+    let why = "another server answers there";
+    try {
+      await connection.getMap();
+    } catch (error) {
+      if (!(error instanceof QdfsError)) throw error;
+      if (error.details.diskId === diskId) return;
+      if (codeOf(error) !== "CLUSTER_WAITING") why = messageOf(error);
+    } finally {
+      connection.close();
+    }
+    const advice = "Check its --host and --advertise, and that a firewall lets both of its ports through";
+    throw new QdfsError("WRONG_STATE", `the leader cannot reach the new SuperNode at ${address} (${why}). ${advice}`);
+  }
+
+  /**
+   * Resolves when the member is in the map no more. It may be down, or be this one.
+   * @throws QdfsError NOT_FOUND, WRONG_STATE
+   */
+  async remove({ number, dryRun }: RemoveSuperNodeRequest): Promise<RemoveSuperNodeReply> {
+    const { maps, peers, tellAll } = this.#parts;
+    const { planned } = await maps.change((map) => {
+      const planned = this.#leaving(map, number);
+      return { map: dryRun ? map : planned, planned };
+    });
+    const remaining = (planned.members ?? []).filter(({ leaving }) => !leaving);
+    const voters = wantedVoters(planned, peers.isUp);
+    if (dryRun) return { remaining, voters };
+    await this.#step();
+    if (maps.map.members?.some((member) => member.number === number))
+      throw new QdfsError("WRONG_STATE", `${superNodeName(number)} is removed as soon as enough other SuperNodes answer`);
+    await tellAll();
+    return { remaining, voters };
+  }
+
+  /** @throws QdfsError NOT_FOUND, WRONG_STATE */
+  #leaving(map: ClusterMap, number: number): ClusterMap {
+    const { isUp } = this.#parts.peers;
+    const name = superNodeName(number);
+    const all = superNodesOf(map);
+    if (!all.some((member) => member.number === number)) {
+      const names = andList(all.map((member) => superNodeName(member.number)));
+      throw new QdfsError("NOT_FOUND", `there is no SuperNode ${name}; this cluster has ${names}`);
+    }
+    if (all.every((member) => member.number === number || member.leaving))
+      throw new QdfsError("WRONG_STATE", `${name} is the last SuperNode. Start another one first: qdfs supernode --join`);
+    const members = (map.members ?? []).map((member) => (member.number === number ? { ...member, leaving: true } : member));
+    const leaving = withMembers(map, members);
+    const numbers = wantedVoters(leaving, isUp);
+    const away = numbers.filter((voter) => !isUp(voter));
+    if (isMajority({ ...map, voters: [{ numbers }] }, isUp) && away.every((voter) => isVoter(map, voter))) return leaving;
+    const names = andList(away.map(superNodeName));
+    throw new QdfsError("WRONG_STATE", `without ${name}, the cluster needs ${names}. Start or remove what is down first`);
+  }
+
+  /** The regular work. */
+  look(): void {
+    this.#noteWhoIsDown();
+    if (this.#isStepping) return;
+    this.#isStepping = true;
+    void storedOrLogged(this.#parts.runtime.log, this.#step()).finally(() => {
+      this.#isStepping = false;
+    });
+  }
+
+  /** Changes the map until the voters are the wanted ones, or cannot change now. */
+  async #step(): Promise<void> {
+    const { maps } = this.#parts;
+    // Changes that arrive together go into one map. But each step of the voters must be in force before the next one.
+    const next = (map: ClusterMap): ClusterMap => (map.voters === maps.map.voters ? this.#next(map) : map);
+    while (this.#next(maps.map) !== maps.map) await maps.change((map) => ({ map: next(map) }));
+  }
+
+  #next(map: ClusterMap): ClusterMap {
+    return withNextVoters(this.#withLevels(map), this.#parts.peers.isUp);
+  }
+
+  /** The map with the levels that the programs of the members know now (P45). */
+  #withLevels(map: ClusterMap): ClusterMap {
+    const { peers } = this.#parts;
+    const { members = [] } = map;
+    const known = members.map((member) => {
+      const own = { format: FORMAT_LEVEL, storeLevel: STORE_LEVEL };
+      const { format, storeLevel } = member.number === peers.number ? own : (peers.lastReply(member.number) ?? member);
+      return format === member.format && storeLevel === member.storeLevel ? member : { ...member, format, storeLevel };
+    });
+    return known.every((member, at) => member === members[at]) ? map : { ...map, members: known };
+  }
+
+  #noteWhoIsDown(): void {
+    const { runtime, peers, events } = this.#parts;
+    const nowMs = runtime.clock.monotonicMs();
+    for (const { number } of peers.others()) {
+      const sinceMs = this.#calledSinceMs.get(number) ?? nowMs;
+      this.#calledSinceMs.set(number, sinceMs);
+      const name = superNodeName(number);
+      if (peers.isUp(number) && this.#down.delete(number)) events.record("supernode-up", 0, `${name} is up again`);
+      if (this.#down.has(number) || Math.min(peers.silentMs(number), nowMs - sinceMs) < DOWN_MS) continue;
+      this.#down.add(number);
+      events.record("supernode-down", 0, `${name} is down`);
+    }
+  }
+
+  /** Another map is in force. Records what has changed. */
+  changed(before: ClusterMap): void {
+    const { maps, events, runtime } = this.#parts;
+    const { map } = maps;
+    if (map.members === before.members && map.voters === before.voters) return;
+    const lacking = (one: ClusterMap, other: ClusterMap) =>
+      superNodesOf(one).filter(({ number }) => superNodesOf(other).every((member) => member.number !== number));
+    for (const { number, address } of lacking(map, before))
+      events.record("supernode-joined", 0, `${superNodeName(number)} was admitted`, { address });
+    for (const { number } of lacking(before, map)) events.record("supernode-removed", 0, `${superNodeName(number)} was removed`);
+    const [voters, next] = map.voters ?? [];
+    if (voters !== undefined && next === undefined && before.voters?.length === 2)
+      runtime.log.info(`the voters are now: ${andList(voters.numbers.map(superNodeName))}`);
+  }
+}

@@ -1,0 +1,116 @@
+/** The other SuperNodes, as this one sees them: a connection to each, and what it has last answered. */
+import { codeOf, messageOf } from "../../base/errors.ts";
+import { checkedMap } from "../../cluster/check-map.ts";
+import { isNewerMap } from "../../cluster/map.ts";
+import { FIRST_SUPERNODE, memberWith, superNodeName } from "../../cluster/supernodes.ts";
+import type { ControlConnection, ControlDialer, Runtime } from "../../ports.ts";
+import type { ClusterMap, Sender, SuperNodeMember, VoteReply } from "../../wire/messages.ts";
+import type { KnownMap } from "../membership/known-map.ts";
+
+/** How often the leader calls all members. */
+export const LEAD_MS = 500;
+/** A SuperNode that has been silent for this long is taken to be down. Only the time of a take-over depends on that. */
+export const SILENCE_MS = 3 * LEAD_MS;
+
+export interface PeersParts {
+  readonly runtime: Runtime;
+  readonly control: ControlDialer;
+  readonly known: KnownMap;
+  readonly diskId: string;
+  /** See GenerationGuard.learn. */
+  readonly learn: (map: ClusterMap) => void;
+}
+
+export class Peers {
+  /** The number, disk and HOST:PORT of this SuperNode. The address is known from its start on. */
+  readonly number: number;
+  readonly diskId: string;
+  address = "";
+  readonly #parts: PeersParts;
+  readonly #startedMs: number;
+  readonly #connections = new Map<string, ControlConnection>();
+  /** By number. Times are monotonic. */
+  readonly #heardMs = new Map<number, number>();
+  readonly #replies = new Map<number, VoteReply>();
+
+  constructor(parts: PeersParts) {
+    this.#parts = parts;
+    this.#startedMs = parts.runtime.clock.monotonicMs();
+    this.diskId = parts.diskId;
+    this.number = memberWith(parts.known.map, parts.diskId)?.number ?? FIRST_SUPERNODE;
+    parts.known.onChange(() => this.#forgetRemoved());
+  }
+
+  /** The members of a map, except this one. */
+  others({ members = [] }: ClusterMap = this.#parts.known.map): readonly SuperNodeMember[] {
+    return members.filter(({ diskId }) => diskId !== this.diskId);
+  }
+
+  /** True for this SuperNode, and for those that it has heard lately. */
+  readonly isUp = (number: number): boolean =>
+    number === this.number || (this.#heardMs.has(number) && this.silentMs(number) < SILENCE_MS);
+
+  silentMs(number: number): number {
+    return this.#parts.runtime.clock.monotonicMs() - (this.#heardMs.get(number) ?? this.#startedMs);
+  }
+
+  heard(number: number): void {
+    this.#heardMs.set(number, this.#parts.runtime.clock.monotonicMs());
+  }
+
+  lastReply(number: number): VoteReply | undefined {
+    return this.#replies.get(number);
+  }
+
+  /** Takes a map that a member has sent as the one in force. An older one says nothing: that member may have been struck off. */
+  learn(map: ClusterMap | null | undefined): void {
+    if (map && isNewerMap(map, this.#parts.known.map)) this.#parts.learn(map);
+  }
+
+  /** Calls a member, and learns the map in its answer. Undefined: no answer, or another disk is at its address. */
+  async call(
+    { number, address, diskId: toDiskId }: SuperNodeMember,
+    ask: (member: ControlConnection, sender: Sender) => Promise<VoteReply>,
+  ): Promise<VoteReply | undefined> {
+    const { runtime, control, known } = this.#parts;
+    const connection = this.#connections.get(address) ?? control.connect(address);
+    this.#connections.set(address, connection);
+    const own = { number: this.number, diskId: this.diskId, address: this.address };
+    try {
+      const reply = await ask(connection, {
+        ...own,
+        toDiskId,
+        mapGeneration: known.map.generation,
+        mapVersion: known.map.version,
+      });
+      if (reply.accepted) checkedMap(reply.accepted);
+      this.heard(number);
+      this.#replies.set(number, reply);
+      this.learn(reply.inForce);
+      return reply;
+    } catch (error) {
+      if (codeOf(error) === undefined) throw error;
+      runtime.log.debug(`${superNodeName(number)} did not answer`, { error: messageOf(error) });
+      return undefined;
+    }
+  }
+
+  #forgetRemoved(): void {
+    const others = this.others();
+    for (const number of this.#heardMs.keys()) {
+      if (others.some((member) => member.number === number)) continue;
+      this.#heardMs.delete(number);
+      this.#replies.delete(number);
+    }
+    for (const [address, connection] of this.#connections) {
+      if (others.some((member) => member.address === address)) continue;
+      connection.close();
+      this.#connections.delete(address);
+    }
+  }
+
+  close(): void {
+    for (const connection of this.#connections.values()) connection.close();
+    this.#connections.clear();
+  }
+}

@@ -1,0 +1,82 @@
+/**
+ * What a SuperNode records besides the map: events, when tokens were last used, the time of the last backup, and the hashes of
+ * audit logs. These go along with the leader's calls and their answers. Nobody votes on them, so a take-over can lose the last
+ * half second.
+ */
+import type { AuditLog } from "../../access/audit-log.ts";
+import { codeOf, messageOf } from "../../base/errors.ts";
+import type { Log } from "../../ports.ts";
+import type { BackupSource, EventStore } from "../../supernode-ports.ts";
+import type { LeadRequest, VoteReply } from "../../wire/messages.ts";
+import type { LastSeenAccounts } from "../membership/last-seen.ts";
+
+/** A new leader sends this many events again. An earlier one may have given their serial numbers to others. */
+const EVENTS_RESENT = 100;
+
+export interface RecordsParts {
+  readonly events: EventStore;
+  /** Undefined: there is no file to back up. */
+  readonly backups?: BackupSource | undefined;
+  /** Only in a secure cluster. The same goes for `lastSeen`. */
+  readonly audit?: AuditLog | undefined;
+  readonly lastSeen?: LastSeenAccounts | undefined;
+}
+
+/** What a member has of the leader's records. Undefined: not known yet. */
+export interface RecordsSent {
+  event?: number;
+  lastSeenRevision?: number | undefined;
+}
+
+interface Offer {
+  readonly fields: Pick<LeadRequest, "events" | "lastSeen" | "backedUpAtMs">;
+  /** To be called when the member with this name has agreed. */
+  readonly taken: (name: string, reply: VoteReply) => void;
+}
+
+export class SharedRecords {
+  readonly #log: Log;
+  readonly #parts: RecordsParts;
+  #reportedRevision: number | undefined;
+
+  constructor(log: Log, parts: RecordsParts) {
+    this.#log = log;
+    this.#parts = parts;
+  }
+
+  /** What the leader sends to a member. */
+  offer(sent: RecordsSent): Offer {
+    const { events: store, backups, audit, lastSeen } = this.#parts;
+    const { event } = sent;
+    const events = event === undefined ? [] : store.find({ after: event, sinceMs: 0, limit: 0 });
+    const revision = lastSeen?.revision;
+    const seen = revision === sent.lastSeenRevision ? undefined : lastSeen?.list();
+    return {
+      fields: { events, lastSeen: seen ?? null, backedUpAtMs: backups?.backedUpAtMs ?? 0 },
+      taken: (name, reply) => {
+        const held = Math.min(reply.lastEvent ?? 0, events.at(-1)?.serial ?? event ?? store.last);
+        sent.event = event === undefined ? Math.max(0, held - EVENTS_RESENT) : held;
+        sent.lastSeenRevision = revision;
+        if (reply.lastSeen) lastSeen?.merge(reply.lastSeen);
+        if (reply.audit) audit?.anchor(name, reply.audit);
+      },
+    };
+  }
+
+  /** A member takes the leader's records, and answers with its own. */
+  exchange({ events = [], lastSeen: seen, backedUpAtMs = 0 }: LeadRequest): Pick<VoteReply, "lastEvent" | "audit" | "lastSeen"> {
+    const { events: store, backups, audit, lastSeen } = this.#parts;
+    if (seen) lastSeen?.merge(seen);
+    try {
+      store.replace(events);
+      if (backups !== undefined && backedUpAtMs > backups.backedUpAtMs) backups.noteBackup(backedUpAtMs);
+    } catch (error) {
+      if (codeOf(error) === undefined) throw error;
+      this.#log.debug("the records of the leader could not be stored", { error: messageOf(error) });
+    }
+    const revision = lastSeen?.revision;
+    const own = revision === this.#reportedRevision ? undefined : lastSeen?.list();
+    this.#reportedRevision = revision;
+    return { lastEvent: store.last, audit: audit?.sealed ?? null, lastSeen: own ?? null };
+  }
+}

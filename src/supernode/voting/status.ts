@@ -1,0 +1,34 @@
+/** What `qdfs status` says about the SuperNodes. */
+import { andList } from "../../base/text.ts";
+import { formatDuration } from "../../base/units.ts";
+import { VERSION } from "../../base/version.ts";
+import { isMajority, isVoter, mayFail, superNodeName, superNodesOf } from "../../cluster/supernodes.ts";
+import type { ClusterMap, StatusReply, SuperNodeStatus } from "../../wire/messages.ts";
+import type { Peers } from "./peers.ts";
+
+/** The same status, with the SuperNodes as this one sees them. `isLeader`: it takes itself for the leader. */
+export function withSuperNodes(status: StatusReply, map: ClusterMap, peers: Peers, isLeader: boolean): StatusReply {
+  const hasMajority = isMajority(map, peers.isUp);
+  const supernodes = superNodesOf(map).map(({ number, address, leaving = false }): SuperNodeStatus => {
+    const isOwn = number === peers.number;
+    const up = peers.isUp(number);
+    const { version = "", mapVersion = 0 } = isOwn
+      ? { version: VERSION, mapVersion: map.version }
+      : (peers.lastReply(number) ?? {});
+    const role = { leads: isOwn && isLeader && hasMajority, votes: isVoter(map, number) };
+    return { number, address, ...role, up, silentMs: up ? 0 : Math.round(peers.silentMs(number)), version, mapVersion, leaving };
+  });
+  const ofMembers = supernodes.flatMap(({ number, up, silentMs }) => {
+    const alarms = up ? (peers.lastReply(number)?.alarms ?? []) : [`down, no answer for ${formatDuration(silentMs)}`];
+    return alarms.map((alarm) => `${superNodeName(number)}: ${alarm}`);
+  });
+  const ofLeader = isLeader && hasMajority ? [] : [formatLeaderless(supernodes, hasMajority)];
+  const alarms = [...ofLeader, ...ofMembers, ...status.alarms];
+  return { ...status, alarms, supernodes, supernodesMayFail: mayFail(map, peers.isUp) };
+}
+
+function formatLeaderless(supernodes: readonly SuperNodeStatus[], hasMajority: boolean): string {
+  if (hasMajority) return "no SuperNode leads: one is about to take over";
+  const away = andList(supernodes.flatMap(({ number, votes, up }) => (votes && !up ? [superNodeName(number)] : [])));
+  return `no SuperNode leads: without ${away} there is no majority. Files and listings work, but the cluster cannot change (\`qdfs help recovery\`)`;
+}

@@ -1,0 +1,249 @@
+/**
+ * Whether this SuperNode leads or stands by, and its answers to the other members. It leads from the moment in which the first
+ * map of its term is in force, until it hears of a later term or has no majority. A sole voter leads from its start (P36).
+ */
+import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
+import { VERSION } from "../../base/version.ts";
+import { checkedMap } from "../../cluster/check-map.ts";
+import { FORMAT_LEVEL } from "../../cluster/format-level.ts";
+import { isNewerMap } from "../../cluster/map.ts";
+import { STORE_LEVEL } from "../../cluster/store-level.ts";
+import { hasSeveral, isSoleVoter, isStruckOff, leaderOf, memberWith, superNodeName } from "../../cluster/supernodes.ts";
+import { compareTerms, continues, termOf } from "../../cluster/votes.ts";
+import type { ControlConnection, ControlDialer, Runtime } from "../../ports.ts";
+import type { MapStore } from "../../supernode-ports.ts";
+import type {
+  ClusterMap,
+  ConfirmReply,
+  ConfirmRequest,
+  LeadRequest,
+  Sender,
+  Term,
+  VoteReply,
+  VoteRequest,
+} from "../../wire/messages.ts";
+import type { KnownMap } from "../membership/known-map.ts";
+import { removed } from "../membership/replaced.ts";
+import { Election } from "./election.ts";
+import { LeaderLine } from "./leader-line.ts";
+import { Leadership } from "./leadership.ts";
+import { LEAD_MS, type Peers, SILENCE_MS } from "./peers.ts";
+import type { SharedRecords } from "./records.ts";
+import { Voter } from "./voter.ts";
+
+/** A voter promises nothing for this long after a call of the leader. The others have had that call at nearly the same time. */
+const LOYAL_MS = SILENCE_MS - LEAD_MS / 2;
+
+export interface VotingParts {
+  readonly runtime: Runtime;
+  readonly control: ControlDialer;
+  readonly store: MapStore;
+  readonly known: KnownMap;
+  readonly peers: Peers;
+  readonly records: SharedRecords;
+  readonly sign: (map: ClusterMap) => ClusterMap;
+  /** See ElectionParts. */
+  readonly askDataNodes: () => Promise<void>;
+  /** This SuperNode's alarms about itself. */
+  readonly alarms: () => readonly string[];
+  /** Called when this SuperNode has taken over. */
+  readonly onLead: (leadership: Leadership) => void;
+  readonly onStandBy: (error: QdfsError) => void;
+  /** Called when it was removed. */
+  readonly onRemoved: (error: QdfsError) => void;
+  /** Called when its disk fails. */
+  readonly onFatal: (error: unknown) => void;
+}
+
+export class Voting {
+  readonly #parts: VotingParts;
+  readonly #voter: Voter;
+  readonly #election: Election;
+  readonly #line: LeaderLine;
+  /** From the election on. */
+  #leadership: Leadership | undefined;
+  /** The last call of another leader; monotonic. */
+  #heard: { readonly term: Term; readonly atMs: number } | undefined;
+  /** The next confirmation that this member asks the leader for, and the one before. */
+  #confirming: Promise<void> | undefined;
+  #confirmed: Promise<unknown> = Promise.resolve();
+  #stopped = false;
+
+  constructor(parts: VotingParts) {
+    const { store, known, peers, control, onFatal } = parts;
+    this.#parts = parts;
+    this.#voter = new Voter(store, known, onFatal);
+    this.#line = new LeaderLine(control, superNodeName(peers.number));
+    const [onSilence, onElected] = [() => this.#silence(), (first: ClusterMap) => void this.#takeOver(first)];
+    this.#election = new Election({ ...parts, voter: this.#voter, onSilence, onElected });
+    known.onChange(() => this.#mapChanged());
+  }
+
+  /** The term of a sole voter, which needs no election. Undefined: this is no sole voter. */
+  leadAlone(): Leadership | undefined {
+    const { known, peers } = this.#parts;
+    return isSoleVoter(known.map, peers.diskId) ? this.#begin(termOf(known.map)) : undefined;
+  }
+
+  start(): void {
+    const { known, peers } = this.#parts;
+    if (this.#leadership !== undefined) {
+      this.#leadership.announce();
+      return;
+    }
+    this.#line.connect(peers.others().find(({ number }) => number === leaderOf(known.map))?.address);
+    this.#election.tryAfter(LEAD_MS + LEAD_MS / 4); // a leader would have called by then
+  }
+
+  /** Lets another voter take over at once, and never leads again. */
+  async resign(): Promise<void> {
+    const { known, peers } = this.#parts;
+    this.#stopped = true;
+    this.#election.stop();
+    if (!isSoleVoter(known.map, peers.diskId)) await this.#leadership?.resign("it is stopping");
+  }
+
+  stop(): void {
+    this.#stopped = true;
+    this.#election.stop();
+    this.#leadership?.stop("it is stopping");
+    this.#line.connect(undefined);
+    this.#parts.peers.close();
+  }
+
+  /** Calls the leader, which is another member. @throws QdfsError like LeaderLine.call */
+  callLeader<T>(ask: (leader: ControlConnection) => Promise<T>): Promise<T> {
+    return this.#line.call(ask);
+  }
+
+  /**
+   * Resolves when this member has every map that was in force when this was called. A refusal must wait for that (P25).
+   * @throws QdfsError SUPERSEDED: it cannot find that out
+   */
+  async catchUp(): Promise<void> {
+    const { known, peers } = this.#parts;
+    const leadership = this.#leadership;
+    // Until the first map of its term is in force, a new leader may lack the last one of the term before.
+    if (leadership !== undefined && compareTerms(termOf(known.map), leadership.term) === 0)
+      return hasSeveral(known.map) ? await leadership.confirm() : undefined;
+    // Callers share a question, but only one that is sent after they have come.
+    this.#confirming ??= this.#confirmed.then(async () => {
+      this.#confirming = undefined;
+      const request = { mapGeneration: known.map.generation, mapVersion: known.map.version };
+      peers.learn((await this.callLeader((leader) => leader.confirm(request))).map);
+    });
+    this.#confirmed = this.#confirming.catch(() => undefined);
+    await this.#confirming;
+  }
+
+  /** The leader's side of `catchUp`. */
+  async confirm(request: ConfirmRequest): Promise<ConfirmReply> {
+    await this.catchUp();
+    return { map: this.#newerThan(request) };
+  }
+
+  /** @throws QdfsError NOT_ALLOWED (the call is meant for another disk), STORAGE_FULL */
+  async vote({ sender, term }: VoteRequest): Promise<VoteReply> {
+    const { runtime, known } = this.#parts;
+    const isLoyal = this.#heard !== undefined && runtime.clock.monotonicMs() - this.#heard.atMs < LOYAL_MS;
+    let granted = this.#admits(sender) && !isLoyal && this.#leadership === undefined;
+    if (granted && term !== null) {
+      if (compareTerms(term, this.#voter.promised) > 0) this.#standBy(SILENCE_MS); // of two that try at once, one goes on
+      granted = await this.#voter.promise(term);
+    }
+    const { accepted } = this.#voter;
+    return { ...this.#reply(sender, granted), accepted: accepted && continues(accepted, known.map) ? accepted : null };
+  }
+
+  /** @throws QdfsError NOT_ALLOWED (the call is meant for another disk), BAD_REQUEST, STORAGE_FULL */
+  async lead(request: LeadRequest): Promise<VoteReply> {
+    const { runtime, peers, records } = this.#parts;
+    const { sender, term, proposed, inForce, resigning } = request;
+    const isMember = this.#admits(sender);
+    if (isMember && inForce) peers.learn(checkedMap(inForce));
+    if (resigning) this.#resigned(term);
+    if (!isMember || resigning || compareTerms(term, this.#voter.promised) < 0) return this.#reply(sender, false);
+    this.#leadership?.stop(`${superNodeName(sender.number)} has taken over`);
+    this.#heard = { term, atMs: runtime.clock.monotonicMs() };
+    this.#line.connect(sender.address);
+    this.#standBy(SILENCE_MS);
+    const own = records.exchange(request);
+    return { ...this.#reply(sender, !proposed || (await this.#voter.accept(checkedMap(proposed)))), ...own };
+  }
+
+  /** False for a SuperNode that is a member no more. One that is not known yet may have joined in a later map. */
+  #admits(sender: Sender): boolean {
+    const { known, peers } = this.#parts;
+    if (sender.toDiskId !== peers.diskId) throw new QdfsError("NOT_ALLOWED", "this SuperNode has another data directory");
+    if (sender.mapGeneration !== known.map.generation || isStruckOff(known.map, sender)) return false;
+    if (memberWith(known.map, sender.diskId) !== undefined) peers.heard(sender.number);
+    return true;
+  }
+
+  #reply(sender: Sender, granted: boolean): VoteReply {
+    const { known, alarms } = this.#parts;
+    const program = { version: VERSION, format: FORMAT_LEVEL, storeLevel: STORE_LEVEL };
+    const maps = { inForce: this.#newerThan(sender), mapVersion: known.map.version };
+    return { granted, promised: this.#voter.promised, ...maps, ...program, alarms: alarms() };
+  }
+
+  #newerThan({ mapGeneration: generation, mapVersion: version }: ConfirmRequest): ClusterMap | null {
+    const { map } = this.#parts.known;
+    return isNewerMap(map, { ...map, generation, version }) ? map : null;
+  }
+
+  /** Tries to take over after this long, unless a leader calls before. */
+  #standBy(delayMs: number): void {
+    if (!this.#stopped) this.#election.tryAfter(delayMs);
+  }
+
+  #resigned(term: Term): void {
+    if (this.#heard === undefined || compareTerms(term, this.#heard.term) !== 0) return;
+    this.#heard = undefined;
+    this.#line.connect(undefined);
+    this.#standBy(0);
+  }
+
+  #silence(): void {
+    const { known, peers, onRemoved } = this.#parts;
+    this.#heard = undefined;
+    this.#line.connect(undefined);
+    if (memberWith(known.map, peers.diskId) === undefined) onRemoved(removed(known.map, peers.number));
+  }
+
+  #begin(term: Term): Leadership {
+    const onEnd = (error: QdfsError): void => {
+      this.#leadership = undefined;
+      this.#parts.onStandBy(error);
+      this.#standBy(LEAD_MS); // the others first
+    };
+    this.#leadership = new Leadership({ ...this.#parts, voter: this.#voter, term, onEnd });
+    return this.#leadership;
+  }
+
+  /** Puts the first map of a term in force. It never changes the voters (P29). */
+  async #takeOver(first: ClusterMap): Promise<void> {
+    const { store, known, sign, onLead, onFatal } = this.#parts;
+    const leadership = this.#begin(termOf(first));
+    try {
+      await leadership.accept(first);
+      const map = sign({ ...first, signature: null });
+      await store.save(map);
+      known.issued(map);
+    } catch (error) {
+      if (codeOf(error) !== "SUPERSEDED" && codeOf(error) !== "STORAGE_FULL") onFatal(error);
+      leadership.end(messageOf(error));
+    }
+    if (!leadership.hasEnded) onLead(leadership);
+  }
+
+  #mapChanged(): void {
+    const { known, peers } = this.#parts;
+    const leadership = this.#leadership;
+    if (leadership === undefined) return;
+    const order = compareTerms(termOf(known.map), leadership.term);
+    if (order > 0) leadership.stop(`${superNodeName(leaderOf(known.map))} has taken over`);
+    else if (isStruckOff(known.map, peers) && known.map.members?.length) leadership.end("it was removed");
+    else leadership.announce();
+  }
+}
