@@ -337,6 +337,11 @@ export interface ChunkRequest {
   readonly signal?: AbortSignal;
   /** Returns a buffer of exactly this size, which may be written to until the call has ended. Default: a new one. */
   readonly allocate?: (sizeBytes: number) => Uint8Array;
+  /**
+   * If given without a range, a replica that has no copy sends the chunk's stripe instead of gathering the shards. The call then
+   * ends as this function does. The stripe is not validated yet.
+   */
+  readonly readStripe?: (stripe: Stripe) => Promise<Uint8Array>;
   /** See Span.context. */
   readonly trace?: string | undefined;
 }

@@ -1,26 +1,42 @@
-import { CHUNKS_SENT_MAX } from "../limits.ts";
+/** The pool is searched from end to end. */
+const BUFFERS_MAX = 256;
 
 /**
  * Reuses memory for chunks. Fresh memory for each chunk would cost more than moving the bytes, because the
  * system clears every page of it.
  */
 export class BufferPool {
-  readonly #sizeBytes: number;
-  readonly #free: Uint8Array<ArrayBuffer>[] = [];
+  readonly #keptBytesMax: number;
+  /** The most recently used one is last. */
+  readonly #free: ArrayBuffer[] = [];
+  #keptBytes = 0;
 
-  /** `sizeBytes` is the usual size of a chunk. The last chunk of a file may be shorter. */
-  constructor(sizeBytes: number) {
-    this.#sizeBytes = sizeBytes;
+  /** `keptBytesMax` bounds the buffers that wait for their next use. One always may. */
+  constructor(keptBytesMax: number) {
+    this.#keptBytesMax = keptBytesMax;
   }
 
+  /** The buffer still holds the bytes of its last use. */
   take(sizeBytes: number): Uint8Array<ArrayBuffer> {
-    if (sizeBytes > this.#sizeBytes) return new Uint8Array(sizeBytes); // larger than the chunks of this file
-    return (this.#free.pop() ?? new Uint8Array(this.#sizeBytes)).subarray(0, sizeBytes);
+    const capacityBytes = capacityFor(sizeBytes);
+    const at = this.#free.findLastIndex(({ byteLength }) => byteLength === capacityBytes);
+    const [kept] = at === -1 ? [] : this.#free.splice(at, 1);
+    this.#keptBytes -= kept?.byteLength ?? 0;
+    return new Uint8Array(kept ?? new ArrayBuffer(capacityBytes), 0, sizeBytes);
   }
 
   /** Takes a buffer back. The caller must not read or write it any more. */
   give({ buffer }: Uint8Array): void {
-    if (buffer.byteLength !== this.#sizeBytes || this.#free.length >= CHUNKS_SENT_MAX) return;
-    if (buffer instanceof ArrayBuffer) this.#free.push(new Uint8Array(buffer));
+    if (!(buffer instanceof ArrayBuffer) || buffer.byteLength !== capacityFor(buffer.byteLength)) return;
+    this.#free.push(buffer);
+    this.#keptBytes += buffer.byteLength;
+    while (this.#free.length > BUFFERS_MAX || (this.#keptBytes > this.#keptBytesMax && this.#free.length > 1))
+      this.#keptBytes -= this.#free.shift()?.byteLength ?? 0;
   }
+}
+
+/** Rounds up by less than a quarter, so that similar sizes share their buffers. */
+function capacityFor(sizeBytes: number): number {
+  const stepBytes = 2 ** Math.max(0, 29 - Math.clz32(sizeBytes));
+  return Math.ceil(sizeBytes / stepBytes) * stepBytes;
 }

@@ -37,7 +37,7 @@ export async function assemble(assembly: Assembly): Promise<Client> {
   const counter = new HeardCounter();
   const servers = new ControlServers(assembly.control);
   const holder = new MapHolder(servers, addresses, cache, counter, runtime, timeoutMs);
-  const limits = new TransferLimits(holder, runtime.timers);
+  const limits = new TransferLimits(runtime.timers);
   const portsOver = (connections: Connections, servers: ControlServers): ClientPorts => {
     const { bulk } = connections;
     const dialer = connections.sessions(counter, () => holder.clusterId);

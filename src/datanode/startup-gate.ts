@@ -141,8 +141,13 @@ export class StartupGate implements SessionHandler, LamportCounter, DiskWitness 
       await this.served().stripes.bulk.putChunk(chunk, owner, this.#counted(body), checksum),
     openChunk: async (chunk) => {
       const opened = await this.served().stripes.bulk.openChunk(chunk);
-      if (opened && !(opened.blob instanceof Blob)) this.#collector.moved(opened.sizeBytes); // it will be in memory
-      return opened;
+      if (opened === undefined || opened.blob instanceof Blob) return opened;
+      const { blob } = opened;
+      const open = (): Promise<Blob> => {
+        this.#collector.moved(blob.size); // it will be in memory
+        return blob.open();
+      };
+      return { ...opened, blob: { size: blob.size, open } };
     },
     reportChunk: async (chunk) => await this.served().stripes.bulk.reportChunk(chunk),
   };

@@ -26,6 +26,8 @@ export interface ShardSource {
   readonly onBad: (place: number) => void;
   /** Memory for k shards. After a failure, or if the result is elsewhere, late transfers may still write to it. */
   readonly allocate?: Allocate | undefined;
+  /** Aborts the transfers, so that the read fails. */
+  readonly signal?: AbortSignal;
 }
 
 type Event = { readonly place: number } & ({ readonly bytes: Uint8Array } | { readonly error: unknown });
@@ -62,10 +64,13 @@ export async function readStripe(chunk: ChunkId, stripe: Stripe, source: ShardSo
     if (codeOf(error) === undefined) throw error;
     failures.set(place, error);
     if (isCertain(error)) source.onBad(place);
-    ask(1);
+    if (!abort.signal.aborted) ask(1);
   };
+  const cancel = (): void => abort.abort();
 
   try {
+    if (source.signal?.aborted) cancel();
+    source.signal?.addEventListener("abort", cancel);
     ask(k);
     while (good.size < k && pending.size > 0) {
       const event = await events.next(source.hedgeMs);
@@ -80,7 +85,8 @@ export async function readStripe(chunk: ChunkId, stripe: Stripe, source: ShardSo
       else failed(event.place, new QdfsError("CORRUPT", "the bytes do not match their checksum"));
     }
   } finally {
-    if (pending.size > 0) abort.abort();
+    source.signal?.removeEventListener("abort", cancel);
+    if (pending.size > 0) cancel();
   }
   if (good.size < k) {
     const causes = [...failures].map(([place, error]) => `shard ${place}: ${messageOf(error)}`);

@@ -34,6 +34,7 @@ import type {
   Mutate,
   Node,
   RequestBody,
+  Stripe,
   Version,
 } from "../../src/wire/messages.ts";
 
@@ -259,6 +260,8 @@ class MemoryBulk implements BulkClient {
   readonly faults = new Map<string, BulkFault>();
   readonly reports: string[] = [];
   readonly gets: string[] = [];
+  /** Chunks that their replicas hold only as stripes. */
+  readonly stripes = new Map<ChunkId, Stripe>();
   underWay = 0;
   underWayMax = 0;
 
@@ -288,10 +291,12 @@ class MemoryBulk implements BulkClient {
   async getChunk(
     http: string,
     chunk: ChunkId,
-    { signal, allocate = (sizeBytes) => new Uint8Array(sizeBytes) }: ChunkRequest = {},
+    { signal, readStripe, allocate = (sizeBytes) => new Uint8Array(sizeBytes) }: ChunkRequest = {},
   ): Promise<Uint8Array> {
     this.gets.push(http);
     await this.#fault(http, signal);
+    const stripe = this.stripes.get(chunk);
+    if (stripe !== undefined && readStripe !== undefined) return await readStripe(stripe);
     const bytes = this.chunks.get(http)?.get(chunk);
     if (bytes === undefined || this.faults.get(http) === "missing") throw new QdfsError("NOT_FOUND", "no such chunk");
     const copy = allocate(bytes.length);

@@ -4,8 +4,10 @@ import { QdfsError } from "../../src/base/errors.ts";
 import { chunkSizeFor } from "../../src/client/chunks/upload.ts";
 import { hintOfPart } from "../../src/client/files/multipart.ts";
 import { partitionOf } from "../../src/cluster/map.ts";
+import { encodeStripe } from "../../src/erasure/encode-stripe.ts";
 import { CHUNK_BYTES_DEFAULT, CHUNK_BYTES_MAX, CHUNKS_IN_FLIGHT, CHUNKS_MAX, PARTS_MAX } from "../../src/limits.ts";
 import type { ClusterMap, Version } from "../../src/wire/messages.ts";
+import { shardName } from "../../src/wire/stripe.ts";
 import {
   collect,
   HELD_ABSENT,
@@ -387,4 +389,61 @@ test("a large file that is overwritten while it is read is not called missing, a
   for (const [node, script] of [...c.sessions.scripts])
     c.sessions.scripts.set(node, (...asked) => (late.delete(node) ? held(testHead(first), undefined, 4) : script(...asked)));
   expect(Buffer.compare((await c.run(client.read("/big"))).bytes, newer)).toBe(0);
+});
+
+/** A file whose replicas, the nodes 1 to 3, answer with stripes of 2+1. The nodes 4 to 6 hold the shards. */
+async function coded(sizeBytes: number, change = (stripe) => stripe) {
+  const c = testCluster(() => testMap({ nodes: [1, 2, 3, 4, 5, 6].map((number) => testNode(number)) }));
+  remembering(c);
+  const client = await c.client();
+  const bytes = someBytes(sizeBytes);
+  await c.run(client.put("/f", bytes));
+  for (const node of [4, 5, 6]) c.bulk.chunks.set(`n${node}:2`, new Map());
+  for (const [chunk, copy] of c.bulk.chunks.get("n1:2")) {
+    const { stripe, shards } = encodeStripe(copy, { k: 2, m: 1 });
+    c.bulk.stripes.set(chunk, change({ ...stripe, holders: [4, 5, 6] }));
+    for (const [place, shard] of shards.entries())
+      c.bulk.chunks.get(`n${4 + place}:2`).set(shardName(chunk, stripe, place), shard);
+  }
+  const count = (nodes: number[]) => c.bulk.gets.filter((http) => nodes.includes(Number(http[1]))).length;
+  /** Reads the file, and counts the requests to all replicas, and to each holder. */
+  const read = async () => {
+    expect(Buffer.compare((await c.run(client.read("/f"))).bytes, bytes)).toBe(0);
+    return { replicas: count([1, 2, 3]), holders: [count([4]), count([5]), count([6])] };
+  };
+  return { c, read };
+}
+
+test("a client reads the data shards itself, and no parity", async () => {
+  const { read } = await coded(9501);
+  expect(await read()).toEqual({ replicas: 10, holders: [10, 10, 0] });
+});
+
+test("a damaged shard is replaced by parity, and reported to its holder and to the replica", async () => {
+  const { c, read } = await coded(1000);
+  c.bulk.faults.set("n4:2", "corrupt");
+  expect(await read()).toEqual({ replicas: 1, holders: [1, 1, 1] });
+  expect(c.bulk.reports).toEqual(["n4:2", expect.stringMatching(/^n[123]:2$/)]);
+});
+
+test("only the first chunks wait for a frozen holder", async () => {
+  const { c, read } = await coded(20_000);
+  c.bulk.faults.set("n5:2", "silent");
+  expect(await read()).toEqual({ replicas: 20, holders: [20, CHUNKS_IN_FLIGHT, 20] });
+  expect(c.bulk.reports).toEqual([]);
+});
+
+test("a client that cannot reach enough holders asks the replica for the bytes", async () => {
+  const { c, read } = await coded(1000, (stripe) => ({ ...stripe, holders: [4, 0, 77] }));
+  expect(await read()).toEqual({ replicas: 2, holders: [1, 0, 0] });
+  expect(c.bulk.reports).toEqual([]);
+});
+
+test.each([
+  ["is malformed", (stripe) => ({ ...stripe, k: 200 })],
+  ["has another size than the head says", (stripe) => ({ ...stripe, sizeBytes: 999 })],
+  ["has another checksum than the head says", (stripe) => ({ ...stripe, checksum: checksumOf(someBytes(1)) })],
+])("a stripe that %s is not used", async (_, change) => {
+  const { read } = await coded(1000, change);
+  expect(await read()).toEqual({ replicas: 2, holders: [0, 0, 0] });
 });

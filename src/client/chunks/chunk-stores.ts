@@ -1,11 +1,14 @@
 /** The DataNodes as stores of chunks, with this client's measurements of each: which to read from first, and which to spare. */
 import { sha256 } from "../../base/checksum.ts";
-import { codeOf } from "../../base/errors.ts";
+import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import { type ChunkId, type NodeNumber, nodeName, type Path } from "../../base/ids.ts";
 import { sleep } from "../../base/sleep.ts";
 import { nodeOf } from "../../cluster/map.ts";
+import { readStripe } from "../../erasure/read-stripe.ts";
 import type { BulkClient, ChunkRequest, Random, Receipt, Runtime } from "../../ports.ts";
-import { NodeState } from "../../wire/messages.ts";
+import type { NamedChunk } from "../../wire/extents.ts";
+import { NodeState, type Stripe } from "../../wire/messages.ts";
+import { isValidStripe, NO_HOLDER, shardName } from "../../wire/stripe.ts";
 import type { MapHolder } from "../cluster/map-holder.ts";
 import type { Peers } from "../cluster/peers.ts";
 
@@ -13,6 +16,8 @@ import type { Peers } from "../cluster/peers.ts";
 const CHUNK_LAGGARD_MS = 10_000;
 /** How long a closing client waits for the remaining copies of chunks that are durable at W. */
 const CLOSE_PATIENCE_MS = 1_000;
+/** A shard that is unanswered for this long, or twice the usual time of a chunk if longer, is replaced by a parity shard. */
+const SHARD_HEDGE_MS = 250;
 /** The weight of the latest transfer in the smoothed time. */
 const WEIGHT = 1 / 4;
 /** Assumed time of a store that was never read from. */
@@ -88,18 +93,83 @@ export class ChunkStores {
     await Promise.race([copies, sleep(this.#runtime.timers, CLOSE_PATIENCE_MS)]);
   }
 
-  /** Reads a whole chunk from one node into memory from `allocate`, without verifying it. Rejects as BulkClient.getChunk does. */
-  async get(node: NodeNumber, chunk: ChunkId, signal: AbortSignal, allocate?: ChunkRequest["allocate"]): Promise<Uint8Array> {
+  /**
+   * Reads a whole chunk into memory from `allocate`, without verifying it: from one replica, or from the shards that it names. If
+   * these do not give the chunk, the replica is asked to gather it, because it may know better where they are. Rejects as
+   * BulkClient.getChunk does.
+   */
+  async get(node: NodeNumber, wanted: NamedChunk, signal: AbortSignal, allocate?: ChunkRequest["allocate"]): Promise<Uint8Array> {
+    const { chunk } = wanted;
+    const fromShards = async (stripe: Stripe): Promise<Uint8Array> => {
+      try {
+        return await this.#readShards(node, wanted, stripe, signal, allocate);
+      } catch (error) {
+        if (codeOf(error) === undefined || signal.aborted) throw error;
+        this.#runtime.log.debug("the shards of a chunk could not be read", { node, chunk, why: messageOf(error) });
+        return await this.#fetch("fetch chunk", node, chunk, { signal, allocate });
+      }
+    };
     const measured = this.#of(node);
     const startedMs = this.#runtime.clock.monotonicMs();
     const bytes = await this.#counted(node, signal, () =>
-      this.#traced("fetch chunk", node, chunk, (trace) =>
-        this.#bulk.getChunk(this.#peers.http(node), chunk, { signal, allocate, trace }),
-      ),
+      this.#fetch("fetch chunk", node, chunk, { signal, allocate, readStripe: fromShards }),
     );
     const tookMs = this.#runtime.clock.monotonicMs() - startedMs;
     measured.readMs = measured.readMs === 0 ? tookMs : measured.readMs + (tookMs - measured.readMs) * WEIGHT;
     return bytes;
+  }
+
+  /** P44. @throws as readStripe; CORRUPT also if the stripe is not that of the wanted chunk */
+  async #readShards(
+    replica: NodeNumber,
+    { chunk, sizeBytes, checksum }: NamedChunk,
+    stripe: Stripe,
+    signal: AbortSignal,
+    allocate: ChunkRequest["allocate"],
+  ): Promise<Uint8Array> {
+    if (!isValidStripe(stripe) || stripe.sizeBytes !== sizeBytes || stripe.checksum !== checksum)
+      throw new QdfsError("CORRUPT", "the stripe does not match the file's head");
+    const holderOf = (place: number): NodeNumber => stripe.holders[place] ?? NO_HOLDER;
+    const hedgeMs = Math.max(SHARD_HEDGE_MS, 2 * this.readMs(replica));
+    return await readStripe(chunk, stripe, {
+      timers: this.#runtime.timers,
+      hedgeMs,
+      allocate,
+      signal,
+      fetch: (place, allocate, signal) =>
+        this.#getShard(holderOf(place), shardName(chunk, stripe, place), hedgeMs, signal, allocate),
+      isDoubtful: (place) => this.lags(holderOf(place)) || this.#hasFailed(holderOf(place)),
+      onBad: (place) => {
+        this.report(holderOf(place), shardName(chunk, stripe, place));
+        this.report(replica, chunk); // a holder that has never heard of the shard tells nobody
+      },
+    });
+  }
+
+  async #getShard(
+    node: NodeNumber,
+    shard: string,
+    hedgeMs: number,
+    signal: AbortSignal,
+    allocate: ChunkRequest["allocate"],
+  ): Promise<Uint8Array> {
+    const { clock } = this.#runtime;
+    if (!this.#holder.map.nodes.some(({ number }) => number === node)) {
+      if (node !== NO_HOLDER) void this.#holder.refresh(); // it may have joined since
+      throw new QdfsError("NODE_UNREACHABLE", "it has no holder in the map");
+    }
+    const startedMs = clock.monotonicMs();
+    try {
+      return await this.#counted(node, signal, () => this.#fetch("fetch shard", node, shard, { signal, allocate }));
+    } catch (error) {
+      // Otherwise each chunk would wait for a frozen holder.
+      if (clock.monotonicMs() - startedMs >= hedgeMs) this.#of(node).failedAtMs = clock.monotonicMs();
+      throw error;
+    }
+  }
+
+  #fetch(span: string, node: NodeNumber, name: string, request: ChunkRequest): Promise<Uint8Array> {
+    return this.#traced(span, node, name, (trace) => this.#bulk.getChunk(this.#peers.http(node), name, { ...request, trace }));
   }
 
   /** Whether a stored chunk has exactly these bytes, by the SHA-256 of the first store that has it. */
@@ -125,8 +195,8 @@ export class ChunkStores {
   readOrder(replicas: readonly NodeNumber[], random: Random): readonly NodeNumber[] {
     const nowMs = this.#runtime.clock.monotonicMs();
     const scored = replicas.map((node) => {
-      const { inFlight, readMs, failedAtMs, lagsUntilMs } = this.#of(node);
-      const bad = nowMs < failedAtMs + CHUNK_LAGGARD_MS || nowMs < lagsUntilMs;
+      const { inFlight, readMs, lagsUntilMs } = this.#of(node);
+      const bad = this.#hasFailed(node) || nowMs < lagsUntilMs;
       // The random factor spreads chunks over equally good stores, and makes sure that each is asked now and then.
       const score = (readMs || UNMEASURED_MS) * (1 + inFlight + this.#holder.inFlightHint(node)) * (0.75 + random.unit() / 2);
       return { node, bad, score };
@@ -146,6 +216,10 @@ export class ChunkStores {
   lags(node: NodeNumber): boolean {
     if (nodeOf(this.#holder.map, node).state === NodeState.DOWN) return true;
     return this.#runtime.clock.monotonicMs() < this.#of(node).lagsUntilMs;
+  }
+
+  #hasFailed(node: NodeNumber): boolean {
+    return this.#runtime.clock.monotonicMs() < this.#of(node).failedAtMs + CHUNK_LAGGARD_MS;
   }
 
   async #counted<Result>(node: NodeNumber, signal: AbortSignal, transfer: () => Promise<Result>): Promise<Result> {

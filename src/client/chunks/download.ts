@@ -5,7 +5,7 @@
  */
 
 import { backoffMs } from "../../base/backoff.ts";
-import { BufferPool } from "../../base/buffer-pool.ts";
+import type { BufferPool } from "../../base/buffer-pool.ts";
 import { checksumOf } from "../../base/checksum.ts";
 import { assert, codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName, type Path } from "../../base/ids.ts";
@@ -54,7 +54,7 @@ interface ChunkToGet extends NamedChunk {
 
 export interface DownloadOptions {
   readonly range?: ByteRange;
-  /** Reuse memory: a yielded piece is overwritten once the next one is requested. */
+  /** Reuse memory: a yielded piece is overwritten once the next one is requested, also if there is none. */
   readonly passing?: boolean;
 }
 
@@ -74,7 +74,7 @@ export async function* download(
   const end = range?.end ?? version.sizeBytes - 1;
   const largestBytes = Math.min(version.sizeBytes, Math.max(...version.extents.map((extent) => extent.chunkSizeBytes)));
   const ahead = Math.max(1, Math.min(CHUNKS_IN_FLIGHT, Math.floor(TRANSFER_BUFFER_BYTES_MAX / largestBytes)));
-  const buffers = passing ? new BufferPool(largestBytes) : undefined;
+  const buffers = passing ? ports.limits.downloadBuffers : undefined;
   const abort = new AbortController();
   const wanted = chunksWithin(path, version, start, end);
   const fetching: { readonly startByte: number; readonly bytes: Promise<Uint8Array>; readonly isAhead: boolean }[] = [];
@@ -216,7 +216,7 @@ class ChunkGet {
     this.#next += 1;
     const buffers = this.#buffers;
     const allocate = buffers === undefined ? undefined : (sizeBytes: number) => buffers.take(sizeBytes);
-    this.#ports.stores.get(node, this.#wanted.chunk, this.#abort.signal, allocate).then(
+    this.#ports.stores.get(node, this.#wanted, this.#abort.signal, allocate).then(
       (bytes) => this.#events.push({ node, bytes }),
       (error: unknown) => this.#events.push({ node, error }),
     );

@@ -10,15 +10,13 @@ import type { Timers } from "../../ports.ts";
 import { abandonStragglers, type ChunkPut } from "./chunk-put.ts";
 
 export class UploadMemory {
-  readonly #buffers: BufferPool;
+  readonly #buffers = new BufferPool(UPLOAD_BYTES_MAX);
   readonly #bytes = new Semaphore(UPLOAD_BYTES_MAX);
   readonly #timers: Timers;
   /** Chunks that are still being copied. */
   readonly #puts = new Set<ChunkPut>();
 
-  /** `chunkSizeBytes`: the usual size of a chunk. */
-  constructor(chunkSizeBytes: number, timers: Timers) {
-    this.#buffers = new BufferPool(chunkSizeBytes);
+  constructor(timers: Timers) {
     this.#timers = timers;
   }
 

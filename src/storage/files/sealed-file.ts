@@ -8,7 +8,7 @@ import { SEAL_BYTES, type Sealing, type SealingKey } from "./sealing-key.ts";
 
 /** Chunks of the usual size are encrypted and decrypted in one step. A larger step would keep this thread busy for too long. */
 const PART_BYTES = CHUNK_BYTES_DEFAULT;
-const buffers = new BufferPool(PART_BYTES);
+const buffers = new BufferPool(4 * PART_BYTES);
 
 /** Encrypts a piece and appends it. */
 export async function appendSealed(file: NewFile, sealing: Sealing, piece: Uint8Array): Promise<void> {

@@ -7,7 +7,15 @@ import type { BulkClient, ChunkRequest, Credentials, Receipt, Runtime } from "..
 import type { Asked } from "../fetch-options.ts";
 import { HttpRequests, HttpTimeout, httpFailure, unlessAborted, type Within } from "../http-requests.ts";
 import { ask, findLink, type Link, openLink } from "../links.ts";
-import { CHECKSUM_HEADER, chunkTarget, OWNER_HEADER, parseReceipt } from "./bulk-wire.ts";
+import {
+  ACCEPT_STRIPE_HEADER,
+  CHECKSUM_HEADER,
+  chunkTarget,
+  OWNER_HEADER,
+  parseReceipt,
+  STRIPE_STATUS,
+  stripeCodec,
+} from "./bulk-wire.ts";
 import { errorIn } from "./errors.ts";
 import { HttpGetter } from "./get.ts";
 
@@ -69,9 +77,11 @@ export class HttpBulkClient implements BulkClient {
 
   async getChunk(http: string, chunk: ChunkId, request: ChunkRequest = {}): Promise<Uint8Array> {
     const { range, signal, allocate = fresh, trace } = request;
-    const ranged = range === undefined ? "" : `range: bytes=${range.start}-${range.end}\r\n`;
-    const headers = trace === undefined ? ranged : `${ranged}traceparent: ${trace}\r\n`;
-    return await this.#within(http, { sentBytes: 0, signal }, async (link, signal, within) => {
+    const readStripe = range === undefined ? request.readStripe : undefined;
+    let headers = range === undefined ? "" : `range: bytes=${range.start}-${range.end}\r\n`;
+    if (readStripe !== undefined) headers += `${ACCEPT_STRIPE_HEADER}: 1\r\n`;
+    if (trace !== undefined) headers += `traceparent: ${trace}\r\n`;
+    const { status, body } = await this.#within(http, { sentBytes: 0, signal }, async (link, signal, within) => {
       const bufferFor = (status: number, sizeBytes: number): Uint8Array => {
         const isChunk = isGood(status);
         if (sizeBytes > (isChunk ? CHUNK_BYTES_MAX : HTTP_FAILURE_BYTES_MAX))
@@ -79,10 +89,11 @@ export class HttpBulkClient implements BulkClient {
         within(spanMs(sizeBytes));
         return isChunk ? allocate(sizeBytes) : fresh(sizeBytes);
       };
-      const { status, body } = await this.#getter.get(link, chunkTarget(chunk), headers, bufferFor, signal);
-      if (!isGood(status)) throw errorIn(status, Buffer.from(body).toString());
-      return body;
+      return await this.#getter.get(link, chunkTarget(chunk), headers, bufferFor, signal);
     });
+    if (status === STRIPE_STATUS && readStripe !== undefined) return await readStripe(stripeCodec.decode(body));
+    if (!isGood(status)) throw errorIn(status, Buffer.from(body).toString());
+    return body;
   }
 
   async chunkDigest(http: string, chunk: ChunkId, signal?: AbortSignal): Promise<string> {

@@ -12,7 +12,15 @@ import type { BulkHandler, Caller, OpenedChunk, SealedBlob } from "../../ports.t
 import { traffic } from "../../telemetry/traffic.ts";
 import { isShardName } from "../../wire/stripe.ts";
 import { receivedPieces } from "./bodies.ts";
-import { CHECKSUM_HEADER, OWNER_HEADER, parseChunkPath, parseRange } from "./bulk-wire.ts";
+import {
+  ACCEPT_STRIPE_HEADER,
+  CHECKSUM_HEADER,
+  OWNER_HEADER,
+  parseChunkPath,
+  parseRange,
+  STRIPE_STATUS,
+  stripeCodec,
+} from "./bulk-wire.ts";
 import type { UnsentAnswers } from "./unsent-answers.ts";
 
 const CHECKSUM = /^xxh3:[0-9a-f]{16}$/;
@@ -105,7 +113,9 @@ async function get(
   caller: Caller,
   unsent: UnsentAnswers,
 ): Promise<Response> {
-  const { blob: stored, checksum, sizeBytes } = await open(chunk, handler, caller);
+  const { blob: stored, checksum, sizeBytes, stripe } = await open(chunk, handler, caller);
+  if (stripe !== undefined && request.headers.has(ACCEPT_STRIPE_HEADER))
+    return new Response(new Uint8Array(stripeCodec.encode(stripe)), { status: STRIPE_STATUS });
   const headers = { [CHECKSUM_HEADER]: checksum, "accept-ranges": "bytes", "content-type": "application/octet-stream" };
   const range = parseRange(request.headers.get("range"), sizeBytes);
   if (range === "unsatisfiable") {

@@ -1,11 +1,18 @@
 /** What client and server of the bulk plane share: paths, headers, ranges and receipts. */
 import type { ChunkId } from "../../base/ids.ts";
 import type { Receipt } from "../../ports.ts";
+import { type Codec, codecOf } from "../../wire/codec.ts";
+import type { Stripe } from "../../wire/messages.ts";
 
 /** The path of the file that owns the chunk, percent-encoded. */
 export const OWNER_HEADER = "x-qdfs-owner";
 /** `xxh3:` and 16 hex digits, for the whole chunk. */
 export const CHECKSUM_HEADER = "x-qdfs-checksum";
+/** Present if the client reads shards itself. A replica without a copy then answers with STRIPE_STATUS and the stripe. */
+export const ACCEPT_STRIPE_HEADER = "x-qdfs-accept-stripe";
+/** Multiple Choices. */
+export const STRIPE_STATUS = 300;
+export const stripeCodec: Codec<Stripe> = codecOf("Stripe");
 
 const CHUNK_PATH = /^\/chunks\/([0-9a-f]{16}-(?:0|[1-9]\d{0,8})(?:-[0-9a-f]{32}-[0-9a-f]{16})?)(\/report|\/sha256)?$/;
 

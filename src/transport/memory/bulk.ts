@@ -33,14 +33,15 @@ export class MemoryBulkClient implements BulkClient {
     });
   }
 
-  getChunk(http: string, chunk: ChunkId, { range, allocate }: ChunkRequest = {}): Promise<Uint8Array> {
-    return this.#ask(http, async (handler) => {
+  async getChunk(http: string, chunk: ChunkId, { range, allocate, readStripe }: ChunkRequest = {}): Promise<Uint8Array> {
+    const answer = await this.#ask(http, async (handler) => {
       const opened = await handler.openChunk(chunk);
       if (opened === undefined) throw new QdfsError("NOT_FOUND", `no chunk ${chunk} here`);
       const caller = this.#network.callerAt(this.#from);
       if (isShardName(chunk)) checkShard("read", caller);
       else checkChunk("read", opened.owners, caller);
-      const { blob, sizeBytes } = opened;
+      const { blob, sizeBytes, stripe } = opened;
+      if (stripe !== undefined && readStripe !== undefined && range === undefined) return () => readStripe(stripe);
       if (range !== undefined && range.start >= sizeBytes) throw new QdfsError("BAD_REQUEST", `the chunk has ${sizeBytes} bytes`);
       const whole = blob instanceof Blob ? blob : await blob.open();
       const part = range === undefined ? whole : whole.slice(range.start, range.end + 1);
@@ -49,6 +50,7 @@ export class MemoryBulkClient implements BulkClient {
       if (target !== bytes) target.set(bytes);
       return target;
     });
+    return typeof answer === "function" ? await answer() : answer;
   }
 
   async chunkDigest(http: string, chunk: ChunkId): Promise<string> {

@@ -3,6 +3,7 @@ import { afterAll, describe, expect, test } from "bun:test";
 import { connect, createServer } from "node:net";
 import { checksumOf } from "../../../src/base/checksum.ts";
 import { codeOf, QdfsError } from "../../../src/base/errors.ts";
+import { encodeStripe } from "../../../src/erasure/encode-stripe.ts";
 import { CHUNK_BYTES_MAX, CHUNK_STALL_MS } from "../../../src/limits.ts";
 import type { BulkClient, BulkHandler } from "../../../src/ports.ts";
 import { FakeRuntime } from "../../../src/runtime/fake-runtime.ts";
@@ -21,6 +22,8 @@ const CHUNK = "0123456789abcdef-0";
 const OTHER = "0123456789abcdef-12";
 const BYTES = Buffer.from(Array.from({ length: 300_000 }, (_, index) => index % 251));
 const SUM = checksumOf(BYTES);
+const CODED = "0123456789abcdef-77";
+const STRIPE = { ...encodeStripe(BYTES, { k: 2, m: 1 }).stripe, holders: [3, 0, 1] };
 
 class Shelf implements BulkHandler {
   readonly chunks = new Map<string, { bytes: Buffer; owner: string }>();
@@ -53,7 +56,13 @@ class Shelf implements BulkHandler {
     if (chunk.endsWith("-99")) throw new QdfsError("CORRUPT", "the copy is bad");
     if (stored === undefined) return undefined;
     const { bytes, owner } = stored;
-    return { blob: new Blob([new Uint8Array(bytes)]), owners: [owner], checksum: checksumOf(bytes), sizeBytes: bytes.length };
+    return {
+      blob: new Blob([new Uint8Array(bytes)]),
+      owners: [owner],
+      checksum: checksumOf(bytes),
+      sizeBytes: bytes.length,
+      ...(chunk === CODED && { stripe: STRIPE }),
+    };
   }
 
   async reportChunk(chunk: string): Promise<void> {
@@ -84,6 +93,17 @@ function bulkSuite(name: string, client: BulkClient, http: string, dead: string,
       const part = BYTES.subarray(100, 1100);
       await client.putChunk(http, OTHER, "/a", part, checksumOf(part));
       expect(Buffer.from(await client.getChunk(http, OTHER)).equals(part)).toBe(true);
+    });
+
+    test("a replica without a copy sends its stripe only to those who accept one", async () => {
+      await client.putChunk(http, CODED, "/a", BYTES, SUM);
+      const stripes = [];
+      const readStripe = async (stripe) => Uint8Array.of(stripes.push(stripe));
+      expect(await client.getChunk(http, CODED, { readStripe })).toEqual(Uint8Array.of(1));
+      expect(await client.getChunk(http, CODED)).toHaveLength(BYTES.length);
+      expect(await client.getChunk(http, CODED, { readStripe, range: { start: 0, end: 9 } })).toHaveLength(10);
+      expect(await client.getChunk(http, CHUNK, { readStripe })).toHaveLength(BYTES.length);
+      expect(stripes).toEqual([STRIPE]);
     });
 
     test("errors arrive as they were thrown", async () => {
