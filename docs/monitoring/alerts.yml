@@ -77,6 +77,21 @@ groups:
         annotations:
           summary: "No SuperNode answers: files cannot be listed, and no alert says which DataNodes are down"
           description: "Run: qdfs doctor"
+      - alert: QdfsNoLeader
+        expr: max(qdfs_supernode_leads) == 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "No SuperNode leads: the cluster cannot change, and no alert says which DataNodes are down"
+          description: "Run: qdfs doctor"
+      - alert: QdfsSuperNodeDown
+        # Without the label of the leader, so that a take-over does not start the time again.
+        expr: max by (supernode) (qdfs_supernode_up) == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.supernode }} is down"
+          description: "Run: qdfs doctor"
       - alert: QdfsDiskFullInFourDays
         expr: predict_linear(qdfs_free_bytes[6h], 4 * 86400) < 0
         for: 1h

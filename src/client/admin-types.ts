@@ -110,6 +110,16 @@ export interface NodeStatus {
   readonly badCopiesMended: number;
 }
 
+export interface SuperNodeStatus {
+  /** 2 is sn-2. */
+  readonly number: number;
+  readonly address: string;
+  readonly up: boolean;
+  readonly leads: boolean;
+  /** False: it only lists. */
+  readonly votes: boolean;
+}
+
 export interface ClusterStatus {
   readonly clusterId: string;
   readonly mapVersion: number;
@@ -121,6 +131,10 @@ export interface ClusterStatus {
   readonly files: number;
   readonly bytes: number;
   readonly nodes: readonly NodeStatus[];
+  /** A SuperNode of an older release reports neither. */
+  readonly supernodes?: readonly SuperNodeStatus[] | undefined;
+  /** How many more of them may fail while the cluster can still change. */
+  readonly supernodesMayFail?: number | undefined;
   readonly alarms: readonly string[];
   /** The alarms that are about single nodes. */
   readonly raised: readonly {
@@ -330,6 +344,12 @@ export interface LeaveResult {
   /** Partitions that may lose acknowledged writes. */
   readonly losing: number;
   readonly remaining: readonly number[];
+}
+
+/** The SuperNodes from now on, by their numbers: 2 is sn-2. */
+export interface SuperNodeRemoval {
+  readonly remaining: readonly number[];
+  readonly voters: readonly number[];
 }
 
 export interface QuorumRequest extends Quorum {

@@ -28,12 +28,13 @@ import { type BackupReply, type ClusterMap, ListKind, type UsageReply, type Vers
 import { accounts } from "./admin/accounts.ts";
 import { type IsEnough, untilAnswering } from "./admin/answering.ts";
 import { auditEntries, type CheckedLog, checkedLogs, type OnMissing } from "./admin/audit.ts";
-import { command, leave, removeAccount } from "./admin/commands.ts";
+import { command, leave, removeAccount, removeSuperNode } from "./admin/commands.ts";
 import { type Clocks, clocks, examine } from "./admin/examine.ts";
 import { type Explanation, explain } from "./admin/explain.ts";
 import { chunkCopies } from "./admin/file-health.ts";
 import { type NodeRepair, type NodeScrub, repairAt, repairFile, scrubNode } from "./admin/maintenance.ts";
 import { type Purged, type PurgeOptions, purge } from "./admin/purge.ts";
+import type { SuperNodeRemoval } from "./admin-types.ts";
 import { checkedOptions } from "./check-options.ts";
 import type { SuperNodes } from "./cluster/super-node.ts";
 import { amend } from "./files/amend.ts";
@@ -260,6 +261,14 @@ export class Client implements FileClient {
    */
   async leave(request: LeaveRequest): Promise<LeaveReply> {
     return await leave(this.#ports, request);
+  }
+
+  /**
+   * Takes a SuperNode out of the cluster for good. It may be down, or be the leader.
+   * @throws QdfsError NOT_FOUND, WRONG_STATE (it is the last, or too few others answer), CLUSTER_UNREACHABLE
+   */
+  async removeSuperNode(number: number, options: { readonly dryRun?: boolean } = {}): Promise<SuperNodeRemoval> {
+    return await removeSuperNode(this.#ports, number, options.dryRun ?? false);
   }
 
   /**

@@ -121,6 +121,11 @@ export class Client implements Files.FileClient {
     return this.#client.leave(request);
   }
 
+  /** Takes a SuperNode out of the cluster for good. 2 is sn-2. @throws QdfsError NOT_FOUND, WRONG_STATE, CLUSTER_UNREACHABLE */
+  removeSuperNode(number: number, options?: { readonly dryRun?: boolean }): Promise<Admin.SuperNodeRemoval> {
+    return this.#client.removeSuperNode(number, options);
+  }
+
   /** Begins to move every partition to another quorum. @throws QdfsError BAD_QUORUM, CLUSTER_WAITING, CLUSTER_UNREACHABLE */
   setQuorum(quorum: Admin.QuorumRequest): Promise<Admin.QuorumResult> {
     return this.#client.setQuorum(quorum);

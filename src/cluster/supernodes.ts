@@ -2,7 +2,7 @@
  * The SuperNodes of a cluster, as its map has them. Each *member* can list. One of them *leads*: it alone changes the map. The
  * *voters* choose each map by a majority (votes.ts). Their number is odd, so of two or four members one only lists. Pure.
  */
-import type { ClusterMap, SuperNodeMember } from "../wire/messages.ts";
+import type { ClusterMap, StatusReply, SuperNodeMember } from "../wire/messages.ts";
 
 export const SUPERNODES_MAX = 5;
 /** The store level that members need (P45). An older DataNode would drop them from a map that it hands on. */
@@ -28,6 +28,11 @@ export function parseSuperNodeName(name: string): number | undefined {
 
 export function hasSeveral({ members = [] }: Members): boolean {
   return members.length > 1;
+}
+
+/** True if a SuperNode that stands by has made this status. It then has nothing from heartbeats. */
+export function isLeaderless({ supernodes = [] }: Pick<StatusReply, "supernodes">): boolean {
+  return supernodes.length > 0 && !supernodes.some(({ leads }) => leads);
 }
 
 /** The members, by number. A SuperNode that never had others is in the map with its address alone. */

@@ -13,8 +13,10 @@ export type Severity = "note" | "warning" | "critical";
 export interface Status {
   /** The access key with which the browser has signed in. */
   readonly user?: string;
-  /** HOST:PORT of the SuperNode. */
+  /** HOST:PORT of the SuperNode that leads. */
   readonly address: string;
+  /** As in `sn-2 leads` and `2 of 3 up, no more may fail`. Null: there is only one, or none answers. */
+  readonly superNodes: { readonly severity: Severity; readonly leader: string; readonly margin: string } | null;
   readonly version: string;
   readonly headline: { readonly severity: Severity; readonly short: string; readonly sentence: string };
   readonly quorum: Quorum & { readonly name: string; readonly sinceMs: number | null };

@@ -5,6 +5,7 @@ import { formatCount, formatMany } from "../base/units.ts";
 import { VERSION } from "../base/version.ts";
 import { alarmAbout } from "../cluster/alarm.ts";
 import { isReplica } from "../cluster/map.ts";
+import { isLeaderless } from "../cluster/supernodes.ts";
 import { byCause } from "../doctor/causes.ts";
 import { diagnose } from "../doctor/diagnose.ts";
 import { type Exposure, exposures, shortOf, stoppedBy } from "../doctor/exposure.ts";
@@ -14,6 +15,7 @@ import { answering, type Observations } from "../doctor/observations.ts";
 import { canHoldBytes } from "../doctor/storage.ts";
 import { spareOf } from "../register/redundancy.ts";
 import { nodeRow } from "../views/cluster.ts";
+import { formatLeader, formatMayFail } from "../views/supernodes.ts";
 import { capital } from "./capital.ts";
 import type { Command, Copy, Node, ShownFinding, Status } from "./model.ts";
 
@@ -25,6 +27,7 @@ export function statusOf(observations: Observations): Status {
   const died = new Map(exposures(map, live).map((exposure) => [exposure.node, formatDeath(exposure)]));
   return {
     address: map.supernodes[0] ?? "",
+    superNodes: shownSuperNodes(observations),
     version: status?.version ?? VERSION,
     headline: shownHeadline(headline(map, live, status), findings),
     quorum: { n, w, r, name, sinceMs: sinceMs || null },
@@ -45,6 +48,14 @@ function shownHeadline(said: Headline, findings: readonly DoctorFinding[]): Head
   const [worst] = wrong;
   if (said.severity !== "note" || worst === undefined) return said;
   return { ...said, severity: worst.severity, short: formatMany(wrong.length, "problem") };
+}
+
+function shownSuperNodes({ status }: Observations): Status["superNodes"] {
+  const { supernodes = [] } = status ?? {};
+  if (status === undefined || supernodes.length < 2) return null;
+  const up = supernodes.filter((member) => member.up).length;
+  const severity = up < supernodes.length || isLeaderless(status) ? "warning" : "note";
+  return { severity, leader: formatLeader(status), margin: `${up} of ${supernodes.length} up, ${formatMayFail(status)}` };
 }
 
 function spareCopies({ map }: Observations, live: ReadonlySet<NodeNumber>): Status["spare"] {

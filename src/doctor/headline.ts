@@ -1,9 +1,11 @@
 /** The first thing that people read about a cluster, in one sentence. Every view of the cluster gets it from here. */
 
 import type { NodeNumber } from "../base/ids.ts";
+import { andList } from "../base/text.ts";
 import { formatCount, formatFiles, formatMany } from "../base/units.ts";
 import { alarmAbout } from "../cluster/alarm.ts";
 import { deadOf } from "../cluster/standing.ts";
+import { isLeaderless, superNodeName } from "../cluster/supernodes.ts";
 import type { ClusterMap, StatusReply } from "../wire/messages.ts";
 import { awayIn, outcomeOf } from "./exposure.ts";
 import { nodeList, type Severity } from "./finding.ts";
@@ -64,7 +66,14 @@ export function headline(
     return { severity: "warning", short: `${formatMany(away.length, "node")} down`, sentence: `${well}, but ${why}.` };
   if (status === undefined)
     return { severity: "warning", short: "No SuperNode", sentence: `${well}, but not listed: no SuperNode answers.` };
+  if (isLeaderless(status))
+    return { severity: "warning", short: "No leader", sentence: `${well}, but the cluster cannot change: no SuperNode leads.` };
   if (full.length > 0) return { severity: "warning", short: "Disk full", sentence: `${well}, but ${why}.` };
+  const down = (status.supernodes ?? []).flatMap(({ number, up }) => (up ? [] : [superNodeName(number)]));
+  if (down.length > 0) {
+    const sentence = `${well}, but ${andList(down)} ${down.length === 1 ? "does" : "do"} not answer.`;
+    return { severity: "warning", short: "SuperNode down", sentence };
+  }
   return { severity: "note", short: "All well", sentence: `${well}.` };
 }
 

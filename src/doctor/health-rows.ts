@@ -2,9 +2,11 @@
 import { nodeName } from "../base/ids.ts";
 import { formatCount } from "../base/units.ts";
 import { STATE_NAMES } from "../cluster/state-names.ts";
+import { isMajority } from "../cluster/supernodes.ts";
 import { NodeState } from "../wire/messages.ts";
 import { exposures, hostExposures, type Outcome } from "./exposure.ts";
-import { answering, filesIn, type Observations, type ServerObservation } from "./observations.ts";
+import { answering, filesIn, ledStatus, type Observations, type ServerObservation } from "./observations.ts";
+import { observedSuperNodes } from "./supernodes.ts";
 
 export interface HealthRow {
   readonly id: string;
@@ -50,10 +52,10 @@ export function healthRows(observations: Observations): readonly HealthRow[] {
     usedBytes: null,
     capacityBytes: null,
     freeBytes: null,
-    ifItDied: { ...NOTHING, words: "none, but files cannot be listed" },
+    ifItDied: { ...NOTHING, words: formatSuperNodeLoss(observations, server) },
   }));
   const nodes = [...observations.nodes].map(([number, server]) => {
-    const status = observations.status?.nodes.find(({ node }) => node.number === number);
+    const status = ledStatus(observations)?.nodes.find(({ node }) => node.number === number);
     const exposure = byNode.get(number);
     const known = status !== undefined && status.version !== "";
     return {
@@ -80,6 +82,14 @@ export function hostRows(observations: Observations): readonly HostRow[] {
       unwritableFiles: filesIn(observations, exposure.unwritable) ?? null,
     },
   }));
+}
+
+function formatSuperNodeLoss(observations: Observations, { address }: ServerObservation): string {
+  const up = observedSuperNodes(observations).filter(({ silence }) => silence === undefined);
+  const left = up.filter((member) => member.address !== address).map(({ number }) => number);
+  if (left.length === 0) return "none, but files cannot be listed";
+  if (left.length === up.length) return "-";
+  return isMajority(observations.map, (number) => left.includes(number)) ? "none" : "none, but the cluster cannot change";
 }
 
 function costOf(outcome: Outcome): Cost {

@@ -5,6 +5,7 @@
 
 import type { NodeNumber, Path } from "../base/ids.ts";
 import { alarmAbout } from "../cluster/alarm.ts";
+import { isLeaderless } from "../cluster/supernodes.ts";
 import type { Account, ClusterMap, StatusReply } from "../wire/messages.ts";
 
 /** The answer of one server that was asked directly. */
@@ -69,6 +70,11 @@ export interface Observations {
   readonly files: FileObservations | undefined;
   /** Undefined: the cluster is open, no SuperNode answers, or we are not an admin. */
   readonly accounts?: readonly KnownAccount[] | undefined;
+}
+
+/** The status, if a leader has made it. Only that one hears the DataNodes. */
+export function ledStatus({ status }: Observations): StatusReply | undefined {
+  return status && !isLeaderless(status) ? status : undefined;
 }
 
 /** The DataNodes that answer requests which use the newest map. */

@@ -10,14 +10,15 @@ import { partitionsOf } from "../cluster/leave.ts";
 import { deadOf, placeable, standingOf } from "../cluster/standing.ts";
 import type { NodeStatus } from "../wire/messages.ts";
 import { type ClusterMap, NodeState, Standing } from "../wire/messages.ts";
-import { addition, type DoctorFinding, finding, nodeList, nodeStart, recovery, superNodeStart } from "./finding.ts";
-import type { Observations, ServerAnswer, ServerObservation } from "./observations.ts";
+import { addition, type DoctorFinding, finding, nodeList, nodeStart, recovery } from "./finding.ts";
+import { ledStatus, type Observations, type ServerAnswer, type ServerObservation } from "./observations.ts";
+import { superNodeFindings } from "./supernodes.ts";
 
 /** A larger difference between clocks, beyond the measurement error, is reported, because it shows in listings. */
 const DOCTOR_CLOCK_SKEW_MS = 1_000;
 
 export function serverFindings(observations: Observations): readonly DoctorFinding[] {
-  const statuses = new Map(observations.status?.nodes.map((node) => [node.node.number, node]));
+  const statuses = new Map(ledStatus(observations)?.nodes.map((node) => [node.node.number, node]));
   return [
     ...superNodeFindings(observations),
     ...[...observations.nodes].flatMap(([number, server]) => nodeFindings(observations, number, server, statuses.get(number))),
@@ -25,30 +26,6 @@ export function serverFindings(observations: Observations): readonly DoctorFindi
     ...versionFindings(observations),
     ...formatFindings(observations),
     ...securityFindings(observations),
-  ];
-}
-
-/** The SuperNode's alarms about itself. Alarms about DataNodes have a kind, and are judged by it (storage.ts). */
-const OWN_ALARM = "SuperNode: ";
-
-function superNodeFindings({ superNodes, status, map }: Observations): readonly DoctorFinding[] {
-  if (status !== undefined) {
-    const own = status.alarms.filter((alarm) => alarm.startsWith(OWN_ALARM));
-    return own.map((alarm) => finding("supernode-alarm", "warning", `alarm for the ${alarm}`));
-  }
-  const examples = superNodes.map(
-    ({ address, answer }) => `${address}: ${typeof answer === "string" ? answer : "answers, but reports no status"}`,
-  );
-  return [
-    finding(
-      "supernode-down",
-      "warning",
-      "no SuperNode answers: files cannot be listed, and DataNodes that are down are not replaced",
-      {
-        examples,
-        fix: [...map.supernodes.map(superNodeStart), `${recovery(map)}   # only if its data directory is lost or refused`],
-      },
-    ),
   ];
 }
 
@@ -219,9 +196,10 @@ function replacement(map: ClusterMap, name: string): string {
   return addition(map, `with an empty directory, in place of ${name}: it gets its files from the others`);
 }
 
-/** Commands that give up these DataNodes for good. This needs a SuperNode, and is refused while fewer than N others are up. */
-export function giveUpHints({ map, status }: Observations, away: readonly NodeNumber[]): readonly string[] {
-  if (status === undefined) return [];
+/** Commands that give up these DataNodes for good. This needs a leader, and is refused while fewer than N others are up. */
+export function giveUpHints(observations: Observations, away: readonly NodeNumber[]): readonly string[] {
+  if (ledStatus(observations) === undefined) return [];
+  const { map } = observations;
   const dead = deadOf(map);
   const lost = away.filter((number) => !dead.has(number));
   if (lost.length === 0) return [];

@@ -1,21 +1,45 @@
 /** The SuperNode's /metrics, in the Prometheus exposition format. */
 import { metric } from "../base/exposition.ts";
 import { nodeName } from "../base/ids.ts";
+import { isLeaderless, superNodeName } from "../cluster/supernodes.ts";
 import { failuresTolerated, PARTITION_STATES, partitionStates } from "../register/redundancy.ts";
 import type { AdaptiveStatus, NodeStatus, StatusReply } from "../wire/messages.ts";
 import { type ClusterMap, NodeState } from "../wire/messages.ts";
 
+/** Only the leader reports on the cluster. The others hear no heartbeats, and would raise each alert again. */
 export function gauges(status: StatusReply, map: ClusterMap, pendingFiles: number): string {
-  const { state, mapVersion, files, bytes, nodes, raised, policy, adaptive, rebalance } = status;
+  const { mapVersion, files, bytes } = status;
+  const leads = !isLeaderless(status);
+  return [
+    metric("qdfs_files", "Files in the catalogue.", [["", files]]),
+    metric("qdfs_bytes", "Bytes of the files' current versions, counting one copy.", [["", bytes]]),
+    metric("qdfs_map_version", "Version of the cluster map.", [["", mapVersion]]),
+    metric("qdfs_catalogue_pending_files", "Files with changes that are not listed yet.", [["", pendingFiles]]),
+    metric("qdfs_supernode_leads", "1 when this SuperNode leads. Only then does it report the metrics that follow.", [
+      ["", leads ? 1 : 0],
+    ]),
+    leads ? leaderGauges(status, map) : "",
+  ].join("");
+}
+
+function leaderGauges(status: StatusReply, map: ClusterMap): string {
+  const { state, supernodes = [], supernodesMayFail = 0, nodes, raised, policy, adaptive, rebalance } = status;
   const partitions = partitionStates(map);
   const { moving = 0, waiting = 0 } = rebalance ?? {};
   const ofNodes = (value: (node: NodeStatus) => number) =>
     nodes.map((node) => [`{node="${nodeName(node.node.number)}"}`, value(node)] as const);
   const alarms = raised.map(({ node, alarm }) => [`{node="${nodeName(node)}",kind="${alarm.kind}"}`, alarm.count] as const);
   return [
-    metric("qdfs_files", "Files in the catalogue.", [["", files]]),
-    metric("qdfs_bytes", "Bytes of the files' current versions, counting one copy.", [["", bytes]]),
-    metric("qdfs_map_version", "Version of the cluster map.", [["", mapVersion]]),
+    metric(
+      "qdfs_supernode_up",
+      "1 when the SuperNode answers the leader.",
+      supernodes.map(({ number, up }) => [`{supernode="${superNodeName(number)}"}`, up ? 1 : 0]),
+    ),
+    metric(
+      "qdfs_supernode_failures_tolerated",
+      "How many more SuperNodes may fail, whichever they are, while the cluster can still change.",
+      [["", supernodesMayFail]],
+    ),
     metric("qdfs_cluster_ok", "1 when every replica of every partition is up and has room.", [["", state === "ok" ? 1 : 0]]),
     metric("qdfs_cluster_available", "1 when every file can be read and written.", [["", state === "unavailable" ? 0 : 1]]),
     metric(
@@ -56,7 +80,6 @@ export function gauges(status: StatusReply, map: ClusterMap, pendingFiles: numbe
       ofNodes(({ heldForMs }) => (heldForMs > 0 ? 1 : 0)),
     ),
     metric("qdfs_node_alarms", "Number of problems that each alarm reports, by DataNode and kind.", alarms),
-    metric("qdfs_catalogue_pending_files", "Files with changes that are not listed yet.", [["", pendingFiles]]),
     metric("qdfs_quorum_n", "Replicas of each partition, by the policy.", [["", policy.n]]),
     metric("qdfs_quorum_w", "Write quorum of the policy.", [["", policy.w]]),
     metric("qdfs_quorum_r", "Read quorum of the policy.", [["", policy.r]]),

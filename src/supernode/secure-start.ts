@@ -34,6 +34,8 @@ export interface KeyOptions {
   readonly becomeSecure?: boolean | undefined;
   /** Needed to join the SuperNodes of a secure cluster, or to replace a lost one. */
   readonly recoveryKey?: string | undefined;
+  /** For a join, in place of the recovery key: the cluster key itself, in PEM. */
+  readonly clusterKey?: string | undefined;
   /** Replaces the cluster key and all tokens, if `keys.json` was deleted or renamed to `old-keys.json`. */
   readonly replaceKeys?: boolean | undefined;
   /**
@@ -121,10 +123,11 @@ async function keysToJoin(options: StartOptions, addresses: readonly string[], d
   });
   const start = { kept: undefined, former: undefined, wasOpen: false, replacesKeys: false };
   if (recovery === undefined) {
-    if (recoveryKey === undefined && !options.becomeSecure) return { ...start, keys: undefined, before: undefined, name: "" };
+    if ((recoveryKey ?? options.clusterKey) === undefined && !options.becomeSecure)
+      return { ...start, keys: undefined, before: undefined, name: "" };
     throw new QdfsError("BAD_USAGE", "this cluster is open. Join it without --secure and --recovery-key");
   }
-  const lost = { sealed: [Buffer.from(recovery, "base64")], recoveryKey };
+  const lost = { sealed: [Buffer.from(recovery, "base64")], recoveryKey, clusterKey: options.clusterKey };
   const control = new HttpControlDialer(
     runtime,
     serverCredentials(await clusterKeysOf(keyOfLost(lost)), () => false),
@@ -203,6 +206,7 @@ export function accessOf(map: ClusterMap, { keys, kept, wasOpen }: KeysAtStart):
 interface LostKey {
   readonly sealed: readonly Uint8Array[];
   readonly recoveryKey: string | undefined;
+  readonly clusterKey?: string | undefined;
 }
 
 /**
@@ -237,7 +241,8 @@ function underFormerKey(map: ClusterMap, former: ServerKeys, keys: ServerKeys, r
 }
 
 /** @throws QdfsError ACCESS_DENIED, BAD_USAGE */
-function keyOfLost({ sealed, recoveryKey }: LostKey): KeyObject {
+function keyOfLost({ sealed, recoveryKey, clusterKey }: LostKey): KeyObject {
+  if (clusterKey !== undefined) return createPrivateKey(clusterKey);
   if (recoveryKey === undefined)
     throw new QdfsError(
       "ACCESS_DENIED",

@@ -22,10 +22,8 @@ const DEMO_MS = 170_000;
 const narrator = new Narrator();
 
 function introduce(cluster: LocalCluster): void {
-  for (const { role, ready } of [cluster.supernode, ...cluster.nodes]) {
-    narrator.say(
-      `${role.padEnd(9)}  ${role === "supernode" ? "    " : ready.id}  pid ${ready.pid}  gRPC ${ready.grpc}  HTTP ${ready.http}`,
-    );
+  for (const { role, ready } of [...cluster.supernodes, ...cluster.nodes]) {
+    narrator.say(`${role.padEnd(9)}  ${ready.id}  pid ${ready.pid}  gRPC ${ready.grpc}  HTTP ${ready.http}`);
   }
   narrator.say(`Data under ${cluster.dir}. Every file has N=3 copies; a write waits for W=2 flushed ones, a read asks R=2.`);
 }
@@ -78,6 +76,26 @@ async function storeAndVerify(cluster: LocalCluster): Promise<void> {
     (await checksumOfFile(join(cluster.dir, "big.back"))) === row?.checksum,
     `the large file came back identical in ${seconds(fetched.tookMs)} (${rate(fetched.tookMs)})`,
   );
+}
+
+async function loseTheLeader(cluster: LocalCluster): Promise<void> {
+  const leader = await cluster.leader();
+  narrator.step(`kill -9 ${leader.ready.id}, the SuperNode that leads: listings go on, and another one takes over`);
+  await kill(leader);
+  const tookOver = timed(() => cluster.leader());
+  narrator.typed("echo … | qdfs put - /demo/after.txt; qdfs ls /demo");
+  await cluster.ok(["put", "-", "/demo/after.txt"], { stdin: "written without the leader" });
+  const listed = await timed(() => cluster.ok(["ls", "/demo"]));
+  narrator.expect(
+    listed.result.stdout.includes("after.txt") && listed.result.stderr === "",
+    `the listing is complete, and has the new file, in ${seconds(listed.tookMs)} with start-up`,
+    listed.result.stderr,
+  );
+  const { result: next, tookMs } = await tookOver;
+  narrator.expect(next !== leader, `${next.ready.id} leads, ${seconds(tookMs)} after the kill`);
+  await leader.start();
+  await cluster.waitFor(({ supernodesMayFail }) => supernodesMayFail === 1);
+  narrator.expect((await cluster.leader()) !== leader, `${leader.ready.id} is back, and stands by: any one may fail again`);
 }
 
 async function loseOneNode(cluster: LocalCluster): Promise<void> {
@@ -190,7 +208,7 @@ async function takeLeave(cluster: LocalCluster): Promise<void> {
   narrator.step("The final status, and a clean shutdown");
   narrator.typed("qdfs status");
   narrator.say((await cluster.ok(["status"])).stdout.toString().trimEnd());
-  const exits = await Promise.all([...cluster.nodes, cluster.supernode].map((server) => server.stop("SIGTERM")));
+  const exits = await Promise.all([...cluster.nodes, ...cluster.supernodes].map((server) => server.stop("SIGTERM")));
   narrator.expect(
     exits.every((exit) => exit === 0),
     "SIGTERM: every server finished its work and exited 0",
@@ -210,5 +228,6 @@ function rate(tookMs: number): string {
 await play({
   narrator,
   longestMs: DEMO_MS,
-  scenes: [introduce, storeAndVerify, loseOneNode, loseTwoNodes, bringThemBack, measure, takeLeave],
+  supernodes: 3,
+  scenes: [introduce, storeAndVerify, loseTheLeader, loseOneNode, loseTwoNodes, bringThemBack, measure, takeLeave],
 });

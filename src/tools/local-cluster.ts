@@ -10,6 +10,7 @@ import { defaultCacheDir } from "../client/cluster/map-cache-files.ts";
 import { type Client, connect } from "../client/connect.ts";
 import { realRuntime } from "../runtime/runtime.ts";
 import { nodeRow, quorumRow } from "../views/cluster.ts";
+import { type SuperNodeRow, superNodeRows } from "../views/supernodes.ts";
 import { freePort } from "./free-port.ts";
 import { type CommandOptions, type CommandResult, runCommand } from "./run-command.ts";
 import { ServerProcess } from "./server-process.ts";
@@ -27,6 +28,8 @@ export interface ClusterStatus {
     readonly files: number;
     readonly leads: number;
   }[];
+  readonly supernodes: readonly SuperNodeRow[];
+  readonly supernodesMayFail: number;
   readonly rebalance: { readonly moving: number; readonly waitsFor: readonly string[] } | null;
   readonly alarms: readonly string[];
   readonly garbage: {
@@ -47,6 +50,7 @@ export interface ClusterStatus {
 
 export interface LocalClusterOptions {
   readonly binary: string;
+  readonly supernodes?: number;
   readonly nodes?: number;
   readonly quorum?: string;
   /** Additional flags of the SuperNode. */
@@ -68,11 +72,15 @@ export class LocalCluster {
   readonly dir: string;
   /** The environment of servers and commands. In a secure cluster, commands have the token of its administrator. */
   env: Readonly<Record<string, string>>;
+  /** The first of them. */
   readonly supernode: ServerProcess;
+  readonly supernodes: ServerProcess[] = [];
   readonly nodes: ServerProcess[] = [];
   readonly #dataDirs: Readonly<Record<number, string>>;
   /** The address at which DataNodes join, or their token in a secure cluster. */
   #entrance: string;
+  #recoveryKey: string | undefined;
+  readonly #superDataDir: string;
 
   /**
    * Starts a SuperNode and its DataNodes. Resolves when all are ready and the cluster is healthy. The flag --secure of the
@@ -81,13 +89,18 @@ export class LocalCluster {
   static async start(options: LocalClusterOptions): Promise<LocalCluster> {
     const cluster = new LocalCluster(options, await freePort());
     try {
-      const { admin, join } = await cluster.supernode.start();
+      const { admin, join, recoveryKey } = await cluster.supernode.start();
+      cluster.#recoveryKey = recoveryKey;
       if (admin !== undefined) cluster.env = { ...cluster.env, QDFS_SUPERNODE: admin };
       if (join !== undefined) cluster.#entrance = join;
       for (let index = 0; index < (options.nodes ?? 3); index++) await cluster.addNode().start();
+      while (cluster.supernodes.length < (options.supernodes ?? 1)) await cluster.joinSuperNode();
       if (options.wait !== false)
         await cluster.waitFor(
-          (status) => status.state === "ok" && status.nodes.filter((node) => node.state === "up").length >= cluster.nodes.length,
+          ({ state, nodes, supernodesMayFail }) =>
+            state === "ok" &&
+            nodes.filter((node) => node.state === "up").length >= cluster.nodes.length &&
+            supernodesMayFail === Math.floor((cluster.supernodes.length - 1) / 2),
         );
     } catch (error) {
       await cluster.stop();
@@ -110,18 +123,32 @@ export class LocalCluster {
       ...env,
     };
     this.#entrance = this.address;
-    const args = [
-      "--port",
-      String(port),
-      "--http-port",
-      "0",
-      "--data",
-      options.superDataDir ?? join(this.dir, "super"),
-      "--quorum",
-      quorum,
-      ...superFlags,
-    ];
+    this.#superDataDir = options.superDataDir ?? join(this.dir, "super");
+    const args = ["--port", String(port), "--http-port", "0", "--data", this.#superDataDir, "--quorum", quorum, ...superFlags];
     this.supernode = new ServerProcess(binary, "supernode", () => args, join(this.dir, "super"), this.env);
+    this.supernodes.push(this.supernode);
+  }
+
+  /** Starts a further SuperNode. Commands get its address, too. */
+  async joinSuperNode(): Promise<ServerProcess> {
+    const number = this.supernodes.length + 1;
+    const members = this.supernodes.map(({ ready }) => ready.grpc).join(",");
+    const args = (port: string) => ["--port", port, "--http-port", "0", "--data", `${this.#superDataDir}${number}`];
+    const server = new ServerProcess(this.binary, "supernode", args, join(this.dir, `super${number}`), this.env);
+    this.supernodes.push(server);
+    const key = this.#recoveryKey === undefined ? [] : ["--recovery-key", this.#recoveryKey];
+    const { grpc } = await server.start("--join", members, ...key);
+    this.env = { ...this.env, QDFS_SUPERNODE: `${this.address},${grpc}` };
+    return server;
+  }
+
+  /** Waits until a SuperNode leads. */
+  async leader(): Promise<ServerProcess> {
+    const { supernodes } = await this.waitFor((status) => status.supernodes.some(({ leads }) => leads));
+    const name = supernodes.find(({ leads }) => leads)?.id;
+    const leader = this.supernodes.find(({ ready }) => ready.id === name);
+    if (leader === undefined) throw new Error(`${name} leads, but was not started here`);
+    return leader;
   }
 
   /** Adds a DataNode without starting it. */
@@ -140,14 +167,14 @@ export class LocalCluster {
     return node;
   }
 
-  /** The address of the SuperNode, or the administrator's token. */
+  /** The addresses of the SuperNodes, or the administrator's token. */
   get address(): string {
     return this.env.QDFS_SUPERNODE ?? "";
   }
 
   /** Ends all processes and removes all files (with KEEP=1, keeps the files). */
   async stop(): Promise<void> {
-    await Promise.all([...this.nodes, this.supernode].map((server) => server.stop()));
+    await Promise.all([...this.nodes, ...this.supernodes].map((server) => server.stop()));
     if (process.env.KEEP === "1") process.stderr.write(`kept ${this.dir}\n`);
     else rmSync(this.dir, { recursive: true, force: true });
   }
@@ -225,5 +252,6 @@ export class LocalCluster {
 
 /** What `qdfs status --json` would say. */
 function statusRow(status: Awaited<ReturnType<Client["status"]>>): ClusterStatus {
-  return { ...status, garbage: status.garbage ?? null, nodes: status.nodes.map(nodeRow), quorum: quorumRow(status) };
+  const members = { supernodes: superNodeRows(status), supernodesMayFail: status.supernodesMayFail ?? 0 };
+  return { ...status, ...members, garbage: status.garbage ?? null, nodes: status.nodes.map(nodeRow), quorum: quorumRow(status) };
 }

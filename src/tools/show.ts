@@ -11,6 +11,7 @@ export interface Show {
   readonly narrator: Narrator;
   /** Time limit. If it is exceeded, the demo reports that it hangs. */
   readonly longestMs: number;
+  readonly supernodes?: 1 | 3;
   readonly scenes: readonly ((cluster: LocalCluster) => Promise<void> | void)[];
 }
 
@@ -28,9 +29,11 @@ export async function play(show: Show): Promise<void> {
   }
 }
 
-async function perform({ narrator, longestMs, scenes }: Show): Promise<void> {
-  narrator.step("A cluster: one SuperNode and three DataNodes, each in its own process");
-  const cluster = await LocalCluster.start({ binary: BINARY });
+async function perform({ narrator, longestMs, supernodes = 1, scenes }: Show): Promise<void> {
+  narrator.step(
+    `A cluster: ${supernodes === 1 ? "one SuperNode" : "three SuperNodes"} and three DataNodes, each in its own process`,
+  );
+  const cluster = await LocalCluster.start({ binary: BINARY, supernodes });
   const late = setTimeout(() => void abandon(cluster, `not done after ${longestMs / 1000} s`), longestMs);
   for (const signal of ["SIGINT", "SIGTERM"] as const) process.once(signal, () => void abandon(cluster, signal));
   try {

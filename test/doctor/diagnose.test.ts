@@ -90,7 +90,7 @@ describe("what the death of a machine would cost", () => {
   });
 
   test("is left out if every DataNode has its own machine, or no machine is known", () => {
-    expect(kinds({ hosts: ["a", "b", "c", "d"] })).toEqual([]);
+    expect(kinds({ hosts: ["a", "b", "c", "d"] })).toEqual(["note few-supernodes"]);
     expect(hostRows(observationsOf())).toEqual([]);
   });
 });

@@ -103,6 +103,17 @@ describe("qdfs chaos", () => {
   );
 
   test.if(LONG)(
+    "with three SuperNodes ends with the verdict ok",
+    async () => {
+      using dir = scratch();
+      const { supernodes, faults } = await endsWell(dir.path, 120, "--supernodes", "3");
+      expect(supernodes).toBe(3);
+      expect(Object.values(faults).reduce((sum, count) => sum + count, 0)).toBeGreaterThan(20);
+    },
+    180_000 + MARGIN_MS,
+  );
+
+  test.if(LONG)(
     "with links that are slow, reset and cut by proxies ends with the verdict ok",
     async () => {
       using dir = scratch();

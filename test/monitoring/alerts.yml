@@ -145,6 +145,29 @@ tests:
               summary: "No DataNode reports: no file can be read or written, or Prometheus does not reach them"
               description: "Run: qdfs doctor"
 
+  - interval: 1m
+    input_series:
+      - { series: 'qdfs_supernode_leads{instance="a"}', values: "0x20" }
+      - { series: 'qdfs_supernode_leads{instance="b"}', values: "1x9 0x10" }
+      - { series: 'qdfs_supernode_up{instance="b",supernode="sn-2"}', values: "1x9" }
+      - { series: 'qdfs_supernode_up{instance="b",supernode="sn-3"}', values: "0x9" }
+    alert_rule_test:
+      - alertname: QdfsSuperNodeDown
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { severity: warning, supernode: sn-3 }
+            exp_annotations: { summary: "sn-3 is down", description: "Run: qdfs doctor" }
+      - alertname: QdfsNoLeader
+        eval_time: 9m
+        exp_alerts: []
+      - alertname: QdfsNoLeader
+        eval_time: 13m
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: "No SuperNode leads: the cluster cannot change, and no alert says which DataNodes are down"
+              description: "Run: qdfs doctor"
+
   - interval: 1h
     input_series:
       - { series: 'qdfs_free_bytes{instance="a"}', values: "1000-10x60" }

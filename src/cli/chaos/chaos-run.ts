@@ -1,7 +1,7 @@
 /** One run of `qdfs chaos` in its own directory: starts the processes and clients, writes the history, ends everything. */
 import { join } from "node:path";
 import { codeOf, QdfsError } from "../../base/errors.ts";
-import { formatDuration } from "../../base/units.ts";
+import { formatDuration, formatMany } from "../../base/units.ts";
 import { type Client, connect } from "../../client/connect.ts";
 import { CLUSTER_START_MS } from "../../limits.ts";
 import { realRuntime } from "../../runtime/runtime.ts";
@@ -36,9 +36,10 @@ export class ChaosRun {
     this.#timeline = timeline;
     this.#history = new LineFile(join(dir, HISTORY_FILE));
     this.#servers = new LineFile(join(dir, SERVERS_FILE));
-    const { nodes, quorum, faults } = plan;
+    const { supernodes, nodes, quorum, faults } = plan;
     this.#cluster = new ProcessCluster({
       dir,
+      supernodes,
       nodes,
       quorum,
       wantsSmallDisk: faults.includes("disk-full"),
@@ -68,7 +69,7 @@ export class ChaosRun {
       if (first === undefined) throw new QdfsError("BUG", "a run has clients");
       await this.#serving(first);
       this.#say(
-        `1 SuperNode and ${this.#plan.nodes} DataNodes are running, ${this.#cluster.networkDescription}; seed ${this.#plan.seed}`,
+        `${formatMany(this.#plan.supernodes, "SuperNode")} and ${this.#plan.nodes} DataNodes are running, ${this.#cluster.networkDescription}; seed ${this.#plan.seed}`,
       );
       return await runChaos(this.#plan, {
         cluster: this.#cluster,

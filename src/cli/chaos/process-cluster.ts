@@ -4,6 +4,7 @@
  */
 import { join } from "node:path";
 import { assert, QdfsError } from "../../base/errors.ts";
+import { superNodeName } from "../../cluster/supernodes.ts";
 import type { Random, Runtime } from "../../ports.ts";
 import { realRuntime } from "../../runtime/runtime.ts";
 import { withShiftedWall } from "../../runtime/shifted-wall.ts";
@@ -24,6 +25,7 @@ const SMALL_DISK_BYTES = 6 * 2 ** 30;
 export interface ProcessClusterOptions {
   /** An existing directory, used by this cluster alone. */
   readonly dir: string;
+  readonly supernodes: number;
   readonly nodes: number;
   /** Undefined: the SuperNode's default. */
   readonly quorum: string | undefined;
@@ -43,6 +45,7 @@ interface Member {
 }
 
 export class ProcessCluster implements ClusterUnderTest {
+  readonly supernodes: readonly ServerName[];
   readonly nodes: readonly ServerName[];
   readonly fillable: readonly ServerName[];
   /** Servers that ended without a fault, and other things that must not happen. */
@@ -58,6 +61,8 @@ export class ProcessCluster implements ClusterUnderTest {
 
   constructor(options: ProcessClusterOptions) {
     this.#options = options;
+    const { supernodes } = options;
+    this.supernodes = supernodes === 1 ? [SUPERNODE] : Array.from({ length: supernodes }, (_, index) => superNodeName(index + 1));
     this.nodes = Array.from({ length: options.nodes }, (_, index) => `dn-${index + 1}`);
     this.#network = isMoved()
       ? new NamespaceNetwork((line) => this.incidents.push(`a link could not be changed: ${line}`))
@@ -94,12 +99,15 @@ export class ProcessCluster implements ClusterUnderTest {
     return withShiftedWall(realRuntime("quiet"), () => this.#clientShiftMs);
   }
 
-  /** Starts the SuperNode, then the DataNodes. Resolves when all of them serve. @throws QdfsError */
+  /** Starts the SuperNodes, then the DataNodes. Resolves when all of them serve. @throws QdfsError */
   async startAll(): Promise<void> {
     const { quorum, nodes } = this.#options;
-    await this.#add(SUPERNODE, ["--expect", String(nodes), ...(quorum === undefined ? [] : ["--quorum", quorum])]);
+    const [first = SUPERNODE, ...others] = this.supernodes;
+    const flags = ["--expect", String(nodes), ...(quorum === undefined ? [] : ["--quorum", quorum])];
+    await this.#add(first, flags);
+    for (const name of others) await this.#add(name, [...flags, "--join", this.#member(first).address]);
     for (const name of this.nodes) {
-      const id = await this.#add(name, ["--supernode", this.#member(SUPERNODE).address]);
+      const id = await this.#add(name, ["--supernode", this.#member(first).address]);
       assert(id === name, "DataNodes that start one by one get their numbers in that order");
     }
   }
@@ -180,7 +188,7 @@ export class ProcessCluster implements ClusterUnderTest {
 
   async #add(name: ServerName, args: readonly string[]): Promise<string> {
     const { dir, log } = this.#options;
-    const role = name === SUPERNODE ? "supernode" : "datanode";
+    const role = this.supernodes.includes(name) ? "supernode" : "datanode";
     const dataDir = this.fillable.includes(name) && this.#disk !== undefined ? join(this.#disk.path, "data") : join(dir, name);
     const { command, port, args: hostArgs, address } = await this.#network.host(name, (port) => child.serving?.[port]);
     const child: ChildServer = new ChildServer({

@@ -39,6 +39,7 @@ export class ChaosCommand extends QdfsCommand {
         "Five DataNodes, more load, the result as JSON",
         "$0 chaos --duration 2m --nodes 5 --quorum majority,n=5 --rate 200 --json",
       ],
+      ["Three SuperNodes, which take over from each other", "$0 chaos --duration 60s --supernodes 3"],
       ["Keep the history, to read it or to check it with `qdfs check`", "$0 chaos --duration 10s --keep"],
     ],
   });
@@ -47,6 +48,9 @@ export class ChaosCommand extends QdfsCommand {
     description: `TIME how long faults are injected (default: ${PLAN_DEFAULTS.duration})`,
   });
   readonly seed = Option.String("--seed", { description: "N seed of the faults (default: random, and printed)" });
+  readonly supernodes = Option.String("--supernodes", {
+    description: `K number of SuperNodes (default: ${PLAN_DEFAULTS.supernodes})`,
+  });
   readonly nodes = Option.String("--nodes", { description: `K number of DataNodes (default: ${PLAN_DEFAULTS.nodes})` });
   readonly quorum = Option.String("--quorum", {
     description: "SPEC number of copies and quorums (default: majority; see `qdfs help supernode`)",

@@ -13,6 +13,7 @@ import { type HealthRow, type HostRow, healthRows, hostRows } from "../../doctor
 import { answering, type Observations } from "../../doctor/observations.ts";
 
 import { MACHINE_COLUMNS, SERVER_COLUMNS } from "../../views/servers.ts";
+import { formatSuperNodes, superNodeRows } from "../../views/supernodes.ts";
 import { ClientCommand } from "../base-command.ts";
 import { type Output, table } from "../output/output.ts";
 
@@ -27,7 +28,7 @@ export class DoctorCommand extends ClientCommand {
       too few copies, what would be lost or unavailable if one more DataNode or machine failed, how far the clocks are
       apart, how full the disks are, and how old the newest backup of the SuperNode's state is. An administrator of a secure
       cluster also sees which tokens expire soon, and which ones nobody uses. The doctor asks every server directly, so it
-      works while the SuperNode is down. It changes nothing.
+      works while no SuperNode answers. It changes nothing.
 
       "critical": files cannot be read or written, or the last copy is in danger. "warning": something is not as it should
       be. "note": worth knowing.
@@ -58,8 +59,20 @@ export class DoctorCommand extends ClientCommand {
       const { clusterId, version: mapVersion } = observations.map;
       const files = observations.files === undefined ? null : { checked, all: isAll, belowN: observations.files.thin.length };
       const backup = backupAge(observations);
+      const { status = {} } = observations;
+      const members = { supernodes: superNodeRows(status), supernodesMayFail: observations.status?.supernodesMayFail ?? 0 };
       output.row(
-        { clusterId, mapVersion, healthy, findings: withOldNames(findings), nodes, hosts, files, backup: backup ?? null },
+        {
+          clusterId,
+          mapVersion,
+          healthy,
+          findings: withOldNames(findings),
+          nodes,
+          hosts,
+          files,
+          backup: backup ?? null,
+          ...members,
+        },
         formatDiagnosis(
           observations,
           findings.map((one) => forCluster(one, this.cluster)),
@@ -97,6 +110,7 @@ function formatDiagnosis(
   return [
     headline(map, answering(observations), status, files).sentence,
     `cluster ${map.clusterId}: ${verdict}; ${looked}`,
+    ...formatSuperNodes(status ?? {}),
     ...findings.flatMap((finding) => ["", ...findingLines(finding)]),
     "",
     table(rows, SERVER_COLUMNS),

@@ -1,7 +1,9 @@
 import { Command, Option } from "clipanion";
 import { Exit, QdfsError } from "../../base/errors.ts";
 import { nodeName, nodeNamed } from "../../base/ids.ts";
+import { andList } from "../../base/text.ts";
 import { formatMany } from "../../base/units.ts";
+import { parseSuperNodeName, superNodeName } from "../../cluster/supernodes.ts";
 import { LeaveStep, Standing } from "../../wire/messages.ts";
 import { ClientCommand } from "../base-command.ts";
 import { formatLeavePlan, leaveRow, untilEmpty } from "../leave.ts";
@@ -20,11 +22,15 @@ export class RemoveCommand extends ClientCommand {
 
       If as many replicas are dead as a write waits for (w=1: one), there may be acknowledged writes that no other replica
       has. The command then says how many partitions are affected, and requires --accept-loss.
+
+      One of several SuperNodes can be removed at any time, as long as a majority of them answers. It may be down, or be the
+      leader. Its process ends, and its directory is refused from then on.
     `,
     examples: [
       ["Remove a drained DataNode", "$0 remove dn-2"],
       ["Show what removing a dead DataNode means", "$0 remove --dead dn-3 --dry-run"],
       ["Remove a dead DataNode", "$0 remove --dead dn-3"],
+      ["Remove a SuperNode", "$0 remove sn-2"],
     ],
   });
 
@@ -41,6 +47,7 @@ export class RemoveCommand extends ClientCommand {
   protected override readonly mutates = true;
 
   override async run(output: Output): Promise<Exit> {
+    if (/^sn/i.test(this.node)) return await this.#removeSuperNode(output);
     const number = nodeNamed(this.node);
     const name = nodeName(number);
     const step = this.dead ? LeaveStep.REMOVE_DEAD : LeaveStep.REMOVE;
@@ -60,5 +67,21 @@ export class RemoveCommand extends ClientCommand {
       output.row({ ...row, state: "removed" }, `${name} was removed`);
       return Exit.DONE;
     });
+  }
+
+  /** --dead is allowed, and changes nothing: a SuperNode holds nothing that must be copied. */
+  async #removeSuperNode(output: Output): Promise<Exit> {
+    const { node, dryRun } = this;
+    const number = parseSuperNodeName(node);
+    if (number === undefined)
+      throw new QdfsError("BAD_USAGE", `"${node}" is not the name of a SuperNode; the names are sn-1, sn-2, …`);
+    if (this.acceptLoss || this.noWait) throw new QdfsError("BAD_USAGE", "--accept-loss and --no-wait are only for DataNodes");
+    const reply = await this.withClient((client) => client.removeSuperNode(number, { dryRun }));
+    const [remaining, voters] = [reply.remaining.map(superNodeName), reply.voters.map(superNodeName)];
+    const left = `${andList(remaining)} ${remaining.length === 1 ? "is" : "are"} left`;
+    const risk = voters.length === 1 ? `. Without ${voters[0]}, the cluster cannot change` : "";
+    const row = { node, dryRun, remaining, voters, state: dryRun ? "planned" : "removed" };
+    output.row(row, `${node} ${dryRun ? "can be removed; then" : "was removed;"} ${left}${risk}`);
+    return Exit.DONE;
   }
 }

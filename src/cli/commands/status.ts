@@ -16,6 +16,7 @@ import {
   nodeRow,
   quorumRow,
 } from "../../views/cluster.ts";
+import { formatSuperNodes, SUPERNODE_COLUMNS, superNodeNews, superNodeRows } from "../../views/supernodes.ts";
 import type { StatusReply } from "../../wire/messages.ts";
 import { type ClusterMap, NodeState } from "../../wire/messages.ts";
 import { ClientCommand } from "../base-command.ts";
@@ -30,9 +31,10 @@ export class StatusCommand extends ClientCommand {
     details: `
       Shows the state of the cluster. ok: every file can be read and written, and no copy is missing. degraded: copies are
       missing, or a disk is full. unavailable: some files cannot be read or written. A store level is shown once a feature
-      is in use that older servers do not know. From then on, no server can go back to an older release.
+      is in use that older servers do not know. From then on, no server can go back to an older release. With several SuperNodes,
+      it says which of them leads, and how many more may fail while the cluster can still change.
 
-      Without a terminal, --watch prints the state again when a DataNode comes or goes, an alarm rises or falls, or the quorum
+      Without a terminal, --watch prints the state again when a server comes or goes, an alarm rises or falls, or the quorum
       changes. It does not do so for the load or the number of files, which change all the time.
     `,
     examples: [
@@ -62,10 +64,12 @@ function rowOf(map: ClusterMap, status: StatusReply): Row {
   const { clusterId, mapVersion, policy, state, files, bytes, alarms, waitingFor, rebalance, garbage, adaptive } = status;
   const up = new Set(status.nodes.flatMap(({ node }) => (node.state === NodeState.UP ? [node.number] : [])));
   const nodes = status.nodes.map(nodeRow);
+  const supernodes = superNodeRows(status);
   const storeLevel = storeLevelOf(map);
   const words = [
     headline(map, up, status).sentence,
     `cluster ${clusterId}: ${state}, map version ${mapVersion}${storeLevel === 0 ? "" : `, store level ${storeLevel}`}`,
+    ...formatSuperNodes(status),
     formatQuorumStatus(status),
     ...(adaptive === null ? [] : [formatAdaptive(policy, adaptive)]),
     `${formatFiles(files)}, ${formatSize(bytes)}`,
@@ -74,6 +78,7 @@ function rowOf(map: ClusterMap, status: StatusReply): Row {
     ...formatGarbage(garbage),
     ...(nodes.length === 0 ? [] : ["", table(nodes, nodeColumns(nodes))]),
     ...formatBadCopies(nodes),
+    ...(supernodes.length < 2 ? [] : ["", table(supernodes, SUPERNODE_COLUMNS)]),
     ...(alarms.length === 0 ? [] : ["", ...alarms.map((alarm) => `! ${oneLine(alarm)}`)]),
   ];
   const quorum = quorumRow(status);
@@ -85,11 +90,18 @@ function rowOf(map: ClusterMap, status: StatusReply): Row {
     files,
     bytes,
     nodes,
+    supernodes,
+    supernodesMayFail: status.supernodesMayFail ?? 0,
     alarms,
     waitingFor,
     rebalance,
     garbage,
     storeLevel,
   };
-  return { key: clusterId, json: withOldNames(fields), words: words.join("\n"), news: clusterNews(status) };
+  return {
+    key: clusterId,
+    json: withOldNames(fields),
+    words: words.join("\n"),
+    news: [clusterNews(status), superNodeNews(status)],
+  };
 }

@@ -2,10 +2,12 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { Command, Option } from "clipanion";
 import type { Founded } from "../../access/founding.ts";
+import { isSuperNode } from "../../access/server-names.ts";
 import { addressesIn } from "../../access/token.ts";
 import { type Exit, QdfsError } from "../../base/errors.ts";
 import { shellCommand } from "../../base/shell.ts";
 import { isLoopback, parseAddresses, parseCount, parseDuration, parseSeconds } from "../../base/units.ts";
+import type { KeyFiles } from "../../storage/files/key-file.ts";
 import { SecurityMode } from "../../wire/messages.ts";
 import { secretOfFlag } from "../config/small-file.ts";
 import { auditOf } from "../flags/audit-flags.ts";
@@ -36,6 +38,15 @@ function formatFounded({ security: { mode, former }, admin, join, recoveryKey }:
     `  ${recoveryKey}`,
     "    replaces this SuperNode if its disk is lost. Keep it elsewhere",
   ].join("\n");
+}
+
+/** @throws QdfsError BAD_USAGE, DATA_DIR_UNUSABLE */
+async function clusterKeyIn(path: string, keyFiles: KeyFiles | undefined): Promise<string> {
+  const { keyOf } = await import("../../storage/data-dir.ts");
+  const { readServerKeys } = await import("../../storage/files/server-keys.ts");
+  const keys = readServerKeys({ path, key: keyOf(path, keyFiles) });
+  if (keys !== undefined && isSuperNode(keys.server)) return keys.key;
+  throw new QdfsError("BAD_USAGE", `--keys-from: ${path} is not the data directory of a SuperNode of a secure cluster`);
 }
 
 export class SuperNodeCommand extends ServerCommand {
@@ -122,6 +133,9 @@ export class SuperNodeCommand extends ServerCommand {
     description: "KEY recovery key of a secure cluster, to join its SuperNodes or to replace a lost one",
   });
   readonly recoveryKeyFile = Option.String("--recovery-key-file", { description: "FILE read the recovery key from this file" });
+  readonly keysFrom = Option.String("--keys-from", {
+    description: "DIR with --join, in place of the recovery key: the data directory of a SuperNode on this machine",
+  });
   readonly secretsFile = secretsFileOption();
   readonly newKeys = Option.Boolean("--new-keys", false, {
     description: "replace the keys of a secure cluster and all tokens, after you have renamed keys.json to old-keys.json",
@@ -186,6 +200,7 @@ export class SuperNodeCommand extends ServerCommand {
       secure: this.#isSecure(),
       becomeSecure: this.secure,
       recoveryKey,
+      clusterKey: this.keysFrom === undefined ? undefined : await clusterKeyIn(this.keysFrom, keyFiles),
       replaceKeys: this.newKeys,
       audit,
       auditAnchor: this.auditAnchor,
@@ -208,6 +223,7 @@ export class SuperNodeCommand extends ServerCommand {
   #checkWayIn(isUsed: boolean): void {
     const usage = (why: string): QdfsError => new QdfsError("BAD_USAGE", why);
     if (this.recoverFrom !== undefined && this.join !== undefined) throw usage("--join cannot be combined with --recover-from");
+    if (this.keysFrom !== undefined && this.join === undefined) throw usage("--keys-from needs --join");
     if (isUsed) return;
     if (this.withoutOthers)
       throw usage("--without-others needs the data directory of one of the SuperNodes, and this one is empty");

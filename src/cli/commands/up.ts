@@ -5,6 +5,7 @@ import { addressesIn, tokenIn } from "../../access/token.ts";
 import { Exit, QdfsError } from "../../base/errors.ts";
 import { shellCommand } from "../../base/shell.ts";
 import { formatMany, parseCount } from "../../base/units.ts";
+import { SUPERNODES_MAX } from "../../cluster/supernodes.ts";
 import { flagsFor } from "../entry/arguments.ts";
 import { stopSignal } from "../entry/signals.ts";
 import { auditOf, auditOptions } from "../flags/audit-flags.ts";
@@ -31,6 +32,7 @@ import {
   unstartedNodes,
 } from "../serve/up-directory.ts";
 import { type Front, type FrontFlags, frontOf, serveFront } from "../serve/up-front.ts";
+import { superNodeDirectories } from "../serve/up-supernodes.ts";
 import { DataNodeCommand } from "./datanode.ts";
 import { SuperNodeCommand } from "./supernode.ts";
 
@@ -44,6 +46,9 @@ export class UpCommand extends GatewayCommand {
     details: `
       Runs a SuperNode and DataNodes on this machine, as child processes of this command, until Ctrl-C or SIGTERM. They
       never outlive it. The DataNodes listen on --port + 101, + 102 …, or on free ports with --port 0.
+
+      With --supernodes 3, any one SuperNode may fail. They listen on --port, + 1 and + 2, and must keep their ports. A cluster
+      with one grows to three in this way, too. \`qdfs remove sn-3\` takes one away.
 
       A server that is killed stays down, so that you can try out failures. --restart-nodes restarts it.
 
@@ -59,6 +64,7 @@ export class UpCommand extends GatewayCommand {
       ["A cluster that keeps its data", "$0 up --data ./my-cluster"],
       ["S3 for other machines", "$0 up --host 0.0.0.0 --nodes 1 --data /var/lib/qdfs --bucket photos --bucket site:public"],
       ["Verify all stored data every day", "$0 up --data ./my-cluster --scrub-period 24h"],
+      ["No single point of failure", "$0 up --temp --supernodes 3"],
       ["Five DataNodes on free ports", "$0 up --temp --nodes 5 --port 0 --quorum majority,n=5"],
     ],
   });
@@ -70,8 +76,11 @@ export class UpCommand extends GatewayCommand {
   readonly nodes = Option.String("--nodes", {
     description: `K number of DataNodes (default: as at the last start, at first ${NODES_DEFAULT})`,
   });
+  readonly supernodes = Option.String("--supernodes", {
+    description: `K number of SuperNodes, at most ${SUPERNODES_MAX} (default: as at the last start, at first 1)`,
+  });
   readonly port = Option.String("--port", "7000", {
-    description: "PORT port of the SuperNode; 0: free ports for all (default: 7000)",
+    description: "PORT port of the first SuperNode; 0: free ports for all (default: 7000)",
   });
   readonly data = Option.String("--data", { description: "DIR data directory of the cluster (default: ./qdfs-data)" });
   readonly temp = Option.Boolean("--temp", false, {
@@ -119,6 +128,7 @@ export class UpCommand extends GatewayCommand {
   /** `notices` are shown once the flags have proved valid. */
   protected async up(output: Output, flags: UpFlags, notices: readonly string[] = []): Promise<Exit> {
     const nodes = this.nodeCount(flags);
+    const supernodes = this.supernodes === undefined ? undefined : parseCount(this.supernodes, "--supernodes", 1, SUPERNODES_MAX);
     const port = parseCount(this.port, "--port", 0, PORT_MAX);
     const quorum = quorumFor(this.quorum, nodes);
     if (this.scrubPeriod !== undefined) parseScrubPeriod(this.scrubPeriod); // fail now, not in each child
@@ -142,6 +152,7 @@ export class UpCommand extends GatewayCommand {
     };
     const cluster = new UpCluster({
       nodes,
+      supernodes,
       port,
       dataDir,
       temporary: this.temp,
@@ -158,7 +169,8 @@ export class UpCommand extends GatewayCommand {
     for (const notice of notices) output.notice(notice);
     const unstarted = unstartedNodes(dataDir, nodes);
     if (unstarted.length > 0) output.notice(`${dataDir} also has ${unstarted.join(", ")}, which only a larger --nodes starts`);
-    output.notice(`starting a SuperNode and ${formatMany(nodes, "DataNode")} …`);
+    const isSole = (supernodes ?? superNodeDirectories(dataDir).length) <= 1;
+    output.notice(`starting ${isSole ? "a SuperNode" : "the SuperNodes"} and ${formatMany(nodes, "DataNode")} …`);
     try {
       const started = await Promise.race([cluster.start(), stopped]);
       if (started !== undefined) {
@@ -205,11 +217,12 @@ function printReady(output: Output, { processes, address, dataDir, front }: Runn
   const isShown = secretsFile === undefined;
   const supernode = isShown ? address : addressesIn([address]).join(",");
   const ownPage = tokenIn([address]) === undefined ? `http://${processes[0]?.http}` : "qdfs console";
+  const supernodes = processes.filter(({ role }) => role === "supernode").length;
   const words = [
-    `A cluster of 1 SuperNode and ${formatMany(processes.length - 1, "DataNode")} is running; its data is in ${dataDir}. Press Ctrl-C to stop it.`,
+    `A cluster of ${formatMany(supernodes, "SuperNode")} and ${formatMany(processes.length - supernodes, "DataNode")} is running; its data is in ${dataDir}. Press Ctrl-C to stop it.`,
     ...processes.map(
       ({ id, role, grpc, http, pid }) =>
-        `  ${(role === "supernode" ? role : id).padEnd(10)} ${grpc.padEnd(22)} http ${http.padEnd(22)} pid ${pid}`,
+        `  ${(role === "supernode" && supernodes === 1 ? role : id).padEnd(10)} ${grpc.padEnd(22)} http ${http.padEnd(22)} pid ${pid}`,
     ),
     ...(supernode === address ? [shellCommand`  export QDFS_SUPERNODE=${address}`] : []),
     ...(!isShown && existsSync(secretsFile) ? [`  its secrets are in ${secretsFile}`] : []),

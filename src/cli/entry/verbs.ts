@@ -192,7 +192,7 @@ export const VERBS: readonly Verb[] = [
   {
     name: "remove",
     category: "Cluster",
-    summary: "remove a drained or dead DataNode from the cluster",
+    summary: "remove a drained or dead DataNode, or a SuperNode",
     load: async () => (await import("../commands/remove.ts")).RemoveCommand,
   },
   {

@@ -6,12 +6,14 @@ import { formatToken, tokenIn } from "../../access/token.ts";
 import { messageOf, QdfsError } from "../../base/errors.ts";
 import { shellCommand } from "../../base/shell.ts";
 import type { Client } from "../../client/connect.ts";
+import { isLeaderless } from "../../cluster/supernodes.ts";
 import { CLUSTER_START_MS, CONNECT_MS } from "../../limits.ts";
 import type { KeyFiles } from "../../storage/files/key-file.ts";
 import { NodeState, SecurityMode } from "../../wire/messages.ts";
 import { type ChildOptions, ChildServer } from "./child-server.ts";
 import type { Ready } from "./serving.ts";
 import { SUPER } from "./up-directory.ts";
+import { superNodeDirectories, type UpSuperNode, upSuperNodes } from "./up-supernodes.ts";
 
 /** The first DataNode's port is this much above the SuperNode's. */
 const NODE_PORT_OFFSET = 101;
@@ -26,20 +28,28 @@ function lostSuperNode(dataDir: string, member: string): QdfsError {
   return new QdfsError("DATA_DIR_UNUSABLE", why, { hint });
 }
 
-/** The cluster's address, or its administrator's token if it is secure. A cluster that is open again still has the token. */
-async function addressOf({ grpc, dataDir: path }: Ready, keyFiles: KeyFiles | undefined): Promise<string> {
-  const { readAdminToken } = await import("../../storage/files/server-keys.ts");
+/** The cluster's addresses, or its administrator's token if it is secure. A cluster that is open again still has the token. */
+async function addressOf(supernodes: readonly Ready[], keyFiles: KeyFiles | undefined): Promise<string> {
+  const { readAdminToken, writeAdminToken } = await import("../../storage/files/server-keys.ts");
   const { keyOf } = await import("../../storage/data-dir.ts");
-  const token = tokenIn([readAdminToken({ path, key: keyOf(path, keyFiles) }) ?? grpc]);
-  if (token === undefined) return grpc;
+  const addresses = supernodes.map(({ grpc }) => grpc);
+  const dirs = supernodes.map(({ dataDir: path }) => ({ path, key: keyOf(path, keyFiles) }));
+  const kept = dirs.map(readAdminToken);
+  const text = kept.find((one) => one !== undefined);
+  const token = text === undefined ? undefined : tokenIn([text]);
+  if (text === undefined || token === undefined) return addresses.join(",");
+  // Any SuperNode may be removed, so each keeps the token.
+  for (const [index, dir] of dirs.entries()) if (kept[index] === undefined) writeAdminToken(dir, text);
   const { findHttpPort } = await import("../../transport/server-hints.ts");
-  const port = await findHttpPort(grpc, AbortSignal.timeout(CONNECT_MS));
-  return port?.server === undefined ? grpc : formatToken({ ...token, addresses: [grpc] });
+  const port = await findHttpPort(addresses[0] ?? "", AbortSignal.timeout(CONNECT_MS));
+  return port?.server === undefined ? addresses.join(",") : formatToken({ ...token, addresses });
 }
 
 export interface UpClusterOptions {
   readonly nodes: number;
-  /** The SuperNode's port; 0: free ports for all servers. */
+  /** Undefined: as at the last start, at first one. */
+  readonly supernodes?: number | undefined;
+  /** The first SuperNode's port; 0: free ports for all servers. */
   readonly port: number;
   readonly dataDir: string;
   readonly temporary: boolean;
@@ -50,9 +60,9 @@ export interface UpClusterOptions {
   readonly restored: boolean;
   /** Passed on to every DataNode. */
   readonly nodeFlags: readonly string[];
-  /** Passed on to the SuperNode. */
+  /** Passed on to every SuperNode. */
   readonly superFlags: readonly string[];
-  /** Called when the SuperNode serves for the first time. */
+  /** Called when the first SuperNode serves for the first time. */
   readonly onSuperNode?: (ready: Ready) => void;
   /** Shows a text. `server`: the child that wrote this line on stderr. */
   readonly say: (text: string, server?: string) => void;
@@ -60,7 +70,7 @@ export interface UpClusterOptions {
 
 export class UpCluster {
   readonly #options: UpClusterOptions;
-  readonly #supernode: ChildServer;
+  readonly #supernodes: ChildServer[] = [];
   #nodes: readonly ChildServer[] = [];
   #stopping = false;
   #address = "";
@@ -69,67 +79,87 @@ export class UpCluster {
 
   constructor(options: UpClusterOptions) {
     this.#options = options;
-    const { port, nodes, superFlags, restored } = options;
-    const firstArgs = restored ? ["--restored"] : []; // it would be refused later, while the DataNodes are running
-    this.#supernode = this.#child("supernode", "supernode", port, SUPER, ["--expect", String(nodes), ...superFlags], {
-      firstArgs,
-    });
   }
 
   /**
-   * Where the cluster is, with a token of its administrator if it is secure. Available once the SuperNode has started.
+   * Where the cluster is, with a token of its administrator if it is secure. Available once it has started.
    */
   get address(): string {
     return this.#address;
   }
 
   /**
-   * Starts the SuperNode, then the DataNodes. Resolves when all of them serve.
+   * Starts the SuperNodes, then the DataNodes, then the SuperNodes that join. Resolves when all of them serve.
    * @throws QdfsError the error of the first child that failed or was refused; CLUSTER_WAITING after CLUSTER_START_MS;
-   * DATA_DIR_UNUSABLE: the SuperNode's directory is lost
+   * DATA_DIR_UNUSABLE: the SuperNode's directory is lost; as upSuperNodes
    */
   async start(): Promise<readonly Ready[]> {
-    const { nodes, port, dataDir, keyFiles } = this.#options;
+    const { nodes, port, dataDir, keyFiles, restored, superFlags } = this.#options;
     const names = Array.from({ length: nodes }, (_, index) => `dn${index + 1}`);
     const isNew = (name: string): boolean => !existsSync(join(dataDir, name));
     const member = names.find((name) => !isNew(name));
-    if (member !== undefined && isNew(SUPER)) throw lostSuperNode(dataDir, member); // a new one would begin another cluster
+    // A new one would begin another cluster.
+    if (member !== undefined && superNodeDirectories(dataDir).length === 0) throw lostSuperNode(dataDir, member);
+    const planned = await upSuperNodes({ ...this.#options, secure: superFlags.includes("--secure") });
+    for (const name of planned.removed)
+      this.#options.say(`the SuperNode in ${join(dataDir, name)} is a member no more. You can delete that directory`);
+    const [first, ...standbys] = planned.members;
     const dataNode = (name: string, at: string): ChildServer => {
       const own = port === 0 ? 0 : port + NODE_PORT_OFFSET + names.indexOf(name);
       return this.#child("datanode", name, own, name, this.#options.nodeFlags, { supernode: at });
     };
-    const early = member !== undefined && (await this.#needsMembers()) ? names.filter((name) => !isNew(name)) : [];
-    const starting = this.#supernode.start();
-    this.#nodes = early.map((name) => dataNode(name, `127.0.0.1:${port}`));
-    const [supernode, ...served] = await Promise.all([starting, ...this.#nodes.map((node) => node.start())]);
+    const needsMembers = member !== undefined && standbys.length === 0 && (await this.#needsMembers(first));
+    const early = needsMembers ? names.filter((name) => !isNew(name)) : [];
+    // --restored would be refused later, while the DataNodes are running.
+    const starting = this.#startSuperNode(first, restored ? ["--restored"] : []);
+    this.#nodes = early.map((name) => dataNode(name, `127.0.0.1:${first.port}`));
+    const [supernode, others, served] = await Promise.all([
+      starting,
+      Promise.all(standbys.map((one) => this.#startSuperNode(one, []))),
+      Promise.all(this.#nodes.map((node) => node.start())),
+    ]);
+    const supernodes = [supernode, ...others];
     this.#options.onSuperNode?.(supernode);
-    this.#address = await addressOf(supernode, keyFiles);
+    this.#address = await addressOf(supernodes, keyFiles);
     const joining = await this.#joining(supernode, names.some(isNew));
     const members = names.filter((name) => !isNew(name) && !early.includes(name)).map((name) => dataNode(name, joining.members));
     const newcomers = names.filter(isNew).map((name) => dataNode(name, joining.newcomers));
     this.#nodes = [...this.#nodes, ...members, ...newcomers];
     // Members may need each other to start, so they start together. New DataNodes start in turn, so that numbers and ports match.
-    const ready = await Promise.all([supernode, ...served, ...members.map((node) => node.start())]);
+    const ready = await Promise.all([...served, ...members.map((node) => node.start())]);
     for (const node of newcomers) ready.push(await node.start());
+    // After the DataNodes, which must have said that they know of several SuperNodes (P45).
+    const keys = tokenIn([this.#address]) === undefined ? [] : ["--keys-from", supernode.dataDir];
+    for (const one of planned.newcomers) supernodes.push(await this.#startSuperNode(one, ["--join", supernode.grpc, ...keys]));
+    if (planned.newcomers.length > 0) this.#address = await addressOf(supernodes, keyFiles);
     const refusal = await Promise.race([this.#allServe(), this.#refusal.promise]);
     if (refusal !== undefined) throw refusal;
     if (joining.members !== supernode.grpc && members.length > 0)
       this.#options.say("this cluster was open. To refuse everybody who has no token, run: qdfs security secure");
-    return ready;
+    return [...supernodes, ...ready];
+  }
+
+  #startSuperNode({ directory, port }: UpSuperNode, firstArgs: readonly string[]): Promise<Ready> {
+    const { nodes, superFlags } = this.#options;
+    if (this.#stopping) throw new QdfsError("SHUTTING_DOWN", "the cluster is stopping");
+    const name = directory === SUPER ? "supernode" : directory;
+    const child = this.#child("supernode", name, port, directory, ["--expect", String(nodes), ...superFlags], { firstArgs });
+    this.#supernodes.push(child);
+    return child.start();
   }
 
   /**
    * Whether the SuperNode will ask the members before it is ready, so that they must start with it. One that was rebuilt from a
    * backup asks for what it lacks. After a restart of the machine, it waits some seconds to hear of its former process (P36).
    */
-  async #needsMembers(): Promise<boolean> {
-    const { dataDir, port, restored, superFlags } = this.#options;
+  async #needsMembers({ directory, port }: UpSuperNode): Promise<boolean> {
+    const { dataDir, restored, superFlags } = this.#options;
     if (restored || port === 0) return false;
     const [{ hasSameFingerprint, FINGERPRINT_FILE }, { LOCK }] = await Promise.all([
       import("../../storage/files/fingerprint.ts"),
       import("../../storage/data-dir.ts"),
     ]);
-    const path = join(dataDir, SUPER);
+    const path = join(dataDir, directory);
     if (!existsSync(join(path, FINGERPRINT_FILE))) return true;
     // With --secure, the members may need a token, which only the running SuperNode has.
     return !superFlags.includes("--secure") && existsSync(join(path, LOCK)) && !hasSameFingerprint(path, LOCK);
@@ -139,7 +169,7 @@ export class UpCluster {
   async #joining({ join: token, grpc }: Ready, hasNewcomers: boolean): Promise<Record<"newcomers" | "members", string>> {
     const becomesSecure = this.#options.superFlags.includes("--secure");
     if (token !== undefined) return { newcomers: token, members: token };
-    if (this.#address === grpc || !(hasNewcomers || becomesSecure)) return { newcomers: grpc, members: grpc };
+    if (tokenIn([this.#address]) === undefined || !(hasNewcomers || becomesSecure)) return { newcomers: grpc, members: grpc };
     const [{ connect }, { forDataNodes, newToken }] = await Promise.all([
       import("../../client/connect.ts"),
       import("../locations/new-token.ts"),
@@ -160,12 +190,12 @@ export class UpCluster {
   async stop(): Promise<void> {
     this.#stopping = true;
     await Promise.all(this.#nodes.map((node) => node.stop()));
-    await this.#supernode.stop();
+    await Promise.all(this.#supernodes.map((supernode) => supernode.stop()));
   }
 
   kill(): void {
     this.#stopping = true;
-    for (const child of [...this.#nodes, this.#supernode]) void child.kill();
+    for (const child of [...this.#nodes, ...this.#supernodes]) void child.kill();
   }
 
   #child(
@@ -187,6 +217,8 @@ export class UpCluster {
       parent: temporary ? "temporary" : "kept",
       say,
       onDeath: (child, how, failure) => {
+        const isRemoved = role === "supernode" && failure?.code === "SUPERSEDED" && this.#supernodes.length > 1;
+        if (isRemoved) return say(`${child.name} ended (${how})`);
         if (failure?.retry === "never") this.#refusal.resolve(failure);
         this.#died(child, how);
       },
@@ -232,7 +264,12 @@ export class UpCluster {
   /** What the cluster still waits for; undefined: all DataNodes serve. */
   async #whatIsMissing(client: Client): Promise<string | undefined> {
     try {
-      const { nodes, state, waitingFor } = await client.status();
+      const status = await client.status();
+      const { nodes, state, waitingFor, supernodes = [] } = status;
+      const voters = supernodes.filter(({ votes }) => votes).length;
+      const isChanging = voters < supernodes.length - 1 + (supernodes.length % 2) && supernodes.every(({ up }) => up);
+      if (isLeaderless(status)) return "no SuperNode leads (`qdfs help recovery`)";
+      if (isChanging) return `only ${voters} of ${supernodes.length} SuperNodes vote`;
       const up = nodes.filter(({ node }) => node.state === NodeState.UP).length;
       if (waitingFor === "" && up >= this.#options.nodes) {
         if (state !== "ok") this.#options.say(`the cluster is ${state}: \`qdfs status\` says why`);

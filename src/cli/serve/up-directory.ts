@@ -10,7 +10,7 @@ import { writeDurably } from "../local/replace-file.ts";
 import type { Output } from "../output/output.ts";
 
 export const DATA_DEFAULT = "qdfs-data";
-/** The SuperNode's directory. */
+/** The first SuperNode's directory. */
 export const SUPER = "super";
 export const NODES_MAX = 32;
 /** Holds the number of DataNodes of the last start. No bucket can have this name. */
@@ -18,7 +18,7 @@ const NODE_COUNT = "node_count";
 
 /** Whether a directory of this name, in the data directory of the cluster, is that of a server. */
 export function isServerDirectory(name: string): boolean {
-  return name === SUPER || /^dn\d+$/.test(name);
+  return /^(super\d*|dn\d+)$/.test(name);
 }
 
 /** Docker creates a mounted directory for root, but a container often runs as another user. */

@@ -2,12 +2,14 @@
  * An operator's commands that change the map. With several SuperNodes a command may be sent more than once, so it carries a
  * ticket (P46).
  */
-import { codeOf } from "../../base/errors.ts";
+import { codeOf, QdfsError } from "../../base/errors.ts";
 import { accountsIn } from "../../cluster/accounts.ts";
 import { placeable, standingOf } from "../../cluster/standing.ts";
+import { superNodesOf, votersOf } from "../../cluster/supernodes.ts";
 import { formatTicket } from "../../cluster/ticket.ts";
 import type { Runtime, SuperNodeApi } from "../../ports.ts";
 import { type Account, type ClusterMap, type LeaveReply, type LeaveRequest, LeaveStep, Standing } from "../../wire/messages.ts";
+import type { SuperNodeRemoval } from "../admin-types.ts";
 import type { MapHolder } from "../cluster/map-holder.ts";
 import type { SuperNodes } from "../cluster/super-node.ts";
 
@@ -73,4 +75,28 @@ export async function removeAccount(ports: CommandPorts, name: string): Promise<
     async (server, ticket) => (await server.removeAccount({ name, ticket })).account,
     (before, after) => (named(after) === undefined ? named(before) : undefined),
   );
+}
+
+/** See Client.removeSuperNode. It needs no ticket, because a number is never used again. */
+export async function removeSuperNode(
+  { holder, superNodes }: CommandPorts,
+  number: number,
+  dryRun: boolean,
+): Promise<SuperNodeRemoval> {
+  if (!Number.isInteger(number) || number < 1 || number >= 2 ** 32)
+    throw new QdfsError("BAD_USAGE", `${number} is not the number of a SuperNode`);
+  await holder.refreshAnew();
+  const numbers = (): readonly number[] => superNodesOf(holder.map).map((member) => member.number);
+  const wasMember = numbers().includes(number);
+  if (wasMember && numbers().length === 1)
+    throw new QdfsError("WRONG_STATE", `sn-${number} is the last SuperNode. Start another one first: qdfs supernode --join`);
+  try {
+    const { remaining, voters } = await superNodes.call((server) => server.removeSuperNode({ number, dryRun }));
+    return { remaining: remaining.map((member) => member.number), voters };
+  } catch (error) {
+    // An earlier try has removed it, and its answer was lost.
+    if (dryRun || !wasMember || codeOf(error) !== "NOT_FOUND") throw error;
+    await holder.refreshAnew();
+    return { remaining: numbers().filter((other) => other !== number), voters: votersOf(holder.map).at(-1) ?? [] };
+  }
 }

@@ -5,6 +5,7 @@
 import { codeOf, messageOf } from "../../base/errors.ts";
 import { type NodeNumber, nodeName } from "../../base/ids.ts";
 import { isNewerMap } from "../../cluster/map.ts";
+import { hasSeveral, superNodeName, superNodesOf } from "../../cluster/supernodes.ts";
 import {
   answering,
   type FileObservations,
@@ -60,7 +61,11 @@ export async function examine(ports: ExaminePorts, filesMax: number, questions =
   const nodes = await Promise.all(
     map.nodes.map(async ({ number, grpc }) => [number, await server(nodeName(number), grpc)] as const),
   );
-  const supers = await Promise.all(map.supernodes.map((address) => server(`SuperNode ${address}`, address)));
+  const supers = await Promise.all(
+    superNodesOf(map).map(({ number, address }) =>
+      server(hasSeveral(map) ? superNodeName(number) : `SuperNode ${address}`, address),
+    ),
+  );
   const wallMs = ports.runtime.clock.wallMs();
   const known = { map, superNodes: supers, nodes: new Map<NodeNumber, ServerObservation>(nodes), status };
   const observations = {

@@ -53,7 +53,8 @@ export function Overview({ status }: { readonly status: Status }) {
   );
 }
 
-function Summary({ status: { headline, spare, partitions, quorum, stored, backedUpAtMs } }: { readonly status: Status }) {
+function Summary({ status }: { readonly status: Status }) {
+  const { headline, spare, partitions, quorum, superNodes, stored, backedUpAtMs } = status;
   const { n } = quorum;
   return (
     <dl class="facts">
@@ -73,6 +74,15 @@ function Summary({ status: { headline, spare, partitions, quorum, stored, backed
           <small>{formatShortPartitions(partitions)}</small>
         </dd>
       </div>
+      {superNodes !== null && (
+        <div>
+          <dt>SuperNodes</dt>
+          <dd class={superNodes.severity === "note" ? "" : superNodes.severity}>
+            {superNodes.leader}
+            <small>{superNodes.margin}</small>
+          </dd>
+        </div>
+      )}
       <div>
         <dt>Stored</dt>
         <dd>

@@ -6,6 +6,7 @@ import type { CLIENT, FaultKind, ServerName } from "./faults.ts";
 export type Undo = () => void;
 
 export interface ClusterUnderTest {
+  readonly supernodes: readonly ServerName[];
   /** The names of the DataNodes. */
   readonly nodes: readonly ServerName[];
   /** The DataNodes whose disks can be filled. */

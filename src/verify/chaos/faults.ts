@@ -8,7 +8,7 @@ import type { Random } from "../../ports.ts";
 /** All kinds of faults, with their lines in `qdfs help chaos`. */
 export const FAULTS = {
   kill: "a DataNode, sometimes several at once, is killed with SIGKILL and restarted",
-  "kill-supernode": "the same for the SuperNode",
+  "kill-supernode": "the same for a SuperNode; of several, sometimes for a majority",
   "kill-all": "the same for all servers at once",
   freeze: "a server is suspended with SIGSTOP, and continued",
   partition: "a server is cut off from all others",
@@ -29,7 +29,7 @@ export function isFaultKind(text: string): text is FaultKind {
   return Object.hasOwn(FAULTS, text);
 }
 
-/** `supernode`, or the name of a DataNode. */
+/** The name of a server. A sole SuperNode is `supernode`. */
 export type ServerName = string;
 export const SUPERNODE: ServerName = "supernode";
 /** The clients, as one end of a link. */
@@ -48,6 +48,7 @@ export interface Fault {
 
 export interface FaultPlanOptions {
   readonly kinds: readonly FaultKind[];
+  readonly supernodes: readonly ServerName[];
   readonly nodes: readonly ServerName[];
   /**
    * DataNodes whose stored bytes may be damaged, the same ones for the whole run. There are so few that at least one of W durable
@@ -135,21 +136,18 @@ function drawKind(kinds: readonly FaultKind[], random: Random): FaultKind {
 }
 
 function drawServers(kind: FaultKind, options: FaultPlanOptions, random: Random, pick: Pick): readonly ServerName[] {
-  const { nodes, rotting, fillable } = options;
+  const { supernodes, nodes, rotting, fillable } = options;
   switch (kind) {
-    case "kill": {
-      const shuffled = nodes.map((node) => ({ node, key: random.unit() })).sort((a, b) => a.key - b.key);
-      const drawn = random.unit();
-      return shuffled.slice(0, drawn < 0.75 ? 1 : drawn < 0.93 ? 2 : nodes.length).map(({ node }) => node);
-    }
+    case "kill":
+      return drawVictims(nodes, random);
     case "kill-supernode":
-      return [SUPERNODE];
+      return supernodes.length === 1 ? supernodes : drawVictims(supernodes, random);
     case "kill-all":
-      return [SUPERNODE, ...nodes];
+      return [...supernodes, ...nodes];
     case "cut":
     case "one-way": {
-      const to = pick([SUPERNODE, ...nodes, ...nodes]);
-      const others = [CLIENT, SUPERNODE, ...nodes, ...nodes].filter((end) => end !== to);
+      const to = pick([...supernodes, ...nodes, ...nodes]);
+      const others = [CLIENT, ...supernodes, ...nodes, ...nodes].filter((end) => end !== to);
       const from = pick(others);
       // Connections are only opened to servers. The answers to a client use the other direction of its link.
       return kind === "one-way" && random.unit() < 0.5 ? [to, from] : [from, to];
@@ -163,10 +161,17 @@ function drawServers(kind: FaultKind, options: FaultPlanOptions, random: Random,
     case "partition":
     case "delay":
     case "reset":
-      return [pick([SUPERNODE, ...nodes, ...nodes])];
+      return [pick([...supernodes, ...nodes, ...nodes])];
     case "clock":
-      return [pick([CLIENT, SUPERNODE, ...nodes])];
+      return [pick([CLIENT, ...supernodes, ...nodes])];
   }
+}
+
+/** Usually one, sometimes two, seldom all. */
+function drawVictims(servers: readonly ServerName[], random: Random): readonly ServerName[] {
+  const shuffled = servers.map((server) => ({ server, key: random.unit() })).sort((a, b) => a.key - b.key);
+  const drawn = random.unit();
+  return shuffled.slice(0, drawn < 0.75 ? 1 : drawn < 0.93 ? 2 : servers.length).map(({ server }) => server);
 }
 
 function drawLength(random: Random): number {

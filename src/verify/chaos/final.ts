@@ -5,6 +5,7 @@
 import { codeOf, messageOf } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
 import { sleep } from "../../base/sleep.ts";
+import { isLeaderless } from "../../cluster/supernodes.ts";
 import type { Runtime } from "../../ports.ts";
 import { NodeState } from "../../wire/messages.ts";
 import { valueIdOf } from "./contents.ts";
@@ -28,7 +29,9 @@ export async function whole(client: ChaosClient, runtime: Runtime, patienceMs: n
 
 async function whatIsWrong(client: ChaosClient): Promise<string | undefined> {
   try {
-    const { state, nodes, alarms } = await client.status();
+    const status = await client.status();
+    const { state, nodes, alarms, supernodes = [] } = status;
+    if (isLeaderless(status) || supernodes.some(({ up }) => !up)) return `the SuperNodes are not whole: ${alarms.join("; ")}`;
     const away = nodes.filter(({ node }) => node.state !== NodeState.UP).length;
     if (state === "ok" && away === 0 && nodes.every(({ catchingUp }) => catchingUp === 0)) return undefined;
     return `the cluster is ${state}: ${alarms.join("; ")}`;

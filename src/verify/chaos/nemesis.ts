@@ -7,7 +7,7 @@ import { sleep } from "../../base/sleep.ts";
 import { formatDuration } from "../../base/units.ts";
 import type { Random, Runtime } from "../../ports.ts";
 import type { ClusterUnderTest, Undo } from "./cluster.ts";
-import { type Fault, type FaultKind, type ServerName, SUPERNODE } from "./faults.ts";
+import type { Fault, FaultKind, ServerName } from "./faults.ts";
 
 /** If a server does not start, try again at this interval, and give up after START_PATIENCE_MS. */
 const START_AGAIN_MS = 500;
@@ -68,7 +68,9 @@ export class Nemesis {
     for (const wake of this.#wakers) wake();
     await Promise.all(this.#active);
     if (this.broken) throw this.#bugs[0];
-    await Promise.all([SUPERNODE, ...this.#ports.cluster.nodes].map((server) => this.#startAgain(server)));
+    await Promise.all(
+      [...this.#ports.cluster.supernodes, ...this.#ports.cluster.nodes].map((server) => this.#startAgain(server)),
+    );
     for (const server of this.#clockShiftMs.keys()) this.#ports.cluster.shiftClock(server, 0);
   }
 

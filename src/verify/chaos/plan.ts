@@ -1,11 +1,13 @@
 /** The checked settings of one chaos run. */
 import { QdfsError } from "../../base/errors.ts";
 import { parseCount, parseSeconds } from "../../base/units.ts";
+import { SUPERNODES_MAX } from "../../cluster/supernodes.ts";
 import { FAULTS, type FaultKind, isFaultKind } from "./faults.ts";
 
 export interface ChaosPlan {
   readonly seed: number;
   readonly durationMs: number;
+  readonly supernodes: number;
   readonly nodes: number;
   /** As on the command line. Undefined means the default. */
   readonly quorum: string | undefined;
@@ -19,6 +21,7 @@ export interface ChaosPlan {
 export interface PlanFlags {
   readonly seed?: string | undefined;
   readonly duration?: string | undefined;
+  readonly supernodes?: string | undefined;
   readonly nodes?: string | undefined;
   readonly quorum?: string | undefined;
   readonly faults?: string | undefined;
@@ -26,7 +29,7 @@ export interface PlanFlags {
   readonly rate?: string | undefined;
 }
 
-export const PLAN_DEFAULTS = { duration: "60s", nodes: "3", clients: "8", rate: "80" } as const;
+export const PLAN_DEFAULTS = { duration: "60s", supernodes: "1", nodes: "3", clients: "8", rate: "80" } as const;
 
 const SEED_MAX = 2 ** 32 - 1;
 const NODES_MAX = 16;
@@ -45,6 +48,7 @@ export function chaosPlanOf(flags: PlanFlags, drawnSeed: number): ChaosPlan {
   return {
     seed: flags.seed === undefined ? drawnSeed : parseCount(flags.seed, "--seed", 0, SEED_MAX),
     durationMs,
+    supernodes: parseCount(flags.supernodes ?? PLAN_DEFAULTS.supernodes, "--supernodes", 1, SUPERNODES_MAX),
     nodes: parseCount(flags.nodes ?? PLAN_DEFAULTS.nodes, "--nodes", 1, NODES_MAX),
     quorum: flags.quorum,
     faults: faultsOf(flags.faults),

@@ -6,8 +6,9 @@ import type { ChaosResult } from "./run.ts";
 export function reportOf(result: ChaosResult): readonly string[] {
   const { seed, durationSec, nodes, quorum, faults, faultsTotal, skipped, operations, recoverySec, check } = result;
   const made = Object.entries(faults).map(([kind, count]) => `${kind} ${count}`);
+  const several = result.supernodes > 1 ? `${result.supernodes} SuperNodes and ` : "";
   return [
-    `${durationSec.toFixed(1)} s of chaos on ${nodes} DataNodes, N=${quorum.n} W=${quorum.w} R=${quorum.r}, seed ${seed}`,
+    `${durationSec.toFixed(1)} s of chaos on ${several}${nodes} DataNodes, N=${quorum.n} W=${quorum.w} R=${quorum.r}, seed ${seed}`,
     `${formatCount(faultsTotal)} faults: ${made.join(", ")}`,
     ...(skipped.length === 0 ? [] : [`not possible here: ${skipped.join(", ")}`]),
     ...Object.entries(operations).map(

@@ -19,6 +19,7 @@ const RECOVERY_MS = 60_000;
 export interface ChaosResult {
   readonly seed: number;
   readonly durationSec: number;
+  readonly supernodes: number;
   readonly nodes: number;
   readonly quorum: { readonly n: number; readonly w: number; readonly r: number; readonly name: string };
   /** By kind. `skipped` lists the kinds that were not possible here. */
@@ -58,6 +59,7 @@ export async function runChaos(plan: ChaosPlan, ports: ChaosPorts): Promise<Chao
   const random = (part: number) => ports.seeded(plan.seed * 16 + part);
   const options = {
     kinds: plan.faults,
+    supernodes: cluster.supernodes,
     nodes: cluster.nodes,
     rotting: drawn(cluster.nodes, rottingMax(n, w), random(1)),
     fillable: cluster.fillable,
@@ -115,6 +117,7 @@ export async function runChaos(plan: ChaosPlan, ports: ChaosPorts): Promise<Chao
   return {
     seed: plan.seed,
     durationSec: Math.round(healedMs - startedMs) / 1000,
+    supernodes: cluster.supernodes.length,
     nodes: cluster.nodes.length,
     quorum: { n, w, r, name },
     faults,

@@ -12,6 +12,7 @@ import {
 const KINDS = Object.keys(FAULTS).filter(isFaultKind);
 const OPTIONS: FaultPlanOptions = {
   kinds: KINDS,
+  supernodes: ["supernode"],
   nodes: ["dn-1", "dn-2", "dn-3"],
   rotting: ["dn-2"],
   fillable: ["dn-3"],
@@ -62,4 +63,12 @@ test("a link has two different ends, one of them a server", () => {
     expect(new Set(servers).size).toBe(2);
     expect(servers.filter((end) => end !== "client").length).toBeGreaterThan(0);
   }
+});
+
+test("each of several SuperNodes is a target, and sometimes a majority is killed", () => {
+  const supernodes = ["sn-1", "sn-2", "sn-3"];
+  const faults = anHour(3, { ...OPTIONS, supernodes });
+  for (const kind of ["kill-supernode", "kill-all", "freeze", "partition", "cut", "one-way", "clock"])
+    expect(faults.flatMap((fault) => (fault.kind === kind ? fault.servers : []))).toEqual(expect.arrayContaining(supernodes));
+  expect(faults.some(({ kind, servers }) => kind === "kill-supernode" && servers.length === 2)).toBe(true);
 });

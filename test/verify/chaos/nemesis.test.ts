@@ -8,6 +8,7 @@ import { Nemesis } from "../../../src/verify/chaos/nemesis.ts";
 
 /** Records the faults, and rejects those that make no sense. */
 class FakeCluster implements ClusterUnderTest {
+  readonly supernodes = ["supernode"];
   readonly nodes = ["dn-1", "dn-2", "dn-3"];
   readonly fillable = ["dn-3"];
   readonly impossible = new Set<FaultKind>();
@@ -105,6 +106,7 @@ test("every fault of a long run is undone, and each kind occurs", async () => {
   const { runtime, cluster, nemesis, blamed } = scene();
   const options = {
     kinds: KINDS,
+    supernodes: cluster.supernodes,
     nodes: cluster.nodes,
     rotting: ["dn-1"],
     fillable: cluster.fillable,
