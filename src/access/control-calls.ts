@@ -7,6 +7,7 @@ import type { QdfsError } from "../base/errors.ts";
 import { type AccessRole, nodeName, type Path } from "../base/ids.ts";
 import { SECURITY_MODES } from "../cluster/accounts.ts";
 import { formatQuorum } from "../cluster/quorum-spec.ts";
+import { formatCode } from "../cluster/storage.ts";
 import { superNodeName } from "../cluster/supernodes.ts";
 import type { AuditEvent, Caller } from "../ports.ts";
 import { type AnswerOf, type CallName, methodOf, type RequestOf } from "../wire/calls.ts";
@@ -66,6 +67,11 @@ export const CONTROL_CALLS: { readonly [Name in CallName]: ControlCall<RequestOf
     roles: ADMINS,
     forLeader: true,
     command: (request) => (request.dryRun ? undefined : `quorum set ${formatQuorum(request)}`),
+  },
+  setStorage: {
+    roles: ADMINS,
+    forLeader: true,
+    command: (request) => (request.dryRun ? undefined : `storage set ${formatCode(request)}`),
   },
   enroll: { roles: ["newcomer"], forLeader: true },
   addAccount: { roles: ADMINS, forLeader: true, command: formatTokenCreate },

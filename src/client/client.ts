@@ -6,6 +6,8 @@ import type { NodeNumber } from "../base/ids.ts";
 import { ROOT } from "../base/path.ts";
 import { checkedDirectory, checkedName, markerOf } from "../base/register-name.ts";
 import { requireMember } from "../cluster/leave.ts";
+import { STORAGE_LEVEL, validateStorage } from "../cluster/storage-plan.ts";
+import { requireMembersKnow } from "../cluster/store-level.ts";
 import type { KnownAccount, Observations } from "../doctor/observations.ts";
 import type {
   Account,
@@ -20,6 +22,8 @@ import type {
   SecurityMode,
   SetQuorumReply,
   SetQuorumRequest,
+  SetStorageReply,
+  SetStorageRequest,
   SigningKey,
   StatusReply,
   StatusRequest,
@@ -278,6 +282,18 @@ export class Client implements FileClient {
    */
   async setQuorum(quorum: SetQuorumRequest): Promise<SetQuorumReply> {
     return await command(this.#ports, (server, ticket) => server.setQuorum({ ...quorum, ticket }));
+  }
+
+  /**
+   * Sets the erasure code; 0+0 for copies. The DataNodes then recode all chunks in the background.
+   * @throws QdfsError BAD_REQUEST; CLUSTER_WAITING: the DataNodes cannot hold the code; WRONG_STATE: a risk is not accepted, or a
+   * server is too old; STORAGE_FULL: there is no room for copies; CLUSTER_UNREACHABLE
+   */
+  async setStorage(storage: SetStorageRequest): Promise<SetStorageReply> {
+    validateStorage(storage);
+    await this.#ports.holder.refreshAnew();
+    requireMembersKnow(this.map, STORAGE_LEVEL, "the storage can be set"); // an older SuperNode does not know the call
+    return await command(this.#ports, (server, ticket) => server.setStorage({ ...storage, ticket }));
   }
 
   /** `partitions`: also count the files of each partition. `peers`: also say how quickly the DataNodes answer each other. */

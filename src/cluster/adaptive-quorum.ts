@@ -28,7 +28,7 @@ import type { PeerTimes } from "../wire/messages.ts";
 import { majority } from "./quorum-spec.ts";
 
 /** Copies that every acknowledged put has, whatever the load (or N, if that is less). */
-const ADAPTIVE_COPIES_MIN = 2;
+export const ADAPTIVE_COPIES_MIN = 2;
 
 export interface QuorumSize {
   readonly w: number;

@@ -13,6 +13,7 @@ import { withoutAccount } from "./accounts.ts";
 import { isReplica } from "./map.ts";
 import { begun, joiningIn, movesOf, redirectsOf } from "./moves.ts";
 import { deadOf, losesWrites, placeable, standingOf } from "./standing.ts";
+import { requireCodeFits } from "./storage-plan.ts";
 
 /** A partition that changes because of the step, and the number of new copies. */
 export interface Transfer {
@@ -82,6 +83,7 @@ export function withoutEmptyDead(map: ClusterMap): ClusterMap {
 function drainPlan(map: ClusterMap, node: Node): LeavePlan {
   if (standingOf(node) === Standing.DEAD) throw deadAlready(node);
   if (standingOf(node) !== Standing.DRAINING) requireEnough(map, node);
+  requireCodeFits(map, regarded(map, node.number, Standing.DRAINING), `without ${nodeName(node.number)}`);
   return planned(map, node, Standing.DRAINING);
 }
 

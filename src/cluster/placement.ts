@@ -52,7 +52,7 @@ const byScore = (a: Scored, b: Scored): number => a.score - b.score || a.node.nu
 
 const zoneOf = ({ zone }: PlacementNode): unknown => zone;
 /** Zones may divide a host, for example when racks are tried out on one machine. Then its parts count as separate hosts. */
-const hostOf = ({ number, zone, hostId = "" }: PlacementNode): unknown => (hostId === "" ? number : `${zone}\n${hostId}`);
+export const hostOf = ({ number, zone, hostId = "" }: PlacementNode): unknown => (hostId === "" ? number : `${zone}\n${hostId}`);
 
 /** The first node of every group, then the second of every group, and so on. Within a turn the order stays. */
 function inTurns(nodes: readonly Scored[], groupOf: (node: PlacementNode) => unknown): readonly Scored[] {

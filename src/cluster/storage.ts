@@ -3,10 +3,13 @@
  * the stripes at the replicas say (P40). Pure.
  */
 import type { NodeNumber } from "../base/ids.ts";
-import { KIB } from "../limits.ts";
+import { KIB, LOW_SPACE_BYTES } from "../limits.ts";
 import type { ClusterMap, Stripe } from "../wire/messages.ts";
 
 export type Code = Pick<Stripe, "k" | "m">;
+
+/** How long a replica keeps its copy beside a complete stripe, unless the operator says otherwise (P41). */
+export const DROP_COPIES_AFTER_MS = 3_600_000;
 
 /** Smaller shards cost more requests and flushes than they save bytes. */
 const SHARD_BYTES_MIN = 128 * KIB;
@@ -30,4 +33,14 @@ export function shardHoldersOf({ storage }: ClusterMap, partition: number): read
   if (!storage) return [];
   const places = storage.k + storage.m;
   return storage.holders.slice(partition * places, (partition + 1) * places);
+}
+
+/** As in "4+2"; "copies" for none, and for 0+0. */
+export function formatCode(code: Code | null | undefined): string {
+  return code?.k ? `${code.k}+${code.m}` : "copies";
+}
+
+/** The free space that a disk keeps while it goes back to copies. */
+export function roomToKeepBytes(usedBytes: number): number {
+  return Math.max(LOW_SPACE_BYTES, Math.ceil(usedBytes / 10));
 }

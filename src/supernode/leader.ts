@@ -2,6 +2,7 @@
  * What only the leader runs: all that changes the map, and all that it knows from heartbeats. It is built anew for each term, so
  * a take-over forgets what a restart forgets.
  */
+
 import { codeOf, type QdfsError } from "../base/errors.ts";
 import type { NodeNumber } from "../base/ids.ts";
 import { isUntouched } from "../cluster/snapshot.ts";
@@ -19,6 +20,7 @@ import { Monitoring } from "./monitoring/monitoring.ts";
 import { ChangeAges } from "./rebalancing/change-ages.ts";
 import { Leaving } from "./rebalancing/leaving.ts";
 import { LiveQuorum } from "./rebalancing/live-quorum.ts";
+import { LiveStorage } from "./rebalancing/live-storage.ts";
 import { QuorumController } from "./rebalancing/quorum-controller.ts";
 import { Rebalancer } from "./rebalancing/rebalancer.ts";
 import { SnapshotAge } from "./snapshot-age.ts";
@@ -34,6 +36,7 @@ export class Leader {
   readonly members: Members;
   readonly leaving: Leaving;
   readonly liveQuorum: LiveQuorum;
+  readonly liveStorage: LiveStorage;
   readonly #given: SuperNodeParts;
   readonly #shared: Assembled;
   readonly #leadership: Leadership;
@@ -79,6 +82,7 @@ export class Leader {
     const planned = { runtime, maps, totals: () => catalogue.totals(), rates: () => rebalancer.rates() };
     this.leaving = new Leaving({ ...planned, members: membership, replaceAfterMs: given.replaceAfterMs });
     this.liveQuorum = new LiveQuorum({ ...planned, progress: () => rebalancer.progress() });
+    this.liveStorage = new LiveStorage({ ...planned, heartbeat, tellAll });
     this.#quorumController = new QuorumController(runtime, { map: () => maps.map, heartbeat }, this.liveQuorum, given.adaptive);
   }
 

@@ -48,6 +48,8 @@ import type {
   SetQuorumReply,
   SetQuorumRequest,
   SetSecurityRequest,
+  SetStorageReply,
+  SetStorageRequest,
   SigningKeysReply,
   SigningKeysRequest,
   StatusReply,
@@ -302,6 +304,11 @@ export class SuperNode implements SuperNodeCalls {
   /** @throws QdfsError BAD_QUORUM, CLUSTER_WAITING (fewer DataNodes than n), STORAGE_FULL */
   async setQuorum(request: SetQuorumRequest): Promise<SetQuorumReply> {
     return await this.#leading().liveQuorum.set(request);
+  }
+
+  /** @throws QdfsError like LiveStorage.set */
+  async setStorage(request: SetStorageRequest): Promise<SetStorageReply> {
+    return await this.#leading().liveStorage.set(request);
   }
 
   /** @throws QdfsError NOT_ALLOWED, STORAGE_FULL */

@@ -911,6 +911,45 @@ export interface Storage {
   readonly holders: readonly NodeNumber[];
 }
 
+export interface SetStorageRequest {
+  /** k and m are 0 for copies */
+  readonly k: number;
+  readonly m: number;
+  /** absent: as it is, or an hour */
+  readonly dropCopiesAfterMs?: number;
+  /** only report the consequences */
+  readonly dryRun?: boolean;
+  /** continue although SetStorageReply.risk is not empty */
+  readonly acceptRisk?: boolean;
+  /** as in LeaveRequest */
+  readonly ticket?: string;
+}
+
+export interface SetStorageReply {
+  readonly before: StorageScheme;
+  /** from now on; with dry_run: what it would be */
+  readonly after: StorageScheme;
+  /** why the new code is weaker than it may seem, as text; empty: it is not */
+  readonly risk: string;
+  /** of all files */
+  readonly sizeBytes: number;
+}
+
+/** What copies or a code cost and survive in this cluster, once all chunks are stored that way. */
+export interface StorageScheme {
+  /** k and m are 0 for copies */
+  readonly k: number;
+  readonly m: number;
+  readonly dropCopiesAfterMs: number;
+  /** bytes on disks for each byte of a large file */
+  readonly space: number;
+  /** so many disks may be lost at once, whichever they are */
+  readonly survivesDisks: number;
+  /** zone | host | disk: the largest of these of which the cluster has several */
+  readonly domain: string;
+  readonly survivesDomains: number;
+}
+
 /**
  * What a DataNode has of erasure coding. As a replica, it counts chunks in a survey from time to time. A chunk has N replicas.
  */
@@ -2152,6 +2191,9 @@ export interface Messages {
   readonly Configuration: Configuration;
   readonly ClusterMap: ClusterMap;
   readonly Storage: Storage;
+  readonly SetStorageRequest: SetStorageRequest;
+  readonly SetStorageReply: SetStorageReply;
+  readonly StorageScheme: StorageScheme;
   readonly StorageReport: StorageReport;
   readonly SuperNodeMember: SuperNodeMember;
   readonly Leader: Leader;

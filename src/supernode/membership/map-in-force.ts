@@ -10,8 +10,10 @@
  *
  * The SuperNode of a secure cluster signs each map here, so that DataNodes can pass it on.
  */
+
 import { assert, codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import { withLevel } from "../../cluster/format-level.ts";
+import { withHolders } from "../../cluster/holders.ts";
 import { firstAssignment } from "../../cluster/placement.ts";
 import { withQuorumSince } from "../../cluster/quorum-in-force.ts";
 import type { Log, Runtime } from "../../ports.ts";
@@ -138,7 +140,7 @@ export class MapInForce {
   async #issue(next: ClusterMap): Promise<void> {
     const { runtime, store, majority, expect, onFatal } = this.#parts;
     const before = this.#map;
-    const complete = withLevel(withQuorumSince(withPartitions(next, expect), runtime.clock.wallMs()));
+    const complete = withLevel(withQuorumSince(withHolders(withPartitions(next, expect), before), runtime.clock.wallMs()));
     if (Bun.deepEquals(complete, before)) return;
     if (this.#stopped !== undefined) throw this.#stopped;
     assert(

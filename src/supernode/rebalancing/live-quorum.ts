@@ -8,6 +8,7 @@
  * the status says why. The cluster's own changes are taken back if a replica that they need fails, or if nothing has
  * moved for QUORUM_CHANGE_PATIENCE_MS.
  */
+
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import { sleep } from "../../base/sleep.ts";
 import type { QuorumSize } from "../../cluster/adaptive-quorum.ts";
@@ -17,6 +18,7 @@ import { isInForce } from "../../cluster/quorum-in-force.ts";
 import { ADAPTIVE, checkedQuorum, formatQuorum, type QuorumSpec } from "../../cluster/quorum-spec.ts";
 import { distinctSets } from "../../cluster/replica-sets.ts";
 import { placeable } from "../../cluster/standing.ts";
+import { requireCodeFits } from "../../cluster/storage-plan.ts";
 import { REBALANCE_LOOK_MS } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import type { CatalogueTotals, QuorumChangeEnd, QuorumChanger } from "../../supernode-ports.ts";
@@ -62,6 +64,7 @@ export class LiveQuorum implements QuorumChanger {
       const before = map.policy;
       const goesOn = asked.name === ADAPTIVE && before.name === ADAPTIVE && asked.n === before.n;
       const next = withQuorum(map, goesOn ? { ...asked, w: before.w, r: before.r } : asked);
+      requireCodeFits(map, next, `with ${formatQuorum(asked)}`);
       const reply = { before, after: next.policy, ...planOf(next, totals(), rates()) };
       return { map: request.dryRun ? map : next, reply };
     });

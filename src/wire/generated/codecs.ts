@@ -1842,6 +1842,83 @@ function writeStorage(w: DirectWriter, m: Message): void {
   if (m.dropCopiesAfterMs != null) w.uint32(24).uint64(m.dropCopiesAfterMs);
   if (m.holders?.length > 0) { w.uint32(34).fork(); for (const value of m.holders) w.uint32(value); w.ldelim(); }
 }
+function readSetStorageRequest(r: StrictReader, outer: number): Message {
+  const m: Message = { k: 0, m: 0, dryRun: false, acceptRisk: false, ticket: "" };
+  let time = 0;
+  while (r.pos < r.len) {
+    const tag = r.uint32();
+    switch (tag) {
+      case 8: m.k = r.uint32(); break;
+      case 16: m.m = r.uint32(); break;
+      case 24: m.dropCopiesAfterMs = r.uint64(); time += 1; break;
+      case 32: m.dryRun = r.bool(); break;
+      case 40: m.acceptRisk = r.bool(); break;
+      case 50: m.ticket = r.string(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  if (time > 1) throw new RangeError("more than one 'time'");
+  return m;
+}
+function writeSetStorageRequest(w: DirectWriter, m: Message): void {
+  if (m.k != null) w.uint32(8).uint32(m.k);
+  if (m.m != null) w.uint32(16).uint32(m.m);
+  if (m.dropCopiesAfterMs != null) w.uint32(24).uint64(m.dropCopiesAfterMs);
+  if (m.dryRun != null) w.uint32(32).bool(m.dryRun);
+  if (m.acceptRisk != null) w.uint32(40).bool(m.acceptRisk);
+  if (m.ticket != null) w.uint32(50).string(m.ticket);
+}
+function readSetStorageReply(r: StrictReader, outer: number): Message {
+  const m: Message = { before: null, after: null, risk: "", sizeBytes: 0 };
+  while (r.pos < r.len) {
+    const tag = r.uint32();
+    switch (tag) {
+      case 10: m.before = readStorageScheme(r, r.enter()); break;
+      case 18: m.after = readStorageScheme(r, r.enter()); break;
+      case 26: m.risk = r.string(); break;
+      case 32: m.sizeBytes = r.uint64(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  if (m.before === null) throw new RangeError("missing required 'before'");
+  if (m.after === null) throw new RangeError("missing required 'after'");
+  return m;
+}
+function writeSetStorageReply(w: DirectWriter, m: Message): void {
+  { w.uint32(10).fork(); writeStorageScheme(w, m.before); w.ldelim(); }
+  { w.uint32(18).fork(); writeStorageScheme(w, m.after); w.ldelim(); }
+  if (m.risk != null) w.uint32(26).string(m.risk);
+  if (m.sizeBytes != null) w.uint32(32).uint64(m.sizeBytes);
+}
+function readStorageScheme(r: StrictReader, outer: number): Message {
+  const m: Message = { k: 0, m: 0, dropCopiesAfterMs: 0, space: 0, survivesDisks: 0, domain: "", survivesDomains: 0 };
+  while (r.pos < r.len) {
+    const tag = r.uint32();
+    switch (tag) {
+      case 8: m.k = r.uint32(); break;
+      case 16: m.m = r.uint32(); break;
+      case 24: m.dropCopiesAfterMs = r.uint64(); break;
+      case 33: m.space = r.double(); break;
+      case 40: m.survivesDisks = r.uint32(); break;
+      case 50: m.domain = r.string(); break;
+      case 56: m.survivesDomains = r.uint32(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeStorageScheme(w: DirectWriter, m: Message): void {
+  if (m.k != null) w.uint32(8).uint32(m.k);
+  if (m.m != null) w.uint32(16).uint32(m.m);
+  if (m.dropCopiesAfterMs != null) w.uint32(24).uint64(m.dropCopiesAfterMs);
+  if (m.space != null) w.uint32(33).double(m.space);
+  if (m.survivesDisks != null) w.uint32(40).uint32(m.survivesDisks);
+  if (m.domain != null) w.uint32(50).string(m.domain);
+  if (m.survivesDomains != null) w.uint32(56).uint32(m.survivesDomains);
+}
 function readStorageReport(r: StrictReader, outer: number): Message {
   const m: Message = { mapVersion: 0, copyBytes: 0, waitingBytes: 0, codedBytes: 0, restoringBytes: 0, spares: [], unreadable: 0, moving: 0, waitsFor: "", shards: 0, shardBytes: 0, rebuiltBytes: 0, collectedBytes: 0, collectingWaitsFor: [] };
   while (r.pos < r.len) {
@@ -4178,6 +4255,9 @@ export const MESSAGES: { readonly [Name in MessageName]: MessageType<Messages[Na
   Configuration,
   ClusterMap,
   Storage: { read: readStorage, write: writeStorage },
+  SetStorageRequest: { read: readSetStorageRequest, write: writeSetStorageRequest },
+  SetStorageReply: { read: readSetStorageReply, write: writeSetStorageReply },
+  StorageScheme: { read: readStorageScheme, write: writeStorageScheme },
   StorageReport: { read: readStorageReport, write: writeStorageReport },
   SuperNodeMember: { read: readSuperNodeMember, write: writeSuperNodeMember },
   Leader: { read: readLeader, write: writeLeader },

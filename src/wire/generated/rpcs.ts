@@ -15,6 +15,7 @@ export const RPCS = {
   backup: { service: "SuperNode", method: "Backup", request: "BackupRequest", answer: "BackupReply" },
   leave: { service: "SuperNode", method: "Leave", request: "LeaveRequest", answer: "LeaveReply" },
   setQuorum: { service: "SuperNode", method: "SetQuorum", request: "SetQuorumRequest", answer: "SetQuorumReply" },
+  setStorage: { service: "SuperNode", method: "SetStorage", request: "SetStorageRequest", answer: "SetStorageReply" },
   enroll: { service: "SuperNode", method: "Enroll", request: "EnrollRequest", answer: "EnrollReply" },
   addAccount: { service: "SuperNode", method: "AddAccount", request: "AddAccountRequest", answer: "AccountReply" },
   removeAccount: { service: "SuperNode", method: "RemoveAccount", request: "RemoveAccountRequest", answer: "AccountReply" },

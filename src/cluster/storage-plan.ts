@@ -1,0 +1,103 @@
+/** What a way to store chunks costs and survives, and which changes of the cluster a code rules out. Pure. */
+import { QdfsError } from "../base/errors.ts";
+import { formatMany } from "../base/units.ts";
+import { DATA_SHARDS_MAX, PARITY_SHARDS_MAX } from "../limits.ts";
+import type { ClusterMap, SetStorageRequest, StorageScheme } from "../wire/messages.ts";
+import { isCode } from "../wire/stripe.ts";
+import { countDomains, type Domain, domainOf, fillablePlaces, largestDomain, whyCodeDoesNotFit } from "./domains.ts";
+import { withHolders } from "./holders.ts";
+import { DROP_COPIES_AFTER_MS, formatCode, isSameCode, shardHoldersOf } from "./storage.ts";
+import { withStoreLevel } from "./store-level.ts";
+
+/** The store level that knows `ClusterMap.storage`. */
+export const STORAGE_LEVEL = 1;
+export const DROP_COPIES_AFTER_MS_MAX = 365 * 24 * 3_600_000;
+
+type Wish = Pick<SetStorageRequest, "k" | "m" | "dropCopiesAfterMs">;
+
+/** @throws QdfsError BAD_REQUEST */
+export function validateStorage({ k, m, dropCopiesAfterMs }: Wish): void {
+  const isCopies = k === 0 && m === 0;
+  if (!isCopies && !(Number.isInteger(k) && Number.isInteger(m) && isCode({ k, m })))
+    throw new QdfsError(
+      "BAD_REQUEST",
+      `${k}+${m} is not an erasure code: it needs 2 to ${DATA_SHARDS_MAX} data shards, and 1 to ${PARITY_SHARDS_MAX} parity shards`,
+    );
+  if (dropCopiesAfterMs === undefined) return;
+  if (isCopies) throw new QdfsError("BAD_REQUEST", "without a code, no copies are dropped: leave out the time for that");
+  if (!Number.isInteger(dropCopiesAfterMs) || dropCopiesAfterMs < 0 || dropCopiesAfterMs > DROP_COPIES_AFTER_MS_MAX)
+    throw new QdfsError("BAD_REQUEST", "the time after which copies are dropped must be whole milliseconds, from 0 to 365 days");
+}
+
+/**
+ * The map with this code and its holders, or with copies.
+ * @throws QdfsError BAD_REQUEST; CLUSTER_WAITING: the members cannot hold the code; WRONG_STATE: one is too old
+ */
+export function withStorage(map: ClusterMap, wish: Wish): ClusterMap {
+  validateStorage(wish);
+  const { k, m, dropCopiesAfterMs = map.storage?.dropCopiesAfterMs ?? DROP_COPIES_AFTER_MS } = wish;
+  if (k === 0) return map.storage ? { ...map, storage: null } : map;
+  if (map.storage && isSameCode(wish, map.storage)) return { ...map, storage: { ...map.storage, dropCopiesAfterMs } };
+  const why = map.partitions.length === 0 ? map.waitingFor : whyCodeDoesNotFit(map, wish);
+  if (why !== undefined)
+    throw new QdfsError("CLUSTER_WAITING", `${why}; nothing was changed`, { need: k + m, got: fillablePlaces(map, wish) });
+  return withHolders({ ...withStoreLevel(map, STORAGE_LEVEL), storage: { k, m, dropCopiesAfterMs, holders: [] } });
+}
+
+/**
+ * Refuses a change after which more places of the code would wait. `what` begins the message, as in "without dn-3".
+ * @throws QdfsError CLUSTER_WAITING
+ */
+export function requireCodeFits(before: ClusterMap, after: ClusterMap, what: string): void {
+  const { storage } = after;
+  if (!storage) return;
+  const got = fillablePlaces(after, storage);
+  if (got >= fillablePlaces(before, storage)) return;
+  const advice = "Add DataNodes first, or choose another code with qdfs storage set";
+  throw new QdfsError(
+    "CLUSTER_WAITING",
+    `${what}, the erasure code does not fit: ${whyCodeDoesNotFit(after, storage)}. ${advice}`,
+    {
+      need: storage.k + storage.m,
+      got,
+    },
+  );
+}
+
+/** Heads, small files and the records of stripes have N copies with every code. So none survives more than copies do. */
+export function schemeOf(map: ClusterMap): StorageScheme {
+  const { n } = map.policy;
+  const { k = 0, m = 0, dropCopiesAfterMs = 0 } = map.storage ?? {};
+  const domain = largestDomain(map, 2);
+  const survives = (kind: Domain): number =>
+    Math.max(0, Math.min(n - 1, countDomains(map, kind) - 1, map.storage ? stripesSurvive(map, kind) : n));
+  const space = k === 0 ? n : (k + m) / k;
+  return { k, m, dropCopiesAfterMs, space, survivesDisks: survives("disk"), domain, survivesDomains: survives(domain) };
+}
+
+/** How many domains may be lost, whichever they are, so that all stripes keep k shards at their holders. */
+function stripesSurvive(map: ClusterMap, domain: Domain): number {
+  const domains = new Map(map.nodes.map((node) => [node.number, domainOf(node, domain)]));
+  const survived = map.partitions.map((_, partition) => {
+    const holders = shardHoldersOf(map, partition).filter((node) => domains.has(node));
+    const sizes = Array.from(Map.groupBy(holders, (node) => domains.get(node)).values(), ({ length }) => length);
+    let spare = holders.length - (map.storage?.k ?? 0);
+    return sizes
+      .sort((a, b) => b - a)
+      .findIndex((size) => {
+        spare -= size;
+        return spare < 0;
+      });
+  });
+  return Math.min(...survived);
+}
+
+/** Why the map's code is weaker than an operator may think. Empty: it is not. */
+export function riskOf({ storage, policy: { n } }: ClusterMap): string {
+  if (!storage || storage.m === n - 1) return "";
+  const code = formatCode(storage);
+  const disks = n === 1 ? "no disk" : formatMany(n - 1, "disk");
+  return storage.m < n - 1
+    ? `${code} survives the loss of ${formatMany(storage.m, "disk")}, and copies survive ${n - 1}. After such a loss, one damaged shard loses a file`
+    : `${code} survives the loss of ${disks}, not of ${storage.m}: with n=${n}, that is all that the names of files and the records of their shards survive`;
+}
