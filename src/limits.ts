@@ -138,6 +138,10 @@ export const CHUNK_STRAGGLE_MS = 1_000;
 export const CONTROL_CALL_MS = 5_000;
 /** If there is nothing new, a watch is answered after this long, well within CONTROL_CALL_MS. */
 export const WATCH_WAIT_MS = 2_500;
+/** If the catalogue of one of several SuperNodes is older than this, callers turn to another. */
+export const CATALOGUE_BEHIND_MS = 10_000;
+/** Erasures kept in a change log. A reader that is further behind misses the older ones. */
+export const ERASED_KEPT_MAX = 64 * KIB;
 /** Time between two heartbeats of a DataNode. */
 export const HEARTBEAT_MS = 500;
 /** A DataNode may vanish this often before it is held back (cluster/flap-damping.ts). */

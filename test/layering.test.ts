@@ -237,16 +237,19 @@ describe("imports", () => {
 
 describe("the parts of a server", () => {
   // A closure can reach a part that is built later, and no import shows such a cycle. A DataNode declares its own in `Upward`.
-  test.each(["src/datanode/assemble.ts", "src/supernode/assemble.ts"])("use only earlier parts in %s", (file) => {
-    const code = sources.find((source) => source.file === file)?.code ?? "";
-    const body = code.slice(code.indexOf("export function assemble"));
-    const parts = [...body.matchAll(/^ {2}const (\w+) = new /gm)];
-    expect(parts.length).toBeGreaterThan(10);
-    // Any mention counts, except as the name of a property or in a string.
-    const mention = (name = "") => new RegExp(`(?<![\\w"]|[^.]\\.)${name}(?![\\w:"])`);
-    const usedEarly = parts.filter(({ 1: name, index }) => mention(name).test(body.slice(0, index)));
-    expect(usedEarly.map(([, name]) => name)).toEqual([]);
-  });
+  test.each(["src/datanode/assemble.ts", "src/supernode/assemble.ts", "src/supernode/catalogue/assemble.ts"])(
+    "use only earlier parts in %s",
+    (file) => {
+      const code = sources.find((source) => source.file === file)?.code ?? "";
+      const body = code.slice(code.indexOf("export function assemble"));
+      const parts = [...body.matchAll(/^ {2}const (\w+) = new /gm)];
+      expect(parts.length).toBeGreaterThan(3);
+      // Any mention counts, except as the name of a property or in a string.
+      const mention = (name = "") => new RegExp(`(?<![\\w"]|[^.]\\.)${name}(?![\\w:"])`);
+      const usedEarly = parts.filter(({ 1: name, index }) => mention(name).test(body.slice(0, index)));
+      expect(usedEarly.map(([, name]) => name)).toEqual([]);
+    },
+  );
 });
 
 describe("what a DataNode should hold", () => {

@@ -139,6 +139,7 @@ export function audited<Name extends CallName, Answer>(
   work: () => Promise<Answer>,
 ): Promise<Answer> {
   const { audit, command } = CONTROL_CALLS[name];
+  if (name === "watch" && caller.grant?.role === "supernode") return work(); // they ask each other all the time (P31)
   const what = command?.(request);
   return withAuditEvent(caller, what === undefined ? audit?.(request) : { what }, work);
 }

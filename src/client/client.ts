@@ -75,6 +75,9 @@ import type {
   WatchOptions,
 } from "./types.ts";
 
+/** A second request for a backup would make a second one, so it waits until a take-over could have ended. */
+const BACKUP_HEDGE_MS = 2_500;
+
 export interface ClientPorts extends PutPorts {
   readonly superNodes: SuperNodes;
   /** See ConnectOptions. */
@@ -375,7 +378,7 @@ export class Client implements FileClient {
 
   /** The SuperNode's state as a file, for `qdfs restore-backup`. @throws QdfsError CLUSTER_UNREACHABLE, STORAGE_FULL */
   async backup(): Promise<BackupReply> {
-    return await this.#ports.superNodes.call((server) => server.backup());
+    return await this.#ports.superNodes.call((server) => server.backup(), { hedgeMs: BACKUP_HEDGE_MS });
   }
 
   /**

@@ -10,11 +10,21 @@ export function distinctSets(map: ClusterMap): readonly ReplicaSet[] {
   const sets = new Map<string, ReplicaSet>();
   for (const configuration of map.partitions) {
     for (const set of configuration.sets) {
-      const key = `${[...set.nodes].sort((a, b) => a - b).join()} ${set.w} ${set.r}`;
+      const key = keyOf(set);
       if (!sets.has(key)) sets.set(key, set);
     }
   }
   const list = [...sets.values()];
   distinct.set(map, list);
   return list;
+}
+
+/** Whether every partition has the same replicas and quorums in both maps. */
+export function haveSameSets(one: ClusterMap, other: ClusterMap): boolean {
+  const keys = ({ partitions }: ClusterMap): string => partitions.map(({ sets }) => sets.map(keyOf).join("+")).join(";");
+  return keys(one) === keys(other);
+}
+
+function keyOf({ nodes, w, r }: ReplicaSet): string {
+  return `${[...nodes].sort((a, b) => a - b).join()} ${w} ${r}`;
 }

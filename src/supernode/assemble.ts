@@ -5,6 +5,7 @@
  * * When a new map is in force, the parts are told (`KnownMap.onChange`).
  * * If the disk fails or another SuperNode has replaced this one, `onFatal` stops all parts.
  */
+
 import { codeOf } from "../base/errors.ts";
 import type { NodeNumber } from "../base/ids.ts";
 import type { Retention } from "../cluster/retention.ts";
@@ -12,14 +13,7 @@ import { PROBE_MS } from "../limits.ts";
 import type { ControlDialer, Credentials, LamportCounter, Runtime, SessionDialer } from "../ports.ts";
 import type { CatalogueStore, MapStore } from "../supernode-ports.ts";
 import type { ClusterMap, HeartbeatRequest } from "../wire/messages.ts";
-import { Catalogue } from "./catalogue/catalogue.ts";
-import { CatalogueSettler } from "./catalogue/catalogue-settler.ts";
-import { ageMs } from "./catalogue/freshness.ts";
-import { Listing } from "./catalogue/listing.ts";
-import { ListingWait } from "./catalogue/listing-wait.ts";
-import { LogFollowers } from "./catalogue/log-followers.ts";
-import { Watching } from "./catalogue/watching.ts";
-import { Housekeeping } from "./housekeeping.ts";
+import { assembleCatalogue } from "./catalogue/assemble.ts";
 import type { ClusterKeyHolder } from "./membership/accounts.ts";
 import { KnownMap } from "./membership/known-map.ts";
 import type { MapInForceParts } from "./membership/map-in-force.ts";
@@ -84,7 +78,6 @@ export type Assembled = ReturnType<typeof assemble>;
 /** `leader`: undefined while this SuperNode stands by. */
 export function assemble(parts: SuperNodeParts, leader: () => Leading | undefined) {
   const { runtime, catalogue: store, dialer, control, diskId, onFatal } = parts;
-  const startedMs = runtime.clock.monotonicMs();
   const known = new KnownMap(runtime.log, parts.maps, parts.sign?.(parts.map) ?? parts.map, onFatal);
   const map = (): ClusterMap => known.map;
   const nodes = new DialedNodes(map, dialer, runtime, parts.checkMap);
@@ -102,38 +95,16 @@ export function assemble(parts: SuperNodeParts, leader: () => Leading | undefine
     await Promise.all(known.map.nodes.map(({ number }) => ask(number)));
   };
 
-  const heartbeat = (node: NodeNumber) => leader()?.lastHeartbeat(node);
-  const isHeard = (node: NodeNumber): boolean => heartbeat(node) !== undefined;
-  const catalogue = new Catalogue(runtime, store, map);
-  const watching = new Watching(runtime, catalogue, store);
-  const settler = new CatalogueSettler(runtime, catalogue, nodes);
-  const listingWait = new ListingWait(runtime, catalogue, nodes);
-  const listing = new Listing(
-    store,
-    listingWait,
-    map,
-    () => ageMs(runtime.clock, catalogue, known.map, startedMs),
-    () => known.map.nodes.flatMap(({ number }) => heartbeat(number)?.garbage ?? []),
-  );
-  const followers = new LogFollowers({ runtime, nodes, catalogue, listingWait, generationGuard, isHeard });
-  const listed = { store, catalogue, settler, listingWait, followers };
-  const housekeeping = new Housekeeping({ runtime, ...listed, onMaintenance: () => leader()?.lookAtChanges() });
+  const lists = assembleCatalogue({
+    ...{ runtime, store, nodes, control, generationGuard, learn },
+    others: () => peers.others().map(({ address }) => address),
+    heartbeat: (node) => leader()?.lastHeartbeat(node),
+    onMaintenance: () => leader()?.lookAtChanges(),
+  });
 
   known.onChange(() => {
     parts.onMap?.(known.map);
-    followers.followMembers();
+    lists.followMap();
   });
-  return {
-    known,
-    nodes,
-    generationGuard,
-    peers,
-    askDataNodes,
-    catalogue,
-    watching,
-    listingWait,
-    listing,
-    followers,
-    housekeeping,
-  };
+  return { known, nodes, generationGuard, peers, askDataNodes, lists };
 }

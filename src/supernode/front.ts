@@ -12,9 +12,10 @@ import { codeOf, QdfsError } from "../base/errors.ts";
 import type { Path } from "../base/ids.ts";
 import type { Caller, Handlers, Log } from "../ports.ts";
 import { type AnswerOf, forEachCall, type RequestOf, SUPERNODE_CALLS, type SuperNodeCall } from "../wire/calls.ts";
-import type { ForwardReply, ForwardRequest, ListReply } from "../wire/messages.ts";
+import type { ClusterMap, ForwardReply, ForwardRequest, ListReply } from "../wire/messages.ts";
 import { answerForwarded, forwarded } from "./forwarding.ts";
 import type { LastSeenAccounts } from "./membership/last-seen.ts";
+import { Tickets } from "./tickets.ts";
 import { statusWithoutNames, withoutNames } from "./without-names.ts";
 
 /** The calls that a SuperNode answers once it serves. The front answers the others itself. */
@@ -25,6 +26,7 @@ export type ServedCall = (typeof SERVED_CALLS)[number];
 export type SuperNodeCalls = Handlers<ServedCall> & {
   /** False while it stands by. */
   readonly leads: boolean;
+  readonly map: ClusterMap;
   /** @throws QdfsError SUPERSEDED: no leader answers; or the leader's error */
   passOn(request: ForwardRequest): Promise<ForwardReply>;
   metrics(): string;
@@ -74,6 +76,9 @@ export class SuperNodeFront {
   /** The highest map version that DataNodes reported, by the incarnation of the SuperNode that they follow. */
   readonly reported = new Map<string, number>();
 
+  /** For each call whose requests have had one. */
+  readonly #tickets: { [Name in ServedCall]?: Tickets<AnswerOf<Name>> } = {};
+
   /** What the ports of the SuperNode offer. */
   readonly calls: Handlers<SuperNodeCall> = {
     ...forEachCall(
@@ -122,7 +127,17 @@ export class SuperNodeFront {
     }
   }
 
-  async #handle<Name extends ServedCall>(name: Name, request: RequestOf<Name>, caller: Caller): Promise<AnswerOf<Name>> {
+  /** The repeat of a command gets the first answer, and is not audited again (P46). */
+  #handle<Name extends ServedCall>(name: Name, request: RequestOf<Name>, caller: Caller): Promise<AnswerOf<Name>> {
+    const carryOut = (): Promise<AnswerOf<Name>> => this.#carryOut(name, request, caller);
+    if (!this.#superNode?.leads || !("ticket" in request)) return carryOut();
+    const byCall: { [Call in Name]?: Tickets<AnswerOf<Call>> } = this.#tickets;
+    const tickets = byCall[name] ?? new Tickets<AnswerOf<Name>>();
+    byCall[name] = tickets;
+    return tickets.once(this.#superNode.map, request.ticket, carryOut);
+  }
+
+  async #carryOut<Name extends ServedCall>(name: Name, request: RequestOf<Name>, caller: Caller): Promise<AnswerOf<Name>> {
     const filter: Filters[Name] = this.#filters[name];
     const pass = (): Promise<AnswerOf<Name>> => {
       const superNode: Handlers<ServedCall> = this.#served();

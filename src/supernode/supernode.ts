@@ -140,8 +140,7 @@ export class SuperNode implements SuperNodeCalls {
     });
     leader?.monitoring.started(VERSION);
     leader?.start();
-    this.#parts.followers.followMembers();
-    this.#parts.housekeeping.start();
+    this.#parts.lists.start();
     this.#voting.start();
     if (leader === undefined) void this.#sendFlags();
   }
@@ -203,8 +202,7 @@ export class SuperNode implements SuperNodeCalls {
     this.endWatches();
     this.#leader?.stop();
     this.#voting.stop();
-    this.#parts.followers.stop();
-    this.#parts.housekeeping.stop();
+    this.#parts.lists.stop();
   }
 
   /**
@@ -238,30 +236,30 @@ export class SuperNode implements SuperNodeCalls {
 
   /** @throws QdfsError BAD_PATH, NOT_FOUND (no such DataNode) */
   async list(request: ListRequest): Promise<ListReply> {
-    return await this.#parts.listing.list(request);
+    return await this.#parts.lists.listing.list(request);
   }
 
   async names(request: NamesRequest): Promise<NamePage> {
-    return await this.#parts.listing.names(request);
+    return await this.#parts.lists.listing.names(request);
   }
 
   /** @throws QdfsError like Watching.watch */
   async watch(request: WatchRequest): Promise<WatchReply> {
-    return await this.#parts.watching.watch(request);
+    return await this.#parts.lists.watching.watch(request);
   }
 
   /** Watchers would keep a server that is stopping from closing its connections. */
   endWatches(): void {
-    this.#parts.watching.stop();
+    this.#parts.lists.watching.stop();
   }
 
   /** @throws QdfsError BAD_PATH */
   async usage(request: UsageRequest): Promise<UsageReply> {
-    return await this.#parts.listing.usage(request);
+    return await this.#parts.lists.listing.usage(request);
   }
 
   async status(request: StatusRequest): Promise<StatusReply> {
-    const incomplete = request.eventual ? "" : await this.#parts.listingWait.untilComplete();
+    const incomplete = request.eventual ? "" : await this.#parts.lists.listingWait.untilComplete();
     return this.#status(incomplete, request);
   }
 
@@ -275,7 +273,8 @@ export class SuperNode implements SuperNodeCalls {
 
   #status(incomplete: string, request?: StatusRequest): StatusReply {
     const { runtime, catalogue, backups, isExposed, alarms } = this.#given;
-    const { followers, peers } = this.#parts;
+    const { lists, peers } = this.#parts;
+    const { followers } = lists;
     const { map } = this;
     const status = statusReply(
       {
@@ -395,6 +394,6 @@ export class SuperNode implements SuperNodeCalls {
 
   /** The text of /metrics. */
   metrics(): string {
-    return gauges(this.#status(""), this.map, this.#parts.catalogue.pendingFiles);
+    return gauges(this.#status(""), this.map, this.#parts.lists.catalogue.pendingFiles);
   }
 }

@@ -1,6 +1,6 @@
 /** Which of several gateways notifies a webhook. Time is virtual. */
 import { beforeEach, expect, test } from "bun:test";
-import { type ProgressByBucket, Turn } from "../../src/s3/webhooks/turn.ts";
+import { encodeTurn, type ProgressByBucket, Turn } from "../../src/s3/webhooks/turn.ts";
 import { MemoryCluster } from "../datanode/memory-cluster.ts";
 
 const NEVER = new AbortController().signal;
@@ -63,4 +63,17 @@ test("it goes on while the cluster cannot store anything, and keeps its turn aft
   expect(await cluster.until(first.keep(at("log-9")))).toBe(true);
   await cluster.until(first.leave(at("log-9")));
   expect(await cluster.until(second.take(NEVER))).toEqual(at("log-9"));
+});
+
+test("the positions of very many buckets give up as few bookmarks as they must to fit", () => {
+  const progress = { since: "a-1_b-2", position: "a-3_b-4" };
+  const cursors = { one: progress, two: progress };
+  const wholeBytes = encodeTurn("g", cursors, Infinity).length;
+  const without = (bytes) => {
+    const { places } = JSON.parse(Buffer.from(encodeTurn("g", cursors, wholeBytes - bytes)).toString());
+    return Object.values(places).flatMap(({ since, position }) => [since, position]);
+  };
+  expect(without(0)).toEqual(["a-1_b-2", "a-3_b-4", "a-1_b-2", "a-3_b-4"]);
+  expect(without(8)).toEqual(["a-1", "a-3_b-4", "a-1", "a-3_b-4"]);
+  expect(without(9)).toEqual(["a-1", "a-3", "a-1", "a-3_b-4"]);
 });

@@ -123,7 +123,7 @@ export class MembersCluster {
       const hello = () => ({ clusterId: map.clusterId, node: 0, version: "test" });
       const dialer = new MemorySessionDialer(this.network, runtime.endpoint, runtime, counter, hello);
       const sign = (issued: ClusterMap) => signed(this.#noted(issued));
-      const stores = { maps, events, catalogue: new MemoryCatalogueStore() };
+      const stores = { maps, events, catalogue: new MemoryCatalogueStore(this.#starts.toString(16)) };
       const settings = { diskId, isEncrypted, retention, sign, checkMap, onFatal };
       const superNode = new SuperNode({ runtime, ...stores, dialer, control, counter, map, ...settings });
       await superNode.start(address);

@@ -112,7 +112,8 @@ interface Reader {
 async function run(steps: readonly (readonly [what: number, which: number])[]): Promise<void> {
   const store = new MemoryCatalogueStore();
   const runtime = new FakeRuntime();
-  const watching = new Watching(runtime, { watch: () => () => undefined }, store, 2);
+  const bookmarks = { isAlone: true, atEnd: () => [] };
+  const watching = new Watching({ runtime, catalogue: { watch: () => () => undefined }, store, bookmarks }, 2);
   const files = new Map<string, Model>(PATHS.map((path) => [path, { counter: 0, chain: 0, last: 0, kept: [] }]));
   const written = new Set<string>();
   const end = async () => (await watching.watch({ prefix: "/", after: "" })).position;

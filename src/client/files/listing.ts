@@ -1,11 +1,12 @@
 import { type NodeNumber, nodeNamed, type Path } from "../../base/ids.ts";
-import { LIST_PAGE_MAX } from "../../limits.ts";
+import { CATALOGUE_BEHIND_MS, LIST_PAGE_MAX } from "../../limits.ts";
 import { type ListEntry, ListKind } from "../../wire/messages.ts";
 import type { SuperNodes } from "../cluster/super-node.ts";
 import type { ListOptions } from "../types.ts";
 
-export function isIncomplete({ incomplete }: { readonly incomplete: string }): boolean {
-  return incomplete !== "";
+/** Whether another SuperNode may know more. */
+export function isIncomplete({ incomplete, ageMs = 0 }: { readonly incomplete: string; readonly ageMs?: number }): boolean {
+  return incomplete !== "" || ageMs > CATALOGUE_BEHIND_MS;
 }
 
 /**

@@ -1,9 +1,11 @@
 /** Notifies one webhook of what happens in all buckets that ask for it, whenever it is this gateway's turn. */
+
 import { codeOf } from "../../base/errors.ts";
 import { LineLimit } from "../../base/line-limit.ts";
 import { inParallel } from "../../base/parallel.ts";
 import { ROOT } from "../../base/path.ts";
 import { pause } from "../../base/sleep.ts";
+import { withoutBookmarks } from "../../cluster/position.ts";
 import { BucketNotifier, type NotifierParts, WARNED_MS } from "./bucket-notifier.ts";
 import { rulesFor } from "./rules.ts";
 import { BEAT_MS, type Progress, type ProgressByBucket, Turn } from "./turn.ts";
@@ -149,7 +151,8 @@ class BucketNotifiers {
     if (settings === "unknown" || this.#isEnded) return;
     const since = rulesFor(webhook.name, settings?.notifications)[0]?.since;
     const cursor = this.#cursors.get(bucket);
-    if (since === cursor?.since && (since === undefined || this.#notifiers.has(bucket))) return;
+    const goesOn = cursor !== undefined && since !== undefined && withoutBookmarks(cursor.since) === withoutBookmarks(since);
+    if (goesOn && this.#notifiers.has(bucket)) return;
     void this.#notifiers.get(bucket)?.end();
     this.#notifiers.delete(bucket);
     this.#cursors.delete(bucket);
@@ -160,7 +163,7 @@ class BucketNotifiers {
       if (more !== undefined) runtime.log.warn(message, { webhook: webhook.name, bucket, ...more });
       return;
     }
-    const { position } = cursor?.since === since ? cursor : { position: since };
+    const { position } = goesOn ? cursor : { position: since };
     this.#cursors.set(bucket, { since, position });
     this.#notifiers.set(bucket, new BucketNotifier(this.#parts, bucket, position));
   }

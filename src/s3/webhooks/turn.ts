@@ -6,6 +6,7 @@
  * was frozen may go on for a moment, although another one has taken over. Then the webhook gets some notifications twice. But it
  * misses none: a gateway replaces only positions that it has read, so they never go back, and none is skipped.
  */
+
 import { codeOf, QdfsError } from "../../base/errors.ts";
 import { webhookName } from "../../base/register-name.ts";
 import { pause } from "../../base/sleep.ts";
@@ -13,6 +14,7 @@ import { lostRace } from "../../buckets/unchanged.ts";
 import { storedId } from "../../buckets/versions.ts";
 import type { Client } from "../../client/client.ts";
 import type { ExpectedVersion } from "../../client/types.ts";
+import { withoutBookmarks } from "../../cluster/position.ts";
 import type { Runtime } from "../../ports.ts";
 
 /** How often the register is written, and how often others read it. */
@@ -123,11 +125,32 @@ export class Turn {
   }
 
   async #write(gateway: string, cursors: ProgressByBucket, before: ExpectedVersion | undefined): Promise<void> {
-    const bytes = new TextEncoder().encode(JSON.stringify({ gateway, places: cursors }));
+    const bytes = encodeTurn(gateway, cursors, this.#client.map.policy.inlineLimitBytes);
     const condition = before === undefined ? { ifAbsent: true } : { ifVersion: before };
     const { version, random } = await this.#client.put(this.#register, bytes, { ...condition, timeoutMs: BEAT_MS });
     this.#written = { version, random };
   }
+}
+
+/**
+ * Gateways may not store chunks. If the bookmarks (P31) of very many buckets do not fit, those in `since` go first, because it is
+ * only compared. Then those of positions go, as many as necessary. Only their own SuperNode can continue these.
+ */
+export function encodeTurn(gateway: string, cursors: ProgressByBucket, bytesMax: number): Uint8Array {
+  const places = Object.fromEntries(
+    Object.entries(cursors).map(([bucket, { since, position }]) => [bucket, { since, position }]),
+  );
+  const encode = (): Uint8Array => new TextEncoder().encode(JSON.stringify({ gateway, places }));
+  let excessBytes = encode().length - bytesMax;
+  for (const field of ["since", "position"] as const) {
+    for (const progress of Object.values(places)) {
+      if (excessBytes <= 0) return encode();
+      const shorter = withoutBookmarks(progress[field]);
+      excessBytes -= progress[field].length - shorter.length;
+      progress[field] = shorter;
+    }
+  }
+  return encode();
 }
 
 /** @throws QdfsError CORRUPT */

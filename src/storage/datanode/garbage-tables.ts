@@ -4,15 +4,12 @@
 import { NO_BYTES } from "../../base/bytes.ts";
 import type { Path } from "../../base/ids.ts";
 import type { Erasure, NodeWrites, StoredChange } from "../../datanode-ports.ts";
-import { KIB } from "../../limits.ts";
+import { ERASED_KEPT_MAX } from "../../limits.ts";
 import type { Ballot } from "../../wire/messages.ts";
 import type { OwnedChunk } from "../../wire/owned-chunk.ts";
 import type { Database } from "../sqlite/sqlite.ts";
 import { storedBallot, storedCount } from "../stored-values.ts";
 import type { ErasedRow, NodeStatements } from "./node-schema.ts";
-
-/** Erasures kept in a change log. A reader that is further behind misses the older ones. */
-const ERASED_KEPT_MAX = 64 * KIB;
 
 export class GarbageTables {
   readonly #database: Database;

@@ -1,5 +1,6 @@
 /** The SuperNode's stores in memory, for tests and the simulator. */
 
+import { sha256 } from "../../base/checksum.ts";
 import type { Path } from "../../base/ids.ts";
 import { isAtOrBelow, isMarker, isOwn, markerOf, unmarked } from "../../base/register-name.ts";
 import { compareUtf8 } from "../../base/utf8-order.ts";
@@ -24,7 +25,7 @@ import type {
 } from "../../supernode-ports.ts";
 import type { ClusterEvent, EventsRequest, NameEntry, StoredVote } from "../../wire/messages.ts";
 import { type ClusterMap, Kind, type ListEntry, ListKind } from "../../wire/messages.ts";
-import { firstAfter, type Logged, noteErased, noteListed, type Steps, sequenceOf } from "../catalogue-log.ts";
+import { firstAfter, type LogDraft, type Logged, noteErased, noteListed, type Steps, sequenceOf } from "../catalogue-log.ts";
 import { namePage, nameRange } from "../name-page.ts";
 
 export class MemoryMapStore implements MapStore {
@@ -82,7 +83,12 @@ export class MemoryCatalogueStore implements CatalogueStore {
   readonly #steps = new Map<Path, Steps>();
   readonly #cursors = new Map<string, number>();
   readonly #heard = new Map<string, Heard>();
-  #log = { id: "0", sequence: 1, erased: 0 };
+  #log: LogDraft;
+
+  /** `logId`: hex digits. The catalogues of one cluster need different ones, as real ones have. */
+  constructor(logId = "0") {
+    this.#log = { id: logId, sequence: 1, erased: 0 };
+  }
 
   apply({ files, erased, cursors, heard }: CatalogueWrites): void {
     for (const listed of files) {
@@ -168,7 +174,9 @@ export class MemoryCatalogueStore implements CatalogueStore {
 
   clear(): void {
     this.#files.clear();
+    this.#steps.clear();
     this.#cursors.clear();
+    this.#log = { id: sha256(Buffer.from(this.#log.id)).slice(-16), sequence: 1, erased: 0 };
   }
 
   maintain(): void {}

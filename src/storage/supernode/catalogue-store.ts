@@ -207,6 +207,7 @@ export class SqliteCatalogueStore implements CatalogueStore {
     this.#totals.clear();
     this.#cursors.clear();
     this.#log = newLog();
+    this.#database.syncNow(); // the reason for a rebuild may not be seen again
   }
 
   maintain(): void {

@@ -12,8 +12,10 @@ import { BoundedCache } from "../../base/bounded-cache.ts";
 import { codeOf } from "../../base/errors.ts";
 import type { NodeNumber, Path } from "../../base/ids.ts";
 import { isMultipart, isOwn, isRegisterName } from "../../base/register-name.ts";
-import { configurationOf, partitionOf } from "../../cluster/map.ts";
-import { CHANGES_MAX, KIB } from "../../limits.ts";
+import { configurationOf, isReplica, partitionOf } from "../../cluster/map.ts";
+import { deadOf } from "../../cluster/standing.ts";
+import { hasSeveral } from "../../cluster/supernodes.ts";
+import { CHANGES_MAX, ERASED_KEPT_MAX, KIB } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import { compareBallots, formatBallot, isAbsent } from "../../register/ballot.ts";
 import type { CatalogueStore, CatalogueWrites, Heard, ListedFile } from "../../supernode-ports.ts";
@@ -48,12 +50,53 @@ export class Catalogue {
   readonly #heard = new Map<string, Heard>();
   readonly #watchers = new Set<() => void>();
   #committedMs: number;
+  /** The last map that `followMap` has seen. */
+  #followed: ClusterMap;
+  /** Why the next commit must begin anew; empty: it need not. */
+  #outdated = "";
+  /** Whether it was empty when this process started, or was emptied since. */
+  beganEmpty: boolean;
 
   constructor(runtime: Runtime, store: CatalogueStore, map: () => ClusterMap) {
     this.#runtime = runtime;
     this.#committedMs = runtime.clock.monotonicMs();
     this.#store = store;
     this.#map = map;
+    this.#followed = map();
+    this.beganEmpty = store.totals().size === 0 && map().nodes.every(({ diskId }) => store.cursor(diskId) === 0);
+  }
+
+  /** Changes when the catalogue begins anew. */
+  get id(): string {
+    return this.#store.log.id;
+  }
+
+  /**
+   * Called with each new map. A DataNode that is gone has taken its log along, perhaps with erasures that we have not read. Not
+   * so if we were there to see it drained or declared dead (P30).
+   */
+  followMap(): void {
+    const [before, map] = [this.#followed, this.#map()];
+    this.#followed = map;
+    const wasLeaving = (number: NodeNumber): boolean =>
+      before.nodes.some((node) => node.number === number) &&
+      (deadOf(before).has(number) || !before.partitions.some((configuration) => isReplica(configuration, number)));
+    if ((map.gone ?? []).slice(before.gone?.length).every(({ number }) => wasLeaving(number))) return;
+    this.#outdate("DataNodes were removed while this SuperNode was away");
+  }
+
+  /** It may show files that were erased. A sole SuperNode keeps it nevertheless, because no other could list meanwhile. */
+  #outdate(why: string): void {
+    if (hasSeveral(this.#map())) this.#outdated = why;
+  }
+
+  /** @throws QdfsError like `commit` */
+  #beginAnew(): void {
+    this.#store.clear();
+    this.#runtime.log.warn("this SuperNode makes a new list of all files", { why: this.#outdated });
+    for (const held of [this.#logs, this.#pending, this.#ready, this.#erased, this.#recent, this.#moved]) held.clear();
+    this.#outdated = "";
+    this.beganEmpty = true;
   }
 
   /** The state of a disk's log. On first use it begins at the stored cursor. */
@@ -78,6 +121,7 @@ export class Catalogue {
     this.#hear(batch);
     for (const change of batch.changes) {
       if (change.sequence <= before) continue; // already read
+      if (change.erased) log.erasures += 1;
       if (isOwn(change.path) && !isMultipart(change.path)) continue;
       if (!isRegisterName(change.path)) {
         this.#runtime.log.warn("ignored a change with an invalid path", { node, path: change.path });
@@ -91,6 +135,9 @@ export class Catalogue {
       if (!this.#report(change.path, node, ballot, change.chosen, change.head)) continue;
       log.push(change.sequence, change.path, ballot);
     }
+    // All erasures that the log keeps were news to us, so it may have dropped more. Those cannot concern a first reading.
+    const isFirst = this.beganEmpty && log.coveredAtMs === undefined;
+    if (log.erasures >= ERASED_KEPT_MAX && !isFirst) this.#outdate("more files were erased than the change logs remember");
     const complete = batch.changes.length < CHANGES_MAX;
     log.readThrough(batch.through, batch.current, complete, this.#runtime.clock.monotonicMs());
   }
@@ -153,6 +200,7 @@ export class Catalogue {
    */
   commit(): void {
     this.#committedMs = this.#runtime.clock.monotonicMs();
+    if (this.#outdated !== "") this.#beginAnew();
     if (this.#ready.size + this.#erased.size > 0) {
       const listed = [...this.#ready].flatMap((pending) => pending.listable ?? []);
       // Version 0 means that the file was never written. Such a head only holds recorded refusals (P13).

@@ -24,6 +24,8 @@ export class FollowedLog {
   resolved: number;
   /** When an answer last reached the end of the log, monotonic; undefined: not since this process started. */
   coveredAtMs: number | undefined;
+  /** Erasures that were read since then. */
+  erasures = 0;
   /** Entries that were read and are not known to be resolved, by sequence number, from #first on. */
   #waiting: Waiting[] = [];
   #first = 0;
@@ -48,6 +50,7 @@ export class FollowedLog {
     if (!complete || through < current) return;
     this.covered = Math.max(this.covered, current);
     this.coveredAtMs = nowMs;
+    this.erasures = 0;
   }
 
   /** Moves `resolved` past all resolved entries. Returns true if it has moved. */

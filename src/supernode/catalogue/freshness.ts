@@ -1,22 +1,52 @@
-/** How old an eventual listing may be. */
+/** How far the catalogue is behind the DataNodes. */
 
 import type { NodeNumber } from "../../base/ids.ts";
 import { distinctSets } from "../../cluster/replica-sets.ts";
+import { CATALOGUE_BEHIND_MS } from "../../limits.ts";
 import type { Clock } from "../../ports.ts";
 import { chosenNeed, upToDateSince } from "../../register/quorum.ts";
 import type { ClusterMap } from "../../wire/messages.ts";
 import type { Catalogue } from "./catalogue.ts";
 
-/**
- * The age of the catalogue: it shows every put that had returned this long ago. For every replica set, N-W+1 logs were
- * read to their end since then, and no change that was read has waited longer. A log that was not read since the start
- * counts from `startedMs`.
- */
-export function ageMs(clock: Clock, catalogue: Catalogue, map: ClusterMap, startedMs: number): number {
-  const nowMs = clock.monotonicMs();
-  const diskOf = new Map(map.nodes.map((node) => [node.number, node.diskId]));
-  let sinceMs = Math.min(nowMs, catalogue.pendingSinceMs ?? nowMs);
-  const readMs = (node: NodeNumber) => catalogue.log(diskOf.get(node) ?? "").coveredAtMs ?? startedMs;
-  for (const set of distinctSets(map)) sinceMs = Math.min(sinceMs, upToDateSince(set, chosenNeed, readMs) ?? startedMs);
-  return Math.ceil(nowMs - sinceMs);
+export class Freshness {
+  readonly #clock: Clock;
+  readonly #catalogue: Catalogue;
+  readonly #map: () => ClusterMap;
+  readonly #startedMs: number;
+
+  constructor(clock: Clock, catalogue: Catalogue, map: () => ClusterMap) {
+    this.#clock = clock;
+    this.#catalogue = catalogue;
+    this.#map = map;
+    this.#startedMs = clock.monotonicMs();
+  }
+
+  /**
+   * The age of an eventual listing: it shows every put that had returned this long ago. The logs were read since then, and no
+   * change that was read has waited longer. A log that was not read since the start counts from the start.
+   */
+  get ageMs(): number {
+    const nowMs = this.#clock.monotonicMs();
+    return Math.ceil(nowMs - Math.min(this.#catalogue.pendingSinceMs ?? nowMs, this.#readSinceMs(this.#startedMs)));
+  }
+
+  /** False while a catalogue that began empty has not read enough logs to their end. */
+  get isBuilt(): boolean {
+    return !this.#catalogue.beganEmpty || this.#readSinceMs(-Infinity) > -Infinity;
+  }
+
+  /** False while it is catching up, or is cut off from too many DataNodes. */
+  get isCurrent(): boolean {
+    return this.#clock.monotonicMs() - this.#readSinceMs(-Infinity) < CATALOGUE_BEHIND_MS;
+  }
+
+  /** Since this time, N-W+1 logs of every replica set were read to their end. `neverMs`: the time of a log that was not. */
+  #readSinceMs(neverMs: number): number {
+    const map = this.#map();
+    const diskOf = new Map(map.nodes.map((node) => [node.number, node.diskId]));
+    const readMs = (node: NodeNumber) => this.#catalogue.log(diskOf.get(node) ?? "").coveredAtMs ?? neverMs;
+    let sinceMs = this.#clock.monotonicMs();
+    for (const set of distinctSets(map)) sinceMs = Math.min(sinceMs, upToDateSince(set, chosenNeed, readMs) ?? neverMs);
+    return sinceMs;
+  }
 }

@@ -10,17 +10,23 @@
  *
  * Listings that arrive before a round begins share that round, because the argument only needs the questions to be asked
  * later than the listings arrive. Only one round asks at a time. Listings that arrive meanwhile share the next one.
+ *
+ * One of several SuperNodes may have an old map, and the files may have moved on. So it also asks each replica for a newer map,
+ * and begins again if the sets differ (P30).
  */
+
 import { codeOf, messageOf } from "../../base/errors.ts";
 import { type NodeNumber, nodeName } from "../../base/ids.ts";
 import { andList } from "../../base/text.ts";
 import { followNeed } from "../../cluster/generation.ts";
 import { isAnotherIncarnation } from "../../cluster/lineage.ts";
-import { distinctSets } from "../../cluster/replica-sets.ts";
+import { isNewerMap } from "../../cluster/map.ts";
+import { distinctSets, haveSameSets } from "../../cluster/replica-sets.ts";
+import { hasSeveral } from "../../cluster/supernodes.ts";
 
 import type { Cancel, Runtime } from "../../ports.ts";
 import { chosenNeed, type Need } from "../../register/quorum.ts";
-import type { ReplicaSet, SequenceAt } from "../../wire/messages.ts";
+import type { ClusterMap, ReplicaSet, SequenceAt } from "../../wire/messages.ts";
 import type { Nodes } from "../membership/nodes.ts";
 import type { Catalogue } from "./catalogue.ts";
 
@@ -37,19 +43,27 @@ export const LISTING_ANSWER_MS = 1_000;
  */
 const logNeed: Need = (set) => Math.max(chosenNeed(set), set.nodes.length - followNeed(set) + 1);
 
+/** The same for one of several SuperNodes. They also meet the barrier of every change of replicas (P16), so one knows of it. */
+const memberLogNeed: Need = (set) => Math.max(logNeed(set), Math.min(set.r, set.w));
+
+/** Takes a newer map that a DataNode has sent, unless it is that of a rival. */
+type Learn = (map: ClusterMap) => void;
+
 export class ListingWait {
   readonly #runtime: Runtime;
   readonly #catalogue: Catalogue;
   readonly #nodes: Nodes;
+  readonly #learn: Learn;
   #onWait: () => void = () => undefined;
   #asking: Round | undefined;
   #next: Promise<string> | undefined;
   #waiting = 0;
 
-  constructor(runtime: Runtime, catalogue: Catalogue, nodes: Nodes) {
+  constructor(runtime: Runtime, catalogue: Catalogue, nodes: Nodes, learn: Learn) {
     this.#runtime = runtime;
     this.#catalogue = catalogue;
     this.#nodes = nodes;
+    this.#learn = learn;
   }
 
   /** `run` is called when a listing begins to wait. */
@@ -75,12 +89,21 @@ export class ListingWait {
     await this.#asking?.asked;
     await new Promise<void>((resolve) => this.#runtime.timers.soon(resolve));
     this.#next = undefined;
-    const round = new Round(this.#runtime, this.#catalogue, this.#nodes);
+    const { clock } = this.#runtime;
+    const endMs = clock.monotonicMs() + LISTING_WAIT_MS;
+    for (let leftMs = LISTING_WAIT_MS; leftMs > 0; leftMs = endMs - clock.monotonicMs()) {
+      const missing = await this.#run(new Round(this.#runtime, this.#catalogue, this.#nodes, this.#learn), leftMs);
+      if (missing !== undefined) return missing;
+    }
+    return "the replicas have changed again and again: recent writes may be missing";
+  }
+
+  async #run(round: Round, waitMs: number): Promise<string | undefined> {
     this.#asking = round;
     this.#waiting += 1;
     this.#onWait();
     try {
-      return await round.run();
+      return await round.run(waitMs);
     } finally {
       this.#waiting -= 1;
       if (this.#asking === round) this.#asking = undefined;
@@ -94,7 +117,11 @@ class Round {
   readonly #runtime: Runtime;
   readonly #catalogue: Catalogue;
   readonly #nodes: Nodes;
+  readonly #learn: Learn;
+  readonly #map: ClusterMap;
+  readonly #catalogueId: string;
   readonly #sets: readonly ReplicaSet[];
+  readonly #need: Need;
   readonly #marks = new Map<NodeNumber, SequenceAt>();
   /**
    * For each node, how far its log had been read when it first reached the mark. A log lists each file once, so the entry of
@@ -103,24 +130,29 @@ class Round {
   readonly #throughs = new Map<NodeNumber, number>();
   readonly #open = new Set<NodeNumber>();
   #endAsking: () => void = () => undefined;
-  #finish: (missing: string) => void = () => undefined;
+  #finish: (missing: string | undefined) => void = () => undefined;
 
-  constructor(runtime: Runtime, catalogue: Catalogue, nodes: Nodes) {
+  constructor(runtime: Runtime, catalogue: Catalogue, nodes: Nodes, learn: Learn) {
     this.#runtime = runtime;
     this.#catalogue = catalogue;
     this.#nodes = nodes;
-    this.#sets = distinctSets(nodes.map());
+    this.#learn = learn;
+    this.#map = nodes.map();
+    this.#catalogueId = catalogue.id;
+    this.#sets = distinctSets(this.#map);
+    this.#need = hasSeveral(this.#map) ? memberLogNeed : logNeed;
     this.asked = new Promise((resolve) => {
       this.#endAsking = resolve;
     });
   }
 
-  async run(): Promise<string> {
+  /** Resolves with what may be missing. Undefined: it must begin again. */
+  async run(waitMs: number): Promise<string | undefined> {
     let cancel: Cancel = () => undefined;
     let unwatch: () => void = () => undefined;
-    const missing = await new Promise<string>((resolve) => {
+    const missing = await new Promise<string | undefined>((resolve) => {
       this.#finish = resolve;
-      cancel = this.#runtime.timers.after(LISTING_WAIT_MS, () => resolve(this.#missing()));
+      cancel = this.#runtime.timers.after(waitMs, () => resolve(this.#missing()));
       unwatch = this.#catalogue.watch(() => this.#check());
       for (const number of new Set(this.#sets.flatMap((set) => set.nodes))) void this.#ask(number);
       this.#check();
@@ -135,13 +167,25 @@ class Round {
     this.#open.add(number);
     try {
       const { sequence } = await this.#nodes.callStarting(number, { sequence: {} }, LISTING_ANSWER_MS);
-      if (sequence && this.#isOurs(number, sequence)) this.#marks.set(number, sequence);
+      const counts = !hasSeveral(this.#map) || (await this.#sharesSets(number));
+      if (counts && sequence && this.#isOurs(number, sequence)) this.#marks.set(number, sequence);
     } catch (error) {
       if (codeOf(error) === undefined) throw error;
       this.#runtime.log.debug(`${nodeName(number)} did not report how far its change log reaches`, { error: messageOf(error) });
     }
     this.#open.delete(number);
     this.#check();
+  }
+
+  /** Takes the node's map if it is newer. If that has other replica sets, this round ends. */
+  async #sharesSets(number: NodeNumber): Promise<boolean> {
+    const newer = await this.#nodes.newerMap(number, LISTING_ANSWER_MS);
+    if (newer !== undefined) this.#learn(newer);
+    const map = this.#nodes.map();
+    if (newer !== undefined && isNewerMap(newer, map)) return false;
+    if (map === this.#map || haveSameSets(this.#map, map)) return true;
+    this.#finish(undefined);
+    return false;
   }
 
   /** False for a node that follows another SuperNode. It may lack writes that went where the other SuperNode's maps say. */
@@ -152,6 +196,7 @@ class Round {
   }
 
   #check(): void {
+    if (this.#catalogue.id !== this.#catalogueId) this.#finish(undefined);
     const answered = (number: NodeNumber) => this.#marks.has(number);
     if (this.#open.size === 0 || this.#reached(answered)) this.#endAsking();
     if (this.#reached((number) => this.#takenIn(number))) this.#finish("");
@@ -177,12 +222,12 @@ class Round {
   }
 
   #reached(counts: (number: NodeNumber) => boolean): boolean {
-    return this.#sets.every((set) => set.nodes.filter(counts).length >= logNeed(set));
+    return this.#sets.every((set) => set.nodes.filter(counts).length >= this.#need(set));
   }
 
   /** What a listing may lack if it is made now, as text. */
   #missing(): string {
-    const short = this.#sets.filter((set) => set.nodes.filter((number) => this.#takenIn(number)).length < logNeed(set));
+    const short = this.#sets.filter((set) => set.nodes.filter((number) => this.#takenIn(number)).length < this.#need(set));
     const numbers = [...new Set(short.flatMap((set) => set.nodes))].sort((a, b) => a - b);
     const silent = numbers.filter((number) => !this.#marks.has(number));
     const heard = numbers.filter((number) => this.#marks.has(number));

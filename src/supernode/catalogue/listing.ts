@@ -1,7 +1,9 @@
 /** `ls`, `trash` and `du`: pages of the catalogue. They wait until it shows every put that returned before (P20). */
+
 import type { Path } from "../../base/ids.ts";
 import { checkedDirectory, isMarker } from "../../base/register-name.ts";
 import { partitionsOf, requireMember } from "../../cluster/leave.ts";
+import { hasSeveral } from "../../cluster/supernodes.ts";
 import { LIST_PAGE_MAX } from "../../limits.ts";
 import type { CatalogueFile, CatalogueStore } from "../../supernode-ports.ts";
 import type { Garbage, NamePage, NamesRequest } from "../../wire/messages.ts";
@@ -15,6 +17,7 @@ import {
   type UsageReply,
   type UsageRequest,
 } from "../../wire/messages.ts";
+import type { Freshness } from "./freshness.ts";
 import type { ListingWait } from "./listing-wait.ts";
 import { reclaimable } from "./reclaimable.ts";
 
@@ -22,7 +25,7 @@ export class Listing {
   readonly #store: CatalogueStore;
   readonly #listingWait: ListingWait;
   readonly #map: () => ClusterMap;
-  readonly #ageMs: () => number;
+  readonly #freshness: Freshness;
   readonly #garbage: () => readonly Garbage[];
 
   /** `garbage`: as reported by the DataNodes. */
@@ -30,13 +33,13 @@ export class Listing {
     store: CatalogueStore,
     listingWait: ListingWait,
     map: () => ClusterMap,
-    ageMs: () => number,
+    freshness: Freshness,
     garbage: () => readonly Garbage[] = () => [],
   ) {
     this.#store = store;
     this.#listingWait = listingWait;
     this.#map = map;
-    this.#ageMs = ageMs;
+    this.#freshness = freshness;
     this.#garbage = garbage;
   }
 
@@ -46,7 +49,7 @@ export class Listing {
     const map = this.#map();
     const partitions = request.node === 0 ? undefined : new Set(partitionsOf(map, requireMember(map, request.node).number));
     const incomplete = await this.#complete(request.eventual);
-    const ageMs = request.eventual ? this.#ageMs() : 0;
+    const ageMs = request.eventual ? this.#freshness.ageMs : 0;
     const { recursive, kind, after } = request;
     const limit = Math.min(request.limit || LIST_PAGE_MAX, LIST_PAGE_MAX);
     const page = this.#store.list({ prefix, recursive, kind, after, limit, ...(partitions && { partitions }) });
@@ -64,6 +67,8 @@ export class Listing {
 
   /** Waits for all entries that the listing must have. Resolves with what it will lack; "": nothing. */
   async #complete(eventual: boolean): Promise<string> {
+    // The client will ask another SuperNode, instead of taking the first part of a new catalogue for all files.
+    if (eventual && hasSeveral(this.#map()) && !this.#freshness.isBuilt) return await this.#listingWait.untilComplete();
     return eventual ? "" : await this.#listingWait.untilComplete();
   }
 

@@ -104,7 +104,8 @@ export class LogFollower {
     const node = this.#nodes.node(this.#number);
     if (node === undefined) throw new QdfsError("NODE_UNREACHABLE", `${nodeName(this.#number)} is not a member`);
     if (this.#catalogue.isFull(node.diskId)) return "later"; // wait until some changes are listed
-    const after = this.#catalogue.log(node.diskId).through;
+    const log = this.#catalogue.log(node.diskId);
+    const after = log.through;
     // The first request is answered at once, because a listing needs to know how far the log reaches.
     const waitMs = this.#inTouch ? CHANGES_WAIT_MS : 0;
     const body = { changes: { after, limit: CHANGES_MAX, waitMs, heads: true } };
@@ -115,6 +116,7 @@ export class LogFollower {
     this.#checkDisk(node, changes.diskId);
     this.#noteGeneration(changes.generation, changes.life ?? "");
     if (this.#stopped) return "later";
+    if (log !== this.#catalogue.log(node.diskId)) return "now"; // the catalogue has begun anew
     if (changes.current < after) {
       this.#rolledBack(node, changes.current, after);
       return "now";

@@ -3,15 +3,11 @@
  * nothing.
  *
  * The SuperNode remembers nothing about its readers. An answer is one page, and the position in it says all that is needed for
- * the next one. So a slow reader costs nothing, and may stay away for a long time. A position is `LOG-SEQUENCE` when everything
- * was read, and `LOG-SEQUENCE-BASE-TOLD` on the way there:
+ * the next one (cluster/position.ts). So a slow reader costs nothing, and may stay away for a long time. All entries are about
+ * chosen heads, because nothing else is listed (P20).
  *
- * * LOG is the id of the log. It changes when the catalogue is rebuilt. The reader is then notified of a gap, and starts over.
- * * SEQUENCE: the log was read up to here. All entries are about chosen heads, because nothing else is listed (P20).
- * * BASE: the end of the log when everything was last read. Entries move to the end with each new version. So a file that was at
- *   90 may be at 130 when the reader reaches 120. The reader has certainly seen the versions up to BASE, and gets the others.
- * * TOLD: a file that was deleted and erased (P14) leaves the log. If this happens before the reader reaches its deletion, the
- *   reader is notified of a gap. For entries up to TOLD, it has already been notified, or it started later.
+ * A position in another log is continued from its bookmark for ours (P31). Without one, the reader is notified of a gap, and
+ * starts over. That happens when the catalogue was rebuilt.
  *
  * One thing leaves no trace: a file that was written, deleted and erased while no SuperNode ran, for longer than the trash keeps
  * it.
@@ -19,26 +15,23 @@
 
 import { QdfsError } from "../../base/errors.ts";
 import { checkedDirectory, isAtOrBelow } from "../../base/register-name.ts";
+import { bookmarkAt, caughtUp, findBookmark, formatPosition, type Position, parsePosition } from "../../cluster/position.ts";
 import { WATCH_WAIT_MS } from "../../limits.ts";
 import type { Cancel, Runtime } from "../../ports.ts";
 import type { CatalogueFile, CatalogueStore, ListedChange } from "../../supernode-ports.ts";
 import type { WatchedFile, WatchReply, WatchRequest } from "../../wire/messages.ts";
 import { Kind } from "../../wire/messages.ts";
+import type { Bookmarks } from "./bookmarks.ts";
 import type { Catalogue } from "./catalogue.ts";
+import type { Freshness } from "./freshness.ts";
 
 /** Entries of the log in one answer. */
 const PAGE_MAX = 1_000;
 /** How many requests may wait at once. Each commit of the catalogue that has something new wakes them all. */
 const WATCHERS_MAX = 1_000;
 
-interface Position {
-  readonly log: string;
-  readonly sequence: number;
-  readonly base: number;
-  readonly told: number;
-}
-
 interface Page {
+  readonly log: string;
   readonly after: number;
   readonly base: number;
   /** The end of the log. */
@@ -46,15 +39,21 @@ interface Page {
   readonly changes: readonly ListedChange[];
 }
 
-const POSITION = /^([0-9a-f]{1,16})-(\d{1,16})(?:-(\d{1,16})-(\d{1,16}))?$/;
-
 const REBUILT =
   "the SuperNode has made a new list of all files. All versions that are kept follow again, but deletions may be missing";
 const ERASED = "some files that were deleted since then are not in the trash any more. Their deletions are missing";
 
+export interface WatchingParts {
+  readonly runtime: Runtime;
+  readonly catalogue: Pick<Catalogue, "watch">;
+  readonly store: CatalogueStore;
+  readonly freshness: Pick<Freshness, "isBuilt" | "isCurrent">;
+  readonly bookmarks: Pick<Bookmarks, "isAlone" | "atEnd" | "mayContinue">;
+}
+
 export class Watching {
+  readonly #parts: WatchingParts;
   readonly #runtime: Runtime;
-  readonly #catalogue: Pick<Catalogue, "watch">;
   readonly #store: CatalogueStore;
   readonly #pageMax: number;
   /** Ends the waits in progress. */
@@ -63,43 +62,73 @@ export class Watching {
   #page: Page | undefined;
   #isOver = false;
 
-  constructor(runtime: Runtime, catalogue: Pick<Catalogue, "watch">, store: CatalogueStore, pageMax = PAGE_MAX) {
-    this.#runtime = runtime;
-    this.#catalogue = catalogue;
-    this.#store = store;
+  constructor(parts: WatchingParts, pageMax = PAGE_MAX) {
+    this.#parts = parts;
+    this.#runtime = parts.runtime;
+    this.#store = parts.store;
     this.#pageMax = pageMax;
   }
 
   /**
    * Answers when there is something new, or after WATCH_WAIT_MS.
-   * @throws QdfsError BAD_PATH, BAD_USAGE, OVERLOADED, SHUTTING_DOWN
+   * @throws QdfsError BAD_PATH, BAD_USAGE, OVERLOADED, SHUTTING_DOWN; CLUSTER_WAITING: ask another SuperNode
    */
   async watch({ prefix, after }: WatchRequest): Promise<WatchReply> {
+    const { bookmarks } = this.#parts;
     const directory = checkedDirectory(prefix);
-    const { id, sequence } = this.#store.log;
-    if (after === "") return nothing(caughtUp(id, sequence));
-    const start: Position = { log: id, sequence: 0, base: 0, told: sequence };
-    let cursor = after === "start" ? start : parsePosition(after);
-    if (cursor.log !== id || cursor.sequence > sequence) return nothing(start, REBUILT);
+    if (after === "" || after === "start") this.#require("isBuilt");
+    if (after === "") return nothing(caughtUp(this.#store.log.id, this.#store.log.sequence, bookmarks.atEnd([])));
+    let place = after === "start" ? this.#start() : parsePosition(after);
     const endMs = this.#runtime.clock.monotonicMs() + WATCH_WAIT_MS;
     for (;;) {
       if (this.#isOver) throw new QdfsError("SHUTTING_DOWN", "the SuperNode is stopping");
       const log = this.#store.log;
-      if (log.erased > Math.max(cursor.sequence, cursor.told)) return nothing({ ...cursor, told: log.sequence }, ERASED);
-      const page = this.#read(cursor);
+      if (place.log !== log.id) return this.#takeOver(place);
+      if (place.sequence > log.sequence) return nothing(this.#start(), REBUILT);
+      if (log.erased > Math.max(place.sequence, place.told)) return nothing({ ...place, told: log.sequence }, ERASED);
+      const page = this.#read(place);
       const isEnd = page.changes.length < this.#pageMax;
-      const next = isEnd ? caughtUp(id, page.end) : { ...cursor, sequence: page.changes.at(-1)?.sequence ?? cursor.sequence };
+      const next = isEnd
+        ? caughtUp(log.id, page.end, bookmarks.atEnd(place.bookmarks))
+        : { ...place, sequence: page.changes.at(-1)?.sequence ?? place.sequence };
       const found = page.changes.filter(({ file }) => isAtOrBelow(file.path, directory));
       const leftMs = endMs - this.#runtime.clock.monotonicMs();
       if (found.length > 0 || !isEnd || leftMs <= 0) {
+        if (found.length === 0 && isEnd) this.#require("isCurrent"); // otherwise the reader would wait here for ever
         const files = found.map((change, at) =>
-          watchedFile(change, cursor, at === found.length - 1 ? next : { ...cursor, sequence: change.sequence }),
+          watchedFile(change, place, at === found.length - 1 ? next : { ...place, sequence: change.sequence }),
         );
-        return { files, position: textOf(next), gap: "" };
+        return { files, position: formatPosition(next), gap: "" };
       }
-      cursor = next;
+      place = next;
       await this.#change(leftMs);
     }
+  }
+
+  #start(): Position {
+    const { id, sequence } = this.#store.log;
+    return { log: id, sequence: 0, base: 0, told: sequence, bookmarks: [] };
+  }
+
+  /** Where a reader of another log goes on in ours. @throws QdfsError CLUSTER_WAITING */
+  #takeOver(place: Position): WatchReply {
+    this.#require("isCurrent");
+    const { id, sequence } = this.#store.log;
+    const ours = findBookmark(place.bookmarks, id);
+    if (ours !== undefined && ours.sequence <= sequence) {
+      const left = place.base === 0 ? [] : [bookmarkAt(place.log, place.base)];
+      return nothing(caughtUp(id, ours.sequence, [...left, ...place.bookmarks.filter((bookmark) => bookmark !== ours)]));
+    }
+    if (ours === undefined && this.#parts.bookmarks.mayContinue(place))
+      throw new QdfsError("CLUSTER_WAITING", "only another SuperNode knows this position");
+    return nothing(this.#start(), REBUILT);
+  }
+
+  /** @throws QdfsError CLUSTER_WAITING: the catalogue is not in this state, and that of another SuperNode may be */
+  #require(state: "isBuilt" | "isCurrent"): void {
+    const { bookmarks, freshness } = this.#parts;
+    if (bookmarks.isAlone || freshness[state]) return;
+    throw new QdfsError("CLUSTER_WAITING", "a SuperNode has not read the latest changes from enough DataNodes");
   }
 
   /** Ends all waits, and refuses new ones. */
@@ -108,12 +137,12 @@ export class Watching {
     for (const end of [...this.#waiting]) end();
   }
 
-  #read({ sequence: after, base }: Position): Page {
+  #read({ log, sequence: after, base }: Position): Page {
     const end = this.#store.log.sequence;
     const known = this.#page;
-    if (known !== undefined && known.after === after && known.base === base && known.end === end) return known;
+    if (known?.log === log && known.after === after && known.base === base && known.end === end) return known;
     const changes = after === end ? [] : this.#store.changes(after, base, this.#pageMax);
-    this.#page = { after, base, end, changes };
+    this.#page = { log, after, base, end, changes };
     return this.#page;
   }
 
@@ -128,7 +157,7 @@ export class Watching {
       wake = resolve;
       this.#waiting.add(wake);
       cancel = this.#runtime.timers.after(waitMs, resolve);
-      unwatch = this.#catalogue.watch(() => {
+      unwatch = this.#parts.catalogue.watch(() => {
         if (this.#store.log.sequence > end) resolve();
       });
     });
@@ -141,7 +170,16 @@ export class Watching {
 /** The facts about a file for a reader at this position. `next`: where the reader continues. */
 function watchedFile({ file, first }: ListedChange, { base }: Position, next: Position): WatchedFile {
   const { path, version, tombstone: deleted, writtenAtMs, by } = file;
-  return { path, version, first: base === 0 ? 0 : first, deleted, writtenAtMs, by, ...contentOf(file), position: textOf(next) };
+  return {
+    path,
+    version,
+    first: base === 0 ? 0 : first,
+    deleted,
+    writtenAtMs,
+    by,
+    ...contentOf(file),
+    position: formatPosition(next),
+  };
 }
 
 /** For a deletion, the catalogue has the facts of what was deleted. */
@@ -151,24 +189,5 @@ function contentOf({ tombstone, writtenAtMs, sizeBytes, modifiedAtMs, checksum, 
 }
 
 function nothing(next: Position, gap = ""): WatchReply {
-  return { files: [], position: textOf(next), gap };
-}
-
-function caughtUp(log: string, sequence: number): Position {
-  return { log, sequence, base: sequence, told: sequence };
-}
-
-function textOf({ log, sequence, base, told }: Position): string {
-  const isCaughtUp = base === sequence && told === sequence;
-  return isCaughtUp ? `${log}-${sequence}` : `${log}-${sequence}-${base}-${told}`;
-}
-
-/** @throws QdfsError BAD_USAGE */
-function parsePosition(position: string): Position {
-  const [, log, sequence, base = sequence, told = sequence] = POSITION.exec(position) ?? [];
-  if (log !== undefined) return { log, sequence: Number(sequence), base: Number(base), told: Number(told) };
-  throw new QdfsError(
-    "BAD_USAGE",
-    `${JSON.stringify(position.slice(0, 80))} is not a position. Use one that \`qdfs watch\` has printed`,
-  );
+  return { files: [], position: formatPosition(next), gap };
 }

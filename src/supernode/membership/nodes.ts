@@ -19,6 +19,8 @@ export interface Nodes {
   call(number: NodeNumber, configuration: number, body: RequestBody, timeoutMs: number): Promise<AnswerBody>;
   /** The same, but waits a moment for a node that has just started: it is up before the session to it connects again. */
   callStarting(number: NodeNumber, body: RequestBody, timeoutMs: number): Promise<AnswerBody>;
+  /** The map of this node, if it has a newer one. @throws QdfsError like `call`; BAD_REQUEST: it is not genuine */
+  newerMap(number: NodeNumber, timeoutMs: number): Promise<ClusterMap | undefined>;
   /** Sends these nodes the new map at once. All others get it with their next heartbeat. */
   tell(numbers: readonly NodeNumber[]): Promise<void>;
 }
@@ -75,7 +77,6 @@ export class DialedNodes implements Nodes {
     }
   }
 
-  /** The map of this node, if it has a newer one. @throws QdfsError like `call`; BAD_REQUEST: it is not genuine */
   async newerMap(number: NodeNumber, timeoutMs: number): Promise<ClusterMap | undefined> {
     const { generation, version } = this.map();
     const answer = await this.call(number, 0, { map: { generation, version } }, timeoutMs);

@@ -53,6 +53,9 @@ export function watchedSuperNode(
     get leads() {
       return superNode.leads;
     },
+    get map() {
+      return superNode.map;
+    },
     passOn: (request) => superNode.passOn(request),
     metrics: () => superNode.metrics(),
     requireNotReplaced: () => superNode.requireNotReplaced(),

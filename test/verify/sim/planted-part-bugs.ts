@@ -1,5 +1,6 @@
 /** Mistakes that a unit test finds at once. Simulated runs find them rarely or never. */
 import type { PartBug } from "./planted-bug.ts";
+import { LISTING_BUGS } from "./planted-listing-bugs.ts";
 
 export const PART_BUGS: readonly PartBug[] = [
   {
@@ -465,4 +466,5 @@ export const PART_BUGS: readonly PartBug[] = [
     ],
     test: "test/datanode/cluster.test.ts",
   },
+  ...LISTING_BUGS,
 ];

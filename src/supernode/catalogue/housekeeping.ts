@@ -1,12 +1,12 @@
 /** The regular work of a SuperNode: it lists what the change logs reported, has old changes settled, and stores the progress. */
-import { codeOf, messageOf } from "../base/errors.ts";
+import { codeOf, messageOf } from "../../base/errors.ts";
 
-import type { Cancel, Runtime } from "../ports.ts";
-import type { CatalogueStore } from "../supernode-ports.ts";
-import type { Catalogue } from "./catalogue/catalogue.ts";
-import type { CatalogueSettler } from "./catalogue/catalogue-settler.ts";
-import type { ListingWait } from "./catalogue/listing-wait.ts";
-import type { LogFollowers } from "./catalogue/log-followers.ts";
+import type { Cancel, Runtime } from "../../ports.ts";
+import type { CatalogueStore } from "../../supernode-ports.ts";
+import type { Catalogue } from "./catalogue.ts";
+import type { CatalogueSettler } from "./catalogue-settler.ts";
+import type { ListingWait } from "./listing-wait.ts";
+import type { LogFollowers } from "./log-followers.ts";
 
 /** How often the SuperNode does deferred work: storing cursors, checkpoints. */
 const SUPERNODE_MAINTENANCE_MS = 1_000;

@@ -1,0 +1,65 @@
+/** Builds the parts with which a SuperNode lists and answers `watch`. They are the same whether it leads or stands by. */
+import type { NodeNumber } from "../../base/ids.ts";
+import type { ControlDialer, Runtime } from "../../ports.ts";
+import type { CatalogueStore } from "../../supernode-ports.ts";
+import type { ClusterMap, HeartbeatRequest } from "../../wire/messages.ts";
+import type { Nodes } from "../membership/nodes.ts";
+import type { GenerationGuard } from "../recovery/generation-guard.ts";
+import { Bookmarks } from "./bookmarks.ts";
+import { Catalogue } from "./catalogue.ts";
+import { CatalogueSettler } from "./catalogue-settler.ts";
+import { Freshness } from "./freshness.ts";
+import { Housekeeping } from "./housekeeping.ts";
+import { Listing } from "./listing.ts";
+import { ListingWait } from "./listing-wait.ts";
+import { LogFollowers } from "./log-followers.ts";
+import { Watching } from "./watching.ts";
+
+export interface CatalogueParts {
+  readonly runtime: Runtime;
+  readonly store: CatalogueStore;
+  readonly nodes: Nodes;
+  /** Reaches the other SuperNodes, whose addresses `others` gives. */
+  readonly control: ControlDialer;
+  readonly others: () => readonly string[];
+  /** Takes a newer map that a DataNode has sent, unless it is that of a rival. */
+  readonly learn: (map: ClusterMap) => void;
+  readonly generationGuard: GenerationGuard;
+  /** The last one of a DataNode. Only the leader has them. */
+  readonly heartbeat: (node: NodeNumber) => HeartbeatRequest | undefined;
+  readonly onMaintenance: () => void;
+}
+
+export function assembleCatalogue(parts: CatalogueParts) {
+  const { runtime, store, nodes, control, others, generationGuard, heartbeat, onMaintenance } = parts;
+  const map = (): ClusterMap => nodes.map();
+  const catalogue = new Catalogue(runtime, store, map);
+  const freshness = new Freshness(runtime.clock, catalogue, map);
+  const settler = new CatalogueSettler(runtime, catalogue, nodes);
+  const listingWait = new ListingWait(runtime, catalogue, nodes, parts.learn);
+  const garbage = () => map().nodes.flatMap(({ number }) => heartbeat(number)?.garbage ?? []);
+  const listing = new Listing(store, listingWait, map, freshness, garbage);
+  const bookmarks = new Bookmarks({ runtime, control, others, freshness, listingWait });
+  const watching = new Watching({ runtime, catalogue, store, freshness, bookmarks });
+  const isHeard = (node: NodeNumber): boolean => heartbeat(node) !== undefined;
+  const followers = new LogFollowers({ runtime, nodes, catalogue, listingWait, generationGuard, isHeard });
+  const housekeeping = new Housekeeping({ runtime, store, catalogue, settler, listingWait, followers, onMaintenance });
+
+  /** Called with every new map. */
+  const followMap = (): void => {
+    catalogue.followMap();
+    followers.followMembers();
+    bookmarks.followMembers();
+  };
+  const start = (): void => {
+    followMap();
+    housekeeping.start();
+  };
+  const stop = (): void => {
+    watching.stop();
+    bookmarks.stop();
+    followers.stop();
+    housekeeping.stop();
+  };
+  return { catalogue, listingWait, listing, watching, followers, followMap, start, stop };
+}

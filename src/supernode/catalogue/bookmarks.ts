@@ -1,0 +1,120 @@
+/**
+ * Finds out how far the logs of the other SuperNodes are covered by ours (P31). It asks each for the end of its log, and then
+ * makes our catalogue complete. The other one had listed only chosen heads, and a complete catalogue has these or later ones
+ * (P20). So from then on, whoever reads our log to its end has seen all that the other log had at that time.
+ */
+import { codeOf } from "../../base/errors.ts";
+import { ROOT } from "../../base/path.ts";
+import { pause } from "../../base/sleep.ts";
+import { type Bookmark, bookmarkAt, findBookmark, type Position, parsePosition } from "../../cluster/position.ts";
+import type { ControlConnection, ControlDialer, Runtime } from "../../ports.ts";
+import type { Freshness } from "./freshness.ts";
+import type { ListingWait } from "./listing-wait.ts";
+
+/** The pause between two questions to a member. A reader that moves there sees the versions of about this time again. */
+export const BOOKMARK_MS = 2_000;
+/** How long readers wait for a member that alone can continue their position. A gap would send them all kept versions again. */
+export const ABSENT_MEMBER_MS = 60_000;
+
+export interface BookmarksParts {
+  readonly runtime: Runtime;
+  readonly control: ControlDialer;
+  /** The addresses of the other SuperNodes. */
+  readonly others: () => readonly string[];
+  readonly freshness: Pick<Freshness, "isCurrent">;
+  readonly listingWait: Pick<ListingWait, "untilComplete">;
+}
+
+interface Member {
+  readonly connection: ControlConnection;
+  readonly ended: AbortController;
+  /** When it last answered, or else when it was first asked. Monotonic. */
+  heardAtMs: number;
+  /** The id of its log. Undefined: it has not answered yet. */
+  log?: string;
+  covered?: Bookmark;
+}
+
+export class Bookmarks {
+  readonly #parts: BookmarksParts;
+  /** By address. */
+  readonly #members = new Map<string, Member>();
+  #stopped = false;
+
+  constructor(parts: BookmarksParts) {
+    this.#parts = parts;
+  }
+
+  get isAlone(): boolean {
+    return this.#members.size === 0;
+  }
+
+  /** Follows exactly the other members of the map. */
+  followMembers(): void {
+    const { runtime, control } = this.#parts;
+    const others = this.#stopped ? [] : this.#parts.others();
+    for (const [address, { connection, ended }] of this.#members) {
+      if (others.includes(address)) continue;
+      ended.abort();
+      connection.close();
+      this.#members.delete(address);
+    }
+    for (const address of others) {
+      if (this.#members.has(address)) continue;
+      const member = {
+        connection: control.connect(address),
+        ended: new AbortController(),
+        heardAtMs: runtime.clock.monotonicMs(),
+      };
+      this.#members.set(address, member);
+      void this.#follow(member);
+    }
+  }
+
+  stop(): void {
+    this.#stopped = true;
+    this.followMembers();
+  }
+
+  /** The bookmarks of a reader that reaches the end of our log now. `had`: those that it came with, which stay true. */
+  atEnd(had: readonly Bookmark[]): readonly Bookmark[] {
+    const covered = [...this.#members.values()].flatMap((member) => member.covered ?? []);
+    const furthest = covered.map(({ log, sequence }) => ({
+      log,
+      sequence: Math.max(sequence, findBookmark(had, log)?.sequence ?? 0),
+    }));
+    return [...furthest, ...had.filter(({ log }) => findBookmark(covered, log) === undefined)].slice(0, this.#members.size);
+  }
+
+  /** Whether another member may be able to continue this position, now or soon. */
+  mayContinue({ log: own, bookmarks }: Position): boolean {
+    const sinceMs = this.#parts.runtime.clock.monotonicMs() - ABSENT_MEMBER_MS;
+    return [...this.#members.values()].some(
+      ({ log, heardAtMs }) =>
+        heardAtMs > sinceMs && (log === undefined || log === own || findBookmark(bookmarks, log) !== undefined),
+    );
+  }
+
+  async #follow(member: Member): Promise<void> {
+    const { signal } = member.ended;
+    while (!signal.aborted) {
+      try {
+        await this.#cover(member);
+      } catch (error) {
+        if (codeOf(error) === undefined) throw error;
+      }
+      await pause(this.#parts.runtime.timers, BOOKMARK_MS, signal);
+    }
+  }
+
+  async #cover(member: Member): Promise<void> {
+    const { runtime, freshness, listingWait } = this.#parts;
+    const { log, sequence } = parsePosition((await member.connection.watch({ prefix: ROOT, after: "" })).position);
+    member.heardAtMs = runtime.clock.monotonicMs();
+    member.log = log;
+    const end = bookmarkAt(log, sequence);
+    const isKnown = member.covered?.log === end.log && member.covered.sequence === end.sequence;
+    if (isKnown || member.ended.signal.aborted || !freshness.isCurrent) return;
+    if ((await listingWait.untilComplete()) === "") member.covered = end;
+  }
+}

@@ -1,0 +1,29 @@
+/** Carries out a command once, however often it arrives (P46). */
+import { BoundedCache } from "../base/bounded-cache.ts";
+import { QdfsError } from "../base/errors.ts";
+import { isTicketOf } from "../cluster/ticket.ts";
+import type { ClusterMap } from "../wire/messages.ts";
+
+/** At least the last 10,000 are kept. */
+const TICKETS_MAX = 20_000;
+const TICKET_CHARS_MAX = 128;
+
+/** The tickets of one kind of command. */
+export class Tickets<Answer> {
+  readonly #answers = new BoundedCache<string, Promise<Answer>>(TICKETS_MAX);
+
+  /**
+   * `map`: that of the leader, which calls this. Without a ticket, the command is always carried out.
+   * @throws QdfsError CONFIGURATION_STALE: the ticket is for another leader; BAD_REQUEST; or like `carryOut`
+   */
+  async once(map: ClusterMap, ticket: string | undefined, carryOut: () => Promise<Answer>): Promise<Answer> {
+    if (!ticket) return await carryOut();
+    if (ticket.length > TICKET_CHARS_MAX)
+      throw new QdfsError("BAD_REQUEST", `a ticket has at most ${TICKET_CHARS_MAX} characters`);
+    if (!isTicketOf(map, ticket)) throw new QdfsError("CONFIGURATION_STALE", "the command was meant for an earlier leader");
+    // A refusal is kept, too. Otherwise a late repeat could succeed after the operator has seen the command fail.
+    const answer = this.#answers.get(ticket) ?? carryOut();
+    this.#answers.set(ticket, answer);
+    return await answer;
+  }
+}
