@@ -69,6 +69,8 @@ export interface DataNodeParts {
   readonly anonymousCallers?: (() => readonly string[]) | undefined;
   /** Whether to compare replicas with each other. Default true. */
   readonly compares?: boolean;
+  /** The time by which the work on stripes goes. The simulator's runs faster, so that it fits into a run. Default: `runtime`. */
+  readonly stripesRuntime?: Runtime | undefined;
   /** Called when an invariant is broken or the disk is unusable. The process must end. */
   readonly onFatal: (error: unknown) => void;
   /** Called with every map that this node adopts. */
@@ -141,7 +143,8 @@ function withUpkeep(below: ReturnType<typeof withRegisters>) {
   const holders = new Holders(below);
   const base = { ...below, ...health, holders, stripeRecords: new StripeRecords({ ...below, holders }) };
   const chunks = new ChunkStore(base);
-  const node = { ...base, chunks, stripes: new Stripes({ ...base, chunks, isBusy }) };
+  const stripes = new Stripes({ ...base, runtime: below.stripesRuntime ?? below.runtime, chunks, isBusy });
+  const node = { ...base, chunks, stripes };
   const repairs = new Repairs({ ...node, periodMs: node.scrubPeriodMs, isBusy });
   return {
     ...node,

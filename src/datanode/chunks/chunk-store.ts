@@ -304,6 +304,8 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
    * is on its way (P21).
    */
   #shared({ chunk, owner, checksum }: OwnedChunk & Partial<ChunkAt>, from?: Path): ChunkRow[] {
+    const { stripeRecords } = this.#parts;
+    if (stripeRecords.isJoining(chunk) && stripeRecords.of(chunk) !== undefined) return []; // the row would keep the stripe
     const isRight = (row: ChunkRow): boolean => checksum === undefined || row.checksum === checksum;
     const other = this.held(chunk).find((row) => isRight(row) && (from === undefined || row.owner === from));
     return other === undefined || this.isDoomed({ chunk, owner }) ? [] : [{ ...other, owner }];

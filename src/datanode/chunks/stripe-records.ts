@@ -3,13 +3,13 @@
  *
  * A stripe is written only by an *attempt*, one at a time for each chunk. While it runs, the replica needs every shard of the
  * chunk. So a shard for which a holder has vouched stays until the stripe that names it is on disk. An attempt writes nothing if
- * the chunk's rows or its copy have changed meanwhile.
+ * the chunk's rows or its copy have changed meanwhile, or if this node has joined the chunk's partition anew.
  */
-import type { ChunkId } from "../../base/ids.ts";
+import type { ChunkId, NodeNumber } from "../../base/ids.ts";
 import { chunkPartitionOf } from "../../cluster/map.ts";
 import type { NodeStore, NodeWrites, StripeRow } from "../../datanode-ports.ts";
 import type { Needed, Needs, Stripe } from "../../wire/messages.ts";
-import { chunkOfShard, NO_HOLDER, shardName } from "../../wire/stripe.ts";
+import { chunkOfShard, NO_HOLDER, type ShardName, shardName } from "../../wire/stripe.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Replica } from "../replica/replica.ts";
 import type { Holders } from "./shard-holders.ts";
@@ -32,6 +32,8 @@ export class StripeRecords {
   readonly #attempts = new Map<ChunkId, { readonly attempt: Attempt; readonly ended: Promise<void> }>();
   /** How many changes of its rows or its copy are under way, by chunk. */
   readonly #changes = new Map<ChunkId, number>();
+  /** The partitions that this node is joining with a map that is not adopted yet. */
+  #joining: ReadonlySet<number> = new Set();
   /** Counts the writes of stripes, so that others can tell that something has changed. */
   writes = 0;
 
@@ -51,7 +53,7 @@ export class StripeRecords {
   /** Runs `work` when no other attempt on the chunk is under way. */
   async attempt<T>(chunk: ChunkId, work: (attempt: Attempt) => Promise<T>): Promise<T> {
     while (this.#attempts.has(chunk)) await this.#attempts.get(chunk)?.ended;
-    const attempt = { chunk, isVoid: this.#changes.has(chunk) };
+    const attempt = { chunk, isVoid: this.#changes.has(chunk) || this.isJoining(chunk) };
     const { promise: ended, resolve } = Promise.withResolvers<void>();
     this.#attempts.set(chunk, { attempt, ended });
     const before = this.of(chunk);
@@ -96,6 +98,24 @@ export class StripeRecords {
     }
   }
 
+  /**
+   * Runs the adoption of a map by which this node joins these partitions (P15). It may have left them without knowing it, and then
+   * holders have not asked it. So no stripe of theirs may outlast the adoption, and neither may what holders have vouched for.
+   */
+  async whileJoining(partitions: ReadonlySet<number>, adopt: () => Promise<void>): Promise<void> {
+    this.#joining = partitions;
+    for (const { attempt } of this.#attempts.values()) attempt.isVoid ||= this.isJoining(attempt.chunk);
+    try {
+      await adopt();
+    } finally {
+      this.#joining = new Set();
+    }
+  }
+
+  isJoining(chunk: ChunkId): boolean {
+    return this.#joining.size > 0 && this.#joining.has(chunkPartitionOf(this.#parts.maps.map, chunk));
+  }
+
   /** Tells the holders that the chunk's stripe does not name any more. */
   #release(chunk: ChunkId, before: Stripe): void {
     const now = this.of(chunk)?.stripe;
@@ -112,18 +132,22 @@ export class StripeRecords {
       let unsure = false;
       const unneeded = shards.flatMap((shard, index) => {
         const chunk = chunkOfShard(shard);
-        const stripe = this.of(chunk)?.stripe;
-        // The shard of an empty place is kept anywhere: its holder may only have been silent.
-        const names = stripe?.holders.some(
-          (node, place) => (node === holder || node === NO_HOLDER) && shardName(chunk, stripe, place) === shard,
-        );
-        if (names) return [];
+        const holders = this.#holdersOf(shard);
+        if (holders.includes(holder)) return [];
         const isSameConfiguration = maps.numberOfPartition(chunkPartitionOf(maps.map, chunk)) === configurations[index];
-        if (isSameConfiguration && !this.#attempts.has(chunk)) return [index];
+        // The shard of an empty place is kept anywhere, because its holder may only have been silent. No hint says when that ends.
+        if (isSameConfiguration && !this.#attempts.has(chunk) && !holders.includes(NO_HOLDER)) return [index];
         unsure = true;
         return [];
       });
       return { unneeded, unsure };
     });
+  }
+
+  /** The holders of the places that have this shard. Equal bytes have the same name, so there may be several. */
+  #holdersOf(shard: ShardName): readonly NodeNumber[] {
+    const chunk = chunkOfShard(shard);
+    const stripe = this.of(chunk)?.stripe;
+    return stripe?.holders.filter((_, place) => shardName(chunk, stripe, place) === shard) ?? [];
   }
 }

@@ -3,6 +3,7 @@
  * commit that adopts the map (P15, adopted-map.ts). When it leaves one, the data is dropped after a while, once nobody uses the
  * old map any more.
  */
+import type { StripeRecords } from "../chunks/stripe-records.ts";
 import { codeOf, messageOf } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
 import { chunkPartitionOf, partitionOf } from "../../cluster/map.ts";
@@ -22,6 +23,7 @@ export interface UnownedDataSweepParts {
   readonly replica: Replica;
   readonly maps: AdoptedMap;
   readonly chunks: ChunkStore;
+  readonly stripeRecords: StripeRecords;
   readonly onFatal: (error: unknown) => void;
 }
 
@@ -42,8 +44,13 @@ export class UnownedDataSweep {
    * have arrived since stay, because they were put for the new configuration.
    */
   async adopt(map: ClusterMap, joined: ReadonlySet<number>, inForce: () => void): Promise<void> {
+    const { replica, stripeRecords } = this.#parts;
+    if (joined.size === 0) await replica.write({ map }, inForce);
+    else await stripeRecords.whileJoining(joined, () => this.#join(map, joined, inForce));
+  }
+
+  async #join(map: ClusterMap, joined: ReadonlySet<number>, inForce: () => void): Promise<void> {
     const { replica, chunks, store } = this.#parts;
-    if (joined.size === 0) return await replica.write({ map }, inForce);
     const isJoined = (partition: number): boolean => joined.has(partition);
     const { sequence } = store;
     const held = await this.#held(map, isJoined);

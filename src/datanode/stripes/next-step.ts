@@ -1,4 +1,5 @@
 /** What a replica should do next with a chunk, so that it is stored as the map wants. Pure. */
+import { roleForChunk } from "../../register/holdings.ts";
 import type { ChunkId, NodeNumber } from "../../base/ids.ts";
 import { chunkPartitionOf } from "../../cluster/map.ts";
 import { codeFor, isSameCode, shardHoldersOf } from "../../cluster/storage.ts";
@@ -12,6 +13,7 @@ export type Step = (typeof STEPS)[number];
 
 export interface Situation {
   readonly map: ClusterMap;
+  readonly self: NodeNumber;
   readonly wallMs: number;
   readonly isUp: (node: NodeNumber) => boolean;
 }
@@ -33,13 +35,15 @@ export function nextStep(
   sizeBytes: number,
   row: StripeRow | undefined,
 ): NextStep | undefined {
-  const { map, isUp, wallMs } = situation;
+  const { map, self, isUp, wallMs } = situation;
   const code = codeFor(map, sizeBytes);
   if (row !== undefined && !isSameCode(row.stripe, code)) return { step: "restore-copy", places: [], waitsFor: [], waitMs: 0 };
   if (code === undefined) return undefined;
   const wanted = shardHoldersOf(map, chunkPartitionOf(map, chunk));
   const takesShards = (node: NodeNumber): boolean => isUp(node) && !map.nodes.find(({ number }) => number === node)?.full;
   if (row === undefined) {
+    // Holders with an older map do not ask a joining replica before they delete a shard (P42).
+    if (roleForChunk(map, self, chunk) === "joining") return undefined;
     const waitsFor = wanted.length === 0 ? [NO_HOLDER] : wanted.filter((node) => !takesShards(node));
     return { step: "code", places: [...wanted.keys()], waitsFor, waitMs: 0 };
   }

@@ -6,6 +6,9 @@
  * configuration, that neither its stripe nor an attempt under way needs it. A stripe that names this node later comes from an
  * attempt that began later, at one of these replicas or at one that joins. That attempt has asked this node to vouch (P40). If it
  * asked before the deletion, it cancelled the doom. Otherwise it was told that the shard is missing. No clock is involved.
+ *
+ * A replica that this node's configuration lacks is not asked. But it records a stripe only after one that is asked has adopted a
+ * newer configuration: it takes the stripe over from such a replica, or it has finished joining. That one does not say no.
  */
 import { codeOf, messageOf } from "../../base/errors.ts";
 import type { NodeNumber } from "../../base/ids.ts";

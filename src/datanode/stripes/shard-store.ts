@@ -72,7 +72,8 @@ export class ShardStore {
    */
   async put(shard: ShardName, body: AsyncIterable<Uint8Array>): Promise<Receipt> {
     const { alarms, diskId, maps, store } = this.#parts;
-    while (this.#changing.has(shard)) await this.#changing.get(shard);
+    // Looking at a shard may begin to set it aside.
+    while (this.#held(shard) === undefined && this.#changing.has(shard)) await this.#changing.get(shard);
     const receipt = { chunk: shard, diskId, checksum: checksumOfShard(shard) };
     if (this.#vouches(shard)) {
       const sizeBytes = store.shardBytes(shard) ?? 0;
@@ -135,7 +136,7 @@ export class ShardStore {
       (bytes) => (bytes && checksumOf(bytes) === checksumOfShard(shard) ? undefined : "its bytes do not match their checksum"),
       (error: unknown) => {
         if (codeOf(error) === undefined) throw error;
-        return messageOf(error);
+        return codeOf(error) === "OVERLOADED" ? undefined : messageOf(error); // too many open files say nothing about this one
       },
     );
     if (why !== undefined && this.#indexedBytes(shard) !== undefined) this.#setAside(shard, why);

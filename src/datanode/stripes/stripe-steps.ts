@@ -43,7 +43,7 @@ export class StripeSteps {
 
   get situation(): Situation {
     const { holders, maps, runtime } = this.#parts;
-    return { map: maps.map, wallMs: runtime.clock.wallMs(), isUp: (node) => holders.isUp(node) };
+    return { map: maps.map, self: maps.self, wallMs: runtime.clock.wallMs(), isUp: (node) => holders.isUp(node) };
   }
 
   /** Takes the next step with a chunk, if there is one that need not wait. @throws QdfsError if it has failed */

@@ -65,7 +65,12 @@ export class Stripes {
       for (const node of replicas) holders.hint(node, { chunks: [chunk], shards: [] });
       this.#collector.hint([shard]); // perhaps nobody needs it
     });
-    maps.watch(() => this.#collector.lookAgain());
+    maps.watch((map, before) => {
+      this.#collector.lookAgain();
+      // A DataNode may restart too quickly to be missed, or on a copy of its disk (P35).
+      const incarnations = new Set(before.nodes.map(({ run }) => run?.id));
+      if (map.nodes.some(({ run }) => !incarnations.has(run?.id))) this.audit.again();
+    });
   }
 
   /** Call this regularly. */
