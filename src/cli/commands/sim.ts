@@ -24,7 +24,7 @@ export class SimCommand extends QdfsCommand {
       If a seed fails, it is run again with fewer operations, faults, clients and nodes. The shortest failing run is shown,
       with the command that replays it. Exit code 11 means that something was violated.
 
-      The recipes (\`--recipe all\` takes them in turn):
+      The recipes (\`--recipe all\` takes them in turn, and \`--recipe codes\` those with an erasure code):
       ${RECIPES.map(({ name, summary }) => `* ${name}: ${summary}`).join("\n")}
     `,
     examples: [
@@ -139,6 +139,7 @@ function summaryOf({
   violations,
   opsChecked,
   faults,
+  stripeSteps,
   virtualSec,
   elapsedMs,
   runsPerMinute,
@@ -146,10 +147,12 @@ function summaryOf({
   digest,
 }: SweepResult): string {
   const kinds = Object.entries(faults).map(([kind, count]) => `${kind} ${count}`);
+  const steps = Object.entries(stripeSteps).map(([step, count]) => `${step} ${count}`);
   const injected = Object.values(faults).reduce((sum, count) => sum + count, 0);
   return [
     `${seeds} seeds, ${violations === 0 ? "no violation" : `${violations} with a violation`}`,
     `${opsChecked} operations checked, ${injected} faults${kinds.length > 0 ? ` (${kinds.join(", ")})` : ""}`,
+    ...(steps.length > 0 ? [`steps of erasure coding: ${steps.join(", ")}`] : []),
     `${virtualSec} s of virtual time in ${(elapsedMs / 1_000).toFixed(1)} s: ${runsPerMinute} runs per minute, ${runsPerCpuMinute} per processor minute; digest ${digest}`,
   ].join("\n");
 }

@@ -99,8 +99,9 @@ export class StripeRecords {
   }
 
   /**
-   * Runs the adoption of a map by which this node joins these partitions (P15). It may have left them without knowing it, and then
-   * holders have not asked it. So no stripe of theirs may outlast the adoption, and neither may what holders have vouched for.
+   * Runs the adoption of a map by which this node joins these partitions (P15). It may have left them without knowing it, and
+   * then holders have not asked it. So no stripe of theirs may outlast the adoption, and neither may what holders have vouched
+   * for.
    */
   async whileJoining(partitions: ReadonlySet<number>, adopt: () => Promise<void>): Promise<void> {
     this.#joining = partitions;
@@ -135,7 +136,8 @@ export class StripeRecords {
         const holders = this.#holdersOf(shard);
         if (holders.includes(holder)) return [];
         const isSameConfiguration = maps.numberOfPartition(chunkPartitionOf(maps.map, chunk)) === configurations[index];
-        // The shard of an empty place is kept anywhere, because its holder may only have been silent. No hint says when that ends.
+        // The shard of an empty place is kept anywhere, because its holder may only have been silent. No hint says when that
+        // ends.
         if (isSameConfiguration && !this.#attempts.has(chunk) && !holders.includes(NO_HOLDER)) return [index];
         unsure = true;
         return [];

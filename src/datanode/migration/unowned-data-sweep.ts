@@ -3,7 +3,7 @@
  * commit that adopts the map (P15, adopted-map.ts). When it leaves one, the data is dropped after a while, once nobody uses the
  * old map any more.
  */
-import type { StripeRecords } from "../chunks/stripe-records.ts";
+
 import { codeOf, messageOf } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
 import { chunkPartitionOf, partitionOf } from "../../cluster/map.ts";
@@ -14,6 +14,7 @@ import type { ClusterMap } from "../../wire/messages.ts";
 import type { OwnedChunk } from "../../wire/owned-chunk.ts";
 import { rowName } from "../../wire/owned-chunk.ts";
 import type { ChunkStore } from "../chunks/chunk-store.ts";
+import type { StripeRecords } from "../chunks/stripe-records.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Replica } from "../replica/replica.ts";
 

@@ -1,9 +1,10 @@
 /** What a replica should do next with a chunk, so that it is stored as the map wants. Pure. */
-import { roleForChunk } from "../../register/holdings.ts";
+
 import type { ChunkId, NodeNumber } from "../../base/ids.ts";
 import { chunkPartitionOf } from "../../cluster/map.ts";
 import { codeFor, isSameCode, shardHoldersOf } from "../../cluster/storage.ts";
 import type { StripeRow } from "../../datanode-ports.ts";
+import { roleForChunk } from "../../register/holdings.ts";
 import type { ClusterMap } from "../../wire/messages.ts";
 import { NO_HOLDER } from "../../wire/stripe.ts";
 

@@ -43,6 +43,8 @@ const START_MS_MAX = 60_000;
 export interface ClusterObserver {
   /** A commit has become durable on a disk. */
   durable(disk: Disk, writes: NodeWrites): void;
+  /** A DataNode is about to delete the file of a chunk or a shard. */
+  deletes?(disk: Disk, name: string): void;
   /** A DataNode answers a request that arrived over a session. */
   served(host: DataHost, request: Request, answer: AnswerBody): void;
   /** A DataNode was admitted and begins to serve. */
@@ -240,6 +242,7 @@ export class SimCluster {
       supernode: (isMember) => (isMember ? SUPERNODE : `${this.superHost.name}:1`),
       clusterId: this.map.clusterId,
       repairedBy: this.shape.repairedBy,
+      coding: this.shape.coding,
       version: VERSION,
       format: this.shape.upgrades && disk.servedAs === 0 ? 1 : FORMAT_LEVEL,
       onFatal,
@@ -501,6 +504,7 @@ export class SimCluster {
       timers: this.runtime.timers,
       random: this.runtime.random,
       onDurable: (disk, writes) => this.#observer.durable(disk, writes),
+      onDelete: (disk, name) => this.#observer.deletes?.(disk, name),
     });
   }
 }

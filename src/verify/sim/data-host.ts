@@ -1,10 +1,12 @@
 /** Starts a simulated DataNode on its disk, in the same steps as datanode/serve.ts, but without sockets. */
+
 import { STORE_LEVEL } from "../../cluster/store-level.ts";
 import { DataNode } from "../../datanode/datanode.ts";
 import { followedIncarnation, generationOf } from "../../datanode/membership/adopted-map.ts";
 import { admit } from "../../datanode/membership/joining.ts";
 import { knownSuperNodes, SuperNodes } from "../../datanode/membership/supernodes.ts";
 import { beginIncarnation } from "../../datanode/replica/witness.ts";
+import type { Runtime } from "../../ports.ts";
 import { MemoryBulkClient } from "../../transport/memory/bulk.ts";
 import { MemoryControlDialer } from "../../transport/memory/control.ts";
 import type { MemoryNetwork } from "../../transport/memory/network.ts";
@@ -17,6 +19,10 @@ import { countKeyOn } from "./signed-maps.ts";
 const CAPACITY_BYTES = 1e9;
 /** Short enough for a few passes in every run, and for one more while the replicas converge. */
 export const SCRUB_PERIOD_MS = 20_000;
+/** Runs with an erasure code are shorter. */
+const CODED_SCRUB_PERIOD_MS = 5_000;
+/** In these, a DataNode looks for work on stripes after this time at most. */
+const STRIPES_TICK_MS = 150;
 
 export interface DataNodeBoot {
   readonly disk: Disk;
@@ -29,6 +35,7 @@ export interface DataNodeBoot {
   readonly supernode: (isMember: boolean) => string;
   readonly clusterId: string;
   readonly repairedBy: ClusterShape["repairedBy"];
+  readonly coding?: ClusterShape["coding"];
   readonly version: string;
   /** The highest format level that it says it can write. */
   readonly format: number;
@@ -37,7 +44,7 @@ export interface DataNodeBoot {
 
 /** Returns the DataNode, ready to serve. Rejects as serveDataNode does. */
 export async function dataNodeOn(boot: DataNodeBoot): Promise<DataNode> {
-  const { disk, proc, network, grpc, http, version, onFatal } = boot;
+  const { disk, proc, network, grpc, http, coding, version, onFatal } = boot;
   const { endpoint } = proc;
   const store = storeOf(disk, proc);
   const incarnations = beginIncarnation(store, endpoint);
@@ -61,6 +68,7 @@ export async function dataNodeOn(boot: DataNodeBoot): Promise<DataNode> {
     runs: incarnations,
     alone: false,
   };
+  const scrubPeriodMs = coding ? CODED_SCRUB_PERIOD_MS : SCRUB_PERIOD_MS;
   let node: DataNode | undefined;
   const map = await admit(proc, supernodes, {
     request: joined,
@@ -85,12 +93,31 @@ export async function dataNodeOn(boot: DataNodeBoot): Promise<DataNode> {
     countKey: countKeyOn(disk.diskId),
     version,
     capacityBytes: CAPACITY_BYTES,
-    scrubPeriodMs: boot.repairedBy === "comparing" ? Number.POSITIVE_INFINITY : SCRUB_PERIOD_MS,
+    scrubPeriodMs: boot.repairedBy === "comparing" ? Number.POSITIVE_INFINITY : scrubPeriodMs,
+    stripesRuntime: coding && faster(proc, coding.speed),
     compares: boot.repairedBy !== "scrub",
     onFatal,
   });
   await node.open();
   await node.adopt(map);
   await node.enter();
+  if (coding) keepTicking(proc, node);
   return node;
+}
+
+function faster({ clock, timers, random, log }: Runtime, speed: number): Runtime {
+  return {
+    clock: { monotonicMs: () => speed * clock.monotonicMs(), wallMs: () => clock.wallMs() },
+    timers: { after: (delayMs, run) => timers.after(delayMs / speed, run), soon: (run) => timers.soon(run) },
+    random,
+    log,
+  };
+}
+
+/** At random moments, so that the steps of different DataNodes meet in every order. */
+function keepTicking(proc: SimProcess, node: DataNode): void {
+  proc.timers.after(STRIPES_TICK_MS * proc.random.unit(), () => {
+    node.stripes.tick();
+    keepTicking(proc, node);
+  });
 }

@@ -7,6 +7,7 @@ import { placeable, standingOf } from "../../cluster/standing.ts";
 import { STORE_LEVEL } from "../../cluster/store-level.ts";
 import { LeaveStep, Standing } from "../../wire/messages.ts";
 import type { DataHost, SimCluster } from "./cluster.ts";
+import type { Disk } from "./disk.ts";
 import type { Trace } from "./trace.ts";
 
 /** An operator tries again after this time. */
@@ -26,8 +27,11 @@ export class Departures {
   /** Number of nodes that were told to leave. */
   count = 0;
   #over = false;
+  readonly #onRemoved: (disk: Disk) => void;
 
-  constructor(cluster: SimCluster, trace: Trace) {
+  /** `onRemoved` is called when the SuperNode has said that a disk is not needed any more. */
+  constructor(cluster: SimCluster, trace: Trace, onRemoved: (disk: Disk) => void) {
+    this.#onRemoved = onRemoved;
     this.#cluster = cluster;
     this.#trace = trace;
   }
@@ -71,7 +75,9 @@ export class Departures {
       const soon = after === LeaveStep.CANCEL && choice < 0.2;
       this.#later(soon ? SOON_MS * (0.5 + choice * 10) : forMs, () =>
         this.#ask(number, after, (refused) => {
-          if (refused === undefined && after === LeaveStep.REMOVE) this.#cluster.bury(host);
+          if (refused !== undefined || after !== LeaveStep.REMOVE) return;
+          if (host.disk.number === number) this.#onRemoved(host.disk);
+          this.#cluster.bury(host);
         }),
       );
     });

@@ -1,6 +1,8 @@
 /** Disks that are slow, full, damaged, wiped, copied, or put back to an older state. */
+
 import { assert } from "../../base/errors.ts";
 import { chunkPartitionOf, configurationOf, partitionOf } from "../../cluster/map.ts";
+import { isShardName } from "../../wire/stripe.ts";
 import type { DataHost, SimCluster } from "./cluster.ts";
 import type { CopiedDisks } from "./copied-disks.ts";
 import type { Departures } from "./departures.ts";
@@ -24,6 +26,8 @@ interface DiskFaultsParts {
   readonly copied: CopiedDisks;
   /** The run has faults after which a SuperNode may have to recover its map from the DataNodes. */
   readonly recoversMaps: boolean;
+  /** How many disks may be lost as far as erasure codes are concerned. */
+  readonly stripesSurvive: () => number;
   /** Injects a fault of another kind. */
   readonly inject: (kind: "freeze" | "isolate" | "crash" | "supernode-cut" | "split", fault: PlannedFault) => Heal | undefined;
 }
@@ -90,6 +94,7 @@ export class DiskFaults {
         .filter((other) => other !== disk && !other.store.isFlushing);
     const chunks = disk.files
       .names()
+      .filter((name) => !isShardName(name))
       .filter((chunk) => others(chunkPartitionOf(map, chunk)).some(({ files }) => files.names().includes(chunk)));
     const inline = disk.store.rows
       .paths()
@@ -133,7 +138,8 @@ export class DiskFaults {
    */
   mayLose(quorums: readonly Quorum[]): number {
     const allDeclared = this.wipes === 0 && !this.#parts.recoversMaps;
-    return Math.min(...quorums.map(({ n, w, r }) => (allDeclared ? Math.min(w, n - r + 1) - 1 : n - Math.max(r, w))));
+    const spares = quorums.map(({ n, w, r }) => (allDeclared ? Math.min(w, n - r + 1) - 1 : n - Math.max(r, w)));
+    return Math.min(...spares, this.#parts.stripesSurvive());
   }
 
   /** The quorums that replicas use now, and the one that was requested last. */

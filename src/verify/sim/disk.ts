@@ -11,6 +11,8 @@ export interface DiskOptions {
   readonly timers: Timers;
   readonly random: Random;
   readonly onDurable: (disk: Disk, writes: NodeWrites) => void;
+  /** A process is about to delete the file of a chunk or a shard. */
+  readonly onDelete?: (disk: Disk, name: string) => void;
 }
 
 /** The usual maximum duration of a flush. */
@@ -26,7 +28,7 @@ export class Disk {
   readonly files: MemoryChunkFiles;
   /** The number in the identity file. 0 means not admitted yet. */
   number: NodeNumber = 0;
-  /** Files and chunks whose rows were lost (row-loss.ts). */
+  /** Files and chunks whose rows were lost (row-loss.ts), and shards that were harmed (stripe-faults.ts). */
   readonly lost = new Set<string>();
   /** Rises with each DataNode that begins to serve, so it shows their order. Undefined for a copy that has not served yet. */
   servedAs: number | undefined = 0;
@@ -63,6 +65,11 @@ export class Disk {
     copy.store.copyFrom(this.store);
     copy.files.copyFrom(this.files);
     return copy;
+  }
+
+  delete(name: string): Promise<void> {
+    this.#options.onDelete?.(this, name);
+    return this.files.remove(name);
   }
 
   /** Called when its process has died. Data that was not durable is lost, except for the commit in progress if `keep` is true. */
@@ -120,7 +127,8 @@ export function storeOf({ store }: Disk, proc: SimProcess): NodeStore {
 }
 
 /** The chunk files as one process sees them. */
-export function filesOf({ files }: Disk, proc: SimProcess): ChunkFiles {
+export function filesOf(disk: Disk, proc: SimProcess): ChunkFiles {
+  const { files } = disk;
   const alive = <T>(run: () => Promise<T>): Promise<T> => {
     proc.use();
     return proc.over ? never() : run();
@@ -132,7 +140,7 @@ export function filesOf({ files }: Disk, proc: SimProcess): ChunkFiles {
     blob: (chunk) => files.blob(chunk),
     quarantine: (chunk) => alive(() => files.quarantine(chunk)),
     quarantined: () => files.quarantined(),
-    remove: (chunk) => alive(() => files.remove(chunk)),
+    remove: (chunk) => alive(() => disk.delete(chunk)),
     freeBytes: () => files.freeBytes(),
   };
 }

@@ -1,4 +1,5 @@
 /** Applies the planned faults to a cluster, and reverts them all at the end. */
+
 import type { SimCluster } from "./cluster.ts";
 import { CopiedDisks } from "./copied-disks.ts";
 import { Departures } from "./departures.ts";
@@ -9,6 +10,7 @@ import { type Heal, type Inject, NetworkFaults } from "./network-faults.ts";
 import type { Plan, PlannedFault } from "./plan.ts";
 import { ProcessFaults } from "./process-faults.ts";
 import { type FaultKind, GOOD_LINKS } from "./recipes.ts";
+import { StripeFaults } from "./stripe-faults.ts";
 import { SuperNodeFaults } from "./supernode-faults.ts";
 import type { Trace } from "./trace.ts";
 import type { Violations } from "./violation.ts";
@@ -34,14 +36,15 @@ export class Faults {
   readonly superNode: SuperNodeFaults;
   readonly copied: CopiedDisks;
   readonly network: NetworkFaults;
+  readonly stripes: StripeFaults;
   readonly #inject: Readonly<Record<FaultKind, Inject>>;
   #over = false;
 
-  constructor(cluster: SimCluster, plan: Plan, trace: Trace, violations: Violations) {
+  constructor(cluster: SimCluster, plan: Plan, trace: Trace, violations: Violations, onRemoved: (disk: Disk) => void) {
     this.#cluster = cluster;
     this.#plan = plan;
     this.#trace = trace;
-    const departures = new Departures(cluster, trace);
+    const departures = new Departures(cluster, trace, onRemoved);
     const processes = new ProcessFaults(cluster);
     this.#departures = departures;
     this.#processes = processes;
@@ -51,7 +54,20 @@ export class Faults {
     const inject = (kind: FaultKind, fault: PlannedFault): Heal | undefined => this.#inject[kind](fault);
     const recoversMaps = plan.faults.some(({ kind }) => MAP_LOSSES.includes(kind));
     const { network, copied } = this;
-    this.#disks = new DiskFaults({ cluster, trace, processes, network, departures, copied, recoversMaps, inject });
+    const carryOut = (fault: PlannedFault): void => this.#carryOut(fault);
+    this.stripes = new StripeFaults({ cluster, trace, processes, lostDisks: () => this.#disks.lost, carryOut });
+    const stripesSurvive = (): number => this.stripes.disksMayBeLost;
+    this.#disks = new DiskFaults({
+      cluster,
+      trace,
+      processes,
+      network,
+      departures,
+      copied,
+      recoversMaps,
+      stripesSurvive,
+      inject,
+    });
     this.#members = new MemberFaults(cluster, trace, processes, departures, this.#disks);
     this.#inject = {
       ...processes.inject,
@@ -59,6 +75,7 @@ export class Faults {
       ...this.superNode.inject,
       ...this.#disks.inject,
       ...this.#members.inject,
+      ...this.stripes.inject,
     };
   }
 
@@ -85,6 +102,7 @@ export class Faults {
   /** Sets the planned quality of the links, and schedules every fault. */
   begin(): void {
     this.network.begin();
+    this.stripes.begin();
     for (const fault of this.#plan.faults) this.#cluster.runtime.timers.after(fault.atMs, () => this.#carryOut(fault));
   }
 
@@ -92,6 +110,7 @@ export class Faults {
   end(): void {
     this.#over = true;
     this.#departures.end();
+    this.stripes.end();
     this.superNode.end();
     this.#trace.event("the faults end");
     for (const heal of [...this.#heals]) heal();

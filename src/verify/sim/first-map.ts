@@ -3,6 +3,7 @@
 import { nodeName } from "../../base/ids.ts";
 import { FORMAT_LEVEL } from "../../cluster/format-level.ts";
 import { firstAssignment } from "../../cluster/placement.ts";
+import type { Code } from "../../cluster/storage.ts";
 import { STORE_LEVEL } from "../../cluster/store-level.ts";
 import { type ClusterMap, type Node, NodeState } from "../../wire/messages.ts";
 
@@ -31,7 +32,24 @@ export interface ClusterShape {
   readonly versioned?: boolean | undefined;
   /** A client purges while the others work. */
   readonly purges?: boolean | undefined;
+  /** Undefined: no erasure code is ever set. */
+  readonly coding?: Coding | undefined;
 }
+
+export interface Coding {
+  /** The codes that operators set. */
+  readonly codes: readonly Code[];
+  /** The first of them is set before the operations begin. */
+  readonly isSetFirst: boolean;
+  readonly dropCopiesAfterMs: number;
+  /** The work on stripes goes this many times as fast as in reality, so that it meets the faults. */
+  readonly speed: number;
+  /** The run ends without the minutes in which left partitions are dropped, and flapping DataNodes are held back. */
+  readonly isShort: boolean;
+}
+
+/** Holders look at all their shards this often. It is the age of orphans, which goes by their faster time. */
+const ALL_SHARDS_EVERY_MS = 4_000;
 
 /** The initial disk of a member of the first map. */
 export function firstDiskId(number: number): string {
@@ -41,7 +59,8 @@ export function firstDiskId(number: number): string {
 /** All DataNodes are members already, and all partitions are assigned. */
 export function firstMap(shape: ClusterShape, supernode: string): ClusterMap {
   const { n, w, r, quorumName = "custom", nodes: count, partitions, inlineLimitBytes, chunkSizeBytes, keepVersions } = shape;
-  const { garbage = { tombstoneGraceMs: 0, orphanAgeMs: 0 }, upgrades = false } = shape;
+  const orphanAgeMs = ALL_SHARDS_EVERY_MS * (shape.coding?.speed ?? 0);
+  const { garbage = { tombstoneGraceMs: 0, orphanAgeMs }, upgrades = false } = shape;
   const format = upgrades ? 1 : FORMAT_LEVEL;
   const nodes: Node[] = Array.from({ length: count }, (_, i) => ({
     number: i + 1,

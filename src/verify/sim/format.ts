@@ -9,14 +9,22 @@ function versionOf(head: Uint8Array): string {
   return head.length === 0 ? "" : ` version ${headCodec.decode(head).current.version}`;
 }
 
-/** Undefined for commits without accepts. */
-export function formatCommit({ accepts }: NodeWrites): string | undefined {
-  if (accepts.length === 0) return undefined;
-  return accepts
-    .map(
+/** Undefined for commits without accepts, stripes and shards. */
+export function formatCommit(writes: NodeWrites): string | undefined {
+  const { accepts, stripes = [], droppedStripes = [], shards = [], droppedShards = [] } = writes;
+  const restored = droppedStripes.filter((chunk) => !writes.chunks.some((row) => row.chunk === chunk));
+  const words = [
+    ...accepts.map(
       ({ path, ballot, head, chosen }) => `${chosen ? "learns" : "accepts"} ${path}${versionOf(head)} at ${formatBallot(ballot)}`,
-    )
-    .join(", ");
+    ),
+    ...stripes.map(
+      ({ chunk, stripe, hasCopy }) => `records ${chunk} at ${stripe.holders.join(" ")}${hasCopy ? " and here" : ""}`,
+    ),
+    ...restored.map((chunk) => `drops the stripe of ${chunk}`),
+    ...shards.map(({ shard }) => `stores ${shard}`),
+    ...droppedShards.map((shard) => `deletes ${shard}`),
+  ];
+  return words.length === 0 ? undefined : words.join(", ");
 }
 
 /** Undefined for requests that are not about a file's register. */

@@ -2,11 +2,13 @@
  * The plan of a run: the cluster's shape, all operations and all faults. It is drawn from the seed before the run begins. Each
  * item has its own random stream, so that leaving some out (shrink.ts) does not change the others.
  */
+
 import { QdfsError } from "../../base/errors.ts";
+import type { Code } from "../../cluster/storage.ts";
 import { REPLICAS_MAX } from "../../limits.ts";
 import type { Random } from "../../ports.ts";
 import { seededRandom } from "../../runtime/seeded-random.ts";
-import type { ClusterShape } from "./first-map.ts";
+import type { ClusterShape, Coding } from "./first-map.ts";
 import { COPY_FAULTS, type FaultKind, findRecipe, type LinkQuality, RECIPES, type Recipe } from "./recipes.ts";
 
 const OPERATION_KINDS = [
@@ -132,6 +134,8 @@ export interface Plan {
 const OPERATIONS_DEFAULT = 100;
 /** As the name of a recipe, this lets the seed choose one. */
 const ALL_RECIPES = "all";
+/** As the name of a recipe, this lets the seed choose one with an erasure code. */
+const CODED_RECIPES = "codes";
 const PARTITIONS = 8;
 const INLINE_LIMIT_BYTES = 128;
 const CHUNK_SIZE_BYTES = 256;
@@ -156,13 +160,12 @@ export function pick<T>(items: readonly T[], choice: number): T {
 /** @throws QdfsError BAD_USAGE */
 export function planOf(options: PlanOptions): Plan {
   const { seed } = options;
-  const recipe =
-    options.recipe === ALL_RECIPES ? pick(RECIPES, stream(seed, "recipe").unit()) : findRecipe(options.recipe ?? "swarm");
+  const recipe = recipeOf(options);
   if (recipe === undefined) {
     const names = RECIPES.map(({ name }) => name).join(", ");
     throw new QdfsError(
       "BAD_USAGE",
-      `unknown recipe ${options.recipe}; choose ${names}, or ${ALL_RECIPES} to let each seed choose`,
+      `unknown recipe ${options.recipe}; choose ${names}, or ${ALL_RECIPES} or ${CODED_RECIPES} to let each seed choose`,
     );
   }
   const shape = shapeOf(options, recipe);
@@ -171,9 +174,10 @@ export function planOf(options: PlanOptions): Plan {
   const files = between(random, 1, recipe.filesMax);
   const links = linksOf(random, recipe);
   const paceMs = pick(recipe.pacesMs, random.unit());
-  const count = options.operations ?? OPERATIONS_DEFAULT;
+  const { operations: usual = OPERATIONS_DEFAULT } = recipe;
+  const count = options.operations ?? usual;
   const operations = Array.from({ length: count }, (_, index) => operationOf(seed, recipe, index, { clients, files, paceMs }));
-  const lastsMs = Math.min(4_000, 300 + (OPERATIONS_DEFAULT / clients) * (paceMs + 8));
+  const lastsMs = Math.min(4_000, 300 + (usual / clients) * (paceMs + 8));
   const faults = faultsOf(seed, recipe, lastsMs);
   return {
     options,
@@ -183,6 +187,12 @@ export function planOf(options: PlanOptions): Plan {
     operations: operations.filter(({ client }) => options.clients?.includes(client) ?? true),
     faults: faults.filter(({ index }) => options.faults?.includes(index) ?? true),
   };
+}
+
+function recipeOf({ seed, recipe = "swarm" }: PlanOptions): Recipe | undefined {
+  if (recipe !== ALL_RECIPES && recipe !== CODED_RECIPES) return findRecipe(recipe);
+  const recipes = RECIPES.filter(({ codes }) => recipe === ALL_RECIPES || codes !== undefined);
+  return pick(recipes, stream(seed, "recipe").unit());
 }
 
 /** Any legal N, R and W. Majorities are the most frequent. */
@@ -199,7 +209,8 @@ function shapeOf({ seed, nodes: wanted }: PlanOptions, recipe: Recipe): ClusterS
   const { n, w, r } = recipe.quorum ?? quorumOf(random);
   const few = random.unit() < 0.3 ? between(random, 1, 2) : 0;
   const spare = recipe.spare === undefined ? few : between(stream(seed, "spare"), ...recipe.spare);
-  const nodes = wanted ?? n + spare;
+  const coding = recipe.codes && codingOf(stream(seed, "coding"), recipe.codes, recipe.weights.storage !== undefined);
+  const nodes = wanted ?? Math.max(n, ...(coding?.codes ?? []).map(({ k, m }) => k + m)) + spare;
   if (nodes < n) throw new QdfsError("BAD_USAGE", `seed ${seed} has n=${n} replicas: --nodes must be at least ${n}`);
   const keepVersions = between(random, 1, 6);
   return {
@@ -217,7 +228,20 @@ function shapeOf({ seed, nodes: wanted }: PlanOptions, recipe: Recipe): ClusterS
     upgrades: recipe.upgrades,
     versioned: recipe.versioned,
     purges: recipe.purges,
+    coding,
     replaceAfterMs: recipe.weights.away === undefined ? null : between(stream(seed, "replace"), 100, 3_000),
+  };
+}
+
+function codingOf(random: Random, codes: readonly Code[], changes: boolean): Coding {
+  // Six DataNodes cost more than twice as much time as three, so small codes are more frequent.
+  const any = (): Code => pick(codes, random.unit() ** 1.5);
+  return {
+    codes: changes ? [any(), any()] : [any()],
+    isSetFirst: !changes || random.unit() < 0.85,
+    dropCopiesAfterMs: pick([0, 0, 50, 300], random.unit()),
+    speed: pick([20, 50, 100], random.unit()),
+    isShort: random.unit() < 0.97,
   };
 }
 

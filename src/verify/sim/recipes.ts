@@ -1,4 +1,5 @@
 /** Named mixes of faults. A recipe says which faults occur, how often, and how bad the links are. */
+import type { Code } from "../../cluster/storage.ts";
 import type { ClusterShape } from "./first-map.ts";
 
 const FAULT_KINDS = [
@@ -38,6 +39,9 @@ const FAULT_KINDS = [
   "supernode-older",
   "rift",
   "exile",
+  "storage",
+  "shard-loss",
+  "ambush",
 ] as const;
 export type FaultKind = (typeof FAULT_KINDS)[number];
 /** Mistakes that operators make with data directories. */
@@ -94,6 +98,10 @@ export interface Recipe {
   readonly quorum?: Pick<ClusterShape, "n" | "w" | "r">;
   /** The first half of the operations are mostly puts, the second half are gets. Clients try only once, and faults come early. */
   readonly readsLast?: boolean;
+  /** Erasure codes, of which each seed uses one or two. `spare` then counts from k+m. */
+  readonly codes?: readonly Code[];
+  /** Number of operations, if it is not the usual one. */
+  readonly operations?: number;
 }
 
 export const GOOD_LINKS: LinkQuality = { dropShare: 0, duplicateShare: 0, slowShare: 0, slowMs: 0 };
@@ -116,6 +124,26 @@ const DEATHS = { crash: 3, "power-loss": 3, "death-at-await": 4, "restart-all": 
 const DISKS = { "slow-disk": 1, "full-disk": 1, "bit-flip": 2 } as const;
 const CLOCKS = { "clock-jump": 1, "clock-drift": 1 } as const;
 const SUPER = { "supernode-cut": 1, "supernode-crash": 1, "catalogue-loss": 1 } as const;
+
+const [TWO_ONE, TWO_TWO, FOUR_TWO] = [
+  { k: 2, m: 1 },
+  { k: 2, m: 2 },
+  { k: 4, m: 2 },
+] as const;
+/** Each chunk causes dozens of messages, so these runs have few operations, far apart. */
+const CODED = {
+  ...BASE,
+  operations: 24,
+  clientsMax: 3,
+  filesMax: 3,
+  chunkedShare: 0.7,
+  pacesMs: [100, 200],
+  lastsMs: [30, 200, 600, 1_500],
+  links: { dropShare: 0.01, duplicateShare: 0.03, slowShare: 0.1, slowMs: 300 },
+  faults: [3, 9],
+  spare: [0, 0],
+} as const;
+const STRIPES = { ambush: 5, crash: 1, "power-loss": 1, "death-at-await": 1, isolate: 1, "one-way": 1, freeze: 1 } as const;
 
 export const RECIPES: readonly Recipe[] = [
   {
@@ -437,6 +465,39 @@ export const RECIPES: readonly Recipe[] = [
     chunkedShare: 0.5,
     garbage: true,
     purges: true,
+  },
+  {
+    ...CODED,
+    name: "three-shards",
+    summary: "the erasure code 2+1 on three DataNodes is set and taken back, with crashes, cuts and lost shards",
+    weights: { ...STRIPES, storage: 5, "shard-loss": 3, "restart-all": 1, "full-disk": 1, "slow-disk": 1 },
+    codes: [TWO_ONE],
+    quorum: { n: 3, w: 2, r: 2 },
+  },
+  {
+    ...CODED,
+    name: "shard-loss",
+    summary: "shards are damaged and disks are lost, as many as the erasure code survives",
+    weights: { ...STRIPES, "shard-loss": 10, dead: 3, wipe: 1, "bit-flip": 1, "full-disk": 1, "copied-disk": 1 },
+    codes: [TWO_ONE, TWO_TWO, FOUR_TWO],
+    spare: [0, 1],
+    quorum: { n: 3, w: 2, r: 2 },
+  },
+  {
+    ...CODED,
+    name: "recode",
+    summary: "the erasure code changes, and garbage is collected all the time, with crashes, cuts and any quorum",
+    weights: { ...STRIPES, storage: 8, "shard-loss": 1, "client-death": 1, "slow-link": 1, "supernode-crash": 1 },
+    codes: [TWO_ONE, TWO_TWO, FOUR_TWO],
+    garbage: true,
+  },
+  {
+    ...CODED,
+    name: "shard-moves",
+    summary: "with an erasure code, DataNodes join, leave and die, the quorum changes, and the SuperNode's state is lost",
+    weights: { ...STRIPES, join: 4, drain: 6, dead: 2, away: 1, quorum: 2, storage: 2, "supernode-cut": 2, "supernode-loss": 1 },
+    codes: [TWO_ONE, TWO_TWO],
+    spare: [1, 1],
   },
 ];
 

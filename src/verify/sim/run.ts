@@ -2,6 +2,7 @@
  * A run: it starts a cluster, its clients and its faults from the seed's plan, and returns a verdict. It is synchronous, and all
  * randomness comes from the seed. So the same plan gives exactly the same run.
  */
+
 import { messageOf } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
 import { bucketName } from "../../base/register-name.ts";
@@ -13,6 +14,7 @@ import { FakeRuntime } from "../../runtime/fake-runtime.ts";
 import type { RecordedOperation } from "../check/history.ts";
 import { judge } from "../check/judge.ts";
 import { SimCluster } from "./cluster.ts";
+import type { Disk } from "./disk.ts";
 import { Faults } from "./faults.ts";
 import { formatAnswer, formatCommit } from "./format.ts";
 import { disagreement, leftovers, listingDifference, notWhole, unfinished } from "./invariants/convergence.ts";
@@ -21,6 +23,8 @@ import type { DiskView } from "./invariants/disk-view.ts";
 import { uncollected } from "./invariants/garbage.ts";
 import { MapInvariants } from "./invariants/maps.ts";
 import { RegisterInvariants } from "./invariants/registers.ts";
+import { notAsWished, unneededShard } from "./invariants/stored-stripes.ts";
+import { StripeInvariants, type StripeStep } from "./invariants/stripes.ts";
 import { waitsForReplicas } from "./invariants/waiting.ts";
 import { DIRECTORY, listAll, type OperationContext, read, start } from "./operations.ts";
 import { type Plan, type PlannedOperation, stream } from "./plan.ts";
@@ -37,6 +41,8 @@ export interface RunResult {
   readonly operationsChecked: number;
   /** How many faults of each kind were applied. */
   readonly faults: ReadonlyMap<FaultKind, number>;
+  /** How often DataNodes took each step of erasure coding. */
+  readonly stripeSteps: ReadonlyMap<StripeStep, number>;
   readonly virtualMs: number;
   readonly steps: number;
   /** Empty unless requested. */
@@ -59,6 +65,10 @@ const CONVERGED: readonly Look[] = [
   ["a rebalance is not finished", unfinished],
   ["the replicas differ", disagreement],
   ["data that heads name is missing", notWhole],
+];
+const CODED: readonly Look[] = [
+  ["a chunk is not stored as the map wishes", notAsWished],
+  ["a shard is left that nobody needs", unneededShard],
 ];
 const PURGE_PAUSE_MS = 50;
 
@@ -94,6 +104,7 @@ class Run {
   readonly #recorder = new Recorder();
   readonly #registers: RegisterInvariants;
   readonly #maps: MapInvariants;
+  readonly #stripes: StripeInvariants;
   readonly #faults: Faults;
   readonly #view: DiskView;
 
@@ -111,13 +122,21 @@ class Run {
         if (keepTrace) this.#say(disk.diskId, formatCommit(writes));
         this.#registers.durable(disk, writes);
         this.#maps.durable(disk, writes);
+        this.#stripes.durable(disk, writes);
+        if (writes.stripes?.length || writes.shards?.length) this.#faults.stripes.stepped(disk);
+      },
+      deletes: (disk, name) => {
+        this.#stripes.deletes(disk, name);
+        this.#faults.stripes.stepped(disk);
       },
       served: (host, request, answer) => {
         if (keepTrace) this.#say(host.name, formatAnswer(request, answer));
         this.#registers.served(host.disk, request, answer);
+        if (request.vouch || request.needs) this.#faults.stripes.stepped(host.disk);
       },
       serves: (disk) => {
         this.#maps.serves(disk);
+        this.#stripes.serves(disk);
         this.#faults.copied.serves(disk);
       },
       joined: (host) => this.#faults.network.joined(host),
@@ -128,7 +147,10 @@ class Run {
     });
     this.#view = this.#cluster;
     this.#registers = new RegisterInvariants(this.#violations, this.#view, plan.shape.keepVersions);
-    this.#faults = new Faults(this.#cluster, plan, this.#trace, this.#violations);
+    const dropCopiesAfterMs = plan.shape.coding?.dropCopiesAfterMs ?? 0;
+    this.#stripes = new StripeInvariants(this.#violations, this.#view, this.#runtime.clock, dropCopiesAfterMs);
+    const onRemoved = (disk: Disk): void => this.#stripes.removed(disk);
+    this.#faults = new Faults(this.#cluster, plan, this.#trace, this.#violations, onRemoved);
   }
 
   run(): RunResult {
@@ -143,6 +165,7 @@ class Run {
       violations: this.#violations.all,
       operationsChecked,
       faults: this.#faults.counts,
+      stripeSteps: this.#stripes.steps,
       virtualMs: this.#runtime.clock.monotonicMs(),
       steps: this.#trace.steps,
       trace: this.#trace.lines,
@@ -231,7 +254,8 @@ class Run {
     runtime.advance(LEFTOVERS_MS);
     this.#faults.superNode.replaceBrokenOff();
     const told: Look = ["an operator was told something that is not true", () => this.#faults.forgotten()];
-    const converged: readonly Look[] = [...(this.#erases ? [COLLECTED] : []), ...CONVERGED, told];
+    const { coding } = this.#plan.shape;
+    const converged: readonly Look[] = [...(this.#erases ? [COLLECTED] : []), ...CONVERGED, ...(coding ? CODED : []), told];
     for (const [what, look] of converged) {
       let wrong = look(this.#view, paths);
       while (wrong !== undefined && runtime.clock.monotonicMs() < endMs) {
@@ -242,12 +266,14 @@ class Run {
       this.#violations.found("convergence", `${CONVERGENCE_MS} ms after the last fault ${what}: ${wrong}`);
       return;
     }
-    const unclean = this.#faults.moves > 0 ? this.#whenLeft([...converged, LEFT_BEHIND], paths) : undefined;
+    const waits = !coding?.isShort;
+    const unclean = waits && this.#faults.moves > 0 ? this.#whenLeft([...converged, LEFT_BEHIND], paths) : undefined;
     if (unclean !== undefined) {
       this.#violations.found("convergence", `after the time for dropping partitions that were left, ${unclean}`);
       return;
     }
-    if (!this.#steady()) this.#violations.found("detection", `a minute after the last fault ${unsteady(this.#view) ?? ""}`);
+    if (waits && !this.#steady())
+      this.#violations.found("detection", `a minute after the last fault ${unsteady(this.#view) ?? ""}`);
     this.#trace.event("the replicas agree, and every copy is complete");
     this.#checkAlarms();
     this.#checkSuperNodes();

@@ -41,6 +41,8 @@ export interface SweepResult {
   readonly violations: number;
   readonly opsChecked: number;
   readonly faults: Readonly<Record<string, number>>;
+  /** How often DataNodes took each step of erasure coding. */
+  readonly stripeSteps: Readonly<Record<string, number>>;
   readonly virtualSec: number;
   readonly elapsedMs: number;
   readonly runsPerMinute: number;
@@ -61,6 +63,7 @@ export async function sweep({ seeds, keepTrace, ...first }: SweepOptions, ports:
   const startedCpuMs = ports.cpuMs();
   const totals = { opsChecked: 0, virtualMs: 0, digest: 0n };
   const faults = new Map<string, number>();
+  const stripeSteps = new Map<string, number>();
   const failed: Failure[] = [];
   let done = 0;
   for (; done < seeds && !stopped(); done += 1) {
@@ -70,6 +73,7 @@ export async function sweep({ seeds, keepTrace, ...first }: SweepOptions, ports:
     totals.virtualMs += result.virtualMs;
     totals.digest = Bun.hash.xxHash3(result.digest, totals.digest);
     for (const [kind, count] of result.faults) faults.set(kind, (faults.get(kind) ?? 0) + count);
+    for (const [step, count] of result.stripeSteps) stripeSteps.set(step, (stripeSteps.get(step) ?? 0) + count);
     ports.onRun(options, result, done + 1);
     if (result.violations.length === 0) continue;
     const failure = await failureOf(options, result, ports);
@@ -81,7 +85,8 @@ export async function sweep({ seeds, keepTrace, ...first }: SweepOptions, ports:
     seeds: done,
     violations: failed.length,
     opsChecked: totals.opsChecked,
-    faults: Object.fromEntries([...faults].sort(([a], [b]) => a.localeCompare(b))),
+    faults: byName(faults),
+    stripeSteps: byName(stripeSteps),
     virtualSec: Math.round(totals.virtualMs / 1_000),
     elapsedMs: Math.round(elapsedMs),
     runsPerMinute: Math.round((done * 60_000) / Math.max(1, elapsedMs)),
@@ -89,6 +94,10 @@ export async function sweep({ seeds, keepTrace, ...first }: SweepOptions, ports:
     failed: failed.map(({ seed, recipe, violations, replay }) => ({ seed, recipe, violations, replay })),
     digest: totals.digest.toString(16).padStart(16, "0"),
   };
+}
+
+function byName(counts: ReadonlyMap<string, number>): Readonly<Record<string, number>> {
+  return Object.fromEntries([...counts].sort(([a], [b]) => a.localeCompare(b)));
 }
 
 /** Simulates one run, and adds errors that it left behind. */

@@ -2,8 +2,9 @@
  * What must hold some time after the faults. All replicas hold the same data, complete to the last byte that a head names, and
  * the catalogue matches (I11).
  */
+
 import { checksumOf } from "../../../base/checksum.ts";
-import { nodeName, type Path } from "../../../base/ids.ts";
+import { type ChunkId, nodeName, type Path } from "../../../base/ids.ts";
 import { configurationOf, partitionOf, replicasOf } from "../../../cluster/map.ts";
 import { joiningIn, movesOf, redirectsOf } from "../../../cluster/moves.ts";
 import { deadOf } from "../../../cluster/standing.ts";
@@ -12,7 +13,9 @@ import { isLive } from "../../../register/head.ts";
 import { holdingsOf, roleForRegister, roleIn } from "../../../register/holdings.ts";
 import { headCodec } from "../../../wire/codec.ts";
 import type { Head, ListEntry } from "../../../wire/messages.ts";
+import type { Disk } from "../disk.ts";
 import type { DiskView } from "./disk-view.ts";
+import { validateStripe } from "./stored-stripes.ts";
 
 /** Describes how the replicas of a file disagree. Undefined if they agree. Wiped disks do not count. */
 export function disagreement(view: DiskView, paths: readonly Path[]): string | undefined {
@@ -94,14 +97,19 @@ export function notWhole(view: DiskView, paths: readonly Path[]): string | undef
       }
       for (const { chunk, checksum, role } of chunks) {
         if (role !== "serving") continue;
-        const problem = !disk.store.rowsOfChunk(chunk).some(({ owner }) => owner === path)
-          ? "not indexed"
-          : validateCopy(disk.files.peek(chunk), checksum);
+        const isIndexed = disk.store.rowsOfChunk(chunk).some(({ owner }) => owner === path);
+        const problem = isIndexed ? validateChunk(view, disk, chunk, checksum) : "not indexed";
         if (problem !== undefined) return `chunk ${chunk} of ${path} is ${problem} at ${nodeName(number)}`;
       }
     }
   }
   return undefined;
+}
+
+function validateChunk(view: DiskView, { files, store }: Disk, chunk: ChunkId, checksum: string): string | undefined {
+  const recorded = store.stripeOf(chunk);
+  if (recorded?.hasCopy === false) return validateStripe(view, chunk, recorded.stripe, checksum);
+  return validateCopy(files.peek(chunk), checksum);
 }
 
 function validateCopy(bytes: Uint8Array | undefined, checksum: string): string | undefined {

@@ -1,0 +1,72 @@
+/** What must hold for stripes some time after the faults: chunks are stored as the map wishes, and no other shard is left. */
+import { checksumOf } from "../../../base/checksum.ts";
+import { type ChunkId, nodeName } from "../../../base/ids.ts";
+import { chunkPartitionOf, configurationOf, replicasOf } from "../../../cluster/map.ts";
+import { codeFor, isSameCode, shardHoldersOf } from "../../../cluster/storage.ts";
+import { roleForChunk } from "../../../register/holdings.ts";
+import type { Stripe } from "../../../wire/messages.ts";
+import { checksumOfShard, chunkOfShard, NO_HOLDER, shardName } from "../../../wire/stripe.ts";
+import type { Disk } from "../disk.ts";
+import type { DiskView } from "./disk-view.ts";
+import { holdersOfShard } from "./stripes.ts";
+
+const ALL = Number.MAX_SAFE_INTEGER;
+
+/** Why a stripe cannot stand in for a copy with this checksum. Undefined if it can. */
+export function validateStripe(view: DiskView, chunk: ChunkId, stripe: Stripe, checksum: string): string | undefined {
+  if (stripe.checksum !== checksum) return "a stripe of other bytes";
+  let whole = 0;
+  for (const [place, node] of stripe.holders.entries()) {
+    const [holder, shard] = [view.diskOfNode(node), shardName(chunk, stripe, place)];
+    if (holder === undefined) continue;
+    const bytes = holder.store.shardBytes(shard) === undefined ? undefined : holder.files.peek(shard);
+    if (bytes === undefined || checksumOf(bytes) !== checksumOfShard(shard)) return `a stripe with a bad shard ${place}`;
+    whole += 1;
+  }
+  return whole < stripe.k ? `a stripe of ${whole} shards` : undefined;
+}
+
+/** Describes a chunk that a replica does not store as the map wishes. That may wait for a holder that is lacking or gone. */
+export function notAsWished(view: DiskView): string | undefined {
+  const { map } = view;
+  for (const { number } of map.nodes) {
+    const disk = view.diskOfNode(number);
+    if (disk?.store.isFlushing) return `${nodeName(number)} is writing`;
+    for (const { chunk, sizeBytes } of disk?.store.chunksAfter("", ALL) ?? []) {
+      const problem = disk && roleForChunk(map, number, chunk) === "serving" && validateWish(view, disk, chunk, sizeBytes);
+      if (problem) return `${nodeName(number)} has ${problem} of ${chunk}`;
+    }
+  }
+  return undefined;
+}
+
+function validateWish(view: DiskView, { files, store }: Disk, chunk: ChunkId, sizeBytes: number): string | undefined {
+  const { map } = view;
+  const [code, recorded] = [codeFor(map, sizeBytes), store.stripeOf(chunk)];
+  if (recorded !== undefined && !isSameCode(recorded.stripe, code)) return "a stripe of an earlier code";
+  const wanted = shardHoldersOf(map, chunkPartitionOf(map, chunk));
+  if (code === undefined || wanted.some((node) => view.diskOfNode(node) === undefined)) return undefined;
+  if (files.peek(chunk) !== undefined) return "a copy";
+  if (recorded === undefined) return undefined; // a damaged copy; convergence.ts knows whether anybody needs it
+  const { stripe } = recorded;
+  if (!Bun.deepEquals(stripe.holders, wanted)) return `shards at ${stripe.holders} instead of ${wanted}`;
+  return validateStripe(view, chunk, stripe, stripe.checksum);
+}
+
+/** Describes a shard that no replica needs. A replica whose disk is gone keeps it from being deleted (P42). */
+export function unneededShard(view: DiskView): string | undefined {
+  const { map } = view;
+  for (const { number } of map.nodes) {
+    for (const { shard } of view.diskOfNode(number)?.store.shardsAfter("", ALL) ?? []) {
+      const chunk = chunkOfShard(shard);
+      const isKept = replicasOf(configurationOf(map, chunkPartitionOf(map, chunk))).some((node) => {
+        const disk = view.diskOfNode(node);
+        const stripe = disk?.store.stripeOf(chunk)?.stripe;
+        const holders = stripe === undefined ? [] : holdersOfShard(stripe, shard);
+        return disk === undefined || holders.includes(number) || holders.includes(NO_HOLDER);
+      });
+      if (!isKept) return `${nodeName(number)} still holds ${shard}`;
+    }
+  }
+  return undefined;
+}
