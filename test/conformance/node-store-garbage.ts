@@ -1,6 +1,8 @@
 /** What every NodeStore must do with garbage: erased files, and chunks that are marked for deletion. */
+
 import { describe, expect, test } from "bun:test";
 import type { ChunkRow, NodeStore } from "../../src/datanode-ports.ts";
+import { encodeStripe } from "../../src/erasure/encode-stripe.ts";
 import { ABSENT } from "../../src/register/ballot.ts";
 import { acceptOf, type OpenNodeStore, usingStore, writes } from "./node-writes.ts";
 
@@ -44,6 +46,42 @@ export function nodeStoreGarbageConformance(name: string, open: () => OpenNodeSt
           1,
           [["/a", 3]],
         ]);
+      }));
+
+    test("a stripe stands in for a copy, needs a row, and goes with the last one (P40)", () =>
+      using(async ({ store, reopen }) => {
+        const { stripe } = encodeStripe(new Uint8Array(3_000_000), { k: 2, m: 1 });
+        const row = (chunk: string, owner: string) => ({ chunk, owner, sizeBytes: stripe.sizeBytes, checksum: stripe.checksum });
+        const recorded = (chunk: string, hasCopy: boolean) => ({ chunk, stripe, hasCopy, recordedAtMs: 5 });
+        const copies = (one: NodeStore) => Math.floor(one.usage().bytes / stripe.sizeBytes);
+        const stripes = [recorded("a", false), recorded("b", true), recorded("rowless", false)];
+        await store.commit(writes({ chunks: [row("a", "/1"), row("a", "/2"), row("b", "/1"), row("c", "/1")], stripes }));
+        expect(copies(store)).toBe(2);
+        const again = reopen?.() ?? store;
+        expect([again.stripesAfter("", 9), again.stripesAfter("a", 1), copies(again)]).toEqual([
+          stripes.slice(0, 2),
+          [stripes[1]],
+          2,
+        ]);
+        await again.commit(writes({ droppedChunks: [row("a", "/1")], stripes: [recorded("b", false)] }));
+        expect([again.stripeOf("a"), copies(again)]).toEqual([stripes[0], 1]);
+        await again.commit(writes({ droppedChunks: [row("a", "/2")], stripes: [recorded("a", false)], droppedStripes: ["b"] }));
+        expect([again.stripesAfter("", 9), copies(again)]).toEqual([[], 2]);
+      }));
+
+    test("shards are counted once, also after a restart", () =>
+      using(async ({ store, reopen }) => {
+        const [a, b] = [
+          { shard: "a", sizeBytes: 10 },
+          { shard: "b", sizeBytes: 7 },
+        ];
+        await store.commit(writes({ shards: [b, a] }));
+        await store.commit(writes({ shards: [a], droppedShards: ["unknown"] }));
+        expect(store.shardUsage()).toEqual({ shards: 2, sizeBytes: 17 });
+        const again = reopen?.() ?? store;
+        expect([again.shardsAfter("", 9), again.shardsAfter("a", 9), again.shardBytes("b")]).toEqual([[a, b], [b], 7]);
+        await again.commit(writes({ droppedShards: ["b"] }));
+        expect([again.shardUsage(), again.shardBytes("b")]).toEqual([{ shards: 1, sizeBytes: 10 }, undefined]);
       }));
 
     test("a chunk has a row for each owner, and its bytes count once", () =>

@@ -83,6 +83,10 @@ export class MemoryCluster {
     return this.#cluster.dataHosts.map(({ index }) => this.member(index));
   }
 
+  isRunning(number: number): boolean {
+    return this.#host(number).node !== undefined;
+  }
+
   member(number: number): Member {
     const { disk, node, proc } = this.#host(number);
     if (node === undefined || proc === undefined) throw new Error(`dn-${number} is not running`);

@@ -30,6 +30,7 @@
  * when it is executed. The chunks of an upload are collected by one caller at a time. Otherwise a second caller could doom a row
  * again after a put had spared it, and the first would delete it on the strength of its earlier settle.
  */
+
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
 import { isUpload } from "../../base/register-name.ts";
@@ -42,6 +43,7 @@ import { ownedIn } from "../../register/holdings.ts";
 import { partsOfId } from "../../wire/extents.ts";
 import type { Head } from "../../wire/messages.ts";
 import { type OwnedChunk, rowName } from "../../wire/owned-chunk.ts";
+import { shardBytesOf } from "../../wire/stripe.ts";
 import type { ChunkStore } from "../chunks/chunk-store.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
 import { anyHead } from "../coordinator/settler.ts";
@@ -196,7 +198,7 @@ export class ChunkCollector {
       if (orphan === undefined || !rows.some((row) => unowned.has(row))) continue;
       const freed = rows.filter(({ chunk }) => !passed.has(chunk));
       for (const { chunk } of freed) passed.add(chunk);
-      [orphan.chunks, orphan.sizeBytes] = [freed.length, bytesIn(freed)];
+      [orphan.chunks, orphan.sizeBytes] = [freed.length, freed.reduce((sum, row) => sum + this.#spaceOf(row), 0)];
     }
     groups.clear();
   }
@@ -230,6 +232,17 @@ export class ChunkCollector {
     }
   }
 
+  /**
+   * The space that a chunk takes here, and this replica's share of its shards. Their holders delete these a little later (P42).
+   */
+  #spaceOf({ chunk, sizeBytes }: ChunkRow): number {
+    const { maps, store } = this.#parts;
+    const recorded = store.stripeOf(chunk);
+    if (recorded === undefined) return sizeBytes;
+    const { stripe, hasCopy } = recorded;
+    return (hasCopy ? sizeBytes : 0) + Math.round((shardBytesOf(stripe) * stripe.holders.length) / maps.map.policy.n);
+  }
+
   #isDue(key: string, rows: readonly ChunkRow[]): boolean {
     const { runtime, maps, chunks } = this.#parts;
     const nowMs = runtime.clock.monotonicMs();
@@ -255,10 +268,11 @@ export class ChunkCollector {
       await chunks.doom(rows);
       const isOwned = ownedIn(owner, await this.#parts.coordinator.settledHead(owner, "settleAnew"));
       await chunks.spare(rows.filter(({ chunk }) => isOwned(chunk)));
-      for (const { chunk, sizeBytes } of await chunks.dropDoomed(rows.filter((row) => !isOwned(row.chunk)))) {
+      const space = new Map(rows.map((row) => [row.chunk, this.#spaceOf(row)]));
+      for (const { chunk } of await chunks.dropDoomed(rows.filter((row) => !isOwned(row.chunk)))) {
         if (chunks.held(chunk).length > 0) continue; // another owner keeps its bytes
         this.collectedCount += 1;
-        this.collectedBytes += sizeBytes;
+        this.collectedBytes += space.get(chunk) ?? 0;
       }
       this.#orphans.delete(key);
     } finally {
