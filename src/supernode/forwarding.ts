@@ -4,7 +4,7 @@
  */
 import { callRefusalOf, isForLeader } from "../access/control-calls.ts";
 import type { Gatekeeper } from "../access/gatekeeper.ts";
-import { QdfsError } from "../base/errors.ts";
+import { codeOf, messageOf, QdfsError } from "../base/errors.ts";
 import type { Caller } from "../ports.ts";
 import { type AnswerOf, type CallName, codecsOf, methodOf, type RequestOf } from "../wire/calls.ts";
 import type { ForwardReply, ForwardRequest } from "../wire/messages.ts";
@@ -17,8 +17,14 @@ export async function forwarded<Name extends CallName>(
 ): Promise<AnswerOf<Name>> {
   const codecs = codecsOf(name);
   const { keyId = "", owner = "" } = proved ?? {};
-  const { reply } = await send({ method: methodOf(name), request: codecs.request.encode(request), address, keyId, owner });
-  return codecs.answer.decode(reply);
+  try {
+    const { reply } = await send({ method: methodOf(name), request: codecs.request.encode(request), address, keyId, owner });
+    return codecs.answer.decode(reply);
+  } catch (error) {
+    // A client without tickets knows of no take-overs, and would give up at once. But it waits for a SuperNode that is starting.
+    const isOlderCommand = "ticket" in request && request.ticket === "";
+    throw isOlderCommand && codeOf(error) === "SUPERSEDED" ? new QdfsError("CLUSTER_WAITING", messageOf(error)) : error;
+  }
 }
 
 /**

@@ -64,3 +64,23 @@ test("a SuperNode remembers beyond a restart when accounts were used, here or at
     ]),
   );
 });
+
+test("SuperNodes tell each other when accounts were used, until neither has anything new", async () => {
+  const runtime = new FakeRuntime();
+  const keys = await newSuperNodeKeys("sn-1", seededRandom(1));
+  const key = publicPartOf(keyFromSeed(new Uint8Array(16)));
+  const accounts = [{ name: "alice", key, role: "reader", prefixes: ["/"], untilMs: 0, madeAtMs: 0 }] as const;
+  const [one, other] = [1, 2].map(() => {
+    const gate = new Gatekeeper(keys, runtime.clock);
+    gate.know({ security: { recovery: new Uint8Array(0), mode: SecurityMode.SECURE }, accounts });
+    runtime.advance(HOUR_MS);
+    const seen = new LastSeenAccounts(runtime, gate, lastSeenFile(newDir()));
+    seen.saw([keyIdOf(key)]);
+    return seen;
+  });
+  const expected = { sinceMs: one.list().sinceMs, accounts: other.list().accounts };
+  other.merge(one.list());
+  one.merge(other.list());
+  other.merge(one.list());
+  expect([one.list(), other.list(), one.revision, other.revision]).toEqual([expected, expected, 2, 1]);
+});

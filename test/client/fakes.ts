@@ -100,6 +100,7 @@ export function testMap(changes: Partial<ClusterMap> = {}, configuration?: Confi
     leader: null,
     voters: [],
     nextMember: 0,
+    storage: null,
     security: null,
     signature: null,
     accounts: [],

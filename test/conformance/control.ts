@@ -71,6 +71,7 @@ export const MAP: ClusterMap = {
   leader: null,
   voters: [],
   nextMember: 0,
+  storage: null,
   security: null,
   signature: null,
   accounts: [],

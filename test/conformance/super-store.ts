@@ -43,6 +43,19 @@ export function mapStoreConformance(name: string, open: () => Opened<MapStore>):
       if (reopen !== undefined) expect(reopen().load()).toEqual(expected);
       dispose();
     });
+
+    test("the last saved vote is kept apart from the map, also after a restart", async () => {
+      const { store, reopen, dispose } = open();
+      await store.save(MAP);
+      expect(store.loadVote()).toEqual({ promised: null, accepted: null });
+      const promised = { generation: 1, round: 2 ** 40, incarnation: "b" };
+      await store.saveVote({ promised, accepted: null });
+      const vote = { promised, accepted: { ...MAP, version: 99 } };
+      await store.saveVote(vote);
+      const later = reopen?.() ?? store;
+      expect([later.loadVote(), later.load()]).toEqual([vote, MAP]);
+      dispose();
+    });
   });
 }
 
@@ -63,6 +76,19 @@ export function eventStoreConformance(name: string, open: () => Opened<EventStor
       await Promise.all(times.map((atMs) => later.add(at(atMs))));
       const kept = later.find(all);
       expect([kept.length, kept[0]?.serial, kept.at(-1)?.serial]).toEqual([EVENTS_KEPT_MAX, 2, EVENTS_KEPT_MAX + 1]);
+      dispose();
+    });
+
+    test("the events of a leader replace all own ones from their first number on", async () => {
+      const { store, reopen, dispose } = open();
+      const event = (words: string) => ({ atMs: 1, kind: "node-up", node: 3, severity: "note", words });
+      for (const words of ["a", "b", "c", "d"]) await store.add(event(words));
+      store.replace([]);
+      store.replace([{ serial: 2, ...event("B") }]);
+      const later = reopen?.() ?? store;
+      await later.add(event("next"));
+      const found = later.find({ after: 0, sinceMs: 0, limit: 0 }).map(({ serial, words }) => `${serial} ${words}`);
+      expect([found, later.last]).toEqual([["1 a", "2 B", "3 next"], 3]);
       dispose();
     });
   });

@@ -260,6 +260,7 @@ export const clusterMap: fc.Arbitrary<ClusterMap> = fc
       leader: null,
       voters: [],
       nextMember: 0,
+      storage: null,
       security: null,
       signature: null,
       accounts: [],

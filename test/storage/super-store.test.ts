@@ -74,6 +74,25 @@ test("a map.db of the first format is converted, and so is that of a backup", ()
   }
 });
 
+test("a map.db keeps its format until its first vote, and older programs refuse it from then on", async () => {
+  const { store, path, dispose, reopen } = onDisk((file) => {
+    if (!existsSync(file)) writeFirstFormat(file, false);
+    return new SqliteMapStore(file);
+  });
+  const formatOf = (maps: SqliteMapStore) => maps.backup(1).readUInt32BE(60); // PRAGMA user_version
+  await store.save({ ...MAP, storeLevel: 0 });
+  expect([store.loadVote().promised, formatOf(store)]).toEqual([null, 2]);
+  const promised = { generation: 1, round: 1, incarnation: "a" };
+  await store.saveVote({ promised, accepted: null });
+  const later = reopen();
+  expect([later.loadVote().promised, later.load()?.version, formatOf(later)]).toEqual([promised, MAP.version, 102]);
+  writeFileSync(`${path}-put-back`, later.backup(2));
+  const restored = new SqliteMapStore(`${path}-put-back`);
+  expect(restored.loadVote().promised).toBeNull();
+  restored.close();
+  dispose();
+});
+
 test("a map.db of a cluster that uses newer formats is refused, and not called damaged", () => {
   const { store, dispose } = onDisk((file) => new SqliteMapStore(file));
   store.save({ ...MAP, format: FORMAT_LEVEL + 1 });

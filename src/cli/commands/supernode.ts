@@ -224,10 +224,7 @@ export class SuperNodeCommand extends ServerCommand {
     const usage = (why: string): QdfsError => new QdfsError("BAD_USAGE", why);
     if (this.recoverFrom !== undefined && this.join !== undefined) throw usage("--join cannot be combined with --recover-from");
     if (this.keysFrom !== undefined && this.join === undefined) throw usage("--keys-from needs --join");
-    if (isUsed) return;
-    if (this.withoutOthers)
-      throw usage("--without-others needs the data directory of one of the SuperNodes, and this one is empty");
-    if (this.join !== undefined && (this.restored || this.newKeys))
+    if (!isUsed && this.join !== undefined && (this.restored || this.newKeys))
       throw usage("--restored and --new-keys need a data directory that is in use. A SuperNode that joins has an empty one");
   }
 

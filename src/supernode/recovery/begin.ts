@@ -66,6 +66,8 @@ export interface BeginParts {
 export async function beginMap(parts: BeginParts): Promise<ClusterMap> {
   const { runtime, control, maps, quorum, recoverFrom = [], join, diskId, address, patienceMs } = parts;
   const stored = maps.load();
+  if (stored === undefined && parts.withoutOthers === true)
+    throw new QdfsError("BAD_USAGE", "--without-others needs the data directory of one of the SuperNodes, and this one is empty");
   if (stored !== undefined && !maps.isBackup) {
     if (parts.recoverFrom !== undefined) throw inUse(stored);
     await resume(parts, stored);

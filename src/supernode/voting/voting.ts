@@ -175,7 +175,8 @@ export class Voting {
   #admits(sender: Sender): boolean {
     const { known, peers } = this.#parts;
     if (sender.toDiskId !== peers.diskId) throw new QdfsError("NOT_ALLOWED", "this SuperNode has another data directory");
-    if (sender.mapGeneration !== known.map.generation || isStruckOff(known.map, sender)) return false;
+    // The only member takes part in every later map, so nobody else can lead.
+    if (!hasSeveral(known.map) || sender.mapGeneration !== known.map.generation || isStruckOff(known.map, sender)) return false;
     if (memberWith(known.map, sender.diskId) !== undefined) peers.heard(sender.number);
     return true;
   }

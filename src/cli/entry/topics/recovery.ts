@@ -6,9 +6,17 @@ export function recovery(): string {
 }
 
 const RECOVERY = `
-The directory of the SuperNode is lost: start a new SuperNode with --recover-from HOST:PORT and an empty directory. The address
-of any one DataNode is enough to find the others. The new SuperNode gets the cluster map from them, and rebuilds the catalogue
-from their change logs. No file is lost.
+One of several SuperNodes is lost: start a new one with --join HOST:PORT and an empty directory, in a secure cluster also with
+--recovery-key. At the address of the lost one, it replaces that one. Otherwise take the lost one away, as in \`qdfs remove
+sn-2\`. Do not put an older copy of its directory back.
+
+A majority of the SuperNodes is lost for good: stop those that are left, and start one of them once with --without-others. It
+goes on alone, from the newest cluster map that it or a DataNode has. So start the DataNodes first. The other SuperNodes are
+refused from then on, and join again with empty directories. Until then, files and listings work, but the cluster cannot change.
+
+The directory of the only SuperNode, or of all, is lost: start a new SuperNode with --recover-from HOST:PORT and an empty
+directory. The address of any one DataNode is enough to find the others. The new SuperNode gets the cluster map from them, and
+rebuilds the catalogue from their change logs. No file is lost.
 * Of every replica set, max(N-min(R,W)+1, min(R,W)) DataNodes must answer. Until then the SuperNode waits, and reports on
   stderr which ones are missing. After --timeout it exits with 5.
 * If the old SuperNode still answers, the new one exits with 8. Stop the old one first.
@@ -30,8 +38,8 @@ A large file that was written while the disks were saved may lack chunks. \`qdfs
 files. \`qdfs rm --discard\` deletes the broken version, and the previous one is current again.
 
 Somebody else may have a copy of the directory of a secure cluster's SuperNode: replace its keys.
-* Stop the SuperNode, rename keys.json in its directory to old-keys.json, and start it once with --new-keys. It prints new
-  tokens, as the first start did.
+* Stop all SuperNodes. Rename keys.json in the directory of one to old-keys.json, and start it once with --new-keys. It prints
+  new tokens, as the first start did. The others join again at the end, with empty directories.
 * Restart one DataNode after the other with the new token.
 * Run \`qdfs security secure\`. Until then, the old keys and tokens work.
 * If you delete keys.json instead, the old keys are worthless at once, but files are unavailable until the DataNodes have new
