@@ -85,12 +85,12 @@ export const REPAIR_PATHS_MAX = 100;
 export const LIST_PAGE_MAX = 5000;
 /** Chunks that a transfer moves at a time. 3 copies of 4 chunks of 4 MiB stay below the client's 200 MiB. More are no faster. */
 export const CHUNKS_IN_FLIGHT = 4;
-/** Chunks that a client sends at a time, of all its uploads together. */
-export const CHUNKS_SENT_MAX = 4;
 /** Buffers of one transfer, bytes in total, including the one that is being filled. A copy is two transfers. */
 export const TRANSFER_BUFFER_BYTES_MAX = 16 * MIB;
 /** Chunks that a client has read and not yet sent, of all its uploads together. */
 export const UPLOAD_BYTES_MAX = 48 * MIB;
+/** Besides that, for chunks whose content arrives slowly. */
+export const UPLOAD_RESERVE_BYTES_MAX = 256 * MIB;
 /** How often a read of the current version starts over if that version is replaced and dropped while it is being read. */
 export const OVERTAKEN_TRIES_MAX = 5;
 /** Files that a recursive command processes at a time. */

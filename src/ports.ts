@@ -379,7 +379,8 @@ export interface BulkClient {
 /** The receiving side of the bulk plane. The client's call fails with the same QdfsError as the handler. */
 export interface BulkHandler {
   /**
-   * Stores the bytes under the chunk's name; durable when it resolves. `body` throws if the sender aborts.
+   * Stores the bytes under the chunk's name; durable when it resolves. `body` throws if the sender aborts. Each of its
+   * pieces is valid only until the next one is requested.
    * @throws QdfsError CORRUPT (the bytes do not match `checksum`), STORAGE_FULL, BAD_REQUEST
    */
   putChunk(chunk: ChunkId, owner: Path, body: AsyncIterable<Uint8Array>, checksum: string): Promise<Receipt>;

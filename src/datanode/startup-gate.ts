@@ -129,16 +129,8 @@ export class StartupGate implements SessionHandler, LamportCounter, DiskWitness 
     this.served().chosen(hint);
   }
 
-  async *#counted(body: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-    for await (const piece of body) {
-      yield piece;
-      this.#collector.moved(piece.length);
-    }
-  }
-
   readonly bulk: BulkHandler = {
-    putChunk: async (chunk, owner, body, checksum) =>
-      await this.served().stripes.bulk.putChunk(chunk, owner, this.#counted(body), checksum),
+    putChunk: async (chunk, owner, body, checksum) => await this.served().stripes.bulk.putChunk(chunk, owner, body, checksum),
     openChunk: async (chunk) => {
       const opened = await this.served().stripes.bulk.openChunk(chunk);
       if (opened === undefined || opened.blob instanceof Blob) return opened;

@@ -1,5 +1,6 @@
 /** Passes one HTTP request to the gateway, and sends its answer. */
 import type { IncomingMessage, ServerResponse } from "node:http";
+import { freeBytes } from "../base/free-bytes.ts";
 import { S3_SILENT_MS } from "../limits.ts";
 import type { Runtime, Timers } from "../ports.ts";
 import { traffic } from "../telemetry/traffic.ts";
@@ -68,7 +69,7 @@ async function bodyEnd(request: IncomingMessage, timers: Timers): Promise<void> 
   cancel();
 }
 
-/** The body. Closes the connection if the client sends nothing for S3_SILENT_MS. */
+/** The body. A piece is freed when the next one is requested. Closes the connection if nothing comes for S3_SILENT_MS. */
 async function* piecesOf(request: IncomingMessage, timers: Timers): AsyncGenerator<Uint8Array> {
   // If the request were destroyed instead, Bun would answer with status 200.
   const watch = () => timers.after(S3_SILENT_MS, () => request.socket.destroy());
@@ -78,6 +79,7 @@ async function* piecesOf(request: IncomingMessage, timers: Timers): AsyncGenerat
       cancel();
       traffic.receivedBytes += piece.length;
       yield piece;
+      freeBytes(piece);
       cancel = watch();
     }
   } finally {

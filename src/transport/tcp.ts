@@ -14,13 +14,15 @@ export interface LinkTls extends TlsOptions {
 export interface TcpEvents {
   /** `bytes` may be overwritten after the call. */
   received(bytes: Uint8Array): void;
+  /** The socket takes bytes again. */
+  drained?(): void;
   closed(): void;
   failed(error: Error): void;
 }
 
 export interface TcpSocket {
-  /** Returns the number of bytes that were taken. */
-  write(text: string): number;
+  /** Returns the number of bytes that were taken; negative if it is closed. Node.js takes all, and reads them later. */
+  write(content: string | Uint8Array): number;
   /** Closes the connection at once. */
   terminate(): void;
 }
@@ -30,6 +32,7 @@ export async function connectTcp(hostname: string, port: number, events: TcpEven
   if (typeof Bun === "undefined") return await connectOnNode(hostname, port, events, tls);
   const socket = {
     data: (_: unknown, bytes: Uint8Array) => events.received(bytes),
+    drain: () => events.drained?.(),
     close: () => events.closed(),
     error: (_: unknown, error: Error) => events.failed(error),
   };
@@ -57,9 +60,10 @@ async function connectOnNode(host: string, port: number, events: TcpEvents, tls?
   const socket = tls
     ? (await import("node:tls")).connect({ host, port, ...tls, servername: tls.serverName })
     : connect({ host, port });
-  const write = (text: string): number => {
-    socket.write(text); // node:net buffers what the system does not take at once
-    return Buffer.byteLength(text);
+  socket.setNoDelay(); // the end of a body must not wait for an acknowledgement
+  const write = (content: string | Uint8Array): number => {
+    socket.write(content); // node:net buffers what the system does not take at once
+    return Buffer.byteLength(content);
   };
   return await new Promise((resolve, reject) => {
     socket.once("error", reject);

@@ -29,6 +29,14 @@ test("after a restart, partly written chunks are gone and complete ones are not"
   expect((await files.read(CHUNK))?.length).toBe(5000);
 });
 
+test("a body that goes on after the bytes with the expected checksum is refused", async () => {
+  const files = DiskChunkFiles.open(temporary());
+  const bytes = randomBytes(900);
+  const twice = inPieces(Buffer.concat([bytes, bytes]), 900);
+  expect(await codeFrom(files.write(CHUNK, twice, checksumOf(bytes), 5000, false))).toBe("CORRUPT");
+  expect(await files.read(CHUNK)).toBeUndefined();
+});
+
 test("a failed write leaves no bytes behind", async () => {
   const directory = temporary();
   const files = DiskChunkFiles.open(directory);

@@ -1,6 +1,6 @@
 /** Chunk transfers that keep the heap small (base/heap-collector.ts). */
 import { HeapCollector } from "../../base/heap-collector.ts";
-import type { ChunkId, Path } from "../../base/ids.ts";
+import type { ChunkId } from "../../base/ids.ts";
 import type { BulkClient, ChunkRequest, Clock, Receipt } from "../../ports.ts";
 
 export class HeapFriendlyBulkClient implements BulkClient {
@@ -13,18 +13,8 @@ export class HeapFriendlyBulkClient implements BulkClient {
     this.#collector = new HeapCollector(clock, collect);
   }
 
-  async putChunk(
-    http: string,
-    chunk: ChunkId,
-    owner: Path,
-    bytes: Uint8Array,
-    checksum: string,
-    signal?: AbortSignal,
-    trace?: string,
-  ): Promise<Receipt> {
-    const receipt = await this.#bulk.putChunk(http, chunk, owner, bytes, checksum, signal, trace);
-    this.#collector.moved(bytes.length);
-    return receipt;
+  putChunk(...put: Parameters<BulkClient["putChunk"]>): Promise<Receipt> {
+    return this.#bulk.putChunk(...put);
   }
 
   async getChunk(http: string, chunk: ChunkId, request?: ChunkRequest): Promise<Uint8Array> {

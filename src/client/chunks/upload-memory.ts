@@ -1,17 +1,21 @@
 /**
  * The memory for chunks to send. All uploads of a client share it, so a gateway needs no more for a hundred uploads than for
  * twenty. An upload that finds it used up stops reading its content, which slows down whoever sends it.
+ *
+ * Uploads whose content arrives slowly would hold all of it. They move to the *reserve* (chunk-filler.ts).
  */
 
 import { BufferPool } from "../../base/buffer-pool.ts";
 import { Semaphore } from "../../base/semaphore.ts";
-import { CHUNK_STRAGGLE_MS, UPLOAD_BYTES_MAX } from "../../limits.ts";
+import { CHUNK_STRAGGLE_MS, UPLOAD_BYTES_MAX, UPLOAD_RESERVE_BYTES_MAX } from "../../limits.ts";
 import type { Timers } from "../../ports.ts";
 import { abandonStragglers, type ChunkPut } from "./chunk-put.ts";
 
 export class UploadMemory {
   readonly #buffers = new BufferPool(UPLOAD_BYTES_MAX);
   readonly #bytes = new Semaphore(UPLOAD_BYTES_MAX);
+  readonly #reserveBytes = new Semaphore(UPLOAD_RESERVE_BYTES_MAX);
+  readonly #reserved = new WeakSet<Uint8Array>();
   readonly #timers: Timers;
   /** Chunks that are still being copied. */
   readonly #puts = new Set<ChunkPut>();
@@ -23,6 +27,18 @@ export class UploadMemory {
   /** Undefined if the memory is used up. */
   take(sizeBytes: number): Uint8Array | undefined {
     return this.#bytes.take(sizeBytes) ? this.#buffers.take(sizeBytes) : undefined;
+  }
+
+  /** Undefined if the reserve is used up. */
+  takeReserve(sizeBytes: number): Uint8Array | undefined {
+    if (!this.#reserveBytes.take(sizeBytes)) return undefined;
+    const buffer = this.#buffers.take(sizeBytes);
+    this.#reserved.add(buffer);
+    return buffer;
+  }
+
+  isReserve(buffer: Uint8Array): boolean {
+    return this.#reserved.has(buffer);
   }
 
   /** Waits for its turn. Late copies that are not needed for W are aborted. Rejects as soon as `failed` does. */
@@ -56,6 +72,6 @@ export class UploadMemory {
   /** Takes a buffer back. `isIdle`: nothing reads it any more, so it can be used again. */
   give(buffer: Uint8Array, isIdle: boolean): void {
     if (isIdle) this.#buffers.give(buffer);
-    this.#bytes.give(buffer.length);
+    (this.isReserve(buffer) ? this.#reserveBytes : this.#bytes).give(buffer.length);
   }
 }

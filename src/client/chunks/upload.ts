@@ -5,7 +5,7 @@
  */
 
 import { NO_BYTES } from "../../base/bytes.ts";
-import { checksumOf, streamingChecksum } from "../../base/checksum.ts";
+import { checksumOf, type StreamingChecksum, streamingChecksum } from "../../base/checksum.ts";
 import { assert, QdfsError } from "../../base/errors.ts";
 import type { ChunkId, Path } from "../../base/ids.ts";
 import { replicasOf } from "../../cluster/map.ts";
@@ -17,10 +17,11 @@ import type { Extent, Version } from "../../wire/messages.ts";
 import type { MapHolder } from "../cluster/map-holder.ts";
 import type { Content } from "../types.ts";
 import { ChunkChooser } from "./chunk-chooser.ts";
+import { ChunkFiller } from "./chunk-filler.ts";
 import { abandonStragglers, ChunkPut } from "./chunk-put.ts";
 import type { ChunkStores, Comparison } from "./chunk-stores.ts";
 import { ContentReader } from "./content-reader.ts";
-import type { TransferLimits } from "./transfer-limits.ts";
+import { SLOTS_PER_CHUNK, type TransferLimits } from "./transfer-limits.ts";
 
 export interface UploadPorts {
   readonly stores: ChunkStores;
@@ -71,10 +72,8 @@ export async function upload(ports: UploadPorts, request: UploadRequest): Promis
     assert(chunkSizeBytes > inlineLimitBytes, "a chunk is larger than any inline content");
     const before = await request.beforeChunks();
     const sizeHintBytes = content instanceof Uint8Array ? content.length : request.sizeHintBytes;
-    return await new Uploading(ports, request, chunkSizeFor(sizeHintBytes, chunkSizeBytes), before).run(
-      beginning.subarray(0, filled),
-      reader,
-    );
+    reader.unread(beginning.subarray(0, filled));
+    return await new Uploading(ports, request, chunkSizeFor(sizeHintBytes, chunkSizeBytes), before).run(reader, sizeHintBytes);
   } finally {
     await reader.close();
   }
@@ -141,14 +140,17 @@ class Uploading {
     this.#failed.catch(() => {});
   }
 
-  async run(beginning: Uint8Array, reader: ContentReader): Promise<Uploaded> {
+  async run(reader: ContentReader, sizeHintBytes: number): Promise<Uploaded> {
+    const { limits, runtime } = this.#ports;
+    const sizes = { chunkSizeBytes: this.#chunkSizeBytes, sizeHintBytes };
+    const filler = new ChunkFiller({ ...sizes, reader, memory: limits.memory, timers: runtime.timers, failed: this.#failed });
     const { signal } = this.#request;
     const onAbort = () =>
       this.#fail(signal?.reason instanceof QdfsError ? signal.reason : new QdfsError("INTERRUPTED", "interrupted"));
     signal?.addEventListener("abort", onAbort);
     if (signal?.aborted) onAbort();
     try {
-      const { sizeBytes, checksum } = await this.#sendAll(beginning, reader);
+      const { sizeBytes, checksum } = await this.#sendAll(filler);
       await Promise.all(this.#durable);
       return { sizeBytes, checksum, inline: NO_BYTES, extents: extentsOf(this.#chunks, this.#chunkSizeBytes) };
     } catch (error) {
@@ -157,30 +159,34 @@ class Uploading {
       for (const buffer of this.#taken) this.#give(buffer, false);
       throw this.#failure;
     } finally {
+      filler.close();
       signal?.removeEventListener("abort", onAbort);
     }
   }
 
-  async #sendAll(beginning: Uint8Array, reader: ContentReader): Promise<{ sizeBytes: number; checksum: string }> {
-    const whole = await streamingChecksum();
+  async #sendAll(filler: ChunkFiller): Promise<{ sizeBytes: number; checksum: string }> {
+    let whole: StreamingChecksum | undefined;
+    let checksum = "";
     let sizeBytes = 0;
     for (let index = 0; ; index += 1) {
-      const buffer = await this.#buffer();
-      const prefix = index === 0 ? beginning.subarray(0, buffer.length) : NO_BYTES;
-      buffer.set(prefix);
-      const filled = await Promise.race([reader.fill(buffer, prefix.length), this.#failed]);
-      if (filled === 0) {
-        this.#give(buffer, true);
-        break;
-      }
+      await this.#turn();
+      const filled = await filler.next();
+      if (filled === undefined) break;
+      const { buffer, bytes } = filled;
+      this.#taken.add(buffer);
       if (index >= CHUNKS_MAX) throw this.#tooLarge();
-      const bytes = buffer.subarray(0, filled);
-      whole.update(bytes);
-      sizeBytes += filled;
-      this.#note(this.#store(index, bytes, buffer), filled);
-      if (filled < buffer.length) break;
+      const isLast = bytes.length < this.#chunkSizeBytes;
+      if (index === 0 && isLast)
+        checksum = checksumOf(bytes); // several times as fast as a stream
+      else {
+        whole ??= await streamingChecksum();
+        whole.update(bytes);
+      }
+      sizeBytes += bytes.length;
+      this.#note(this.#store(index, bytes, buffer), bytes.length);
+      if (isLast) break;
     }
-    return { sizeBytes, checksum: whole.digest() };
+    return { sizeBytes, checksum: whole?.digest() ?? checksum };
   }
 
   /** Stores a chunk, unless it is stored already. */
@@ -213,11 +219,12 @@ class Uploading {
     const { path } = this.#request;
     const configuration = await holder.configurationOfChunk(chunk.chunk);
     const what = `chunk ${index} of ${path}`;
-    if (!limits.sending.take()) await limits.sending.wait();
-    if (this.#failure !== undefined) limits.sending.give();
+    const slots = Math.ceil((SLOTS_PER_CHUNK * bytes.length) / this.#chunkSizeBytes);
+    if (!limits.sending.take(slots)) await limits.sending.wait(slots);
+    if (this.#failure !== undefined) limits.sending.give(slots);
     this.#check();
     const put = new ChunkPut(stores, runtime, { ...chunk, owner: this.#owner, bytes, configuration, what });
-    const sent = () => limits.sending.give();
+    const sent = () => limits.sending.give(slots);
     put.durable.then(sent, sent);
     this.#puts.add(put);
     limits.memory.lend(put);
@@ -230,15 +237,12 @@ class Uploading {
   }
 
   /** Waits until this upload may take another buffer. If that takes long, late copies of durable chunks are aborted. */
-  async #buffer(): Promise<Uint8Array> {
+  async #turn(): Promise<void> {
     for (;;) {
       this.#check();
       if (this.#buffers > 0) {
-        const { memory } = this.#ports.limits;
-        const buffer = memory.take(this.#chunkSizeBytes) ?? (await memory.wait(this.#chunkSizeBytes, this.#failed));
         this.#buffers -= 1;
-        this.#taken.add(buffer);
-        return buffer;
+        return;
       }
       const event = await this.#events.next(CHUNK_STRAGGLE_MS);
       if (event === undefined) abandonStragglers(this.#puts);

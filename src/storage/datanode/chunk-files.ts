@@ -13,6 +13,7 @@
 import { existsSync, mkdirSync, readdirSync, rmSync, statSync } from "node:fs";
 import { readFile, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { NO_BYTES } from "../../base/bytes.ts";
 import { checksumOf, type StreamingChecksum, streamingChecksum } from "../../base/checksum.ts";
 import { QdfsError } from "../../base/errors.ts";
 import type { ChunkId } from "../../base/ids.ts";
@@ -204,7 +205,7 @@ async function receive(
   sizeBytesMax: number,
   sealing: Sealing | undefined,
 ): Promise<number> {
-  const hash = new PiecesChecksum();
+  const hash = new PiecesChecksum(checksum);
   for await (const piece of body) {
     if (file.sizeBytes + piece.length > sizeBytesMax) {
       throw new QdfsError("BAD_REQUEST", `a chunk has at most ${sizeBytesMax} bytes`);
@@ -224,30 +225,30 @@ async function receive(
   return sizeBytes;
 }
 
-const NONE = new Uint8Array();
-
 /**
- * Checksum of a body that arrives in pieces. The pieces must not change meanwhile. Most bodies arrive as one piece, which is
- * hashed at once: that is far cheaper.
+ * Checksum of a body that arrives in pieces. Most bodies arrive as one piece, and hashing it at once is far cheaper. So a first
+ * piece that has the expected checksum is taken for the whole body.
  */
 class PiecesChecksum {
-  #whole: Uint8Array = NONE;
+  readonly #expected: string;
+  #isComplete = false;
   #streaming: StreamingChecksum | undefined;
 
+  constructor(expected: string) {
+    this.#expected = expected;
+  }
+
+  /** @throws QdfsError CORRUPT */
   async update(piece: Uint8Array): Promise<void> {
-    if (this.#streaming === undefined) {
-      if (this.#whole.length === 0) {
-        this.#whole = piece;
-        return;
-      }
-      this.#streaming = await streamingChecksum();
-      this.#streaming.update(this.#whole);
-      this.#whole = NONE;
-    }
+    if (piece.length === 0) return;
+    if (this.#isComplete) throw new QdfsError("CORRUPT", "the chunk was damaged in transit: more bytes follow its end");
+    this.#isComplete = this.#streaming === undefined && checksumOf(piece) === this.#expected;
+    if (this.#isComplete) return;
+    this.#streaming ??= await streamingChecksum();
     this.#streaming.update(piece);
   }
 
   digest(): string {
-    return this.#streaming?.digest() ?? checksumOf(this.#whole);
+    return this.#isComplete ? this.#expected : (this.#streaming?.digest() ?? checksumOf(NO_BYTES));
   }
 }

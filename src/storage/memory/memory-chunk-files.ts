@@ -32,7 +32,7 @@ export class MemoryChunkFiles implements ChunkFiles {
       sizeBytes += piece.length;
       if (sizeBytes > sizeBytesMax) throw new QdfsError("BAD_REQUEST", `a chunk has at most ${sizeBytesMax} bytes`);
       if (sizeBytes > this.freeBytes()) throw new QdfsError("STORAGE_FULL", "the memory store is full");
-      pieces.push(piece);
+      pieces.push(new Uint8Array(piece));
     }
     const whole = new Uint8Array(Buffer.concat(pieces));
     const found = checksumOf(whole);

@@ -29,6 +29,7 @@ import {
   TOMBSTONE_GRACE_DEFAULT_MS,
   UPLOAD_BYTES_MAX,
   UPLOAD_KEPT_MS,
+  UPLOAD_RESERVE_BYTES_MAX,
   ZONE_CHARS_MAX,
 } from "../../limits.ts";
 import { type Block, markdownTable, wrap } from "../markdown.ts";
@@ -54,6 +55,7 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     "how long an upload may send nothing": time(S3_SILENT_MS),
     "how long a connection may be idle": time(S3_IDLE_MS),
     "the memory that all uploads of a gateway share; more wait": size(UPLOAD_BYTES_MAX),
+    "the memory that its slow uploads share besides": size(UPLOAD_RESERVE_BYTES_MAX),
   },
   Clusters: {
     "copies of a file (N)": count(REPLICAS_MAX),

@@ -1,5 +1,6 @@
 /** Receives the bodies of HTTP requests, within limits. A client may leave before it has sent everything. */
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
+import { freeBytes } from "../../base/free-bytes.ts";
 import { MIB } from "../../limits.ts";
 import type { Caller } from "../../ports.ts";
 import { OpenLimit } from "../open-limit.ts";
@@ -17,7 +18,7 @@ let takenWholeBytes = 0;
 
 /**
  * A large body. It is read in one piece if the memory limit allows, which takes a quarter of the CPU time of a stream of small
- * pieces.
+ * pieces. A piece is freed when the next one is requested.
  * @throws QdfsError OVERLOADED, BAD_REQUEST
  */
 export async function* receivedPieces(request: Request, { address }: Caller): AsyncGenerator<Uint8Array> {
@@ -27,8 +28,10 @@ export async function* receivedPieces(request: Request, { address }: Caller): As
   const whole = takenWholeBytes + sizeBytes <= BODIES_WHOLE_BYTES_MAX;
   if (whole) takenWholeBytes += sizeBytes;
   try {
-    if (whole) yield await request.bytes();
-    else yield* piecesOf(request.body);
+    for await (const piece of whole ? [request.bytes()] : piecesOf(request.body)) {
+      yield piece;
+      freeBytes(piece);
+    }
   } catch (error) {
     throw interrupted(error);
   } finally {

@@ -1,4 +1,4 @@
-/** The client side of chunk transfers over HTTP. Connections are kept and shared: by the runtime, and for GETs by HttpGetter. */
+/** The client side of chunk transfers over HTTP. Connections are kept and shared: see connections.ts. */
 import { QdfsError } from "../../base/errors.ts";
 import type { ChunkId, Path } from "../../base/ids.ts";
 import { formatDuration } from "../../base/units.ts";
@@ -16,8 +16,8 @@ import {
   STRIPE_STATUS,
   stripeCodec,
 } from "./bulk-wire.ts";
+import { HttpConnections } from "./connections.ts";
 import { errorIn } from "./errors.ts";
-import { HttpGetter } from "./get.ts";
 
 /** Time limit for a transfer of this size. A slower one counts as stalled. */
 function spanMs(sizeBytes: number): number {
@@ -33,13 +33,23 @@ function fresh(sizeBytes: number): Uint8Array {
   return new Uint8Array(sizeBytes);
 }
 
+function traceHeader(trace: string | undefined): string {
+  return trace === undefined ? "" : `traceparent: ${trace}\r\n`;
+}
+
+/** @throws QdfsError CORRUPT */
+function checkSize(sizeBytes: number, sizeBytesMax: number, http: string, chunk: ChunkId): number {
+  if (sizeBytes > sizeBytesMax) throw new QdfsError("CORRUPT", `the answer is too large: ${sizeBytes} bytes`, { http, chunk });
+  return sizeBytes;
+}
+
 function isGood(status: number): boolean {
   return status >= 200 && status < 300;
 }
 
 export class HttpBulkClient implements BulkClient {
   readonly #runtime: Runtime;
-  readonly #getter = new HttpGetter();
+  readonly #connections = new HttpConnections();
   readonly #requests: HttpRequests;
   readonly #credentials: Credentials | undefined;
   /** The servers with keys by their HTTP addresses, until a connection fails. */
@@ -60,19 +70,16 @@ export class HttpBulkClient implements BulkClient {
     signal?: AbortSignal,
     trace?: string,
   ): Promise<Receipt> {
-    const headers = {
-      [OWNER_HEADER]: encodeURIComponent(owner),
-      [CHECKSUM_HEADER]: checksum,
-      ...(trace !== undefined && { traceparent: trace }),
-    };
-    const body = new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
-    const request = { method: "PUT", headers, body } as const;
-    const limits = { sentBytes: bytes.length, signal };
-    return await this.#exchange(http, chunkTarget(chunk), request, limits, async (response) => {
-      const receipt = parseReceipt(await response.json());
-      if (receipt?.chunk === chunk && receipt.checksum === checksum) return receipt;
-      throw new QdfsError("CORRUPT", "the receipt does not match the chunk", { http, chunk });
+    const headers = `${OWNER_HEADER}: ${encodeURIComponent(owner)}\r\n${CHECKSUM_HEADER}: ${checksum}\r\n${traceHeader(trace)}`;
+    const { status, body } = await this.#within(http, { sentBytes: bytes.length, signal }, (link, signal) => {
+      const request = { target: chunkTarget(chunk), headers, body: bytes };
+      const bufferFor = (_: number, sizeBytes: number) => fresh(checkSize(sizeBytes, HTTP_FAILURE_BYTES_MAX, http, chunk));
+      return this.#connections.send(link, request, bufferFor, signal);
     });
+    if (!isGood(status)) throw errorIn(status, Buffer.from(body).toString());
+    const receipt = parseReceipt(Buffer.from(body).toString());
+    if (receipt?.chunk === chunk && receipt.checksum === checksum) return receipt;
+    throw new QdfsError("CORRUPT", "the receipt does not match the chunk", { http, chunk });
   }
 
   async getChunk(http: string, chunk: ChunkId, request: ChunkRequest = {}): Promise<Uint8Array> {
@@ -80,16 +87,15 @@ export class HttpBulkClient implements BulkClient {
     const readStripe = range === undefined ? request.readStripe : undefined;
     let headers = range === undefined ? "" : `range: bytes=${range.start}-${range.end}\r\n`;
     if (readStripe !== undefined) headers += `${ACCEPT_STRIPE_HEADER}: 1\r\n`;
-    if (trace !== undefined) headers += `traceparent: ${trace}\r\n`;
+    headers += traceHeader(trace);
     const { status, body } = await this.#within(http, { sentBytes: 0, signal }, async (link, signal, within) => {
       const bufferFor = (status: number, sizeBytes: number): Uint8Array => {
         const isChunk = isGood(status);
-        if (sizeBytes > (isChunk ? CHUNK_BYTES_MAX : HTTP_FAILURE_BYTES_MAX))
-          throw new QdfsError("CORRUPT", `the answer is too large: ${sizeBytes} bytes`, { http, chunk });
+        checkSize(sizeBytes, isChunk ? CHUNK_BYTES_MAX : HTTP_FAILURE_BYTES_MAX, http, chunk);
         within(spanMs(sizeBytes));
         return isChunk ? allocate(sizeBytes) : fresh(sizeBytes);
       };
-      return await this.#getter.get(link, chunkTarget(chunk), headers, bufferFor, signal);
+      return await this.#connections.send(link, { target: chunkTarget(chunk), headers }, bufferFor, signal);
     });
     if (status === STRIPE_STATUS && readStripe !== undefined) return await readStripe(stripeCodec.decode(body));
     if (!isGood(status)) throw errorIn(status, Buffer.from(body).toString());
@@ -112,7 +118,7 @@ export class HttpBulkClient implements BulkClient {
 
   close(): void {
     this.#requests.close();
-    this.#getter.close();
+    this.#connections.close();
   }
 
   /** Sends one request. `take` reads a successful response. */

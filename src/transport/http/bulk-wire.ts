@@ -52,7 +52,13 @@ export function parseRange(header: string | null, sizeBytes: number): ByteRange 
 }
 
 /** Undefined if this is not a receipt. */
-export function parseReceipt(parsed: unknown): Receipt | undefined {
+export function parseReceipt(text: string): Receipt | undefined {
+  let parsed: unknown;
+  try {
+    parsed = JSON.parse(text);
+  } catch {
+    return undefined;
+  }
   if (typeof parsed !== "object" || parsed === null) return undefined;
   const { chunk, diskId, sizeBytes, checksum } = parsed as Partial<Record<keyof Receipt, unknown>>;
   if (typeof chunk !== "string" || typeof diskId !== "string" || typeof checksum !== "string") return undefined;

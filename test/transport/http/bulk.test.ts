@@ -39,7 +39,7 @@ class Shelf implements BulkHandler {
     if (owner === "/full") throw new QdfsError("STORAGE_FULL", "no room", { freeBytes: 1 });
     const parts: Uint8Array[] = [];
     try {
-      for await (const part of body) parts.push(part);
+      for await (const part of body) parts.push(Buffer.from(part));
     } catch (error) {
       this.bodyError = error;
       throw error;
@@ -104,6 +104,11 @@ function bulkSuite(name: string, client: BulkClient, http: string, dead: string,
       expect(await client.getChunk(http, CODED, { readStripe, range: { start: 0, end: 9 } })).toHaveLength(10);
       expect(await client.getChunk(http, CHUNK, { readStripe })).toHaveLength(BYTES.length);
       expect(stripes).toEqual([STRIPE]);
+    });
+
+    test("a refusal arrives although most of a large body is still unsent", async () => {
+      const large = Buffer.alloc(16 << 20);
+      expect(await codeFrom(client.putChunk(http, CHUNK, "/full", large, checksumOf(large)))).toBe("STORAGE_FULL");
     });
 
     test("errors arrive as they were thrown", async () => {

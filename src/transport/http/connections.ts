@@ -1,16 +1,25 @@
 /**
- * GET requests that copy the body from the socket directly into the caller's memory. Uses persistent connections (HTTP/1.1, RFC
- * 9112) and only supports bodies with a content-length. fetch allocates two new buffers for each body, which the garbage
- * collector then has to find. With bodies of 4 MiB, four at a time, fetch reaches 1.5 GiB/s and this reaches 2.4 GiB/s.
+ * HTTP requests whose bodies go directly between the socket and the caller's memory. Uses persistent connections (HTTP/1.1, RFC
+ * 9112) and only supports bodies with a content-length. fetch copies each body, in both directions, into new buffers. Their page
+ * faults and their collection cost more than the transfer.
  */
+import { NO_BYTES } from "../../base/bytes.ts";
 import { messageOf, QdfsError } from "../../base/errors.ts";
 import { HTTP_HEAD_BYTES_MAX } from "../../limits.ts";
 import { unlessAborted } from "../http-requests.ts";
 import type { Link } from "../links.ts";
 import { connectTcp, type TcpSocket } from "../tcp.ts";
 
-/** Idle connections to one DataNode that are kept for the next GET. */
-const HTTP_KEPT_CONNECTIONS_MAX = 8;
+/** Idle connections to one DataNode that are kept for the next request. */
+const HTTP_KEPT_CONNECTIONS_MAX = 32;
+
+export interface HttpRequest {
+  readonly target: string;
+  /** Additional lines, each ending with CRLF. */
+  readonly headers: string;
+  /** With a body, the request is a PUT. Otherwise it is a GET. */
+  readonly body?: Uint8Array | undefined;
+}
 
 export interface HttpReply {
   readonly status: number;
@@ -30,24 +39,31 @@ export class ConnectionLost extends Error {
   }
 }
 
+interface Encoded {
+  readonly head: string;
+  readonly body: Uint8Array | undefined;
+}
+
 interface Request {
+  readonly hasBody: boolean;
   readonly allocate: Allocate;
   readonly resolve: (reply: HttpReply) => void;
   readonly reject: (error: unknown) => void;
 }
 
-export class HttpGetter {
+export class HttpConnections {
   readonly #idle = new Map<string, Connection[]>();
 
   /**
-   * `headers` are additional lines, each ending with CRLF. If a kept connection turns out to be closed, the request is sent again
-   * on a new one.
+   * If a kept connection turns out to be closed, the request is sent again on a new one. Its body is not read after the call.
    * @throws ConnectionLost; QdfsError CORRUPT (the response is not valid HTTP); what `allocate` throws; the signal's reason
    */
-  async get(link: Link, target: string, headers: string, allocate: Allocate, signal: AbortSignal): Promise<HttpReply> {
+  async send(link: Link, { target, headers, body }: HttpRequest, allocate: Allocate, signal: AbortSignal): Promise<HttpReply> {
     const { authorization } = link.headers;
     const proof = authorization === undefined ? "" : `authorization: ${authorization}\r\n`;
-    const request = `GET ${target} HTTP/1.1\r\nhost: ${link.http}\r\n${proof}${headers}\r\n`;
+    const [method, length] = body === undefined ? ["GET", ""] : ["PUT", `content-length: ${body.length}\r\n`];
+    const request = { head: `${method} ${target} HTTP/1.1\r\nhost: ${link.http}\r\n${proof}${length}${headers}\r\n`, body };
+    signal.throwIfAborted();
     const kept = this.#idle.get(serverOf(link))?.pop();
     if (kept !== undefined) {
       try {
@@ -64,11 +80,11 @@ export class HttpGetter {
     this.#idle.clear();
   }
 
-  async #ask(connection: Connection, link: Link, request: string, allocate: Allocate, signal: AbortSignal): Promise<HttpReply> {
+  async #ask(connection: Connection, link: Link, request: Encoded, allocate: Allocate, signal: AbortSignal): Promise<HttpReply> {
     const end = (): void => connection.close();
     signal.addEventListener("abort", end);
     try {
-      const reply = await connection.get(request, allocate);
+      const reply = await connection.send(request, allocate);
       this.#keep(serverOf(link), connection);
       return reply;
     } catch (error) {
@@ -97,6 +113,8 @@ class Connection {
   readonly #socket: TcpSocket;
   #request: Request | undefined;
   #head: Uint8Array<ArrayBuffer> = new Uint8Array(0);
+  /** The part of the request's body that the socket has not taken yet. */
+  #unsent: Uint8Array = NO_BYTES;
   #status = 0;
   #body: Uint8Array | undefined;
   #filled = 0;
@@ -113,6 +131,7 @@ class Connection {
     let made: Connection | undefined;
     const events = {
       received: (bytes: Uint8Array) => made?.received(bytes),
+      drained: () => made?.sendRest(),
       closed: () => made?.ended("connection lost", "ECONNRESET"),
       failed: (error: Error) => made?.ended(error.message, codeIn(error)),
     };
@@ -127,16 +146,23 @@ class Connection {
     this.#socket = socket;
   }
 
-  async get(request: string, allocate: Allocate): Promise<HttpReply> {
+  async send({ head, body }: Encoded, allocate: Allocate): Promise<HttpReply> {
     if (!this.open) throw new ConnectionLost("connection lost", "ECONNRESET");
-    this.#body = undefined;
     this.#filled = 0;
     this.heard = false;
     return await new Promise((resolve, reject) => {
-      this.#request = { allocate, resolve, reject };
-      // A request is small and fits into the socket's buffer. If not, something is wrong with the connection.
-      if (this.#socket.write(request) !== Buffer.byteLength(request)) this.ended("connection blocked", "ECONNRESET");
+      this.#request = { hasBody: body !== undefined, allocate, resolve, reject };
+      this.#unsent = body ?? NO_BYTES;
+      // A head is small and fits into the socket's buffer. If not, something is wrong with the connection.
+      if (this.#socket.write(head) !== Buffer.byteLength(head)) this.ended("connection blocked", "ECONNRESET");
+      this.sendRest();
     });
+  }
+
+  sendRest(): void {
+    if (this.#unsent.length === 0) return;
+    const takenBytes = this.#socket.write(this.#unsent);
+    if (takenBytes > 0) this.#unsent = this.#unsent.subarray(takenBytes);
   }
 
   close(): void {
@@ -168,6 +194,7 @@ class Connection {
   #finish(): Request | undefined {
     const request = this.#request;
     this.#request = undefined;
+    this.#unsent = NO_BYTES;
     return request;
   }
 
@@ -195,8 +222,11 @@ class Connection {
     body.set(bytes, this.#filled);
     this.#filled += bytes.length;
     if (this.#filled < body.length) return;
+    // A refusal may come before the body has been sent. The server would take the next request for the rest of it.
+    const isCutOff = this.#unsent.length > 0 || (this.#request?.hasBody === true && this.#status >= 300);
     const request = this.#finish();
-    if (this.#last) this.close();
+    this.#body = undefined;
+    if (this.#last || isCutOff) this.close();
     request?.resolve({ status: this.#status, body });
   }
 }

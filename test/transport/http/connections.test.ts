@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, test } from "bun:test";
 import { createServer, type Socket } from "node:net";
-import { ConnectionLost, HttpGetter } from "../../../src/transport/http/get.ts";
+import { ConnectionLost, HttpConnections } from "../../../src/transport/http/connections.ts";
 import { openLink } from "../../../src/transport/links.ts";
 import { codeFrom } from "../../refusal.ts";
 
@@ -36,14 +36,14 @@ const textOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString();
 describe("a GET into the caller's memory", () => {
   test("fills the given buffer, and keeps the connection for the next request", async () => {
     const { link, connections } = await serving((socket, request) => socket.write(ok(request.split(" ")[1] ?? "")));
-    const getter = new HttpGetter();
+    const client = new HttpConnections();
     const room = new Uint8Array(4);
-    const reply = await getter.get(link, "/one", "", () => room, never);
+    const reply = await client.send(link, { target: "/one", headers: "" }, () => room, never);
     expect(reply.body).toBe(room);
     expect(textOf(room)).toBe("/one");
-    expect(textOf((await getter.get(link, "/three", "", fresh, never)).body)).toBe("/three");
+    expect(textOf((await client.send(link, { target: "/three", headers: "" }, fresh, never)).body)).toBe("/three");
     expect(connections()).toBe(1);
-    getter.close();
+    client.close();
   });
 
   test("accepts a header and a body in pieces of any size", async () => {
@@ -53,7 +53,7 @@ describe("a GET into the caller's memory", () => {
         await Bun.sleep(1);
       }
     });
-    expect(textOf((await new HttpGetter().get(link, "/", "", fresh, never)).body)).toBe("in pieces");
+    expect(textOf((await new HttpConnections().send(link, { target: "/", headers: "" }, fresh, never)).body)).toBe("in pieces");
   });
 
   test("asks again on a new connection when the kept one was closed meanwhile", async () => {
@@ -62,22 +62,22 @@ describe("a GET into the caller's memory", () => {
       else if (socket.bytesRead < 60) socket.write(ok("first"));
       else socket.destroy();
     });
-    const getter = new HttpGetter();
-    expect(textOf((await getter.get(link, "/", "", fresh, never)).body)).toBe("first");
-    expect(textOf((await getter.get(link, "/", "", fresh, never)).body)).toBe("second");
+    const client = new HttpConnections();
+    expect(textOf((await client.send(link, { target: "/", headers: "" }, fresh, never)).body)).toBe("first");
+    expect(textOf((await client.send(link, { target: "/", headers: "" }, fresh, never)).body)).toBe("second");
     expect(connections()).toBe(2);
-    getter.close();
+    client.close();
   });
 
   test("does not keep a connection that the server closes, or that sends more than was requested", async () => {
     const { link, connections } = await serving((socket) => socket.write(ok("last", "Connection: close\r\n")));
-    const getter = new HttpGetter();
+    const client = new HttpConnections();
     for (let count = 1; count <= 2; count += 1) {
-      await getter.get(link, "/", "", fresh, never);
+      await client.send(link, { target: "/", headers: "" }, fresh, never);
       expect(connections()).toBe(count);
     }
     const chatty = await serving((socket) => socket.write(`${ok("body")}and more`));
-    expect(await codeFrom(getter.get(chatty.link, "/", "", fresh, never))).toBe("CORRUPT");
+    expect(await codeFrom(client.send(chatty.link, { target: "/", headers: "" }, fresh, never))).toBe("CORRUPT");
   });
 
   test.each([
@@ -86,7 +86,7 @@ describe("a GET into the caller's memory", () => {
     ["a head that is too long", `HTTP/1.1 200 OK\r\n${"x: y\r\n".repeat(4000)}`],
   ])("refuses %s", async (what, said) => {
     const { link } = await serving((socket) => socket.write(said));
-    const failure = new HttpGetter().get(link, "/", "", fresh, never);
+    const failure = new HttpConnections().send(link, { target: "/", headers: "" }, fresh, never);
     expect(await codeFrom(failure)).toBe("CORRUPT");
     await failure.catch((error) => expect(String(error)).toContain(what));
   });
@@ -99,7 +99,7 @@ describe("a GET into the caller's memory", () => {
     });
     const abort = new AbortController();
     const room = new Uint8Array(6);
-    const getting = new HttpGetter().get(link, "/", "", () => room, abort.signal);
+    const getting = new HttpConnections().send(link, { target: "/", headers: "" }, () => room, abort.signal);
     while (room[2] !== 99) await Bun.sleep(1);
     abort.abort(new Error("not wanted"));
     expect(getting).rejects.toThrow("not wanted");
@@ -113,8 +113,35 @@ describe("a GET into the caller's memory", () => {
     const { link } = await serving(() => {});
     close?.();
     await Bun.sleep(10);
-    const failure = await new HttpGetter().get(link, "/", "", fresh, never).catch((error) => error);
+    const failure = await new HttpConnections().send(link, { target: "/", headers: "" }, fresh, never).catch((error) => error);
     expect(failure).toBeInstanceOf(ConnectionLost);
     expect(failure.code).toBe("ECONNREFUSED");
+  });
+});
+
+describe("a PUT from the caller's memory", () => {
+  const request = { target: "/", headers: "", body: Buffer.alloc(24 << 20, "x") };
+
+  test("sends a body that the socket takes only in parts, and keeps the connection", async () => {
+    let sizeBytes = 0;
+    const { link, connections } = await serving((socket, text) => {
+      sizeBytes += text.startsWith("PUT") ? text.length - text.indexOf("\r\n\r\n") - 4 : text.length;
+      if (sizeBytes % request.body.length === 0 && text.endsWith("x")) socket.write(ok(String(sizeBytes)));
+    });
+    const client = new HttpConnections();
+    for (const count of [1, 2])
+      expect(textOf((await client.send(link, request, fresh, never)).body)).toBe(String(count * request.body.length));
+    expect(connections()).toBe(1);
+    client.close();
+  });
+
+  test("takes a refusal that comes before the body is sent, and does not use that connection again", async () => {
+    const { link, connections } = await serving((socket) => {
+      socket.pause();
+      socket.write("HTTP/1.1 507 Full\r\nContent-Length: 0\r\n\r\n");
+    });
+    const client = new HttpConnections();
+    for (const _ of [1, 2]) expect((await client.send(link, request, fresh, never)).status).toBe(507);
+    expect(connections()).toBe(2);
   });
 });

@@ -1,0 +1,107 @@
+import { expect, test } from "bun:test";
+import { checksumOf } from "../../src/base/checksum.ts";
+import { ChunkFiller } from "../../src/client/chunks/chunk-filler.ts";
+import { ContentReader } from "../../src/client/chunks/content-reader.ts";
+import { UploadMemory } from "../../src/client/chunks/upload-memory.ts";
+import { CHUNK_BYTES_DEFAULT as CHUNK, UPLOAD_BYTES_MAX, UPLOAD_RESERVE_BYTES_MAX } from "../../src/limits.ts";
+import { HELD_ABSENT, mutated, someBytes, testCluster, testMap } from "./fakes.ts";
+
+const BYTES = someBytes(2 * CHUNK + 5);
+
+/** Sends the first bytes, and the others once `resumed` has resolved. */
+async function* stalling(sentBytes: number, resumed: Promise<void>, sizeBytes = BYTES.length) {
+  yield BYTES.subarray(0, sentBytes);
+  await resumed;
+  for (let at = sentBytes; at < sizeBytes; at += 300_000) yield BYTES.subarray(at, Math.min(at + 300_000, sizeBytes));
+}
+
+function fillers() {
+  const c = testCluster();
+  const { timers } = c.runtime;
+  const memory = new UploadMemory(timers);
+  const failed = new Promise(() => {});
+  const filler = (content, sizeHintBytes = 0) =>
+    new ChunkFiller({ reader: new ContentReader(content), memory, timers, chunkSizeBytes: CHUNK, sizeHintBytes, failed });
+  /** Compares each chunk with BYTES, and returns their sizes. */
+  const drain = async (from: ChunkFiller) => {
+    const sizes = [];
+    for (let chunk = await from.next(); chunk !== undefined; chunk = await from.next()) {
+      const start = sizes.length * CHUNK;
+      expect(Buffer.compare(chunk.bytes, BYTES.subarray(start, start + chunk.bytes.length))).toBe(0);
+      sizes.push(chunk.bytes.length);
+      memory.give(chunk.buffer, true);
+    }
+    return sizes;
+  };
+  const pass = (ms: number) => c.run(new Promise((resolve) => timers.after(ms, resolve)));
+  const expectAllFree = () => {
+    expect(memory.take(UPLOAD_BYTES_MAX)).toBeDefined();
+    expect(memory.takeReserve(UPLOAD_RESERVE_BYTES_MAX)).toBeDefined();
+  };
+  return { c, memory, filler, drain, pass, expectAllFree };
+}
+
+test("twenty uploads that stall do not keep another from ending, and end themselves when they go on", async () => {
+  const map = testMap();
+  const c = testCluster(() => ({ ...map, policy: { ...map.policy, chunkSizeBytes: CHUNK } }));
+  const client = await c.client();
+  const { promise: resumed, resolve } = Promise.withResolvers<void>();
+  for (const node of [1, 2, 3]) c.sessions.scripts.set(node, ({ mutate }) => (mutate ? mutated(mutate, 1) : HELD_ABSENT));
+  const slow = Array.from({ length: 20 }, (_, at) => client.put(`/slow${at}`, stalling(100_000, resumed, 200_000)));
+  await c.run(new Promise((done) => c.runtime.timers.after(100, done)));
+  const quick = await c.run(client.put("/quick", BYTES));
+  expect(quick.elapsedMs).toBeLessThan(2500);
+  resolve();
+  for (const { checksum } of await c.run(Promise.all(slow))) expect(checksum).toBe(checksumOf(BYTES.subarray(0, 200_000)));
+});
+
+test("a slow upload keeps its bytes while it moves to the reserve and grows there", async () => {
+  const { c, memory, filler, drain, pass, expectAllFree } = fillers();
+  const { promise: resumed, resolve } = Promise.withResolvers<void>();
+  const sizes = drain(filler(stalling(70_000, resumed)));
+  await pass(500);
+  expect(memory.take(UPLOAD_BYTES_MAX)).toBeUndefined();
+  await pass(600);
+  const all = memory.take(UPLOAD_BYTES_MAX);
+  expect(memory.takeReserve(UPLOAD_RESERVE_BYTES_MAX)).toBeUndefined();
+  resolve();
+  await pass(10);
+  memory.give(all, false);
+  expect(await c.run(sizes)).toEqual([CHUNK, CHUNK, 5]);
+  expectAllFree();
+});
+
+test("a slow upload stays within the bounds when the reserve is used up, and still ends", async () => {
+  const { c, memory, filler, drain, pass, expectAllFree } = fillers();
+  const others = memory.takeReserve(UPLOAD_RESERVE_BYTES_MAX - 200_000);
+  const { promise: resumed, resolve } = Promise.withResolvers<void>();
+  const sizes = [70_000, 1_000_000].map((sentBytes) => drain(filler(stalling(sentBytes, resumed))));
+  await pass(1100);
+  expect(memory.take(UPLOAD_BYTES_MAX - CHUNK + 1)).toBeUndefined();
+  resolve();
+  for (const each of sizes) expect(await c.run(each)).toEqual([CHUNK, CHUNK, 5]);
+  memory.give(others, false);
+  expectAllFree();
+});
+
+test("an upload takes only the memory that its hint asks for, and more if the hint is wrong", async () => {
+  const { c, filler, drain, expectAllFree } = fillers();
+  const hinted = filler(BYTES.subarray(0, 100_000), 100_000);
+  expect(await c.run(drain(hinted))).toEqual([100_000]);
+  const wrong = Array.from({ length: 20 }, () => drain(filler(stalling(10, Promise.resolve()), 3_000_000)));
+  for (const sizes of await c.run(Promise.all(wrong))) expect(sizes).toEqual([CHUNK, CHUNK, 5]);
+  expectAllFree();
+  expect((await fillers().filler(BYTES.subarray(0, 100_000), 100_000).next()).buffer).toHaveLength(100_000);
+});
+
+test.each([500, 1500])("an upload that is closed after %d ms of silence gives its memory back", async (ms) => {
+  const { filler, pass, expectAllFree } = fillers();
+  const { promise: resumed, resolve } = Promise.withResolvers<void>();
+  const stalled = filler(stalling(70_000, resumed));
+  void stalled.next();
+  await pass(ms);
+  stalled.close();
+  resolve();
+  await pass(10);
+  expectAllFree();
+});
