@@ -97,3 +97,18 @@ test("no two objects have the same content", () => {
   const content = contentsOf(4096);
   expect(new Set(Array.from({ length: 100 }, () => Bun.hash(content()))).size).toBe(100);
 });
+
+test("take-overs are shown by command and fault, with all that failed", () => {
+  const answer = (fault: string, ms: number, failed = false) => ({ fault, command: "ls", ms, failed });
+  const answers = [answer("killed", 90), answer("killed", 70), answer("killed", 80), answer("frozen", 1500, true)];
+  const counts = (failed: number) => ({ tried: 10, failed });
+  const takeOvers = {
+    count: 3,
+    answers,
+    requests: { put: counts(1), get: counts(2), list: counts(3) },
+    notifications: counts(4),
+  };
+  const page = formatPage({ ...runOf(store("qdfs", "s3", [1])), takeOvers });
+  expect(page).toContain("| `qdfs ls` | 80 | 90 | 1,500 | 1,500 | 1 of 4 |");
+  expect(page).toContain("| 1 of 10 | 2 of 10 | 3 of 10 | 4 of 10 |");
+});

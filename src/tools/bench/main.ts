@@ -1,10 +1,11 @@
 /** `npm run bench`: measures the compiled executable beside other stores, and writes docs/performance.md. */
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { Exit, messageOf } from "../../base/errors.ts";
+import { parseCount } from "../../base/units.ts";
 import { VERSION } from "../../base/version.ts";
-import { withPart } from "../markdown.ts";
+import { joinBlocks, withPart } from "../markdown.ts";
 import { BINARY, ROOT } from "../repository.ts";
 import { describeMachine } from "./machine.ts";
 import { type Competitor, measureCommands, measureStores, type Settings } from "./measure.ts";
@@ -16,6 +17,8 @@ import { garage, garageWithFsync } from "./stores/garage.ts";
 import { minio } from "./stores/minio.ts";
 import { qdfsThroughS3, qdfsWithLibrary, startServers } from "./stores/qdfs.ts";
 import { seaweedfs } from "./stores/seaweedfs.ts";
+import { measureTakeOvers, type TakeOvers } from "./take-overs.ts";
+import { takeOverBlocks } from "./take-overs-page.ts";
 
 const STORES: readonly Store[] = [qdfsThroughS3, minio, seaweedfs, garage, garageWithFsync, qdfsWithLibrary, etcd];
 const [KIB, MIB] = [2 ** 10, 2 ** 20];
@@ -44,10 +47,14 @@ const QUICK: Settings = {
 };
 
 const SAVED = "build/bench.json";
-const USAGE = `npm run bench -- [--quick] [--only NAME,…] [--again]
-Writes docs/performance.md and the figures in README.md. It needs Linux, a quiet machine, about six minutes and 20 GB in build/.
+const TAKE_OVERS = 30;
+const USAGE = `npm run bench -- [--quick] [--only NAME,…] [--take-overs K] [--again]
+Writes docs/performance.md and the figures in README.md. It needs Linux, a quiet machine, about ten minutes and 20 GB in build/.
   --quick        very short loads, to see whether everything works; only prints the page
   --only NAME,…  measure only these of qdfs, minio, seaweedfs, garage and etcd; only prints the page
+  --only take-overs
+                 measure only what happens when the leading SuperNode fails; prints that part, and keeps it for --again
+  --take-overs K kill the leader K times, and freeze it K times (default: ${TAKE_OVERS}; with --quick, 1; with --only NAME, 0)
   --again        measure nothing, and write the documents from the last whole run (${SAVED})
 `;
 
@@ -57,17 +64,38 @@ function say(text: string): void {
 
 async function main(): Promise<void> {
   const flag = { type: "boolean", default: false } as const;
-  const { values } = parseArgs({ options: { quick: flag, again: flag, help: flag, only: { type: "string" } } });
+  const { values } = parseArgs({
+    options: { quick: flag, again: flag, help: flag, only: { type: "string" }, "take-overs": { type: "string" } },
+  });
   if (values.help) return void process.stdout.write(USAGE);
   const isPartial = values.quick || values.only !== undefined;
-  if (values.again && isPartial) throw new Error("--again takes no other flag");
-  if (isPartial) return void process.stdout.write(formatPage(await measure(choose(values.only), values.quick ? QUICK : FULL)));
-  if (!values.again) writeFileSync(join(ROOT, SAVED), JSON.stringify(await measure(STORES, FULL)));
+  const { "take-overs": asked } = values;
+  if (values.again && (isPartial || asked !== undefined)) throw new Error("--again takes no other flag");
+  const isAlone = values.only === "take-overs";
+  const usual = values.only !== undefined && !isAlone ? 0 : values.quick ? 1 : TAKE_OVERS;
+  const count = asked === undefined ? usual : parseCount(asked, "--take-overs", isAlone ? 1 : 0);
+  if (isAlone) return await printTakeOvers(count);
+  if (isPartial)
+    return void process.stdout.write(formatPage(await measure(choose(values.only), values.quick ? QUICK : FULL, count)));
+  if (!values.again) writeFileSync(join(ROOT, SAVED), JSON.stringify(await measure(STORES, FULL, count)));
   const run: Run = JSON.parse(readFileSync(join(ROOT, SAVED), "utf8"));
   writeFileSync(join(ROOT, "docs/performance.md"), formatPage(run));
   const readme = join(ROOT, "README.md");
   writeFileSync(readme, withPart(readFileSync(readme, "utf8"), "figures of npm run bench", formatHeadlines(run)));
   say("wrote docs/performance.md and the figures in README.md");
+}
+
+async function printTakeOvers(count: number): Promise<void> {
+  const takeOvers = await inScratch((scratch) => takeOversIn(scratch, count));
+  process.stdout.write(joinBlocks(takeOverBlocks(takeOvers)));
+  const saved = join(ROOT, SAVED);
+  if (existsSync(saved)) writeFileSync(saved, JSON.stringify({ ...JSON.parse(readFileSync(saved, "utf8")), takeOvers }));
+}
+
+async function takeOversIn({ cleanup, setupOf }: Scratch, count: number): Promise<TakeOvers> {
+  say("take-overs");
+  await using own = cleanup.use(new AsyncDisposableStack());
+  return await measureTakeOvers(setupOf("take-overs", BINARY, own), count, say);
 }
 
 function choose(only: string | undefined): readonly Store[] {
@@ -79,8 +107,14 @@ function choose(only: string | undefined): readonly Store[] {
   return STORES.filter((store) => names.includes(nameOf(store)));
 }
 
+interface Scratch {
+  readonly data: string;
+  readonly cleanup: AsyncDisposableStack;
+  setupOf(name: string, executable: string, stack: AsyncDisposableStack): Setup;
+}
+
 /** Ends all processes and removes their data in any case. The logs of the other stores stay in build/bench-logs. */
-async function measure(stores: readonly Store[], settings: Settings): Promise<Run> {
+async function inScratch<Result>(work: (scratch: Scratch) => Promise<Result>): Promise<Result> {
   if (process.platform !== "linux") throw new Error("it needs Linux, which says what processes use");
   // Not in the directory for temporary files, which may be in memory.
   const [dir, logs] = [join(ROOT, "build/bench-"), join(ROOT, "build/bench-logs")];
@@ -97,7 +131,17 @@ async function measure(stores: readonly Store[], settings: Settings): Promise<Ru
     for (const path of [dataDir, logDir]) mkdirSync(path);
     return { executable, dataDir, logDir, cleanup: stack };
   };
+  return await work({ data, cleanup, setupOf });
+}
 
+function measure(stores: readonly Store[], settings: Settings, count: number): Promise<Run> {
+  return inScratch(async (scratch) => {
+    const takeOvers = count === 0 ? undefined : await takeOversIn(scratch, count);
+    return { ...(await compare(scratch, stores, settings)), takeOvers };
+  });
+}
+
+async function compare({ data, cleanup, setupOf }: Scratch, stores: readonly Store[], settings: Settings): Promise<Run> {
   const machine = await describeMachine(data);
   say("commands");
   const alone = cleanup.use(new AsyncDisposableStack());

@@ -5,12 +5,15 @@ import { AGAIN_MS, FAULTS, type Fault, median } from "./load.ts";
 import type { Machine } from "./machine.ts";
 import { type CommandTime, findLoad, type LoadResult, type Settings, type StoreResult, type WorkloadKind } from "./measure.ts";
 import type { StoreDescription } from "./store.ts";
+import type { TakeOvers } from "./take-overs.ts";
+import { takeOverBlocks } from "./take-overs-page.ts";
 
 export interface Run {
   readonly machine: Machine;
   readonly settings: Settings;
   readonly stores: readonly StoreResult[];
   readonly commands: readonly CommandTime[];
+  readonly takeOvers?: TakeOvers | undefined;
 }
 
 interface Row {
@@ -158,6 +161,7 @@ export function formatPage(run: Run): string {
       ["command", "ms"],
       commands.map(({ what, ms }) => [what, formatNumber(ms)]),
     ),
+    ...(run.takeOvers ? takeOverBlocks(run.takeOvers) : []),
     ["## Method"],
     [
       `* Rates and times are medians of ${settings.rounds} rounds, in which the stores take turns. A load lasts
