@@ -28,6 +28,8 @@ quorum:
   read: 0
 
 supernode:
+  # 1, 3 or 5. 0: as many as are installed, and at first 3. A new one needs the recovery key.
+  replicas: 0
   # Kubernetes allows no change of these two after the installation. An empty class is the default one.
   storage: 10Gi
   storageClass: ""
@@ -45,8 +47,8 @@ datanode:
   replicas: 3
   # DataNodes are spread evenly over the hosts that there are. While there are fewer hosts than this, no host gets a second one.
   minHosts: 1
-  # A DataNode counts as ready when it has served this long. Until then, upgrades and drains stop no other, because DNS caches
-  # may still have its former IP address. They usually keep one for 30 s.
+  # A DataNode, or one of several SuperNodes, counts as ready when it has served this long. Until then, upgrades and drains stop
+  # no other, because DNS caches may still have its former IP address. They usually keep one for 30 s.
   readyAfterSeconds: 40
   storage: 100Gi
   storageClass: ""
@@ -76,7 +78,7 @@ gateway:
   affinity: {}
   priorityClassName: ""
 
-# The container beside the SuperNode that fills the Secrets and makes the buckets.
+# The container beside the first SuperNode that fills the Secrets and makes the buckets.
 setup:
   resources:
     requests: { cpu: 10m, memory: 128Mi }

@@ -25,11 +25,12 @@ test("README.md works for a newcomer, line by line", async () => {
   expect(readme.left).toEqual(["machines"]);
 });
 
-test("the four commands in README.md make a secure cluster of three machines", async () => {
+test("the commands in README.md make a secure cluster of three machines, which goes on without the first", async () => {
   await using readme = await TypedDocument.open("README.md");
   await readme.type("machines");
   await readme.run("qdfs login TOKEN; echo hello | qdfs put - /a --wait 1m");
-  expect(await readme.run("qdfs token ls; qdfs cat /a")).toMatch(/admin .*hello/s);
+  for (const directory of ["/var/lib/qdfs/super", "/disk1/qdfs"]) await readme.kill(directory);
+  expect(await readme.run("qdfs token ls; qdfs ls /; qdfs cat /a")).toMatch(/admin .*\ba\b.*hello/s);
 });
 
 test("docs/security.md works for an administrator", async () => {
@@ -41,7 +42,7 @@ test("docs/security.md works for an administrator", async () => {
   expect(guide.left).toEqual(["mixed", "keys", "secure"]);
 });
 
-test("docs/security.md makes a running cluster secure", async () => {
+test.if(LONG)("docs/security.md makes a running cluster secure", async () => {
   await using guide = await TypedDocument.open("docs/security.md");
   await guide.serve("qdfs supernode --insecure --host 10.0.0.1 --data /var/lib/qdfs/super");
   const members = [1, 2, 3].map((at) => `qdfs datanode --host 10.0.0.${at} --data /disk${at}/qdfs --supernode 10.0.0.1:7000`);
@@ -64,13 +65,18 @@ test("docs/security.md makes a running cluster secure", async () => {
 
 test.if(LONG)("docs/operating.md works for an operator, from the first server to the last recovery", async () => {
   await using manual = await TypedDocument.open("docs/operating.md");
-  for (const name of ["supernode", "datanodes", "clients"]) await manual.type(name);
+  for (const name of ["supernode", "join", "datanodes", "clients"]) await manual.type(name);
   await manual.run("until qdfs doctor -q; do sleep 1; done; echo report | qdfs put - /reports/q3.pdf");
   for (const name of ["doctor", "watch", "grow", "drain"]) await manual.type(name);
   await manual.kill("/disk4/qdfs");
   await manual.run('until qdfs nodes | grep -q "dn-4  down"; do sleep 1; done');
   for (const name of ["dead", "quorum", "kept", "purge", "scrub", "backup"]) await manual.type(name);
-  await manual.kill("/var/lib/qdfs/super");
+  await manual.type("remove");
+  await manual.run('qdfs status | grep "3 SuperNodes"');
+  for (const place of ["", "-at-4", "-at-2"]) await manual.kill(`/var/lib/qdfs/super${place}`);
+  await manual.type("alone");
+  await manual.run("qdfs token create --name afterwards");
+  await manual.kill("/var/lib/qdfs/super-at-2");
   await manual.type("recover");
   await manual.kill("/var/lib/qdfs/super-2");
   await manual.type("restore");
@@ -78,7 +84,7 @@ test.if(LONG)("docs/operating.md works for an operator, from the first server to
   expect(manual.left).toEqual([]);
 });
 
-test("docs/tracing.md leads an operator to a log in JSON and to a trace", async () => {
+test.if(LONG)("docs/tracing.md leads an operator to a log in JSON and to a trace", async () => {
   using collector = new Collector();
   const own = { "http://127.0.0.1:4318": collector.url };
   await using guide = await TypedDocument.open("docs/tracing.md");

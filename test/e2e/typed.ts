@@ -134,7 +134,8 @@ export class TypedDocument implements AsyncDisposable {
    * Starts a server, and waits until there is a ready DataNode for each directory. Whoever starts a server that is running wants
    * to restart it.
    */
-  async serve(line: string): Promise<void> {
+  async serve(typed: string): Promise<void> {
+    const line = apart(typed);
     const dirs = [...line.matchAll(/--data (\S+)/g)].map((match) => match[1] ?? "");
     const name = dirs[0] ?? (line.includes("qdfs s3") ? "s3" : "");
     await this.#end(name, "SIGTERM");
@@ -185,6 +186,18 @@ export class TypedDocument implements AsyncDisposable {
   }
 }
 
+/**
+ * A SuperNode that joins, or is one of several, gets a port and a directory of its own: `/var/lib/qdfs/super` on 10.0.0.2 gets
+ * `-at-2`.
+ */
+function apart(line: string): string {
+  const [, machine] = /^qdfs supernode --host 10\.0\.0\.(\d) .*--(?:join|without-others)\b/.exec(line) ?? [];
+  if (machine === undefined) return line;
+  return line
+    .replace(/ --port 7000/, "")
+    .replace(/--data (\S+)/, `--data $1-at-${machine} --port ${FIRST_PORT + Number(machine)}`);
+}
+
 /** Servers of different machines would all get the same default ports. */
 function portFlag(line: string): string {
   if (line.includes("--port ")) return "";
@@ -202,7 +215,7 @@ function secureFlag(line: string): string {
 async function freePorts(): Promise<number> {
   for (;;) {
     const first = 10_000 + PORTS * Math.floor(Math.random() * 40);
-    const offsets = [0, 80, 101, 102, 103, 181, 182, 183, 201, 281, 301, 381, 401, 481];
+    const offsets = [0, 2, 3, 4, 80, 82, 83, 84, 101, 102, 103, 181, 182, 183, 201, 281, 301, 381, 401, 481];
     const free = await Promise.all(offsets.map((offset) => isFree(first + offset)));
     if (free.every(Boolean)) return first;
   }

@@ -1,4 +1,7 @@
-/** A cluster of each release is upgraded, one server after the other, while old and new clients read and write. */
+/**
+ * A cluster of each release is upgraded, one server after the other, while old and new clients read and write. Then it grows to
+ * three SuperNodes.
+ */
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { Exit } from "../../src/base/errors.ts";
 import { connect } from "../../src/client/connect.ts";
@@ -87,6 +90,19 @@ async function exchange(cluster: LocalCluster, old: string, directory: string): 
   await run(old, ["status"]);
 }
 
+/** Two SuperNodes join. Without the first one, old clients and gateways go on listing, and the cluster changes. */
+async function growAndLoseFirst(cluster: LocalCluster, old: string, gateway: S3Gateway): Promise<void> {
+  for (let joined = 0; joined < 2; joined += 1) await cluster.joinSuperNode();
+  await cluster.waitFor(({ supernodesMayFail }) => supernodesMayFail === 1);
+  await cluster.supernode.stop("SIGKILL");
+  await exchange(cluster, old, "/without-the-first");
+  expect(await (await gateway.send("GET", "/bucket?list-type=2")).text()).toContain("<Key>key</Key>");
+  await cluster.waitFor(({ supernodes }) => supernodes.some(({ id, leads }) => leads && id !== "sn-1"));
+  const { exit, stderr } = await runCommand(old, ["quorum", "set", "majority", "--no-wait"], { env: cluster.env });
+  expect(exit === Exit.DONE ? "done" : stderr).toBe("done");
+  await cluster.supernode.start();
+}
+
 /** A gateway of the cluster's present executable. In a secure cluster, it needs a token and an access key of its own. */
 async function startGateway(cluster: LocalCluster, isSecure: boolean): Promise<S3Gateway> {
   if (!isSecure) return await S3Gateway.start(cluster);
@@ -131,6 +147,7 @@ for (const { commit, level, kind, flags, hasS3 } of STARTS)
       await exchange(cluster, old, `/during/${step}`);
     }
     expect(await levelIn(cluster)).toBe(FORMAT_LEVEL);
+    if (hasS3) await growAndLoseFirst(cluster, old, oldGateway);
     await cluster.waitFor(({ garbage }) => (garbage?.collectedChunks ?? 0) > 0);
     for (const [load, kinds] of [
       [oldLoad, ["get", "put"]],

@@ -18,9 +18,10 @@ import { type Bucket, block, eventually, getObjects, putObjects, Running } from 
 const STEP_MS = 900_000;
 const BASE = "/api/v1/namespaces/storage";
 const SUPERNODE = "qdfs-supernode-0";
+const SUPERNODES = [SUPERNODE, "qdfs-supernode-1", "qdfs-supernode-2"];
 const DATANODES = ["qdfs-datanode-0", "qdfs-datanode-1", "qdfs-datanode-2"];
 /** Every pod gets an address of its own. */
-const PODS_MAX = 70;
+const PODS_MAX = 90;
 
 const guide = (name: string) => block("docs/kubernetes.md", name);
 
@@ -36,7 +37,7 @@ const secret = async (name: string) => decoded(await plane.call("GET", `${BASE}/
 const secrets = () => Promise.all(["admin", "recovery", "join", "gateway", "s3"].map(secret));
 const pods = () => plane.list(`${BASE}/pods`);
 const isReady = (pod) => pod.status.conditions?.some(({ type, status }) => type === "Ready" && status === "True") === true;
-const qdfs = async (words: string) => await runner.containers.get(`${SUPERNODE}/setup`).run(`qdfs ${words}`);
+const qdfs = async (words: string, pod = SUPERNODE) => await runner.containers.get(`${pod}/setup`).run(`qdfs ${words}`);
 const status = async () => JSON.parse(await qdfs("status --json"));
 const nodeOf = async (pod: string) => (await status()).nodes.find(({ grpc }) => grpc.startsWith(`${pod}.`));
 
@@ -54,6 +55,15 @@ async function untilOk(nodes: number): Promise<void> {
     expect(now.nodes.map(({ state, partitions }) => [state, partitions > 0])).toEqual(Array(nodes).fill(["up", true]));
   });
 }
+
+/** Resolves with the names of the three SuperNodes, when any one of them may fail. */
+async function untilThree(): Promise<string[]> {
+  await eventually(async () => expect(await status()).toMatchObject({ supernodesMayFail: 1, supernodes: [{}, {}, {}] }));
+  return (await status()).supernodes.map(({ id }) => id);
+}
+
+/** How often a SuperNode with an empty volume has begun to wait. */
+const waits = () => runner.logs().split("This volume has no SuperNode").length - 1;
 
 /** Deletes pods. Their successors do not start until `runner.held` is cleared. */
 async function takeDown(...names: string[]): Promise<void> {
@@ -122,6 +132,19 @@ describe.if(LONG)("the Helm chart", () => {
       expect(budgets.find(({ metadata }) => metadata.name === "qdfs-datanode").spec.maxUnavailable).toBe(spare);
     });
 
+    test.each([
+      ["supernode.replicas=0", 3, 1],
+      ["supernode.replicas=1", 1, undefined],
+      ["supernode.replicas=5", 5, 2],
+    ])("%s makes %d SuperNodes, which all pods know, and keeps a majority of them", async (values, count, spare) => {
+      const objects = await render(values);
+      const named = (kind: string, name: string) => objects.find((one) => one?.kind === kind && one.metadata.name === name);
+      expect(named("StatefulSet", "qdfs-supernode").spec.replicas).toBe(count);
+      expect(named("PodDisruptionBudget", "qdfs-supernode")?.spec.maxUnavailable).toBe(spare);
+      const addresses = named("ConfigMap", "qdfs-config").data.supernodes.split(",");
+      expect(addresses.at(-1)).toBe(`qdfs-supernode-${count - 1}.qdfs-supernode.default.svc.cluster.local:7000`);
+    });
+
     test("leaves the ids to a platform that assigns them", async () => {
       const objects = await render(["runAsUser", "runAsGroup", "fsGroup"].map((id) => `podSecurityContext.${id}=null`).join());
       expect(objects.filter((object) => object?.spec?.template)).toHaveLength(3);
@@ -130,6 +153,7 @@ describe.if(LONG)("the Helm chart", () => {
 
     test.each([
       ["datanode.replicas=2", "3 copies need as many DataNodes"],
+      ["supernode.replicas=2", "replicas"],
       ["quorum.write=1", "together more"],
       ["quorum.write=4", "at most quorum.copies"],
       ["datanode.replica=4", "replica"],
@@ -180,6 +204,9 @@ describe.if(LONG)("the Helm chart", () => {
       expect([await anonymous("site/etc/passwd"), await anonymous("photos/first/etc/passwd")]).toEqual(["200", "403"]);
       await expect(qdfs(`ls / --supernode 127.0.0.1:7000`)).rejects.toThrow("token");
       expect(new Set((await status()).nodes.map(({ hostId }) => hostId)).size).toBe(3);
+      await untilThree();
+      const hosts = (await pods()).flatMap(({ metadata, spec }) => (SUPERNODES.includes(metadata.name) ? [spec.nodeName] : []));
+      expect(new Set(hosts).size).toBe(3);
 
       const [admin, recovery, joining, gateway, s3] = await secrets();
       const shown = runner.logs() + (await plane.run("helm get all qdfs -n storage"));
@@ -193,7 +220,18 @@ describe.if(LONG)("the Helm chart", () => {
       expect(recoveryKey).toBe(recovery.key);
       await plane.run(guide("remove-key"));
       expect(await secret("recovery")).toEqual({});
-      expect(await plane.run(`grep -rlF -e ${recoveryKey} ${runner.volumeOf(`data-${SUPERNODE}`)} || true`)).toBe("");
+      const volumes = SUPERNODES.map((name) => runner.volumeOf(`data-${name}`));
+      expect(await plane.run(`grep -rlF -e ${recoveryKey} ${volumes.join(" ")} || true`)).toBe("");
+    });
+
+    step("without the first SuperNode, new gateways start, files are listed, and the cluster changes", async () => {
+      await takeDown(SUPERNODE);
+      await kubectl("delete pod -l app.kubernetes.io/component=gateway");
+      await eventually(expectServes);
+      expect(await qdfs("ls /photos", SUPERNODES[1])).toContain("first");
+      await qdfs("token create --name meanwhile >/dev/null && qdfs token revoke meanwhile", SUPERNODES[1]);
+      runner.held.clear();
+      await untilThree();
     });
 
     step("one DataNode can be evicted, but no second one until it is back", async () => {
@@ -239,10 +277,10 @@ describe.if(LONG)("the Helm chart", () => {
       const addresses = async () => (await pods()).map(({ status }) => status.podIP);
       const members = async () => (await status()).nodes.map(({ id, grpc }) => [id, grpc]);
       const [before, formerMembers] = [await addresses(), await members()];
-      await takeDown(SUPERNODE, ...DATANODES);
+      await takeDown(...SUPERNODES, ...DATANODES);
       await kubectl("delete pod -l app.kubernetes.io/component=gateway");
       // As on another host: nothing proves that the former process has ended. A DataNode that had moved would wait (P35).
-      for (const name of [SUPERNODE, ...DATANODES]) rmSync(join(runner.volumeOf(`data-${name}`), "qdfs/place"));
+      for (const name of [...SUPERNODES, ...DATANODES]) rmSync(join(runner.volumeOf(`data-${name}`), "qdfs/place"));
       for (const name of DATANODES) runner.held.delete(name);
       await untilReady(...DATANODES);
       runner.held.clear();
@@ -285,15 +323,30 @@ describe.if(LONG)("the Helm chart", () => {
       expect((await nodeOf(DATANODES[2])).id).toBe(id);
     });
 
-    step("a SuperNode that has lost its volume founds no second cluster, and recovers with the recovery key", async () => {
-      const { clusterId } = await status();
+    step("a SuperNode that has lost its volume founds no second cluster, and joins with the recovery key", async () => {
+      const [{ clusterId }, waited] = [await status(), waits()];
       const [lose, putBack] = guide("lost-supernode").split("\n");
       await plane.run(lose);
-      await eventually(async () => expect(runner.logs()).toContain("This volume has no SuperNode"));
+      await eventually(async () => expect(waits()).toBe(waited + 1));
       expect(existsSync(join(runner.volumeOf(`data-${SUPERNODE}`), "qdfs"))).toBe(false);
       await plane.run(putBack.replace("RECOVERY_KEY", recoveryKey));
       await untilOk(4);
+      expect(await untilThree()).not.toContain("sn-1");
       expect((await status()).clusterId).toBe(clusterId);
+      await expectServes();
+      await plane.run(guide("remove-key"));
+    });
+
+    step("one SuperNode goes on when the volumes of the two others are lost", async () => {
+      const [before, waited] = [await untilThree(), waits()];
+      const [lose, choose, restart] = guide("lost-majority").split("\n");
+      await plane.run(lose);
+      await eventually(async () => expect(waits()).toBe(waited + 2));
+      await plane.run(`${choose}\n${restart}`);
+      await eventually(async () => expect(JSON.parse(await qdfs("status --json", SUPERNODES[2])).supernodes).toHaveLength(1));
+      await plane.run(guide("rejoin").replace("RECOVERY_KEY", recoveryKey));
+      expect((await untilThree()).filter((name) => before.includes(name))).toHaveLength(1);
+      await untilOk(4);
       await expectServes();
     });
 
@@ -334,7 +387,7 @@ describe.if(LONG)("the Helm chart", () => {
       const { id } = await nodeOf(from);
       runner.held.add(to);
       await kubectl("scale statefulset qdfs-datanode --replicas 5");
-      await takeDown(from, SUPERNODE);
+      await takeDown(from, ...SUPERNODES);
       await eventually(async () => expect(existsSync(runner.volumeOf(`data-${to}`))).toBe(true));
       const [source, target] = [from, to].map((name) => join(runner.volumeOf(`data-${name}`), "qdfs"));
       renameSync(source, target);
@@ -346,7 +399,7 @@ describe.if(LONG)("the Helm chart", () => {
       const ask = ({ httpGet }) =>
         network.run(`curl -sk --noproxy '*' -o /dev/null -w '%{http_code}' https://${pod.status.podIP}:7181${httpGet.path}`);
       expect([await ask(livenessProbe), await ask(readinessProbe)]).toEqual(["200", "503"]);
-      runner.held.delete(SUPERNODE);
+      for (const name of SUPERNODES) runner.held.delete(name);
       await untilReady(to);
       await untilOk(4);
       expect((await nodeOf(to)).id).toBe(id);
@@ -356,6 +409,17 @@ describe.if(LONG)("the Helm chart", () => {
     step("nothing of the release is left after its volumes and Secrets are deleted", async () => {
       await plane.run(guide("uninstall") + guide("purge"));
       expect(await kubectl("get pvc,secret -o name")).toBe("secret/minio\n");
+    });
+
+    step("an installation with one SuperNode keeps it in an upgrade, and grows to three when it is asked to", async () => {
+      const small = "datanode.replicas=1,quorum.copies=1,gateway.replicas=0,datanode.readyAfterSeconds=0";
+      await plane.run(`${guide("install").trim()} --set ${small},supernode.replicas=1`);
+      const { key } = await secret("recovery");
+      await plane.run(guide("remove-key"));
+      await plane.run(`${guide("install").trim().replace("helm install", "helm upgrade")} --set ${small}`);
+      expect((await status()).supernodes).toHaveLength(1);
+      await plane.run(guide("three").replace("RECOVERY_KEY", key));
+      await untilThree();
     });
   });
 });

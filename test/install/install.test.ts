@@ -279,6 +279,8 @@ describe.if(LONG)("installation", () => {
 
       const secrets = await first.run(guide("supernode"));
       await first.run("rm /var/lib/qdfs/secrets");
+      const joining = guide("join").replace("THE_KEY", variable(secrets, "QDFS_RECOVERY_KEY"));
+      for (const server of [second, third]) await server.run(joining);
       await onEach(guide("datanode").replace("JOIN_TOKEN", variable(secrets, "QDFS_JOIN_TOKEN")));
       const made = await third.run(guide("login").replace("ADMIN_TOKEN", variable(secrets, "QDFS_ADMIN_TOKEN")));
       await onEach(guide("gateway").replace("GATEWAY_TOKEN", variable(made, "QDFS_SUPERNODE")));
@@ -291,6 +293,7 @@ describe.if(LONG)("installation", () => {
       await first.stop("KILL");
       await network.run(getObjects(bucketAt(2)));
       await third.run(`${put("qdfs")}\n${get("qdfs")}`, "/root");
+      await third.run("qdfs ls /photos && qdfs token revoke camera");
     });
   });
 

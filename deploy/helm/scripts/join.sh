@@ -11,14 +11,15 @@ needs_keys() { [ ! -e /data/qdfs/keys.json ] || [ -e "/join/$POD" ]; }
 # The DataNode keeps the token as long as its pod exists, so it must be able to use it at once.
 can_join() {
   [ -s /join/expires ] && (($(</join/expires) - EPOCHSECONDS > LEFT_SECONDS_MIN)) &&
-    qdfs health "https://$SUPERNODE_HOST:7080/readyz" &>/dev/null
+    bash /config/any-ready.sh "$supernode"
 }
 
-supernode=$SUPERNODE_HOST:7000
+supernode=$(</config/supernodes)
 if needs_keys; then
-  echo "this DataNode needs keys. It waits for the SuperNode, and for a join token from the container \"setup\" beside it"
+  echo "this DataNode needs keys. It waits for a SuperNode, and for a join token from the container \"setup\" beside it"
   until can_join; do sleep 2; done
-  supernode=$(</join/token)
+  token=$(</join/token)
+  supernode=${token%@*}@$supernode
 fi
 
 # qdfs takes 64 characters, and the name of a host can have 253.

@@ -1,6 +1,7 @@
 #!/bin/bash
-# Runs beside the SuperNode, and does what an administrator would: fills the release's Secrets, and applies the quorum, the S3 key
-# and the buckets. Every step can be interrupted and repeated. No secret is in a command line or in the log.
+# Runs beside the first SuperNode, and does what an administrator would: fills the release's Secrets, and applies the quorum, the
+# S3 key and the buckets. Every step can be interrupted and repeated. No secret is in a command line or in the log. Beside the
+# other SuperNodes it only logs in.
 set -uo pipefail
 shopt -s inherit_errexit
 umask 077
@@ -54,7 +55,7 @@ store() {
 is_applied() { [ -e "/state/$1" ] && [ "$(<"/state/$1")" = "$2" ]; }
 note_applied() { echo "$2" >"/state/$1"; }
 
-digest() { printf '%s\n' "$(<"$QDFS_SUPERNODE_FILE")" "$@" | sha256sum | cut -c -64; }
+digest() { printf '%s\n' "$(</state/first-token)" "$@" | sha256sum | cut -c -64; }
 
 new_token() {
   local json
@@ -78,9 +79,13 @@ log_in() {
   local token
   token=$(load admin token)
   if [ -z "$token" ]; then
+    [ -e /data/qdfs/admin-token ] || fail "the Secret $NAME-admin has no token yet"
     token=$(</data/qdfs/admin-token)
     store admin token "$token"
   fi
+  if ! is_applied first-token "$token"; then note_applied first-token "$token"; fi
+  # The token names only the SuperNode that has made it.
+  token=${token%@*}@$(</config/supernodes)
   if ! is_applied admin-token "$token"; then note_applied admin-token "$token"; fi
 }
 
@@ -185,6 +190,10 @@ while true; do
   failures=0
   curl -skf --noproxy '*' --max-time 10 -o /dev/null https://127.0.0.1:7080/readyz || failures=1
   if ((failures == 0)); then attempt log_in; fi
+  if [[ $POD != *-0 ]]; then
+    sleep $((failures == 0 ? 30 : 3))
+    continue
+  fi
   if ((failures == 0)); then
     for step in renew_join_token apply_s3_key apply_buckets apply_quorum; do attempt $step; done
   fi

@@ -31,8 +31,22 @@ labels: {{- include "qdfs.labels" . | nindent 2 }}
 {{ include "qdfs.name" (first .) }}-{{ last . }}.{{ (first .).Release.Namespace }}.svc.{{ (first .).Values.clusterDomain }}
 {{- end -}}
 
-{{- define "qdfs.supernodeHost" -}}
-{{ include "qdfs.name" . }}-supernode-0.{{ include "qdfs.domain" (list . "supernode") }}
+{{/* A new SuperNode needs the recovery key, so an upgrade adds none unless it is asked to. */}}
+{{- define "qdfs.supernodes" -}}
+{{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace (printf "%s-supernode" (include "qdfs.name" .)) -}}
+{{- int .Values.supernode.replicas | default (int (dig "spec" "replicas" 0 ($installed | default dict))) | default 3 -}}
+{{- end -}}
+
+{{/* Takes the root context, a component, how many pods it has, and their port. */}}
+{{- define "qdfs.addresses" -}}
+{{- $root := index . 0 -}}
+{{- $component := index . 1 -}}
+{{- $port := index . 3 -}}
+{{- $addresses := list -}}
+{{- range until (int (index . 2)) -}}
+{{- $addresses = append $addresses (printf "%s-%s-%d.%s:%d" (include "qdfs.name" $root) $component . (include "qdfs.domain" (list $root $component)) $port) -}}
+{{- end -}}
+{{- join "," $addresses -}}
 {{- end -}}
 
 {{/* As JSON: the quorum as qdfs takes it, and how many DataNodes may be away while all files can be read and written. */}}

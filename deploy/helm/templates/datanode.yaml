@@ -40,7 +40,6 @@ spec:
           env:
             - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: HOST, valueFrom: { fieldRef: { fieldPath: spec.nodeName } } }
-            - { name: SUPERNODE_HOST, value: {{ include "qdfs.supernodeHost" . }} }
           resources: {{ toJson .Values.datanode.resources }}
           volumeMounts:
             - { name: data, mountPath: /data }

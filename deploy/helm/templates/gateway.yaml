@@ -44,9 +44,11 @@ spec:
         - name: gateway
           {{- include "qdfs.container" . | nindent 10 }}
           command: [tini, --, bash, -c]
-          # A gateway gets the S3 keys from the SuperNode. Without one it would end, and be restarted after ever longer pauses.
+          # A gateway gets the S3 keys from a SuperNode. Without one it would end, and be restarted after ever longer pauses.
           args:
-            - until qdfs health https://{{ include "qdfs.supernodeHost" . }}:7080/readyz; do sleep 2; done; exec qdfs s3
+            - >-
+              until bash /config/any-ready.sh "$(</config/supernodes)"; do sleep 2; done;
+              QDFS_SUPERNODE="${QDFS_SUPERNODE%@*}@$(</config/supernodes)" exec qdfs s3
           env:
             # The container does not start until this entry exists. By then, so do the buckets and the S3 key.
             - { name: QDFS_SUPERNODE, valueFrom: { secretKeyRef: { name: {{ $name }}-gateway, key: token } } }
@@ -77,12 +79,16 @@ spec:
           # The Service goes on sending requests for a moment after a pod is told to end.
           lifecycle: { preStop: { exec: { command: [sleep, "5"] } } }
           resources: {{ toJson .Values.gateway.resources }}
-          {{- if $tls }}
           volumeMounts:
+            - { name: config, mountPath: /config }
+            {{- if $tls }}
             - { name: tls, mountPath: /tls }
+            {{- end }}
       volumes:
+        - { name: config, configMap: { name: {{ $name }}-config } }
+        {{- if $tls }}
         - { name: tls, secret: { secretName: {{ quote $tls }} } }
-          {{- end }}
+        {{- end }}
 {{- if .Values.disruptionBudgets }}
 ---
 apiVersion: policy/v1

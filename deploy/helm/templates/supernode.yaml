@@ -1,6 +1,7 @@
 {{- $name := include "qdfs.name" . -}}
 {{- $own := list . "supernode" -}}
 {{- $given := include "qdfs.givenSecret" . -}}
+{{- $count := int (include "qdfs.supernodes" .) -}}
 {{ include "qdfs.headlessService" $own }}
   ports:
     - { name: grpc, port: 7000 }
@@ -10,7 +11,7 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata: {{- include "qdfs.metadata" $own | nindent 2 }}
 spec:
-  replicas: 1
+  replicas: {{ $count }}
   serviceName: {{ $name }}-supernode
   podManagementPolicy: Parallel
   selector:
@@ -28,24 +29,32 @@ spec:
     spec:
       {{- include "qdfs.pod" $own | nindent 6 }}
       serviceAccountName: {{ $name }}-setup
+      topologySpreadConstraints:
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          whenUnsatisfiable: DoNotSchedule
+          nodeTaintsPolicy: Honor
+          labelSelector:
+            matchLabels: {{- include "qdfs.selector" $own | nindent 14 }}
       containers:
         - name: supernode
           {{- include "qdfs.container" . | nindent 10 }}
           command: [tini, --, bash, /config/supernode.sh]
           env:
             - { name: NAME, value: {{ quote $name }} }
+            - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: QDFS_DATA, value: /data/qdfs }
             - { name: QDFS_SECRETS_FILE, value: /data/secrets }
             {{- include "qdfs.env" . | nindent 12 }}
-            - { name: QDFS_ADVERTISE, value: "{{ include "qdfs.supernodeHost" . }}:7000" }
-            - { name: QDFS_ADVERTISE_HTTP, value: "{{ include "qdfs.supernodeHost" . }}:7080" }
+            - { name: QDFS_ADVERTISE, value: "$(POD).{{ include "qdfs.domain" $own }}:7000" }
+            - { name: QDFS_ADVERTISE_HTTP, value: "$(POD).{{ include "qdfs.domain" $own }}:7080" }
             {{- with .Values.supernode.env }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
           ports:
             - { name: grpc, containerPort: 7000 }
             - { name: https, containerPort: 7080 }
-          {{- include "qdfs.probes" 0 | nindent 10 }}
+          {{- include "qdfs.probes" (ternary 0 .Values.datanode.readyAfterSeconds (eq $count 1)) | nindent 10 }}
           resources: {{ toJson .Values.supernode.resources }}
           volumeMounts:
             - { name: data, mountPath: /data }
@@ -57,6 +66,7 @@ spec:
           command: [tini, -g, -e, "143", --, bash, /config/setup.sh]
           env:
             - { name: NAME, value: {{ quote $name }} }
+            - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: QDFS_SUPERNODE_FILE, value: /state/admin-token }
             {{- if $given }}
             - { name: ACCESS_KEY_FILE, value: {{ print "/given/" .Values.s3.accessKeyEntry | quote }} }
@@ -78,3 +88,14 @@ spec:
         {{- if $given }}
         - { name: given, secret: { secretName: {{ quote $given }}, optional: true } }
         {{- end }}
+{{- if and .Values.disruptionBudgets (gt $count 1) }}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata: {{- include "qdfs.metadata" $own | nindent 2 }}
+spec:
+  maxUnavailable: {{ div (sub $count 1) 2 }}
+  unhealthyPodEvictionPolicy: AlwaysAllow
+  selector:
+    matchLabels: {{- include "qdfs.selector" $own | nindent 6 }}
+{{- end }}

@@ -21,7 +21,7 @@ export class AuditCommand extends ClientCommand {
     details: `
       Shows who did what in a secure cluster, from where, and with which outcome. Only administrators can see it. Every server has
       an audit log in its data directory. It notes each change of a file, each command that manages the cluster, and what was
-      refused. With --audit all on the DataNodes and the SuperNode, it also notes who has read which files.
+      refused. With --audit all on the DataNodes and the SuperNodes, it also notes who has read which files.
 
       Each change has its own line. Refusals and reads are gathered for a second. Equal ones share a line, and if there are more
       than 20 different refusals, the others are only counted. Commands do not ask a server for directories that their token is
@@ -32,8 +32,8 @@ export class AuditCommand extends ClientCommand {
       and later notes how many lines are missing. Beyond --audit-size, the oldest lines are removed.
 
       \`qdfs audit verify\` finds out whether somebody has changed, removed, added or moved lines. Each second of a log ends with a
-      hash that covers everything before. The SuperNode notes the hashes of the DataNodes every ten seconds, so nobody can
-      rewrite their logs. To stop even the SuperNode's operator from doing so, run the SuperNode with --audit-anchor. It then
+      hash that covers everything before. The leading SuperNode notes the hashes of the others every ten seconds, so nobody can
+      rewrite their logs. To stop even the SuperNode's operator from doing so, run each SuperNode with --audit-anchor. It then
       sends its last hash elsewhere every minute, and --anchors FILE compares the log with what arrived there. Exit code 11 if
       something is wrong.
 

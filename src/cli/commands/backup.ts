@@ -15,6 +15,8 @@ export class BackupCommand extends ClientCommand {
       keeps running. An existing file is replaced whole or not at all. A symbolic link is followed, and a pipe or a
       device, such as /dev/stdout, is written into.
 
+      One backup serves for all SuperNodes, and is needed only if all are lost.
+
       A lost SuperNode can usually be rebuilt without a backup (\`qdfs help recovery\`), but then you have to
       know where the DataNodes are. The backup contains neither files, which are on the DataNodes, nor the catalogue, which
       is rebuilt from the DataNodes' change logs.

@@ -16,7 +16,7 @@ export class HistoryCommand extends ClientCommand {
       them, took at most this long at their DataNode. The network time to the client is not included, and neither are the chunks
       of large files.
 
-      The SuperNode remembers 15 minutes in steps of 5 seconds, and a day in steps of a minute. It forgets them when it is
+      The SuperNode remembers 15 minutes in steps of 5 seconds, and a day in steps of a minute. It forgets them when another one takes over, and when it is
       restarted.
     `,
     examples: [

@@ -23,7 +23,7 @@ export class SecurityCommand extends ClientCommand {
       A secure cluster uses TLS, and refuses everybody who has no token. An open one lets in everybody who reaches it. In
       between, a cluster is mixed: its servers use TLS among themselves, and clients may come with or without a token.
 
-      An open cluster becomes mixed when you restart its SuperNode with --secure. \`qdfs status\` and \`qdfs doctor\` then say
+      An open cluster becomes mixed when you restart its only SuperNode with --secure. \`qdfs status\` and \`qdfs doctor\` then say
       which DataNodes have no keys yet, and which clients come without a token. The cluster cannot become secure until all
       DataNodes have keys.
 
