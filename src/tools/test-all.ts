@@ -23,8 +23,8 @@ interface Part {
 }
 
 const PARTS: readonly Part[] = [
-  { name: "fuzz", minutesMax: 11, tests: ["fuzz"] },
-  { name: "clusters", minutesMax: 20, tests: ["e2e"] },
+  { name: "fuzz", minutesMax: 7, tests: ["fuzz"] },
+  { name: "clusters", minutesMax: 24, tests: ["e2e"] },
   { name: "simulator", minutesMax: 12, tests: ["verify"] },
   { name: "s3", minutesMax: 10, tests: ["s3"] },
   // Its time varies most, from five to nine minutes.

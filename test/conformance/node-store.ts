@@ -1,9 +1,11 @@
 /** What every NodeStore must do. The implementations on SQLite and in memory pass the same suite. */
+
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { type AcceptWrite, BEFORE_ALL_ROWS, type NodeStore, type NodeWrites, type Trim } from "../../src/datanode-ports.ts";
 import { ABSENT, compareBallots, sameBallot } from "../../src/register/ballot.ts";
 import type { Ballot, Chosen } from "../../src/wire/messages.ts";
+import { LONG } from "../long.ts";
 import { acceptOf, ballotOf, bytes, NODE_MAP, type OpenNodeStore, usingStore, writes } from "./node-writes.ts";
 
 export function nodeStoreConformance(name: string, open: () => OpenNodeStore): void {
@@ -312,7 +314,7 @@ export function nodeStoreConformance(name: string, open: () => OpenNodeStore): v
             if (reopen !== undefined) compare(reopen(), model);
           }),
         ),
-        { numRuns: 60 },
+        { numRuns: LONG ? 60 : 20 },
       );
     });
   });

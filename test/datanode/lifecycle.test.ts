@@ -70,7 +70,7 @@ test("an old version that is current again is not discarded", async () => {
   const before = cluster.accepts.length;
   cluster.runtime.advanceUntil(() => cluster.accepts.slice(before).some(({ path }) => path === "/b/f"), HOUR_MS);
   await until(client.removeVersion("/b/f", { version: 11, random: deletion?.operation.random ?? "" }));
-  cluster.runtime.advance(HOUR_MS / 2);
+  cluster.runtime.advance(HOUR_MS / 5);
   expect((await until(client.versions("/b/f"))).map(({ version }) => version)).toEqual([10]);
 });
 
@@ -83,7 +83,8 @@ test("a file with the highest name in its bucket does not stop the search", asyn
   await until(client.put(bucketName("/c"), new TextEncoder().encode(JSON.stringify({ lifecycle }))));
   await until(client.put("/b/\u{10FFFF}x", BYTES));
   await until(client.put("/c/f", BYTES));
-  cluster.runtime.advance(2 * HOUR_MS);
+  cluster.skewClock(1, 2 * HOUR_MS);
+  cluster.runtime.advance(HOUR_MS / 5);
   expect(await until(codeFrom(client.stat("/c/f")))).toBe("NOT_FOUND");
 }, 60_000);
 

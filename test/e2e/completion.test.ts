@@ -1,6 +1,8 @@
 /** What a shell offers after a tab. */
+
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { dirname } from "node:path";
+import { LONG } from "../long.ts";
 import { PATIENCE_MS, scratch, startCluster } from "./harness.ts";
 
 setDefaultTimeout(PATIENCE_MS);
@@ -56,7 +58,7 @@ test("names of clusters are completed, and paths in the cluster that was named",
 const missing = ["zsh", "fish"].filter((shell) => Bun.which(shell) === null);
 if (missing.length > 0) console.warn(`completion is not tested in ${missing.join(" and ")}: not installed`);
 
-test("each shell completes below a name with a space, and bash quotes what it inserts", async () => {
+test.if(LONG)("each shell completes below a name with a space, and bash quotes what it inserts", async () => {
   await using cluster = await startCluster({ nodes: 1, quorum: "n=1,w=1,r=1" });
   for (const path of ["/my docs/it's $(x)", "/year=2026/a"]) await cluster.ok(["put", "-", path], { stdin: Buffer.from("x") });
   await cluster.ok(["ls"]);

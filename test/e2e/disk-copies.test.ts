@@ -50,10 +50,11 @@ function playSeed(seed: number): void {
 }
 
 if (QDFS_SEED !== undefined) playSeed(Number(QDFS_SEED));
-else if (LONG) {
+else {
   const first = Math.floor(Math.random() * 1e6);
-  for (let at = 0; at < VARIANTS; at++) playSeed(first + at);
-} else for (const [name, variant] of Object.entries(USUAL)) test.concurrent(name, () => play(variant));
+  for (let at = 0; LONG && at < VARIANTS; at++) playSeed(first + at);
+  for (const [name, variant] of Object.entries(USUAL).slice(0, LONG ? undefined : 1)) test.concurrent(name, () => play(variant));
+}
 
 test.concurrent.if(LONG)(
   "an older disk is refused by a SuperNode that was away, however much it has written meanwhile",

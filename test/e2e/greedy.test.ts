@@ -1,10 +1,12 @@
 /** Forty clients that ask a DataNode for as much as they can and read nothing. */
+
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { connect } from "../../src/client/connect.ts";
 import { INLINE_BYTES_MAX } from "../../src/limits.ts";
 import { batchCodec } from "../../src/wire/codec.ts";
 import { readOf } from "../conformance/session.ts";
+import { LONG } from "../long.ts";
 import { rawSession } from "../raw-session.ts";
 import { bytesOf, startCluster, until } from "./harness.ts";
 
@@ -14,7 +16,7 @@ const GREEDY = 40;
 const FILES = 60;
 const RESIDENT_BYTES_MAX = 300 * 2 ** 20;
 
-test("forty greedy clients cost a DataNode less than 300 MiB, and another client is served", async () => {
+test.if(LONG)("forty greedy clients cost a DataNode less than 300 MiB, and another client is served", async () => {
   await using cluster = await startCluster();
   const client = await connect({ addresses: [cluster.address], cacheDir: null });
   const paths = Array.from({ length: FILES }, (_, index) => `/wide/${index}`);

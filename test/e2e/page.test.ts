@@ -201,45 +201,48 @@ describe.if(BROWSER !== undefined)("the page", () => {
     },
   );
 
-  test("shows a secure cluster with the rights of the person who runs `qdfs console`, until the token is revoked", async () => {
-    await using own = await TestBrowser.start(); // it will complain about what is refused
-    await using secure = await startCluster({ superFlags: ["--secure"] });
-    await putText(secure, "/notes/a.txt", "one");
-    const [{ token = "" } = {}] = await secure.rows<{ readonly token: string }>(["token", "create", "--name", "anna"]);
-    expect(
-      await (await fetch(`https://${secure.supernode.ready.http}`, { tls: { rejectUnauthorized: false } })).text(),
-    ).toContain("run: qdfs console");
+  test.if(LONG)(
+    "shows a secure cluster with the rights of the person who runs `qdfs console`, until the token is revoked",
+    async () => {
+      await using own = await TestBrowser.start(); // it will complain about what is refused
+      await using secure = await startCluster({ superFlags: ["--secure"] });
+      await putText(secure, "/notes/a.txt", "one");
+      const [{ token = "" } = {}] = await secure.rows<{ readonly token: string }>(["token", "create", "--name", "anna"]);
+      expect(
+        await (await fetch(`https://${secure.supernode.ready.http}`, { tls: { rejectUnauthorized: false } })).text(),
+      ).toContain("run: qdfs console");
 
-    const head = await fetch(`https://${secure.supernode.ready.http}`, { method: "HEAD", tls: { rejectUnauthorized: false } });
-    expect(head.status).toBe(200);
+      const head = await fetch(`https://${secure.supernode.ready.http}`, { method: "HEAD", tls: { rejectUnauthorized: false } });
+      expect(head.status).toBe(200);
 
-    const env = { ...secure.env, QDFS_SUPERNODE: token };
-    const command = Bun.spawn([BINARY, "console", "--json"], { env, stdout: "pipe", stderr: "ignore" });
-    endWithThisProcess(command);
-    const { value } = await command.stdout.getReader().read();
-    const { link }: { readonly link: string } = JSON.parse(new TextDecoder().decode(value));
-    const { host, search } = new URL(link);
-    expect((await fetch(`http://${host}/api/status`)).status).toBe(401);
+      const env = { ...secure.env, QDFS_SUPERNODE: token };
+      const command = Bun.spawn([BINARY, "console", "--json"], { env, stdout: "pipe", stderr: "ignore" });
+      endWithThisProcess(command);
+      const { value } = await command.stdout.getReader().read();
+      const { link }: { readonly link: string } = JSON.parse(new TextDecoder().decode(value));
+      const { host, search } = new URL(link);
+      expect((await fetch(`http://${host}/api/status`)).status).toBe(401);
 
-    const page = await own.open(host, "file/notes/a.txt", { search });
-    await page.getByText("1 version", { exact: true }).waitFor();
-    await page.getByRole("button", { name: "Delete" }).click();
-    await page.getByText("anna is a reader, and may not do this").waitFor();
-    expect((await fetch(link)).status).toBe(401);
-    await page.getByRole("button", { name: "Share" }).click();
-    await page.getByLabel("Secret key").waitFor();
-    await page.getByRole("link", { name: "S3 keys" }).click();
-    await page.getByText("anna is not an admin").waitFor();
-    await page.getByRole("link", { name: "Buckets" }).click();
-    await page.getByRole("link", { name: "notes" }).click();
-    await page.getByLabel("Access").selectOption("read");
-    await page.getByRole("button", { name: "Save" }).click();
-    await page.getByText("anna is a reader, and may not do this").waitFor();
-    await secure.ok(["token", "revoke", "anna"]);
-    await page.getByText("this cluster does not know the key").first().waitFor();
-    command.kill();
-    expect(await command.exited).toBe(0);
-  });
+      const page = await own.open(host, "file/notes/a.txt", { search });
+      await page.getByText("1 version", { exact: true }).waitFor();
+      await page.getByRole("button", { name: "Delete" }).click();
+      await page.getByText("anna is a reader, and may not do this").waitFor();
+      expect((await fetch(link)).status).toBe(401);
+      await page.getByRole("button", { name: "Share" }).click();
+      await page.getByLabel("Secret key").waitFor();
+      await page.getByRole("link", { name: "S3 keys" }).click();
+      await page.getByText("anna is not an admin").waitFor();
+      await page.getByRole("link", { name: "Buckets" }).click();
+      await page.getByRole("link", { name: "notes" }).click();
+      await page.getByLabel("Access").selectOption("read");
+      await page.getByRole("button", { name: "Save" }).click();
+      await page.getByText("anna is a reader, and may not do this").waitFor();
+      await secure.ok(["token", "revoke", "anna"]);
+      await page.getByText("this cluster does not know the key").first().waitFor();
+      command.kill();
+      expect(await command.exited).toBe(0);
+    },
+  );
 });
 
 describe.if(BROWSER !== undefined)("the page of one machine", () => {
@@ -288,71 +291,74 @@ describe.if(BROWSER !== undefined)("the page of one machine", () => {
     return { s3, page, press, expectUsable, createKey, [Symbol.asyncDispose]: close };
   }
 
-  test("makes a bucket whose settings are enforced, shares a file, and deletes the bucket only when it is empty", async () => {
-    await using one = await signedIn(false, "buckets", {});
-    const { s3, page, press, expectUsable } = one;
-    const save = async () => {
+  test.if(LONG)(
+    "makes a bucket whose settings are enforced, shares a file, and deletes the bucket only when it is empty",
+    async () => {
+      await using one = await signedIn(false, "buckets", {});
+      const { s3, page, press, expectUsable } = one;
+      const save = async () => {
+        await press("Save");
+        await page.getByText("Saved.").waitFor();
+      };
+      await page.getByLabel("Name").fill("<b>Photos");
+      await press("Create");
+      await page.getByRole("alert").getByText("3 to 63 lower-case letters").waitFor();
+      await page.getByLabel("Name").fill(" photos ");
+      await press("Create");
+      await page.getByLabel("Quota").fill("much");
       await press("Save");
-      await page.getByText("Saved.").waitFor();
-    };
-    await page.getByLabel("Name").fill("<b>Photos");
-    await press("Create");
-    await page.getByRole("alert").getByText("3 to 63 lower-case letters").waitFor();
-    await page.getByLabel("Name").fill(" photos ");
-    await press("Create");
-    await page.getByLabel("Quota").fill("much");
-    await press("Save");
-    await page.getByRole("alert").getByText("is not a size").waitFor();
-    await page.getByLabel("Quota").fill("1234567");
-    await page.getByLabel("Access").selectOption("read");
-    await save();
-    await expectUsable();
-    const name = "<img src=x> (1)+é.txt";
-    const target = `/photos/${encodeURIComponent(name)}`;
-    await s3.client.put(`/photos/${name}`, Buffer.from("meow"));
-    const anonymous = async () => (await fetch(s3.gateway.endpoint + target)).status;
-    await until(async () => (await anonymous()) === 200, "the bucket is public");
+      await page.getByRole("alert").getByText("is not a size").waitFor();
+      await page.getByLabel("Quota").fill("1234567");
+      await page.getByLabel("Access").selectOption("read");
+      await save();
+      await expectUsable();
+      const name = "<img src=x> (1)+é.txt";
+      const target = `/photos/${encodeURIComponent(name)}`;
+      await s3.client.put(`/photos/${name}`, Buffer.from("meow"));
+      const anonymous = async () => (await fetch(s3.gateway.endpoint + target)).status;
+      await until(async () => (await anonymous()) === 200, "the bucket is public");
 
-    await page.getByLabel("Access").selectOption("none");
-    await page.getByLabel("Versions").selectOption("on");
-    await save();
-    await until(async () => (await anonymous()) === 403, "the bucket is private");
-    expect((await s3.send("GET", "/photos?versioning")).text).toContain("Enabled");
-    // The page shows it rounded, and must not have stored that.
-    expect((await s3.send("PUT", "/photos/large", "x".repeat(1_234_568))).text).toContain("<QuotaBytes>1234567<");
-    await press("Delete photos");
-    await press("Delete for good");
-    await page.getByRole("alert").getByText("still has objects").waitFor();
+      await page.getByLabel("Access").selectOption("none");
+      await page.getByLabel("Versions").selectOption("on");
+      await save();
+      await until(async () => (await anonymous()) === 403, "the bucket is private");
+      expect((await s3.send("GET", "/photos?versioning")).text).toContain("Enabled");
+      // The page shows it rounded, and must not have stored that.
+      expect((await s3.send("PUT", "/photos/large", "x".repeat(1_234_568))).text).toContain("<QuotaBytes>1234567<");
+      await press("Delete photos");
+      await press("Delete for good");
+      await page.getByRole("alert").getByText("still has objects").waitFor();
 
-    await page.getByRole("link", { name: "Show its files" }).click();
-    const files = [2_000_000, LARGE_BYTES].map((size) => ({
-      name: `${size}`,
-      mimeType: "text/plain",
-      buffer: Buffer.alloc(size),
-    }));
-    await page.getByLabel("Upload", { exact: true }).last().setInputFiles(files);
-    await page.getByText("The bucket has no room").nth(1).waitFor();
-    await page.getByRole("link", { name }).click();
-    await press("Share");
-    for (const [ttl, seconds] of Object.entries({ "7d": "604800", "10m": "600" })) {
-      await page.getByLabel("Valid for").selectOption(ttl);
-      expect(await page.getByRole("link", { name: "Try it" }).count()).toBe(0);
-      await press("Make a link");
-      const url = new URL((await page.getByRole("link", { name: "Try it" }).getAttribute("href")) ?? "");
-      expect([url.origin, url.searchParams.get("X-Amz-Expires")]).toEqual([s3.gateway.endpoint, seconds]);
-      expect(await (await fetch(url)).text()).toBe("meow");
-    }
-    await expectUsable();
+      await page.getByRole("link", { name: "Show its files" }).click();
+      const files = [2_000_000, LARGE_BYTES].map((size) => ({
+        name: `${size}`,
+        mimeType: "text/plain",
+        buffer: Buffer.alloc(size),
+      }));
+      await page.getByLabel("Upload", { exact: true }).last().setInputFiles(files);
+      await page.getByText("The bucket has no room").nth(1).waitFor();
+      await page.getByRole("link", { name }).click();
+      await press("Share");
+      for (const [ttl, seconds] of Object.entries({ "7d": "604800", "10m": "600" })) {
+        await page.getByLabel("Valid for").selectOption(ttl);
+        expect(await page.getByRole("link", { name: "Try it" }).count()).toBe(0);
+        await press("Make a link");
+        const url = new URL((await page.getByRole("link", { name: "Try it" }).getAttribute("href")) ?? "");
+        expect([url.origin, url.searchParams.get("X-Amz-Expires")]).toEqual([s3.gateway.endpoint, seconds]);
+        expect(await (await fetch(url)).text()).toBe("meow");
+      }
+      await expectUsable();
 
-    await s3.send("PUT", "/empty");
-    await page.getByRole("link", { name: "Buckets" }).click();
-    await page.getByRole("row", { name: /^photos Private on .* 1\.2 MiB$/ }).waitFor();
-    await page.getByRole("link", { name: "empty" }).click();
-    await press("Delete empty");
-    await press("Delete for good");
-    await page.getByRole("heading", { name: "New bucket" }).waitFor();
-    expect((await s3.send("HEAD", "/empty")).status).toBe(404);
-  });
+      await s3.send("PUT", "/empty");
+      await page.getByRole("link", { name: "Buckets" }).click();
+      await page.getByRole("row", { name: /^photos Private on .* 1\.2 MiB$/ }).waitFor();
+      await page.getByRole("link", { name: "empty" }).click();
+      await press("Delete empty");
+      await press("Delete for good");
+      await page.getByRole("heading", { name: "New bucket" }).waitFor();
+      expect((await s3.send("HEAD", "/empty")).status).toBe(404);
+    },
+  );
 
   test("offers no limits for the keys of an open cluster, shows a secret once, and revokes the key", async () => {
     await using one = await signedIn(false, "keys", { width: 390, colours: "dark" });

@@ -219,7 +219,7 @@ test.if(LONG)("objects are put and read without a SuperNode and with a dead Data
   expect(contents).toHaveLength(5);
 });
 
-test("a bucket is imported from another service, and a second import copies only what is new", async () => {
+test.if(LONG)("a bucket is imported from another service, and a second import copies only what is new", async () => {
   await using old = await startCluster({ nodes: 1, quorum: "n=1,w=1,r=1" });
   await using source = await S3Gateway.start(old);
   await old.ok(["mkdir", "/legacy"]);

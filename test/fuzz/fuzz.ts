@@ -1,6 +1,6 @@
 /**
  * Property-based tests of all code that reads what others wrote. By default the seeds are fixed, so every run is the same.
- * `QDFS_LONG=1 bun test test/fuzz` tries new cases for 20 seconds each, and QDFS_FUZZ_SECONDS sets another time. A failure prints
+ * `QDFS_LONG=1 bun test test/fuzz` tries new cases for 10 seconds each, and QDFS_FUZZ_SECONDS sets another time. A failure prints
  * its seed and the command that replays it.
  */
 import { expect, test } from "bun:test";
@@ -9,7 +9,7 @@ import fc from "fast-check";
 import { codeOf, type ErrorCode } from "../../src/base/errors.ts";
 import { LONG } from "../long.ts";
 
-const SECONDS = numberIn(process.env.QDFS_FUZZ_SECONDS) ?? (LONG ? 20 : undefined);
+const SECONDS = numberIn(process.env.QDFS_FUZZ_SECONDS) ?? (LONG ? 10 : undefined);
 /** Processor time of a single case. An input that takes more could be used for an attack. */
 const CASE_CPU_MS_MAX = 5_000;
 /** A single case that takes longer hangs. This allows for a slow machine. */

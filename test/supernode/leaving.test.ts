@@ -1,4 +1,5 @@
 /** DataNodes that leave: what the map says of them, which requests are refused, and which nodes are replaced. */
+
 import { describe, expect, test } from "bun:test";
 import { partitionsOf } from "../../src/cluster/leave.ts";
 import { DOWN_AFTER_MS_MAX } from "../../src/cluster/phi-detector.ts";
@@ -6,6 +7,7 @@ import { standingOf } from "../../src/cluster/standing.ts";
 import { REPLACE_AFTER_MS } from "../../src/limits.ts";
 import { SuperNodeFront } from "../../src/supernode/front.ts";
 import { LeaveStep, Standing } from "../../src/wire/messages.ts";
+import { LONG } from "../long.ts";
 import { heartbeat, joinRequest, refusal, ScriptedCluster } from "./scripted-cluster.ts";
 
 const MOVED_MS = 300_000;
@@ -167,7 +169,7 @@ describe("of two DataNodes that have died together", () => {
     expect([standing(cluster, 1), standing(cluster, 2)]).toEqual([undefined, Standing.MEMBER]);
   });
 
-  test("the second is named if the removal of the first needs its copies", async () => {
+  test.if(LONG)("the second is named if the removal of the first needs its copies", async () => {
     const cluster = await withTwoDown(["a", "b", "c", "d", "e"]);
     await leave(cluster, 1, LeaveStep.REMOVE_DEAD);
     cluster.runtime.advance(REPLACE_AFTER_MS / 4);

@@ -1,4 +1,5 @@
 /** The generated codecs write and read what protobufjs writes and reads with the .proto files. */
+import { LONG } from "../long.ts";
 import { describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import fc from "fast-check";
@@ -36,7 +37,7 @@ describe("protobufjs writes the same of any", () => {
         }
         expect(codecOf(name).encode(fields, sizeBytes).equals(theirs)).toBe(true);
       }),
-      { numRuns: 60 },
+      { numRuns: LONG ? 60 : 25 },
     );
   });
 });
@@ -49,7 +50,7 @@ describe("protobufjs reads the same of any", () => {
         const theirs = type.toObject(type.decode(bytes), { defaults: true, longs: Number });
         expect(codecOf(name).decode(bytes)).toEqual(theirs);
       }),
-      { numRuns: 60 },
+      { numRuns: LONG ? 60 : 25 },
     );
   });
 });

@@ -31,7 +31,16 @@ export interface Setting {
   readonly isOneStart: boolean;
 }
 
+/** Parsing a server's flags takes tens of milliseconds, and a start asks for them several times. */
+const parsed = new Map<CommandClass, readonly Setting[]>();
+
 export function settingsOf(command: CommandClass): readonly Setting[] {
+  const settings = parsed.get(command) ?? parseSettings(command);
+  parsed.set(command, settings);
+  return settings;
+}
+
+function parseSettings(command: CommandClass): readonly Setting[] {
   const cli = new Cli();
   cli.register(command);
   const flags = (cli.definitions()[0]?.options ?? []).map(({ definition }) => ({

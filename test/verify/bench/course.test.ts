@@ -1,4 +1,5 @@
 /** The warm-up, the course of a run over time, its early end, and several processes that share a run. */
+
 import { describe, expect, test } from "bun:test";
 import { QdfsError } from "../../../src/base/errors.ts";
 import { FakeRuntime } from "../../../src/runtime/fake-runtime.ts";
@@ -11,6 +12,7 @@ import { reportOf } from "../../../src/verify/bench/report.ts";
 import { runBench } from "../../../src/verify/bench/run.ts";
 import type { SeriesRow } from "../../../src/verify/bench/series.ts";
 import { Values } from "../../../src/verify/bench/values.ts";
+import { LONG } from "../../long.ts";
 import { FakeTarget, ORIGIN } from "./fakes.ts";
 
 function setUp() {
@@ -114,7 +116,7 @@ describe("the course of a run", () => {
     expect(series.length).toBe(3);
   });
 
-  test("of more than an hour has rows of more than a second", async () => {
+  test.if(LONG)("of more than an hour has rows of more than a second", async () => {
     const { run } = setUp();
     const { seriesIntervalSec, series } = await run({ only: "put", clients: "1", rate: "1", duration: "2h" });
     expect([seriesIntervalSec, series.length]).toEqual([2, 3600]);
@@ -164,7 +166,7 @@ describe("several processes", () => {
     expect(new Set(target.contents.map((bytes) => bytes.toHex())).size).toBe(target.contents.length);
   });
 
-  test("end together when the throughput is level", async () => {
+  test.if(LONG)("end together when the throughput is level", async () => {
     const { run } = setUp();
     const { stability, durationSec } = await run({ only: "put", procs: "3", untilStable: true });
     expect(stability?.reached).toBe(true);

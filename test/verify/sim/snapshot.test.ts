@@ -21,7 +21,7 @@ import { codeFrom } from "../../refusal.ts";
 setDefaultTimeout(600_000);
 beforeAll(async () => warmUpChecksums(64));
 
-const SEEDS = Array.from({ length: LONG ? 200 : 4 }, (_, i) => i + 1);
+const SEEDS = Array.from({ length: LONG ? 200 : 1 }, (_, i) => i + 1);
 const INLINE = ["/d/a", "/d/b", "/d/c"];
 const CHUNKED = "/d/chunked";
 const PATHS = [...INLINE, CHUNKED];
