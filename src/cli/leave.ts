@@ -5,8 +5,9 @@ import { formatDuration, formatFiles, formatMany, formatSize } from "../base/uni
 import type { Client } from "../client/client.ts";
 import { standingOf } from "../cluster/standing.ts";
 import { formatRebalance } from "../views/cluster.ts";
-import type { LeaveReply, StatusReply } from "../wire/messages.ts";
-import { Standing } from "../wire/messages.ts";
+import { formatStorageStatus } from "../views/storage.ts";
+import type { LeaveReply, NodeStatus, StatusReply } from "../wire/messages.ts";
+import { NodeState, Standing } from "../wire/messages.ts";
 import { adviseIfInterrupted } from "./entry/signals.ts";
 import { renewed } from "./output/live.ts";
 import type { Output } from "./output/output.ts";
@@ -17,25 +18,38 @@ export interface LeaveRow {
   readonly partitions: number;
   readonly files: number;
   readonly sizeBytes: number;
+  /** Its shards, which move or are rebuilt, too. */
+  readonly shardBytes: number;
   readonly expectedMs: number;
   readonly remaining: readonly string[];
 }
 
 export function leaveRow(node: NodeNumber, dryRun: boolean, reply: LeaveReply): LeaveRow {
-  const { partitions, files, sizeBytes, expectedMs, remaining } = reply;
-  return { node: nodeName(node), dryRun, partitions, files, sizeBytes, expectedMs, remaining: remaining.map(nodeName) };
+  const { partitions, files, sizeBytes, shardBytes = 0, expectedMs, remaining } = reply;
+  return {
+    node: nodeName(node),
+    dryRun,
+    partitions,
+    files,
+    sizeBytes,
+    shardBytes,
+    expectedMs,
+    remaining: remaining.map(nodeName),
+  };
 }
 
 /** The numbers are estimates, because chunks of a file may be in other partitions than its head. */
-export function formatLeavePlan({ partitions, files, sizeBytes, expectedMs, remaining }: LeaveRow): string {
+export function formatLeavePlan({ partitions, files, sizeBytes, shardBytes, expectedMs, remaining }: LeaveRow): string {
   const on = `on ${formatMany(remaining.length, "DataNode")} (${remaining.join(", ")})`;
-  if (partitions === 0) return `nothing to move; the files stay ${on}`;
+  const shards = `${formatSize(shardBytes)} of shards`;
+  if (partitions === 0)
+    return shardBytes > 0 ? `${shards} to move; then the files are ${on}` : `nothing to move; the files stay ${on}`;
   const what = `${formatMany(partitions, "partition")} with ${formatFiles(files)}, about ${formatSize(sizeBytes)} to copy`;
-  return `${what}, about ${formatDuration(expectedMs)} at the present rate; then the files are ${on}`;
+  return `${what}, about ${formatDuration(expectedMs)} at the present rate${shardBytes > 0 ? `, and ${shards}` : ""}; then the files are ${on}`;
 }
 
 /**
- * Waits until no partition has a replica on the node, or the node has left the cluster, also while no SuperNode answers. Reports
+ * Waits until the node has no partition and no shard, or has left the cluster, also while no SuperNode answers. Reports
  * the progress on stderr. Resolves with the last status.
  * @throws QdfsError WRONG_STATE: somebody cancelled or replaced the operation meanwhile
  */
@@ -56,10 +70,9 @@ export async function untilEmpty(
       if (row === undefined) return status;
       if (standingOf(row.node) !== wanted)
         throw new QdfsError("WRONG_STATE", `${nodeName(node)} stays in the cluster: the operation was cancelled`);
-      if (row.partitions === 0 && wanted === Standing.DRAINING) return status;
-      const words = [`${nodeName(node)}: ${formatMany(row.partitions, "partition")} left`, ...formatMoveProgress(status)].join(
-        "\n",
-      );
+      if (row.partitions === 0 && !row.mayHoldShards && wanted === Standing.DRAINING) return status;
+      const left = `${nodeName(node)}: ${formatMany(row.partitions, "partition")}${formatShardsLeft(row)} left`;
+      const words = [left, ...formatMoveProgress(status)].join("\n");
       if (words !== said) output.notice(words);
       said = words;
     }
@@ -68,6 +81,12 @@ export async function untilEmpty(
   }
 }
 
-function formatMoveProgress({ rebalance }: StatusReply): readonly string[] {
-  return rebalance === null || rebalance.waitsFor.length === 0 ? [] : formatRebalance(rebalance).slice(1);
+function formatShardsLeft({ node, shards = 0, shardBytes = 0, mayHoldShards }: NodeStatus): string {
+  if (!mayHoldShards || standingOf(node) === Standing.DEAD) return "";
+  if (node.state === NodeState.DOWN) return ", and perhaps shards (only it can say, and it is down),";
+  return shards === 0 ? "" : ` and ${formatMany(shards, "shard")} (${formatSize(shardBytes)})`;
+}
+
+function formatMoveProgress({ rebalance, storage }: StatusReply): readonly string[] {
+  return [...(rebalance === null ? [] : formatRebalance(rebalance).slice(1)), ...formatStorageStatus(storage).slice(1)];
 }

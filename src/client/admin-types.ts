@@ -135,6 +135,8 @@ export interface ClusterStatus {
   readonly supernodes?: readonly SuperNodeStatus[] | undefined;
   /** How many more of them may fail while the cluster can still change. */
   readonly supernodesMayFail?: number | undefined;
+  /** Null or undefined: there is no erasure code, and no shard is left. */
+  readonly storage?: StorageStatus | null | undefined;
   readonly alarms: readonly string[];
   /** The alarms that are about single nodes. */
   readonly raised: readonly {
@@ -375,4 +377,56 @@ export interface Backup {
   readonly generation: number;
   readonly mapVersion: number;
   readonly nodes: number;
+}
+
+export interface StorageRequest {
+  /** Data shards and parity shards of each chunk. Both 0: copies. */
+  readonly k: number;
+  readonly m: number;
+  /** How long copies stay beside their shards. Less weakens snapshots. Default: as before, at first an hour. */
+  readonly dropCopiesAfterMs?: number;
+  /** Only say what would change. */
+  readonly dryRun?: boolean;
+  /** Set the code although the result names a risk. */
+  readonly acceptRisk?: boolean;
+}
+
+export interface StorageScheme {
+  readonly k: number;
+  readonly m: number;
+  readonly dropCopiesAfterMs: number;
+  /** Bytes on disks for each byte of a large file. */
+  readonly space: number;
+  readonly survivesDisks: number;
+  /** `zone`, `host` or `disk`: the largest of these of which the cluster has several. */
+  readonly domain: string;
+  readonly survivesDomains: number;
+}
+
+export interface StorageResult {
+  readonly before: StorageScheme;
+  readonly after: StorageScheme;
+  /** Why the code is weaker than it may seem. Empty: it is not. */
+  readonly risk: string;
+  /** Of all files. */
+  readonly sizeBytes: number;
+}
+
+export interface StorageStatus {
+  readonly k: number;
+  readonly m: number;
+  /** On all disks, as is `shardBytes`. */
+  readonly copyBytes: number;
+  readonly shardBytes: number;
+  /** Chunks that wait to be coded, or for their copies to be dropped. */
+  readonly waitingBytes: number;
+  /** Chunks that wait to be copies again. */
+  readonly restoringBytes: number;
+  /** How many chunks can lose 0, 1, … more shards. */
+  readonly spares: readonly number[];
+  /** Chunks with fewer than k shards within reach. */
+  readonly unreadable: number;
+  readonly waitsFor: readonly string[];
+  /** All chunks are stored as they should be, and old copies and shards are gone. */
+  readonly settled: boolean;
 }

@@ -131,6 +131,14 @@ export class Client implements Files.FileClient {
     return this.#client.setQuorum(quorum);
   }
 
+  /**
+   * Begins to store large files with an erasure code, or as copies again. `status().storage` shows the progress.
+   * @throws QdfsError BAD_REQUEST, CLUSTER_WAITING, WRONG_STATE, STORAGE_FULL, CLUSTER_UNREACHABLE
+   */
+  setStorage(storage: Admin.StorageRequest): Promise<Admin.StorageResult> {
+    return this.#client.setStorage(storage);
+  }
+
   /** The SuperNode's state. @throws QdfsError CLUSTER_UNREACHABLE, STORAGE_FULL */
   backup(): Promise<Admin.Backup> {
     return this.#client.backup();

@@ -6,7 +6,7 @@ import type { ClusterMap, SetStorageRequest, StorageScheme } from "../wire/messa
 import { isCode } from "../wire/stripe.ts";
 import { countDomains, type Domain, domainOf, fillablePlaces, largestDomain, whyCodeDoesNotFit } from "./domains.ts";
 import { withHolders } from "./holders.ts";
-import { DROP_COPIES_AFTER_MS, formatCode, isSameCode, shardHoldersOf } from "./storage.ts";
+import { type Code, DROP_COPIES_AFTER_MS, formatCode, isSameCode, shardHoldersOf } from "./storage.ts";
 import { withStoreLevel } from "./store-level.ts";
 
 /** The store level that knows `ClusterMap.storage`. */
@@ -15,18 +15,18 @@ export const DROP_COPIES_AFTER_MS_MAX = 365 * 24 * 3_600_000;
 
 type Wish = Pick<SetStorageRequest, "k" | "m" | "dropCopiesAfterMs">;
 
-/** @throws QdfsError BAD_REQUEST */
-export function validateStorage({ k, m, dropCopiesAfterMs }: Wish): void {
+/** @throws QdfsError with this code */
+export function validateStorage({ k, m, dropCopiesAfterMs }: Wish, code: "BAD_REQUEST" | "BAD_USAGE" = "BAD_REQUEST"): void {
   const isCopies = k === 0 && m === 0;
   if (!isCopies && !(Number.isInteger(k) && Number.isInteger(m) && isCode({ k, m })))
     throw new QdfsError(
-      "BAD_REQUEST",
+      code,
       `${k}+${m} is not an erasure code: it needs 2 to ${DATA_SHARDS_MAX} data shards, and 1 to ${PARITY_SHARDS_MAX} parity shards`,
     );
   if (dropCopiesAfterMs === undefined) return;
-  if (isCopies) throw new QdfsError("BAD_REQUEST", "without a code, no copies are dropped: leave out the time for that");
+  if (isCopies) throw new QdfsError(code, "without a code, no copies are dropped: leave out the time for that");
   if (!Number.isInteger(dropCopiesAfterMs) || dropCopiesAfterMs < 0 || dropCopiesAfterMs > DROP_COPIES_AFTER_MS_MAX)
-    throw new QdfsError("BAD_REQUEST", "the time after which copies are dropped must be whole milliseconds, from 0 to 365 days");
+    throw new QdfsError(code, "the time after which copies are dropped must be whole milliseconds, from 0 to 365 days");
 }
 
 /**
@@ -100,4 +100,13 @@ export function riskOf({ storage, policy: { n } }: ClusterMap): string {
   return storage.m < n - 1
     ? `${code} survives the loss of ${formatMany(storage.m, "disk")}, and copies survive ${n - 1}. After such a loss, one damaged shard loses a file`
     : `${code} survives the loss of ${disks}, not of ${storage.m}: with n=${n}, that is all that the names of files and the records of their shards survive`;
+}
+
+/** A code that would take less space than the map's storage, and survive as many disks as copies. Undefined: none fits. */
+export function fittingCode(map: ClusterMap): Code | undefined {
+  const { n } = map.policy;
+  const space = map.storage ? 1 + map.storage.m / map.storage.k : n;
+  return [4, 2]
+    .map((k) => ({ k, m: n - 1 }))
+    .find((code) => isCode(code) && 1 + code.m / code.k < space && whyCodeDoesNotFit(map, code) === undefined);
 }

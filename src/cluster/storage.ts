@@ -4,7 +4,8 @@
  */
 import type { NodeNumber } from "../base/ids.ts";
 import { KIB, LOW_SPACE_BYTES } from "../limits.ts";
-import type { ClusterMap, Stripe } from "../wire/messages.ts";
+import type { ClusterMap, StorageStatus, Stripe } from "../wire/messages.ts";
+import { NO_HOLDER } from "../wire/stripe.ts";
 
 export type Code = Pick<Stripe, "k" | "m">;
 
@@ -33,6 +34,36 @@ export function shardHoldersOf({ storage }: ClusterMap, partition: number): read
   if (!storage) return [];
   const places = storage.k + storage.m;
   return storage.holders.slice(partition * places, (partition + 1) * places);
+}
+
+/** The places of all partitions that no node may take. */
+export function waitingPlaces({ storage }: ClusterMap): number {
+  return storage?.holders.filter((node) => node === NO_HOLDER).length ?? 0;
+}
+
+/**
+ * How many more shards a partition's stripes can lose, if they are where the map wants them and only these nodes answer.
+ * Negative: they cannot be read. Infinite without a code. Places that wait are not enough for that: their old holders may keep
+ * the shards.
+ */
+export function spareShardsOf(map: ClusterMap, partition: number, live: ReadonlySet<NodeNumber>): number {
+  if (!map.storage) return Number.POSITIVE_INFINITY;
+  const absent = shardHoldersOf(map, partition).filter((node) => !live.has(node));
+  const waiting = absent.filter((node) => node === NO_HOLDER).length;
+  return Math.max(0, map.storage.m - waiting) - (absent.length - waiting);
+}
+
+/** The least of `spareShardsOf`, and of what the replicas report: shards may not be where they belong yet. */
+export function fewestSpareShards(map: ClusterMap, live: ReadonlySet<NodeNumber>, reported?: StorageStatus | null): number {
+  const fewest = Math.min(...map.partitions.map((_, partition) => spareShardsOf(map, partition, live)));
+  if (reported?.unreadable) return Math.min(fewest, -1);
+  const level = reported?.spares.findIndex((count) => count > 0) ?? -1;
+  return level < 0 ? fewest : Math.min(fewest, level);
+}
+
+/** Stripes that can be read, and lack shards. Those of an earlier code count only if they have none to spare. */
+export function thinStripes({ m, spares, restoringBytes }: StorageStatus): number {
+  return spares.slice(0, restoringBytes > 0 ? 1 : m).reduce((sum, count) => sum + count, 0);
 }
 
 /** As in "4+2"; "copies" for none, and for 0+0. */

@@ -80,9 +80,14 @@ export class Leader {
     const rebalancer = new Rebalancer({ runtime, nodes, maps, ...given.rebalance, isHeard });
     this.#rebalancer = rebalancer;
     const planned = { runtime, maps, totals: () => catalogue.totals(), rates: () => rebalancer.rates() };
-    this.leaving = new Leaving({ ...planned, members: membership, replaceAfterMs: given.replaceAfterMs });
+    this.liveStorage = new LiveStorage({ ...planned, events, heard: (node) => membership.liveness(node), tellAll });
+    this.leaving = new Leaving({
+      ...planned,
+      members: membership,
+      storage: this.liveStorage,
+      replaceAfterMs: given.replaceAfterMs,
+    });
     this.liveQuorum = new LiveQuorum({ ...planned, progress: () => rebalancer.progress() });
-    this.liveStorage = new LiveStorage({ ...planned, heartbeat, tellAll });
     this.#quorumController = new QuorumController(runtime, { map: () => maps.map, heartbeat }, this.liveQuorum, given.adaptive);
   }
 
@@ -135,6 +140,7 @@ export class Leader {
     this.#shared.generationGuard.claimed(request.mapGeneration, request.mapVersion, request.life);
     const reply = await this.#unlessReplaced(() => this.membership.heartbeat(request));
     this.monitoring.heard(request);
+    this.liveStorage.heard(request);
     return reply;
   }
 
@@ -169,6 +175,7 @@ export class Leader {
       formatWaiting: (number) => this.membership.formatWaiting(number),
       formatRefusal: (number) => this.membership.formatRefusal(number),
       adaptive: this.#quorumController.status(),
+      possibleHolders: this.liveStorage.possibleHolders(this.maps.map),
       insecure: this.accounts.insecure(this.#given.anonymousCallers?.() ?? []),
       ...this.#changes.status(this.#given.runtime.clock.monotonicMs()),
     };
@@ -183,6 +190,7 @@ export class Leader {
     const { map } = this.maps;
     this.membership.changed(before);
     this.members.changed(before);
+    this.liveStorage.changed(before);
     this.monitoring.changed(map, this.#rebalancer.progress() !== null);
     this.lookAtChanges();
     this.#shared.known.issued(map);

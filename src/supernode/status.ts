@@ -9,6 +9,7 @@ import { hostOf, isLocalOnly } from "../cluster/hosts.ts";
 import { replicasOf } from "../cluster/map.ts";
 import { FULL_RANK, mapRank, writeRank } from "../cluster/map-rank.ts";
 import { quorumShares } from "../cluster/quorum-in-force.ts";
+import { thinStripes } from "../cluster/storage.ts";
 import { storeLevelOf } from "../cluster/store-level.ts";
 import { LOW_SPACE_BYTES } from "../limits.ts";
 import { partitionStates } from "../register/redundancy.ts";
@@ -18,6 +19,7 @@ import { type ClusterMap, type Node, NodeState } from "../wire/messages.ts";
 import type { Unreached } from "./catalogue/log-follower.ts";
 import { sumOfGarbage } from "./catalogue/reclaimable.ts";
 import type { NodeLiveness } from "./membership/node-liveness.ts";
+import { storageStatus } from "./monitoring/storage-status.ts";
 
 export interface StatusInput {
   readonly map: ClusterMap;
@@ -35,6 +37,8 @@ export interface StatusInput {
   readonly formatWaiting: (number: NodeNumber) => string;
   readonly formatRefusal: (number: NodeNumber) => string;
   readonly adaptive: AdaptiveStatus | null;
+  /** The nodes that may hold shards. Undefined: only a leader knows. */
+  readonly possibleHolders?: ReadonlySet<NodeNumber>;
   readonly joint: StatusReply["joint"];
   readonly standstillMs: number;
   readonly backedUpAtMs: number;
@@ -48,7 +52,15 @@ export interface StatusInput {
 /** What only the leader knows. */
 export type LeaderStatus = Pick<
   StatusInput,
-  "liveness" | "rebalance" | "formatWaiting" | "formatRefusal" | "adaptive" | "insecure" | "joint" | "standstillMs"
+  | "liveness"
+  | "rebalance"
+  | "formatWaiting"
+  | "formatRefusal"
+  | "adaptive"
+  | "possibleHolders"
+  | "insecure"
+  | "joint"
+  | "standstillMs"
 >;
 
 export const STANDING_BY: LeaderStatus = {
@@ -83,11 +95,13 @@ export function statusReply(input: StatusInput, { partitions, peers }: Wanted = 
     ...map.nodes.flatMap((node) => storeLevelAlarms(node, input)),
   ];
   if (incomplete !== "") alarms.push(`listings may be incomplete: ${incomplete}`);
+  const storage = storageStatus(map, input.liveness, input.nowMs) ?? null;
   return {
     clusterId: map.clusterId,
     mapVersion: map.version,
     policy: map.policy,
-    state: stateOf(map, new Set(raised.flatMap(({ node, alarm }) => (alarm.kind === "unreachable" ? [node] : [])))),
+    state: stateOf(map, new Set(raised.flatMap(({ node, alarm }) => (alarm.kind === "unreachable" ? [node] : []))), storage),
+    storage,
     files: sum.files,
     bytes: sum.sizeBytes,
     nodes,
@@ -123,11 +137,16 @@ function timesSeenBy({ number, state }: Node, { liveness }: StatusInput): NodeSt
   return (state === NodeState.UP && liveness(number)?.heartbeat?.peers) || [];
 }
 
-/** Unavailable: some files cannot be read or written. Degraded: some replicas are away, out of reach or full. */
-function stateOf(map: ClusterMap, unreachable: ReadonlySet<NodeNumber>): "ok" | "degraded" | "unavailable" {
+/** Unavailable: some files cannot be read or written. Degraded: some replicas or shards are away, out of reach or full. */
+function stateOf(
+  map: ClusterMap,
+  unreachable: ReadonlySet<NodeNumber>,
+  storage: StatusReply["storage"],
+): "ok" | "degraded" | "unavailable" {
   const nodes = map.nodes.map((node) => (unreachable.has(node.number) ? { ...node, state: NodeState.DOWN } : node));
   const { short, unwritable, unreadable } = partitionStates(unreachable.size === 0 ? map : { ...map, nodes });
-  if (map.partitions.length === 0 || unwritable + unreadable > 0) return "unavailable";
+  if (map.partitions.length === 0 || unwritable + unreadable > 0 || storage?.unreadable) return "unavailable";
+  if (storage && thinStripes(storage) > 0) return "degraded";
   return short > 0 || unreachable.size > 0 ? "degraded" : "ok";
 }
 
@@ -136,7 +155,7 @@ function stateOf(map: ClusterMap, unreachable: ReadonlySet<NodeNumber>): "ok" | 
  * files (`usedBytes`). It is the home of the partitions whose writes go to it (`leads`): clients ask the first replica that is
  * up, steady and not full (client/cluster/router.ts). Nodes that are full or down are the home of none.
  */
-function nodeStatuses({ map, totals, liveness }: StatusInput): NodeStatus[] {
+function nodeStatuses({ map, totals, liveness, possibleHolders }: StatusInput): NodeStatus[] {
   const ranks = new Map(map.nodes.map((node) => [node.number, writeRank(mapRank(node), node)]));
   const shares = new Map(map.nodes.map((node) => [node.number, { partitions: 0, files: 0, bytes: 0, leads: 0 }]));
   map.partitions.forEach((configuration, partition) => {
@@ -171,6 +190,10 @@ function nodeStatuses({ map, totals, liveness }: StatusInput): NodeStatus[] {
       freeBytes: heartbeat?.freeBytes ?? 0,
       version: heartbeat?.version ?? "",
       peers: [],
+      shards: heartbeat?.storage?.shards ?? 0,
+      shardBytes: heartbeat?.storage?.shardBytes ?? 0,
+      rebuiltBytes: heartbeat?.storage?.rebuiltBytes ?? 0,
+      mayHoldShards: possibleHolders?.has(node.number) ?? storeLevelOf(map) > 0,
     };
   });
 }

@@ -33,7 +33,7 @@ export function withoutNames<Answer extends { readonly incomplete: string }>(ans
 
 export function statusWithoutNames(status: StatusReply, grant: Grant | undefined): StatusReply {
   if (seesAll(grant)) return status;
-  const { rebalance, garbage } = status;
+  const { rebalance, garbage, storage } = status;
   const raised = status.raised.map(({ node, alarm }) => ({
     node,
     alarm: NAMELESS.includes(alarm.kind) ? alarm : { ...alarm, words: [] },
@@ -43,6 +43,7 @@ export function statusWithoutNames(status: StatusReply, grant: Grant | undefined
     raised,
     alarms: raised.flatMap(({ node, alarm }) => formatAlarm(alarm).map((words) => `${nodeName(node)}: ${words}`)),
     rebalance: rebalance && { ...rebalance, waitsFor: [] },
+    ...(storage && { storage: { ...storage, waitsFor: [] } }),
     garbage: garbage && { ...garbage, waitsFor: "" },
   };
 }

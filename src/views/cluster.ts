@@ -6,6 +6,7 @@ import { formatCount, formatDuration, formatFiles, formatMany, formatPhi, format
 import { NO_ADDRESS } from "../cluster/map.ts";
 import { standingOf } from "../cluster/standing.ts";
 import { STATE_NAMES } from "../cluster/state-names.ts";
+import { formatCode } from "../cluster/storage.ts";
 import type { AdaptiveStatus, Garbage, NodeStatus, Rebalance, StatusReply } from "../wire/messages.ts";
 import { type Node, NodeState, type Policy, Standing } from "../wire/messages.ts";
 import { badCopies } from "./copies.ts";
@@ -33,6 +34,8 @@ export interface NodeRow {
   readonly files: number;
   readonly bytes: number;
   readonly usedBytes: number;
+  readonly shards: number;
+  readonly shardBytes: number;
   readonly capacityBytes: number;
   readonly leads: number;
   readonly opsPerSec: number;
@@ -52,7 +55,7 @@ export interface NodeRow {
 export function nodeRow(status: NodeStatus): NodeRow {
   const { node, partitions, files, bytes, usedBytes, capacityBytes, leads, opsPerSec, catchingUp, flaps, freeBytes, version } =
     status;
-  const { badCopiesFound, badCopiesRepaired } = status;
+  const { badCopiesFound, badCopiesRepaired, shards = 0, shardBytes = 0 } = status;
   const { grpc, http, zone, hostId = "", weight } = node;
   const state = stateName(node);
   const standing = STANDING_NAMES[standingOf(node)];
@@ -69,6 +72,8 @@ export function nodeRow(status: NodeStatus): NodeRow {
     files,
     bytes,
     usedBytes,
+    shards,
+    shardBytes,
     capacityBytes,
     leads,
     opsPerSec,
@@ -94,13 +99,14 @@ export function nodeNews(row: NodeRow): object {
 }
 
 /** As nodeNews, for the whole cluster. The words of alarms contain times, so their kinds are compared. */
-export function clusterNews({ policy, state, waitingFor, rebalance, nodes, raised, alarms }: StatusReply): object {
+export function clusterNews({ policy, state, waitingFor, rebalance, nodes, raised, alarms, storage }: StatusReply): object {
   const { n, w, r, name, sinceMs } = policy;
   return {
     quorum: { n, w, r, name, isInForce: Boolean(sinceMs) },
     state,
     waitingFor,
     isMoving: rebalance !== null,
+    code: formatCode(storage),
     nodes: nodes.map((node) => nodeNews(nodeRow(node))),
     alarms: [alarms.length, ...raised.map(({ node, alarm: { kind, count } }) => ({ node, kind, count }))],
   };
@@ -205,6 +211,9 @@ export function nodeColumns(rows: readonly NodeRow[]): readonly Column<NodeRow>[
     ...(weights ? [{ title: "weight", cell: (row: NodeRow) => `${row.weight}`, right: true }] : []),
     { title: "files", cell: (row) => formatCount(row.files), right: true },
     { title: "bytes", cell: (row) => formatSize(row.bytes), right: true },
+    ...(rows.some(({ shards }) => shards > 0)
+      ? [{ title: "shards", cell: (row: NodeRow) => formatSize(row.shardBytes), right: true }]
+      : []),
     { title: "capacity", cell: (row) => (row.capacityBytes === 0 ? "-" : formatSize(row.capacityBytes)), right: true },
     { title: "home", cell: (row) => formatCount(row.leads), right: true },
     { title: "ops/s", cell: (row) => formatCount(Math.round(row.opsPerSec)), right: true },

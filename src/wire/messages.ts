@@ -981,6 +981,42 @@ export interface StorageReport {
   readonly collectedBytes: number;
   /** replicas that do not answer, so that shards cannot be deleted (P42) */
   readonly collectingWaitsFor: readonly NodeNumber[];
+  /** something has changed since the last survey */
+  readonly stale?: boolean;
+  /** it is looking for shards that nobody needs, or is about to */
+  readonly collecting?: boolean;
+}
+
+/**
+ * The reports of all DataNodes together. Chunks count once, not at each replica. So counts are estimates while replicas differ.
+ */
+export interface StorageStatus {
+  /** k and m are 0 for copies */
+  readonly k: number;
+  readonly m: number;
+  /** on all disks. Without a code, only on those that still have stripes */
+  readonly copyBytes: number;
+  /** on all disks */
+  readonly shardBytes: number;
+  /** as in StorageReport, and so are the next five */
+  readonly codedBytes: number;
+  readonly waitingBytes: number;
+  readonly restoringBytes: number;
+  readonly spares: readonly number[];
+  readonly unreadable: number;
+  readonly moving: number;
+  /** places in partitions that no DataNode may take */
+  readonly waitingPlaces: number;
+  /** what holds the work up, as text */
+  readonly waitsFor: readonly string[];
+  /** as in StorageReport */
+  readonly collectingWaitsFor: readonly NodeNumber[];
+  /** all DataNodes that are up have counted with the newest map */
+  readonly current: boolean;
+  /** all chunks are stored as the map wants, and old copies and shards are gone */
+  readonly settled: boolean;
+  /** of the oldest report */
+  readonly ageMs: number;
 }
 
 /** A SuperNode of the cluster. Like a DataNode, it is its disk. */
@@ -1603,6 +1639,13 @@ export interface NodeStatus {
   readonly version: string;
   /** if requested: response times of the replicas that it asks, including its own */
   readonly peers: readonly PeerTimes[];
+  /** that it holds */
+  readonly shards?: number;
+  readonly shardBytes?: number;
+  /** shards that it has rebuilt since its process started */
+  readonly rebuiltBytes?: number;
+  /** it has some, may get some, or has not said. So it cannot be removed (P43) */
+  readonly mayHoldShards?: boolean;
 }
 
 export interface NodeAlarm {
@@ -1642,6 +1685,8 @@ export interface StatusReply {
   readonly standstillMs: number;
   /** When a backup was last handed out, by the SuperNode's clock, Unix epoch; 0: never, as far as it knows. */
   readonly backedUpAtMs: number;
+  /** absent: there is no code, and no DataNode has a stripe or a shard */
+  readonly storage?: StorageStatus | null;
   /** absent: the cluster is open or secure, and not between the two */
   readonly insecure?: Insecure | null;
   /** Also a sole one. An older SuperNode sends none. If none of them leads, this status has nothing from heartbeats. */
@@ -1795,6 +1840,10 @@ export interface LeaveReply {
   readonly losing: number;
   /** nodes that get partitions afterwards */
   readonly remaining: readonly NodeNumber[];
+  /** its shards, which move or are rebuilt, too */
+  readonly shardBytes?: number;
+  /** with REMOVE_DEAD: why stripes may be lost, as text; empty: all keep k shards */
+  readonly shardLoss?: string;
 }
 
 /** Partitions that are moving to other replicas or quorums. */
@@ -2195,6 +2244,7 @@ export interface Messages {
   readonly SetStorageReply: SetStorageReply;
   readonly StorageScheme: StorageScheme;
   readonly StorageReport: StorageReport;
+  readonly StorageStatus: StorageStatus;
   readonly SuperNodeMember: SuperNodeMember;
   readonly Leader: Leader;
   readonly Voters: Voters;

@@ -16,6 +16,63 @@ async function clusterOf(nodes: number) {
   return { cluster, client };
 }
 
+const leaving = (node: number, step: LeaveStep, acceptLoss = false) => ({ node, step, dryRun: false, acceptLoss });
+const statusOf = (cluster: MemoryCluster) => cluster.until(cluster.superNode.status({ eventual: true }));
+
+async function codedCluster(nodes: number) {
+  const made = await clusterOf(nodes);
+  await made.cluster.until(made.client.setStorage(FOUR_TWO));
+  expect((await statusOf(made.cluster)).storage?.settled).toBe(false);
+  made.cluster.runtime.advance(12_000);
+  return made;
+}
+
+describe("a DataNode with shards", () => {
+  test.each([
+    ["with the code", false],
+    ["after the cluster went back to copies", true],
+  ])("is removed only when it has reported none, %s", async (_, toCopies) => {
+    const { cluster, client } = await codedCluster(7);
+    expect(cluster.member(7).store.shardUsage().shards).toBeGreaterThan(0);
+    cluster.crash(1); // no shard of its partitions can be deleted now
+    await cluster.until(client.leave(leaving(7, LeaveStep.DRAIN)));
+    if (toCopies) await cluster.until(client.setStorage({ k: 0, m: 0 }));
+    cluster.crash(7);
+    cluster.restart(1);
+    cluster.runtime.advance(25_000);
+    expect((await statusOf(cluster)).nodes[6]).toMatchObject({ partitions: 0, mayHoldShards: !toCopies });
+    if (!toCopies)
+      await expect(cluster.until(client.leave(leaving(7, LeaveStep.REMOVE)))).rejects.toThrow("may still hold shards");
+    cluster.restart(7);
+    cluster.runtime.advance(12_000);
+    expect(cluster.member(7).store.shardUsage().shards).toBe(0);
+    await cluster.until(client.leave(leaving(7, LeaveStep.REMOVE)));
+    expect((await cluster.until(client.read("/f"))).bytes).toEqual(BYTES);
+  });
+
+  test("is given up as dead only with consent if stripes would have fewer than k shards", async () => {
+    const { cluster, client } = await codedCluster(6);
+    expect((await statusOf(cluster)).storage).toMatchObject({
+      settled: true,
+      spares: [0, 0, 10],
+      shardBytes: 1.5 * BYTES.length,
+    });
+    for (const node of [1, 2]) cluster.crash(node);
+    cluster.runtime.advance(8_000);
+    const dry = { ...leaving(1, LeaveStep.REMOVE_DEAD), dryRun: true };
+    expect((await cluster.until(client.leave(dry))).shardLoss).toBe("");
+    expect((await statusOf(cluster)).storage).toMatchObject({ settled: false, unreadable: 0, spares: [expect.any(Number)] });
+    cluster.crash(3);
+    cluster.runtime.advance(8_000);
+    expect((await statusOf(cluster)).storage?.unreadable).toBeGreaterThan(0);
+    await expect(cluster.until(client.leave(leaving(1, LeaveStep.REMOVE_DEAD)))).rejects.toThrow("large files may be lost");
+    const { events } = await cluster.superNode.events({ after: 0, limit: 100, sinceMs: 0 });
+    expect(events.map(({ kind }) => kind)).toEqual(
+      expect.arrayContaining(["storage-changing", "storage-changed", "stripes-unreadable"]),
+    );
+  });
+});
+
 describe("the code of a running cluster", () => {
   test("is set with its holders, which follow the nodes", async () => {
     const { cluster, client } = await clusterOf(7);
@@ -23,7 +80,7 @@ describe("the code of a running cluster", () => {
     expect(reply).toMatchObject({ before: { k: 0, space: 3 }, after: { ...FOUR_TWO, space: 1.5, survivesDisks: 2 }, risk: "" });
     expect(cluster.map.storeLevel).toBe(1);
     expect(new Set(cluster.map.storage?.holders)).toEqual(new Set([1, 2, 3, 4, 5, 6, 7]));
-    cluster.runtime.advance(30_000);
+    cluster.runtime.advance(12_000);
     expect(cluster.members.reduce((sum, { store }) => sum + store.shardUsage().sizeBytes, 0)).toBe(1.5 * BYTES.length);
     await cluster.until(client.leave({ node: 7, step: LeaveStep.DRAIN, dryRun: false, acceptLoss: false }));
     expect(new Set(cluster.map.storage?.holders)).toEqual(new Set([1, 2, 3, 4, 5, 6]));

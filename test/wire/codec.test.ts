@@ -40,6 +40,7 @@ const MAY_BE_ABSENT = new Set([
   "StatusReply.adaptive",
   "StatusReply.garbage",
   "StatusReply.insecure",
+  "StatusReply.storage",
   "StatusReply.rebalance",
   "StoredVote.accepted",
   "StoredVote.promised",

@@ -13,7 +13,7 @@ export class DrainCommand extends ClientCommand {
     details: `
       Moves all data off a DataNode and waits until it holds nothing. Then you can remove it. Meanwhile the DataNode keeps
       serving, and files stay readable and writable and keep their N copies. A drain that would leave fewer than N DataNodes
-      is refused.
+      is refused, and so is one after which the erasure code does not fit. To give up its shards, the DataNode must run.
 
       The cluster does the work. It continues if this command is interrupted or servers restart; run the same command again
       to wait for it. \`qdfs nodes\` shows how much is left. --cancel gives the DataNode its share back, and what was moved
@@ -44,7 +44,9 @@ export class DrainCommand extends ClientCommand {
       const row = leaveRow(number, this.dryRun, reply);
       const plan = `${name}: ${formatLeavePlan(row)}`;
       if (this.dryRun || this.cancel || this.noWait) {
-        const drained = !this.cancel && !this.dryRun && row.partitions === 0;
+        const isEmpty = async (): Promise<boolean> =>
+          !(await client.status({ eventual: true })).nodes.find(({ node }) => node.number === number)?.mayHoldShards;
+        const drained = !this.cancel && !this.dryRun && row.partitions === 0 && (await isEmpty());
         output.row({ ...row, state: this.cancel ? "staying" : drained ? "drained" : "draining" }, plan);
         return Exit.DONE;
       }

@@ -3,11 +3,14 @@ import { Exit, QdfsError } from "../../base/errors.ts";
 import { nodeName, nodeNamed } from "../../base/ids.ts";
 import { andList } from "../../base/text.ts";
 import { formatMany } from "../../base/units.ts";
+import type { Client } from "../../client/connect.ts";
 import { parseSuperNodeName, superNodeName } from "../../cluster/supernodes.ts";
+import { formatStorageStatus } from "../../views/storage.ts";
 import { LeaveStep, Standing } from "../../wire/messages.ts";
 import { ClientCommand } from "../base-command.ts";
 import { formatLeavePlan, leaveRow, untilEmpty } from "../leave.ts";
 import type { Output } from "../output/output.ts";
+import { untilStored } from "../storage.ts";
 
 export class RemoveCommand extends ClientCommand {
   static override paths = [["remove"]];
@@ -21,7 +24,8 @@ export class RemoveCommand extends ClientCommand {
       that are left, and the command waits for that. This cannot be cancelled.
 
       If as many replicas are dead as a write waits for (w=1: one), there may be acknowledged writes that no other replica
-      has. The command then says how many partitions are affected, and requires --accept-loss.
+      has. The command then says how many partitions are affected, and requires --accept-loss. So it does if chunks
+      may have too few shards left.
 
       One of several SuperNodes can be removed at any time, as long as a majority of them answers. It may be down, or be the
       leader. Its process ends, and its directory is refused from then on.
@@ -55,15 +59,20 @@ export class RemoveCommand extends ClientCommand {
       throw new QdfsError("BAD_USAGE", "--accept-loss and --no-wait need --dead");
     return await this.withClient(async (client) => {
       const reply = await client.leave({ node: number, step, dryRun: this.dryRun, acceptLoss: this.acceptLoss });
-      const row = { ...leaveRow(number, this.dryRun, reply), dead: this.dead, losingPartitions: reply.losing };
+      const row = {
+        ...leaveRow(number, this.dryRun, reply),
+        dead: this.dead,
+        losingPartitions: reply.losing,
+        shardLoss: reply.shardLoss || null,
+      };
       const loss = reply.losing === 0 ? "" : `; acknowledged writes may be lost in ${formatMany(reply.losing, "partition")}`;
-      const plan = `${name}: ${formatLeavePlan(row)}${loss}`;
+      const plan = `${name}: ${formatLeavePlan(row)}${loss}${reply.shardLoss ? `; large files may be lost: ${reply.shardLoss}` : ""}`;
       if (this.dryRun || (this.dead && this.noWait)) {
         output.row({ ...row, state: this.dryRun ? "planned" : "removing" }, plan);
         return Exit.DONE;
       }
       if (this.dead) output.notice(plan);
-      if (this.dead) await untilEmpty(client, output, number, Standing.DEAD);
+      if (this.dead && (await untilEmpty(client, output, number, Standing.DEAD)).storage) await untilRebuilt(client, output);
       output.row({ ...row, state: "removed" }, `${name} was removed`);
       return Exit.DONE;
     });
@@ -84,4 +93,14 @@ export class RemoveCommand extends ClientCommand {
     output.row(row, `${node} ${dryRun ? "can be removed; then" : "was removed;"} ${left}${risk}`);
     return Exit.DONE;
   }
+}
+
+/** Stripes that cannot be read cannot be rebuilt either. */
+async function untilRebuilt(client: Client, output: Output): Promise<void> {
+  const { storage } = await untilStored(
+    client,
+    output,
+    ({ storage }) => !storage || (storage.current && storage.moving <= storage.unreadable),
+  );
+  if (storage && storage.waitingPlaces + storage.unreadable > 0) output.notice(formatStorageStatus(storage).join("\n"));
 }

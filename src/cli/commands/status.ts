@@ -16,6 +16,7 @@ import {
   nodeRow,
   quorumRow,
 } from "../../views/cluster.ts";
+import { formatStorageStatus } from "../../views/storage.ts";
 import { formatSuperNodes, SUPERNODE_COLUMNS, superNodeNews, superNodeRows } from "../../views/supernodes.ts";
 import type { StatusReply } from "../../wire/messages.ts";
 import { type ClusterMap, NodeState } from "../../wire/messages.ts";
@@ -29,8 +30,8 @@ export class StatusCommand extends ClientCommand {
   static override paths = [["status"]];
   static override usage = Command.Usage({
     details: `
-      Shows the state of the cluster. ok: every file can be read and written, and no copy is missing. degraded: copies are
-      missing, or a disk is full. unavailable: some files cannot be read or written. A store level is shown once a feature
+      Shows the state of the cluster. ok: every file can be read and written, and no copy is missing. degraded: copies or
+      shards are missing, or a disk is full. unavailable: some files cannot be read or written. A store level is shown once a feature
       is in use that older servers do not know. From then on, no server can go back to an older release. With several SuperNodes,
       it says which of them leads, and how many more may fail while the cluster can still change.
 
@@ -75,6 +76,7 @@ function rowOf(map: ClusterMap, status: StatusReply): Row {
     `${formatFiles(files)}, ${formatSize(bytes)}`,
     ...(waitingFor === "" ? [] : [`waiting: ${waitingFor}`]),
     ...(rebalance === null ? [] : formatRebalance(rebalance)),
+    ...formatStorageStatus(status.storage),
     ...formatGarbage(garbage),
     ...(nodes.length === 0 ? [] : ["", table(nodes, nodeColumns(nodes))]),
     ...formatBadCopies(nodes),
@@ -97,6 +99,7 @@ function rowOf(map: ClusterMap, status: StatusReply): Row {
     rebalance,
     garbage,
     storeLevel,
+    storage: status.storage ?? null,
   };
   return {
     key: clusterId,

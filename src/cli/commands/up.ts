@@ -14,6 +14,7 @@ import { encryptionOptions, keyFilesOf } from "../flags/encryption-flags.ts";
 import { quorumFor } from "../flags/quorum-flag.ts";
 import { retentionOf, retentionOptions } from "../flags/retention-flags.ts";
 import { parseScrubPeriod, scrubPeriodOption } from "../flags/scrub-period-flag.ts";
+import { storageFor, storageOptions } from "../flags/storage-flags.ts";
 import type { Output } from "../output/output.ts";
 import { GatewayCommand } from "../serve/gateway-command.ts";
 import { accessOf, formatAccess } from "../serve/s3-access.ts";
@@ -63,6 +64,7 @@ export class UpCommand extends GatewayCommand {
       ["A temporary cluster to try things out", "$0 up --temp"],
       ["A cluster that keeps its data", "$0 up --data ./my-cluster"],
       ["S3 for other machines", "$0 up --host 0.0.0.0 --nodes 1 --data /var/lib/qdfs --bucket photos --bucket site:public"],
+      ["Six DataNodes, with an erasure code", "$0 up --data ./my-cluster --nodes 6 --storage 4+2"],
       ["Verify all stored data every day", "$0 up --data ./my-cluster --scrub-period 24h"],
       ["No single point of failure", "$0 up --temp --supernodes 3"],
       ["Five DataNodes on free ports", "$0 up --temp --nodes 5 --port 0 --quorum majority,n=5"],
@@ -89,6 +91,11 @@ export class UpCommand extends GatewayCommand {
   readonly quorum = Option.String("--quorum", {
     description: "SPEC number of copies and quorums, as in n=3,w=2,r=2 (see `qdfs help supernode`)",
   });
+  readonly storage = Option.String("--storage", {
+    description: "CODE copies, or an erasure code as in 4+2 (default: as before, at first copies; see `qdfs help storage`)",
+  });
+  readonly dropCopiesAfter = storageOptions.dropCopiesAfter();
+  readonly acceptRisk = storageOptions.acceptRisk();
   readonly scrubPeriod = scrubPeriodOption();
   readonly adaptiveCalm = Option.String("--adaptive-calm", { description: "DURATION see `qdfs help supernode`" });
   readonly adaptiveDwell = Option.String("--adaptive-dwell", { description: "DURATION see `qdfs help supernode`" });
@@ -131,6 +138,7 @@ export class UpCommand extends GatewayCommand {
     const supernodes = this.supernodes === undefined ? undefined : parseCount(this.supernodes, "--supernodes", 1, SUPERNODES_MAX);
     const port = parseCount(this.port, "--port", 0, PORT_MAX);
     const quorum = quorumFor(this.quorum, nodes);
+    const storage = storageFor(this, nodes);
     if (this.scrubPeriod !== undefined) parseScrubPeriod(this.scrubPeriod); // fail now, not in each child
     retentionOf(this); // fail before anything is started
     auditOf(this);
@@ -161,6 +169,7 @@ export class UpCommand extends GatewayCommand {
       nodeFlags: flagsFor(DataNodeCommand, passedOn),
       superFlags: flagsFor(SuperNodeCommand, passedOn),
       keyFiles,
+      storage,
       // At once, because they are shown only once, and the rest of the start may fail.
       onSuperNode: (ready) => this.secretsFile !== undefined && writeSecrets(this.secretsFile, ready),
       say: (text, server) => output.notice(text, server),

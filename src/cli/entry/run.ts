@@ -126,9 +126,9 @@ async function print(text: string): Promise<Exit> {
 
 /**
  * Flags that a release had in another form are rewritten before the parser sees them, and no help lists them. `scrub --wait`
- * without a value means `--until-done`. With a value, it is the flag that all clients have.
+ * without a value means `--until-done`, and so does `storage --wait`. With a value, it is the flag that all clients have.
  */
 function withoutOldFlags(verb: string, words: readonly string[]): readonly string[] {
-  if (verb !== "scrub") return words;
+  if (verb !== "scrub" && verb !== "storage") return words;
   return words.map((word, index) => (word === "--wait" && (words[index + 1] ?? "-").startsWith("-") ? "--until-done" : word));
 }

@@ -208,6 +208,12 @@ export const VERBS: readonly Verb[] = [
     load: async () => (await import("../commands/quorum.ts")).QuorumCommand,
   },
   {
+    name: "storage",
+    category: "Cluster",
+    summary: "show how large files are stored, or change between copies and an erasure code",
+    load: async () => (await import("../commands/storage.ts")).StorageCommand,
+  },
+  {
     name: "explain",
     category: "Cluster",
     summary: "show how a get or put of a file works, step by step",

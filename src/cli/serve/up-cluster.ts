@@ -9,7 +9,7 @@ import type { Client } from "../../client/connect.ts";
 import { isLeaderless } from "../../cluster/supernodes.ts";
 import { CLUSTER_START_MS, CONNECT_MS } from "../../limits.ts";
 import type { KeyFiles } from "../../storage/files/key-file.ts";
-import { NodeState, SecurityMode } from "../../wire/messages.ts";
+import { NodeState, SecurityMode, type SetStorageRequest } from "../../wire/messages.ts";
 import { type ChildOptions, ChildServer } from "./child-server.ts";
 import type { Ready } from "./serving.ts";
 import { SUPER } from "./up-directory.ts";
@@ -56,6 +56,8 @@ export interface UpClusterOptions {
   /** The keys of all data directories, if they are encrypted. */
   readonly keyFiles: KeyFiles | undefined;
   readonly restart: boolean;
+  /** Is set once all DataNodes serve. Undefined: it stays as it is. */
+  readonly storage?: SetStorageRequest | undefined;
   /** All disks were restored from a snapshot. */
   readonly restored: boolean;
   /** Passed on to every DataNode. */
@@ -250,7 +252,7 @@ export class UpCluster {
     try {
       for (;;) {
         const waitingFor = this.#stopping ? undefined : await this.#whatIsMissing(client);
-        if (waitingFor === undefined) return;
+        if (waitingFor === undefined) return await this.#setStorage(client);
         if (performance.now() > deadlineMs) {
           throw new QdfsError("CLUSTER_WAITING", `the cluster is not ready after ${CLUSTER_START_MS / 1000} s: ${waitingFor}`);
         }
@@ -259,6 +261,13 @@ export class UpCluster {
     } finally {
       await client.close();
     }
+  }
+
+  async #setStorage(client: Client): Promise<void> {
+    const { storage, say } = this.#options;
+    if (storage === undefined || this.#stopping) return;
+    const { setStorage } = await import("../storage.ts");
+    await setStorage(client, storage, say);
   }
 
   /** What the cluster still waits for; undefined: all DataNodes serve. */

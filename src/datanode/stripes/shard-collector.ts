@@ -62,6 +62,12 @@ export class ShardCollector {
     this.work = new BackgroundWork(() => this.#step(), parts.onFatal);
   }
 
+  /** Whether it is looking for shards to delete, or is about to. */
+  get isBusy(): boolean {
+    const isDue = this.#dueMs <= this.#parts.runtime.clock.monotonicMs() + AGAIN_MS;
+    return isDue || this.#hinted.size + this.#parts.shards.inFlight > 0 || this.#after !== undefined;
+  }
+
   /** A replica does not need these shards any more. */
   hint(shards: readonly ShardName[]): void {
     if (this.#hinted.size >= HINTS_MAX) this.lookAgain();

@@ -6,13 +6,15 @@
  * Every replica has to record a stripe, but one is enough to send its shards. So the first replica that is up begins at once, and
  * the others a little later, and from the other end.
  */
+
 import { codeOf, messageOf } from "../../base/errors.ts";
 import { type ChunkId, type NodeNumber, nodeName } from "../../base/ids.ts";
 import { several } from "../../base/parallel.ts";
 import { Pauses } from "../../base/sleep.ts";
 import { chunkPartitionOf, configurationOf, replicasOf } from "../../cluster/map.ts";
+import { roomToKeepBytes } from "../../cluster/storage.ts";
 import type { ChunkFiles, ChunkRow, NodeStore, StripeRow } from "../../datanode-ports.ts";
-import { LOW_SPACE_BYTES, SCAN_PAGE_MAX } from "../../limits.ts";
+import { SCAN_PAGE_MAX } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import type { StorageReport } from "../../wire/messages.ts";
 import { rowName } from "../../wire/owned-chunk.ts";
@@ -73,7 +75,10 @@ interface Task {
 }
 
 /** What a survey has found. */
-export type Survey = Omit<StorageReport, "shards" | "shardBytes" | "rebuiltBytes" | "collectedBytes" | "collectingWaitsFor">;
+export type Survey = Omit<
+  StorageReport,
+  "shards" | "shardBytes" | "rebuiltBytes" | "collectedBytes" | "collectingWaitsFor" | "stale" | "collecting"
+>;
 type Counts = { -readonly [Field in Exclude<keyof Survey, "spares" | "waitsFor">]: number };
 
 const NOTHING_COUNTED: Counts = {
@@ -93,6 +98,8 @@ export class StripeKeeper {
   #tasks = new Map<ChunkId, Task>();
   /** What the last survey rested on. If that changes, another is due. */
   #basis = "";
+  /** The same, once that survey has ended. */
+  #surveyedBasis = "";
   /** When another survey is due in any case, and when the next may begin. Monotonic. */
   #dueMs = 0;
   #notBeforeMs = 0;
@@ -126,6 +133,7 @@ export class StripeKeeper {
     if (beganMs >= this.#notBeforeMs && (basis !== this.#basis || beganMs >= this.#dueMs)) {
       this.#basis = basis;
       await this.#survey();
+      this.#surveyedBasis = basis;
       const pauseMs = SURVEY_RATIO * (runtime.clock.monotonicMs() - beganMs);
       this.#notBeforeMs = beganMs + pauseMs;
       this.#workMs = Math.max(WORK_MS_MIN, pauseMs);
@@ -144,7 +152,7 @@ export class StripeKeeper {
   /** Going back to copies must not fill the disk. */
   #hasRoomForCopies(): boolean {
     const { files, store } = this.#parts;
-    return files.freeBytes() > Math.max(LOW_SPACE_BYTES, store.usage().bytes / 10);
+    return files.freeBytes() > roomToKeepBytes(store.usage().bytes);
   }
 
   // ---------------------------------------------------------------------------------------------------------- survey
@@ -178,6 +186,11 @@ export class StripeKeeper {
     this.#tasks = new Map(inOrder(tasks).map((task) => [task.chunk, task]));
     if (!tasks.some(({ failures }) => failures > 0)) this.#failure = "";
     this.survey = { ...counts, spares: Array.from(spares, (stripes = 0) => stripes), waitsFor: [...waitsFor].sort().join(", ") };
+  }
+
+  /** Whether something has changed since the last survey began. */
+  get isStale(): boolean {
+    return this.survey !== undefined && this.#surveyedBasis !== this.#currentBasis();
   }
 
   /** Why the work makes no progress. Empty: nothing holds it up. */

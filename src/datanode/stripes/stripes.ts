@@ -144,6 +144,8 @@ export class Stripes {
       shardBytes: sizeBytes,
       rebuiltBytes: this.steps.rebuiltBytes,
       collectedBytes: this.#collector.collectedBytes,
+      stale: this.#keeper.isStale,
+      collecting: this.#collector.isBusy,
       collectingWaitsFor: [...this.#collector.waitsFor],
     };
   }

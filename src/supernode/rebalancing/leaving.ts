@@ -3,16 +3,27 @@
  * is stored in the map, as the node's standing, before it is answered. The rebalancer then moves the partitions. So only
  * the map has to survive a restart.
  */
+
 import { QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName } from "../../base/ids.ts";
+import { shellCommand } from "../../base/shell.ts";
 import { dismissed, leavePlan, regarded, requireMember, type Transfer, withoutEmptyDead } from "../../cluster/leave.ts";
 import { placeable, standingOf } from "../../cluster/standing.ts";
 import { REPLACE_AFTER_MS } from "../../limits.ts";
 import type { Cancel, Runtime } from "../../ports.ts";
 import type { CatalogueTotals } from "../../supernode-ports.ts";
-import { type ClusterMap, type LeaveReply, type LeaveRequest, LeaveStep, NodeState, Standing } from "../../wire/messages.ts";
+import {
+  type ClusterMap,
+  type LeaveReply,
+  type LeaveRequest,
+  LeaveStep,
+  type Node,
+  NodeState,
+  Standing,
+} from "../../wire/messages.ts";
 import { type MapInForce, storedOrLogged } from "../membership/map-in-force.ts";
 import type { Membership } from "../membership/membership.ts";
+import type { LiveStorage } from "./live-storage.ts";
 import { expectedMs, type Rates } from "./move-rates.ts";
 
 /** How often the SuperNode checks which DataNodes to replace, and which dead ones hold nothing any more. */
@@ -22,6 +33,7 @@ export interface LeavingParts {
   readonly runtime: Runtime;
   readonly maps: MapInForce;
   readonly members: Membership;
+  readonly storage: LiveStorage;
   readonly totals: () => ReadonlyMap<number, CatalogueTotals>;
   readonly rates: () => Rates;
   /** A DataNode that is silent for this long is replaced; null: never. */
@@ -53,25 +65,34 @@ export class Leaving {
 
   /**
    * Carries out one step. It is durable before it is answered. Repeating it reports the progress.
-   * @throws QdfsError like leavePlan or Membership.vouch; WRONG_STATE (writes may be lost, and the operator has not
-   * accepted that); STORAGE_FULL, DATA_DIR_UNUSABLE
+   * @throws QdfsError like leavePlan or Membership.vouch; WRONG_STATE (it may hold shards; data may be lost, and the
+   * operator has not accepted that); STORAGE_FULL, DATA_DIR_UNUSABLE
    */
   async leave({ node: number, step, dryRun, acceptLoss }: LeaveRequest): Promise<LeaveReply> {
-    const { maps, members } = this.#parts;
+    const { maps, members, storage } = this.#parts;
     if (step === LeaveStep.VOUCH) {
       if (!dryRun) await members.vouch(number);
       return this.#reply([], [], []);
     }
-    const { plan } = await maps.change((map) => {
+    if (step === LeaveStep.REMOVE) await storage.untilReported(number);
+    const { plan, shardLoss } = await maps.change((map) => {
       const plan = leavePlan(map, number, step);
       const node = requireMember(map, number);
-      if (dryRun || plan.standing === standingOf(node)) return { map, plan };
-      if (plan.standing === undefined) return { map: dismissed(map, node), plan };
+      if (step === LeaveStep.REMOVE && storage.possibleHolders(map).has(number)) throw holdsShards(node);
+      const shardLoss = step === LeaveStep.REMOVE_DEAD ? storage.lossWithout(map, number) : "";
+      if (dryRun || plan.standing === standingOf(node)) return { map, plan, shardLoss };
+      if (plan.standing === undefined) return { map: dismissed(map, node), plan, shardLoss };
+      if (shardLoss !== "" && !acceptLoss)
+        throw new QdfsError(
+          "WRONG_STATE",
+          `large files may be lost: ${shardLoss}. Start other DataNodes first, or use --accept-loss`,
+        );
       if (step === LeaveStep.REMOVE_DEAD && plan.losing.length > 0 && !acceptLoss)
         throw new QdfsError("WRONG_STATE", formatLoss(map, number, plan.losing.length), { losing: plan.losing.length });
-      return { map: withoutEmptyDead(regarded(map, number, plan.standing)), plan };
+      return { map: withoutEmptyDead(regarded(map, number, plan.standing)), plan, shardLoss };
     });
-    return this.#reply(plan.transfers, plan.losing, plan.remaining);
+    const shardBytes = step === LeaveStep.CANCEL ? 0 : storage.shardBytesOf(number);
+    return { ...this.#reply(plan.transfers, plan.losing, plan.remaining), shardBytes, shardLoss };
   }
 
   #reply(transfers: readonly Transfer[], losing: readonly number[], remaining: readonly NodeNumber[]): LeaveReply {
@@ -111,6 +132,17 @@ export class Leaving {
     runtime.log.warn(`down for too long: re-creating the copies of ${names} elsewhere`);
     return lost.reduce((next, { number }) => regarded(next, number, Standing.REPLACED), map);
   }
+}
+
+function holdsShards(node: Node): QdfsError {
+  const name = nodeName(node.number);
+  const advice = standingOf(node) === Standing.DRAINING ? "wait until it is drained" : "drain it first";
+  const running = node.state === NodeState.DOWN ? ", for which it must run" : "";
+  const dead = `, or, if it will never come back, ${shellCommand`qdfs remove --dead ${name}`}`;
+  return new QdfsError(
+    "WRONG_STATE",
+    `${name} may still hold shards: ${advice} (${shellCommand`qdfs drain ${name}`})${running}${dead}`,
+  );
 }
 
 function formatLoss(map: ClusterMap, node: NodeNumber, losing: number): string {

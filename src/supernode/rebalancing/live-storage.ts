@@ -1,29 +1,50 @@
 /**
  * Changes how a running cluster stores chunks. Only the wish is stored, in the map. The DataNodes carry it out by themselves,
- * with old data as with new, and report how far they are (P40 to P43).
+ * with old data as with new, and report how far they are (P40 to P43). Their reports also decide when a DataNode may leave.
  */
 import { QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName } from "../../base/ids.ts";
-import { formatSize } from "../../base/units.ts";
-import { isSameCode, roomToKeepBytes } from "../../cluster/storage.ts";
-import { riskOf, schemeOf, withStorage } from "../../cluster/storage-plan.ts";
+import { sleep } from "../../base/sleep.ts";
+import { formatMany, formatSize } from "../../base/units.ts";
+import { formatCode, isSameCode, roomToKeepBytes, shardHoldersOf } from "../../cluster/storage.ts";
+import { riskOf, STORAGE_LEVEL, schemeOf, withStorage } from "../../cluster/storage-plan.ts";
+import { storeLevelOf } from "../../cluster/store-level.ts";
+import { HEARTBEAT_MS } from "../../limits.ts";
+import type { Runtime } from "../../ports.ts";
 import type { CatalogueTotals } from "../../supernode-ports.ts";
-import type { ClusterMap, HeartbeatRequest, SetStorageReply, SetStorageRequest } from "../../wire/messages.ts";
+import type { ClusterMap, HeartbeatRequest, SetStorageReply, SetStorageRequest, StorageStatus } from "../../wire/messages.ts";
+import { NodeState } from "../../wire/messages.ts";
+import { NO_HOLDER } from "../../wire/stripe.ts";
 import type { MapInForce } from "../membership/map-in-force.ts";
+import type { EventLog } from "../monitoring/event-log.ts";
+import { type Heard, storageStatus } from "../monitoring/storage-status.ts";
+
+/** How often the reports are summed up for events. */
+const EVENTS_LOOK_MS = 1_000;
+/** A DataNode that is up gets a new map with one heartbeat, and reports under it with the next. */
+const REPORT_HEARTBEATS_MAX = 4;
 
 export interface LiveStorageParts {
+  readonly runtime: Runtime;
   readonly maps: MapInForce;
+  readonly events: EventLog;
   /** Totals by partition. */
   readonly totals: () => ReadonlyMap<number, CatalogueTotals>;
-  readonly heartbeat: (node: NodeNumber) => HeartbeatRequest | undefined;
+  readonly heard: Heard;
   readonly tellAll: () => Promise<void>;
 }
 
 export class LiveStorage {
   readonly #parts: LiveStorageParts;
+  /** All maps from this version on have the present code and holders. */
+  #sinceVersion: number;
+  #isChanging = false;
+  #isUnreadable = false;
+  #lookedMs = Number.NEGATIVE_INFINITY;
 
   constructor(parts: LiveStorageParts) {
     this.#parts = parts;
+    this.#sinceVersion = parts.maps.map.version;
   }
 
   /**
@@ -50,7 +71,7 @@ export class LiveStorage {
   /** Each replica gets a copy of what it has only as stripes, and loses its shards. */
   #requireRoomForCopies({ nodes }: ClusterMap): void {
     for (const { number } of nodes) {
-      const { storage, freeBytes = 0, usedBytes = 0 } = this.#parts.heartbeat(number) ?? {};
+      const { storage, freeBytes = 0, usedBytes = 0 } = this.#parts.heard(number)?.heartbeat ?? {};
       if (!storage?.codedBytes) continue;
       const growthBytes = storage.codedBytes - storage.shardBytes;
       const needBytes = growthBytes + roomToKeepBytes(usedBytes + growthBytes);
@@ -62,5 +83,91 @@ export class LiveStorage {
         freeBytes,
       });
     }
+  }
+
+  status(): StorageStatus | undefined {
+    const { maps, heard, runtime } = this.#parts;
+    return storageStatus(maps.map, heard, runtime.clock.monotonicMs());
+  }
+
+  /**
+   * The nodes that cannot be removed (P43). A node is empty for good once it reports no shard under a map that names it nowhere.
+   * Without a code, one that is silent may go, too, if the others have no stripe left.
+   */
+  possibleHolders(map: ClusterMap): ReadonlySet<NodeNumber> {
+    if (storeLevelOf(map) < STORAGE_LEVEL) return new Set();
+    const numbers = map.nodes.map(({ number }) => number);
+    if (map.storage !== this.#parts.maps.map.storage) return new Set(numbers); // nobody has seen these holders yet
+    const named = new Set(map.storage?.holders);
+    const others = map.nodes.flatMap(({ number, state }) => (state === NodeState.DOWN ? [] : [this.#currentHeartbeat(number)]));
+    const isUnused = !map.storage && others.length > 0 && others.every((heartbeat) => heartbeat && !heartbeat.storage);
+    const mayHold = (node: NodeNumber): boolean => {
+      const heartbeat = this.#currentHeartbeat(node);
+      return named.has(node) || (heartbeat ? Boolean(heartbeat.storage?.shards) : !isUnused);
+    };
+    return new Set(numbers.filter(mayHold));
+  }
+
+  /** Undefined if it was sent under a map with other holders. */
+  #currentHeartbeat(node: NodeNumber): HeartbeatRequest | undefined {
+    const { heard, maps } = this.#parts;
+    const heartbeat = heard(node)?.heartbeat;
+    return heartbeat?.mapGeneration === maps.map.generation && heartbeat.mapVersion >= this.#sinceVersion ? heartbeat : undefined;
+  }
+
+  /** After a change of the holders or of the leader, waits a moment for the report that `possibleHolders` needs. */
+  async untilReported(node: NodeNumber): Promise<void> {
+    const { maps, runtime } = this.#parts;
+    for (let beats = 0; beats < REPORT_HEARTBEATS_MAX; beats += 1) {
+      if (this.#currentHeartbeat(node) !== undefined || !this.possibleHolders(maps.map).has(node)) return;
+      await sleep(runtime.timers, HEARTBEAT_MS);
+    }
+  }
+
+  shardBytesOf(node: NodeNumber): number {
+    return this.#parts.heard(node)?.heartbeat?.storage?.shardBytes ?? 0;
+  }
+
+  /** Why stripes may be lost if this node, which is down, never returns. Empty: all have k shards at nodes that are not down. */
+  lossWithout(map: ClusterMap, node: NodeNumber): string {
+    const unreadable = this.status()?.unreadable ?? 0;
+    if (unreadable > 0) return `only DataNodes that are down can complete the shards of ${formatMany(unreadable, "chunk")}`;
+    // The replicas may not have counted yet.
+    const down = new Set(map.nodes.flatMap(({ number, state }) => (state === NodeState.DOWN ? [number] : [])));
+    const losing = map.partitions.filter((_, partition) => {
+      const holders = shardHoldersOf(map, partition);
+      const left = holders.filter((holder) => holder !== NO_HOLDER && !down.has(holder));
+      return holders.includes(node) && left.length < (map.storage?.k ?? 0);
+    });
+    if (losing.length === 0) return "";
+    return `in ${formatMany(losing.length, "partition")}, fewer than ${map.storage?.k} holders of shards are up`;
+  }
+
+  /** Another map is in force. */
+  changed(before: ClusterMap): void {
+    const { events, maps } = this.#parts;
+    const { storage, version } = maps.map;
+    if (storage !== before.storage) this.#sinceVersion = version;
+    const [from, to] = [formatCode(before.storage), formatCode(storage)];
+    if (from === to) return;
+    this.#isChanging = true;
+    events.record("storage-changing", 0, `the storage is changing from ${from} to ${to}`);
+  }
+
+  /** Records the events that follow from the reports. */
+  heard(heartbeat: HeartbeatRequest): void {
+    const { events, maps, runtime } = this.#parts;
+    const nowMs = runtime.clock.monotonicMs();
+    if (!(heartbeat.storage || this.#isChanging || this.#isUnreadable) || nowMs - this.#lookedMs < EVENTS_LOOK_MS) return;
+    this.#lookedMs = nowMs;
+    const status = this.status();
+    const unreadable = status?.unreadable ?? 0;
+    if (unreadable > 0 && !this.#isUnreadable)
+      events.record("stripes-unreadable", 0, `too few shards of ${formatMany(unreadable, "chunk")} are within reach`);
+    if (unreadable === 0 && this.#isUnreadable) events.record("stripes-readable", 0, "all chunks have enough shards again");
+    this.#isUnreadable = unreadable > 0;
+    if (!this.#isChanging || !(status?.settled ?? this.possibleHolders(maps.map).size === 0)) return;
+    this.#isChanging = false;
+    events.record("storage-changed", 0, `everything is stored as ${formatCode(maps.map.storage)}`);
   }
 }

@@ -1920,7 +1920,7 @@ function writeStorageScheme(w: DirectWriter, m: Message): void {
   if (m.survivesDomains != null) w.uint32(56).uint32(m.survivesDomains);
 }
 function readStorageReport(r: StrictReader, outer: number): Message {
-  const m: Message = { mapVersion: 0, copyBytes: 0, waitingBytes: 0, codedBytes: 0, restoringBytes: 0, spares: [], unreadable: 0, moving: 0, waitsFor: "", shards: 0, shardBytes: 0, rebuiltBytes: 0, collectedBytes: 0, collectingWaitsFor: [] };
+  const m: Message = { mapVersion: 0, copyBytes: 0, waitingBytes: 0, codedBytes: 0, restoringBytes: 0, spares: [], unreadable: 0, moving: 0, waitsFor: "", shards: 0, shardBytes: 0, rebuiltBytes: 0, collectedBytes: 0, collectingWaitsFor: [], stale: false, collecting: false };
   while (r.pos < r.len) {
     const tag = r.uint32();
     switch (tag) {
@@ -1938,6 +1938,8 @@ function readStorageReport(r: StrictReader, outer: number): Message {
       case 96: m.rebuiltBytes = r.uint64(); break;
       case 104: m.collectedBytes = r.uint64(); break;
       case 114: case 112: r.uint32s(tag, m.collectingWaitsFor); break;
+      case 120: m.stale = r.bool(); break;
+      case 128: m.collecting = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -1959,6 +1961,53 @@ function writeStorageReport(w: DirectWriter, m: Message): void {
   if (m.rebuiltBytes != null) w.uint32(96).uint64(m.rebuiltBytes);
   if (m.collectedBytes != null) w.uint32(104).uint64(m.collectedBytes);
   if (m.collectingWaitsFor?.length > 0) { w.uint32(114).fork(); for (const value of m.collectingWaitsFor) w.uint32(value); w.ldelim(); }
+  if (m.stale != null) w.uint32(120).bool(m.stale);
+  if (m.collecting != null) w.uint32(128).bool(m.collecting);
+}
+function readStorageStatus(r: StrictReader, outer: number): Message {
+  const m: Message = { k: 0, m: 0, copyBytes: 0, shardBytes: 0, codedBytes: 0, waitingBytes: 0, restoringBytes: 0, spares: [], unreadable: 0, moving: 0, waitingPlaces: 0, waitsFor: [], collectingWaitsFor: [], current: false, settled: false, ageMs: 0 };
+  while (r.pos < r.len) {
+    const tag = r.uint32();
+    switch (tag) {
+      case 8: m.k = r.uint32(); break;
+      case 16: m.m = r.uint32(); break;
+      case 24: m.copyBytes = r.uint64(); break;
+      case 32: m.shardBytes = r.uint64(); break;
+      case 40: m.codedBytes = r.uint64(); break;
+      case 48: m.waitingBytes = r.uint64(); break;
+      case 56: m.restoringBytes = r.uint64(); break;
+      case 66: case 64: r.uint64s(tag, m.spares); break;
+      case 72: m.unreadable = r.uint64(); break;
+      case 80: m.moving = r.uint64(); break;
+      case 88: m.waitingPlaces = r.uint32(); break;
+      case 98: m.waitsFor.push(r.string()); break;
+      case 106: case 104: r.uint32s(tag, m.collectingWaitsFor); break;
+      case 112: m.current = r.bool(); break;
+      case 120: m.settled = r.bool(); break;
+      case 128: m.ageMs = r.uint64(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeStorageStatus(w: DirectWriter, m: Message): void {
+  if (m.k != null) w.uint32(8).uint32(m.k);
+  if (m.m != null) w.uint32(16).uint32(m.m);
+  if (m.copyBytes != null) w.uint32(24).uint64(m.copyBytes);
+  if (m.shardBytes != null) w.uint32(32).uint64(m.shardBytes);
+  if (m.codedBytes != null) w.uint32(40).uint64(m.codedBytes);
+  if (m.waitingBytes != null) w.uint32(48).uint64(m.waitingBytes);
+  if (m.restoringBytes != null) w.uint32(56).uint64(m.restoringBytes);
+  if (m.spares?.length > 0) { w.uint32(66).fork(); for (const value of m.spares) w.uint64(value); w.ldelim(); }
+  if (m.unreadable != null) w.uint32(72).uint64(m.unreadable);
+  if (m.moving != null) w.uint32(80).uint64(m.moving);
+  if (m.waitingPlaces != null) w.uint32(88).uint32(m.waitingPlaces);
+  if (m.waitsFor != null) for (const value of m.waitsFor) w.uint32(98).string(value);
+  if (m.collectingWaitsFor?.length > 0) { w.uint32(106).fork(); for (const value of m.collectingWaitsFor) w.uint32(value); w.ldelim(); }
+  if (m.current != null) w.uint32(112).bool(m.current);
+  if (m.settled != null) w.uint32(120).bool(m.settled);
+  if (m.ageMs != null) w.uint32(128).uint64(m.ageMs);
 }
 function readSuperNodeMember(r: StrictReader, outer: number): Message {
   const m: Message = { number: 0, address: "", diskId: "", format: 0, storeLevel: 0, encrypted: false, leaving: false };
@@ -3168,7 +3217,7 @@ function writeStatusRequest(w: DirectWriter, m: Message): void {
   if (m.peers != null) w.uint32(168).bool(m.peers);
 }
 function readNodeStatus(r: StrictReader, outer: number): Message {
-  const m: Message = { node: null, files: 0, bytes: 0, capacityBytes: 0, leads: 0, opsPerSec: 0, catchingUp: 0, usedBytes: 0, partitions: 0, badCopiesFound: 0, badCopiesRepaired: 0, suspicion: 0, flaps: 0, heldForMs: 0, freeBytes: 0, version: "", peers: [] };
+  const m: Message = { node: null, files: 0, bytes: 0, capacityBytes: 0, leads: 0, opsPerSec: 0, catchingUp: 0, usedBytes: 0, partitions: 0, badCopiesFound: 0, badCopiesRepaired: 0, suspicion: 0, flaps: 0, heldForMs: 0, freeBytes: 0, version: "", peers: [], shards: 0, shardBytes: 0, rebuiltBytes: 0, mayHoldShards: false };
   while (r.pos < r.len) {
     const tag = r.uint32();
     switch (tag) {
@@ -3189,6 +3238,10 @@ function readNodeStatus(r: StrictReader, outer: number): Message {
       case 200: m.freeBytes = r.uint64(); break;
       case 210: m.version = r.string(); break;
       case 218: m.peers.push(readPeerTimes(r, r.enter())); break;
+      case 320: m.shards = r.uint64(); break;
+      case 328: m.shardBytes = r.uint64(); break;
+      case 336: m.rebuiltBytes = r.uint64(); break;
+      case 344: m.mayHoldShards = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -3214,6 +3267,10 @@ function writeNodeStatus(w: DirectWriter, m: Message): void {
   if (m.freeBytes != null) w.uint32(200).uint64(m.freeBytes);
   if (m.version != null) w.uint32(210).string(m.version);
   if (m.peers != null) for (const value of m.peers) { w.uint32(218).fork(); writePeerTimes(w, value); w.ldelim(); }
+  if (m.shards != null) w.uint32(320).uint64(m.shards);
+  if (m.shardBytes != null) w.uint32(328).uint64(m.shardBytes);
+  if (m.rebuiltBytes != null) w.uint32(336).uint64(m.rebuiltBytes);
+  if (m.mayHoldShards != null) w.uint32(344).bool(m.mayHoldShards);
 }
 function readNodeAlarm(r: StrictReader, outer: number): Message {
   const m: Message = { node: 0, alarm: null };
@@ -3234,7 +3291,7 @@ function writeNodeAlarm(w: DirectWriter, m: Message): void {
   { w.uint32(18).fork(); writeAlarm(w, m.alarm); w.ldelim(); }
 }
 function readStatusReply(r: StrictReader, outer: number): Message {
-  const m: Message = { clusterId: "", mapVersion: 0, policy: null, state: "", files: 0, bytes: 0, nodes: [], alarms: [], waitingFor: "", incomplete: "", rebalance: null, garbage: null, adaptive: null, quorums: [], raised: [], version: "", partitionFiles: [], joint: [], standstillMs: 0, backedUpAtMs: 0, insecure: null, supernodes: [], supernodesMayFail: 0 };
+  const m: Message = { clusterId: "", mapVersion: 0, policy: null, state: "", files: 0, bytes: 0, nodes: [], alarms: [], waitingFor: "", incomplete: "", rebalance: null, garbage: null, adaptive: null, quorums: [], raised: [], version: "", partitionFiles: [], joint: [], standstillMs: 0, backedUpAtMs: 0, storage: null, insecure: null, supernodes: [], supernodesMayFail: 0 };
   while (r.pos < r.len) {
     const tag = r.uint32();
     switch (tag) {
@@ -3258,6 +3315,7 @@ function readStatusReply(r: StrictReader, outer: number): Message {
       case 186: m.joint.push(readJoint(r, r.enter())); break;
       case 192: m.standstillMs = r.uint64(); break;
       case 200: m.backedUpAtMs = r.uint64(); break;
+      case 322: m.storage = readStorageStatus(r, r.enter()); break;
       case 210: m.insecure = readInsecure(r, r.enter()); break;
       case 218: m.supernodes.push(readSuperNodeStatus(r, r.enter())); break;
       case 224: m.supernodesMayFail = r.uint32(); break;
@@ -3292,6 +3350,7 @@ function writeStatusReply(w: DirectWriter, m: Message): void {
   if (m.supernodes != null) for (const value of m.supernodes) { w.uint32(218).fork(); writeSuperNodeStatus(w, value); w.ldelim(); }
   if (m.supernodesMayFail != null) w.uint32(224).uint32(m.supernodesMayFail);
   if (m.garbage != null) { w.uint32(242).fork(); writeGarbage(w, m.garbage); w.ldelim(); }
+  if (m.storage != null) { w.uint32(322).fork(); writeStorageStatus(w, m.storage); w.ldelim(); }
 }
 function readSuperNodeStatus(r: StrictReader, outer: number): Message {
   const m: Message = { number: 0, address: "", leads: false, votes: false, up: false, silentMs: 0, version: "", mapVersion: 0, leaving: false };
@@ -3535,7 +3594,7 @@ function writeLeaveRequest(w: DirectWriter, m: Message): void {
   if (m.ticket != null) w.uint32(42).string(m.ticket);
 }
 function readLeaveReply(r: StrictReader, outer: number): Message {
-  const m: Message = { partitions: 0, files: 0, sizeBytes: 0, expectedMs: 0, losing: 0, remaining: [] };
+  const m: Message = { partitions: 0, files: 0, sizeBytes: 0, expectedMs: 0, losing: 0, remaining: [], shardBytes: 0, shardLoss: "" };
   while (r.pos < r.len) {
     const tag = r.uint32();
     switch (tag) {
@@ -3545,6 +3604,8 @@ function readLeaveReply(r: StrictReader, outer: number): Message {
       case 32: m.expectedMs = r.uint64(); break;
       case 40: m.losing = r.uint32(); break;
       case 50: case 48: r.uint32s(tag, m.remaining); break;
+      case 56: m.shardBytes = r.uint64(); break;
+      case 66: m.shardLoss = r.string(); break;
       default: r.skip(tag);
     }
   }
@@ -3558,6 +3619,8 @@ function writeLeaveReply(w: DirectWriter, m: Message): void {
   if (m.expectedMs != null) w.uint32(32).uint64(m.expectedMs);
   if (m.losing != null) w.uint32(40).uint32(m.losing);
   if (m.remaining?.length > 0) { w.uint32(50).fork(); for (const value of m.remaining) w.uint32(value); w.ldelim(); }
+  if (m.shardBytes != null) w.uint32(56).uint64(m.shardBytes);
+  if (m.shardLoss != null) w.uint32(66).string(m.shardLoss);
 }
 function readRebalance(r: StrictReader, outer: number): Message {
   const m: Message = { moving: 0, waiting: 0, moved: 0, files: 0, chunks: 0, sizeBytes: 0, waitsFor: [] };
@@ -4259,6 +4322,7 @@ export const MESSAGES: { readonly [Name in MessageName]: MessageType<Messages[Na
   SetStorageReply: { read: readSetStorageReply, write: writeSetStorageReply },
   StorageScheme: { read: readStorageScheme, write: writeStorageScheme },
   StorageReport: { read: readStorageReport, write: writeStorageReport },
+  StorageStatus: { read: readStorageStatus, write: writeStorageStatus },
   SuperNodeMember: { read: readSuperNodeMember, write: writeSuperNodeMember },
   Leader: { read: readLeader, write: writeLeader },
   Voters: { read: readVoters, write: writeVoters },

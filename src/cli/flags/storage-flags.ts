@@ -1,0 +1,68 @@
+/** An erasure code as people type it, and the flags that go with it. */
+import { Option } from "clipanion";
+import { QdfsError } from "../../base/errors.ts";
+import { parseDuration } from "../../base/units.ts";
+import type { Code } from "../../cluster/storage.ts";
+import { validateStorage } from "../../cluster/storage-plan.ts";
+import type { SetStorageRequest } from "../../wire/messages.ts";
+
+export const storageOptions = {
+  dropCopiesAfter: () =>
+    Option.String("--drop-copies-after", {
+      description: "AGE keep copies beside their shards this long; less weakens snapshots (default: as before, at first 1h)",
+    }),
+  acceptRisk: () => Option.Boolean("--accept-risk", false, { description: "use a code that is weaker than it may seem" }),
+};
+
+export interface StorageFlags {
+  readonly dropCopiesAfter: string | undefined;
+  readonly acceptRisk: boolean;
+}
+
+const COPIES = /^(copies|copy|replicas|replicated|replication|none|off)$/;
+/** 4+2, ec 4+2, rs-4-2, k=4,m=2 */
+const CODES = [
+  /^(?:(?:ec|rs)[ :-]?)?(\d{1,3}) ?\+ ?(\d{1,3})$/,
+  /^(?:ec|rs)[-_](\d{1,3})[-_](\d{1,3})$/,
+  /^k=(\d{1,3})[, ] ?m=(\d{1,3})$/,
+];
+const EXAMPLES = "4+2 (four data shards and two of parity), 2+2, 2+1 or copies";
+
+/** 0+0 stands for copies. @throws QdfsError BAD_USAGE */
+export function parseCode(text: string): Code {
+  const plain = text.trim().toLowerCase().replace(/\s+/g, " ");
+  if (COPIES.test(plain)) return { k: 0, m: 0 };
+  const [, k, m] = CODES.map((form) => form.exec(plain)).find(Boolean) ?? [];
+  if (k !== undefined && Number(k) + Number(m) > 0) return { k: Number(k), m: Number(m) };
+  // MinIO derives the data shards from the number of disks. Here that number changes, and the code must not change with it.
+  const parity = /^ec ?: ?([1-4])$/.exec(plain)?.[1];
+  const why =
+    parity === undefined
+      ? `is not a code; write ${EXAMPLES}`
+      : `names only the parity shards. Name the data shards, too: 2+${parity} needs ${2 + Number(parity)} disks, and 4+${parity} needs ${4 + Number(parity)}`;
+  throw new QdfsError("BAD_USAGE", `${JSON.stringify(text.slice(0, 40))} ${why}`);
+}
+
+/** @throws QdfsError BAD_USAGE */
+export function storageOf(code: string, { dropCopiesAfter, acceptRisk }: StorageFlags): SetStorageRequest {
+  const dropCopiesAfterMs = dropCopiesAfter === undefined ? undefined : parseDuration(dropCopiesAfter);
+  const request = { ...parseCode(code), acceptRisk, ...(dropCopiesAfterMs !== undefined && { dropCopiesAfterMs }) };
+  validateStorage(request, "BAD_USAGE");
+  return request;
+}
+
+/** `--storage` of commands that start their own cluster, with this many DataNodes. @throws QdfsError BAD_USAGE */
+export function storageFor(
+  flags: StorageFlags & { readonly storage: string | undefined },
+  nodes: number,
+): SetStorageRequest | undefined {
+  if (flags.storage === undefined) {
+    if (flags.dropCopiesAfter === undefined && !flags.acceptRisk) return undefined;
+    throw new QdfsError("BAD_USAGE", "--drop-copies-after and --accept-risk need --storage, as in --storage 4+2");
+  }
+  const request = storageOf(flags.storage, flags);
+  const { k, m } = request;
+  if (k + m > nodes)
+    throw new QdfsError("BAD_USAGE", `--storage ${k}+${m} needs ${k + m} DataNodes, one for each shard, but --nodes is ${nodes}`);
+  return request;
+}

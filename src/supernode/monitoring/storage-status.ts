@@ -1,0 +1,82 @@
+/** Sums up what the DataNodes report of shards and stripes. Pure. */
+import { type NodeNumber, nodeName } from "../../base/ids.ts";
+import { formatMany } from "../../base/units.ts";
+import { replicasOf } from "../../cluster/map.ts";
+import { isGone } from "../../cluster/standing.ts";
+import { waitingPlaces } from "../../cluster/storage.ts";
+import type { ClusterMap, HeartbeatRequest, Node, StorageReport, StorageStatus } from "../../wire/messages.ts";
+import { NodeState } from "../../wire/messages.ts";
+
+/** The most reasons that a status names. */
+const REASONS_MAX = 10;
+
+/** A node's last heartbeat, and when it came (monotonic). */
+export type Heard = (
+  node: NodeNumber,
+) => { readonly heartbeat: HeartbeatRequest | undefined; readonly heardMs: number } | undefined;
+
+type Count = { [Field in keyof StorageReport]-?: StorageReport[Field] extends number ? Field : never }[keyof StorageReport];
+
+/** Undefined: there is no code, and no DataNode has a stripe or a shard. */
+export function storageStatus(map: ClusterMap, heard: Heard, nowMs: number): StorageStatus | undefined {
+  const reportOf = ({ number }: Node): StorageReport | undefined => heard(number)?.heartbeat?.storage ?? undefined;
+  const present = map.nodes.filter((node) => !isGone(node));
+  if (!map.storage && !present.some(reportOf)) return undefined;
+  const up = present.filter(({ number, state }) => state !== NodeState.DOWN && heard(number)?.heartbeat !== undefined);
+  const reports = up.flatMap((node) => reportOf(node) ?? []);
+  const onDisks = (field: Count): number => present.reduce((sum, node) => sum + (reportOf(node)?.[field] ?? 0), 0);
+  // Each replica counts a chunk. Those that are down are left out, because they do not know what has happened since.
+  const replicas = meanReplicas(map, new Set(up.map(({ number }) => number)));
+  const once = (count: (report: StorageReport) => number): number =>
+    Math.ceil(reports.reduce((sum, report) => sum + count(report), 0) / replicas);
+  const levels = Math.max(0, ...reports.map(({ spares }) => spares.length));
+  const counts = {
+    k: map.storage?.k ?? 0,
+    m: map.storage?.m ?? 0,
+    copyBytes: onDisks("copyBytes"),
+    shardBytes: onDisks("shardBytes"),
+    codedBytes: once(({ codedBytes }) => codedBytes),
+    waitingBytes: once(({ waitingBytes }) => waitingBytes),
+    restoringBytes: once(({ restoringBytes }) => restoringBytes),
+    spares: Array.from({ length: levels }, (_, level) => once(({ spares }) => spares[level] ?? 0)),
+    unreadable: once(({ unreadable }) => unreadable),
+    moving: once(({ moving }) => moving),
+    waitingPlaces: waitingPlaces(map),
+    collectingWaitsFor: [...new Set(reports.flatMap(({ collectingWaitsFor }) => collectingWaitsFor))].sort((a, b) => a - b),
+  };
+  const isCurrent = (node: Node): boolean => {
+    const report = reportOf(node);
+    if (heard(node.number)?.heartbeat?.mapVersion !== map.version) return false;
+    return report === undefined || report.mapVersion === map.version || (!map.storage && report.mapVersion === 0);
+  };
+  const current = up.length > 0 && up.every(isCurrent);
+  const away = present.filter((node) => !up.includes(node));
+  const reasons = [
+    ...away.map(({ number }) => nodeName(number)),
+    ...(counts.waitingPlaces > 0 ? [`DataNodes for ${formatMany(counts.waitingPlaces, "empty place")}`] : []),
+    ...reports.flatMap(({ waitsFor }) => (waitsFor === "" ? [] : [waitsFor])),
+  ];
+  const isAsWished =
+    !reports.some(({ stale }) => stale) && counts.waitingBytes + counts.restoringBytes + counts.unreadable + counts.moving === 0;
+  const stripes = counts.spares.reduce((sum, count) => sum + count, 0);
+  // Counts may differ for long, for example while a broken upload is at some replicas only.
+  const isCollected =
+    onDisks("shards") <= stripes * (counts.k + counts.m) || (counts.k > 0 && !reports.some(({ collecting }) => collecting));
+  const isMoving = map.partitions.some(({ sets }) => sets.length > 1);
+  return {
+    ...counts,
+    waitsFor: [...new Set(reasons)].slice(0, REASONS_MAX),
+    current,
+    settled: current && isAsWished && isCollected && !isMoving && away.length + counts.waitingPlaces === 0,
+    ageMs: Math.ceil(Math.max(0, ...up.map(({ number }) => nowMs - (heard(number)?.heardMs ?? nowMs)))),
+  };
+}
+
+/** How many of a partition's replicas are among these nodes, on average; at least 1. */
+function meanReplicas({ partitions }: ClusterMap, nodes: ReadonlySet<NodeNumber>): number {
+  const all = partitions.reduce(
+    (sum, configuration) => sum + replicasOf(configuration).filter((node) => nodes.has(node)).length,
+    0,
+  );
+  return Math.max(1, all / Math.max(1, partitions.length));
+}

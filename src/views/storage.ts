@@ -1,0 +1,87 @@
+/** Copies and erasure codes in words: what they cost and survive, and how far the cluster is. */
+import { nodeName } from "../base/ids.ts";
+import { andList } from "../base/text.ts";
+import { formatCopies, formatCount, formatDuration, formatMany, formatSize } from "../base/units.ts";
+import { DROP_COPIES_AFTER_MS, formatCode, thinStripes } from "../cluster/storage.ts";
+import type { SetStorageReply, StorageScheme, StorageStatus } from "../wire/messages.ts";
+
+/** P42. */
+export const DOWN_NODE_LIMIT =
+  "while a DataNode is down, the shards of deleted files stay on the disks and new files stay copies, until it returns or is replaced";
+
+export function schemeRow(scheme: StorageScheme): object {
+  return { code: formatCode(scheme), ...scheme, dropCopiesAfterMs: scheme.k === 0 ? null : scheme.dropCopiesAfterMs };
+}
+
+/** As in `4+2: large files take 1.5 times their size, and survive the loss of 2 disks or 1 host`. */
+export function formatScheme(scheme: StorageScheme): string {
+  const space = scheme.space === 1 ? "their own size" : `${Number(scheme.space.toFixed(2))} times their size`;
+  return `${formatCode(scheme)}: ${scheme.k === 0 ? "files" : "large files"} take ${space}, and survive the loss of ${formatSurvival(scheme)}`;
+}
+
+export function formatSurvival({ survivesDisks, domain, survivesDomains }: StorageScheme): string {
+  if (survivesDisks === 0) return "no disk";
+  const disks = formatMany(survivesDisks, "disk");
+  if (domain === "disk") return disks;
+  return survivesDomains === 0 ? `${disks}, but of no whole ${domain}` : `${disks} or ${formatMany(survivesDomains, domain)}`;
+}
+
+/** What an operator should know before the change. `n`: the number of replicas. */
+export function formatStoragePlan({ before, after, sizeBytes }: SetStorageReply, n: number): readonly string[] {
+  const isSame = before.k === after.k && before.m === after.m;
+  const [now, then] = [before, after].map(({ space }) => formatSize(Math.round(space * sizeBytes)));
+  const change = [
+    `now   ${formatScheme(before)}`,
+    `then  ${formatScheme(after)}`,
+    ...(sizeBytes === 0 ? [] : [`files of ${formatSize(sizeBytes)} take about ${then} instead of ${now}, if they are large`]),
+    ...(before.k > 0 && after.k > 0
+      ? ["each chunk becomes copies first, and needs their space until they are dropped again"]
+      : []),
+  ];
+  const lines = isSame ? [formatScheme(after)] : change;
+  if (after.k === 0) return lines;
+  const { dropCopiesAfterMs } = after;
+  const time = dropCopiesAfterMs === 0 ? "as soon as" : `${formatDuration(dropCopiesAfterMs)} after`;
+  const weaker =
+    dropCopiesAfterMs === 0
+      ? "a snapshot can lose files unless it saves all disks at the same moment"
+      : `a snapshot can lose files unless it saves all disks within ${formatDuration(dropCopiesAfterMs)}`;
+  return [
+    ...lines,
+    `names, small files and the records of shards keep ${formatCopies(n)}, so no code survives more than ${formatMany(n - 1, "disk")}`,
+    `copies are dropped ${time} their shards are complete`,
+    ...(dropCopiesAfterMs < DROP_COPIES_AFTER_MS ? [`less than an hour weakens snapshots: ${weaker}`] : []),
+    DOWN_NODE_LIMIT,
+  ];
+}
+
+/** Nothing if the cluster has no code and no shards. */
+export function formatStorageStatus(storage: StorageStatus | null | undefined): readonly string[] {
+  if (!storage) return [];
+  const { copyBytes, shardBytes, settled, waitsFor, collectingWaitsFor, unreadable, spares } = storage;
+  const thin = thinStripes(storage);
+  const work = settled ? "all as it should be" : formatStorageWork(storage);
+  const least = spares.findIndex((count) => count > 0);
+  return [
+    `storage ${formatCode(storage)}: ${formatSize(shardBytes)} in shards, ${formatSize(copyBytes)} in copies; ${work}`,
+    ...(unreadable > 0 ? [`  cannot be read: ${formatMany(unreadable, "chunk")} with too few shards within reach`] : []),
+    ...(thin > 0
+      ? [`  short of shards: ${formatMany(thin, "chunk")}; the worst can lose ${least === 0 ? "no" : formatCount(least)} more`]
+      : []),
+    ...waitsFor.map((what) => `  waiting for: ${what}`),
+    ...(collectingWaitsFor.length === 0
+      ? []
+      : [`  shards cannot be deleted without an answer from ${andList(collectingWaitsFor.map(nodeName))}`]),
+  ];
+}
+
+export function formatStorageWork({ waitingBytes, restoringBytes, moving, current, waitsFor }: StorageStatus): string {
+  const work = [
+    ...(restoringBytes > 0 ? [`${formatSize(restoringBytes)} to become copies again`] : []),
+    ...(waitingBytes > 0 ? [`${formatSize(waitingBytes)} to be coded, or to lose their copies`] : []),
+    ...(moving > 0 ? [`shards of ${formatMany(moving, "chunk")} to be moved or rebuilt`] : []),
+  ];
+  if (work.length > 0) return work.join("; ");
+  if (waitsFor.length > 0) return "nothing can be done now";
+  return current ? "the DataNodes are finishing" : "the DataNodes are counting";
+}
