@@ -8,8 +8,10 @@ import { Semaphore } from "../base/semaphore.ts";
 import { KIB } from "../limits.ts";
 import type { Message, Reply } from "./hash-worker.ts";
 
-/** A thread hashes bodies that are larger than a block. The blocks are the memory that it shares with the main thread. */
-const HASH_BLOCK_BYTES = 256 * KIB;
+/** A thread hashes bodies that are larger than this. */
+const INLINE_HASH_BYTES_MAX = 256 * KIB;
+/** The memory that it shares with the main thread. A block takes the largest piece that a socket delivers. */
+const HASH_BLOCK_BYTES = 512 * KIB;
 const HASH_BLOCKS = 16;
 
 export interface BodyHash {
@@ -23,7 +25,7 @@ let thread: HashThread | undefined;
 
 /** `sizeBytes`: undefined if it is not known in advance. */
 export function bodyHash(algorithms: readonly string[], sizeBytes: number | undefined): BodyHash {
-  if (sizeBytes === undefined || sizeBytes > HASH_BLOCK_BYTES) {
+  if (sizeBytes === undefined || sizeBytes > INLINE_HASH_BYTES_MAX) {
     thread ??= new HashThread();
     return thread.begin(algorithms);
   }
@@ -42,7 +44,9 @@ const WORKER = import.meta.url.endsWith("/s3/hash-thread.ts") ? "./hash-worker.t
 class HashThread {
   readonly #worker = new Worker(new URL(WORKER, import.meta.url), { smol: true });
   /** Memory that both threads see. Bodies wait while none is free. */
-  readonly #blocks = Array.from({ length: HASH_BLOCKS }, () => new SharedArrayBuffer(HASH_BLOCK_BYTES));
+  readonly #memory = new Uint8Array(new SharedArrayBuffer(HASH_BLOCKS * HASH_BLOCK_BYTES));
+  /** Where the free blocks begin. */
+  readonly #blocks = Array.from({ length: HASH_BLOCKS }, (_, index) => index * HASH_BLOCK_BYTES);
   readonly #free = new Semaphore(HASH_BLOCKS);
   readonly #ended = new Map<number, (digests: readonly Uint8Array[]) => void>();
   #bodies = 0;
@@ -50,9 +54,10 @@ class HashThread {
 
   constructor() {
     this.#worker.unref();
+    this.#worker.postMessage(this.#memory.buffer satisfies Message);
     this.#worker.onerror = ({ message }) => assert(false, `the thread that hashes does not fail: ${message}`);
     this.#worker.onmessage = ({ data: reply }: MessageEvent<Reply>) => {
-      if (reply instanceof SharedArrayBuffer) {
+      if (typeof reply === "number") {
         this.#blocks.push(reply);
         this.#free.give();
       } else {
@@ -70,7 +75,9 @@ class HashThread {
     // The thread keeps the process alive only while it has work.
     if (this.#open === 0) this.#worker.ref();
     this.#open += 1;
-    const post = (bytes?: Message["bytes"]) => this.#worker.postMessage({ body, algorithms, bytes } satisfies Message);
+    const names = algorithms.join();
+    const post = (start: number, sizeBytes: number) =>
+      this.#worker.postMessage({ body, algorithms: names, start, sizeBytes } satisfies Message);
     return {
       update: async (piece) => {
         for (let at = 0; at < piece.length; at += HASH_BLOCK_BYTES) {
@@ -78,15 +85,14 @@ class HashThread {
           const part = piece.subarray(at, at + HASH_BLOCK_BYTES);
           const block = this.#blocks.pop();
           assert(block !== undefined, "each slot has a block");
-          const bytes = new Uint8Array(block, 0, part.length);
-          bytes.set(part);
-          post(bytes);
+          this.#memory.set(part, block);
+          post(block, part.length);
         }
       },
       digests: async () => {
         const digests = await new Promise<readonly Uint8Array[]>((resolve) => {
           this.#ended.set(body, resolve);
-          post();
+          post(0, 0);
         });
         return digests.map((digest) => Buffer.from(digest));
       },

@@ -1,30 +1,39 @@
 /** The thread of hash-thread.ts. src/tools/build.ts names this file, or the executable would lack it. */
 import { createHash, type Hash } from "node:crypto";
 
-/** Messages about one body arrive in order. */
-export interface Message {
+/** Messages about one body arrive in order. They have only numbers and strings, which are much cheaper to pass than buffers. */
+interface Block {
   readonly body: number;
-  readonly algorithms: readonly string[];
-  /** The next bytes, in shared memory. Undefined: the body has ended. */
-  readonly bytes?: Uint8Array<SharedArrayBuffer>;
+  /** With commas between them. */
+  readonly algorithms: string;
+  /** The next bytes in the shared memory. None: the body has ended. */
+  readonly start: number;
+  readonly sizeBytes: number;
 }
 
-/** A block of memory that can be used again, or the result. */
-export type Reply = SharedArrayBuffer | { readonly body: number; readonly digests: readonly Uint8Array[] };
+/** The shared memory comes first. */
+export type Message = SharedArrayBuffer | Block;
+
+/** The start of a block that can be used again, or the result. */
+export type Reply = number | { readonly body: number; readonly digests: readonly Uint8Array[] };
 
 declare const self: Worker;
 
 const bodies = new Map<number, readonly Hash[]>();
+let memory = new Uint8Array(new SharedArrayBuffer(0));
 
-self.onmessage = ({ data: { body, algorithms, bytes } }: MessageEvent<Message>) => {
-  const reply = (content: Reply) => self.postMessage(content);
-  const hashes = bodies.get(body) ?? algorithms.map((algorithm) => createHash(algorithm));
-  if (bytes === undefined) {
-    bodies.delete(body);
-    reply({ body, digests: hashes.map((hash) => hash.digest()) });
-  } else {
-    bodies.set(body, hashes);
-    for (const hash of hashes) hash.update(bytes);
-    reply(bytes.buffer);
-  }
+self.onmessage = ({ data: message }: MessageEvent<Message>) => {
+  if (message instanceof SharedArrayBuffer) memory = new Uint8Array(message);
+  else self.postMessage(hashed(message));
 };
+
+function hashed({ body, algorithms, start, sizeBytes }: Block): Reply {
+  const hashes = bodies.get(body) ?? algorithms.split(",").map((algorithm) => createHash(algorithm));
+  if (sizeBytes === 0) {
+    bodies.delete(body);
+    return { body, digests: hashes.map((hash) => hash.digest()) };
+  }
+  bodies.set(body, hashes);
+  for (const hash of hashes) hash.update(memory.subarray(start, start + sizeBytes));
+  return start;
+}

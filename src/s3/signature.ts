@@ -126,20 +126,20 @@ export function signerOf(
 }
 
 const SIGNING_KEYS_MAX = 2_000;
-/** Caches signing keys by day key and scope. A client uses the same signing key all day. */
+/** Caches signing keys by scope, and secret or day key. A client uses the same signing key all day. */
 const signingKeys = new BoundedCache<string, Buffer>(SIGNING_KEYS_MAX);
 
 function signingKey(secret: Secret, scope: string): Buffer {
   const [day = "", ...rest] = scope.split("/");
-  const dayKey = typeof secret === "string" ? dayKeyOf(secret, day) : secret.get(day);
-  if (dayKey === undefined) {
+  const source = typeof secret === "string" ? secret : secret.get(day);
+  if (source === undefined) {
     const known = "This gateway knows the signing keys of the last seven days, and gets new ones from the SuperNode.";
     throw new S3Error("ServiceUnavailable", `${known} It has no key for ${day}.`);
   }
-  const name = `${Buffer.from(dayKey).toString("latin1")}/${scope}`;
+  const name = `${scope}/${typeof source === "string" ? `secret ${source}` : `day ${Buffer.from(source).toString("latin1")}`}`;
   const known = signingKeys.get(name);
   if (known !== undefined) return known;
-  const key = rest.reduce(hmac, Buffer.from(dayKey));
+  const key = rest.reduce(hmac, typeof source === "string" ? dayKeyOf(source, day) : Buffer.from(source));
   signingKeys.set(name, key);
   return key;
 }

@@ -1,6 +1,7 @@
 /** TCP connections, with or without TLS: Bun's sockets or, on Node.js, those of node:net and node:tls. */
 
 import { connect } from "node:net";
+import { freeBytes } from "../base/free-bytes.ts";
 import { CONNECT_MS } from "../limits.ts";
 import type { TlsOptions } from "./fetch-options.ts";
 
@@ -31,7 +32,10 @@ export interface TcpSocket {
 export async function connectTcp(hostname: string, port: number, events: TcpEvents, tls?: LinkTls): Promise<TcpSocket> {
   if (typeof Bun === "undefined") return await connectOnNode(hostname, port, events, tls);
   const socket = {
-    data: (_: unknown, bytes: Uint8Array) => events.received(bytes),
+    data: (_: unknown, bytes: Uint8Array) => {
+      events.received(bytes);
+      freeBytes(bytes);
+    },
     drain: () => events.drained?.(),
     close: () => events.closed(),
     error: (_: unknown, error: Error) => events.failed(error),

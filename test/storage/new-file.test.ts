@@ -41,7 +41,7 @@ test.each(DIRECTORIES)("pieces of any length are written correctly, whatever the
     for (const piece of pieces) await file.append(piece);
     await file.flush();
     const { sizeBytes } = file;
-    await file.close();
+    file.close();
     const whole = Buffer.concat(pieces);
     expect({ name, sizeBytes, same: readFileSync(path).equals(whole) }).toEqual({ name, sizeBytes: whole.length, same: true });
   }
@@ -53,7 +53,7 @@ test("an existing file is not overwritten", async () => {
   const path = join(directory, "once");
   const first = await NewFile.create(path);
   await first.append(randomBytes(10));
-  await first.close();
+  first.close();
   expect(await NewFile.create(path).catch((error: NodeJS.ErrnoException) => error.code)).toBe("EEXIST");
   expect(readFileSync(path).length).toBe(10);
   rmSync(directory, { recursive: true });

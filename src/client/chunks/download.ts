@@ -103,7 +103,7 @@ export async function* download(
       buffers?.give(bytes);
     }
   } finally {
-    abort.abort();
+    if (fetching.length > 0) abort.abort(); // it costs an exception
     for (const { isAhead } of fetching) if (isAhead) readAhead.give();
   }
 }
@@ -157,7 +157,9 @@ class ChunkGet {
   readonly #buffers: BufferPool | undefined;
   readonly #causes = new Map<NodeNumber, unknown>();
   readonly #abort = new AbortController();
+  readonly #signal: AbortSignal;
   #next = 0;
+  #underWay = 0;
 
   constructor(
     ports: DownloadPorts,
@@ -171,23 +173,27 @@ class ChunkGet {
     this.#wanted = wanted;
     this.#order = ports.stores.readOrder(replicas, ports.runtime.random);
     this.#events = new EventQueue(ports.runtime.timers);
-    if (signal.aborted) this.#abort.abort();
-    else signal.addEventListener("abort", () => this.#abort.abort(), { once: true, signal: this.#abort.signal });
+    this.#signal = signal;
   }
 
   /** A valid copy, or undefined if no replica had one. */
   async run(): Promise<Uint8Array | undefined> {
+    const cancel = (): void => this.#abort.abort();
+    if (this.#signal.aborted) cancel();
+    this.#signal.addEventListener("abort", cancel);
     try {
       this.#askNext();
       while (this.#causes.size < this.#order.length) {
         const event = await this.#events.next(this.#hedgeMs());
+        if (event !== undefined) this.#underWay -= 1;
         if (event === undefined) this.#askNext();
         else if ("bytes" in event && this.#isValid(event.node, event.bytes)) return event.bytes;
         else if ("error" in event) this.#failed(event.node, event.error);
       }
       return undefined;
     } finally {
-      this.#abort.abort();
+      this.#signal.removeEventListener("abort", cancel);
+      if (this.#underWay > 0) cancel();
     }
   }
 
@@ -214,6 +220,7 @@ class ChunkGet {
     const node = this.#order[this.#next];
     if (node === undefined) return;
     this.#next += 1;
+    this.#underWay += 1;
     const buffers = this.#buffers;
     const allocate = buffers === undefined ? undefined : (sizeBytes: number) => buffers.take(sizeBytes);
     this.#ports.stores.get(node, this.#wanted, this.#abort.signal, allocate).then(

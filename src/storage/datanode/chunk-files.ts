@@ -88,7 +88,7 @@ export class DiskChunkFiles implements ChunkFiles {
         await this.#publish(file, incoming, path, indexed);
         return sizeBytes;
       } finally {
-        await file.close();
+        file.close();
       }
     } catch (error) {
       await rm(incoming, { force: true });

@@ -1,13 +1,15 @@
 /** Makes renames in a directory durable. Writers that finish at the same time share one fsync. */
-import { closeSync, fsyncSync, openSync } from "node:fs";
-import { open } from "node:fs/promises";
+import { closeSync, fsync, fsyncSync, openSync } from "node:fs";
+import { promisify } from "node:util";
+
+const flushInPool = promisify(fsync);
 
 async function syncDirectory(path: string): Promise<void> {
-  const directory = await open(path, "r");
+  const directory = openSync(path, "r");
   try {
-    await directory.sync();
+    await flushInPool(directory);
   } finally {
-    await directory.close();
+    closeSync(directory);
   }
 }
 

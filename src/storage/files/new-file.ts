@@ -3,8 +3,8 @@
  * alignment of the memory allow it. A cached copy would be flushed at once and rarely read soon. It would also cost more CPU time
  * than everything else about a chunk, and evict the pages of the registers.
  */
-import { constants } from "node:fs";
-import { type FileHandle, open } from "node:fs/promises";
+import { closeSync, constants, fdatasync, open, openSync, write } from "node:fs";
+import { promisify } from "node:util";
 import { systemCode } from "./file-failure.ts";
 
 /** Direct writes begin and end at a multiple of this, in the file and in memory. No disk has larger blocks. */
@@ -12,19 +12,24 @@ const BLOCK_BYTES = 4096;
 /** Smaller pieces go through the cache. */
 const DIRECT_BYTES_MIN = 2 ** 18;
 
+// Each call in the thread pool costs two switches of threads. So only calls that may wait for the disk go there.
+const openInPool = promisify(open);
+const writeInPool = promisify(write);
+const flushInPool = promisify(fdatasync);
+
 export class NewFile {
   readonly #path: string;
-  readonly #file: FileHandle;
+  readonly #file: number;
   /** The same file, opened for direct writes. */
-  #direct: FileHandle | undefined;
+  #direct: number | undefined;
   #sizeBytes = 0;
 
   /** @throws what `open` throws: EEXIST, ENOSPC … */
   static async create(path: string): Promise<NewFile> {
-    return new NewFile(path, await open(path, "wx"));
+    return new NewFile(path, await openInPool(path, "wx"));
   }
 
-  private constructor(path: string, file: FileHandle) {
+  private constructor(path: string, file: number) {
     this.#path = path;
     this.#file = file;
   }
@@ -37,7 +42,7 @@ export class NewFile {
   async append(piece: Uint8Array): Promise<void> {
     let written = await this.#appendDirectly(piece);
     while (written < piece.length) {
-      const { bytesWritten } = await this.#file.write(piece, written, piece.length - written, this.#sizeBytes + written);
+      const { bytesWritten } = await writeInPool(this.#file, piece, written, piece.length - written, this.#sizeBytes + written);
       written += bytesWritten;
     }
     this.#sizeBytes += written;
@@ -45,11 +50,16 @@ export class NewFile {
 
   /** When it resolves, the bytes and the metadata to find them are on stable storage. The file's name is not. */
   async flush(): Promise<void> {
-    await this.#file.datasync();
+    await flushInPool(this.#file);
   }
 
-  async close(): Promise<void> {
-    await Promise.all([this.#file.close(), this.#direct?.close()]);
+  /** Once, and only when no other call is under way. */
+  close(): void {
+    try {
+      if (this.#direct !== undefined) closeSync(this.#direct);
+    } finally {
+      closeSync(this.#file);
+    }
   }
 
   /** Returns how many bytes were written, counted from the start of the piece. */
@@ -58,8 +68,8 @@ export class NewFile {
     if (length < DIRECT_BYTES_MIN || wholeBlocks(piece.byteOffset) !== piece.byteOffset) return 0;
     if (wholeBlocks(this.#sizeBytes) !== this.#sizeBytes) return 0;
     try {
-      this.#direct ??= await open(this.#path, constants.O_WRONLY | (constants.O_DIRECT ?? 0));
-      const { bytesWritten } = await this.#direct.write(piece, 0, length, this.#sizeBytes);
+      this.#direct ??= openSync(this.#path, constants.O_WRONLY | (constants.O_DIRECT ?? 0));
+      const { bytesWritten } = await writeInPool(this.#direct, piece, 0, length, this.#sizeBytes);
       return wholeBlocks(bytesWritten);
     } catch (error) {
       if (systemCode(error) === "EINVAL") return 0; // not supported by this file system or for this memory

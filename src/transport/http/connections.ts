@@ -232,18 +232,11 @@ class Connection {
 }
 
 function parsedHead(head: string): { readonly status: number; readonly sizeBytes: number; readonly last: boolean } {
-  const [first = "", ...lines] = head.split("\r\n");
-  const status = /^HTTP\/1\.1 (\d{3})(?: |$)/.exec(first)?.[1];
+  const status = /^HTTP\/1\.1 (\d{3})(?: |\r\n|$)/.exec(head)?.[1];
   if (status === undefined) throw noHttp("no status line");
-  let sizeBytes: number | undefined;
-  let last = false;
-  for (const line of lines) {
-    const [, name = "", value = ""] = /^([^:\s]+):[ \t]*(.*?)[ \t]*$/.exec(line) ?? [];
-    if (name.toLowerCase() === "content-length" && /^\d{1,15}$/.test(value)) sizeBytes = Number(value);
-    if (name.toLowerCase() === "connection") last = value.toLowerCase() === "close";
-  }
-  if (sizeBytes === undefined) throw noHttp("a body of unknown length");
-  return { status: Number(status), sizeBytes, last };
+  const length = /\r\ncontent-length:[ \t]*(\d{1,15})[ \t]*(?:\r\n|$)/i.exec(head)?.[1];
+  if (length === undefined) throw noHttp("a body of unknown length");
+  return { status: Number(status), sizeBytes: Number(length), last: /\r\nconnection:[ \t]*close[ \t]*(?:\r\n|$)/i.test(head) };
 }
 
 function noHttp(what: string): QdfsError {
