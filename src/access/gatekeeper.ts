@@ -119,6 +119,8 @@ export class Gatekeeper implements Gate {
    * @throws QdfsError ACCESS_DENIED, SUPERSEDED
    */
   async callerBehind(proved: Proved, address: string): Promise<Caller> {
+    // Such a cluster has one SuperNode, and lets in callers without a proof. They must not pose as the holder of a key.
+    if (this.isMixed) throw new QdfsError("ACCESS_DENIED", "no calls are passed on while a cluster becomes secure or open");
     await this.#catchUpFor(proved);
     return this.#noting(address, () => this.#callerWith(proved, address));
   }

@@ -5,6 +5,9 @@
 import { ORPHAN_AGE_DEFAULT_MS, TOMBSTONE_GRACE_DEFAULT_MS } from "../limits.ts";
 import type { Policy } from "../wire/messages.ts";
 
+/** The versions are listed in the file's head, which has to stay small. */
+export const KEEP_VERSIONS_MAX = 1_000;
+
 /** What an operator asks for; undefined fields stay as they are. */
 export interface Retention {
   readonly keepVersions?: number | undefined;

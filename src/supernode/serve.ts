@@ -194,7 +194,7 @@ async function serveOnce(options: SuperNodeOptions): Promise<ServedSuperNode> {
       catalogue,
       events,
       dialer,
-      control,
+      control: new HttpControlDialer(runtime, credentials, () => clusterId), // no call is passed on to another cluster
       counter,
       map: begun,
       diskId,

@@ -202,6 +202,7 @@ export class SuperNode implements SuperNodeCalls {
     this.endWatches();
     this.#leader?.stop();
     this.#voting.stop();
+    this.#parts.known.stop();
     this.#parts.lists.stop();
   }
 

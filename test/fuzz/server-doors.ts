@@ -181,6 +181,9 @@ export function testServerDoors(file: string, mode: "secure" | "mixed"): void {
     "SetSecurity",
     "RaiseStoreLevel",
     "RequireEncryption",
+    "JoinSuperNode",
+    "RemoveSuperNode",
+    "Forward",
   ];
   const strangersCall = fc
     .constantFrom(...decisions, "List", "Names", "Usage", "Status", "History", "Events")

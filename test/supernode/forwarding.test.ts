@@ -1,4 +1,5 @@
 /** Who the caller is for a SuperNode whose accounts may be old, and for the leader to which it passes a call on. */
+
 import { expect, test } from "bun:test";
 import { Gatekeeper } from "../../src/access/gatekeeper.ts";
 import { keyFromSeed, publicPartOf } from "../../src/access/keys.ts";
@@ -8,6 +9,7 @@ import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
 import { answerForwarded, forwarded } from "../../src/supernode/forwarding.ts";
 import { SERVED_CALLS } from "../../src/supernode/front.ts";
 import { newSuperNodeKeys } from "../../src/supernode/secure-start.ts";
+import { LeaderLine } from "../../src/supernode/voting/leader-line.ts";
 import { SecurityMode } from "../../src/wire/messages.ts";
 import { EVERYTHING, refusal } from "./scripted-cluster.ts";
 
@@ -56,6 +58,24 @@ test("the leader judges a call that was passed on by the caller's key and its ow
   expect(await refusal(callerAt(gateWith(annaWith(OLD, "reader")), caller))).toStartWith("ACCESS_DENIED: anna is a reader");
   expect(await refusal(callerAt(gateWith(annaWith(OLD)), { address: "", node: 0 }))).toContain("has no credentials");
   expect(await refusal(callerAt(gateWith(annaWith(OLD)), caller, "list", EVERYTHING))).toStartWith("BAD_REQUEST");
+});
+
+test("a cluster that lets in callers without a proof takes no call in the name of a key", async () => {
+  const caller = gateWith(annaWith(OLD)).callerOf(proofOf(OLD), "");
+  for (const mode of [SecurityMode.MIXED, SecurityMode.OPEN]) {
+    const leader = gateWith({ ...annaWith(OLD), security: { ...security, mode } });
+    expect(await refusal(callerAt(leader, caller))).toStartWith("ACCESS_DENIED: no calls are passed on");
+  }
+});
+
+test("another cluster at the leader's address counts as no leader, but the leader's refusal of a foreign DataNode stays", async () => {
+  const line = new LeaderLine({ connect: () => ({ close: () => {} }) }, "sn-2");
+  line.connect("s1:1");
+  const answered = (details) => refusal(line.call(() => Promise.reject(new QdfsError("WRONG_CLUSTER", "other", details))));
+  expect([await answered({}), await answered({ cluster: "c1" })]).toEqual([
+    "SUPERSEDED: sn-2 stands by, and other",
+    "WRONG_CLUSTER: other",
+  ]);
 });
 
 test("while no SuperNode leads, the command of an older client is told to wait", async () => {

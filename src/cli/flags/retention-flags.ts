@@ -2,7 +2,7 @@
 import { Option } from "clipanion";
 import { QdfsError } from "../../base/errors.ts";
 import { parseCount, parseDuration } from "../../base/units.ts";
-import type { Retention } from "../../cluster/retention.ts";
+import { KEEP_VERSIONS_MAX, type Retention } from "../../cluster/retention.ts";
 
 /** The flags themselves, as fields of a command. */
 export const retentionOptions = {
@@ -27,8 +27,6 @@ export interface RetentionFlags {
   readonly keepFor: string | undefined;
 }
 
-/** The versions are listed in the file's head, which has to stay small. */
-const KEEP_VERSIONS_MAX = 1_000;
 /** Value of --keep-for: versions are never deleted because of their age. */
 const NO_AGE_LIMIT = "off";
 

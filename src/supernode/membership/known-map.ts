@@ -11,6 +11,7 @@ export class KnownMap {
   readonly #onFatal: (error: unknown) => void;
   readonly #listeners: (() => void)[] = [];
   #map: ClusterMap;
+  #stopped = false;
 
   /** `onFatal` is called when the disk fails. */
   constructor(log: Log, store: MapStore, map: ClusterMap, onFatal: (error: unknown) => void) {
@@ -41,10 +42,16 @@ export class KnownMap {
    * the voters has that map, so it is learned again after a crash.
    */
   take(map: ClusterMap): void {
+    if (this.#stopped) return;
     this.#store.save(map).catch((error: unknown) => {
       if (codeOf(error) === "STORAGE_FULL") this.#log.warn("the cluster map could not be stored", { error: messageOf(error) });
       else this.#onFatal(error);
     });
     this.issued(map);
+  }
+
+  /** The store may be closed from now on, although answers with maps can still arrive. */
+  stop(): void {
+    this.#stopped = true;
   }
 }

@@ -2,7 +2,7 @@
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import { sleep } from "../../base/sleep.ts";
 import { FORMAT_LEVEL } from "../../cluster/format-level.ts";
-import type { Retention } from "../../cluster/retention.ts";
+import { KEEP_VERSIONS_MAX, type Retention } from "../../cluster/retention.ts";
 import { STORE_LEVEL } from "../../cluster/store-level.ts";
 import type { ControlDialer, Runtime } from "../../ports.ts";
 import type { JoinSuperNodeReply, RetentionFlags, SuperNodeMember } from "../../wire/messages.ts";
@@ -85,7 +85,10 @@ function flagsOf({ tombstoneGraceMs, orphanAgeMs, keepVersions, keepForMs }: Ret
   };
 }
 
+/** @throws QdfsError BAD_REQUEST */
 export function retentionIn(flags: RetentionFlags | null | undefined): Retention {
+  if (flags?.keepVersions.some((count) => count > KEEP_VERSIONS_MAX))
+    throw new QdfsError("BAD_REQUEST", `at most ${KEEP_VERSIONS_MAX} versions can be kept`);
   return {
     tombstoneGraceMs: flags?.tombstoneGraceMs[0],
     orphanAgeMs: flags?.orphanAgeMs[0],

@@ -1,9 +1,9 @@
 /** The connection of a SuperNode that stands by to the leader. A call does not wait for a leader that has fallen silent. */
-import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
+import { messageOf, QdfsError } from "../../base/errors.ts";
 import type { ControlConnection, ControlDialer } from "../../ports.ts";
 
-/** With these, the leader itself is away, or somebody else is at its address. */
-const AWAY: ReadonlySet<string | undefined> = new Set(["CLUSTER_UNREACHABLE", "SHUTTING_DOWN"]);
+/** With these, the leader itself is away. */
+const AWAY: ReadonlySet<string> = new Set(["CLUSTER_UNREACHABLE", "SHUTTING_DOWN"]);
 
 export class LeaderLine {
   readonly #control: ControlDialer;
@@ -46,7 +46,12 @@ export class LeaderLine {
   }
 }
 
-/** Errors about a server at an address name that address. The leader's own refusals do not. */
+/**
+ * The leader's own refusals name no address, and they name its cluster if the first caller has another one. Without that, a
+ * server of another cluster is at the leader's address.
+ */
 function isAway(error: unknown): boolean {
-  return AWAY.has(codeOf(error)) || (error instanceof QdfsError && error.details.address !== undefined);
+  if (!(error instanceof QdfsError)) return false;
+  const { code, details } = error;
+  return AWAY.has(code) || details.address !== undefined || (code === "WRONG_CLUSTER" && details.cluster === undefined);
 }

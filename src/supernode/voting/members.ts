@@ -54,6 +54,10 @@ export interface MembersParts {
   readonly tellAll: () => Promise<void>;
 }
 
+function refusal(why: string): QdfsError {
+  return new QdfsError("WRONG_STATE", why);
+}
+
 export class Members {
   readonly #parts: MembersParts;
   /** When this leader began to call each member; monotonic. */
@@ -87,7 +91,12 @@ export class Members {
 
   /** The map with this member. One that had its address before is taken out, because its disk is not there any more. */
   #admitted(map: ClusterMap, applicant: SuperNodeMember): { readonly map: ClusterMap; readonly number: number } {
-    const { peers, isEncrypted } = this.#parts;
+    const { peers, isEncrypted, usesKeys } = this.#parts;
+    const { security } = map;
+    if (security?.former || security?.mode === SecurityMode.MIXED)
+      throw refusal("no SuperNode can join while the cluster gets keys. End that first: qdfs security secure");
+    if (security?.mode === SecurityMode.OPEN && usesKeys)
+      throw refusal("no SuperNode can join while the cluster becomes open. Restart all its servers first");
     const known = memberWith(map, applicant.diskId);
     if (known !== undefined) return { map, number: known.number };
     const number = nextMemberOf(map);
@@ -105,13 +114,7 @@ export class Members {
 
   /** @throws QdfsError WRONG_STATE */
   #requireRoom(map: ClusterMap, members: readonly SuperNodeMember[], applicant: SuperNodeMember): void {
-    const { peers, usesKeys } = this.#parts;
-    const refusal = (why: string): QdfsError => new QdfsError("WRONG_STATE", why);
-    const { security } = map;
-    if (security?.former || security?.mode === SecurityMode.MIXED)
-      throw refusal("no SuperNode can join while the cluster gets keys. End that first: qdfs security secure");
-    if (security?.mode === SecurityMode.OPEN && usesKeys)
-      throw refusal("no SuperNode can join while the cluster becomes open. Restart all its servers first");
+    const { peers } = this.#parts;
     if (applicant.address === peers.address)
       throw refusal(`${superNodeName(peers.number)} is at ${peers.address}. Give the new SuperNode an address of its own`);
     if (isWildcard(hostOf(peers.address)))
@@ -140,7 +143,7 @@ export class Members {
       connection.close();
     }
     const advice = "Check its --host and --advertise, and that a firewall lets both of its ports through";
-    throw new QdfsError("WRONG_STATE", `the leader cannot reach the new SuperNode at ${address} (${why}). ${advice}`);
+    throw refusal(`the leader cannot reach the new SuperNode at ${address} (${why}). ${advice}`);
   }
 
   /**
@@ -158,7 +161,7 @@ export class Members {
     if (dryRun) return { remaining, voters };
     await this.#step();
     if (maps.map.members?.some((member) => member.number === number))
-      throw new QdfsError("WRONG_STATE", `${superNodeName(number)} is removed as soon as enough other SuperNodes answer`);
+      throw refusal(`${superNodeName(number)} is removed as soon as enough other SuperNodes answer`);
     await tellAll();
     return { remaining, voters };
   }
@@ -173,14 +176,14 @@ export class Members {
       throw new QdfsError("NOT_FOUND", `there is no SuperNode ${name}; this cluster has ${names}`);
     }
     if (all.every((member) => member.number === number || member.leaving))
-      throw new QdfsError("WRONG_STATE", `${name} is the last SuperNode. Start another one first: qdfs supernode --join`);
+      throw refusal(`${name} is the last SuperNode. Start another one first: qdfs supernode --join`);
     const members = (map.members ?? []).map((member) => (member.number === number ? { ...member, leaving: true } : member));
     const leaving = withMembers(map, members);
     const numbers = wantedVoters(leaving, isUp);
     const away = numbers.filter((voter) => !isUp(voter));
     if (isMajority({ ...map, voters: [{ numbers }] }, isUp) && away.every((voter) => isVoter(map, voter))) return leaving;
     const names = andList(away.map(superNodeName));
-    throw new QdfsError("WRONG_STATE", `without ${name}, the cluster needs ${names}. Start or remove what is down first`);
+    throw refusal(`without ${name}, the cluster needs ${names}. Start or remove what is down first`);
   }
 
   /** The regular work. */
