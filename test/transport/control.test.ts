@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { createServer } from "node:net";
 import { QdfsError } from "../../src/base/errors.ts";
-import { CONNECT_MS } from "../../src/limits.ts";
+import { CONNECT_MS, MIB, PARTITIONS } from "../../src/limits.ts";
 import type { ControlDialer, Gate, Runtime } from "../../src/ports.ts";
 import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
 import { realRuntime } from "../../src/runtime/runtime.ts";
@@ -10,6 +10,7 @@ import { HttpControlDialer } from "../../src/transport/http/control.ts";
 import { MemoryControlDialer } from "../../src/transport/memory/control.ts";
 import { MemoryNetwork } from "../../src/transport/memory/network.ts";
 import { type ControlWorld, controlConformance } from "../conformance/control.ts";
+import { MAP } from "../conformance/sample-map.ts";
 import { codeFrom } from "../refusal.ts";
 import { grpcControl } from "./grpc-dialers.ts";
 import { realServers } from "./real-servers.ts";
@@ -51,6 +52,22 @@ test("a server that only speaks gRPC is called over gRPC", async () => {
   expect(await codeFrom(connection.getMap())).toBe("NOT_FOUND");
   connection.close();
   server.stop();
+});
+
+test("the leader's call has room for a map with 1,000 DataNodes and 1,000 large accounts, but other calls stay small", async () => {
+  const lead = async ({ proposed, inForce }) => {
+    throw new QdfsError("NOT_FOUND", `${proposed.nodes.length} and ${inForce.accounts.length}`);
+  };
+  const world = realWorld((runtime) => new HttpControlDialer(runtime));
+  const connection = world.dialer().connect((await world.serve({ lead, removeAccount: lead })).address);
+  const thousand = <T>(one: T) => Array.from({ length: 1_000 }, (_, at) => ({ ...one, number: at + 1 }));
+  const account = { name: "anna", key: new Uint8Array(44), role: "reader", prefixes: Array(32).fill("/x".repeat(50)) };
+  const partitions = Array(PARTITIONS).fill({ number: 1, sets: [1, 2].map((first) => ({ nodes: [first, 3, 4], w: 2, r: 2 })) });
+  const map = { ...MAP, nodes: thousand(MAP.nodes[0]), accounts: thousand(account), partitions };
+  await expect(connection.lead({ sender: {}, term: {}, proposed: map, inForce: map })).rejects.toThrow("1000 and 1000");
+  await expect(connection.removeAccount({ name: "x".repeat(2 * MIB) })).rejects.toThrow("too large");
+  connection.close();
+  await world.close();
 });
 
 // With its neighbour of the conformance suite, because both only wait.
