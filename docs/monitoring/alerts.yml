@@ -26,6 +26,13 @@ groups:
         annotations:
           summary: "If one more DataNode fails, some files cannot be read or written"
           description: "Run: qdfs doctor"
+      - alert: QdfsStripesUnreadable
+        expr: qdfs_stripes{state="unreadable"} > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "Large files cannot be read: {{ $value }} chunks have too few shards within reach"
+          description: "Run: qdfs doctor"
       - alert: QdfsBadCopies
         expr: qdfs_unrepaired_copies > 0
         for: 1h
@@ -63,6 +70,14 @@ groups:
         annotations:
           summary: "{{ $labels.node }} is down"
           description: "After 10 minutes, others take its place if there are enough. Run: qdfs doctor"
+      - alert: QdfsShardsNotRebuilt
+        # A rebuild may take long. It is only an alarm if it does not advance.
+        expr: qdfs_stripes{state=~"short|last"} > 0 and delta(qdfs_stripes[30m]) >= 0
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} chunks lack shards, which are not being rebuilt"
+          description: "Run: qdfs storage"
       - alert: QdfsNodeFlapping
         expr: qdfs_node_held == 1
         for: 15m

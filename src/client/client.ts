@@ -35,7 +35,7 @@ import { auditEntries, type CheckedLog, checkedLogs, type OnMissing } from "./ad
 import { command, leave, removeAccount, removeSuperNode } from "./admin/commands.ts";
 import { type Clocks, clocks, examine } from "./admin/examine.ts";
 import { type Explanation, explain } from "./admin/explain.ts";
-import { chunkCopies } from "./admin/file-health.ts";
+import { type ChunkHealth, chunkHealth } from "./admin/file-health.ts";
 import { type NodeRepair, type NodeScrub, repairAt, repairFile, scrubNode } from "./admin/maintenance.ts";
 import { type Purged, type PurgeOptions, purge } from "./admin/purge.ts";
 import type { SuperNodeRemoval } from "./admin-types.ts";
@@ -168,9 +168,9 @@ export class Client implements FileClient {
     return await traced(this.#ports, "stat", path, (ports) => stat(ports, checkedName(path), this.#with(options)));
   }
 
-  /** How many copies the content of a version has now, if it is in chunks. See file-health.ts */
-  async chunkCopies({ path, version }: Stat): Promise<number | undefined> {
-    return await chunkCopies(this.#ports, checkedName(path), version);
+  /** The copies and shards that the content of a version has now, if it is in chunks. See file-health.ts */
+  async chunkHealth({ path, version }: Stat): Promise<ChunkHealth> {
+    return await chunkHealth(this.#ports, checkedName(path), version);
   }
 
   async versions(path: string, options: VersionsOptions = {}): Promise<readonly Version[]> {

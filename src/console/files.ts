@@ -1,8 +1,10 @@
 /** The calls of the page that are about files. They use the same functions as the commands. */
+
 import { codeOf, QdfsError } from "../base/errors.ts";
 import { baseName } from "../base/path.ts";
 import { markerOf } from "../base/register-name.ts";
 import { parseCount } from "../base/units.ts";
+import { shardsIn } from "../client/admin/file-health.ts";
 import type { Client } from "../client/client.ts";
 import type { Listing } from "../client/files/listing.ts";
 import type { Stat } from "../client/files/stat.ts";
@@ -61,8 +63,10 @@ export async function copies(client: Client, paths: readonly string[]): Promise<
     paths.map(async (path) => {
       const stat = await existing(client.stat(path));
       if (stat === undefined) return [];
-      const chunkCopies = (await client.chunkCopies(stat)) ?? null;
-      return [[path, { copies: stat.replicas.map(shownCopy), chunkCopies }] as const];
+      const health = await client.chunkHealth(stat);
+      return [
+        [path, { copies: stat.replicas.map(shownCopy), chunkCopies: health.chunkCopies, shards: shardsIn(health) }] as const,
+      ];
     }),
   );
   return Object.fromEntries(found.flat());

@@ -24,6 +24,8 @@ export interface Status {
   readonly spare: { readonly nodes: number; readonly copies: readonly Copy[]; readonly need: number };
   /** `short`: partitions with an unavailable copy. */
   readonly partitions: { readonly all: number; readonly short: number };
+  /** As in `4+2`, and how far the cluster is with it. Null: there is no code, and no shard. */
+  readonly storage: { readonly severity: Severity; readonly code: string; readonly words: string } | null;
   readonly stored: { readonly files: number; readonly sizeBytes: number } | null;
   /** When the SuperNode's state was last backed up; 0: never. */
   readonly backedUpAtMs: number | null;
@@ -119,6 +121,8 @@ export interface FileCopies {
   readonly copies: readonly Copy[];
   /** The content of large files is in chunks, which have other replicas. Copies of the chunk with the fewest; null: no chunks. */
   readonly chunkCopies: number | null;
+  /** How many chunks are coded, and the code and the shards within reach of the worst of them. Null: none is coded. */
+  readonly shards: { readonly chunks: number; readonly k: number; readonly m: number; readonly fewest: number } | null;
 }
 
 /** The answer to `GET /api/versions`, the newest first. */

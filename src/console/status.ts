@@ -1,10 +1,11 @@
 /** The state of the cluster as the page shows it, from the same observations and functions as `qdfs doctor`. Pure. */
 
 import { type NodeNumber, nodeName } from "../base/ids.ts";
-import { formatCount, formatMany } from "../base/units.ts";
+import { formatCount, formatMany, formatSize } from "../base/units.ts";
 import { VERSION } from "../base/version.ts";
 import { alarmAbout } from "../cluster/alarm.ts";
 import { isReplica } from "../cluster/map.ts";
+import { formatCode, thinStripes } from "../cluster/storage.ts";
 import { isLeaderless } from "../cluster/supernodes.ts";
 import { byCause } from "../doctor/causes.ts";
 import { diagnose } from "../doctor/diagnose.ts";
@@ -15,6 +16,7 @@ import { answering, type Observations } from "../doctor/observations.ts";
 import { canHoldBytes } from "../doctor/storage.ts";
 import { spareOf } from "../register/redundancy.ts";
 import { nodeRow } from "../views/cluster.ts";
+import { formatStorageWork } from "../views/storage.ts";
 import { formatLeader, formatMayFail } from "../views/supernodes.ts";
 import { capital } from "./capital.ts";
 import type { Command, Copy, Node, ShownFinding, Status } from "./model.ts";
@@ -33,6 +35,7 @@ export function statusOf(observations: Observations): Status {
     quorum: { n, w, r, name, sinceMs: sinceMs || null },
     spare: spareCopies(observations, live),
     partitions: { all: map.partitions.length, short: shortOf(map, live).length },
+    storage: shownStorage(observations),
     stored: status === undefined ? null : { files: status.files, sizeBytes: status.bytes },
     backedUpAtMs: status?.backedUpAtMs ?? null,
     findings: findings.map(shownFinding),
@@ -58,8 +61,19 @@ function shownSuperNodes({ status }: Observations): Status["superNodes"] {
   return { severity, leader: formatLeader(status), margin: `${up} of ${supernodes.length} up, ${formatMayFail(status)}` };
 }
 
-function spareCopies({ map }: Observations, live: ReadonlySet<NodeNumber>): Status["spare"] {
-  const { nodes, worst } = spareOf(map, live);
+function shownStorage({ map, status }: Observations): Status["storage"] {
+  const storage = status?.storage;
+  if (!storage) return map.storage ? { severity: "note", code: formatCode(map.storage), words: "no SuperNode answers" } : null;
+  const { unreadable, shardBytes, copyBytes, settled } = storage;
+  const [code, thin] = [formatCode(storage), thinStripes(storage)];
+  if (unreadable > 0) return { severity: "critical", code, words: `${formatMany(unreadable, "chunk")} with too few shards` };
+  if (thin > 0) return { severity: "warning", code, words: `${formatMany(thin, "chunk")} short of shards` };
+  const bytes = `${formatSize(shardBytes)} in shards, ${formatSize(copyBytes)} in copies`;
+  return { severity: "note", code, words: settled ? bytes : `${bytes}; ${formatStorageWork(storage)}` };
+}
+
+function spareCopies({ map, status }: Observations, live: ReadonlySet<NodeNumber>): Status["spare"] {
+  const { nodes, worst } = spareOf(map, live, status?.storage);
   const copies = (worst?.nodes ?? []).map((number): Copy => {
     const answers = live.has(number);
     return { node: nodeName(number), state: answers ? "current" : "unreachable", words: answers ? "answers" : "does not answer" };
@@ -73,6 +87,7 @@ function formatDeath(exposure: Exposure): string {
   const { mayLose, lost } = exposure;
   const stopping = stoppedBy(exposure);
   if (lost.length > 0) return `${formatMany(lost.length, "partition")} would have no copy left`;
+  if (exposure.fewShards.length > 0) return "large files would have too few shards";
   if (stopping > 0) return `${formatMany(stopping, "partition")} would stop`;
   return mayLose.length > 0 ? `${formatMany(mayLose.length, "partition")} may lose writes` : "nothing would stop";
 }

@@ -162,9 +162,13 @@ function sameNames({ files }: Observations): readonly DoctorFinding[] {
 }
 
 /** What the failure of `name` would cost in addition, in words; empty if nothing. */
-function formatExposure(observations: Observations, name: string, { unreadable, unwritable, mayLose, lost }: Outcome): string {
+function formatExposure(observations: Observations, name: string, outcome: Outcome): string {
+  const { unreadable, unwritable, mayLose, lost, fewShards } = outcome;
   const parts = [
     ...(lost.length > 0 ? [`the last copy of ${formatPartition(observations, lost)} would be lost`] : []),
+    ...(fewShards.length > 0
+      ? [`large files would lack shards in ${formatMany(fewShards.length, "partition")}, and be lost`]
+      : []),
     ...(mayLose.length > lost.length ? [`the latest writes to ${formatPartition(observations, mayLose)} could be lost`] : []),
     ...(unreadable.length > 0 ? [`${formatPartition(observations, unreadable)} could not be read`] : []),
     ...(unwritable.length > 0 ? [`${formatPartition(observations, unwritable)} could not be written`] : []),
@@ -185,7 +189,8 @@ function exposed(
   if (bad.length === 0) return [];
   const examples = bad.map(({ words }) => words);
   const full = fullOf(observations, live);
-  if (away.length === 0 && full.length === 0) {
+  const lacksShards = bad.some(({ exposure }) => exposure.fewShards.length > 0);
+  if (away.length === 0 && full.length === 0 && !lacksShards) {
     const { n, w, r } = observations.map.policy;
     if (w < n && r < n && observations.map.partitions.some(({ sets }) => sets.length > 1)) {
       const what = "some partitions are changing, and do not tolerate the loss of a DataNode meanwhile";
@@ -194,10 +199,11 @@ function exposed(
     const what = `this quorum (n=${n}, w=${w}, r=${r}) does not tolerate the loss of a DataNode, even when all of them are up`;
     return [finding("exposed", "note", what, { examples, fix: [shellCommand`qdfs quorum set majority,n=${Math.max(3, n)}`] })];
   }
-  const last = bad.some(({ exposure }) => exposure.lost.length > 0);
+  const last = lacksShards || bad.some(({ exposure }) => exposure.lost.length > 0);
   const fix = [
     ...startHints(observations, away),
     ...giveUpHints(observations, away),
+    ...(away.length === 0 && lacksShards ? [addition(observations.map)] : []),
     ...(full.length === 0 ? [] : roomHints(observations)),
   ];
   return [
@@ -233,7 +239,9 @@ function exposedHosts(observations: Observations, live: ReadonlySet<NodeNumber>)
 function noSpare({ map }: Observations): readonly DoctorFinding[] {
   const { n } = map.policy;
   const nodes = placeable(map).length;
-  if (nodes > n) return [];
-  const what = `there is no spare DataNode: with ${formatMany(nodes, "DataNode")} and ${formatCopies(n)} of each file, lost copies cannot be re-created elsewhere`;
+  const shards = map.storage ? map.storage.k + map.storage.m : 0;
+  if (nodes > Math.max(n, shards)) return [];
+  const parts = nodes > n ? `${shards} shards of each large chunk, lost shards` : `${formatCopies(n)} of each file, lost copies`;
+  const what = `there is no spare DataNode: with ${formatMany(nodes, "DataNode")} and ${parts} cannot be re-created elsewhere`;
   return [finding("no-spare", "note", what, { fix: [addition(map)] })];
 }

@@ -1,12 +1,14 @@
 /**
  * What would become unavailable or be lost if one more DataNode failed, or a machine with all its DataNodes. Pure arithmetic over
- * the replica sets.
+ * the replica sets and the holders of shards.
  *
  * A read needs R replicas of every set of a configuration, a write needs W (P10) that are not full. An acknowledged write may be
  * on only W replicas of the old set. So it may be lost once W of them are gone, and everything is lost once all of them are.
  */
+
 import type { NodeNumber } from "../base/ids.ts";
 import { configurationOf, replicasOf } from "../cluster/map.ts";
+import { shardHoldersOf, spareShardsOf } from "../cluster/storage.ts";
 import { reaches, readNeed, writeNeed } from "../register/quorum.ts";
 import type { ClusterMap, Configuration } from "../wire/messages.ts";
 
@@ -17,6 +19,8 @@ export interface Outcome {
   /** If the DataNodes that are down never return. `mayLose`: writes that only W replicas have; `lost`: everything. */
   readonly mayLose: readonly number[];
   readonly lost: readonly number[];
+  /** Their coded chunks, which belong to large files of all partitions, have fewer than k shards. */
+  readonly fewShards: readonly number[];
 }
 
 export interface Exposure extends Outcome {
@@ -46,6 +50,7 @@ export function outcomeOf(map: ClusterMap, live: ReadonlySet<NodeNumber>, among 
     unwritable: where((configuration) => !reaches(configuration, readNeed, live) || !reaches(configuration, writeNeed, writable)),
     mayLose: where((configuration) => isLost(configuration, live, configuration.sets[0]?.w ?? 1)),
     lost: where((configuration) => isLost(configuration, live, configuration.sets[0]?.nodes.length ?? 1)),
+    fewShards: among.filter((partition) => spareShardsOf(map, partition, live) < 0),
   };
 }
 
@@ -81,16 +86,23 @@ function additions(map: ClusterMap, live: ReadonlySet<NodeNumber>): (dying: read
     unwritable: known("unwritable"),
     mayLose: known("mayLose"),
     lost: known("lost"),
+    fewShards: known("fewShards"),
   };
   const held = new Map<NodeNumber, number[]>(map.nodes.map(({ number }) => [number, []]));
   map.partitions.forEach((configuration, partition) => {
-    for (const node of replicasOf(configuration)) held.get(node)?.push(partition);
+    for (const node of [...replicasOf(configuration), ...shardHoldersOf(map, partition)]) held.get(node)?.push(partition);
   });
   return (dying) => {
     const among = [...new Set(dying.flatMap((node) => held.get(node) ?? []))].sort((a, b) => a - b);
     const then = outcomeOf(map, new Set([...live].filter((node) => !dying.includes(node))), among);
     const added = (what: keyof Outcome) => then[what].filter((partition) => !before[what].has(partition));
-    return { unreadable: added("unreadable"), unwritable: added("unwritable"), mayLose: added("mayLose"), lost: added("lost") };
+    return {
+      unreadable: added("unreadable"),
+      unwritable: added("unwritable"),
+      mayLose: added("mayLose"),
+      lost: added("lost"),
+      fewShards: added("fewShards"),
+    };
   };
 }
 

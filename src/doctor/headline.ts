@@ -5,6 +5,7 @@ import { andList } from "../base/text.ts";
 import { formatCount, formatFiles, formatMany } from "../base/units.ts";
 import { alarmAbout } from "../cluster/alarm.ts";
 import { deadOf } from "../cluster/standing.ts";
+import { thinStripes } from "../cluster/storage.ts";
 import { isLeaderless, superNodeName } from "../cluster/supernodes.ts";
 import type { ClusterMap, StatusReply } from "../wire/messages.ts";
 import { awayIn, outcomeOf } from "./exposure.ts";
@@ -49,6 +50,10 @@ export function headline(
       sentence: `${shareOf(map, unwritable, status)} cannot be ${cannot}: ${[...causes, ...unreplaced].join(", and ")}.`,
     };
   }
+  if (status?.storage?.unreadable || files?.fewShards?.length) {
+    const sentence = `Some large files cannot be read: too few of their shards are within reach${why === "" ? "" : `; ${why}`}.`;
+    return { severity: "critical", short: "Shards missing", sentence };
+  }
   const broken = files?.thin.filter(({ copies }) => copies === 0).length ?? 0;
   if (broken > 0)
     return {
@@ -74,6 +79,8 @@ export function headline(
     const sentence = `${well}, but ${andList(down)} ${down.length === 1 ? "does" : "do"} not answer.`;
     return { severity: "warning", short: "SuperNode down", sentence };
   }
+  if (status.storage && thinStripes(status.storage) > 0)
+    return { severity: "warning", short: "Shards lost", sentence: `${well}, but some shards are not rebuilt yet.` };
   return { severity: "note", short: "All well", sentence: `${well}.` };
 }
 

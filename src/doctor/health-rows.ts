@@ -29,6 +29,7 @@ interface Cost {
   readonly unwritable: number;
   readonly mayLose: number;
   readonly lost: number;
+  readonly fewShards: number;
   readonly words: string;
 }
 
@@ -41,7 +42,7 @@ export interface HostRow {
   readonly ifItDied: Cost & { readonly unreadableFiles: number | null; readonly unwritableFiles: number | null };
 }
 
-const NOTHING = { unreadable: 0, unwritable: 0, mayLose: 0, lost: 0 };
+const NOTHING = { unreadable: 0, unwritable: 0, mayLose: 0, lost: 0, fewShards: 0 };
 
 export function healthRows(observations: Observations): readonly HealthRow[] {
   const byNode = new Map(exposures(observations.map, answering(observations)).map((exposure) => [exposure.node, exposure]));
@@ -99,14 +100,16 @@ function costOf(outcome: Outcome): Cost {
     unwritable: unwritable.length,
     mayLose: mayLose.length,
     lost: lost.length,
+    fewShards: outcome.fewShards.length,
     words: formatOutcome(outcome),
   };
 }
 
 /** Counts partitions. The findings give the details. */
-function formatOutcome({ unreadable, unwritable, mayLose, lost }: Outcome): string {
+function formatOutcome({ unreadable, unwritable, mayLose, lost, fewShards }: Outcome): string {
   const parts = [
     [lost, "lost"],
+    [fewShards, "with too few shards"],
     [unreadable, "unreadable"],
     [unwritable, "unwritable"],
     [mayLose, "may lose writes"],

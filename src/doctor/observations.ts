@@ -43,6 +43,8 @@ export interface FileObservations {
   readonly checked: number;
   readonly isAll: boolean;
   readonly thin: readonly ThinFile[];
+  /** Files with a chunk that has no copy, and fewer than k shards within reach. Undefined: none. */
+  readonly fewShards?: readonly Path[];
   /** Files that have the same name as a directory. */
   readonly sameNames: readonly Path[];
 }

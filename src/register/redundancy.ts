@@ -1,9 +1,11 @@
-/** How much the cluster can still lose, from the map alone. Pure. */
+/** How much the cluster can still lose, from the map and the counts of shards. Pure. */
+
 import type { NodeNumber } from "../base/ids.ts";
 import { replicasOf } from "../cluster/map.ts";
 import { distinctSets } from "../cluster/replica-sets.ts";
+import { fewestSpareShards } from "../cluster/storage.ts";
 import { upIn, writableIn } from "../cluster/up-nodes.ts";
-import type { ClusterMap, Configuration, ReplicaSet } from "../wire/messages.ts";
+import type { ClusterMap, Configuration, ReplicaSet, StorageStatus } from "../wire/messages.ts";
 import { reaches, readNeed, writeNeed } from "./quorum.ts";
 
 /** From the best to the worst. `short`: readable and writable, but a replica is away or full. */
@@ -43,8 +45,8 @@ export interface Spare {
   readonly worst: ReplicaSet | undefined;
 }
 
-/** `up`: the DataNodes that answer. */
-export function spareOf(map: ClusterMap, up: ReadonlySet<NodeNumber>): Spare {
+/** `up`: the DataNodes that answer. `storage`: what they report of shards, if that is known. */
+export function spareOf(map: ClusterMap, up: ReadonlySet<NodeNumber>, storage?: StorageStatus | null): Spare {
   const writable = new Set(map.nodes.flatMap(({ number, full }) => (full || !up.has(number) ? [] : [number])));
   let worst: ReplicaSet | undefined;
   let least = Number.POSITIVE_INFINITY;
@@ -55,10 +57,10 @@ export function spareOf(map: ClusterMap, up: ReadonlySet<NodeNumber>): Spare {
     worst = set;
     least = left;
   }
-  return { nodes: worst === undefined ? 0 : Math.max(0, least), worst };
+  return { nodes: worst === undefined ? 0 : Math.max(0, Math.min(least, fewestSpareShards(map, up, storage))), worst };
 }
 
 /** The same by the states in the map. */
-export function failuresTolerated(map: ClusterMap): number {
-  return spareOf(map, livingIn(map).up).nodes;
+export function failuresTolerated(map: ClusterMap, storage?: StorageStatus | null): number {
+  return spareOf(map, livingIn(map).up, storage).nodes;
 }

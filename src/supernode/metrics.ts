@@ -1,10 +1,12 @@
 /** The SuperNode's /metrics, in the Prometheus exposition format. */
+
 import { metric } from "../base/exposition.ts";
 import { nodeName } from "../base/ids.ts";
 import { isLeaderless, superNodeName } from "../cluster/supernodes.ts";
 import { failuresTolerated, PARTITION_STATES, partitionStates } from "../register/redundancy.ts";
 import type { AdaptiveStatus, NodeStatus, StatusReply } from "../wire/messages.ts";
 import { type ClusterMap, NodeState } from "../wire/messages.ts";
+import { storageGauges } from "./monitoring/storage-metrics.ts";
 
 /** Only the leader reports on the cluster. The others hear no heartbeats, and would raise each alert again. */
 export function gauges(status: StatusReply, map: ClusterMap, pendingFiles: number): string {
@@ -40,7 +42,9 @@ function leaderGauges(status: StatusReply, map: ClusterMap): string {
       "How many more SuperNodes may fail, whichever they are, while the cluster can still change.",
       [["", supernodesMayFail]],
     ),
-    metric("qdfs_cluster_ok", "1 when every replica of every partition is up and has room.", [["", state === "ok" ? 1 : 0]]),
+    metric("qdfs_cluster_ok", "1 when every replica of every partition is up and has room, and no shard is lost.", [
+      ["", state === "ok" ? 1 : 0],
+    ]),
     metric("qdfs_cluster_available", "1 when every file can be read and written.", [["", state === "unavailable" ? 0 : 1]]),
     metric(
       "qdfs_partitions",
@@ -50,7 +54,7 @@ function leaderGauges(status: StatusReply, map: ClusterMap): string {
     metric(
       "qdfs_node_failures_tolerated",
       "How many more DataNodes may fail, whichever they are, before some file cannot be read or written.",
-      [["", failuresTolerated(map)]],
+      [["", failuresTolerated(map, status.storage)]],
     ),
     metric("qdfs_rebalance_partitions", "Partitions that change their replicas or quorum now, or wait for it.", [
       [`{state="moving"}`, moving],
@@ -83,6 +87,7 @@ function leaderGauges(status: StatusReply, map: ClusterMap): string {
     metric("qdfs_quorum_n", "Replicas of each partition, by the policy.", [["", policy.n]]),
     metric("qdfs_quorum_w", "Write quorum of the policy.", [["", policy.w]]),
     metric("qdfs_quorum_r", "Read quorum of the policy.", [["", policy.r]]),
+    storageGauges(status),
     ...(adaptive === null ? [] : [adaptiveCounters(adaptive)]),
   ].join("");
 }

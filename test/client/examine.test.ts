@@ -92,7 +92,7 @@ describe("facts", () => {
     const other = await cluster.client("other");
     await cluster.until(other.setQuorum({ n: 3, w: 3, r: 1, name: "", dryRun: false }));
     cluster.runtime.advance(3_000);
-    expect(await cluster.until(client.chunkCopies(stat))).toBe(3);
+    expect(await cluster.until(client.chunkHealth(stat))).toEqual({ chunkCopies: 3, coded: [] });
   });
 
   test("files that have the name of a directory are found", async () => {

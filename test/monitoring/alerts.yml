@@ -12,6 +12,10 @@ tests:
       - { series: 'qdfs_cluster_ok{instance="s"}', values: "0x120" }
       - { series: 'qdfs_node_failures_tolerated{instance="other"}', values: "0x120" }
       - { series: 'qdfs_cluster_ok{instance="other"}', values: "1x120" }
+      - { series: 'qdfs_stripes{state="whole"}', values: "900x120" }
+      - { series: 'qdfs_stripes{state="short"}', values: "40x120" }
+      - { series: 'qdfs_stripes{state="last"}', values: "500-4x120" }
+      - { series: 'qdfs_stripes{state="unreadable"}', values: "7x120" }
       - { series: 'qdfs_unrepaired_copies{instance="a"}', values: "2x120" }
       - { series: 'qdfs_unrepaired_copies{instance="b"}', values: "2x30 0x90" }
       - { series: 'qdfs_alarms{instance="a",kind="disk-full"}', values: "1x120" }
@@ -46,6 +50,18 @@ tests:
             exp_annotations:
               summary: "If one more DataNode fails, some files cannot be read or written"
               description: "Run: qdfs doctor"
+      - alertname: QdfsStripesUnreadable
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: { severity: critical, state: unreadable }
+            exp_annotations:
+              summary: "Large files cannot be read: 7 chunks have too few shards within reach"
+              description: "Run: qdfs doctor"
+      - alertname: QdfsShardsNotRebuilt
+        eval_time: 70m
+        exp_alerts:
+          - exp_labels: { severity: warning, state: short }
+            exp_annotations: { summary: "40 chunks lack shards, which are not being rebuilt", description: "Run: qdfs storage" }
       - alertname: QdfsBadCopies
         eval_time: 61m
         exp_alerts:

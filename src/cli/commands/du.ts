@@ -17,7 +17,7 @@ export class DuCommand extends ClientCommand {
   static override usage = Command.Usage({
     details: `
       Counts the files under each DIR (default: /) and their bytes: once as users see them, and once as stored, with every
-      copy.
+      copy. With an erasure code, that is an estimate from the share of the whole cluster's chunks that are coded.
 
       --reclaimable also shows what will be deleted, and when: old versions and the trash. For /, it adds the chunks of
       unfinished uploads, and chunks that belong to no version. DataNodes count those two in the background, so the figures can
@@ -40,18 +40,24 @@ export class DuCommand extends ClientCommand {
   override async run(output: Output): Promise<Exit> {
     const typed = this.prefixes.length === 0 ? ["/"] : this.prefixes;
     const wanted = typedItems(typed, (text) => ({ path: parseDirectoryPath(text) }));
-    return await this.withClient(async (client) =>
-      inTurn(output, await expanded(client, wanted), ({ path }) => this.#count(client, output, path)),
-    );
+    return await this.withClient(async (client) => {
+      const share = await shareOnDisks(client);
+      return await inTurn(output, await expanded(client, wanted), ({ path }) => this.#count(client, output, path, share));
+    });
   }
 
-  async #count(client: Client, output: Output, path: Path): Promise<void> {
+  async #count(client: Client, output: Output, path: Path, share: number): Promise<void> {
     const usage = await client.usage(path, { reclaimable: this.reclaimable });
     const { files, sizeBytes, storedBytes, incomplete } = usage;
     sayIncomplete(output, { incomplete });
     if (files === 0 && !this.reclaimable) await refuseMissing(client, path);
-    const words = `${typedName(path)}  ${formatFiles(files)}  ${formatSize(sizeBytes)}  (${formatSize(storedBytes)} stored)`;
-    if (!this.reclaimable) return output.row({ path, files, sizeBytes, storedBytes }, words);
+    const diskBytes = Math.round(share * storedBytes);
+    const stored =
+      share === 1
+        ? `${formatSize(storedBytes)} stored`
+        : `about ${formatSize(diskBytes)} stored, ${formatSize(storedBytes)} as copies`;
+    const words = `${typedName(path)}  ${formatFiles(files)}  ${formatSize(sizeBytes)}  (${stored})`;
+    if (!this.reclaimable) return output.row({ path, files, sizeBytes, storedBytes, diskBytes }, words);
     const reclaimable = (usage.reclaimable ?? []).map(({ why, count, sizeBytes: bytes, when }) => ({
       why,
       count,
@@ -59,6 +65,15 @@ export class DuCommand extends ClientCommand {
       when,
     }));
     const text = `${words}\n\n${table(reclaimable, RECLAIMABLE_COLUMNS)}`;
-    output.row({ path, files, sizeBytes, storedBytes, reclaimable }, text);
+    output.row({ path, files, sizeBytes, storedBytes, diskBytes, reclaimable }, text);
   }
+}
+
+/** What the cluster's chunks take on disks, as a share of what they would take as copies. */
+async function shareOnDisks(client: Client): Promise<number> {
+  const { storage } = client.map.storage ? await client.status({ eventual: true }) : {};
+  if (!storage?.shardBytes) return 1;
+  const { copyBytes, shardBytes, codedBytes } = storage;
+  const asCopiesBytes = copyBytes + client.map.policy.n * codedBytes;
+  return asCopiesBytes === 0 ? 1 : (copyBytes + shardBytes) / asCopiesBytes;
 }

@@ -2,9 +2,10 @@ import { Command, Option } from "clipanion";
 import type { Exit } from "../../base/errors.ts";
 import { parseVersionedPath, typedName } from "../../base/path.ts";
 import { formatCopies, formatCount, formatMany, formatSize, formatTime, isoTime } from "../../base/units.ts";
+import { type ChunkHealth, shardsIn } from "../../client/admin/file-health.ts";
 import type { Client } from "../../client/connect.ts";
 import type { Stat } from "../../client/files/stat.ts";
-import { formatSafety } from "../../views/copies.ts";
+import { formatSafety, formatShards } from "../../views/copies.ts";
 import { Kind, type Version } from "../../wire/messages.ts";
 import { ClientCommand } from "../base-command.ts";
 import { consistencyFlag, parseConsistency } from "../flags/options.ts";
@@ -35,16 +36,21 @@ export class StatCommand extends ClientCommand {
         const stat = await onVersion(client, file, ({ path, version }) => client.stat(path, { version, consistency }));
         // An eventual read does not know which version is current, and earlier versions may have copies elsewhere.
         const isCurrent = stat.guarantee === "linearizable" && file.version === 0;
-        const chunkCopies = isCurrent ? ((await client.chunkCopies(stat)) ?? null) : undefined;
-        const safety = chunkCopies === undefined ? [] : [safetyOf(client, stat, chunkCopies)];
-        output.row({ ...rowOf(stat), chunkCopies }, formatStat(stat, safety));
+        const health = isCurrent ? await client.chunkHealth(stat) : undefined;
+        const safety = health === undefined ? [] : [safetyOf(client, stat, health)];
+        output.row(
+          { ...rowOf(stat), chunkCopies: health?.chunkCopies, shards: health && shardsIn(health) },
+          formatStat(stat, safety),
+        );
       });
     });
   }
 }
 
-function safetyOf({ map }: Client, { replicas }: Stat, chunkCopies: number | null): string {
-  const found = formatSafety({ copies: replicas, chunkCopies }, Math.max(map.policy.w, map.policy.r));
+function safetyOf({ map }: Client, { replicas }: Stat, health: ChunkHealth): string {
+  const [{ chunkCopies }, shards] = [health, shardsIn(health)];
+  const found = formatSafety({ copies: replicas, chunkCopies, shards }, Math.max(map.policy.w, map.policy.r));
+  if (shards !== null) return `${found}. ${formatShards(shards)}.`;
   return chunkCopies === null ? found : `${found}. Every part of its content has at least ${formatCopies(chunkCopies)}.`;
 }
 

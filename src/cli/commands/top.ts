@@ -51,7 +51,7 @@ async function look(client: Client): Promise<Top> {
     client.events({ limit: EVENTS_MAX }),
   ]);
   const map = await newestMap(client, status);
-  return topOf({ map, failuresTolerated: failuresTolerated(map), status, history, events, wallMs: Date.now() });
+  return topOf({ map, failuresTolerated: failuresTolerated(map, status.storage), status, history, events, wallMs: Date.now() });
 }
 
 /** Resolves when the user ends it. */

@@ -1,17 +1,26 @@
 /** `qdfs explain`: performs a get and says how it went, or says what a put would do and why. */
+
 import { QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName, type Path } from "../../base/ids.ts";
 import { andList } from "../../base/text.ts";
 import { formatDuration, formatMany, formatRoundSize } from "../../base/units.ts";
 import { nodeOf, partitionOf, replicasOf } from "../../cluster/map.ts";
 import { STATE_NAMES } from "../../cluster/state-names.ts";
+import { formatCode } from "../../cluster/storage.ts";
+import { STORAGE_LEVEL } from "../../cluster/storage-plan.ts";
+import { storeLevelOf } from "../../cluster/store-level.ts";
 import { HEDGE_MS, OPERATION_BUDGET_MS } from "../../limits.ts";
 import { ABSENT } from "../../register/ballot.ts";
 import { chunkCountOf } from "../../wire/extents.ts";
-import type { Configuration } from "../../wire/messages.ts";
+import { type ClusterMap, type Configuration, NodeState, type Version } from "../../wire/messages.ts";
+import { NO_HOLDER } from "../../wire/stripe.ts";
 import { type HeadRead, type ReadPorts, readStrong, versionIn } from "../files/read.ts";
 import { type ReplicaStat, replicaStat } from "../files/stat.ts";
 import { whereKept } from "../files/versions.ts";
+import { type CodedChunk, chunkHealth } from "./file-health.ts";
+
+/** The most chunks whose shards are listed. */
+const STRIPES_SHOWN_MAX = 8;
 
 /** What `explain` reports about one replica of a file. */
 export interface ExplainedReplica {
@@ -89,6 +98,8 @@ async function explainRegister(ports: ReadPorts, operation: "get" | "put", path:
   const current = read?.head?.ballot ?? ABSENT;
   const probed = await Promise.all(numbers.map((node) => explainedReplica(ports, path, configuration, node, current)));
   const replicas = read === undefined ? probed : probed.map((replica) => ({ ...replica, ...answerOf(replica, read.answers) }));
+  const coded =
+    read?.version && storeLevelOf(holder.map) >= STORAGE_LEVEL ? (await chunkHealth(ports, path, read.version)).coded : [];
   const order = operation === "get" ? router.readOrder(numbers) : router.writeOrder(numbers);
   const { n, w, r } = holder.map.policy;
   return {
@@ -101,7 +112,10 @@ async function explainRegister(ports: ReadPorts, operation: "get" | "put", path:
     mapVersion: holder.map.version,
     replicas,
     order: order.map(nodeName),
-    steps: read === undefined ? writeSteps(ports, configuration, order) : readSteps(partition, replicas, read.told),
+    steps:
+      read === undefined
+        ? writeSteps(ports, configuration, order)
+        : readSteps(partition, replicas, read.told, shardSteps(holder.map, coded)),
     read: read?.told,
     failure: read?.failure,
   };
@@ -110,6 +124,7 @@ async function explainRegister(ports: ReadPorts, operation: "get" | "put", path:
 interface PerformedRead {
   readonly answers: ReadonlyMap<string, Answered>;
   readonly head?: HeadRead;
+  readonly version?: Version;
   readonly told?: Explanation["read"];
   readonly failure?: QdfsError;
 }
@@ -133,7 +148,7 @@ async function explainedRead(ports: ReadPorts, path: Path, number: number): Prom
       settled: head.settled,
       elapsedMs: clock.monotonicMs() - startedMs,
     };
-    return { answers, head, told };
+    return { answers, head, version, told };
   } catch (error) {
     if (!(error instanceof QdfsError) || error.details.archived === true) throw error;
     return { answers, head, failure: error };
@@ -171,7 +186,12 @@ async function explainedReplica(
   };
 }
 
-function readSteps(partition: number, replicas: readonly ExplainedReplica[], read: Explanation["read"]): readonly string[] {
+function readSteps(
+  partition: number,
+  replicas: readonly ExplainedReplica[],
+  read: Explanation["read"],
+  shards: readonly string[],
+): readonly string[] {
   const where = `The path belongs to partition ${partition}. Its copies are on ${andList(replicas.map(({ node }) => node))}.`;
   if (read === undefined) return [where];
   const { answeredBy, settled, chunks } = read;
@@ -188,9 +208,27 @@ function readSteps(partition: number, replicas: readonly ExplainedReplica[], rea
     "So the read is linearizable: it shows every change that was acknowledged before it began.",
     chunks === 0
       ? `The content came with the answer of ${answeredBy}.`
-      : `The content is in ${formatMany(chunks, "chunk")}. Each comes from its own replicas, and is verified.`,
+      : `The content is in ${formatMany(chunks, "chunk")}. Each comes from its own ${shards.length === 0 ? "replicas" : "replicas or shards"}, and is verified.`,
+    ...shards,
     eventualStep(replicas),
   ];
+}
+
+/** The holder of each shard, data shards first. The chunks with the fewest shards come first. */
+function shardSteps(map: ClusterMap, coded: readonly CodedChunk[]): readonly string[] {
+  const formatHolder = (node: NodeNumber): string => {
+    const { state } = nodeOf(map, node);
+    return node === NO_HOLDER ? "(lost)" : `${nodeName(node)}${state === NodeState.UP ? "" : ` (${STATE_NAMES[state]})`}`;
+  };
+  const steps = coded.slice(0, STRIPES_SHOWN_MAX).map(({ position, stripe, shards, copies }) => {
+    const short = shards === stripe.k + stripe.m ? "" : ` ${shards} are within reach, and ${stripe.k} are needed.`;
+    const kept = copies.length === 0 ? "" : ` A copy is still on ${andList(copies.map(nodeName))}.`;
+    return `Chunk ${position} is in ${formatCode(stripe)} shards, on ${andList(stripe.holders.map(formatHolder))}.${short}${kept}`;
+  });
+  const more = coded.length - steps.length;
+  return more === 0
+    ? steps
+    : [...steps, `There ${more === 1 ? "is" : "are"} ${formatMany(more, "more coded chunk")}, with no fewer shards.`];
 }
 
 /** How old the answer to a weaker read could be. */
@@ -204,12 +242,16 @@ function eventualStep(replicas: readonly ExplainedReplica[]): string {
 
 function writeSteps({ holder }: ReadPorts, configuration: Configuration, order: readonly NodeNumber[]): readonly string[] {
   const { inlineLimitBytes, chunkSizeBytes } = holder.map.policy;
+  const { storage } = holder.map;
   const [first, second] = order;
   const [home] = replicasOf(configuration);
   const why = first === home ? "the home" : `the home ${nodeName(home ?? 0)} is not up`;
   const phases = configuration.sets.map(({ nodes, r, w }) => `${r} promises and ${w} accepts of ${nodes.length}`).join(" and ");
   const steps = [
     `Content over ${formatRoundSize(inlineLimitBytes)} is stored first, in chunks of ${formatRoundSize(chunkSizeBytes)}, each on W replicas of its own partition.`,
+    ...(storage
+      ? [`After the put, the replicas cut large chunks into ${formatCode(storage)} shards, and drop their copies.`]
+      : []),
     `The change goes to ${nodeName(first ?? 0)} (${why}), which needs ${phases}. An accept counts once it is on stable storage.`,
   ];
   if (second === undefined) return steps;

@@ -3,25 +3,32 @@
  * chunks included. A file that looks bad is checked again a moment later, because a replica may just not have heard of the latest
  * write. Writes nothing.
  */
+
 import { backoffMs } from "../../base/backoff.ts";
 import { codeOf } from "../../base/errors.ts";
-import type { NodeNumber, Path } from "../../base/ids.ts";
+import type { ChunkId, NodeNumber, Path } from "../../base/ids.ts";
+import { several } from "../../base/parallel.ts";
 import { isMarker, markerOf } from "../../base/register-name.ts";
 import { sleep } from "../../base/sleep.ts";
 import { replicasOf } from "../../cluster/map.ts";
+import { STORAGE_LEVEL } from "../../cluster/storage-plan.ts";
+import { storeLevelOf } from "../../cluster/store-level.ts";
+import { upIn } from "../../cluster/up-nodes.ts";
 import type { FileObservations, ThinFile } from "../../doctor/observations.ts";
-import { QUORUM_PATIENCE_MS, RETRY_BASE_MS, RETRY_MAX_MS } from "../../limits.ts";
+import { QUORUM_PATIENCE_MS, RETRY_BASE_MS, RETRY_MAX_MS, SHARDS_ASKED_MAX } from "../../limits.ts";
 import { compareBallots, isAbsent, sameBallot } from "../../register/ballot.ts";
 import { confirmsOf } from "../../register/holdings.ts";
 import { decodeHeld } from "../../register/reader.ts";
-
-import { chunkId } from "../../wire/extents.ts";
-import { type Held, type Version, Want } from "../../wire/messages.ts";
+import { chunkId, chunksOf } from "../../wire/extents.ts";
+import { type Confirm, type Held, type Stripe, type Version, Want } from "../../wire/messages.ts";
+import { isValidStripe } from "../../wire/stripe.ts";
 import type { Listing } from "../files/listing.ts";
 import type { ReadPorts } from "../files/read.ts";
 
 /** Files whose replicas are compared at a time. */
 const DOCTOR_FILES_IN_FLIGHT = 256;
+/** Requests about the chunks of one file at a time. */
+const CONFIRMS_IN_FLIGHT = 64;
 /** A replica that is behind is checked again after this long, because the write may still have been on its way. */
 export const DOCTOR_LOOK_AGAIN_MS = 1_500;
 /** A replica that does not get the new map in this many rounds counts as silent. */
@@ -54,8 +61,8 @@ export async function fileHealth(
     if (!isMarker(path)) open = [...open, path];
     while (running.size >= DOCTOR_FILES_IN_FLIGHT) await Promise.race(running);
     const run: Promise<void> = look(ports, path, live)
-      .then((thin) => {
-        if (thin !== undefined) suspects.push(path);
+      .then((found) => {
+        if (found !== undefined) suspects.push(path);
       })
       .finally(() => running.delete(run));
     running.add(run);
@@ -63,15 +70,17 @@ export async function fileHealth(
   await Promise.all(running);
   if (suspects.length > 0) await sleep(ports.runtime.timers, DOCTOR_LOOK_AGAIN_MS);
   const thin: ThinFile[] = [];
+  const fewShards: Path[] = [];
   for (const path of suspects.sort()) {
     const again = await look(ports, path, live);
-    if (again !== undefined) thin.push(again);
+    if (again === "few shards") fewShards.push(path);
+    else if (again !== undefined) thin.push(again);
   }
-  return { checked, isAll: isAll && listing.incomplete === "", thin, sameNames };
+  return { checked, isAll: isAll && listing.incomplete === "", thin, sameNames, ...(fewShards.length > 0 && { fewShards }) };
 }
 
 /** Undefined if every replica that answers holds all of the file's current version. */
-async function look(ports: ReadPorts, path: Path, live: ReadonlySet<NodeNumber>): Promise<ThinFile | undefined> {
+async function look(ports: ReadPorts, path: Path, live: ReadonlySet<NodeNumber>): Promise<ThinFile | "few shards" | undefined> {
   const { held, n } = await headsOf(ports, path, live);
   const readable = [...held.values()].filter((one) => currentOf(one) !== undefined);
   const [highest] = readable.toSorted((a, b) => compareBallots(b.ballot, a.ballot));
@@ -87,9 +96,11 @@ async function look(ports: ReadPorts, path: Path, live: ReadonlySet<NodeNumber>)
   }
   // Chunks are in other partitions than the head, so they have their own copies.
   const chunks = await storesOf(ports, path, current, live);
+  if (codedChunks(current, chunks, live).some(({ shards, stripe, copies }) => copies.length === 0 && shards < stripe.k))
+    return "few shards";
   const copies = Math.min(held.size - lacking.size, fewestCopies(chunks));
   for (const node of new Set(chunks.flatMap((stores) => stores.lacking))) {
-    const count = (answer: keyof Stores): number => chunks.filter((stores) => stores[answer].includes(node)).length;
+    const count = (answer: "holding" | "lacking"): number => chunks.filter((stores) => stores[answer].includes(node)).length;
     const all = count("lacking") + count("holding");
     if (!lacking.has(node)) lacking.set(node, all === 1 ? "its chunk" : `${count("lacking")} of its ${all} chunks`);
   }
@@ -128,7 +139,11 @@ function currentOf({ ballot, head }: Held): Version | undefined {
 
 /** What the stores of a chunk say about it. */
 interface Stores {
+  readonly chunk: ChunkId;
+  /** They have a copy, or a stripe. */
   readonly holding: NodeNumber[];
+  /** Of these, the ones that have only a stripe. */
+  readonly stripes: Map<NodeNumber, Stripe>;
   readonly lacking: NodeNumber[];
   readonly silent: NodeNumber[];
 }
@@ -137,21 +152,60 @@ interface Stores {
 async function storesOf(ports: ReadPorts, path: Path, version: Version, live?: ReadonlySet<NodeNumber>): Promise<Stores[]> {
   return await withNewestMap(ports, async (answerOf) => {
     const chunks = new Map<string, Stores>();
-    await Promise.all(
-      confirmsOf(ports.holder.map, path, version).map(async ({ node, confirm }) => {
-        const isAsked = live?.has(node) ?? true;
-        const answer = isAsked ? await answerOf(ports.peers.session(node).call(0, { confirm }, QUORUM_PATIENCE_MS)) : undefined;
-        const missing = answer?.confirmed ? new Set(answer.confirmed.missing) : undefined;
-        for (const index of confirm.indexes) {
-          const chunk = chunkId(confirm.upload, index);
-          const stores = chunks.get(chunk) ?? { holding: [], lacking: [], silent: [] };
-          chunks.set(chunk, stores);
-          stores[missing === undefined ? "silent" : missing.has(index) ? "lacking" : "holding"].push(node);
-        }
-      }),
+    const { map } = ports.holder;
+    const asked = confirmsOf(map, path, version).flatMap(({ node, confirm }) =>
+      (storeLevelOf(map) < STORAGE_LEVEL ? [confirm] : withStripes(confirm)).map((part) => ({ node, confirm: part })),
     );
+    await several(asked, CONFIRMS_IN_FLIGHT, async ({ node, confirm }) => {
+      const isAsked = live?.has(node) ?? true;
+      const answer = isAsked ? await answerOf(ports.peers.session(node).call(0, { confirm }, QUORUM_PATIENCE_MS)) : undefined;
+      const missing = answer?.confirmed ? new Set(answer.confirmed.missing) : undefined;
+      for (const index of confirm.indexes) {
+        const chunk = chunkId(confirm.upload, index);
+        const stores = chunks.get(chunk) ?? { chunk, stripes: new Map(), holding: [], lacking: [], silent: [] };
+        chunks.set(chunk, stores);
+        stores[missing === undefined ? "silent" : missing.has(index) ? "lacking" : "holding"].push(node);
+      }
+      for (const { index, stripe, hasCopy } of answer?.confirmed?.stripes ?? [])
+        if (!hasCopy && isValidStripe(stripe)) chunks.get(chunkId(confirm.upload, index))?.stripes.set(node, stripe);
+    });
     return [...chunks.values()];
   });
+}
+
+/** The same request in parts that are small enough to ask for stripes, too. */
+function withStripes(confirm: Confirm): readonly Confirm[] {
+  return Array.from({ length: Math.ceil(confirm.indexes.length / SHARDS_ASKED_MAX) }, (_, part) => {
+    const slice = (all: readonly number[]) => all.slice(part * SHARDS_ASKED_MAX, (part + 1) * SHARDS_ASKED_MAX);
+    return { ...confirm, indexes: slice(confirm.indexes), configurations: slice(confirm.configurations), stripes: true };
+  });
+}
+
+/** A chunk of which some replica has only the stripe. */
+export interface CodedChunk {
+  /** Its position in the file, from 1. */
+  readonly position: number;
+  /** The most complete one that a replica has. */
+  readonly stripe: Stripe;
+  /** Its shards at holders that are up. */
+  readonly shards: number;
+  /** The replicas that still have a copy. */
+  readonly copies: readonly NodeNumber[];
+}
+
+/** Those with the fewest shards first. */
+function codedChunks(version: Version, chunks: readonly Stores[], live: ReadonlySet<NodeNumber>): readonly CodedChunk[] {
+  const coded = new Map(chunks.flatMap((stores) => (stores.stripes.size === 0 ? [] : [[stores.chunk, stores]])));
+  if (coded.size === 0) return [];
+  const found = [...chunksOf(version)].flatMap(({ chunk }, at) => {
+    const { stripes = new Map<NodeNumber, Stripe>(), holding = [] } = coded.get(chunk) ?? {};
+    return [...stripes.values()]
+      .map((stripe) => ({ stripe, shards: stripe.holders.filter((node) => live.has(node)).length }))
+      .sort((a, b) => b.shards - a.shards)
+      .slice(0, 1)
+      .map((best) => ({ ...best, position: at + 1, copies: holding.filter((node) => !stripes.has(node)) }));
+  });
+  return found.sort((a, b) => a.shards - a.stripe.k - (b.shards - b.stripe.k));
 }
 
 /** Infinity if there are no chunks. */
@@ -159,10 +213,25 @@ function fewestCopies(chunks: readonly Stores[]): number {
   return chunks.reduce((fewest, { holding }) => Math.min(fewest, holding.length), Number.POSITIVE_INFINITY);
 }
 
-/** How many copies of its content a version has now: those of the chunk with the fewest. Undefined: it has no chunks. */
-export async function chunkCopies(ports: ReadPorts, path: Path, version: Version): Promise<number | undefined> {
+export interface ChunkHealth {
+  /** The replicas that have a copy or a stripe, of the chunk with the fewest. Null: the version has no chunks. */
+  readonly chunkCopies: number | null;
+  readonly coded: readonly CodedChunk[];
+}
+
+/** How the content of a version is stored now. */
+export async function chunkHealth(ports: ReadPorts, path: Path, version: Version): Promise<ChunkHealth> {
   const chunks = await storesOf(ports, path, version);
-  return chunks.length === 0 ? undefined : fewestCopies(chunks);
+  return {
+    chunkCopies: chunks.length === 0 ? null : fewestCopies(chunks),
+    coded: codedChunks(version, chunks, upIn(ports.holder.map)),
+  };
+}
+
+/** How many chunks are coded, and the shards of the one with the fewest to spare. Null: none is coded. */
+export function shardsIn({ coded }: ChunkHealth) {
+  const [worst] = coded;
+  return worst === undefined ? null : { chunks: coded.length, k: worst.stripe.k, m: worst.stripe.m, fewest: worst.shards };
 }
 
 /** The answer to a call. Undefined if the node is silent or refuses. */

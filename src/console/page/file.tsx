@@ -1,7 +1,7 @@
 /** One file: its beginning, its copies, its versions, and what can be done with it. */
 import { useEffect, useState } from "preact/hooks";
 import { formatCopies, formatMany, formatSize } from "../../base/units.ts";
-import { formatSafety } from "../../views/copies.ts";
+import { formatSafety, formatShards } from "../../views/copies.ts";
 import { type CopiesByPath, type FileCopies, type FileVersion, PREVIEW_BYTES_MAX } from "../model.ts";
 import { Mark } from "./parts.tsx";
 import { nameOf, routeOf } from "./routes.ts";
@@ -120,8 +120,11 @@ function CopyList({ found, need, path }: CopyListProps) {
         <a href={routeOf("explain", path)}>Explain a read of it</a>
         {found.chunkCopies !== null && (
           <p class="soft">
-            Its content is spread over all nodes. Every part of it has at least {formatCopies(found.chunkCopies)}. These nodes
-            know its versions:
+            Its content is spread over all nodes.{" "}
+            {found.shards === null
+              ? `Every part of it has at least ${formatCopies(found.chunkCopies)}`
+              : formatShards(found.shards)}
+            . These nodes know its versions:
           </p>
         )}
       </div>

@@ -54,7 +54,7 @@ export function Overview({ status }: { readonly status: Status }) {
 }
 
 function Summary({ status }: { readonly status: Status }) {
-  const { headline, spare, partitions, quorum, superNodes, stored, backedUpAtMs } = status;
+  const { headline, spare, partitions, quorum, superNodes, storage, stored, backedUpAtMs } = status;
   const { n } = quorum;
   return (
     <dl class="facts">
@@ -63,17 +63,30 @@ function Summary({ status }: { readonly status: Status }) {
           <dt>Can lose</dt>
           <dd class={spare.nodes === 0 && headline.severity !== "note" ? headline.severity : ""}>
             {spare.nodes === 0 ? "no more nodes" : formatMany(spare.nodes, "node")} <Copies {...spare} />
-            <small>{spare.nodes === 0 ? "some files have no copy to spare" : "every file has copies to spare"}</small>
+            <small>
+              {spare.nodes === 0
+                ? `some files have no ${storage === null ? "copy" : "copy or shard"} to spare`
+                : `every file has ${storage === null ? "copies" : "copies or shards"} to spare`}
+            </small>
           </dd>
         </div>
       )}
       <div>
         <dt>Copies</dt>
         <dd>
-          {formatCount(n)} of each file
+          {formatCount(n)} of each {storage === null ? "file" : "small file"}
           <small>{formatShortPartitions(partitions)}</small>
         </dd>
       </div>
+      {storage !== null && (
+        <div>
+          <dt>Large files</dt>
+          <dd class={storage.severity === "note" ? "" : storage.severity}>
+            as {storage.code}
+            <small>{storage.words}</small>
+          </dd>
+        </div>
+      )}
       {superNodes !== null && (
         <div>
           <dt>SuperNodes</dt>
