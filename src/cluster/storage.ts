@@ -2,7 +2,9 @@
  * Reads from a map how chunks should be stored: as copies, or with an erasure code. This is a wish. Where shards really are, only
  * the stripes at the replicas say (P40). Pure.
  */
+
 import type { NodeNumber } from "../base/ids.ts";
+import { formatMany, formatSize } from "../base/units.ts";
 import { KIB, LOW_SPACE_BYTES } from "../limits.ts";
 import type { ClusterMap, StorageStatus, Stripe } from "../wire/messages.ts";
 import { NO_HOLDER } from "../wire/stripe.ts";
@@ -11,6 +13,10 @@ export type Code = Pick<Stripe, "k" | "m">;
 
 /** How long a replica keeps its copy beside a complete stripe, unless the operator says otherwise (P41). */
 export const DROP_COPIES_AFTER_MS = 3_600_000;
+
+/** What follows from P40 and P42, for operators. */
+export const DOWN_NODE_LIMIT =
+  "while a DataNode is down, shards of deleted files stay on the disks and new files stay copies, until it returns or is replaced";
 
 /** Smaller shards cost more requests and flushes than they save bytes. */
 const SHARD_BYTES_MIN = 128 * KIB;
@@ -74,4 +80,16 @@ export function formatCode(code: Code | null | undefined): string {
 /** The free space that a disk keeps while it goes back to copies. */
 export function roomToKeepBytes(usedBytes: number): number {
   return Math.max(LOW_SPACE_BYTES, Math.ceil(usedBytes / 10));
+}
+
+/** What is left to do. */
+export function formatStorageWork({ waitingBytes, restoringBytes, moving, current, waitsFor }: StorageStatus): string {
+  const work = [
+    ...(restoringBytes > 0 ? [`${formatSize(restoringBytes)} to become copies again`] : []),
+    ...(waitingBytes > 0 ? [`${formatSize(waitingBytes)} to be coded, or to lose their copies`] : []),
+    ...(moving > 0 ? [`shards of ${formatMany(moving, "chunk")} to be moved or rebuilt`] : []),
+  ];
+  if (work.length > 0) return work.join("; ");
+  if (waitsFor.length > 0) return "nothing can be done now";
+  return current ? "the DataNodes are finishing" : "the DataNodes are counting";
 }

@@ -4,17 +4,16 @@ import { shellCommand } from "../base/shell.ts";
 import { formatMany, formatSize } from "../base/units.ts";
 import { whyCodeDoesNotFit } from "../cluster/domains.ts";
 import { isGone } from "../cluster/standing.ts";
-import { formatCode, thinStripes, waitingPlaces } from "../cluster/storage.ts";
+import { DOWN_NODE_LIMIT, formatCode, formatStorageWork, thinStripes, waitingPlaces } from "../cluster/storage.ts";
 import { fittingCode } from "../cluster/storage-plan.ts";
-import { GIB } from "../limits.ts";
-import { DOWN_NODE_LIMIT, formatStorageWork } from "../views/storage.ts";
+import { MIB } from "../limits.ts";
 import { awayIn } from "./exposure.ts";
 import { addition, type DoctorFinding, finding, nodeList } from "./finding.ts";
 import { answering, type Observations } from "./observations.ts";
 import { giveUpHints, startHints } from "./servers.ts";
 
 /** A cluster with fewer bytes is not told that a code would fit. */
-const WORTH_CODING_BYTES = 10 * GIB;
+const WORTH_CODING_BYTES = 10 * 1024 * MIB;
 
 export function shardFindings(observations: Observations): readonly DoctorFinding[] {
   return [unreadable, thin, emptyPlaces, keptShards, changing, codeFits].flatMap((look) => look(observations));
@@ -60,10 +59,7 @@ function emptyPlaces({ map }: Observations): readonly DoctorFinding[] {
     finding("places-wait", "warning", what, {
       count,
       examples: [whyCodeDoesNotFit(map, map.storage) ?? []].flat(),
-      fix: [
-        addition(map, "on a machine that has few"),
-        shellCommand`qdfs storage set ${other} --dry-run` + "   # or store less widely",
-      ],
+      fix: [addition(map, "on a machine that has few"), shellCommand`qdfs storage set ${other} --dry-run`],
     }),
   ];
 }

@@ -2,12 +2,8 @@
 import { nodeName } from "../base/ids.ts";
 import { andList } from "../base/text.ts";
 import { formatCopies, formatCount, formatDuration, formatMany, formatSize } from "../base/units.ts";
-import { DROP_COPIES_AFTER_MS, formatCode, thinStripes } from "../cluster/storage.ts";
+import { DOWN_NODE_LIMIT, DROP_COPIES_AFTER_MS, formatCode, formatStorageWork, thinStripes } from "../cluster/storage.ts";
 import type { SetStorageReply, StorageScheme, StorageStatus } from "../wire/messages.ts";
-
-/** P42. */
-export const DOWN_NODE_LIMIT =
-  "while a DataNode is down, the shards of deleted files stay on the disks and new files stay copies, until it returns or is replaced";
 
 export function schemeRow(scheme: StorageScheme): object {
   return { code: formatCode(scheme), ...scheme, dropCopiesAfterMs: scheme.k === 0 ? null : scheme.dropCopiesAfterMs };
@@ -73,15 +69,4 @@ export function formatStorageStatus(storage: StorageStatus | null | undefined): 
       ? []
       : [`  shards cannot be deleted without an answer from ${andList(collectingWaitsFor.map(nodeName))}`]),
   ];
-}
-
-export function formatStorageWork({ waitingBytes, restoringBytes, moving, current, waitsFor }: StorageStatus): string {
-  const work = [
-    ...(restoringBytes > 0 ? [`${formatSize(restoringBytes)} to become copies again`] : []),
-    ...(waitingBytes > 0 ? [`${formatSize(waitingBytes)} to be coded, or to lose their copies`] : []),
-    ...(moving > 0 ? [`shards of ${formatMany(moving, "chunk")} to be moved or rebuilt`] : []),
-  ];
-  if (work.length > 0) return work.join("; ");
-  if (waitsFor.length > 0) return "nothing can be done now";
-  return current ? "the DataNodes are finishing" : "the DataNodes are counting";
 }

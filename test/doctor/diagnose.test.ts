@@ -36,15 +36,17 @@ describe("what a further death would cost", () => {
   test("with one node down, costs exactly the partitions that the two nodes share", () => {
     const map = mapOf({ nodes: 5 }); // partition p is on p+1, p+2, p+3
     const [first] = exposures(map, live(1, 2, 3, 4));
-    expect(first).toEqual({ node: 1, unreadable: [3, 4], unwritable: [3, 4], mayLose: [3, 4], lost: [] });
+    expect(first).toEqual({ node: 1, unreadable: [3, 4], unwritable: [3, 4], mayLose: [3, 4], lost: [], fewShards: [] });
     const fourth = exposures(map, live(1, 2, 3, 4))[3];
     expect(fourth?.unwritable).toEqual([2, 3]);
   });
 
   test("does not count what is already lost", () => {
     const map = mapOf({ nodes: 3 });
-    expect(outcomeOf(map, live(1))).toMatchObject({ unreadable: [0, 1, 2], lost: [] });
-    expect(exposures(map, live(1))).toEqual([{ node: 1, unreadable: [], unwritable: [], mayLose: [], lost: [0, 1, 2] }]);
+    expect(outcomeOf(map, live(1))).toMatchObject({ unreadable: [0, 1, 2], lost: [], fewShards: [] });
+    expect(exposures(map, live(1))).toEqual([
+      { node: 1, unreadable: [], unwritable: [], mayLose: [], lost: [0, 1, 2], fewShards: [] },
+    ]);
   });
 
   test("in a joint configuration both sets need quorums, and the old set holds the data", () => {

@@ -5,7 +5,6 @@ import { upIn } from "../../src/cluster/up-nodes.ts";
 import { statusOf } from "../../src/console/status.ts";
 import { diagnose } from "../../src/doctor/diagnose.ts";
 import { headline } from "../../src/doctor/headline.ts";
-import { GIB } from "../../src/limits.ts";
 import { failuresTolerated } from "../../src/register/redundancy.ts";
 import { storageGauges } from "../../src/supernode/monitoring/storage-metrics.ts";
 import type { StorageStatus } from "../../src/wire/messages.ts";
@@ -68,7 +67,7 @@ test("places that wait are a warning that says why", () => {
 });
 
 test("a code is suggested if it fits, and there is much to save", () => {
-  const large = { status: { bytes: 100 * GIB } };
+  const large = { status: { bytes: 100 * 2 ** 30 } };
   expect(found(observationsOf({ nodes: 6, ...large }), "code-fits")?.what).toMatch(/4\+2 .* 150(\.0)? GiB/);
   expect(found(observationsOf({ nodes: 3, ...large }), "code-fits")).toBeUndefined();
   expect(found(observationsOf({ nodes: 6 }), "code-fits")).toBeUndefined();

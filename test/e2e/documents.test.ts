@@ -84,6 +84,14 @@ test.if(LONG)("docs/operating.md works for an operator, from the first server to
   expect(manual.left).toEqual([]);
 });
 
+test.if(LONG)("docs/erasure-coding.md starts a cluster with a code, and changes it", async () => {
+  await using guide = await TypedDocument.open("docs/erasure-coding.md");
+  await guide.type("up");
+  expect(await guide.run("head -c 2000000 /dev/urandom | qdfs put - /a; qdfs storage")).toContain("4+2: large files take 1.5");
+  expect(await guide.type("set")).toMatch(/then +2\+2: large files take 2 times.*everything is stored as copies/s);
+  expect(guide.left).toEqual([]);
+});
+
 test.if(LONG)("docs/tracing.md leads an operator to a log in JSON and to a trace", async () => {
   using collector = new Collector();
   const own = { "http://127.0.0.1:4318": collector.url };

@@ -162,7 +162,7 @@ async function storesOf(ports: ReadPorts, path: Path, version: Version, live?: R
       const missing = answer?.confirmed ? new Set(answer.confirmed.missing) : undefined;
       for (const index of confirm.indexes) {
         const chunk = chunkId(confirm.upload, index);
-        const stores = chunks.get(chunk) ?? { chunk, stripes: new Map(), holding: [], lacking: [], silent: [] };
+        const stores: Stores = chunks.get(chunk) ?? { chunk, stripes: new Map(), holding: [], lacking: [], silent: [] };
         chunks.set(chunk, stores);
         stores[missing === undefined ? "silent" : missing.has(index) ? "lacking" : "holding"].push(node);
       }

@@ -168,9 +168,11 @@ function Entries({ entries, chosen, need }: EntriesProps) {
   );
 }
 
-function CountedCopies({ found, need }: { readonly found: FileCopies | undefined; readonly need: number }) {
+function CountedCopies({ found, need: copiesNeeded }: { readonly found: FileCopies | undefined; readonly need: number }) {
   if (found === undefined) return null;
   const copies = worstCopies(found);
+  const { shards } = found;
+  const need = shards !== null && shards.fewest < shards.k + shards.m ? shards.k : copiesNeeded;
   const current = copies.filter(({ state }) => state === "current").length;
   return (
     <span class="state">

@@ -110,8 +110,13 @@ export function Copies({ copies, need }: { readonly copies: readonly Copy[]; rea
   );
 }
 
-/** The copies of the file, or of its content if that has fewer. */
-export function worstCopies({ copies, chunkCopies }: FileCopies): readonly Copy[] {
+/** The copies of the file, or of its content if that has fewer, or its shards if some are away. */
+export function worstCopies({ copies, chunkCopies, shards }: FileCopies): readonly Copy[] {
+  if (shards !== null && shards.fewest < shards.k + shards.m)
+    return Array.from({ length: shards.k + shards.m }, (_, index): Copy => {
+      const isThere = index < shards.fewest;
+      return { node: `shard ${index + 1}`, state: isThere ? "current" : "unreachable", words: isThere ? "is there" : "is away" };
+    });
   if (chunkCopies === null || chunkCopies >= copies.filter(({ state }) => state === "current").length) return copies;
   return copies.map((_, index): Copy => {
     const isThere = index < chunkCopies;
