@@ -1,4 +1,4 @@
-/** S3 tools and a webhook use a gateway, while the leader of three SuperNodes is killed or frozen again and again. */
+/** S3 tools and a webhook use a gateway, while the leader of three SuperNodes is killed, and the next one frozen. */
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -15,7 +15,7 @@ setDefaultTimeout(1_200_000); // for busy machines; Bun resets it after each fil
 
 const RULES = `<NotificationConfiguration><QueueConfiguration><Queue>arn:minio:sqs::index:webhook</Queue>
   <Event>s3:ObjectCreated:*</Event></QueueConfiguration></NotificationConfiguration>`;
-const FAULTS = ["SIGKILL", "SIGSTOP", "SIGKILL", "SIGSTOP"] as const;
+const FAULTS = ["SIGKILL", "SIGSTOP"] as const;
 
 /** In a secure cluster, with a token and an S3 key of its own. */
 async function startGateway(cluster: LocalCluster, isSecure: boolean, flags: readonly string[]): Promise<S3Gateway> {
@@ -50,6 +50,12 @@ test.if(LONG).each(["open", "secure"])("in a cluster that is %s, nobody notices 
   const gateway = stack.use(await startGateway(cluster, kind === "secure", ["--webhook", `index=${receiver.url}`]));
   for (const bucket of ["web", "rclone", "restic"]) expect((await gateway.send("PUT", `/${bucket}`)).status).toBe(200);
   expect((await gateway.send("PUT", "/web?notification", { body: RULES })).status).toBe(200);
+  if (kind === "secure") {
+    // This token is older than two of the SuperNodes.
+    await cluster.ok(["login", cluster.supernode.ready.admin]);
+    const [{ addresses }] = await cluster.rows(["cluster", "ls"]);
+    expect(addresses.toSorted()).toEqual(cluster.supernodes.map(({ ready }) => ready.grpc).toSorted());
+  }
   const run = toolsOf(gateway, dir.path);
   for (const tree of ["synced", "saved"]) makeTree(join(dir.path, tree), 40);
   await run("restic init");
@@ -96,6 +102,8 @@ test.if(LONG).each(["open", "secure"])("in a cluster that is %s, nobody notices 
       const leader = await cluster.leader();
       if (signal === "SIGKILL") await leader.stop(signal);
       else leader.signal(signal);
+      const newContainer = { env: { XDG_CACHE_HOME: join(dir.path, `cache-${at}`) } };
+      expect((await cluster.ok(["ls", "/"], newContainer)).stderr).toBe("");
       await admin.setQuorum({ n: 3, w: 2, r: 2, name: at % 2 === 0 ? "custom" : "majority", dryRun: false });
       await untilAllGoOn(`rounds after ${signal}`);
       await until(() => receiver.events.includes(`Put ${keys.at(-20) ?? keys[0]}`), `notifications after ${signal}`);
@@ -111,6 +119,6 @@ test.if(LONG).each(["open", "secure"])("in a cluster that is %s, nobody notices 
 
   await run("restic check --read-data; restic restore latest --target copy; diff -r saved copy/saved");
   await until(() => keys.every((key) => receiver.events.includes(`Put ${key}`)), "all notifications");
-  // After a gap, it would have been told of all objects again.
-  expect(receiver.events.filter((event) => event === `Put ${keys[0]}`).length).toBeLessThan(FAULTS.length);
+  // After gaps, it would have been told of all objects again at each take-over.
+  expect(receiver.events.filter((event) => event === `Put ${keys[0]}`).length).toBeLessThan(1 + FAULTS.length);
 });

@@ -43,24 +43,24 @@ export async function askIntroduction(
 
 /**
  * The certificate of a token's cluster.
- * @throws QdfsError CLUSTER_UNREACHABLE, ACCESS_DENIED: why the last server did not give it
+ * @throws QdfsError CLUSTER_UNREACHABLE, ACCESS_DENIED: why no server has given it
  */
 export async function askCertificate(runtime: Runtime, { addresses, fingerprint }: Token): Promise<string> {
-  let failure: unknown;
+  const failures: unknown[] = [];
   const requests = new HttpRequests(runtime);
   const inquiry = new Inquiry({
     runtime,
     ask: (address) => askIntroduction(runtime, address, fingerprint, requests),
-    onFailure: (error) => {
-      failure = error;
-    },
+    onFailure: (error) => failures.push(error),
   });
   const answered = (await inquiry.round(addresses, SUPERNODE_HEDGE_MS, Infinity)) ?? (await inquiry.wait(Infinity));
   requests.close();
   if (answered !== undefined) return answered.answer.ca;
-  if (codeOf(failure) !== "CLUSTER_UNREACHABLE") throw failure;
-  const way = "If this server is gone, write the address of another server of the cluster after the @ in the token";
-  throw new QdfsError("CLUSTER_UNREACHABLE", `${messageOf(failure)}. ${way}`, { addresses });
+  const refusal = failures.find((failure) => codeOf(failure) !== "CLUSTER_UNREACHABLE");
+  if (refusal !== undefined) throw refusal;
+  const which = addresses.length > 1 ? "these servers are" : "this server is";
+  const way = `If ${which} gone, write the address of another server of the cluster after the @ in the token`;
+  throw new QdfsError("CLUSTER_UNREACHABLE", `${failures.map(messageOf).join("; ")}. ${way}`, { addresses });
 }
 
 async function introductionAt(address: string, signal: AbortSignal): Promise<Readonly<Record<string, unknown>>> {
