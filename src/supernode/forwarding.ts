@@ -9,6 +9,8 @@ import type { Caller } from "../ports.ts";
 import { type AnswerOf, type CallName, codecsOf, methodOf, type RequestOf } from "../wire/calls.ts";
 import type { ForwardReply, ForwardRequest } from "../wire/messages.ts";
 
+export type ForwardGate = Pick<Gatekeeper, "callerBehind">;
+
 export async function forwarded<Name extends CallName>(
   name: Name,
   request: RequestOf<Name>,
@@ -34,7 +36,7 @@ export async function forwarded<Name extends CallName>(
 export async function answerForwarded<Name extends CallName>(
   { method, request: bytes, address, keyId, owner }: ForwardRequest,
   names: readonly Name[],
-  gate: Gatekeeper | undefined,
+  gate: ForwardGate | undefined,
   handle: (name: Name, request: RequestOf<Name>, caller: Caller) => Promise<AnswerOf<Name>>,
 ): Promise<ForwardReply> {
   const name = names.find((one) => methodOf(one) === method);

@@ -6,14 +6,13 @@
 
 import { type AuditLog, pageOf } from "../access/audit-log.ts";
 import { audited, CONTROL_CALLS, isForLeader } from "../access/control-calls.ts";
-import type { Gatekeeper } from "../access/gatekeeper.ts";
 import { requireSight, requireSightOfNames, wayThrough } from "../access/visible.ts";
 import { codeOf, QdfsError } from "../base/errors.ts";
 import type { Path } from "../base/ids.ts";
 import type { Caller, Handlers, Log } from "../ports.ts";
 import { type AnswerOf, forEachCall, type RequestOf, SUPERNODE_CALLS, type SuperNodeCall } from "../wire/calls.ts";
 import type { ClusterMap, ForwardReply, ForwardRequest, ListReply } from "../wire/messages.ts";
-import { answerForwarded, forwarded } from "./forwarding.ts";
+import { answerForwarded, type ForwardGate, forwarded } from "./forwarding.ts";
 import type { LastSeenAccounts } from "./membership/last-seen.ts";
 import { Tickets } from "./tickets.ts";
 import { statusWithoutNames, withoutNames } from "./without-names.ts";
@@ -60,13 +59,13 @@ export interface FrontParts {
   readonly diskId?: string;
   /** Only a secure cluster has an audit log, and accounts. */
   readonly audit?: AuditLog | undefined;
-  readonly gate?: Gatekeeper | undefined;
+  readonly gate?: ForwardGate | undefined;
   readonly lastSeen?: LastSeenAccounts | undefined;
 }
 
 export class SuperNodeFront {
   readonly #diskId: string | undefined;
-  readonly #gate: Gatekeeper | undefined;
+  readonly #gate: ForwardGate | undefined;
   readonly #log: Log;
   readonly #audit: AuditLog | undefined;
   readonly #lastSeen: LastSeenAccounts | undefined;

@@ -3,9 +3,9 @@
 /// Clocks are left out, because they decide only when a member tries to lead. Here it may try at any moment.
 module voting {
   type Member = int
-  /// A round and a life in one number, the round first.
+  /// A round and an incarnation in one number, the round first.
   type Term = int
-  /// `history` has one id for each version up to this one. It stands for the lives of the real map, and for all that it says.
+  /// `history` has one id for each version up to this one. It stands for the incarnations and the content of the real map.
   /// `voters` has two sets while the voters change; `target` is the set in which that ends.
   type ClusterMap = { term: Term, history: List[int], members: Set[Member], voters: Set[Set[Member]], target: Set[Member] }
 
@@ -36,7 +36,7 @@ module voting {
     inForce: Set[ClusterMap], happened: Set[str], broken: Set[str]
   }
 
-  pure val LIVES = 101
+  pure val INCARNATIONS = 101
   pure val NO_REFUSAL: Refusal = { at: 0, term: 0, mustSee: 0, confirmed: Set() }
 
   pure def max(a: int, b: int): int = if (a > b) a else b
@@ -171,10 +171,10 @@ module voting {
 
   // P26: taking over.
 
-  /// `heard`: the highest term that the member has heard of. Lives are random, so their order is not that of time.
+  /// `heard`: the highest term that the member has heard of. Incarnations are random, so their order is not that of time.
   pure def beginTry(s: State, m: Member, heard: Term): State = {
-    val life = if (weak(s, "term-without-a-life")) 0 else (s.nextId * 37) % LIVES
-    val term = (max(heard, s.disks.get(m).promised) / LIVES + 1) * LIVES + life
+    val incarnation = if (weak(s, "term-without-a-life")) 0 else (s.nextId * 37) % INCARNATIONS
+    val term = (max(heard, s.disks.get(m).promised) / INCARNATIONS + 1) * INCARNATIONS + incarnation
     val t = withProcess(s, m, { ...s.processes.get(m), role: Trying, term: term, answered: Set(), found: Set() })
     promise({ ...t, nextId: s.nextId + 1 }, m, m)
   }

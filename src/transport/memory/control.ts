@@ -2,9 +2,18 @@
 import { QdfsError } from "../../base/errors.ts";
 import { CONTROL_CALL_MS } from "../../limits.ts";
 import type { ControlConnection, ControlDialer, Runtime } from "../../ports.ts";
-import { calledApi, servedMethods } from "../control-methods.ts";
+import { type ControlApi, calledApi, type ServedMethod, servedMethods } from "../control-methods.ts";
 import { exchange } from "./exchange.ts";
 import type { MemoryNetwork } from "./network.ts";
+
+/** Like a real server, each one makes its methods once. */
+const served = new WeakMap<ControlApi, ReadonlyMap<string, ServedMethod>>();
+
+function methodsOf(api: ControlApi): ReadonlyMap<string, ServedMethod> {
+  const methods = served.get(api) ?? new Map(servedMethods(api).map((method) => [method.path, method]));
+  served.set(api, methods);
+  return methods;
+}
 
 export class MemoryControlDialer implements ControlDialer {
   readonly #network: MemoryNetwork;
@@ -29,7 +38,7 @@ export class MemoryControlDialer implements ControlDialer {
       limitMs: CONTROL_CALL_MS,
       service: (services) => services.control,
       run: async (api) => {
-        const method = servedMethods(api).find((served) => served.path === path);
+        const method = methodsOf(api).get(path);
         if (method === undefined)
           throw new QdfsError("NOT_ALLOWED", `${address} does not support this request: it is another kind of server`, {
             address,

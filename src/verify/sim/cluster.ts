@@ -9,6 +9,7 @@ import type { Client } from "../../client/client.ts";
 import { noMapCache } from "../../client/cluster/map-cache.ts";
 import { FORMAT_LEVEL } from "../../cluster/format-level.ts";
 import { isNewerMap } from "../../cluster/map.ts";
+import { hasSeveral } from "../../cluster/supernodes.ts";
 import type { DataNode } from "../../datanode/datanode.ts";
 import type { NodeWrites } from "../../datanode-ports.ts";
 import type { Grant, SessionHandler } from "../../ports.ts";
@@ -52,7 +53,11 @@ export interface ClusterObserver {
   /** A machine was added. */
   joined(host: { readonly name: string }): void;
   /** A SuperNode ended by itself: another one has replaced it, or it could not be recovered. */
-  superNodeEnded(): void;
+  superNodeEnded(host: SuperHost, error: unknown): void;
+  /** A SuperNode has signed a map, or has stored it as the one in force. `how` completes a sentence. */
+  shown?(how: string, map: ClusterMap): void;
+  /** A vote for a map has become durable on the disk of a SuperNode. */
+  accepted?(diskId: string, map: ClusterMap): void;
   /** A DataNode ended because its disk was refused. */
   refused(host: DataHost): void;
   /** A process ended with an error that must never occur. */
@@ -99,7 +104,7 @@ export class SimCluster {
   readonly shape: ClusterShape;
   readonly network: MemoryNetwork;
   readonly cuts: Cuts;
-  /** The machine with the current SuperNode. The other entries of `superHosts` had this role before. */
+  /** The machine with the current SuperNode, or that of the last leader. The others had this role before, or stand by. */
   superHost: SuperHost;
   readonly superHosts: SuperHost[];
   /** The first map, as a backup would have it. */
@@ -115,6 +120,7 @@ export class SimCluster {
   #starts = 0;
   #served = 0;
   #disks = 0;
+  #superDisks = 1;
 
   constructor(runtime: FakeRuntime, shape: ClusterShape, seed: number, trace: Trace, observer: ClusterObserver) {
     this.runtime = runtime;
@@ -122,10 +128,8 @@ export class SimCluster {
     this.#seed = seed;
     this.#trace = trace;
     this.#observer = observer;
-    this.network = new MemoryNetwork(runtime, () => 0.05 + 0.3 * runtime.random.unit(), hostOf, {
-      grantOf: (host) => this.#grantOf(host),
-      checkMap,
-    });
+    const security = shape.isOpen ? undefined : { grantOf: (host: string) => this.#grantOf(host), checkMap };
+    this.network = new MemoryNetwork(runtime, () => 0.05 + 0.3 * runtime.random.unit(), hostOf, security);
     this.cuts = new Cuts(this.network);
     this.dataHosts = Array.from({ length: shape.nodes }, (_, i) => ({
       ...this.#host(nodeName(i + 1)),
@@ -166,6 +170,14 @@ export class SimCluster {
     const all = [...(this.#configurations[partition]?.values() ?? [])];
     const numbers = new Set(all.map(({ number }) => number));
     return all.filter(({ number }) => ![1, 2, 3].every((later) => numbers.has(number + later)));
+  }
+
+  #shown(how: string, map: ClusterMap): void {
+    this.#issued(map);
+    if (!this.#hasSeveral) return;
+    this.#observer.shown?.(how, map);
+    const leader = this.superHosts.find(({ name }) => `${name}:1` === map.supernodes[0]);
+    if (leader !== undefined && !isNewerMap(this.map, map)) this.superHost = leader;
   }
 
   #issued(map: ClusterMap): void {
@@ -306,6 +318,31 @@ export class SimCluster {
     return host;
   }
 
+  /** Adds a machine with a SuperNode that asks to be a member. */
+  joinSuperNode(): void {
+    this.#superDisks += 1;
+    const host = this.#newSuperHost(`${SUPER_HOST}-${this.#superDisks}`, []);
+    this.superHosts.push(host);
+    this.#observer.joined(host);
+    this.startSuperNode(host);
+  }
+
+  /** Gives one of several SuperNodes an empty directory. The process must be dead. */
+  wipeSuperNode(host: SuperHost): void {
+    this.#superDisks += 1;
+    this.#trace.event(`${host.name} gets an empty directory`);
+    Object.assign(host, emptySuperDisk(`${host.name}-${this.#superDisks}`, []));
+  }
+
+  /** Removes the machine of a SuperNode that has ended. */
+  burySuperNode(host: SuperHost): void {
+    this.superHosts.splice(this.superHosts.indexOf(host), 1);
+  }
+
+  get #hasSeveral(): boolean {
+    return this.shape.superNodes !== undefined;
+  }
+
   /** Adds a machine with a SuperNode that runs on a copy of the directory with this map. */
   copySuperNode(map: ClusterMap): void {
     const host = { ...this.#newSuperHost(`${SUPER_HOST}-${this.superHosts.length + 1}`, []), isCopy: true };
@@ -318,7 +355,8 @@ export class SimCluster {
 
   #superBoot(host: SuperHost): SuperNodeBoot {
     const proc = this.#begin(host);
-    const front = new SuperNodeFront(proc.log);
+    const gate = { callerBehind: async (_: unknown, from: string) => this.network.callerAt(from) };
+    const front = new SuperNodeFront(proc.log, { diskId: host.diskId, gate });
     const address = `${host.name}:1`;
     host.listeners.push(this.network.listen(address, { control: front.calls }));
     proc.onDeath(() => {
@@ -332,6 +370,7 @@ export class SimCluster {
       network: this.network,
       address,
       front,
+      join: this.#hasSeveral ? this.superHosts.filter((other) => other !== host).map(({ name }) => `${name}:1`) : undefined,
       version: VERSION,
       rebalance: { calmMs: REBALANCE_CALM_MS, changingMax },
       replaceAfterMs,
@@ -340,8 +379,13 @@ export class SimCluster {
       },
       onIssued: (map) => {
         if (host === this.superHost) this.#observer.detection?.mapped(map);
-        this.#issued(map);
+        this.#shown(`${host.name} stores`, map);
       },
+      onSigned: (map) => {
+        // A SuperNode without others signs before it stores. The map is lost with it, if it dies in between.
+        if (hasSeveral(map) && !proc.over) this.#shown(`${host.name} signs`, map);
+      },
+      onAccepted: (map) => this.#observer.accepted?.(host.diskId, map),
     };
   }
 
@@ -349,7 +393,8 @@ export class SimCluster {
     host.superNode = superNode;
     // If two were created at the same time, the later one is the cluster's. The same goes for a copy that was admitted.
     const known = this.superHost.maps.map?.generation ?? 0;
-    if (superNode.map.generation > known || (host.isCopy && superNode.map.generation === known)) this.superHost = host;
+    const succeeds = superNode.map.generation > known || (host.isCopy && superNode.map.generation === known);
+    if (succeeds && !this.#hasSeveral) this.superHost = host;
     host.isCopy = false;
     const { detection } = this.#observer;
     // a SuperNode that was replaced may still receive and answer for a while
@@ -369,14 +414,14 @@ export class SimCluster {
     const other = this.superHosts.find(({ proc, superNode }) => proc !== undefined && superNode !== undefined);
     const hasRecovered = host.maps.map !== undefined && !host.maps.isBackup;
     const isSame = other?.maps.map?.generation === host.maps.map?.generation;
-    if (other !== undefined && (isSame || !hasRecovered)) {
+    if (other !== undefined && !this.#hasSeveral && (isSame || !hasRecovered)) {
       host.isCopy = isSame; // from now on, the other one counts
       if (host === this.superHost) {
         this.superHost = other;
         if (other.superNode !== undefined) this.#observer.detection?.begins(other.superNode.map);
       }
     }
-    this.#observer.superNodeEnded();
+    this.#observer.superNodeEnded(host, error);
   }
 
   #newSuperHost(name: string, recoverFrom: readonly string[]): SuperHost {

@@ -192,7 +192,7 @@ export class Departures {
         const code = codeOf(error);
         if (code === undefined) throw error;
         const waits = step === LeaveStep.REMOVE || step === LeaveStep.REMOVE_DEAD;
-        if (code === "WRONG_STATE" && waits) again();
+        if (code === "SUPERSEDED" || (code === "WRONG_STATE" && waits)) again();
         else done(code);
       },
     );

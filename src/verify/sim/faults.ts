@@ -12,6 +12,7 @@ import { ProcessFaults } from "./process-faults.ts";
 import { type FaultKind, GOOD_LINKS } from "./recipes.ts";
 import { StripeFaults } from "./stripe-faults.ts";
 import { SuperNodeFaults } from "./supernode-faults.ts";
+import { VoterFaults, type VoterFaultsParts } from "./supernodes/voter-faults.ts";
 import type { Trace } from "./trace.ts";
 import type { Violations } from "./violation.ts";
 
@@ -34,13 +35,23 @@ export class Faults {
   readonly #disks: DiskFaults;
   readonly #members: MemberFaults;
   readonly superNode: SuperNodeFaults;
+  readonly voters: VoterFaults;
   readonly copied: CopiedDisks;
   readonly network: NetworkFaults;
   readonly stripes: StripeFaults;
   readonly #inject: Readonly<Record<FaultKind, Inject>>;
   #over = false;
+  /** No fault begins before this time. */
+  #calmUntilMs = 0;
 
-  constructor(cluster: SimCluster, plan: Plan, trace: Trace, violations: Violations, onRemoved: (disk: Disk) => void) {
+  constructor(
+    cluster: SimCluster,
+    plan: Plan,
+    trace: Trace,
+    violations: Violations,
+    onRemoved: (disk: Disk) => void,
+    several: Pick<VoterFaultsParts, "maps" | "operator">,
+  ) {
     this.#cluster = cluster;
     this.#plan = plan;
     this.#trace = trace;
@@ -69,7 +80,9 @@ export class Faults {
       inject,
     });
     this.#members = new MemberFaults(cluster, trace, processes, departures, this.#disks);
+    this.voters = new VoterFaults({ ...several, cluster, trace, violations, network, calm: (forMs) => this.#calm(forMs) });
     this.#inject = {
+      ...this.voters.inject,
       ...processes.inject,
       ...this.network.inject,
       ...this.superNode.inject,
@@ -101,7 +114,7 @@ export class Faults {
 
   /** Sets the planned quality of the links, and schedules every fault. */
   begin(): void {
-    this.network.begin();
+    this.network.begin(this.#plan.links);
     this.stripes.begin();
     for (const fault of this.#plan.faults) this.#cluster.runtime.timers.after(fault.atMs, () => this.#carryOut(fault));
   }
@@ -113,13 +126,11 @@ export class Faults {
     this.stripes.end();
     this.superNode.end();
     this.#trace.event("the faults end");
-    for (const heal of [...this.#heals]) heal();
-    this.#heals.clear();
+    this.#healAll();
     const { superHosts, dataHosts } = this.#cluster;
     this.network.end(GOOD_LINKS);
-    for (const { proc } of [...superHosts, ...dataHosts, ...this.#cluster.clientHosts])
-      proc?.whenUsed(Number.POSITIVE_INFINITY, () => {});
-    this.superNode.completeRecoveries();
+    if (this.#plan.shape.superNodes === undefined) this.superNode.completeRecoveries();
+    else this.voters.end();
     for (const host of dataHosts) {
       // This DataNode waits for a SuperNode that no longer exists, and knows no other. Admitted or not, it has no map.
       if (host.node === undefined && host.disk.store.diskState.map === undefined && superHosts.length > 1)
@@ -128,6 +139,20 @@ export class Faults {
     }
     this.#repeatLostSteps();
     this.#cluster.runtime.timers.after(ROOM_LOOK_MS, () => this.#departures.makeRoomIfNeeded());
+  }
+
+  #healAll(): void {
+    for (const heal of [...this.#heals]) heal();
+    this.#heals.clear();
+    const { superHosts, dataHosts, clientHosts } = this.#cluster;
+    for (const { proc } of [...superHosts, ...dataHosts, ...clientHosts]) proc?.whenUsed(Number.POSITIVE_INFINITY, () => {});
+  }
+
+  /** Ends the faults in progress, and leaves out those of the next moments. The links stay good. */
+  #calm(forMs: number): void {
+    this.#calmUntilMs = this.#cluster.runtime.clock.monotonicMs() + forMs;
+    this.#healAll();
+    this.network.begin(GOOD_LINKS);
   }
 
   /** Gives the new SuperNode a moment to serve. */
@@ -139,7 +164,7 @@ export class Faults {
   }
 
   #carryOut(fault: PlannedFault): void {
-    if (this.#over) return;
+    if (this.#over || this.#cluster.runtime.clock.monotonicMs() < this.#calmUntilMs) return;
     this.#trace.event(`fault ${fault.index}: ${fault.kind} for ${fault.forMs.toFixed(0)} ms`);
     this.#counts.set(fault.kind, (this.#counts.get(fault.kind) ?? 0) + 1);
     const undo = this.#inject[fault.kind](fault);

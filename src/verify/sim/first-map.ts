@@ -6,6 +6,7 @@ import { firstAssignment } from "../../cluster/placement.ts";
 import type { Code } from "../../cluster/storage.ts";
 import { STORE_LEVEL } from "../../cluster/store-level.ts";
 import { type ClusterMap, type Node, NodeState } from "../../wire/messages.ts";
+import { SECURE } from "./signed-maps.ts";
 
 export interface ClusterShape {
   readonly n: number;
@@ -34,6 +35,10 @@ export interface ClusterShape {
   readonly purges?: boolean | undefined;
   /** Undefined: no erasure code is ever set. */
   readonly coding?: Coding | undefined;
+  /** So many SuperNodes are members before the faults begin. Undefined: one, and no other ever joins. */
+  readonly superNodes?: number;
+  /** Maps are not signed, and callers have no roles. */
+  readonly isOpen?: boolean;
 }
 
 export interface Coding {
@@ -85,5 +90,6 @@ export function firstMap(shape: ClusterShape, supernode: string): ClusterMap {
     nextNode: count + 1,
     lives: [{ id: "first", from: 0 }],
     format,
+    ...(shape.superNodes !== undefined && !shape.isOpen && SECURE),
   };
 }

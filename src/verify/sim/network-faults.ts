@@ -23,7 +23,7 @@ export class NetworkFaults {
   }
 
   /** Gives all links this quality. */
-  begin(quality = this.#quality): void {
+  begin(quality: LinkQuality): void {
     this.#quality = quality;
     const { hostNames, network } = this.#cluster;
     for (const from of hostNames) for (const to of hostNames) this.#spoil(network.link(from, to), quality);

@@ -132,6 +132,9 @@ export interface Plan {
 }
 
 const OPERATIONS_DEFAULT = 100;
+/** With several SuperNodes, faults begin during this time, and clients spread a few operations over it. */
+export const TAKE_OVERS_MS = 6_000;
+const OPERATIONS_PER_SLOW_CLIENT = 18;
 /** As the name of a recipe, this lets the seed choose one. */
 const ALL_RECIPES = "all";
 /** As the name of a recipe, this lets the seed choose one with an erasure code. */
@@ -174,10 +177,10 @@ export function planOf(options: PlanOptions): Plan {
   const files = between(random, 1, recipe.filesMax);
   const links = linksOf(random, recipe);
   const paceMs = pick(recipe.pacesMs, random.unit());
-  const { operations: usual = OPERATIONS_DEFAULT } = recipe;
+  const { operations: usual = recipe.superNodes ? OPERATIONS_PER_SLOW_CLIENT * clients : OPERATIONS_DEFAULT } = recipe;
   const count = options.operations ?? usual;
   const operations = Array.from({ length: count }, (_, index) => operationOf(seed, recipe, index, { clients, files, paceMs }));
-  const lastsMs = Math.min(4_000, 300 + (usual / clients) * (paceMs + 8));
+  const lastsMs = recipe.superNodes ? TAKE_OVERS_MS : Math.min(4_000, 300 + (usual / clients) * (paceMs + 8));
   const faults = faultsOf(seed, recipe, lastsMs);
   return {
     options,
@@ -204,9 +207,15 @@ function quorumOf(random: Random): Pick<ClusterShape, "n" | "w" | "r"> {
   return { n, w, r };
 }
 
+/** With W = R = 3, one change log has every file. A listing must still notice that the files have moved on (P30). */
+function threeReplicas(random: Random): Pick<ClusterShape, "n" | "w" | "r"> {
+  const need = random.unit() < 0.85 ? 2 : 3;
+  return { n: 3, w: need, r: need };
+}
+
 function shapeOf({ seed, nodes: wanted }: PlanOptions, recipe: Recipe): ClusterShape {
   const random = stream(seed, "shape");
-  const { n, w, r } = recipe.quorum ?? quorumOf(random);
+  const { n, w, r } = recipe.quorum ?? (recipe.superNodes ? threeReplicas(random) : quorumOf(random));
   const few = random.unit() < 0.3 ? between(random, 1, 2) : 0;
   const spare = recipe.spare === undefined ? few : between(stream(seed, "spare"), ...recipe.spare);
   const coding = recipe.codes && codingOf(stream(seed, "coding"), recipe.codes, recipe.weights.storage !== undefined);
@@ -229,6 +238,7 @@ function shapeOf({ seed, nodes: wanted }: PlanOptions, recipe: Recipe): ClusterS
     versioned: recipe.versioned,
     purges: recipe.purges,
     coding,
+    ...(recipe.superNodes && { superNodes: pick([1, 3, 3, 3, 3, 3, 5, 5], random.unit()), isOpen: random.unit() < 0.4 }),
     replaceAfterMs: recipe.weights.away === undefined ? null : between(stream(seed, "replace"), 100, 3_000),
   };
 }
@@ -259,8 +269,9 @@ function linksOf(random: Random, { links }: Recipe): LinkQuality {
   };
 }
 
-function weightsOf({ garbage, readsLast, versioned }: Recipe, index: number): Partial<typeof OPERATION_WEIGHTS> {
+function weightsOf({ garbage, readsLast, versioned, superNodes }: Recipe, index: number): Partial<typeof OPERATION_WEIGHTS> {
   if (readsLast) return index < OPERATIONS_DEFAULT / 2 ? WRITES_FIRST : READS_LAST;
+  if (superNodes) return { ...OPERATION_WEIGHTS, get: 10, ls: 25 };
   if (versioned) return VERSIONS_WEIGHTS;
   return garbage ? GARBAGE_WEIGHTS : OPERATION_WEIGHTS;
 }
@@ -311,6 +322,7 @@ function faultsOf(seed: number, recipe: Recipe, lastsMs: number): PlannedFault[]
   const count = between(random, ...recipe.faults);
   const kindOf = (own: Random): FaultKind => weighted(weights, ([, weight]) => weight, own)[0];
   const faults = Array.from({ length: count }, (_, index) => planned(index, kindOf));
+  if (recipe.superNodes) return faults; // the mistakes below are made with a single SuperNode
   const mistake = stream(seed, "mistake");
   return mistake.unit() < MISTAKE_SHARE ? [...faults, planned(count, () => pick(COPY_FAULTS, mistake.unit()))] : faults;
 }

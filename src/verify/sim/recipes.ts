@@ -42,6 +42,16 @@ const FAULT_KINDS = [
   "storage",
   "shard-loss",
   "ambush",
+  "voter-crash",
+  "voter-freeze",
+  "voter-cut",
+  "voter-full-disk",
+  "vote-broken-off",
+  "voter-join",
+  "voter-removal",
+  "voter-wipe",
+  "voter-older",
+  "majority-loss",
 ] as const;
 export type FaultKind = (typeof FAULT_KINDS)[number];
 /** Mistakes that operators make with data directories. */
@@ -102,6 +112,8 @@ export interface Recipe {
   readonly codes?: readonly Code[];
   /** Number of operations, if it is not the usual one. */
   readonly operations?: number;
+  /** Several SuperNodes, with an operator and a watcher. The faults are spread over the time of several take-overs. */
+  readonly superNodes?: boolean;
 }
 
 export const GOOD_LINKS: LinkQuality = { dropShare: 0, duplicateShare: 0, slowShare: 0, slowMs: 0 };
@@ -498,6 +510,38 @@ export const RECIPES: readonly Recipe[] = [
     weights: { ...STRIPES, join: 4, drain: 6, dead: 2, away: 1, quorum: 2, storage: 2, "supernode-cut": 2, "supernode-loss": 1 },
     codes: [TWO_ONE, TWO_TWO],
     spare: [1, 1],
+  },
+  {
+    ...BASE,
+    name: "supernodes",
+    summary: "up to 5 SuperNodes fail, join, leave, are put back and lose their majority, while an operator gives commands",
+    weights: {
+      "voter-crash": 7,
+      "voter-freeze": 3,
+      "voter-cut": 6,
+      "vote-broken-off": 5,
+      "voter-full-disk": 1,
+      "voter-join": 4,
+      "voter-removal": 4,
+      "voter-wipe": 1,
+      "voter-older": 1.5,
+      "majority-loss": 1,
+      split: 2,
+      crash: 1,
+      "power-loss": 1,
+      freeze: 1,
+      join: 1,
+      drain: 1,
+      "copied-disk": 0.5,
+    },
+    faults: [3, 12],
+    lastsMs: [100, 1_000, 2_500, 4_000],
+    filesMax: 3,
+    clientsMax: 3,
+    chunkedShare: 0.05,
+    pacesMs: [350],
+    spare: [0, 1],
+    superNodes: true,
   },
 ];
 

@@ -17,6 +17,7 @@ import { SimCluster } from "./cluster.ts";
 import type { Disk } from "./disk.ts";
 import { Faults } from "./faults.ts";
 import { formatAnswer, formatCommit } from "./format.ts";
+import { ChosenMaps } from "./invariants/chosen-maps.ts";
 import { disagreement, leftovers, listingDifference, notWhole, unfinished } from "./invariants/convergence.ts";
 import { DetectionInvariants, unsteady } from "./invariants/detection.ts";
 import type { DiskView } from "./invariants/disk-view.ts";
@@ -27,9 +28,10 @@ import { notAsWished, unneededShard } from "./invariants/stored-stripes.ts";
 import { StripeInvariants, type StripeStep } from "./invariants/stripes.ts";
 import { waitsForReplicas } from "./invariants/waiting.ts";
 import { DIRECTORY, listAll, type OperationContext, read, start } from "./operations.ts";
-import { type Plan, type PlannedOperation, stream } from "./plan.ts";
-import type { FaultKind } from "./recipes.ts";
+import { type Plan, type PlannedOperation, stream, TAKE_OVERS_MS } from "./plan.ts";
+import { type FaultKind, GOOD_LINKS } from "./recipes.ts";
 import { Recorder } from "./recorder.ts";
+import { SeveralSuperNodes } from "./supernodes/several.ts";
 import { Trace } from "./trace.ts";
 import { type Violation, Violations } from "./violation.ts";
 import { Workload } from "./workload.ts";
@@ -53,6 +55,8 @@ export interface RunResult {
 const START_MS = 50;
 /** Maximum duration of the phase with operations and faults. */
 const WORK_MS_MAX = 8_000;
+/** With several SuperNodes, the last fault may last for this long. */
+const LAST_TAKE_OVER_MS = 2_000;
 /** After the faults, and once there are quorums, every operation ends within its budget plus this. */
 const ENDING_MS = 15_000;
 /**
@@ -107,6 +111,9 @@ class Run {
   readonly #stripes: StripeInvariants;
   readonly #faults: Faults;
   readonly #view: DiskView;
+  readonly #chosen: ChosenMaps;
+  /** Undefined in a run with one SuperNode. */
+  #several: SeveralSuperNodes | undefined;
 
   constructor(plan: Plan, keepTrace: boolean) {
     const { seed } = plan.options;
@@ -117,11 +124,13 @@ class Run {
     this.#runtime.onStep = (atMs) => this.#trace.step(atMs);
     this.#violations = new Violations(({ of, what }) => this.#trace.event(`VIOLATION of ${of}: ${what}`));
     this.#maps = new MapInvariants(this.#violations);
+    const hasSeveral = plan.shape.superNodes !== undefined;
     this.#cluster = new SimCluster(this.#runtime, plan.shape, seed, this.#trace, {
       durable: (disk, writes) => {
         if (keepTrace) this.#say(disk.diskId, formatCommit(writes));
         this.#registers.durable(disk, writes);
         this.#maps.durable(disk, writes);
+        if (hasSeveral && writes.map !== undefined) this.#chosen.shown(`${disk.key} adopts`, writes.map);
         this.#stripes.durable(disk, writes);
         if (writes.stripes?.length || writes.shards?.length) this.#faults.stripes.stepped(disk);
       },
@@ -140,9 +149,15 @@ class Run {
         this.#faults.copied.serves(disk);
       },
       joined: (host) => this.#faults.network.joined(host),
-      superNodeEnded: () => this.#faults.superNode.ended(),
+      superNodeEnded: (host, error) => (hasSeveral ? this.#faults.voters.ended(host, error) : this.#faults.superNode.ended()),
+      shown: (how, map) => this.#chosen.shown(how, map),
+      accepted: (diskId, map) => {
+        this.#chosen.accepted(diskId, map);
+        this.#faults.voters.voted();
+      },
       refused: (host) => this.#faults.copied.refused(host),
-      detection: new DetectionInvariants(this.#violations, this.#runtime.clock),
+      // Each leader counts flaps anew.
+      ...(!hasSeveral && { detection: new DetectionInvariants(this.#violations, this.#runtime.clock) }),
       fatal: (host, error) => this.#violations.found("bug", `${host} ended: ${messageOf(error)}`),
     });
     this.#view = this.#cluster;
@@ -150,7 +165,9 @@ class Run {
     const dropCopiesAfterMs = plan.shape.coding?.dropCopiesAfterMs ?? 0;
     this.#stripes = new StripeInvariants(this.#violations, this.#view, this.#runtime.clock, dropCopiesAfterMs);
     const onRemoved = (disk: Disk): void => this.#stripes.removed(disk);
-    this.#faults = new Faults(this.#cluster, plan, this.#trace, this.#violations, onRemoved);
+    this.#chosen = new ChosenMaps(this.#violations, this.#cluster.firstMap);
+    const several = { maps: this.#chosen, operator: () => this.#several?.operator };
+    this.#faults = new Faults(this.#cluster, plan, this.#trace, this.#violations, onRemoved, several);
   }
 
   run(): RunResult {
@@ -182,6 +199,10 @@ class Run {
     this.#trace.event(`n=${n} w=${w} r=${r}, ${nodes} DataNodes, ${this.#plan.clients} clients`);
     this.#cluster.startAll();
     runtime.advance(START_MS);
+    if (this.#plan.shape.superNodes !== undefined) {
+      this.#faults.network.begin(GOOD_LINKS);
+      this.#several = new SeveralSuperNodes(this.#cluster, this.#chosen, this.#violations, this.#trace);
+    }
     const workload = new Workload({
       cluster: this.#cluster,
       plan: this.#plan,
@@ -195,7 +216,9 @@ class Run {
     workload.begin();
     if (this.#plan.shape.purges) this.#purgeDuring(workload);
     this.#faults.begin();
-    runtime.advanceUntil(() => workload.done, WORK_MS_MAX);
+    if (this.#several === undefined) runtime.advanceUntil(() => workload.done, WORK_MS_MAX);
+    else runtime.advance(TAKE_OVERS_MS + LAST_TAKE_OVER_MS);
+    this.#several?.operator.stop();
     this.#faults.end();
     if (!this.#ends(workload)) {
       this.#violations.found(
@@ -251,8 +274,11 @@ class Run {
     const endMs = runtime.clock.monotonicMs() + CONVERGENCE_MS;
     // Attempts that clients abandoned may still be carried out. They must end first, because the last reads and listings are
     // compared.
-    runtime.advance(LEFTOVERS_MS);
-    this.#faults.superNode.replaceBrokenOff();
+    const several = this.#several;
+    const isAnswered = several !== undefined && this.#recorder.operations.every(({ outcome }) => outcome !== "unknown");
+    if (!isAnswered) runtime.advance(LEFTOVERS_MS);
+    if (several === undefined) this.#faults.superNode.replaceBrokenOff();
+    else if (!several.settle()) return;
     const told: Look = ["an operator was told something that is not true", () => this.#faults.forgotten()];
     const { coding } = this.#plan.shape;
     const converged: readonly Look[] = [...(this.#erases ? [COLLECTED] : []), ...CONVERGED, ...(coding ? CODED : []), told];
@@ -264,6 +290,12 @@ class Run {
       }
       if (wrong === undefined) continue;
       this.#violations.found("convergence", `${CONVERGENCE_MS} ms after the last fault ${what}: ${wrong}`);
+      return;
+    }
+    if (several !== undefined) {
+      several.checkReaders(paths); // what DataNodes do minutes later is left to the other recipes
+      this.#checkAlarms();
+      this.#lastReads(paths);
       return;
     }
     const waits = !coding?.isShort;
@@ -362,7 +394,7 @@ class Run {
       if (this.#plan.shape.versioned) await this.#readVersions(path, context);
     }
     await this.#checkListing(client, paths, "the last listing");
-    if (stream(this.#plan.options.seed, "rebuild").unit() < 0.2) {
+    if (this.#several === undefined && stream(this.#plan.options.seed, "rebuild").unit() < 0.2) {
       this.#cluster.kill(this.#cluster.superHost, "kill");
       this.#cluster.superHost.catalogue.clear();
       this.#cluster.startSuperNode();

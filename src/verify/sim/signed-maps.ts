@@ -2,10 +2,35 @@
  * The SuperNode of a simulated cluster signs its maps, and the DataNodes their commit counts (P34), as in a secure cluster. A
  * hash is enough for this: nobody in a simulation forges a signature, and a hash is the same in every run.
  */
-import { createHash } from "node:crypto";
+import { createHash, createPublicKey } from "node:crypto";
+import { keyFromSeed } from "../../access/keys.ts";
 import { checkSignature, signedMap } from "../../access/map-signature.ts";
+import { S3Secrets } from "../../access/s3-keys.ts";
 import type { CountKey } from "../../access/signed-count.ts";
-import type { ClusterMap } from "../../wire/messages.ts";
+import { NO_BYTES } from "../../base/bytes.ts";
+import { QdfsError } from "../../base/errors.ts";
+import type { Random } from "../../ports.ts";
+import type { ClusterKeyHolder } from "../../supernode/membership/accounts.ts";
+import { type Account, type ClusterMap, SecurityMode } from "../../wire/messages.ts";
+
+/** Nobody proves anything with it, so all have the same one. */
+const KEY = keyFromSeed(NO_BYTES);
+const PUBLIC_KEY = createPublicKey(KEY).export({ format: "der", type: "spki" });
+
+export function accountOf(name: string, role: Account["role"]): Account {
+  return { name, key: PUBLIC_KEY, role, prefixes: ["/"], untilMs: 0, madeAtMs: 0 };
+}
+
+/** The fields of a map with which an operator can make tokens. */
+export const SECURE: Pick<ClusterMap, "security" | "accounts"> = {
+  security: { recovery: NO_BYTES, mode: SecurityMode.SECURE, former: "" },
+  accounts: [accountOf("admin", "admin")],
+};
+
+export function clusterKey(random: Random): ClusterKeyHolder {
+  const certify = () => Promise.reject(new QdfsError("BAD_REQUEST", "simulated servers have no certificates"));
+  return { certify, s3: new S3Secrets(KEY, random) };
+}
 
 function signatureOf(text: Uint8Array, by = "the SuperNode"): Buffer {
   return createHash("sha256").update(`signed by ${by}\n`).update(text).digest();

@@ -2,6 +2,7 @@
  * The machine of a simulated SuperNode: the state that outlives its process, and how a SuperNode starts on it. The steps are the
  * same as in serve.ts, but without sockets.
  */
+import { QdfsError } from "../../base/errors.ts";
 import { sleep } from "../../base/sleep.ts";
 import { HeardCounter } from "../../register/heard-counter.ts";
 import { MemoryCatalogueStore, MemoryEventStore, MemoryMapStore } from "../../storage/memory/memory-super-store.ts";
@@ -16,11 +17,11 @@ import type { MemoryNetwork } from "../../transport/memory/network.ts";
 import { MemorySessionDialer } from "../../transport/memory/session.ts";
 import type { ClusterMap } from "../../wire/messages.ts";
 import type { SimProcess } from "./process.ts";
-import { signed } from "./signed-maps.ts";
+import { clusterKey, signed } from "./signed-maps.ts";
 
 export interface SuperDisk {
   readonly maps: MemoryMapStore;
-  readonly catalogue: MemoryCatalogueStore;
+  catalogue: MemoryCatalogueStore;
   /** Distinguishes its processes from those of other machines. */
   readonly diskId: string;
   /** Addresses of DataNodes from its operator. Used while the disk has no state of its own. */
@@ -29,6 +30,9 @@ export interface SuperDisk {
   isCopy: boolean;
   /** The operator says at the next start that all disks came from a snapshot (P39). */
   isRestored: boolean;
+  /** The operator says at the next start that the other members are gone (P32). */
+  withoutOthers: boolean;
+  isFull: boolean;
 }
 
 export interface SuperNodeBoot {
@@ -39,12 +43,17 @@ export interface SuperNodeBoot {
   readonly address: string;
   /** Listens from the start. */
   readonly front: SuperNodeFront;
+  /** HOST:PORT of the members that an empty directory joins. Undefined: it recovers the map instead. */
+  readonly join?: readonly string[] | undefined;
   readonly version: string;
   readonly rebalance: SuperNodeParts["rebalance"];
   readonly replaceAfterMs: number | null;
   readonly onFatal: (error: unknown) => void;
   /** Called when it stores a map. */
   readonly onIssued: (map: ClusterMap) => void;
+  readonly onSigned: (map: ClusterMap) => void;
+  /** Called when it stores a vote for a map. */
+  readonly onAccepted: (map: ClusterMap) => void;
 }
 
 const SAVE_MS_MAX = 200;
@@ -55,13 +64,15 @@ const PATIENCE_MS = 60_000;
 export async function recoveredSuperNode(boot: SuperNodeBoot): Promise<SuperNode> {
   const { disk, proc, network, address } = boot;
   // Maps that it stores before it may serve are not reported.
-  const maps = mapsOf(disk.maps, proc, () => {});
+  const maps = mapsOf({ ...boot, onIssued: () => {} });
   const map = await beginMap({
     runtime: proc,
     control: new MemoryControlDialer(network, proc.endpoint, proc),
     maps,
-    recoverFrom: maps.load() === undefined ? disk.recoverFrom : undefined, // as its operator would do
+    recoverFrom: maps.load() === undefined && boot.join === undefined ? disk.recoverFrom : undefined, // as its operator would do
     restored: disk.isRestored,
+    join: boot.join && { addresses: boot.join },
+    withoutOthers: disk.withoutOthers,
     diskId: disk.diskId,
     incarnation: proc.endpoint,
     alone: !disk.isCopy,
@@ -70,17 +81,22 @@ export async function recoveredSuperNode(boot: SuperNodeBoot): Promise<SuperNode
     patienceMs: PATIENCE_MS,
   });
   disk.isRestored = false;
+  disk.withoutOthers = false;
   if (!proc.over) boot.onIssued(map);
   return superNodeOn(boot);
 }
 
 /** Like `recoveredSuperNode`, for a disk whose state is certainly the current one. */
 export function superNodeOn(boot: SuperNodeBoot): SuperNode {
-  const { disk, proc, network, onFatal, onIssued, version, rebalance, replaceAfterMs } = boot;
-  const maps = mapsOf(disk.maps, proc, onIssued);
+  const { disk, proc, network, onFatal, onSigned, version, rebalance, replaceAfterMs } = boot;
+  const maps = mapsOf(boot);
   const map = firstMap(maps, undefined, proc.random);
   const { clusterId } = map;
   const counter = new HeardCounter();
+  const sign = (chosen: ClusterMap): ClusterMap => {
+    onSigned(chosen);
+    return signed(chosen);
+  };
   return new SuperNode({
     runtime: proc,
     diskId: disk.diskId,
@@ -91,7 +107,7 @@ export function superNodeOn(boot: SuperNodeBoot): SuperNode {
     control: new MemoryControlDialer(network, proc.endpoint, proc),
     counter,
     map,
-    sign: signed,
+    ...(network.checkMap && { sign, clusterKey: clusterKey(proc.random) }),
     checkMap: network.checkMap,
     rebalance,
     replaceAfterMs,
@@ -103,17 +119,27 @@ export function superNodeOn(boot: SuperNodeBoot): SuperNode {
  * The stores as one process sees them. After its death, nothing it does has an effect. Storing a map takes some time,
  * occasionally a long time.
  */
-function mapsOf(store: MemoryMapStore, proc: SimProcess, onIssued: (map: ClusterMap) => void): MapStore {
+function mapsOf({ disk, proc, onIssued, onAccepted }: SuperNodeBoot): MapStore {
+  const store = disk.maps;
+  /** Writes end in the order in which they began. */
+  let lastWrite: Promise<unknown> | undefined;
+  const written = async (): Promise<void> => {
+    const write = sleep(proc.timers, SAVE_MS_MAX * proc.random.unit() ** 8);
+    lastWrite = lastWrite === undefined ? write : Promise.all([lastWrite, write]);
+    await lastWrite;
+    if (disk.isFull) throw new QdfsError("STORAGE_FULL", "the disk of this SuperNode is full");
+  };
   return {
     load: () => store.load(),
     save: async (map) => {
-      await sleep(proc.timers, SAVE_MS_MAX * proc.random.unit() ** 8);
+      await written();
       onIssued(map);
       await store.save(map);
     },
     loadVote: () => store.loadVote(),
     saveVote: async (vote) => {
-      await sleep(proc.timers, SAVE_MS_MAX * proc.random.unit() ** 8);
+      await written();
+      if (vote.accepted) onAccepted(vote.accepted);
       await store.saveVote(vote);
     },
     get isBackup() {
@@ -146,13 +172,20 @@ function catalogueOf(store: CatalogueStore, proc: SimProcess): CatalogueStore {
   };
 }
 
+/** Catalogues with different names have different logs. */
+export function emptyCatalogue(name: string): MemoryCatalogueStore {
+  return new MemoryCatalogueStore(Bun.hash.xxHash32(name).toString(16).padStart(8, "0"));
+}
+
 export function emptySuperDisk(host: string, recoverFrom: readonly string[]): SuperDisk {
   return {
     maps: new MemoryMapStore(),
-    catalogue: new MemoryCatalogueStore(),
+    catalogue: emptyCatalogue(host),
     diskId: `${host}-disk`,
     recoverFrom,
     isCopy: false,
     isRestored: false,
+    withoutOthers: false,
+    isFull: false,
   };
 }

@@ -40,7 +40,8 @@ export class MapInvariants {
 
   #adopted(map: ClusterMap): void {
     const name = `${map.generation}.${map.version} of life ${map.lives?.at(-1)?.id}`;
-    const sent = mapCodec.decode(mapCodec.encode(map)); // the network fills in fields that may be left out
+    // Each SuperNode signs the map with which it starts.
+    const sent = mapCodec.decode(mapCodec.encode({ ...map, signature: null })); // the network fills in fields that may be left out
     const hash = Bun.hash.xxHash64(mapCodec.encode(sent));
     const before = this.#maps.get(name) ?? hash;
     this.#maps.set(name, before);

@@ -1,0 +1,81 @@
+/**
+ * A client that watches all files, as a webhook does. Now and then it begins again from its last position, so it also meets other
+ * SuperNodes than the one that gave it the position. It must get every version, or be told which ones are not kept any more.
+ */
+import { messageOf, QdfsError } from "../../../base/errors.ts";
+import type { Path } from "../../../base/ids.ts";
+import type { Client } from "../../../client/client.ts";
+import type { WatchEvent } from "../../../client/types.ts";
+import { lastNumber } from "../../../register/archived.ts";
+import type { ClientHost, SimCluster } from "../cluster.ts";
+import { agreedHead } from "../invariants/convergence.ts";
+import { DIRECTORY } from "../operations.ts";
+import type { Trace } from "../trace.ts";
+import type { Violations } from "../violation.ts";
+
+/** Share of the events after which it begins again. */
+const RESTART_SHARE = 0.1;
+const NOT_KEPT = /^versions? (\d+)(?: to (\d+))? of (\S+) (?:is|are) not kept any more$/;
+
+export class Watcher {
+  readonly host: ClientHost;
+  readonly #cluster: SimCluster;
+  readonly #trace: Trace;
+  /** As in "/d/a@3". */
+  readonly #told = new Set<string>();
+  #position: string | undefined;
+  /** It was told that no SuperNode knows its position. Then only the versions that are kept follow. */
+  #startedOver = false;
+
+  constructor(cluster: SimCluster, violations: Violations, trace: Trace) {
+    this.#cluster = cluster;
+    this.#trace = trace;
+    this.host = cluster.startClient("watcher", (client) => {
+      if (client === undefined) return;
+      this.#watch(client).catch((error: unknown) => {
+        violations.found(error instanceof QdfsError ? "watch" : "bug", `a watch ended with ${messageOf(error)}`);
+      });
+    });
+  }
+
+  get hasPosition(): boolean {
+    return this.#position !== undefined;
+  }
+
+  async #watch(client: Client): Promise<void> {
+    for (;;) {
+      const after = this.#position === undefined ? {} : { after: this.#position };
+      for await (const event of client.watch(DIRECTORY, { ...after, onTrouble: () => {} })) {
+        this.#take(event);
+        if (this.#cluster.runtime.random.unit() < RESTART_SHARE) break;
+      }
+    }
+  }
+
+  #take(event: WatchEvent): void {
+    this.#position = event.position;
+    if (event.kind === "position") return;
+    const what = event.kind === "gap" ? event.gap : `${event.path}@${event.version}`;
+    this.#trace.event(`watcher: ${what}, at ${event.position}`);
+    if (event.kind === "version") {
+      this.#told.add(what);
+      return;
+    }
+    const [, first, last = first, path] = NOT_KEPT.exec(event.gap) ?? [];
+    if (path === undefined) this.#startedOver = true;
+    for (let version = Number(first); version <= Number(last); version += 1) this.#told.add(`${path}@${version}`);
+  }
+
+  /** A version of which it has heard nothing. Undefined if there is none. The replicas must agree. */
+  missed(paths: readonly Path[]): string | undefined {
+    for (const path of paths) {
+      const head = agreedHead(this.#cluster, path);
+      const last = head === undefined ? 0 : lastNumber(head);
+      const first = this.#startedOver ? Math.max(1, last) : 1;
+      for (let version = first; version <= last; version += 1) {
+        if (!this.#told.has(`${path}@${version}`)) return `${path}@${version}`;
+      }
+    }
+    return undefined;
+  }
+}
