@@ -10,6 +10,7 @@ import { REGISTER_BUGS } from "./planted-register-bugs.ts";
 import { REPAIR_BUGS } from "./planted-repair-bugs.ts";
 import { ROUND_BUGS } from "./planted-round-bugs.ts";
 import { VERSION_BUGS } from "./planted-version-bugs.ts";
+import { VOTING_BUGS } from "./planted-voting-bugs.ts";
 
 /** Changes that must not break any promise. */
 export const HARMLESS: readonly PlantedBug[] = [
@@ -32,5 +33,5 @@ export const HARMLESS: readonly PlantedBug[] = [
 ];
 
 /** By the part of the program in which they are. */
-const BUGS_BY_PART = [REGISTER_BUGS, ROUND_BUGS, REPAIR_BUGS, GARBAGE_BUGS, MEMBERSHIP_BUGS, IDENTITY_BUGS, VERSION_BUGS];
+const BUGS_BY_PART = [REGISTER_BUGS, ROUND_BUGS, REPAIR_BUGS, GARBAGE_BUGS, MEMBERSHIP_BUGS, IDENTITY_BUGS, VERSION_BUGS, VOTING_BUGS];
 export const PLANTED_BUGS: readonly PlantedBug[] = BUGS_BY_PART.flat();

@@ -1,6 +1,7 @@
 /** Mistakes that a unit test finds at once. Simulated runs find them rarely or never. */
 import type { PartBug } from "./planted-bug.ts";
 import { LISTING_BUGS } from "./planted-listing-bugs.ts";
+import { VOTING_PART_BUGS } from "./planted-voting-bugs.ts";
 
 export const PART_BUGS: readonly PartBug[] = [
   {
@@ -467,4 +468,5 @@ export const PART_BUGS: readonly PartBug[] = [
     test: "test/datanode/cluster.test.ts",
   },
   ...LISTING_BUGS,
+  ...VOTING_PART_BUGS,
 ];
