@@ -212,6 +212,20 @@ describe("taking over", () => {
     expectOneChain(cluster);
   });
 
+  test("a sole voter that died while others began to vote does not go on alone", async () => {
+    const cluster = await MembersCluster.of(2);
+    const [first, second] = cluster.members;
+    const third = cluster.addMember();
+    await cluster.start(third, { join: ["s1:1"] });
+    cluster.runtime.advanceUntil(() => second.maps.vote.accepted?.voters.length === 2, 2_000);
+    cluster.kill(first);
+    const both = second.maps.vote.accepted;
+    expect(first.maps.map.version).toBe(both.version - 1);
+    expect((await cluster.start(first)).leads).toBe(false);
+    expect(continues(cluster.leader().superNode.map, both)).toBe(true);
+    expectOneChain(cluster);
+  });
+
   test("of two members, the voter goes on without the other, and starts again without an election", async () => {
     const cluster = await MembersCluster.of(2);
     const [first, second] = cluster.members;
@@ -276,6 +290,7 @@ describe("removing", () => {
       cluster.leader(old);
       cluster.runtime.advance(1_500);
       expect([remaining.length, old.ended?.code]).toEqual([left, "SUPERSEDED"]);
+      expect(old.ended?.message).toContain("was removed");
       expect(await refusal(cluster.start(old))).toContain("was removed");
     }
     const last = cluster.leader();

@@ -131,6 +131,7 @@ export class GenerationGuard {
     if (this.#error !== undefined || other.clusterId !== own.clusterId) return;
     const member = this.#member;
     const self = member && memberWith(own, member.diskId);
+    if (member !== undefined && self === undefined && own.members?.length) return; // it has removed itself, and is about to end
     if (self !== undefined && isNewerMap(other, own) && other.generation === own.generation && isStruckOff(other, self)) {
       this.end(removed(own, self.number));
       return;

@@ -9,7 +9,7 @@ import { FORMAT_LEVEL } from "../../cluster/format-level.ts";
 import { isNewerMap } from "../../cluster/map.ts";
 import { STORE_LEVEL } from "../../cluster/store-level.ts";
 import { hasSeveral, isSoleVoter, isStruckOff, leaderOf, memberWith, superNodeName } from "../../cluster/supernodes.ts";
-import { compareTerms, continues, termOf } from "../../cluster/votes.ts";
+import { baseOf, compareTerms, continues, termOf } from "../../cluster/votes.ts";
 import type { ControlConnection, ControlDialer, Runtime } from "../../ports.ts";
 import type { MapStore } from "../../supernode-ports.ts";
 import type {
@@ -82,7 +82,8 @@ export class Voting {
   /** The term of a sole voter, which needs no election. Undefined: this is no sole voter. */
   leadAlone(): Leadership | undefined {
     const { known, peers } = this.#parts;
-    return isSoleVoter(known.map, peers.diskId) ? this.#begin(termOf(known.map)) : undefined;
+    const base = baseOf(known.map, this.#voter.accepted); // it may have proposed other voters before it died
+    return isSoleVoter(base, peers.diskId) ? this.#begin(termOf(known.map)) : undefined;
   }
 
   start(): void {
