@@ -182,7 +182,7 @@ const SUPERNODES: ModelRuns = {
     weakVote("two-maps-of-one-version", "weakened"),
     weakVote("refused-by-an-old-map", "weakened", "stepRefusing", ["I15"]),
     // P26
-    weakVote("term-without-a-life", "weakened"),
+    weakVote("term-without-an-incarnation", "weakened"),
     weakVote("newest-by-version", "weakened"),
     weakVote("only-old-voters-asked", "changingThree"),
     weakVote("datanodes-not-asked", "puttingBack", "step"),

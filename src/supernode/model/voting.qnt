@@ -173,7 +173,7 @@ module voting {
 
   /// `heard`: the highest term that the member has heard of. Incarnations are random, so their order is not that of time.
   pure def beginTry(s: State, m: Member, heard: Term): State = {
-    val incarnation = if (weak(s, "term-without-a-life")) 0 else (s.nextId * 37) % INCARNATIONS
+    val incarnation = if (weak(s, "term-without-an-incarnation")) 0 else (s.nextId * 37) % INCARNATIONS
     val term = (max(heard, s.disks.get(m).promised) / INCARNATIONS + 1) * INCARNATIONS + incarnation
     val t = withProcess(s, m, { ...s.processes.get(m), role: Trying, term: term, answered: Set(), found: Set() })
     promise({ ...t, nextId: s.nextId + 1 }, m, m)

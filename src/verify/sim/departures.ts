@@ -163,7 +163,10 @@ export class Departures {
 
   /** `done` gets undefined, or the code of a final refusal. */
   #ask(number: number, step: LeaveStep, done: (code: string | undefined) => void, sinceMs = this.#nowMs()): void {
+    let isRepeated = false;
     const again = (): void => {
+      if (isRepeated) return;
+      isRepeated = true;
       const tired = this.#nowMs() - sinceMs > GIVE_UP_MS || (this.#over && step === LeaveStep.DRAIN);
       if (!tired) this.#later(ASK_AGAIN_MS, () => this.#ask(number, step, done, sinceMs));
     };
@@ -172,11 +175,15 @@ export class Departures {
       again();
       return;
     }
+    const unanswered = (): void => {
+      if (step === LeaveStep.CANCEL) this.#drained.delete(number); // it may have been carried out
+      again();
+    };
     let answered = false;
     const look = (): void => {
       if (answered) return;
       if (this.#cluster.superHost.superNode === superNode) this.#later(ASK_AGAIN_MS, look);
-      else again(); // it died before it could answer
+      else unanswered(); // it has died, or another one leads
     };
     this.#later(ASK_AGAIN_MS, look);
     superNode.leave({ node: number, step, dryRun: false, acceptLoss: false }).then(
@@ -192,7 +199,8 @@ export class Departures {
         const code = codeOf(error);
         if (code === undefined) throw error;
         const waits = step === LeaveStep.REMOVE || step === LeaveStep.REMOVE_DEAD;
-        if (code === "SUPERSEDED" || (code === "WRONG_STATE" && waits)) again();
+        if (code === "SUPERSEDED") unanswered();
+        else if (code === "WRONG_STATE" && waits) again();
         else done(code);
       },
     );

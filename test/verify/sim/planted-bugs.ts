@@ -33,5 +33,14 @@ export const HARMLESS: readonly PlantedBug[] = [
 ];
 
 /** By the part of the program in which they are. */
-const BUGS_BY_PART = [REGISTER_BUGS, ROUND_BUGS, REPAIR_BUGS, GARBAGE_BUGS, MEMBERSHIP_BUGS, IDENTITY_BUGS, VERSION_BUGS, VOTING_BUGS];
+const BUGS_BY_PART = [
+  REGISTER_BUGS,
+  ROUND_BUGS,
+  REPAIR_BUGS,
+  GARBAGE_BUGS,
+  MEMBERSHIP_BUGS,
+  IDENTITY_BUGS,
+  VERSION_BUGS,
+  VOTING_BUGS,
+];
 export const PLANTED_BUGS: readonly PlantedBug[] = BUGS_BY_PART.flat();

@@ -53,7 +53,9 @@ export const VOTING_BUGS: readonly PlantedBug[] = [
   {
     name: "datanodes-not-asked",
     wrong: "a take-over trusts the voters alone, although one has forgotten its votes (P26)",
-    edits: [{ file: ELECTION, find: "Promise.race([askDataNodes(), sleep(runtime.timers, DATANODES_MS)])", replace: "undefined" }],
+    edits: [
+      { file: ELECTION, find: "Promise.race([askDataNodes(), sleep(runtime.timers, DATANODES_MS)])", replace: "undefined" },
+    ],
     recipe,
     seed: 1,
   },
@@ -115,6 +117,12 @@ export const VOTING_PART_BUGS: readonly PartBug[] = [
     name: "good-leader-unseated",
     wrong: "voters that still hear the leader promise to a member that does not (P26)",
     edits: [{ file: VOTING, find: "&& !isLoyal &&", replace: "&&" }],
+    test: "test/supernode/voting.test.ts",
+  },
+  {
+    name: "sole-voter-by-an-old-map",
+    wrong: "a sole voter leads from its start, although it had proposed other voters before it died (P26)",
+    edits: [{ file: VOTING, find: "isSoleVoter(base, peers.diskId)", replace: "isSoleVoter(known.map, peers.diskId)" }],
     test: "test/supernode/voting.test.ts",
   },
   {
