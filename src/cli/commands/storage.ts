@@ -49,7 +49,8 @@ export class StorageCommand extends ClientCommand {
   protected override readonly mutates = true;
 
   override async run(output: Output): Promise<Exit> {
-    const { action = "show", code } = this;
+    // The parser gives the first word to either of the two.
+    const [action = "show", ...code] = [...(this.action === undefined ? [] : [this.action]), ...this.code];
     if (action !== "show" && action !== "set")
       throw new QdfsError("BAD_USAGE", `storage takes show or set, not ${JSON.stringify(action)}, as in: qdfs storage set 4+2`);
     if (action === "show" && (code.length > 0 || this.dryRun || this.acceptRisk || this.dropCopiesAfter !== undefined))
