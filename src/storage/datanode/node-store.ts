@@ -3,6 +3,7 @@
 import { assert, codeOf, type QdfsError } from "../../base/errors.ts";
 import type { Histogram } from "../../base/histogram.ts";
 import type { ChunkId, Path } from "../../base/ids.ts";
+import { xxHash32 } from "../../base/xxhash.ts";
 import type {
   ChunkRow,
   DiskState,
@@ -36,8 +37,13 @@ import { PathIndex } from "./path-index.ts";
 import { type CachedRegister, RegisterCache } from "./register-cache.ts";
 import { STRIPE_TABLES, StripeTables } from "./stripe-tables.ts";
 
-/** A longer write-ahead log is checkpointed after a commit. That takes about 10 ms, and later commits wait for the disk. */
-const NODE_CHECKPOINT_BYTES = 16 * MIB;
+/**
+ * A write-ahead log is checkpointed after a commit, at a length between these two. That takes about 3 ms, and later commits wait
+ * for the disk. The length differs from node to node and from time to time. Otherwise replicas, which write the same, would all
+ * pause at once, and no quorum could answer.
+ */
+const CHECKPOINT_BYTES_MIN = 3 * MIB;
+const CHECKPOINT_BYTES_MAX = 7 * MIB;
 /** Recent accepts whose entries in the path index are kept in memory. They are written to disk together. */
 const YOUNG_ROWS_MAX = 4 * KIB;
 
@@ -57,6 +63,7 @@ const SHRINK_USED_BYTES_MAX = 64 * 2 ** 20;
 
 export class SqliteNodeStore implements NodeStore {
   readonly #database: Database;
+  readonly #diskId: string;
   readonly #sql: NodeStatements;
   readonly #chunks: ChunkIndex;
   readonly #stripes: StripeTables;
@@ -71,6 +78,8 @@ export class SqliteNodeStore implements NodeStore {
   readonly #changes: LoggedChanges;
   /** A checkpoint that is not on stable storage yet. */
   #checkpointing: Promise<void> | undefined;
+  /** The length of the log at which the next one is due. */
+  #checkpointBytes = CHECKPOINT_BYTES_MAX;
   /** The commit in progress. Reads must not show it yet. */
   #committing: NodeCommit | undefined;
 
@@ -99,6 +108,7 @@ export class SqliteNodeStore implements NodeStore {
 
   private constructor(database: Database, diskId: string, youngMax: number) {
     this.#database = database;
+    this.#diskId = diskId;
     this.#sql = nodeStatements(database);
     this.#stripes = new StripeTables(database);
     this.#chunks = new ChunkIndex(this.#sql, this.#stripes);
@@ -224,7 +234,9 @@ export class SqliteNodeStore implements NodeStore {
 
   /** Called when every transaction is durable. No other transaction may run until the checkpoint has ended. */
   #checkpointIfDue(): void {
-    if (!this.#database.logIsLonger(NODE_CHECKPOINT_BYTES)) return;
+    if (!this.#database.logIsLonger(this.#checkpointBytes)) return;
+    const scatter = xxHash32(`${this.#diskId} ${this.#totals.sequence}`);
+    this.#checkpointBytes = CHECKPOINT_BYTES_MIN + (scatter % (CHECKPOINT_BYTES_MAX - CHECKPOINT_BYTES_MIN));
     try {
       this.#checkpointing = this.#database.checkpoint().then(() => {
         this.#checkpointing = undefined;
@@ -255,7 +267,7 @@ export class SqliteNodeStore implements NodeStore {
   #deleteTrimmed(): void {
     if (!this.#index.hasTrimmed) return;
     try {
-      this.#index.transaction(() => this.#index.deleteTrimmed(), NODE_CHECKPOINT_BYTES);
+      this.#index.transaction(() => this.#index.deleteTrimmed(), CHECKPOINT_BYTES_MAX);
     } catch (error) {
       if (codeOf(error) !== "STORAGE_FULL") throw error;
     }
@@ -407,7 +419,7 @@ export class SqliteNodeStore implements NodeStore {
     if (this.#committing !== undefined || this.#checkpointing !== undefined) return; // commits do this themselves
     if (this.#marks.unsaved) this.#saveMarks();
     if (this.#index.wantsFold(true)) this.#index.fold(this.#totals.sequence);
-    if (!this.#database.logIsLonger(NODE_CHECKPOINT_BYTES)) return;
+    if (!this.#database.logIsLonger(this.#checkpointBytes)) return;
     this.#database.syncNow();
     this.#checkpointIfDue();
   }
