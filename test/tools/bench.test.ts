@@ -112,3 +112,16 @@ test("take-overs are shown by command and fault, with all that failed", () => {
   expect(page).toContain("| `qdfs ls` | 80 | 90 | 1,500 | 1,500 | 1 of 4 |");
   expect(page).toContain("| 1 of 10 | 2 of 10 | 3 of 10 | 4 of 10 |");
 });
+
+test("large objects have a column for each store, and a dash for what it does not do", () => {
+  const stores = [
+    { name: "copies", medians: { getLarge: 1234.5, diskRatio: 3.001 } },
+    { name: "coded", medians: { getLarge: 900, diskRatio: 1.504, rebuild: 55 } },
+  ];
+  const largeObjects = { settings: { largeBytes: 512 * MIB, rounds: 3, durationMs: 1000 }, stores };
+  const page = formatPage({ ...runOf(store("qdfs", "s3", [1])), largeObjects });
+  expect(page).toContain("| get 512 MiB, MiB/s | 1,230 | 900 |");
+  expect(page).toContain("after the coding has ended | 3 | 1.5 |");
+  expect(page).toContain("shards per second | – | 55 |");
+  expect(diaryIn(page)).toEqual([]);
+});

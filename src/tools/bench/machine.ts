@@ -55,6 +55,20 @@ export function writtenBytes(pids: readonly number[]): number {
   return sumOf(pids, "io", "write_bytes");
 }
 
+/** The unit of times in /proc. */
+const TICK_MS = 10;
+
+/** The processor time that the processes have used, in user and in kernel mode. */
+export function processorMs(pids: readonly number[]): number {
+  const ticks = pids.flatMap((pid) =>
+    readFileSync(`/proc/${pid}/stat`, "utf8")
+      .replace(/^.*\) /s, "")
+      .split(" ")
+      .slice(11, 13),
+  );
+  return TICK_MS * ticks.reduce((sum, each) => sum + Number(each), 0);
+}
+
 /** Of the blocks that files and directories take. `du` complains of files that vanish meanwhile, but counts the rest. */
 export async function diskBytes(dir: string): Promise<number> {
   const { stdout } = await runCommand("du", ["-sk", dir]);

@@ -7,6 +7,8 @@ import { parseCount } from "../../base/units.ts";
 import { VERSION } from "../../base/version.ts";
 import { joinBlocks, withPart } from "../markdown.ts";
 import { BINARY, ROOT } from "../repository.ts";
+import { type LargeObjects, type LargeSettings, measureLargeObjects } from "./large-objects.ts";
+import { largeObjectBlocks } from "./large-objects-page.ts";
 import { describeMachine } from "./machine.ts";
 import { type Competitor, measureCommands, measureStores, type Settings } from "./measure.ts";
 import { formatHeadlines, formatPage, type Run } from "./page.ts";
@@ -15,7 +17,7 @@ import type { Setup, Store } from "./store.ts";
 import { etcd } from "./stores/etcd.ts";
 import { garage, garageWithFsync } from "./stores/garage.ts";
 import { minio } from "./stores/minio.ts";
-import { qdfsThroughS3, qdfsWithLibrary, startServers } from "./stores/qdfs.ts";
+import { qdfsThroughS3, qdfsWithLibrary, startCoded, startServers } from "./stores/qdfs.ts";
 import { seaweedfs } from "./stores/seaweedfs.ts";
 import { measureTakeOvers, type TakeOvers } from "./take-overs.ts";
 import { takeOverBlocks } from "./take-overs-page.ts";
@@ -46,12 +48,16 @@ const QUICK: Settings = {
   treeFiles: 20,
 };
 
+const LARGE_FULL: LargeSettings = { largeBytes: 512 * MIB, rounds: 3, durationMs: 1000 };
+const LARGE_QUICK: LargeSettings = { largeBytes: 24 * MIB, rounds: 1, durationMs: 100 };
+
 const SAVED = "build/bench.json";
 const TAKE_OVERS = 30;
 const USAGE = `npm run bench -- [--quick] [--only NAME,…] [--take-overs K] [--again]
-Writes docs/performance.md and the figures in README.md. It needs Linux, a quiet machine, about ten minutes and 20 GB in build/.
+Writes docs/performance.md and the figures in README.md. It needs Linux, a quiet machine, about twelve minutes and 20 GB in build/.
   --quick        very short loads, to see whether everything works; only prints the page
   --only NAME,…  measure only these of qdfs, minio, seaweedfs, garage and etcd; only prints the page
+  --only large   measure only large objects and erasure coding; prints that part, and without --quick keeps it for --again
   --only take-overs
                  measure only what happens when the leading SuperNode fails; prints that part, and keeps it for --again
   --take-overs K kill the leader K times, and freeze it K times (default: ${TAKE_OVERS}; with --quick, 1; with --only NAME, 0)
@@ -75,9 +81,16 @@ async function main(): Promise<void> {
   const usual = values.only !== undefined && !isAlone ? 0 : values.quick ? 1 : TAKE_OVERS;
   const count = asked === undefined ? usual : parseCount(asked, "--take-overs", isAlone ? 1 : 0);
   if (isAlone) return await printTakeOvers(count);
+  if (values.only === "large") {
+    if (asked !== undefined) throw new Error("--only large measures no take-overs");
+    return await printLargeObjects(values.quick);
+  }
   if (isPartial)
     return void process.stdout.write(formatPage(await measure(choose(values.only), values.quick ? QUICK : FULL, count)));
-  if (!values.again) writeFileSync(join(ROOT, SAVED), JSON.stringify(await measure(STORES, FULL, count)));
+  if (!values.again) {
+    const largeObjects = await largeObjectsWith(LARGE_FULL);
+    writeFileSync(join(ROOT, SAVED), JSON.stringify({ ...(await measure(STORES, FULL, count)), largeObjects }));
+  }
   const run: Run = JSON.parse(readFileSync(join(ROOT, SAVED), "utf8"));
   writeFileSync(join(ROOT, "docs/performance.md"), formatPage(run));
   const readme = join(ROOT, "README.md");
@@ -88,8 +101,36 @@ async function main(): Promise<void> {
 async function printTakeOvers(count: number): Promise<void> {
   const takeOvers = await inScratch((scratch) => takeOversIn(scratch, count));
   process.stdout.write(joinBlocks(takeOverBlocks(takeOvers)));
+  keep({ takeOvers });
+}
+
+async function printLargeObjects(isQuick: boolean): Promise<void> {
+  const largeObjects = await largeObjectsWith(isQuick ? LARGE_QUICK : LARGE_FULL);
+  process.stdout.write(joinBlocks(largeObjectBlocks(largeObjects)));
+  if (!isQuick) keep({ largeObjects });
+}
+
+/** Replaces a part of the last whole run, if there is one. */
+function keep(part: Partial<Run>): void {
   const saved = join(ROOT, SAVED);
-  if (existsSync(saved)) writeFileSync(saved, JSON.stringify({ ...JSON.parse(readFileSync(saved, "utf8")), takeOvers }));
+  if (existsSync(saved)) writeFileSync(saved, JSON.stringify({ ...JSON.parse(readFileSync(saved, "utf8")), ...part }));
+}
+
+function largeObjectsWith(settings: LargeSettings): Promise<LargeObjects> {
+  return inScratch(async ({ cleanup, setupOf }) => {
+    const stores = [
+      { ...qdfsThroughS3, name: "qdfs with copies" },
+      { name: "qdfs with 4+2", program: undefined, start: startCoded },
+      minio,
+    ];
+    const competitors = [];
+    for (const { name, program, start } of stores) {
+      say(`starting ${name}`);
+      const setup = setupOf(name.replaceAll(" ", "-"), program ? await executableOf(program, say) : BINARY, cleanup);
+      competitors.push({ name, cluster: await start(setup), dataDir: setup.dataDir });
+    }
+    return await measureLargeObjects(competitors, settings, say);
+  });
 }
 
 async function takeOversIn({ cleanup, setupOf }: Scratch, count: number): Promise<TakeOvers> {

@@ -1,6 +1,8 @@
 /** docs/performance.md and the figures of the README, from one run. No sentence here may assume a result. */
 import { formatRoundSize } from "../../base/units.ts";
 import { type Block, joinBlocks, markdownTable, wrap } from "../markdown.ts";
+import type { LargeObjects } from "./large-objects.ts";
+import { largeObjectBlocks } from "./large-objects-page.ts";
 import { AGAIN_MS, FAULTS, type Fault, median } from "./load.ts";
 import type { Machine } from "./machine.ts";
 import { type CommandTime, findLoad, type LoadResult, type Settings, type StoreResult, type WorkloadKind } from "./measure.ts";
@@ -13,6 +15,7 @@ export interface Run {
   readonly settings: Settings;
   readonly stores: readonly StoreResult[];
   readonly commands: readonly CommandTime[];
+  readonly largeObjects?: LargeObjects | undefined;
   readonly takeOvers?: TakeOvers | undefined;
 }
 
@@ -154,6 +157,7 @@ export function formatPage(run: Run): string {
     figuresTable(run, "own"),
     ["## Where others are better"],
     better.length === 0 ? ["In no row of this run."] : markdownTable(["", "qdfs", "better"], better),
+    ...(run.largeObjects ? largeObjectBlocks(run.largeObjects) : []),
     ["## Commands"],
     wrap(`From the start of the process to its end. The directory has ${formatNumber(settings.treeFiles)} files of
       ${formatRoundSize(settings.sizes[0].bytes)}.`),
@@ -188,7 +192,8 @@ const LIMITS = [
   `* **Small files** cost processor time. Operations that arrive together share their messages and their flush, so one process with
     many in flight is cheaper than many processes with one each.`,
   `* **One put at a time** waits for four messages and a flush. It also writes whole pages of the database, of 16 KiB each.`,
-  `* **Large files** are written N times, past the page cache where that is possible. There is no erasure coding.`,
+  `* **Large files** are written N times, past the page cache where that is possible. With an erasure code, too:
+    the replicas code them afterwards. A get of a coded chunk asks a replica and then k holders.`,
   `* **S3** adds one process to the way of every byte, and an MD5 to every put.`,
   `* **Writers of one file** take turns, because versions are numbered without gaps. Up to eleven of them share one round.`,
   `* **Overwriting** costs more than creating: the file names its earlier versions, and the bytes of the oldest must be deleted.`,

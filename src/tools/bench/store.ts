@@ -31,13 +31,13 @@ export interface Program {
   readonly versionPattern: RegExp;
 }
 
-export interface Store extends StoreDescription {
+export interface Store<Through extends Client = Client> extends StoreDescription {
   /** Undefined for qdfs. */
   readonly program?: Program;
   /** True if it is not made for objects of a megabyte and more. */
   readonly smallOnly?: boolean;
   /** Resolves when it accepts puts. */
-  start(setup: Setup): Promise<Cluster>;
+  start(setup: Setup): Promise<Cluster<Through>>;
 }
 
 export interface Setup {
@@ -49,8 +49,8 @@ export interface Setup {
   readonly cleanup: AsyncDisposableStack;
 }
 
-export interface Cluster {
-  readonly client: Client;
+export interface Cluster<Through extends Client = Client> {
+  readonly client: Through;
   /** All server processes. */
   pids(): readonly number[];
   /** The node to kill or freeze, and a client that does not depend on this node alone. Absent if there is one server. */

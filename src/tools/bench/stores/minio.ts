@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { Daemon, freeAddress } from "../daemon.ts";
-import { ACCESS, openS3 } from "../s3-client.ts";
+import { ACCESS, openS3, type S3Client } from "../s3-client.ts";
 import type { Cluster, Setup, Store } from "../store.ts";
 
 const VARIABLES = {
@@ -13,7 +13,7 @@ const VARIABLES = {
   MINIO_CALLHOME_ENABLE: "off",
 };
 
-export const minio: Store = {
+export const minio: Store<S3Client> = {
   name: "MinIO",
   api: "s3",
   servers: "1 server with 4 drives",
@@ -24,7 +24,7 @@ export const minio: Store = {
 };
 
 /** One server, because in a container MinIO refuses a cluster on the loopback address. */
-async function start(setup: Setup): Promise<Cluster> {
+async function start(setup: Setup): Promise<Cluster<S3Client>> {
   const address = await freeAddress();
   const drives = [1, 2, 3, 4].map((number) => join(setup.dataDir, `drive-${number}`));
   const server = new Daemon(setup, "server", ["server", "--address", address, ...drives], VARIABLES);

@@ -1,25 +1,74 @@
 import { join } from "node:path";
 import { connect } from "../../../client/connect.ts";
+import type { StorageStatus } from "../../../wire/messages.ts";
 import { freePort } from "../../free-port.ts";
 import { LocalCluster } from "../../local-cluster.ts";
 import { Daemon } from "../daemon.ts";
-import { ACCESS, openS3 } from "../s3-client.ts";
-import type { Client, Cluster, Setup, StorageNode, Store } from "../store.ts";
+import { ACCESS, openS3, type S3Client } from "../s3-client.ts";
+import { type Client, type Cluster, eventually, type Setup, type StorageNode, type Store } from "../store.ts";
 
 const COMMON = { name: "qdfs", copies: "3", flushed: "2 copies" };
 
-export const qdfsThroughS3: Store = {
+export const qdfsThroughS3: Store<S3Client> = {
   ...COMMON,
   api: "s3",
   servers: "3 DataNodes, a SuperNode, a gateway",
-  async start(setup) {
-    const servers = await startServers(setup);
-    const port = await freePort();
-    const keys = { QDFS_S3_ACCESS_KEY: ACCESS.accessKey, QDFS_S3_SECRET_KEY: ACCESS.secretKey };
-    const gateway = new Daemon(setup, "gateway", ["s3", "--port", String(port)], { ...servers.env, ...keys });
-    return clusterOf(servers, await openS3(`127.0.0.1:${port}`), [gateway.pid]);
-  },
+  start: async (setup) => await withGateway(setup, await startServers(setup)),
 };
+
+async function withGateway(setup: Setup, servers: LocalCluster): Promise<Cluster<S3Client>> {
+  const port = await freePort();
+  const keys = { QDFS_S3_ACCESS_KEY: ACCESS.accessKey, QDFS_S3_SECRET_KEY: ACCESS.secretKey };
+  const gateway = new Daemon(setup, "gateway", ["s3", "--port", String(port)], { ...servers.env, ...keys });
+  return clusterOf(servers, await openS3(`127.0.0.1:${port}`), [gateway.pid]);
+}
+
+export interface CodedCluster extends Cluster<S3Client> {
+  /** Resolves when all chunks have been coded, and their copies are gone. */
+  settle(): Promise<void>;
+  /** Kills a DataNode for good. `replace` resolves when its shards have been rebuilt. */
+  loseDisk(): Promise<{ readonly shardBytes: number; readonly replace: () => Promise<void> }>;
+}
+
+const CODE = { k: 4, m: 2 };
+const SETTLE_MS = 10 * 60_000;
+const POLL_MS = 250;
+/** The status knows of a put after the next heartbeats. */
+const REPORT_MS = 2000;
+
+/** Six DataNodes with 4+2, through S3. */
+export async function startCoded(setup: Setup): Promise<CodedCluster> {
+  const nodes = CODE.k + CODE.m;
+  const servers = await startServers(setup, nodes);
+  const library = await connect({ addresses: [servers.address], cacheDir: null });
+  setup.cleanup.defer(() => library.close());
+  await library.setStorage({ ...CODE, dropCopiesAfterMs: 0 });
+  const until = async (isDone: (storage: StorageStatus) => boolean): Promise<StorageStatus> => {
+    for (const endMs = performance.now() + SETTLE_MS; ; await Bun.sleep(POLL_MS)) {
+      const { storage } = await library.status();
+      if (storage && isDone(storage)) return storage;
+      if (performance.now() > endMs) throw new Error(`the shards are not in place: ${JSON.stringify(storage)}`);
+    }
+  };
+  return {
+    ...(await withGateway(setup, servers)),
+    settle: async () => {
+      await Bun.sleep(REPORT_MS);
+      await until(({ settled }) => settled);
+    },
+    loseDisk: async () => {
+      const before = await until(({ settled }) => settled);
+      await servers.node(0).stop();
+      await servers.waitFor((status) => status.nodes.some(({ state }) => state === "down"));
+      const replace = async (): Promise<void> => {
+        await servers.addNode().start();
+        await eventually(() => servers.ok(["remove", "--dead", "dn-1"], { timeoutMs: SETTLE_MS }));
+        await until(({ current, moving, shardBytes }) => current && moving === 0 && shardBytes >= before.shardBytes);
+      };
+      return { shardBytes: before.shardBytes / nodes, replace };
+    },
+  };
+}
 
 export const qdfsWithLibrary: Store = {
   ...COMMON,
@@ -37,12 +86,16 @@ export const qdfsWithLibrary: Store = {
   },
 };
 
-export async function startServers({ executable, dataDir, cleanup }: Setup): Promise<LocalCluster> {
-  const dataDirs = ["dn1", "dn2", "dn3"].map((name) => join(dataDir, name));
-  return cleanup.use(await LocalCluster.start({ binary: executable, superDataDir: join(dataDir, "super"), dataDirs }));
+export async function startServers({ executable, dataDir, cleanup }: Setup, nodes = 3): Promise<LocalCluster> {
+  const dataDirs = Array.from({ length: nodes + 1 }, (_, index) => join(dataDir, `dn${index + 1}`)); // one may be replaced
+  return cleanup.use(await LocalCluster.start({ binary: executable, superDataDir: join(dataDir, "super"), nodes, dataDirs }));
 }
 
-function clusterOf(servers: LocalCluster, client: Client, morePids: readonly number[]): Cluster {
+function clusterOf<Through extends Client>(
+  servers: LocalCluster,
+  client: Through,
+  morePids: readonly number[],
+): Cluster<Through> {
   const last = servers.node(2);
   const node: StorageNode = {
     signal: (signal) => last.signal(signal),
