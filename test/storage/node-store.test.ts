@@ -208,6 +208,7 @@ test.each([
   const paths = Array.from({ length: 100 }, (_, at) => `/f${at}`);
   await store.commit(writes({ accepts: [...paths, "/kept"].map((name) => acceptOf(name, 1, { content })) }));
   await store.commit(writes({ dropped: paths }));
+  await store.commit(writes({})); // waits for the checkpoint, during which a store does not shrink
   const { sequence } = store;
   store.shrink(100_000);
   expect(store.reusableBytes()).toBeGreaterThan(5_000_000);
