@@ -106,8 +106,10 @@ function bulkSuite(name: string, client: BulkClient, http: string, dead: string,
       expect(stripes).toEqual([STRIPE]);
     });
 
-    test("a refusal arrives although most of a large body is still unsent", async () => {
-      const large = Buffer.alloc(16 << 20);
+    test("a chunk that exceeds the buffers of a socket arrives whole, and so does an early refusal", async () => {
+      const large = Buffer.alloc(12 << 20, BYTES);
+      await client.putChunk(http, OTHER, "/a", large, checksumOf(large));
+      expect(Buffer.compare(await client.getChunk(http, OTHER), large)).toBe(0);
       expect(await codeFrom(client.putChunk(http, CHUNK, "/full", large, checksumOf(large)))).toBe("STORAGE_FULL");
     });
 
