@@ -1,6 +1,5 @@
 import { join } from "node:path";
-import { connect } from "../../../client/connect.ts";
-import type { StorageStatus } from "../../../wire/messages.ts";
+import { connect, type Client as Library } from "../../../client/connect.ts";
 import { freePort } from "../../free-port.ts";
 import { LocalCluster } from "../../local-cluster.ts";
 import { Daemon } from "../daemon.ts";
@@ -29,6 +28,8 @@ export interface CodedCluster extends Cluster<S3Client> {
   /** Kills a DataNode for good. `replace` resolves when its shards have been rebuilt. */
   loseDisk(): Promise<{ readonly shardBytes: number; readonly replace: () => Promise<void> }>;
 }
+
+type StorageStatus = NonNullable<Awaited<ReturnType<Library["status"]>>["storage"]>;
 
 const CODE = { k: 4, m: 2 };
 const SETTLE_MS = 10 * 60_000;
