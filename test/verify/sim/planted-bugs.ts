@@ -2,6 +2,7 @@
  * Typical mistakes, each a small change to the text of a production source. They measure how good the simulator is. The sources
  * know nothing of them: plant.ts applies one change while it loads the sources, in a separate process.
  */
+
 import { FEW_PROMISES, NO_NEXT_PROMISES, type PlantedBug, SHORT_WINDOW } from "./planted-bug.ts";
 import { GARBAGE_BUGS } from "./planted-garbage-bugs.ts";
 import { IDENTITY_BUGS } from "./planted-identity-bugs.ts";
@@ -9,6 +10,7 @@ import { MEMBERSHIP_BUGS } from "./planted-membership-bugs.ts";
 import { REGISTER_BUGS } from "./planted-register-bugs.ts";
 import { REPAIR_BUGS } from "./planted-repair-bugs.ts";
 import { ROUND_BUGS } from "./planted-round-bugs.ts";
+import { STRIPE_BUGS } from "./planted-stripe-bugs.ts";
 import { VERSION_BUGS } from "./planted-version-bugs.ts";
 import { VOTING_BUGS } from "./planted-voting-bugs.ts";
 
@@ -42,5 +44,6 @@ const BUGS_BY_PART = [
   IDENTITY_BUGS,
   VERSION_BUGS,
   VOTING_BUGS,
+  STRIPE_BUGS,
 ];
 export const PLANTED_BUGS: readonly PlantedBug[] = BUGS_BY_PART.flat();

@@ -1,6 +1,8 @@
 /** Mistakes that a unit test finds at once. Simulated runs find them rarely or never. */
+
 import type { PartBug } from "./planted-bug.ts";
 import { LISTING_BUGS } from "./planted-listing-bugs.ts";
+import { STRIPE_PART_BUGS } from "./planted-stripe-bugs.ts";
 import { VOTING_PART_BUGS } from "./planted-voting-bugs.ts";
 
 export const PART_BUGS: readonly PartBug[] = [
@@ -469,4 +471,5 @@ export const PART_BUGS: readonly PartBug[] = [
   },
   ...LISTING_BUGS,
   ...VOTING_PART_BUGS,
+  ...STRIPE_PART_BUGS,
 ];
