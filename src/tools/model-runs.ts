@@ -155,7 +155,7 @@ function weakVote(name: string, start: string, step = "stepVoting", breaks = ["I
   return { name, init: `${start}("${name}")`, step, stepsMax: 60, breaks };
 }
 
-function soundVote(name: string, init: string, ...happened: string[]): SoundRun {
+function soundRun(name: string, init: string, ...happened: string[]): SoundRun {
   const witnesses = happened.map((what) => ({ what, holds: `s.happened.contains("${what}")` }));
   return { name, init, step: "step", stepsMax: 80, witnesses };
 }
@@ -164,13 +164,13 @@ const SUPERNODES: ModelRuns = {
   name: "several SuperNodes",
   file: "src/supernode/model/elections.qnt",
   sound: [
-    soundVote("three voters (P25, P26)", "init", "take-over"),
-    { ...soundVote("old leaders refuse calls", "init", "take-over", "refused"), step: "stepRefusing" },
-    soundVote("five voters", "initFive", "take-over"),
-    soundVote("the voters change among three members (P29)", 'changingThree("")', "voters changed", "take-over amid a change"),
-    soundVote("the voters change among five members", 'changing("")', "voters changed", "take-over amid a change"),
-    soundVote("directories are put back", 'puttingBack("")', "take-over", "in force after a put-back"),
-    soundVote("one goes on alone, and the others come back (P32)", 'goingAlone("")', "alone", "ended"),
+    soundRun("three voters (P25, P26)", "init", "take-over"),
+    { ...soundRun("old leaders refuse calls", "init", "take-over", "refused"), step: "stepRefusing" },
+    soundRun("five voters", "initFive", "take-over"),
+    soundRun("the voters change among three members (P29)", 'changingThree("")', "voters changed", "take-over amid a change"),
+    soundRun("the voters change among five members", 'changing("")', "voters changed", "take-over amid a change"),
+    soundRun("directories are put back", 'puttingBack("")', "take-over", "in force after a put-back"),
+    soundRun("one goes on alone, and the others come back (P32)", 'goingAlone("")', "alone", "ended"),
   ],
   weak: [
     // P25
@@ -196,7 +196,45 @@ const SUPERNODES: ModelRuns = {
   ],
 };
 
+function weakStripe(name: string, step = "step", start = "start"): WeakRun {
+  return { name, init: `${start}("${name}")`, step, stepsMax: 60, breaks: ["I7"] };
+}
+
+function soundStripe(name: string, init: string, step: string, ...happened: string[]): SoundRun {
+  return { ...soundRun(name, init, ...happened), step };
+}
+
+const STRIPES: ModelRuns = {
+  name: "stripes",
+  file: "src/datanode/stripes/model/stripes.qnt",
+  sound: [
+    soundStripe("codes and replicas change (P40 to P43)", "init", "step", "coded", "copy dropped", "moved", "restored"),
+    soundStripe("rows come and go (P42)", "init", "stepRows", "coded", "collected"),
+    soundStripe("rows come and go while a replica joins", 'startJoining("")', "stepRows", "taken over"),
+    soundStripe("a stripe is taken over while a holder asks", 'startJoining("")', "stepAsking", "taken over", "collected"),
+    soundStripe("a joining replica misses maps (P43)", 'startJoining("")', "stepSlow", "collected"),
+  ],
+  weak: [
+    // P40, P41
+    weakStripe("coded-with-k", "stepRows"),
+    weakStripe("attempt-outlasts-its-row", "stepRows"),
+    weakStripe("attempt-outlasts-joining", "stepSlow", "startJoining"),
+    weakStripe("joining-replica-codes", "stepRows"),
+    weakStripe("stripe-dropped-first"),
+    // P42
+    weakStripe("vouch-keeps-the-doom", "stepRows"),
+    weakStripe("attempt-needs-nothing", "stepRows"),
+    weakStripe("old-map-answered", "stepRows", "startJoining"),
+    weakStripe("one-answer-enough", "stepRows", "startJoining"),
+    weakStripe("only-old-set-asked", "stepRows", "startJoining"),
+    // P43
+    weakStripe("moved-unasked"),
+    weakStripe("taken-over-unasked", "stepAsking", "startJoining"),
+  ],
+};
+
 export const MODELS: readonly ModelRuns[] = [
   { name: "the register", file: "src/register/model/scenarios.qnt", sound: SOUND_RUNS, weak: WEAK_RUNS },
   SUPERNODES,
+  STRIPES,
 ];
