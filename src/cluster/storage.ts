@@ -19,7 +19,7 @@ export const DOWN_NODE_LIMIT =
   "while a DataNode is down, shards of deleted files stay on the disks and new files stay copies, until it returns or is replaced";
 
 /** Smaller shards cost more requests and flushes than they save bytes. */
-const SHARD_BYTES_MIN = 128 * KIB;
+export const SHARD_BYTES_MIN = 128 * KIB;
 /** With a small chunk size, the least size of a shard is this share of it. So whole chunks are always coded. */
 const SHARDS_PER_CHUNK_MAX = 32;
 

@@ -69,7 +69,7 @@ export interface DataNodeParts {
   readonly anonymousCallers?: (() => readonly string[]) | undefined;
   /** Whether to compare replicas with each other. Default true. */
   readonly compares?: boolean;
-  /** The time by which the work on stripes goes. The simulator's runs faster, so that it fits into a run. Default: `runtime`. */
+  /** The time by which the work on stripes goes. In tests of faults it is faster, so that they meet. Default: `runtime`. */
   readonly stripesRuntime?: Runtime | undefined;
   /** Called when an invariant is broken or the disk is unusable. The process must end. */
   readonly onFatal: (error: unknown) => void;

@@ -64,6 +64,8 @@ export interface DataNodeOptions {
   readonly capacityBytes: number;
   /** Every stored byte is read and verified again within this time. */
   readonly scrubPeriodMs: number;
+  /** See DataNodeParts. */
+  readonly stripesRuntime?: Runtime | undefined;
   readonly audit?: Partial<AuditOptions>;
   /** Encrypts the directory. */
   readonly keyFiles?: KeyFiles | undefined;
@@ -156,6 +158,7 @@ export async function serveDataNode(options: DataNodeOptions): Promise<ServedDat
       version: VERSION,
       capacityBytes: options.capacityBytes || diskSpace(dataDir.path).sizeBytes,
       scrubPeriodMs: options.scrubPeriodMs,
+      stripesRuntime: options.stripesRuntime,
       audit,
       callers: gate?.callers,
       anonymousCallers: () => gate?.anonymousCallers ?? [],

@@ -103,6 +103,18 @@ describe("qdfs chaos", () => {
   );
 
   test.if(LONG)(
+    "with an erasure code that changes ends with the verdict ok, and with all chunks in shards",
+    async () => {
+      using dir = scratch();
+      const { storage } = await endsWell(dir.path, 45, "--nodes", "6", "--storage", "4+2");
+      expect(storage?.code).toBe("4+2");
+      expect(storage?.changes).toBeGreaterThan(0);
+      expect(storage?.shardBytes).toBeGreaterThan(0);
+    },
+    300_000 + MARGIN_MS,
+  );
+
+  test.if(LONG)(
     "with three SuperNodes ends with the verdict ok",
     async () => {
       using dir = scratch();

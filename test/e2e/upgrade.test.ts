@@ -127,6 +127,31 @@ async function expectVersions(gateway: S3Gateway, firstId: string): Promise<void
   expect(await (await gateway.send("GET", "/bucket/key")).text()).toBe("second");
 }
 
+/** The size of the largest chunk or shard on any DataNode. */
+function largestFile({ dir }: LocalCluster): number {
+  const paths = [...new Bun.Glob("dn*/chunks/*/*").scanSync({ cwd: dir, absolute: true })];
+  return Math.max(...paths.map((path) => Bun.file(path).size));
+}
+
+/** With an erasure code in force, an old client reads files that have only shards, and what it writes is coded. */
+async function expectCodedFiles(cluster: LocalCluster, old: string): Promise<void> {
+  const run = async (args: readonly string[], stdin?: Buffer) => {
+    const { exit, stdout, stderr } = await runCommand(old, args, { env: cluster.env, stdin });
+    expect([args, exit === Exit.DONE ? "done" : stderr]).toEqual([args, "done"]);
+    return stdout;
+  };
+  const content = bytesOf(5 * 2 ** 20, 3);
+  await cluster.ok(["storage", "set", "2+1", "--accept-risk", "--drop-copies-after", "0"]);
+  await run(["put", "-", "/coded/a"], content);
+  await until(() => largestFile(cluster) === 2 * 2 ** 20, "only halves of chunks are left");
+  await run(["cp", "/coded/a", "/coded/b"]);
+  await cluster.node(0).stop("SIGKILL");
+  expect((await run(["cat", "/coded/b"])).equals(content)).toBe(true);
+  for (const file of FILES) expect((await run(["cat", pathOf(file)])).equals(contentOf(file, VERSIONS))).toBe(true);
+  await run(["put", "-", "/coded/a"], content.subarray(1));
+  expect((await cluster.ok(["cat", "/coded/a"])).stdout.equals(content.subarray(1))).toBe(true);
+}
+
 for (const { commit, level, kind, flags, hasS3 } of STARTS)
   test.if(LONG)(`${kind} cluster of ${commit} is upgraded server by server, loses nothing, and serves old clients`, async () => {
     const old = releaseOf(commit);
@@ -172,7 +197,7 @@ for (const { commit, level, kind, flags, hasS3 } of STARTS)
     }
     await until(async () => (await cluster.run(["doctor"])).exit === Exit.DONE);
 
-    if (level === FORMAT_LEVEL) return;
+    if (level === FORMAT_LEVEL) return await expectCodedFiles(cluster, old);
     const late = cluster.addNode();
     late.binary = old;
     await expect(late.start()).rejects.toThrow("Install a newer version of qdfs");

@@ -1,7 +1,10 @@
 /**
  * Real clusters lose power under load: one server, several, or all at once. No acknowledged put is lost, and no read goes back.
  */
+
 import { expect, setDefaultTimeout, test } from "bun:test";
+import { randomBytes } from "node:crypto";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { messageOf } from "../../src/base/errors.ts";
 import { type Client, connect } from "../../src/client/connect.ts";
@@ -10,10 +13,12 @@ import { seededRandom } from "../../src/runtime/seeded-random.ts";
 import type { LocalCluster } from "../../src/tools/local-cluster.ts";
 import type { ServerProcess } from "../../src/tools/server-process.ts";
 import { drive } from "../../src/verify/bench/drive.ts";
-import { compareAll, whole } from "../../src/verify/chaos/final.ts";
+import { codedContents } from "../../src/verify/chaos/contents.ts";
+import { badCopies, compareAll, whole } from "../../src/verify/chaos/final.ts";
 import { Judge } from "../../src/verify/chaos/judge.ts";
+import { Recoding, STRIPES_SPEED } from "../../src/verify/chaos/recoding.ts";
 import { Workload } from "../../src/verify/chaos/workload.ts";
-import { bytesOf, startCluster, until } from "../e2e/harness.ts";
+import { bytesOf, scratch, startCluster, until } from "../e2e/harness.ts";
 import { LONG } from "../long.ts";
 import { canLosePower, PowerDisks } from "./power-disks.ts";
 
@@ -31,10 +36,10 @@ const PUTS_BETWEEN = 20;
 const runtime = realRuntime("quiet");
 
 /** A cluster in which each server has its own disk that can lose power. */
-async function startOn(disks: PowerDisks, nodes: readonly string[], quorum?: string): Promise<LocalCluster> {
+async function startOn(disks: PowerDisks, nodes: readonly string[], options = {}): Promise<LocalCluster> {
   const dataOn = (disk: string) => join(disks.add(disk), "data");
   const dataDirs = Object.fromEntries(nodes.map((disk, index) => [index, dataOn(disk)]));
-  return await startCluster({ nodes: nodes.length, dataDirs, superDataDir: dataOn(SUPERNODE), ...(quorum ? { quorum } : {}) });
+  return await startCluster({ nodes: nodes.length, dataDirs, superDataDir: dataOn(SUPERNODE), ...options });
 }
 
 function serverOn(cluster: LocalCluster, disk: string): ServerProcess {
@@ -60,17 +65,25 @@ async function withClient<Result>(servers: readonly ServerProcess[], work: (clie
   }
 }
 
+interface Extras {
+  readonly outages?: number;
+  readonly medium?: ReturnType<typeof codedContents>;
+  readonly beforeOutage?: (index: number) => Promise<void>;
+}
+
 /** Puts and gets go on during the outages. @returns what was wrong afterwards */
-async function loseUnderLoad(disks: PowerDisks, cluster: LocalCluster, client: Client): Promise<readonly string[]> {
-  const workload = new Workload({ clients: [client], runtime, directory: DIRECTORY, keep: () => {}, failed: () => {} });
+async function loseUnderLoad(disks: PowerDisks, cluster: LocalCluster, client: Client, extras: Extras = {}) {
+  const { medium, beforeOutage } = extras;
+  const workload = new Workload({ clients: [client], runtime, directory: DIRECTORY, medium, keep: () => {}, failed: () => {} });
   const judge = new Judge(client, workload, runtime);
   let stopped = false;
   const load = drive(LOAD, { ...runtime, stopped: () => stopped }, (number) => workload.operation(number));
   try {
-    for (const [index, struck] of outages(1).entries()) {
+    for (const [index, struck] of outages(1).slice(0, extras.outages).entries()) {
       const puts = () => workload.counts.result().put?.ok ?? 0;
       const enough = puts() + PUTS_BETWEEN;
       await until(() => puts() >= enough, "puts go on");
+      await beforeOutage?.(index);
       await Promise.all(struck.map((disk) => serverOn(cluster, disk).stop("SIGKILL")));
       for (const disk of struck) disks.losePower(disk, index % 2 === 0 ? null : index);
       await Promise.all(struck.map((disk) => serverOn(cluster, disk).start()));
@@ -100,7 +113,45 @@ test.skipIf(!canLosePower)("power loss of one server, of several and of all lose
   expect(await withClient(cluster.nodes, (client) => loseUnderLoad(disks, cluster, client))).toEqual([]);
 });
 
-test.skipIf(!canLosePower || !LONG)("the same test fails when flushes of the DataNodes do nothing", async () => {
+const CODE = { k: 2, m: 1 };
+
+/** Waits for the first sign of work on stripes, so that the power fails while it is under way. */
+async function shardsChange(client: Client): Promise<void> {
+  const shardBytes = async () => (await client.status().catch(() => undefined))?.storage?.shardBytes ?? 0;
+  const before = await shardBytes();
+  await until(async () => (await shardBytes()) !== before, "shards come or go");
+}
+
+test.skipIf(!canLosePower || !LONG).each(["plain", "encrypted"])(
+  "power loss with an erasure code, and while it changes, loses no acknowledged put on %s disks",
+  async (kind) => {
+    using keys = scratch();
+    writeFileSync(join(keys.path, "key"), randomBytes(32), { mode: 0o600 });
+    const encrypted = kind === "encrypted" ? { QDFS_ENCRYPT: "1", QDFS_KEY_FILE: join(keys.path, "key") } : {};
+    await using disks = new PowerDisks();
+    await using cluster = await startOn(disks, NODES, { env: { QDFS_STRIPES_SPEED: `${STRIPES_SPEED}`, ...encrypted } });
+    await withClient(cluster.nodes, async (client) => {
+      expect((await client.status()).nodes.map(({ node }) => node.encrypted ?? false)).toEqual(NODES.map(() => kind !== "plain"));
+      const recoding = new Recoding(CODE, { client, runtime, say: () => {} });
+      await recoding.begin();
+      // The third outage strikes all servers on the way to copies, and the fourth on the way back.
+      const beforeOutage = async (index: number): Promise<void> => {
+        const code = index === 2 ? { k: 0, m: 0 } : CODE;
+        const isSet = async () => recoding.change(code).then(() => recoding.result().changes === index - 1);
+        if (index === 2 || index === 3) await until(isSet, "the storage is set");
+        await shardsChange(client);
+      };
+      expect(await loseUnderLoad(disks, cluster, client, { outages: 6, medium: codedContents(CODE, 0.2), beforeOutage })).toEqual(
+        [],
+      );
+      expect(await recoding.settle(4 * RECOVERY_MS)).toBeUndefined();
+      expect(recoding.result().shardBytes).toBeGreaterThan(0);
+      expect(await badCopies(client, runtime, 4 * RECOVERY_MS)).toEqual([]);
+    });
+  },
+);
+
+test.skipIf(!canLosePower || !LONG)("the test of power loss fails when flushes of the DataNodes do nothing", async () => {
   await using disks = new PowerDisks();
   disks.flushes(/node\.db-wal$/, "lies");
   await using cluster = await startOn(disks, NODES);
@@ -125,7 +176,7 @@ const FLUSHES = [
 
 test.skipIf(!canLosePower || !LONG)("a server whose flush fails ends before it acknowledges anything", async () => {
   await using disks = new PowerDisks();
-  await using cluster = await startOn(disks, ["dn1"], "n=1,w=1,r=1");
+  await using cluster = await startOn(disks, ["dn1"], { quorum: "n=1,w=1,r=1" });
   const node = cluster.node(0);
   for (const [path, flush, sizeBytes] of FLUSHES) {
     const [before, after] = [bytesOf(sizeBytes, 1), bytesOf(sizeBytes, 2)];

@@ -2,6 +2,7 @@
  * A cluster of real processes for `qdfs chaos`, all children of this one. The network between them fails on demand: it consists
  * of network namespaces, or of proxies in this process (network.ts).
  */
+
 import { join } from "node:path";
 import { assert, QdfsError } from "../../base/errors.ts";
 import { superNodeName } from "../../cluster/supernodes.ts";
@@ -10,6 +11,7 @@ import { realRuntime } from "../../runtime/runtime.ts";
 import { withShiftedWall } from "../../runtime/shifted-wall.ts";
 import type { ClusterUnderTest, Undo } from "../../verify/chaos/cluster.ts";
 import { CLIENT, type FaultKind, type ServerName, SUPERNODE } from "../../verify/chaos/faults.ts";
+import { STRIPES_SPEED } from "../../verify/chaos/recoding.ts";
 import { ChildServer } from "../serve/child-server.ts";
 import { holderOf } from "./callers.ts";
 import { damageChunkFile, damageDatabaseFile } from "./damage.ts";
@@ -199,6 +201,7 @@ export class ProcessCluster implements ClusterUnderTest {
       command,
       args: ["--data", dataDir, ...(role === "supernode" ? ["--insecure"] : []), ...hostArgs, ...args],
       parent: "chaos",
+      env: { QDFS_STRIPES_SPEED: `${STRIPES_SPEED}` },
       say: (written, server) => {
         const line = `${server}: ${written}`;
         log(line);

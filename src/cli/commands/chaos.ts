@@ -11,6 +11,7 @@ import { QdfsCommand } from "../base-command.ts";
 import { isMoved, moveToOwnNamespaces } from "../chaos/own-namespaces.ts";
 import { takeSignals } from "../entry/signals.ts";
 import { quorumFor } from "../flags/quorum-flag.ts";
+import { storageFor } from "../flags/storage-flags.ts";
 import { asLocalFailure } from "../local/local-failure.ts";
 import type { Output } from "../output/output.ts";
 
@@ -28,8 +29,8 @@ export class ChaosCommand extends QdfsCommand {
         .join("\n")}
 
       The faults can make the cluster unavailable, but they never destroy the last good copy of an acknowledged put: stored
-      bytes are damaged on at most N - W nodes, and on fewer than W. The seed decides which faults occur, and when. The timing
-      of the processes still differs from run to run.
+      bytes are damaged on at most N - W nodes, on fewer than W, and on at most m with a code k+m. The seed decides which
+      faults occur, and when. The timing of the processes still differs from run to run.
 
       After a violation the data, the servers' logs and the history are kept, in the directory named at the end.`,
     examples: [
@@ -40,6 +41,7 @@ export class ChaosCommand extends QdfsCommand {
         "$0 chaos --duration 2m --nodes 5 --quorum majority,n=5 --rate 200 --json",
       ],
       ["Three SuperNodes, which take over from each other", "$0 chaos --duration 60s --supernodes 3"],
+      ["An erasure code that changes every few seconds", "$0 chaos --duration 60s --nodes 6 --storage 4+2"],
       ["Keep the history, to read it or to check it with `qdfs check`", "$0 chaos --duration 10s --keep"],
     ],
   });
@@ -54,6 +56,9 @@ export class ChaosCommand extends QdfsCommand {
   readonly nodes = Option.String("--nodes", { description: `K number of DataNodes (default: ${PLAN_DEFAULTS.nodes})` });
   readonly quorum = Option.String("--quorum", {
     description: "SPEC number of copies and quorums (default: majority; see `qdfs help supernode`)",
+  });
+  readonly storage = Option.String("--storage", {
+    description: "CODE an erasure code, such as 2+1, which also changes during the run (default: copies)",
   });
   readonly faults = Option.String("--faults", {
     description: `LIST kinds of faults: ${Object.keys(FAULTS).join(",")} (default: all but database-rot)`,
@@ -75,7 +80,9 @@ export class ChaosCommand extends QdfsCommand {
     if (asProxies !== "") output.notice(`cannot use network namespaces, so links are cut by proxies: ${asProxies}`);
     const { realRuntime } = await import("../../runtime/runtime.ts");
     const asked = chaosPlanOf(this, Math.floor(realRuntime().random.unit() * 2 ** 31));
-    const plan = { ...asked, quorum: quorumFor(asked.quorum, asked.nodes) };
+    const { k = 0, m = 0 } =
+      storageFor({ storage: this.storage, dropCopiesAfter: undefined, acceptRisk: false }, asked.nodes) ?? {};
+    const plan = { ...asked, quorum: quorumFor(asked.quorum, asked.nodes), storage: k === 0 ? undefined : { k, m } };
     const dir = makeDirectory();
     let failed = true;
     try {

@@ -18,6 +18,8 @@ import { serverRuntime } from "../serve/server-runtime.ts";
 import { NOT_FOR_CHILDREN, READY_ROUTE } from "../serve/service-command.ts";
 import { endWithParent } from "../serve/serving.ts";
 
+const STRIPES_SPEED_MAX = 100;
+
 export class DataNodeCommand extends ServerCommand {
   static override paths = [["datanode"]];
   static override usage = Command.Usage({
@@ -95,6 +97,7 @@ export class DataNodeCommand extends ServerCommand {
     const keyFiles = keyFilesOf(this);
     const listening = this.listening(DATANODE_PORT);
     const scrubPeriodMs = this.scrubPeriod === undefined ? SCRUB_PERIOD_MS : parseScrubPeriod(this.scrubPeriod);
+    const stripesSpeed = parseCount(process.env.QDFS_STRIPES_SPEED || "1", "QDFS_STRIPES_SPEED", 1, STRIPES_SPEED_MAX);
     const dataDirs = (this.data ?? [""]).map(parseDataDir);
     const [dataDir = "", ...more] = dataDirs;
     if (more.length > 0) return await this.#serveDisks(output, this.#disks(dataDirs, listening), supernode, next);
@@ -103,7 +106,9 @@ export class DataNodeCommand extends ServerCommand {
     await this.requirePorts(listening, dataDir);
     const own = { zone: this.zone, hostId: this.hostId, weight, capacityBytes, scrubPeriodMs, audit, existing: this.existing };
     const page = this.pageFor(listening, runtime);
-    const server = await serveDataNode({ ...listening, ...own, dataDir, keyFiles, supernodes, isGuess, page, runtime });
+    const { faster } = await import("../../runtime/faster.ts");
+    const runtimes = { runtime, stripesRuntime: faster(runtime, stripesSpeed) };
+    const server = await serveDataNode({ ...listening, ...own, ...runtimes, dataDir, keyFiles, supernodes, isGuess, page });
     return await this.serve(output, "datanode", server, dataDir, next);
   }
 

@@ -27,6 +27,8 @@ export interface ChildOptions {
   readonly command?: readonly string[];
   /** Tells the child what kind of parent it has. */
   readonly parent: ParentKind;
+  /** More environment variables. */
+  readonly env?: Readonly<Record<string, string>>;
   /** Called with every line that it writes on stderr, and its name. */
   readonly say: (line: string, server: string) => void;
   /** Called when the server ends by itself. `failure`: why, if it has said so. */
@@ -85,6 +87,7 @@ export class ChildServer {
       env: {
         ...process.env,
         ...ENGINE_ENV,
+        ...this.#options.env,
         [PARENT_ENV]: parent,
         ...(supernode && { QDFS_SUPERNODE: supernode, QDFS_SUPERNODE_FILE: "" }),
       },

@@ -1,5 +1,6 @@
 /** The contents that a chaos run writes. They have many sizes, and each one identifies its put. */
 
+import { type Code, SHARD_BYTES_MIN } from "../../cluster/storage.ts";
 import { CHUNK_BYTES_DEFAULT, INLINE_BYTES_MAX } from "../../limits.ts";
 import type { Clock, Random } from "../../ports.ts";
 import { contentBlock, VALUE_ID_BYTES, Values } from "../bench/values.ts";
@@ -15,6 +16,17 @@ const MEDIUM_SHARE = 0.02;
 /** Minimum time between two files with several chunks. */
 const LARGE_EVERY_MS = 20_000;
 
+/** The contents that are stored in one chunk, and their share of all puts. */
+export interface MediumContents {
+  readonly sizesBytes: readonly number[];
+  readonly share: number;
+}
+
+/** Most of these are large enough to be coded, and one does not divide by k. */
+export function codedContents({ k }: Code, share = MEDIUM_SHARE): MediumContents {
+  return { sizesBytes: [INLINE_BYTES_MAX + 1, k * SHARD_BYTES_MIN, k * SHARD_BYTES_MIN + 1, k * 150_000], share };
+}
+
 /** The id in the first bytes of a content, as 16 hex digits. Shorter contents have none. */
 export function valueIdOf(bytes: Uint8Array): string | null {
   if (bytes.byteLength < VALUE_ID_BYTES) return null;
@@ -26,15 +38,17 @@ export class Contents {
   readonly #random: Random;
   readonly #small: readonly Values[];
   readonly #medium: readonly Values[];
+  readonly #mediumShare: number;
   readonly #large: Values;
   #nextLargeMs: number;
 
-  constructor(clock: Clock, random: Random) {
+  constructor(clock: Clock, random: Random, medium: MediumContents = { sizesBytes: MEDIUM_BYTES, share: MEDIUM_SHARE }) {
     this.#clock = clock;
     this.#random = random;
     const valuesOf = (bytes: number) => new Values({ kind: "fixed", bytes }, contentBlock(random));
     this.#small = SMALL_BYTES.map(valuesOf);
-    this.#medium = MEDIUM_BYTES.map(valuesOf);
+    this.#medium = medium.sizesBytes.map(valuesOf);
+    this.#mediumShare = medium.share;
     this.#large = valuesOf(LARGE_BYTES);
     this.#nextLargeMs = clock.monotonicMs();
   }
@@ -46,7 +60,7 @@ export class Contents {
       this.#nextLargeMs = nowMs + LARGE_EVERY_MS;
       return this.#large.next();
     }
-    const sizes = this.#random.unit() < MEDIUM_SHARE ? this.#medium : this.#small;
+    const sizes = this.#random.unit() < this.#mediumShare ? this.#medium : this.#small;
     const drawn = sizes[Math.floor(this.#random.unit() * sizes.length)] ?? this.#large;
     return drawn.next();
   }

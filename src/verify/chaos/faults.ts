@@ -17,7 +17,7 @@ export const FAULTS = {
   delay: "all traffic of a server is delayed; needs --network proxies",
   reset: "all connections of a server break; needs --network proxies",
   "disk-full": "the disk of a DataNode, a small tmpfs, is full for a while; needs root or namespaces",
-  "bit-rot": "a chunk file of a DataNode is damaged, truncated or lost",
+  "bit-rot": "a file with a chunk or a shard is damaged, truncated or lost",
   "database-rot":
     "a page in the database of a stopped DataNode is damaged, and restored if the node refuses to start; only on request",
   clock: "the wall clock of a server, or of the clients, jumps by up to a year",

@@ -1,6 +1,8 @@
 /** The checked settings of one chaos run. */
+
 import { QdfsError } from "../../base/errors.ts";
 import { parseCount, parseSeconds } from "../../base/units.ts";
+import type { Code } from "../../cluster/storage.ts";
 import { SUPERNODES_MAX } from "../../cluster/supernodes.ts";
 import { FAULTS, type FaultKind, isFaultKind } from "./faults.ts";
 
@@ -11,6 +13,8 @@ export interface ChaosPlan {
   readonly nodes: number;
   /** As on the command line. Undefined means the default. */
   readonly quorum: string | undefined;
+  /** The erasure code. Undefined means copies. */
+  readonly storage?: Code | undefined;
   readonly faults: readonly FaultKind[];
   /** Logical clients, with one operation at a time each. */
   readonly clients: number;

@@ -1,14 +1,19 @@
 /** The result of a run in words. */
-import { formatCount } from "../../base/units.ts";
+import { formatCount, formatMany, formatSize } from "../../base/units.ts";
 import type { ChaosResult } from "./run.ts";
 
 /** Lines without line ends. */
 export function reportOf(result: ChaosResult): readonly string[] {
-  const { seed, durationSec, nodes, quorum, faults, faultsTotal, skipped, operations, recoverySec, check } = result;
+  const { seed, durationSec, nodes, quorum, storage, faults, faultsTotal, skipped, operations, recoverySec, check } = result;
   const made = Object.entries(faults).map(([kind, count]) => `${kind} ${count}`);
   const several = result.supernodes > 1 ? `${result.supernodes} SuperNodes and ` : "";
   return [
     `${durationSec.toFixed(1)} s of chaos on ${several}${nodes} DataNodes, N=${quorum.n} W=${quorum.w} R=${quorum.r}, seed ${seed}`,
+    ...(storage
+      ? [
+          `erasure code ${storage.code}, ${formatMany(storage.changes, "change")}; ${formatSize(storage.shardBytes)} of shards at the end`,
+        ]
+      : []),
     `${formatCount(faultsTotal)} faults: ${made.join(", ")}`,
     ...(skipped.length === 0 ? [] : [`not possible here: ${skipped.join(", ")}`]),
     ...Object.entries(operations).map(

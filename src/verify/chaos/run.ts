@@ -1,14 +1,17 @@
 /** A complete chaos run: load with faults, recovery, checks. */
+
 import { QdfsError } from "../../base/errors.ts";
 import type { Random, Runtime } from "../../ports.ts";
 import { drive } from "../bench/drive.ts";
 import type { KindCounts } from "./chaos-counts.ts";
 import type { ClusterUnderTest } from "./cluster.ts";
+import { codedContents } from "./contents.ts";
 import { planFaults, possible } from "./faults.ts";
 import { badCopies, compareAll, whole } from "./final.ts";
 import { type CheckResult, Judge } from "./judge.ts";
 import { Nemesis } from "./nemesis.ts";
 import type { ChaosPlan } from "./plan.ts";
+import { Recoding, type RecodingResult } from "./recoding.ts";
 import type { Recorded } from "./round.ts";
 import { type ChaosClient, Workload } from "./workload.ts";
 
@@ -22,6 +25,8 @@ export interface ChaosResult {
   readonly supernodes: number;
   readonly nodes: number;
   readonly quorum: { readonly n: number; readonly w: number; readonly r: number; readonly name: string };
+  /** Only with an erasure code. */
+  readonly storage?: RecodingResult;
   /** By kind. `skipped` lists the kinds that were not possible here. */
   readonly faults: Readonly<Record<string, number>>;
   readonly faultsTotal: number;
@@ -50,7 +55,7 @@ export interface ChaosPorts {
   readonly incidents: () => readonly string[];
 }
 
-/** @throws QdfsError BAD_USAGE if none of the faults is possible */
+/** @throws QdfsError BAD_USAGE if none of the faults is possible; why the cluster cannot use the erasure code */
 export async function runChaos(plan: ChaosPlan, ports: ChaosPorts): Promise<ChaosResult> {
   const { cluster, clients, runtime, say, stopped } = ports;
   const [client] = clients;
@@ -61,7 +66,7 @@ export async function runChaos(plan: ChaosPlan, ports: ChaosPorts): Promise<Chao
     kinds: plan.faults,
     supernodes: cluster.supernodes,
     nodes: cluster.nodes,
-    rotting: drawn(cluster.nodes, rottingMax(n, w), random(1)),
+    rotting: drawn(cluster.nodes, Math.min(rottingMax(n, w), plan.storage?.m ?? n), random(1)),
     fillable: cluster.fillable,
     impossible: cluster.impossible,
   };
@@ -69,11 +74,14 @@ export async function runChaos(plan: ChaosPlan, ports: ChaosPorts): Promise<Chao
   if (skipped.length === plan.faults.length)
     throw new QdfsError("BAD_USAGE", `none of these faults is possible here: ${skipped.join(", ")}`);
 
+  const recoding = plan.storage && new Recoding(plan.storage, { client, runtime: { ...runtime, random: random(5) }, say });
+  await recoding?.begin();
   const directory = `/chaos/${runtime.random.hex(8)}`;
   const workload = new Workload({
     clients,
     runtime: { ...runtime, random: random(2) },
     directory,
+    medium: plan.storage && codedContents(plan.storage),
     keep: ports.keep,
     failed: ports.failed,
   });
@@ -93,7 +101,8 @@ export async function runChaos(plan: ChaosPlan, ports: ChaosPorts): Promise<Chao
 
   // Operations that were due during an outage are not made up for.
   const over = () => stopped() || nemesis.broken || runtime.clock.monotonicMs() - startedMs >= plan.durationMs;
-  await drive({ ...plan, inFlight: 1 }, { ...runtime, stopped: over }, (number) => workload.operation(number));
+  const load = drive({ ...plan, inFlight: 1 }, { ...runtime, stopped: over }, (number) => workload.operation(number));
+  await Promise.all([load, recoding?.run(over)]);
   workload.finish();
   say("the load has ended; all faults are being reverted");
   await nemesis.heal();
@@ -105,6 +114,8 @@ export async function runChaos(plan: ChaosPlan, ports: ChaosPorts): Promise<Chao
   else blame(`${RECOVERY_MS / 1000} s after the last fault ${wrong}`);
   [loadOver, healed] = [true, true];
   await judging;
+  const unsettled = wrong === undefined ? await recoding?.settle(RECOVERY_MS) : undefined;
+  if (unsettled !== undefined) blame(`${RECOVERY_MS / 1000} s after the cluster was healthy ${unsettled}`);
   say(`reading all ${judge.fates.size} files once more`);
   for (const difference of await compareAll(client, runtime, directory, judge.fates)) blame(difference);
   if (wrong === undefined) {
@@ -120,6 +131,7 @@ export async function runChaos(plan: ChaosPlan, ports: ChaosPorts): Promise<Chao
     supernodes: cluster.supernodes.length,
     nodes: cluster.nodes.length,
     quorum: { n, w, r, name },
+    ...(recoding && { storage: recoding.result() }),
     faults,
     faultsTotal: Object.values(faults).reduce((sum, count) => sum + count, 0),
     skipped,

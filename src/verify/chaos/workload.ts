@@ -10,10 +10,13 @@ import type { Runtime } from "../../ports.ts";
 import { failedChange } from "../check/failure.ts";
 import type { Precondition, RecordedListing, RecordedOperation } from "../check/history.ts";
 import { ChaosCounts, type OperationKind } from "./chaos-counts.ts";
-import { Contents, valueIdOf } from "./contents.ts";
+import { Contents, type MediumContents, valueIdOf } from "./contents.ts";
 import { type Recorded, Round } from "./round.ts";
 
-export type ChaosClient = Pick<Client, "put" | "read" | "remove" | "versions" | "list" | "status" | "scrub" | "map">;
+export type ChaosClient = Pick<
+  Client,
+  "put" | "read" | "remove" | "versions" | "list" | "status" | "scrub" | "setStorage" | "map"
+>;
 
 /** Files per round. There are few, so that operations collide. */
 const ROUND_FILES = 6;
@@ -40,6 +43,7 @@ export interface WorkloadPorts {
   readonly clients: readonly ChaosClient[];
   readonly runtime: Runtime;
   readonly directory: Path;
+  readonly medium?: MediumContents | undefined;
   /** Receives every finished operation. */
   readonly keep: (recorded: Recorded) => void;
   /** Receives the reason for each failed operation, in words. */
@@ -64,7 +68,7 @@ export class Workload {
 
   constructor(ports: WorkloadPorts) {
     this.#ports = ports;
-    this.#contents = new Contents(ports.runtime.clock, ports.runtime.random);
+    this.#contents = new Contents(ports.runtime.clock, ports.runtime.random, ports.medium);
     this.#originMs = ports.runtime.clock.monotonicMs();
     this.#round = new Round(ports.directory, 1, ROUND_FILES);
     this.#roundEndsMs = this.#originMs + ROUND_MS;

@@ -6,7 +6,7 @@ import { followedIncarnation, generationOf } from "../../datanode/membership/ado
 import { admit } from "../../datanode/membership/joining.ts";
 import { knownSuperNodes, SuperNodes } from "../../datanode/membership/supernodes.ts";
 import { beginIncarnation } from "../../datanode/replica/witness.ts";
-import type { Runtime } from "../../ports.ts";
+import { faster } from "../../runtime/faster.ts";
 import { MemoryBulkClient } from "../../transport/memory/bulk.ts";
 import { MemoryControlDialer } from "../../transport/memory/control.ts";
 import type { MemoryNetwork } from "../../transport/memory/network.ts";
@@ -103,15 +103,6 @@ export async function dataNodeOn(boot: DataNodeBoot): Promise<DataNode> {
   await node.enter();
   if (coding) keepTicking(proc, node);
   return node;
-}
-
-function faster({ clock, timers, random, log }: Runtime, speed: number): Runtime {
-  return {
-    clock: { monotonicMs: () => speed * clock.monotonicMs(), wallMs: () => clock.wallMs() },
-    timers: { after: (delayMs, run) => timers.after(delayMs / speed, run), soon: (run) => timers.soon(run) },
-    random,
-    log,
-  };
 }
 
 /** At random moments, so that the steps of different DataNodes meet in every order. */

@@ -2,6 +2,7 @@
  * All disks of a simulated cluster are saved under load, each at another moment, and put back later (P39). The recipes cannot
  * have this fault: it takes back acknowledged writes, so the history as a whole is not linearizable.
  */
+
 import { beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { warmUpChecksums } from "../../../src/base/checksum.ts";
 import { codeOf, messageOf } from "../../../src/base/errors.ts";
@@ -12,6 +13,7 @@ import { FakeRuntime } from "../../../src/runtime/fake-runtime.ts";
 import { type DataHost, SimCluster } from "../../../src/verify/sim/cluster.ts";
 import { contentOf, writerOf } from "../../../src/verify/sim/contents.ts";
 import type { Disk } from "../../../src/verify/sim/disk.ts";
+import { notAsWished, unneededShard } from "../../../src/verify/sim/invariants/stored-stripes.ts";
 import { anyQuorum } from "../../../src/verify/sim/member-faults.ts";
 import { Trace } from "../../../src/verify/sim/trace.ts";
 import { readableHead } from "../../../src/wire/codec.ts";
@@ -38,13 +40,21 @@ class RestoredCluster {
   #isWriting = true;
   #clients = 0;
 
-  constructor(seed: number) {
+  /** With an erasure code, there are six DataNodes. */
+  constructor(seed: number, isCoded = false) {
     this.runtime = new FakeRuntime(seed);
-    this.#savingMs = seed % 2 === 0 ? 30 : 3_000;
+    this.#savingMs = seed % 2 === 0 && !isCoded ? 30 : 3_000;
     const unit = () => this.runtime.random.unit();
-    const quorum = anyQuorum([unit(), unit(), unit(), unit()], 3, 4);
+    const quorum = isCoded ? { n: 3, w: 2, r: 2 } : anyQuorum([unit(), unit(), unit(), unit()], 3, 4);
+    const coding = isCoded ? { codes: [], isSetFirst: false, dropCopiesAfterMs: 0, speed: 20, isShort: true } : undefined;
     const sizes = { partitions: 8, inlineLimitBytes: 1024, chunkSizeBytes: 4096, keepVersions: 100, changingMax: 8 };
-    const shape = { ...quorum, ...sizes, nodes: quorum.n + Math.floor(3 * unit()), repairedBy: "both" } as const;
+    const shape = {
+      ...quorum,
+      ...sizes,
+      nodes: quorum.n + (isCoded ? 3 : Math.floor(3 * unit())),
+      repairedBy: "both",
+      coding,
+    } as const;
     this.cluster = new SimCluster(this.runtime, shape, seed, new Trace(false, this.runtime.clock.monotonicMs), {
       durable: () => {},
       served: () => {},
@@ -70,8 +80,11 @@ class RestoredCluster {
     });
   }
 
-  /** Saves the SuperNode first, as P39 asks. Returns the versions that were acknowledged before any disk was saved. */
-  async saveAndPutBack(): Promise<ReadonlyMap<string, number>> {
+  /**
+   * Saves the SuperNode first, as P39 asks, and calls `meanwhile` before it saves the DataNodes. Returns the versions that were
+   * acknowledged before any disk was saved.
+   */
+  async saveAndPutBack(meanwhile = async (_: Client) => {}): Promise<ReadonlyMap<string, number>> {
     const { cluster } = this;
     const client = await this.client();
     for (const path of PATHS) await this.#put(client, path);
@@ -80,6 +93,7 @@ class RestoredCluster {
     });
     await this.pause(20);
     const [safe, map] = [new Map(this.acknowledged), cluster.superHost.maps.map];
+    await meanwhile(client);
     const saved = await Promise.all(cluster.dataHosts.map((host) => this.#save(host)));
     await this.pause(30);
     this.#isWriting = false;
@@ -187,3 +201,36 @@ test.each(SEEDS)("after a restore, all reads return the newest version that any 
   await restored.runtime.until(run(), 300_000);
   expect(restored.ended).toEqual([]);
 });
+
+/** Copies stay for as long as it takes to save all disks (P41). */
+const CODE = { k: 4, m: 2, dropCopiesAfterMs: 3_000 };
+
+test.each(LONG ? SEEDS.slice(0, 2) : [])(
+  "a restore brings back coded files, also if the SuperNode was saved before the code was set (seed %d)",
+  async (seed) => {
+    const restored = new RestoredCluster(seed, true);
+    const { cluster, runtime } = restored;
+    const isSetLater = seed % 2 === 0;
+    const setCode = async (client: Client): Promise<void> => {
+      await client.setStorage(CODE);
+      const hasOnlyStripes = ({ disk }: DataHost) => disk.store.stripesAfter("", 1_000).some(({ hasCopy }) => !hasCopy);
+      while (!cluster.dataHosts.some(hasOnlyStripes)) await restored.pause(20);
+    };
+    const run = async (): Promise<void> => {
+      const before = await restored.client();
+      await before.put("/d/old", contentOf(7, 9_000));
+      if (!isSetLater) await setCode(before);
+      const safe = await restored.saveAndPutBack(isSetLater ? setCode : undefined);
+      await restored.startSuperNode();
+      await restored.startDataNodes();
+      while ((notAsWished(cluster) ?? unneededShard(cluster)) !== undefined) await restored.pause(1_000);
+      expect(cluster.map.storage?.k).toBe(isSetLater ? undefined : CODE.k);
+      const client = await restored.client();
+      expect(writerOf((await client.read("/d/old")).bytes)).toBe(7);
+      const version = safe.get(CHUNKED) ?? Number.NaN;
+      expect(writerOf((await client.read(CHUNKED, { version })).bytes)).toBe(version);
+    };
+    await runtime.until(run(), 120_000);
+    expect(restored.ended).toEqual([]);
+  },
+);

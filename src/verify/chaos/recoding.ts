@@ -1,0 +1,95 @@
+/** The erasure code of a chaos run. It is set first, gives way to another scheme again and again, and holds at the end. */
+import { codeOf, messageOf } from "../../base/errors.ts";
+import { sleep } from "../../base/sleep.ts";
+import type { Client } from "../../client/client.ts";
+import { type Code, formatCode } from "../../cluster/storage.ts";
+import type { Runtime } from "../../ports.ts";
+
+/** The run's code holds for up to this time, and another scheme for up to half of it. */
+const HOLDS_MS_MAX = 16_000;
+const DROP_COPIES_AFTER_MS = 500;
+const POLL_MS = 200;
+const COPIES: Code = { k: 0, m: 0 };
+
+/** By this factor, DataNodes under test hasten their work on stripes. Otherwise it would wait for the load to end. */
+export const STRIPES_SPEED = 50;
+
+export interface RecodingResult {
+  readonly code: string;
+  /** How often another scheme came into force. */
+  readonly changes: number;
+  /** On all disks, at the end. */
+  readonly shardBytes: number;
+}
+
+export interface RecodingPorts {
+  readonly client: Pick<Client, "setStorage" | "status">;
+  readonly runtime: Runtime;
+  readonly say: (text: string) => void;
+}
+
+export class Recoding {
+  readonly #code: Code;
+  readonly #ports: RecodingPorts;
+  #changes = 0;
+  #shardBytes = 0;
+
+  constructor(code: Code, ports: RecodingPorts) {
+    this.#code = code;
+    this.#ports = ports;
+  }
+
+  /** @throws QdfsError why the cluster cannot use the code */
+  begin(): Promise<void> {
+    return this.#set(this.#code);
+  }
+
+  /** Changes the scheme from time to time, until `isOver`. All schemes survive as many losses as the run's code. */
+  async run(isOver: () => boolean): Promise<void> {
+    const { clock, random, timers } = this.#ports.runtime;
+    const { k, m } = this.#code;
+    for (let isOwn = true; ; isOwn = !isOwn) {
+      const untilMs = clock.monotonicMs() + (0.5 + random.unit() / 2) * (isOwn ? HOLDS_MS_MAX : HOLDS_MS_MAX / 2);
+      const other = k > 2 && random.unit() < 0.5 ? { k: 2, m } : COPIES;
+      while (!isOver() && clock.monotonicMs() < untilMs) await sleep(timers, POLL_MS);
+      if (isOver()) return;
+      await this.change(isOwn ? other : this.#code);
+    }
+  }
+
+  /** Tries once. Faults may be in the way. */
+  async change(code: Code): Promise<void> {
+    try {
+      await this.#set(code);
+      this.#changes += 1;
+    } catch (error) {
+      if (codeOf(error) === undefined) throw error;
+      this.#ports.say(`${formatCode(code.k === 0 ? undefined : code)} is perhaps not set: ${messageOf(error)}`);
+    }
+  }
+
+  async #set(code: Code): Promise<void> {
+    const { client, say } = this.#ports;
+    const isCopies = code.k === 0;
+    await client.setStorage(isCopies ? code : { ...code, dropCopiesAfterMs: DROP_COPIES_AFTER_MS, acceptRisk: true });
+    say(`chunks are to be stored as ${formatCode(isCopies ? undefined : code)}`);
+  }
+
+  /** After the faults. Resolves with undefined once all chunks are stored with the code, or with what is wrong by then. */
+  async settle(patienceMs: number): Promise<string | undefined> {
+    const { client, runtime } = this.#ports;
+    const untilMs = runtime.clock.monotonicMs() + patienceMs;
+    await this.#set(this.#code);
+    for (;;) {
+      const { storage } = await client.status();
+      this.#shardBytes = storage?.shardBytes ?? 0;
+      if (storage?.settled && storage.k === this.#code.k) return undefined;
+      if (runtime.clock.monotonicMs() > untilMs) return `the chunks are not stored as the map wishes: ${JSON.stringify(storage)}`;
+      await sleep(runtime.timers, POLL_MS);
+    }
+  }
+
+  result(): RecodingResult {
+    return { code: formatCode(this.#code), changes: this.#changes, shardBytes: this.#shardBytes };
+  }
+}
