@@ -1,7 +1,10 @@
 /** The choice of holders, the limit for domains, and what a code survives. */
+
 import { describe, expect, test } from "bun:test";
+import { openGeneration } from "../../src/cluster/generation.ts";
 import { withHolders } from "../../src/cluster/holders.ts";
 import { leavePlan, regarded } from "../../src/cluster/leave.ts";
+import { openSnapshot } from "../../src/cluster/snapshot.ts";
 import { shardHoldersOf } from "../../src/cluster/storage.ts";
 import { riskOf, schemeOf, withStorage } from "../../src/cluster/storage-plan.ts";
 import { type ClusterMap, LeaveStep, type Node, NodeState, Standing } from "../../src/wire/messages.ts";
@@ -90,6 +93,12 @@ describe("holders", () => {
     expect(placesOf(grown, 0)).toBe(3 * 1024);
     expect(leavePlan(grown, 7, LeaveStep.DRAIN).standing).toBe(Standing.DRAINING);
     expect(placesOf(withHolders(regarded(grown, 7, Standing.DRAINING), grown), 0)).toBe(0);
+  });
+
+  test("stay in a recovery, and in a restored snapshot, where all nodes are down at first", () => {
+    const map = coded("aaabbbccc");
+    for (const next of [openGeneration(map, 2, "life", "s:1", 10), openSnapshot(map, "life", "s:1")])
+      expect(withHolders(next).storage).toEqual(map.storage);
   });
 
   test("are not chosen again for a map that differs in something else", () => {

@@ -51,8 +51,10 @@ test.if(LONG)("the commands know the shards, and refuse what would weaken them",
   expect(await said("explain", "get", "/old")).toMatch(/Chunk 1 is in 4\+2 shards, on (dn-\d, ){4}dn-\d and dn-\d\./);
   expect(await cluster.rows(["du"])).toMatchObject([{ storedBytes: 48 * MIB, diskBytes: 24 * MIB }]);
   await cluster.ok(["doctor"]);
-  expect((await fails(cluster, ["storage", "set", "2+1"], Exit.CONFLICT)).stderr).toContain("--accept-risk");
-  expect((await cluster.run(["drain", "dn-1"])).stderr).toContain("4+2 needs 6 DataNodes, and there are only 5");
+  expect((await fails(cluster, Exit.PRECONDITION, ["storage", "set", "2+1"])).stderr).toContain("--accept-risk");
+  expect((await fails(cluster, Exit.UNAVAILABLE, ["drain", "dn-1"])).stderr).toContain(
+    "4+2 needs 6 DataNodes, and there are only 5",
+  );
 });
 
 test.if(LONG)("two disks lose their shards, and every byte is read and rebuilt", async () => {

@@ -1,6 +1,8 @@
 /** The erasure code of a simulated cluster changes while it runs. There are no random faults. */
-import { beforeAll, describe, expect, test } from "bun:test";
+
+import { beforeAll, describe, expect, spyOn, test } from "bun:test";
 import { warmUpChecksums } from "../../src/base/checksum.ts";
+import { LOW_SPACE_BYTES } from "../../src/limits.ts";
 import { LeaveStep } from "../../src/wire/messages.ts";
 import { MemoryCluster } from "../datanode/memory-cluster.ts";
 
@@ -86,6 +88,16 @@ describe("the code of a running cluster", () => {
     expect(new Set(cluster.map.storage?.holders)).toEqual(new Set([1, 2, 3, 4, 5, 6]));
     expect((await cluster.until(client.read("/f"))).bytes).toEqual(BYTES);
     expect(cluster.fatal).toEqual([]);
+  });
+
+  test("does not go back to copies while a DataNode has no room for them", async () => {
+    const { cluster, client } = await codedCluster(6);
+    const free = spyOn(cluster.member(1).files, "freeBytes").mockReturnValue(LOW_SPACE_BYTES);
+    cluster.runtime.advance(1_000);
+    await expect(cluster.until(client.setStorage({ k: 0, m: 0 }))).rejects.toThrow("no room for copies: dn-1 needs");
+    free.mockRestore();
+    cluster.runtime.advance(1_000);
+    expect((await cluster.until(client.setStorage({ k: 0, m: 0 }))).after.space).toBe(3);
   });
 
   test("stays the same after a dry run, and without consent to a risk", async () => {

@@ -38,9 +38,8 @@ export class StorageCommand extends ClientCommand {
     ],
   });
 
-  readonly action = Option.String({ name: "show|set", required: false });
-  /** Several words, because people type `4 + 2`. */
-  readonly code = Option.Rest({ name: "CODE" });
+  /** A CODE may be several words, because people type `4 + 2`. */
+  readonly words = Option.Rest();
   readonly dryRun = Option.Boolean("--dry-run", false, { description: "set: show what would change, and change nothing" });
   readonly acceptRisk = storageOptions.acceptRisk();
   readonly dropCopiesAfter = storageOptions.dropCopiesAfter();
@@ -49,8 +48,7 @@ export class StorageCommand extends ClientCommand {
   protected override readonly mutates = true;
 
   override async run(output: Output): Promise<Exit> {
-    // The parser gives the first word to either of the two.
-    const [action = "show", ...code] = [...(this.action === undefined ? [] : [this.action]), ...this.code];
+    const [action = "show", ...code] = this.words;
     if (action !== "show" && action !== "set")
       throw new QdfsError("BAD_USAGE", `storage takes show or set, not ${JSON.stringify(action)}, as in: qdfs storage set 4+2`);
     if (action === "show" && (code.length > 0 || this.dryRun || this.acceptRisk || this.dropCopiesAfter !== undefined))

@@ -209,6 +209,7 @@ export const VERBS: readonly Verb[] = [
   },
   {
     name: "storage",
+    args: "[show|set] [CODE]",
     category: "Cluster",
     summary: "show how large files are stored, or change between copies and an erasure code",
     load: async () => (await import("../commands/storage.ts")).StorageCommand,

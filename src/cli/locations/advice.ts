@@ -19,7 +19,7 @@ export function withAdvice(error: unknown, verb: string, locations: readonly str
 function adviceOn(verb: string, locations: readonly string[]): string | undefined {
   if (["cp", "mv"].includes(verb) && (locations.slice(0, -1).some(existsSync) || isLocal(locations.at(-1) ?? "")))
     return `${verb} works within the cluster; \`qdfs put\` stores local files, and \`qdfs get\` fetches files`;
-  if (verb === "import") return undefined; // its first argument is a URL
+  if (verb === "import" || verb === "storage") return undefined; // a URL, or a code as in EC:2, names no cluster
   if (verb === "find" && locations.some((location) => /[*?]/.test(location)))
     return "`qdfs find --name '*.txt'` finds files by their names";
   for (const location of locations.filter((one) => !one.startsWith("/") && !isExact(one))) {
