@@ -69,12 +69,44 @@ function inTurns(nodes: readonly Scored[], groupOf: (node: PlacementNode) => unk
   return turns.flat();
 }
 
+interface Placement {
+  readonly nodes: readonly PlacementNode[];
+  readonly n: number;
+  /** By partition. */
+  readonly replicas: Map<number, readonly NodeNumber[]>;
+}
+
+/**
+ * The latest results, the newest first. The leader plans again after each change of the map, though few changes concern
+ * placement, and with 1,000 nodes that takes a second.
+ */
+const PLACEMENTS: Placement[] = [];
+const PLACEMENTS_MAX = 4;
+
+function placementOf(nodes: readonly PlacementNode[], n: number): Placement {
+  const isSame = ({ number, zone, hostId, weight }: PlacementNode, at: number): boolean => {
+    const node = nodes[at];
+    return node?.number === number && node.zone === zone && node.hostId === hostId && node.weight === weight;
+  };
+  const known = PLACEMENTS.find((one) => one.n === n && one.nodes.length === nodes.length && one.nodes.every(isSame));
+  if (known !== undefined) return known;
+  const placement = { nodes: [...nodes], n, replicas: new Map() };
+  PLACEMENTS.unshift(placement);
+  PLACEMENTS.splice(PLACEMENTS_MAX);
+  return placement;
+}
+
 /** The n replicas of one partition, home first. A pure function of its arguments. */
 export function replicasFor(nodes: readonly PlacementNode[], partition: number, n: number): readonly NodeNumber[] {
   assert(nodes.length >= n, `${nodes.length} nodes cannot hold ${n} replicas`);
+  const { replicas } = placementOf(nodes, n);
+  const known = replicas.get(partition);
+  if (known !== undefined) return [...known];
   const scored = nodes.map((node) => ({ node, score: scoreOf(node, partition) })).sort(byScore);
   const taken = inTurns(inTurns(scored, hostOf), zoneOf).slice(0, n);
-  return taken.toSorted(byScore).map((entry) => entry.node.number);
+  const numbers = taken.toSorted(byScore).map((entry) => entry.node.number);
+  replicas.set(partition, numbers);
+  return [...numbers];
 }
 
 /** The first configuration of every partition: number 1, one replica set. */

@@ -29,6 +29,9 @@ import { LivenessWatch, type NodeLiveness } from "./node-liveness.ts";
 
 const STANDING_LABELS = ["a member", "being drained", "being replaced while it is away", "dead for ever"] as const;
 
+/** A heartbeat is answered with at most so many loads. Otherwise the traffic would grow with the square of the DataNodes. */
+const HEARTBEAT_LOADS_MAX = 32;
+
 /** The map says only that a disk was refused. */
 const REFUSED_EARLIER =
   "its data directory was refused: it is a copy, or lacks changes. Its log says more, and so does `qdfs help recovery`";
@@ -45,6 +48,8 @@ export class Membership {
   #cancelTick: Cancel = () => undefined;
   #tickedMs: number;
   #stalled = false;
+  /** The loads of the busiest nodes. They are found once between two ticks. */
+  #busiest: readonly NodeLoad[] | undefined;
 
   constructor(runtime: Runtime, maps: MapInForce, events: EventLog) {
     this.#runtime = runtime;
@@ -64,6 +69,15 @@ export class Membership {
     return this.#maps.map.nodes.flatMap((node) =>
       node.state === NodeState.UP ? (this.#watches.get(node.number)?.heartbeat?.load ?? []) : [],
     );
+  }
+
+  /** A node that is left out counts as idle. */
+  #heartbeatLoads(): readonly NodeLoad[] {
+    if (this.#maps.map.nodes.length <= HEARTBEAT_LOADS_MAX) return this.loads();
+    this.#busiest ??= this.loads()
+      .toSorted((a, b) => b.inFlight - a.inFlight)
+      .slice(0, HEARTBEAT_LOADS_MAX);
+    return this.#busiest;
   }
 
   start(): void {
@@ -178,7 +192,7 @@ export class Membership {
     if (canRaiseStoreLevel(this.#maps.map, request.mapStoreLevel ?? 0)) await this.#regain(request.mapStoreLevel ?? 0);
     if (request.mapEncrypted && canRequireEncryption(this.#maps.map)) await this.#regainEncryption();
     const held = { ...map, generation: request.mapGeneration, version: request.mapVersion };
-    return { map: isNewerMap(this.#maps.map, held) ? this.#maps.map : null, loads: this.loads() };
+    return { map: isNewerMap(this.#maps.map, held) ? this.#maps.map : null, loads: this.#heartbeatLoads() };
   }
 
   /** A recovery or a snapshot has lost the map that raised the level. A DataNode that has this map takes no lower one (P45). */
@@ -249,6 +263,7 @@ export class Membership {
     const nowMs = this.#runtime.clock.monotonicMs();
     const lateMs = nowMs - this.#tickedMs - HEARTBEAT_MS;
     this.#tickedMs = nowMs;
+    this.#busiest = undefined;
     // This process itself was stalled. Heartbeats that arrived meanwhile are still unread, so do not count this time as silence.
     if (lateMs > HEARTBEAT_MS) {
       this.#stalled = true;
@@ -264,9 +279,11 @@ export class Membership {
     const events = this.#events;
     const after = this.#maps.map;
     const mapVersion = after.version;
+    const former = new Map(before.nodes.map((node) => [node.number, node]));
     for (const node of after.nodes) {
       const { number, grpc, zone, hostId, weight } = node;
-      const was = before.nodes.find((other) => other.number === number);
+      const was = former.get(number);
+      former.delete(number);
       const fields = { grpc, zone, hostId, weight, mapVersion };
       const name = nodeName(number);
       if (was === undefined) events.record("node-joined", number, `${name} was admitted`, fields);
@@ -278,8 +295,7 @@ export class Membership {
       }
       if (was !== undefined) this.#recordState(was, node, mapVersion);
     }
-    for (const { number } of before.nodes) {
-      if (after.nodes.some((node) => node.number === number)) continue;
+    for (const number of former.keys()) {
       this.#watches.delete(number);
       this.#refusals.delete(number);
       events.record("node-removed", number, `${nodeName(number)} was removed`, { mapVersion });
