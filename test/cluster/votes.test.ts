@@ -56,6 +56,7 @@ describe("a voter", () => {
   test("of two tries in one round, takes the maps of only one after it has promised both", () => {
     const [low, high] = ["a", "b"].map((id) => proposed(1, 0, IN_FORCE, id));
     const vote = withPromise(withPromise(NO_VOTE, IN_FORCE, termOf(low)), IN_FORCE, termOf(high));
+    expect(vote?.promised).toEqual(termOf(high));
     expect([withAccepted(vote, IN_FORCE, low), withAccepted(vote, IN_FORCE, high).accepted]).toEqual([undefined, high]);
   });
 

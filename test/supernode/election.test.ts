@@ -11,22 +11,25 @@ function mapWith(version: number, ...sets: number[][]) {
   return { generation: 1, version, lives: [{ id: "old", from: 0 }], leader: { number: 3, round: 1 }, members, voters };
 }
 
-/** sn-1 knows the voters 1 to 3. sn-2 has accepted a map with 1 to 5 as well. Returns the first map of the new term, if any. */
-function electedBy(answering: readonly number[]) {
+/** sn-1 knows the voters 1 to 3. sn-2 has accepted a map with 1 to 5 as well. Returns the first map of the new term. */
+function electedBy(answering: readonly number[], atDataNodes = mapWith(7, [1, 2, 3])) {
   const runtime = new FakeRuntime(1);
   const both = mapWith(8, [1, 2, 3], [1, 2, 3, 4, 5]);
   const replyOf = (number: number) => ({ granted: true, promised, accepted: number === 2 ? both : null });
+  const known = { map: mapWith(7, [1, 2, 3]) };
   let first: ReturnType<typeof mapWith> | undefined;
   new Election({
     runtime,
-    known: { map: mapWith(7, [1, 2, 3]) },
+    known,
     voter: { promised, accepted: null, promise: async () => true },
     peers: {
       ...members[0],
       others: () => members.slice(1),
       call: async ({ number }) => (answering.includes(number) ? replyOf(number) : undefined),
     },
-    askDataNodes: async () => {},
+    askDataNodes: async () => {
+      known.map = atDataNodes;
+    },
     onSilence: () => {},
     onElected: (map) => {
       first = map;
@@ -38,6 +41,10 @@ function electedBy(answering: readonly number[]) {
 
 test("a majority of the voters that a member knows is not enough, if one of them has a map with other voters", () => {
   expect(electedBy([2])).toBeUndefined();
+});
+
+test("a map in force that only the DataNodes have counts, too", () => {
+  expect(electedBy([3], mapWith(12, [1, 2, 3]))?.version).toBe(13);
 });
 
 test("with a majority of each set of that map, it goes on from that map and keeps both sets", () => {

@@ -274,7 +274,7 @@ describe("removing", () => {
     for (const again of [false, true]) {
       if (again) await cluster.start(third);
       cluster.runtime.advance(2_000);
-      expect(third.ended.message).toStartWith("sn-3 was removed");
+      expect(third.ended?.message ?? "it goes on").toStartWith("sn-3 was removed");
     }
     expect(await refusal(remove(cluster, first, 3))).toBe(
       "NOT_FOUND: there is no SuperNode sn-3; this cluster has sn-1 and sn-2",
@@ -328,7 +328,8 @@ describe("a lost majority", () => {
     cluster.runtime.advance(1_000);
     const before = first.superNode.map;
     cluster.kill(first, second);
-    const { map, leads, name } = await cluster.start(third, { withoutOthers: true });
+    expect(await codeFrom(cluster.start(third, { withoutOthers: true }))).toBeUndefined();
+    const { map, leads, name } = third.superNode;
     expect([leads, name, map.policy.keepForMs, map.supernodes]).toEqual([true, "sn-3", 1, ["s3:1"]]);
     expect(map.partitions[0].number).toBeGreaterThan(before.partitions[0].number + 100);
     await cluster.until(cluster.mark(third, 2));

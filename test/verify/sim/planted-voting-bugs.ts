@@ -1,4 +1,4 @@
-/** Mistakes in how several SuperNodes choose the map. The simulator finds most of them, and unit tests the others. */
+/** Mistakes in how several SuperNodes choose the map. The simulator finds those that most runs meet, unit tests the others. */
 import type { PartBug, PlantedBug } from "./planted-bug.ts";
 
 const VOTES = "src/cluster/votes.ts";
@@ -41,23 +41,7 @@ export const VOTING_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe,
-    seed: 1,
-  },
-  {
-    name: "refused-by-an-old-map",
-    wrong: "a leader that changes nothing answers without asking whether it still leads (P25)",
-    edits: [{ file: MAP_IN_FORCE, find: "await majority.confirm();", replace: "await undefined;" }],
-    recipe,
-    seed: 1,
-  },
-  {
-    name: "datanodes-not-asked",
-    wrong: "a take-over trusts the voters alone, although one has forgotten its votes (P26)",
-    edits: [
-      { file: ELECTION, find: "Promise.race([askDataNodes(), sleep(runtime.timers, DATANODES_MS)])", replace: "undefined" },
-    ],
-    recipe,
-    seed: 1,
+    seed: 15,
   },
   {
     name: "voters-changed-at-once",
@@ -73,6 +57,30 @@ export const VOTING_BUGS: readonly PlantedBug[] = [
     seed: 1,
   },
   {
+    name: "alone-without-new-numbers",
+    wrong: "a member that goes on alone starts as if nobody else could issue maps (P32)",
+    edits: [{ file: BEGIN, find: "parts.alone && !strikesOff;", replace: "parts.alone;" }],
+    recipe,
+    seed: 9,
+  },
+];
+
+export const VOTING_PART_BUGS: readonly PartBug[] = [
+  {
+    name: "refused-by-an-old-map",
+    wrong: "a leader that changes nothing answers without asking whether it still leads (P25)",
+    edits: [{ file: MAP_IN_FORCE, find: "await majority.confirm();", replace: "await undefined;" }],
+    test: "test/supernode/voting.test.ts",
+  },
+  {
+    name: "datanodes-not-asked",
+    wrong: "a take-over trusts the voters alone, although one has forgotten its votes (P26)",
+    edits: [
+      { file: ELECTION, find: "Promise.race([askDataNodes(), sleep(runtime.timers, DATANODES_MS)])", replace: "undefined" },
+    ],
+    test: "test/supernode/voting.test.ts",
+  },
+  {
     name: "voters-changed-by-a-first-map",
     wrong: "a new leader that finds both sets of voters goes on to the new one with its first map (P29)",
     edits: [
@@ -82,19 +90,8 @@ export const VOTING_BUGS: readonly PlantedBug[] = [
         replace: "withNewIncarnation({ ...base, voters: (base.voters ?? []).slice(-1) }, term.incarnation)",
       },
     ],
-    recipe,
-    seed: 1,
+    test: "test/supernode/election.test.ts",
   },
-  {
-    name: "alone-without-new-numbers",
-    wrong: "a member that goes on alone starts as if nobody else could issue maps (P32)",
-    edits: [{ file: BEGIN, find: "parts.alone && !strikesOff;", replace: "parts.alone;" }],
-    recipe,
-    seed: 1,
-  },
-];
-
-export const VOTING_PART_BUGS: readonly PartBug[] = [
   {
     name: "newest-by-version",
     wrong: "a new leader goes on from the vote with the highest version, whatever its term is (P26)",

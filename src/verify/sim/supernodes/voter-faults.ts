@@ -174,9 +174,11 @@ export class VoterFaults {
     for (const count of this.#onVote) count();
   }
 
-  /** True if every member of the map still has its disk. */
-  #isWhole({ members = [] }: ClusterMap): boolean {
-    return members.every((member) => this.#cluster.superHosts.some(({ diskId }) => diskId === member.diskId));
+  /** True if every member of the map still has its disk. One that was replaced stays a voter for a moment. */
+  #isWhole({ members = [], voters = [] }: ClusterMap): boolean {
+    const whole = members.filter((member) => this.#cluster.superHosts.some(({ diskId }) => diskId === member.diskId));
+    const votes = voters.flatMap(({ numbers }) => numbers);
+    return whole.length === members.length && votes.every((voter) => whole.some(({ number }) => number === voter));
   }
 
   #remove(host: SuperHost): undefined {
