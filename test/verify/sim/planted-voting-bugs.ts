@@ -78,7 +78,7 @@ export const VOTING_PART_BUGS: readonly PartBug[] = [
     edits: [
       { file: ELECTION, find: "Promise.race([askDataNodes(), sleep(runtime.timers, DATANODES_MS)])", replace: "undefined" },
     ],
-    test: "test/supernode/voting.test.ts",
+    test: "test/supernode/election.test.ts",
   },
   {
     name: "voters-changed-by-a-first-map",
