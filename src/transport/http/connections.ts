@@ -147,9 +147,9 @@ class Connection {
   }
 
   async send({ head, body }: Encoded, allocate: Allocate): Promise<HttpReply> {
-    if (!this.open) throw new ConnectionLost("connection lost", "ECONNRESET");
     this.#filled = 0;
-    this.heard = false;
+    this.heard = false; // also if it was closed while it was kept: then the request is sent again
+    if (!this.open) throw new ConnectionLost("connection lost", "ECONNRESET");
     return await new Promise((resolve, reject) => {
       this.#request = { hasBody: body !== undefined, allocate, resolve, reject };
       this.#unsent = body ?? NO_BYTES;

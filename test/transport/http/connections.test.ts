@@ -69,6 +69,17 @@ describe("a GET into the caller's memory", () => {
     client.close();
   });
 
+  test("asks on a new connection when the server has closed the kept one for being idle", async () => {
+    const sockets: Socket[] = [];
+    const { link, connections } = await serving((socket) => sockets.push(socket) && socket.write(ok("answer")));
+    const client = new HttpConnections();
+    await client.send(link, { target: "/", headers: "" }, fresh, never);
+    await new Promise((resolve) => sockets[0]?.once("close", resolve).end()); // the client has closed its end, too
+    expect(textOf((await client.send(link, { target: "/", headers: "" }, fresh, never)).body)).toBe("answer");
+    expect(connections()).toBe(2);
+    client.close();
+  });
+
   test("does not keep a connection that the server closes, or that sends more than was requested", async () => {
     const { link, connections } = await serving((socket) => socket.write(ok("last", "Connection: close\r\n")));
     const client = new HttpConnections();
