@@ -2,6 +2,7 @@
 
 import { beforeAll, describe, expect, spyOn, test } from "bun:test";
 import { warmUpChecksums } from "../../src/base/checksum.ts";
+import { NodeMetrics } from "../../src/datanode/node-metrics.ts";
 import { LOW_SPACE_BYTES } from "../../src/limits.ts";
 import { LeaveStep } from "../../src/wire/messages.ts";
 import { MemoryCluster } from "../datanode/memory-cluster.ts";
@@ -98,6 +99,19 @@ describe("the code of a running cluster", () => {
     free.mockRestore();
     cluster.runtime.advance(1_000);
     expect((await cluster.until(client.setStorage({ k: 0, m: 0 }))).after.space).toBe(3);
+  });
+
+  test("does not go back to copies that would exceed the capacity of a DataNode", async () => {
+    const { cluster, client } = await codedCluster(6);
+    const { report } = NodeMetrics.prototype;
+    const atCapacity = spyOn(NodeMetrics.prototype, "report").mockImplementation(function (...args) {
+      const found = report.apply(this, args);
+      return { ...found, capacityBytes: found.usedBytes };
+    });
+    cluster.runtime.advance(1_000);
+    const refusal = await cluster.until(client.setStorage({ k: 0, m: 0 })).catch((error) => error);
+    atCapacity.mockRestore();
+    expect(refusal.message).toMatch(/would hold .*, and its --capacity is/);
   });
 
   test("stays the same after a dry run, and without consent to a risk", async () => {

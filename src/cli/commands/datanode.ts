@@ -77,7 +77,7 @@ export class DataNodeCommand extends ServerCommand {
     description: "W share of the files relative to other DataNodes (default: 1)",
   });
   readonly capacity = Option.String("--capacity", {
-    description: "SIZE how much to store at most, as in 100GiB (default: the size of the disk)",
+    description: "SIZE planned size, as in 100GiB; `qdfs doctor` warns near it, but writes go on (default: the size of the disk)",
   });
   readonly scrubPeriod = scrubPeriodOption();
 

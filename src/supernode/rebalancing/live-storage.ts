@@ -71,17 +71,19 @@ export class LiveStorage {
   /** Each replica gets a copy of what it has only as stripes, and loses its shards. */
   #requireRoomForCopies({ nodes }: ClusterMap): void {
     for (const { number } of nodes) {
-      const { storage, freeBytes = 0, usedBytes = 0 } = this.#parts.heard(number)?.heartbeat ?? {};
+      const { storage, freeBytes = 0, usedBytes = 0, capacityBytes = 0 } = this.#parts.heard(number)?.heartbeat ?? {};
       if (!storage?.codedBytes) continue;
       const growthBytes = storage.codedBytes - storage.shardBytes;
       const needBytes = growthBytes + roomToKeepBytes(usedBytes + growthBytes);
-      if (needBytes <= freeBytes) continue;
-      const why = `${nodeName(number)} needs ${formatSize(needBytes)} of free space, and has ${formatSize(freeBytes)}`;
-      throw new QdfsError("STORAGE_FULL", `there is no room for copies: ${why}. Add DataNodes or delete files first`, {
-        node: nodeName(number),
-        needBytes,
-        freeBytes,
-      });
+      const exceedsCapacity = capacityBytes > 0 && growthBytes > 0 && usedBytes + growthBytes > capacityBytes;
+      if (needBytes <= freeBytes && !exceedsCapacity) continue;
+      const node = nodeName(number);
+      const why =
+        needBytes > freeBytes
+          ? `${node} needs ${formatSize(needBytes)} of free space, and has ${formatSize(freeBytes)}`
+          : `${node} would hold ${formatSize(usedBytes + growthBytes)}, and its --capacity is ${formatSize(capacityBytes)}`;
+      const details = { node, needBytes, freeBytes };
+      throw new QdfsError("STORAGE_FULL", `there is no room for copies: ${why}. Add DataNodes or delete files first`, details);
     }
   }
 
