@@ -12,6 +12,9 @@ import { adviseIfInterrupted } from "./entry/signals.ts";
 import { renewed } from "./output/live.ts";
 import type { Output } from "./output/output.ts";
 
+const UNREADABLE_ADVICE =
+  "  the shards of such chunks do not move, so the drain may not end; `qdfs doctor` names their files, and what to do";
+
 export interface LeaveRow {
   readonly node: string;
   readonly dryRun: boolean;
@@ -72,7 +75,8 @@ export async function untilEmpty(
         throw new QdfsError("WRONG_STATE", `${nodeName(node)} stays in the cluster: the operation was cancelled`);
       if (row.partitions === 0 && !row.mayHoldShards && wanted === Standing.DRAINING) return status;
       const left = `${nodeName(node)}: ${formatMany(row.partitions, "partition")}${formatShardsLeft(row)} left`;
-      const words = [left, ...formatMoveProgress(status)].join("\n");
+      const isStuck = wanted === Standing.DRAINING && row.mayHoldShards && (status.storage?.unreadable ?? 0) > 0;
+      const words = [left, ...formatMoveProgress(status), ...(isStuck ? [UNREADABLE_ADVICE] : [])].join("\n");
       if (words !== said) output.notice(words);
       said = words;
     }

@@ -1,5 +1,5 @@
 /** How `drain` and `remove --dead` wait for the cluster. */
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { QdfsError } from "../../src/base/errors.ts";
 import { untilEmpty } from "../../src/cli/leave.ts";
 import { Output } from "../../src/cli/output/output.ts";
@@ -26,4 +26,19 @@ test("a drain has begun, so its command goes on waiting while the SuperNode rest
   };
   const output = new Output({ json: false, quiet: true, verbose: false });
   expect((await untilEmpty({ status }, output, 4, Standing.DRAINING)).nodes[3]?.partitions).toBe(0);
+});
+
+test("a drain that waits for the last shard of a lost chunk says so, and where to look", async () => {
+  const output = new Output({ json: false, quiet: true, verbose: false });
+  const notice = spyOn(output, "notice");
+  const empty = draining(0);
+  const counts = { k: 2, m: 2, copyBytes: 0, shardBytes: 9, waitingBytes: 0, restoringBytes: 0, moving: 1, unreadable: 1 };
+  const stuck = {
+    ...empty,
+    nodes: empty.nodes.map((row) => ({ ...row, mayHoldShards: true, shards: 1, shardBytes: 9 })),
+    storage: { ...counts, spares: [], waitsFor: [], collectingWaitsFor: [] },
+  };
+  const answers = [stuck, empty];
+  await untilEmpty({ status: async () => answers.shift() }, output, 4, Standing.DRAINING);
+  expect(notice.mock.calls.join()).toMatch(/1 shard .* left\n {2}cannot be read: 1 chunk.*\n.*may not end; `qdfs doctor`/);
 });

@@ -41,3 +41,10 @@ test("only a place that must be in the cluster gets the advice that there is no 
     expect(withAdvice(error, verb, places)).toBe(error);
   expect(withAdvice(error, "ls", ["."])).toMatchObject({ details: { hint: expect.stringContaining("no current one") } });
 });
+
+test("a code or an address is not taken for a path in an unknown cluster", () => {
+  const error = new QdfsError("BAD_USAGE", "not understood");
+  expect(withAdvice(error, "storage", ["set", "EC:2"])).toBe(error);
+  expect(withAdvice(error, "drain", ["node1:7101"])).toBe(error);
+  expect(withAdvice(error, "ls", ["EC:2"])).toMatchObject({ details: { hint: expect.stringContaining("if EC is a cluster") } });
+});

@@ -8,6 +8,8 @@ import { OTHER_MEANINGS } from "../entry/other-names.ts";
 import { NAMED, parseLocation, readClusters, TAKE_LOCATIONS } from "./clusters.ts";
 
 const MISTAKES: readonly ErrorCode[] = ["NOT_FOUND", "BAD_PATH", "BAD_USAGE"];
+/** Their arguments may have a colon, as in `EC:2` or HOST:PORT, but are no paths. */
+const TAKE_NO_PATHS: readonly string[] = ["admit", "drain", "quorum", "remove", "scrub", "storage"];
 
 /** The error, with a hint if there is one. `places`: the arguments as they were typed, without flags. */
 export function withAdvice(error: unknown, verb: string, locations: readonly string[]): unknown {
@@ -17,6 +19,7 @@ export function withAdvice(error: unknown, verb: string, locations: readonly str
 }
 
 function adviceOn(verb: string, locations: readonly string[]): string | undefined {
+  if (TAKE_NO_PATHS.includes(verb)) return undefined;
   if (["cp", "mv"].includes(verb) && (locations.slice(0, -1).some(existsSync) || isLocal(locations.at(-1) ?? "")))
     return `${verb} works within the cluster; \`qdfs put\` stores local files, and \`qdfs get\` fetches files`;
   if (verb === "import" || verb === "storage") return undefined; // a URL, or a code as in EC:2, names no cluster
