@@ -49,6 +49,11 @@ test("every flag of every server has a variable and a key, unless it is for one 
   }
 }, 120_000);
 
+test("--without-others is no setting, or the first SuperNode to start after a power loss would strike off the others", async () => {
+  await expect(wordsOf("supernode", "without-others = true")).rejects.toThrow("is for one start only");
+  await expect(configure("supernode", [], { QDFS_WITHOUT_OTHERS: "1" })).rejects.toThrow("is for one start only");
+});
+
 test("a list comes whole from one source, and a switch can be turned off again", async () => {
   const toml = 'encrypt = true\ndata = ["/a", "/b,c"]';
   expect(await wordsOf("datanode", toml)).toEqual(["--data=/a", "--data=/b,c", "--encrypt"]);

@@ -11,6 +11,7 @@ export const SERVERS: readonly string[] = ["up", "server", "supernode", "datanod
 const ONE_START: readonly string[] = [
   "--restored",
   "--new-keys",
+  "--without-others",
   "--recover-from",
   "--recovery-key",
   "--recovery-key-file",
