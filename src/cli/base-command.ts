@@ -68,6 +68,8 @@ export abstract class ClientCommand extends QdfsCommand {
 
   /** True for commands that change something: after a timeout their outcome is unknown. */
   protected readonly mutates: boolean = false;
+  /** True if what it changes is the cluster, and not files. */
+  protected readonly changesCluster: boolean = false;
 
   /**
    * The addresses of a cluster.
@@ -116,8 +118,12 @@ export abstract class ClientCommand extends QdfsCommand {
     const working = this.#connected(work, cluster);
     if (timeoutMs === undefined) return await working;
     const code = this.mutates ? "OUTCOME_UNKNOWN" : "DEADLINE";
+    const usualHint = this.changesCluster ? "`qdfs status` shows whether it was done, and whether a SuperNode leads" : undefined;
     const late = () =>
-      new QdfsError(code, `not finished within --timeout ${this.timeout}`, { timeoutMs, hint: adviceIfInterrupted() });
+      new QdfsError(code, `not finished within --timeout ${this.timeout}`, {
+        timeoutMs,
+        hint: adviceIfInterrupted() ?? usualHint,
+      });
     return await within(timeoutMs + TIMEOUT_GRACE_MS, working, late);
   }
 

@@ -33,6 +33,7 @@ export class DrainCommand extends ClientCommand {
   readonly noWait = Option.Boolean("--no-wait", false, { description: "start, and do not wait for the end" });
 
   protected override readonly mutates = true;
+  protected override readonly changesCluster = true;
 
   override async run(output: Output): Promise<Exit> {
     const number = nodeNamed(this.node);

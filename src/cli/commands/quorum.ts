@@ -48,6 +48,7 @@ export class QuorumCommand extends ClientCommand {
   });
 
   protected override readonly mutates = true;
+  protected override readonly changesCluster = true;
 
   override async run(output: Output): Promise<Exit> {
     const { action = "show", spec } = this;

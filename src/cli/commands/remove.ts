@@ -49,6 +49,7 @@ export class RemoveCommand extends ClientCommand {
   readonly noWait = Option.Boolean("--no-wait", false, { description: "with --dead: start, and do not wait for the end" });
 
   protected override readonly mutates = true;
+  protected override readonly changesCluster = true;
 
   override async run(output: Output): Promise<Exit> {
     if (/^sn/i.test(this.node)) return await this.#removeSuperNode(output);

@@ -46,6 +46,7 @@ export class StorageCommand extends ClientCommand {
   readonly untilDone = Option.Boolean("--until-done", false, { description: "return when everything is stored as it should be" });
 
   protected override readonly mutates = true;
+  protected override readonly changesCluster = true;
 
   override async run(output: Output): Promise<Exit> {
     const [action = "show", ...code] = this.words;
