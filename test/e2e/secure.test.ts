@@ -233,7 +233,7 @@ test.if(process.platform === "linux")("the first start prints the commands for a
     let said = "";
     for await (const piece of superNode.stdout.pipeThrough(new TextDecoderStream())) {
       said += piece;
-      if (said.includes("if its disk is lost")) break; // the last line
+      if (said.includes("Keep it elsewhere")) break; // the last line
     }
     const [, token = ""] = /^ {2}qdfs login (\S+)$/m.exec(said) ?? [];
     const [, toJoin = ""] = /^ {2}qdfs datanode (.+)$/m.exec(said) ?? [];

@@ -36,7 +36,7 @@ function formatFounded({ security: { mode, former }, admin, join, recoveryKey }:
     shellCommand`  qdfs datanode --data DIR --host HOST --supernode ${join}`,
     `    ${isMixed || former ? "gives keys to a DataNode when you restart it" : "adds a DataNode"}, within an hour. Later: qdfs token create --node`,
     `  ${recoveryKey}`,
-    "    replaces this SuperNode if its disk is lost. Keep it elsewhere",
+    "    lets further SuperNodes join, and replaces a lost one. Keep it elsewhere",
   ].join("\n");
 }
 
@@ -109,7 +109,7 @@ export class SuperNodeCommand extends ServerCommand {
   });
 
   readonly join = Option.String("--join", {
-    description: "HOST:PORT[,…] become a further SuperNode of the cluster of these SuperNodes; ignored once --data DIR is in use",
+    description: "HOST:PORT[,…] become a further SuperNode of the cluster of these SuperNodes; a member's later starts ignore it",
   });
   readonly withoutOthers = Option.Boolean("--without-others", false, {
     description: "the other SuperNodes are lost for good: go on alone, and refuse them for ever",

@@ -4,12 +4,22 @@
  */
 
 import { QdfsError } from "../../base/errors.ts";
+import { andList } from "../../base/text.ts";
 import { isNewerMap } from "../../cluster/map.ts";
 import type { QuorumSpec } from "../../cluster/quorum-spec.ts";
 import type { Retention } from "../../cluster/retention.ts";
 import { openSnapshot } from "../../cluster/snapshot.ts";
 import { refuseOlderServer, STORE_LEVEL } from "../../cluster/store-level.ts";
-import { hasSeveral, isSoleVoter, leaderOf, memberWith, withLeader, withoutOthers } from "../../cluster/supernodes.ts";
+import {
+  hasSeveral,
+  isSoleVoter,
+  leaderOf,
+  memberWith,
+  superNodeName,
+  superNodesOf,
+  withLeader,
+  withoutOthers,
+} from "../../cluster/supernodes.ts";
 import { baseOf, promisedBy, termOf } from "../../cluster/votes.ts";
 import type { ControlDialer, Runtime } from "../../ports.ts";
 import type { MapStore } from "../../supernode-ports.ts";
@@ -60,8 +70,8 @@ export interface BeginParts {
 
 /**
  * Returns the map to start with. A recovered map is already stored; that of a new cluster is not.
- * @throws QdfsError DATA_DIR_UNUSABLE (a recovery was requested but the stored map is not a backup, or it is an
- * older copy), SUPERSEDED, BAD_QUORUM, STORAGE_FULL, WRONG_STATE (it has moved), or any error of recoverMap and joinMembers
+ * @throws QdfsError DATA_DIR_UNUSABLE (a recovery was requested but the stored map is not a backup, it is an older copy, or see
+ * checkJoined), SUPERSEDED, BAD_QUORUM, STORAGE_FULL, WRONG_STATE (it has moved), or any error of recoverMap and joinMembers
  */
 export async function beginMap(parts: BeginParts): Promise<ClusterMap> {
   const { runtime, control, maps, quorum, recoverFrom = [], join, diskId, address, patienceMs } = parts;
@@ -70,6 +80,7 @@ export async function beginMap(parts: BeginParts): Promise<ClusterMap> {
     throw new QdfsError("BAD_USAGE", "--without-others needs the data directory of one of the SuperNodes, and this one is empty");
   if (stored !== undefined && !maps.isBackup) {
     if (parts.recoverFrom !== undefined) throw inUse(stored);
+    if (join !== undefined) checkJoined(runtime, stored);
     await resume(parts, stored);
   } else if (stored === undefined && join !== undefined) {
     const { addresses, number = 0, isEncrypted: encrypted = false, retention } = join;
@@ -112,6 +123,27 @@ async function resume(parts: BeginParts, stored: ClusterMap): Promise<void> {
   const alone = parts.alone && !strikesOff; // the others may only be cut off, and may issue maps
   await maps.save(begun); // before any DataNode hears of it (I1)
   await maps.save(await takeOver({ runtime, control, address, alone, early }, begun));
+  const others = strikesOff ? superNodesOf(inForce).filter(({ number }) => number !== self.number) : [];
+  if (others.length > 0) {
+    const names = andList(others.map(({ number }) => superNodeName(number)));
+    runtime.log.warn(`this SuperNode goes on without ${names}. Others can join it with empty directories`);
+  }
+}
+
+/**
+ * --join may stay in the command of a member. But a directory whose cluster never had a second SuperNode has joined nothing: it
+ * may have been started without the flag by mistake.
+ * @throws QdfsError DATA_DIR_UNUSABLE: its cluster has no DataNodes either
+ */
+function checkJoined(runtime: Runtime, { clusterId, members = [], nodes }: ClusterMap): void {
+  if (members.length > 0) return;
+  const what = `this data directory has founded a cluster of its own, ${clusterId}`;
+  if (nodes.length > 0) {
+    runtime.log.warn(`--join changes nothing: ${what}. Only an empty directory can join`);
+    return;
+  }
+  const way = "To join another cluster, use an empty directory. To keep this one, start without --join";
+  throw new QdfsError("DATA_DIR_UNUSABLE", `${what}, which has no DataNodes. ${way}`, { clusterId });
 }
 
 /**
