@@ -41,6 +41,29 @@ describe("joining", () => {
     expect((await statusAt(cluster, only)).shown).toBe("1L; 0 may fail");
   });
 
+  test("a directory that has founded a cluster by mistake does not pass for one that has joined", async () => {
+    const cluster = await MembersCluster.of(1);
+    const stray = cluster.addMember();
+    await cluster.start(stray);
+    cluster.kill(stray);
+    const refused = await refusal(cluster.start(stray, { join: ["s1:1"] }));
+    expect(refused).toStartWith("DATA_DIR_UNUSABLE: this data directory has founded a cluster of its own");
+    expect((await cluster.start(stray)).leads).toBe(true);
+  });
+
+  test("a founder with DataNodes starts with --join, and is warned only while nobody has joined it", async () => {
+    const cluster = await MembersCluster.of(1);
+    const [first] = cluster.members;
+    const warningsAfterRestart = async () => {
+      cluster.kill(first);
+      await cluster.start(first, { join: ["s2:1"] });
+      return cluster.runtime.lines.filter((line) => line.includes("--join changes nothing")).length;
+    };
+    expect(await warningsAfterRestart()).toBe(1);
+    await cluster.start(cluster.addMember(), { join: ["s1:1"] });
+    expect(await warningsAfterRestart()).toBe(1);
+  });
+
   test("the voters are always an odd number, and a sixth SuperNode is refused", async () => {
     const cluster = await MembersCluster.of(1);
     const shown = [];
@@ -290,6 +313,9 @@ describe("removing", () => {
       cluster.leader(old);
       cluster.runtime.advance(1_500);
       expect([remaining.length, old.ended?.code]).toEqual([left, "SUPERSEDED"]);
+      const events = cluster.leader().events.find({ after: 0, sinceMs: 0, limit: 0 });
+      expect(events.filter(({ kind }) => kind === "supernode-removed")).toHaveLength(4 - left);
+      expect(cluster.runtime.lines.join()).not.toContain("will be tried again");
       expect(old.ended?.message).toContain("was removed");
       expect(await refusal(cluster.start(old))).toContain("was removed");
     }
@@ -319,6 +345,16 @@ describe("removing", () => {
 });
 
 describe("a lost majority", () => {
+  test("one that has stood by does not count the time under the leader as the silence of another", async () => {
+    const cluster = await MembersCluster.of(3);
+    const [first, second, third] = cluster.members;
+    cluster.runtime.advance(30_000);
+    cluster.kill(first, second);
+    cluster.runtime.advance(4_000);
+    const { supernodes } = await statusAt(cluster, third);
+    expect(supernodes.map(({ silentMs }) => silentMs >= 4_000 && silentMs < 6_000)).toEqual([true, true, false]);
+  });
+
   test("one member goes on with the newest map of the DataNodes, and the others are refused for ever", async () => {
     const cluster = await MembersCluster.of(3);
     const [first, second, third] = cluster.members;
@@ -331,6 +367,7 @@ describe("a lost majority", () => {
     expect(await codeFrom(cluster.start(third, { withoutOthers: true }))).toBeUndefined();
     const { map, leads, name } = third.superNode;
     expect([leads, name, map.policy.keepForMs, map.supernodes]).toEqual([true, "sn-3", 1, ["s3:1"]]);
+    expect(cluster.runtime.lines.join("\n")).toContain("s3: this SuperNode goes on without sn-1 and sn-2");
     expect(map.partitions[0].number).toBeGreaterThan(before.partitions[0].number + 100);
     await cluster.until(cluster.mark(third, 2));
     cluster.runtime.advance(1_000);

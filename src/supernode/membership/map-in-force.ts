@@ -168,6 +168,7 @@ export async function storedOrLogged(log: Log, changed: Promise<unknown>): Promi
     await changed;
   } catch (error) {
     if (codeOf(error) === undefined) throw error;
+    if (codeOf(error) === "SUPERSEDED") return; // this SuperNode leads no more, and the next leader decides anew
     log.warn("a change of the map could not be stored, and will be tried again", { error: messageOf(error) });
   }
 }

@@ -131,9 +131,12 @@ export class Leadership implements Majority {
   /** The same. Resolves when the members have heard it, or after PROBE_MS. */
   async resign(why: string): Promise<void> {
     if (this.#ended !== undefined) return;
-    const { runtime, peers } = this.#parts;
+    const { runtime, peers, records } = this.#parts;
     this.stop(why);
-    const told = peers.others().map((member) => this.#send(member, { resigning: true }));
+    const told = peers.others().map((member) => {
+      const { fields } = records.offer(this.#link(member.number).records); // such as the event of its own removal
+      return this.#send(member, { ...fields, resigning: true });
+    });
     await Promise.race([Promise.all(told), sleep(runtime.timers, PROBE_MS)]);
   }
 

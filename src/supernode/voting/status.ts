@@ -2,13 +2,15 @@
 import { andList } from "../../base/text.ts";
 import { formatDuration } from "../../base/units.ts";
 import { VERSION } from "../../base/version.ts";
-import { isMajority, isVoter, mayFail, superNodeName, superNodesOf } from "../../cluster/supernodes.ts";
+import { isMajority, isVoter, leaderOf, mayFail, superNodeName, superNodesOf } from "../../cluster/supernodes.ts";
 import type { ClusterMap, StatusReply, SuperNodeStatus } from "../../wire/messages.ts";
 import type { Peers } from "./peers.ts";
 
 /** The same status, with the SuperNodes as this one sees them. `isLeader`: it takes itself for the leader. */
 export function withSuperNodes(status: StatusReply, map: ClusterMap, peers: Peers, isLeader: boolean): StatusReply {
   const hasMajority = isMajority(map, peers.isUp);
+  // One that stands by hears only from the leader. Until that fell silent, the others may have been up.
+  const watchedMs = isLeader || peers.isUp(leaderOf(map)) ? Infinity : peers.silentMs(leaderOf(map));
   const supernodes = superNodesOf(map).map(({ number, address, leaving = false }): SuperNodeStatus => {
     const isOwn = number === peers.number;
     const up = peers.isUp(number);
@@ -16,7 +18,8 @@ export function withSuperNodes(status: StatusReply, map: ClusterMap, peers: Peer
       ? { version: VERSION, mapVersion: map.version }
       : (peers.lastReply(number) ?? {});
     const role = { leads: isOwn && isLeader && hasMajority, votes: isVoter(map, number) };
-    return { number, address, ...role, up, silentMs: up ? 0 : Math.round(peers.silentMs(number)), version, mapVersion, leaving };
+    const silentMs = up ? 0 : Math.round(Math.min(peers.silentMs(number), watchedMs));
+    return { number, address, ...role, up, silentMs, version, mapVersion, leaving };
   });
   const ofMembers = supernodes.flatMap(({ number, up, silentMs }) => {
     const alarms = up ? (peers.lastReply(number)?.alarms ?? []) : [`down, no answer for ${formatDuration(silentMs)}`];

@@ -163,7 +163,8 @@ export class Voting {
     const isMember = this.#admits(sender);
     if (isMember && inForce) peers.learn(checkedMap(inForce));
     if (resigning) this.#resigned(term);
-    if (!isMember || resigning || compareTerms(term, this.#voter.promised) < 0) return this.#reply(sender, false);
+    if (!isMember || compareTerms(term, this.#voter.promised) < 0) return this.#reply(sender, false);
+    if (resigning) return { ...this.#reply(sender, false), ...records.exchange(request) };
     this.#leadership?.stop(`${superNodeName(sender.number)} has taken over`);
     this.#heard = { term, atMs: runtime.clock.monotonicMs() };
     this.#line.connect(sender.address);
