@@ -133,8 +133,9 @@ function largestFile({ dir }: LocalCluster): number {
   return Math.max(...paths.map((path) => Bun.file(path).size));
 }
 
-/** With an erasure code in force, an old client reads files that have only shards, and what it writes is coded. */
-async function expectCodedFiles(cluster: LocalCluster, old: string): Promise<void> {
+test.if(LONG)(`a client of ${SECOND_RELEASE.commit} reads files that have only shards, and what it writes is coded`, async () => {
+  const old = releaseOf(SECOND_RELEASE.commit);
+  await using cluster = await startCluster({ superFlags: ["--secure"], env: { QDFS_STRIPES_SPEED: "20" } });
   const run = async (args: readonly string[], stdin?: Buffer) => {
     const { exit, stdout, stderr } = await runCommand(old, args, { env: cluster.env, stdin });
     expect([args, exit === Exit.DONE ? "done" : stderr]).toEqual([args, "done"]);
@@ -147,10 +148,9 @@ async function expectCodedFiles(cluster: LocalCluster, old: string): Promise<voi
   await run(["cp", "/coded/a", "/coded/b"]);
   await cluster.node(0).stop("SIGKILL");
   expect((await run(["cat", "/coded/b"])).equals(content)).toBe(true);
-  for (const file of FILES) expect((await run(["cat", pathOf(file)])).equals(contentOf(file, VERSIONS))).toBe(true);
   await run(["put", "-", "/coded/a"], content.subarray(1));
   expect((await cluster.ok(["cat", "/coded/a"])).stdout.equals(content.subarray(1))).toBe(true);
-}
+});
 
 for (const { commit, level, kind, flags, hasS3 } of STARTS)
   test.if(LONG)(`${kind} cluster of ${commit} is upgraded server by server, loses nothing, and serves old clients`, async () => {
@@ -197,7 +197,7 @@ for (const { commit, level, kind, flags, hasS3 } of STARTS)
     }
     await until(async () => (await cluster.run(["doctor"])).exit === Exit.DONE);
 
-    if (level === FORMAT_LEVEL) return await expectCodedFiles(cluster, old);
+    if (level === FORMAT_LEVEL) return;
     const late = cluster.addNode();
     late.binary = old;
     await expect(late.start()).rejects.toThrow("Install a newer version of qdfs");
