@@ -1,4 +1,5 @@
 /** P40 to P44 at the moments that matter. The parts of erasure coding are real; the test carries their messages. */
+
 import { expect, test } from "bun:test";
 import { once } from "../../src/base/bytes.ts";
 import { checksumOf } from "../../src/base/checksum.ts";
@@ -15,6 +16,7 @@ import { encodeStripe } from "../../src/erasure/encode-stripe.ts";
 import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
 import { MemoryChunkFiles } from "../../src/storage/memory/memory-chunk-files.ts";
 import { MemoryNodeStore } from "../../src/storage/memory/memory-node-store.ts";
+import { Standing } from "../../src/wire/messages.ts";
 import { shardName } from "../../src/wire/stripe.ts";
 
 const CHUNK = "0123456789abcdef-0";
@@ -181,11 +183,26 @@ test("a copy stays if a holder finds its shard damaged, and the shard is sent ag
   expect([cluster.at(1).named(), cluster.at(5).files.peek(SHARDS[1])]).toEqual([[4, 5, 6], SHARD_BYTES[1]]);
 });
 
-test("a shard that cannot be read for lack of file handles is not set aside", async () => {
-  const holder = (await after(2)).at(4);
-  holder.files.read = () => Promise.reject(new QdfsError("OVERLOADED", "too many open files"));
-  await holder.shards.verify(SHARDS[0]);
-  expect(holder.holds(0)).toBe(true);
+test("neither a shard nor a copy is set aside for lack of file handles", async () => {
+  const cluster = await after(1);
+  for (const { files } of cluster.nodes.values()) files.read = () => Promise.reject(new QdfsError("OVERLOADED", "EMFILE"));
+  await Promise.all([cluster.at(4).shards.verify(SHARDS[0]), cluster.at(1).chunks.verify(ROW)]);
+  expect([cluster.at(4).holds(0), cluster.at(1).hasCopy()]).toEqual([true, true]);
+});
+
+test("a drained holder deletes its shards soon, although no hint arrives", async () => {
+  const cluster = await after(2);
+  const holder = cluster.at(4);
+  holder.maps.map.nodes[3].standing = Standing.DRAINING;
+  const { work } = new ShardCollector(holder);
+  const look = () => {
+    work.wake();
+    holder.runtime.advance(15_000);
+  };
+  look();
+  await cluster.at(1).dropRow();
+  look();
+  expect(holder.holds(0)).toBe(false);
 });
 
 test("a vouch keeps a shard of which all replicas have said that they do not need it", async () => {

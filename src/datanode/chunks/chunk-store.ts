@@ -27,6 +27,9 @@ import { BadCopies } from "./bad-copies.ts";
 import type { Holders } from "./shard-holders.ts";
 import type { StripeRecords } from "./stripe-records.ts";
 
+/** Why a file cannot be read. It says nothing about the file. */
+const NO_FILE_HANDLE = "too many files are open";
+
 export interface ChunkStoreParts {
   readonly runtime: Runtime;
   readonly store: NodeStore;
@@ -179,10 +182,11 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
     if (!this.isDoomed(row)) await this.readCopy(row);
   }
 
-  /** The verified bytes of the copy. Undefined if there should be none, or if it is damaged. Then it is set aside. */
+  /** The verified bytes of the copy. Undefined if there should be none, or it cannot be read. A damaged one is set aside. */
   async readCopy(row: ChunkRow): Promise<Uint8Array | undefined> {
     if (!this.hasCopy(row.chunk)) return undefined;
     const bytes = await this.#readFile(row.chunk);
+    if (bytes === NO_FILE_HANDLE) return undefined;
     const found = bytes instanceof Uint8Array ? checksumOf(bytes) : bytes;
     if (found === row.checksum && bytes instanceof Uint8Array) return bytes;
     if (this.#parts.store.rowsOfChunk(row.chunk).length === 0 || !this.hasCopy(row.chunk)) return undefined;
@@ -203,7 +207,7 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
       return await this.#parts.files.read(chunk);
     } catch (error) {
       if (codeOf(error) === undefined) throw error;
-      return messageOf(error);
+      return codeOf(error) === "OVERLOADED" ? NO_FILE_HANDLE : messageOf(error);
     }
   }
 

@@ -10,14 +10,16 @@
  * A replica that this node's configuration lacks is not asked. But it records a stripe only after one that is asked has adopted a
  * newer configuration: it takes the stripe over from such a replica, or it has finished joining. That one does not say no.
  */
+
 import { codeOf, messageOf } from "../../base/errors.ts";
 import type { NodeNumber } from "../../base/ids.ts";
 import { chunkPartitionOf, configurationOf, replicasOf } from "../../cluster/map.ts";
 import { orphanAgeMs } from "../../cluster/retention.ts";
+import { standingOf } from "../../cluster/standing.ts";
 import type { NodeStore } from "../../datanode-ports.ts";
 import { CONTROL_CALL_MS, SHARDS_ASKED_MAX } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
-import type { Configuration } from "../../wire/messages.ts";
+import { type Configuration, Standing } from "../../wire/messages.ts";
 import { chunkOfShard, type ShardName } from "../../wire/stripe.ts";
 import { Pace } from "../health/pace.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
@@ -94,6 +96,8 @@ export class ShardCollector {
       this.#dueMs = nowMs + Math.max(AGAIN_MS, orphanAgeMs(maps.map.policy));
       this.waitsFor.clear();
       if (store.shardUsage().shards === 0) return false;
+      // An operator waits for a drain, so a lost hint must not hold it up for long.
+      if (maps.map.nodes.some((node) => node.number === maps.self && standingOf(node) === Standing.DRAINING)) this.lookAgain();
     }
     const page = await replica.lookThrough(() => store.shardsAfter(this.#after ?? "", SHARDS_ASKED_MAX));
     this.#after = page.at(-1)?.shard;
