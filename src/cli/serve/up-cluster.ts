@@ -103,8 +103,6 @@ export class UpCluster {
     // A new one would begin another cluster.
     if (member !== undefined && superNodeDirectories(dataDir).length === 0) throw lostSuperNode(dataDir, member);
     const planned = await upSuperNodes({ ...this.#options, secure: superFlags.includes("--secure") });
-    for (const name of planned.removed)
-      this.#options.say(`the SuperNode in ${join(dataDir, name)} is a member no more. You can delete that directory`);
     const [first, ...standbys] = planned.members;
     const dataNode = (name: string, at: string): ChildServer => {
       const own = port === 0 ? 0 : port + NODE_PORT_OFFSET + names.indexOf(name);
@@ -138,6 +136,8 @@ export class UpCluster {
     if (refusal !== undefined) throw refusal;
     if (joining.members !== supernode.grpc && members.length > 0)
       this.#options.say("this cluster was open. To refuse everybody who has no token, run: qdfs security secure");
+    for (const name of planned.removed)
+      this.#options.say(`the SuperNode in ${join(dataDir, name)} is a member no more. You can delete that directory`);
     return [...supernodes, ...ready];
   }
 
