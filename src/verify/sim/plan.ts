@@ -251,7 +251,7 @@ function codingOf(random: Random, codes: readonly Code[], changes: boolean): Cod
     isSetFirst: !changes || random.unit() < 0.85,
     dropCopiesAfterMs: pick([0, 0, 50, 300], random.unit()),
     speed: pick([20, 50, 100], random.unit()),
-    isShort: random.unit() < 0.97,
+    isShort: random.unit() < 0.995,
   };
 }
 
