@@ -7,6 +7,7 @@
 import { assert, QdfsError } from "../base/errors.ts";
 import { type NodeNumber, nodeName } from "../base/ids.ts";
 import { shellCommand } from "../base/shell.ts";
+import { andList } from "../base/text.ts";
 import { formatCopies, formatMany } from "../base/units.ts";
 import { type ClusterMap, LeaveStep, type Node, NodeState, Standing } from "../wire/messages.ts";
 import { withoutAccount } from "./accounts.ts";
@@ -83,7 +84,11 @@ export function withoutEmptyDead(map: ClusterMap): ClusterMap {
 function drainPlan(map: ClusterMap, node: Node): LeavePlan {
   if (standingOf(node) === Standing.DEAD) throw deadAlready(node);
   if (standingOf(node) !== Standing.DRAINING) requireEnough(map, node);
-  requireCodeFits(map, regarded(map, node.number, Standing.DRAINING), `without ${nodeName(node.number)}`);
+  // Members that are down take no shards, and may never return.
+  const down = placeable(map).filter(({ number, state }) => state === NodeState.DOWN && number !== node.number);
+  const up = down.reduce((next, { number }) => regarded(next, number, Standing.REPLACED), map);
+  const absent = [nodeName(node.number), ...down.map(({ number }) => `${nodeName(number)} (down)`)];
+  requireCodeFits(up, regarded(up, node.number, Standing.DRAINING), `without ${andList(absent)}`);
   return planned(map, node, Standing.DRAINING);
 }
 

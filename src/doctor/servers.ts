@@ -93,7 +93,7 @@ function nodeFindings(
         : [shellCommand`qdfs drain ${name}   # if it does not stop`];
     found.push(finding("node-flapping", "warning", what, { fix }));
   }
-  if (standing === Standing.DRAINING && partitionsOf(observations.map, number).length === 0) {
+  if (standing === Standing.DRAINING && partitionsOf(observations.map, number).length === 0 && !status?.mayHoldShards) {
     const what = `${name} is drained: it holds no data, but is still a member of the cluster`;
     found.push(
       finding("node-drained", "note", what, {

@@ -1,12 +1,14 @@
 /** Findings about erasure coding: stripes that lack shards, places that wait, and a code that would save space. */
+import { nodeName } from "../base/ids.ts";
 import { typedName } from "../base/path.ts";
 import { shellCommand } from "../base/shell.ts";
 import { formatMany, formatSize } from "../base/units.ts";
 import { whyCodeDoesNotFit } from "../cluster/domains.ts";
-import { isGone } from "../cluster/standing.ts";
+import { isGone, standingOf } from "../cluster/standing.ts";
 import { DOWN_NODE_LIMIT, formatCode, formatStorageWork, thinStripes, waitingPlaces } from "../cluster/storage.ts";
 import { fittingCode } from "../cluster/storage-plan.ts";
 import { MIB } from "../limits.ts";
+import { Standing } from "../wire/messages.ts";
 import { awayIn } from "./exposure.ts";
 import { addition, type DoctorFinding, finding, nodeList } from "./finding.ts";
 import { answering, type Observations } from "./observations.ts";
@@ -54,12 +56,17 @@ function emptyPlaces({ map }: Observations): readonly DoctorFinding[] {
   const count = waitingPlaces(map);
   if (!map.storage || count === 0) return [];
   const what = `${formatMany(count, "place")} for shards have no DataNode: new files stay copies, and lost shards are not rebuilt`;
+  const draining = map.nodes.filter((node) => standingOf(node) === Standing.DRAINING);
   const other = formatCode(fittingCode({ ...map, storage: null }));
   return [
     finding("places-wait", "warning", what, {
       count,
       examples: [whyCodeDoesNotFit(map, map.storage) ?? []].flat(),
-      fix: [addition(map, "on a machine that has few"), shellCommand`qdfs storage set ${other} --dry-run`],
+      fix: [
+        addition(map, "on a machine that has few"),
+        ...draining.map(({ number }) => shellCommand`qdfs drain --cancel ${nodeName(number)}`),
+        shellCommand`qdfs storage set ${other} --dry-run`,
+      ],
     }),
   ];
 }

@@ -15,11 +15,16 @@ export function formatScheme(scheme: StorageScheme): string {
   return `${formatCode(scheme)}: ${scheme.k === 0 ? "files" : "large files"} take ${space}, and survive the loss of ${formatSurvival(scheme)}`;
 }
 
-export function formatSurvival({ survivesDisks, domain, survivesDomains }: StorageScheme): string {
+function formatSurvival({ survivesDisks, domain, survivesDomains }: StorageScheme): string {
   if (survivesDisks === 0) return "no disk";
   const disks = formatMany(survivesDisks, "disk");
   if (domain === "disk") return disks;
   return survivesDomains === 0 ? `${disks}, but of no whole ${domain}` : `${disks} or ${formatMany(survivesDomains, domain)}`;
+}
+
+export function formatDropTime({ dropCopiesAfterMs }: StorageScheme): string {
+  const time = dropCopiesAfterMs === 0 ? "as soon as" : `${formatDuration(dropCopiesAfterMs)} after`;
+  return `copies are dropped ${time} their shards are complete`;
 }
 
 /** What an operator should know before the change. `n`: the number of replicas. */
@@ -37,7 +42,6 @@ export function formatStoragePlan({ before, after, sizeBytes }: SetStorageReply,
   const lines = isSame ? [formatScheme(after)] : change;
   if (after.k === 0) return lines;
   const { dropCopiesAfterMs } = after;
-  const time = dropCopiesAfterMs === 0 ? "as soon as" : `${formatDuration(dropCopiesAfterMs)} after`;
   const weaker =
     dropCopiesAfterMs === 0
       ? "a snapshot can lose files unless it saves all disks at the same moment"
@@ -45,7 +49,7 @@ export function formatStoragePlan({ before, after, sizeBytes }: SetStorageReply,
   return [
     ...lines,
     `names, small files and the records of shards keep ${formatCopies(n)}, so no code survives more than ${formatMany(n - 1, "disk")}`,
-    `copies are dropped ${time} their shards are complete`,
+    formatDropTime(after),
     ...(dropCopiesAfterMs < DROP_COPIES_AFTER_MS ? [`less than an hour weakens snapshots: ${weaker}`] : []),
     DOWN_NODE_LIMIT,
   ];

@@ -135,6 +135,8 @@ describe("a code", () => {
     const map = coded("aaabbcc");
     expect(() => leavePlan(map, 7, LeaveStep.DRAIN)).toThrow("without dn-7, the erasure code does not fit");
     expect(leavePlan(map, 1, LeaveStep.DRAIN).standing).toBe(Standing.DRAINING);
+    const down = withNode(map, 2, { state: NodeState.DOWN });
+    expect(() => leavePlan(down, 1, LeaveStep.DRAIN)).toThrow("without dn-1 and dn-2 (down), the erasure code does not fit");
   });
 
   test.each([

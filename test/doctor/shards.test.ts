@@ -1,14 +1,16 @@
 /** What the doctor, the fault budget and the page say about shards. */
+
 import { expect, test } from "bun:test";
 import { withHolders } from "../../src/cluster/holders.ts";
+import { regarded } from "../../src/cluster/leave.ts";
 import { upIn } from "../../src/cluster/up-nodes.ts";
 import { statusOf } from "../../src/console/status.ts";
 import { diagnose } from "../../src/doctor/diagnose.ts";
 import { headline } from "../../src/doctor/headline.ts";
 import { failuresTolerated } from "../../src/register/redundancy.ts";
 import { storageGauges } from "../../src/supernode/monitoring/storage-metrics.ts";
-import type { StorageStatus } from "../../src/wire/messages.ts";
-import { observationsOf, type World } from "./fakes.ts";
+import { Standing, type StorageStatus } from "../../src/wire/messages.ts";
+import { observationsOf, single, type World } from "./fakes.ts";
 
 const WHOLE: StorageStatus = {
   ...{ k: 4, m: 2, copyBytes: 0, shardBytes: 600, codedBytes: 400, waitingBytes: 0, restoringBytes: 0, spares: [0, 0, 100] },
@@ -64,6 +66,14 @@ test("places that wait are a warning that says why", () => {
   const finding = found(coded({ hosts: [..."aaaabb"] }), "places-wait");
   expect(finding).toMatchObject({ severity: "warning", count: 12, examples: [expect.stringContaining("each of the 2 hosts")] });
   expect(finding?.fix[1]).toStartWith("qdfs storage set 2+2 --dry-run");
+});
+
+test("a DataNode without partitions is not called drained while it may hold shards", () => {
+  const drained = (mayHoldShards: boolean) => {
+    const observations = coded({ nodes: 7, partitions: [single([1, 2, 3], 2, 2)], statuses: { 7: { mayHoldShards } } });
+    return found({ ...observations, map: regarded(observations.map, 7, Standing.DRAINING) }, "node-drained")?.what;
+  };
+  expect([drained(true), drained(false)]).toEqual([undefined, expect.stringContaining("dn-7 is drained")]);
 });
 
 test("a code is suggested if it fits, and there is much to save", () => {

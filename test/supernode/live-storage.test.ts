@@ -37,11 +37,9 @@ describe("a DataNode with shards", () => {
   ])("is removed only when it has reported none, %s", async (_, toCopies) => {
     const { cluster, client } = await codedCluster(7);
     expect(cluster.member(7).store.shardUsage().shards).toBeGreaterThan(0);
-    cluster.crash(1); // no shard of its partitions can be deleted now
     await cluster.until(client.leave(leaving(7, LeaveStep.DRAIN)));
     if (toCopies) await cluster.until(client.setStorage({ k: 0, m: 0 }));
     cluster.crash(7);
-    cluster.restart(1);
     cluster.runtime.advance(25_000);
     expect((await statusOf(cluster)).nodes[6]).toMatchObject({ partitions: 0, mayHoldShards: !toCopies });
     if (!toCopies)

@@ -4,7 +4,7 @@ import { formatDuration } from "../../base/units.ts";
 import type { Client } from "../../client/connect.ts";
 import { formatCode } from "../../cluster/storage.ts";
 import { fittingCode, schemeOf } from "../../cluster/storage-plan.ts";
-import { formatScheme, formatStoragePlan, formatStorageStatus, schemeRow } from "../../views/storage.ts";
+import { formatDropTime, formatScheme, formatStoragePlan, formatStorageStatus, schemeRow } from "../../views/storage.ts";
 import type { SetStorageReply, SetStorageRequest } from "../../wire/messages.ts";
 import { ClientCommand } from "../base-command.ts";
 import { storageOf, storageOptions } from "../flags/storage-flags.ts";
@@ -72,7 +72,7 @@ export class StorageCommand extends ClientCommand {
     const [scheme, fitting] = [schemeOf(map), fittingCode(map)];
     const words = [
       formatScheme(scheme),
-      ...(scheme.k === 0 ? [] : [`copies are kept for ${formatDuration(scheme.dropCopiesAfterMs)} beside their shards`]),
+      ...(scheme.k === 0 ? [] : [formatDropTime(scheme)]),
       ...formatStorageStatus(status.storage),
       ...(fitting ? [`${formatCode(fitting)} would fit this cluster: qdfs storage set ${formatCode(fitting)} --dry-run`] : []),
     ];

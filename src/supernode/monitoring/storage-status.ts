@@ -30,6 +30,7 @@ export function storageStatus(map: ClusterMap, heard: Heard, nowMs: number): Sto
   const once = (count: (report: StorageReport) => number): number =>
     Math.ceil(reports.reduce((sum, report) => sum + count(report), 0) / replicas);
   const levels = Math.max(0, ...reports.map(({ spares }) => spares.length));
+  const awaited = new Set(reports.flatMap(({ collectingWaitsFor }) => collectingWaitsFor));
   const counts = {
     k: map.storage?.k ?? 0,
     m: map.storage?.m ?? 0,
@@ -42,7 +43,7 @@ export function storageStatus(map: ClusterMap, heard: Heard, nowMs: number): Sto
     unreadable: once(({ unreadable }) => unreadable),
     moving: once(({ moving }) => moving),
     waitingPlaces: waitingPlaces(map),
-    collectingWaitsFor: [...new Set(reports.flatMap(({ collectingWaitsFor }) => collectingWaitsFor))].sort((a, b) => a - b),
+    collectingWaitsFor: map.nodes.flatMap(({ number }) => (awaited.has(number) ? [number] : [])),
   };
   const isCurrent = (node: Node): boolean => {
     const report = reportOf(node);
