@@ -1,11 +1,11 @@
 /** The generated codecs write and read what protobufjs writes and reads with the .proto files. */
-import { LONG } from "../long.ts";
 import { describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import fc from "fast-check";
 import { messageTypes } from "../../src/tools/protos.ts";
 import { codecOf } from "../../src/wire/codec.ts";
 import { anyFields, anyMessage } from "../fuzz/messages.ts";
+import { LONG } from "../long.ts";
 import { refusalOf } from "../refusal.ts";
 
 const TYPES = messageTypes().map((type) => [type.name, type] as const);

@@ -131,7 +131,7 @@ export class StripeFaults {
     const host = whom < 0.5 ? processes.dataHost(2 * whom) : dataHosts.find((one) => one.disk === disk);
     const kind = pick(["crash", "power-loss", "freeze", "freeze", "isolate"] as const, what);
     const strike = (): void => {
-      const at = dataHosts.findIndex((one) => one === host);
+      const at = host === undefined ? -1 : dataHosts.indexOf(host);
       if (at >= 0) carryOut({ ...fault, kind, choices: [(at + 0.5) / dataHosts.length, when, when, when] });
     };
     if (kind === "crash" || kind === "power-loss") host?.proc?.whenUsed(1 + Math.floor(when * USES_AWAITED_MAX), strike);
