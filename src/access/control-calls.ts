@@ -108,7 +108,7 @@ export const CONTROL_CALLS: { readonly [Name in CallName]: ControlCall<RequestOf
   },
   vote: { roles: SUPERNODES, mapIn: ({ inForce }) => inForce ?? null },
   lead: { roles: SUPERNODES, isLarge: true, mapIn: ({ inForce }) => inForce ?? null },
-  confirm: { roles: SUPERNODES, mapIn: ({ map }) => map },
+  confirmMap: { roles: SUPERNODES, mapIn: ({ map }) => map },
   forward: { roles: SUPERNODES }, // the call in it is checked and audited as that of its first caller
 };
 

@@ -139,8 +139,8 @@ function placementFindings(map: ClusterMap, members: readonly ObservedSuperNode[
 /** The command that adds a SuperNode. At the address of a member, it replaces that one. */
 function joining(map: ClusterMap, members: readonly string[], address?: string): string {
   const isLocal = members.every((member) => isLoopback(hostOf(member)));
-  const start =
-    address === undefined ? `qdfs supernode ${isLocal ? "--port PORT" : "--host HOST"} --data DIR` : superNodeStart(address);
+  const where = isLocal ? ["--port", "PORT"] : ["--host", "HOST"];
+  const start = address === undefined ? shellCommand`qdfs supernode ${where} --data DIR` : superNodeStart(address);
   const key = isOpen(map) ? [] : ["--recovery-key", "KEY"];
   return `${start.replace(/DIR$/, "EMPTY_DIR")} ${shellCommand`--join ${members.join(",")} ${key}`}`;
 }

@@ -379,7 +379,7 @@ export class SuperNode implements SuperNodeCalls {
     return await this.#voting.lead(request);
   }
 
-  async confirm(request: ConfirmRequest): Promise<ConfirmReply> {
+  async confirmMap(request: ConfirmRequest): Promise<ConfirmReply> {
     this.#leading();
     return await this.#voting.confirm(request);
   }

@@ -23,14 +23,15 @@ interface Part {
 }
 
 const PARTS: readonly Part[] = [
-  { name: "fuzz", minutesMax: 7, tests: ["fuzz"] },
+  // Those come first that a change is most likely to break.
+  { name: "simulator", minutesMax: 14, tests: ["verify"] },
   { name: "clusters", minutesMax: 24, tests: ["e2e"] },
-  { name: "simulator", minutesMax: 12, tests: ["verify"] },
   { name: "s3", minutesMax: 10, tests: ["s3"] },
   // Its time varies most, from five to nine minutes.
   { name: "power", minutesMax: 9, tests: ["power"] },
   // It compiles qdfs five times, downloads a Debian, and waits for Kubernetes.
-  { name: "install", minutesMax: 22, tests: ["install"] },
+  { name: "install", minutesMax: 20, tests: ["install"] },
+  { name: "fuzz", minutesMax: 7, tests: ["fuzz"] },
 ];
 /** Whatever is in no other part, so that no test can be forgotten. */
 const OTHERS: Part = {

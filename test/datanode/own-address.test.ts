@@ -4,7 +4,6 @@ import { QdfsError } from "../../src/base/errors.ts";
 import { reachableHost, refuseHidden } from "../../src/datanode/membership/own-address.ts";
 import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
 import { checkReachable, reachableHost as superNodeHost } from "../../src/supernode/own-address.ts";
-import { testMap } from "../client/fakes.ts";
 import { codeFrom, refusalOf } from "../refusal.ts";
 import { ScriptedCluster } from "../supernode/scripted-cluster.ts";
 
@@ -47,8 +46,7 @@ test("a new DataNode on loopback is refused if the SuperNode is on another machi
 });
 
 test("a SuperNode on a wildcard keeps its address, or takes the only one, and does not guess among several", () => {
-  const hostOn = (hosts: string[], stored?: string) =>
-    superNodeHost("0.0.0.0", machine(hosts), stored === undefined ? undefined : testMap({ supernodes: [`${stored}:7000`] }));
+  const hostOn = (hosts: string[], stored?: string) => superNodeHost("0.0.0.0", machine(hosts), stored && `${stored}:7000`);
   expect([hostOn([A, V6]), hostOn([]), hostOn([A, B], B), hostOn([A], B)]).toEqual([A, "127.0.0.1", B, A]);
   expect(refusalOf(() => checkReachable({ host: hostOn([A, B]) }))).toBe("BAD_USAGE");
 });

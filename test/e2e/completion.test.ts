@@ -32,7 +32,7 @@ test("commands, flags, nodes and paths in the cluster are completed", async () =
   const shell = Bun.spawnSync(["bash", "-c", `qdfs() { "$QDFS" "$@"; }\n${script}\n${typed}`], {
     env: { ...cluster.env, QDFS: cluster.binary },
   });
-  expect(shell.stdout.toString().split(/\s/)).toEqual(["stat", "status", ""]);
+  expect(shell.stdout.toString().split(/\s/)).toEqual(["stat", "status", "storage", ""]);
 });
 
 test("names of clusters are completed, and paths in the cluster that was named", async () => {

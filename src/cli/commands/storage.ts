@@ -1,5 +1,6 @@
 import { Command, Option } from "clipanion";
 import { Exit, QdfsError } from "../../base/errors.ts";
+import { shellCommand } from "../../base/shell.ts";
 import { formatDuration } from "../../base/units.ts";
 import type { Client } from "../../client/connect.ts";
 import { formatCode } from "../../cluster/storage.ts";
@@ -74,7 +75,9 @@ export class StorageCommand extends ClientCommand {
       formatScheme(scheme),
       ...(scheme.k === 0 ? [] : [formatDropTime(scheme)]),
       ...formatStorageStatus(status.storage),
-      ...(fitting ? [`${formatCode(fitting)} would fit this cluster: qdfs storage set ${formatCode(fitting)} --dry-run`] : []),
+      ...(fitting
+        ? [`${formatCode(fitting)} would fit this cluster: ${shellCommand`qdfs storage set ${formatCode(fitting)} --dry-run`}`]
+        : []),
     ];
     const fields = { settled: isSettled(status), status: status.storage ?? null, fits: fitting ? formatCode(fitting) : null };
     output.row({ ...schemeRow(scheme), ...fields }, words.join("\n"));

@@ -1,7 +1,9 @@
 /** Which SuperNodes a start of `qdfs up` runs, and where. The map in their directories says which of them are members. */
+
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { QdfsError } from "../../base/errors.ts";
+import { shellCommand } from "../../base/shell.ts";
 import { parseAddress } from "../../base/units.ts";
 import { isNewerMap } from "../../cluster/map.ts";
 import { memberWith, superNodeName } from "../../cluster/supernodes.ts";
@@ -106,7 +108,7 @@ function refuseImpossible(
   map: ClusterMap,
 ): void {
   const last = memberWith(map, present.at(-1)?.diskId ?? "");
-  const removal = `start it as before, and remove SuperNodes first, as in: qdfs remove ${superNodeName(last?.number ?? 2)}`;
+  const removal = `start it as before, and remove SuperNodes first, as in: ${shellCommand`qdfs remove ${superNodeName(last?.number ?? 2)}`}`;
   if (count < present.length)
     throw new QdfsError("BAD_USAGE", `this cluster has ${present.length} SuperNodes, not ${count}`, { hint: removal });
   if (count === 1 || !secure || map.security?.mode === SecurityMode.SECURE) return;

@@ -1,6 +1,7 @@
 /** The errors with which a SuperNode ends because another one has replaced it, or because its directory is an older copy. */
 
 import { QdfsError } from "../../base/errors.ts";
+import { shellCommand } from "../../base/shell.ts";
 import { hasSeveral, superNodeName } from "../../cluster/supernodes.ts";
 import type { ClusterMap, SuperNodeMember } from "../../wire/messages.ts";
 
@@ -62,7 +63,7 @@ export function moved({ number, address }: SuperNodeMember, now: string): QdfsEr
   const name = superNodeName(number);
   return new QdfsError(
     "WRONG_STATE",
-    `${name} belongs at ${address}, not at ${now}: one of several SuperNodes cannot move. Start it there. Or run \`qdfs remove ${name}\`, and then ${JOIN_AGAIN}`,
+    `${name} belongs at ${address}, not at ${now}: one of several SuperNodes cannot move. Start it there. Or run \`${shellCommand`qdfs remove ${name}`}\`, and then ${JOIN_AGAIN}`,
     { address },
   );
 }

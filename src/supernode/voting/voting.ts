@@ -131,7 +131,7 @@ export class Voting {
     this.#confirming ??= this.#confirmed.then(async () => {
       this.#confirming = undefined;
       const request = { mapGeneration: known.map.generation, mapVersion: known.map.version };
-      peers.learn((await this.callLeader((leader) => leader.confirm(request))).map);
+      peers.learn((await this.callLeader((leader) => leader.confirmMap(request))).map);
     });
     this.#confirmed = this.#confirming.catch(() => undefined);
     await this.#confirming;

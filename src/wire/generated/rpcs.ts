@@ -27,7 +27,7 @@ export const RPCS = {
   joinSuperNode: { service: "SuperNode", method: "JoinSuperNode", request: "JoinSuperNodeRequest", answer: "JoinSuperNodeReply" },
   vote: { service: "SuperNode", method: "Vote", request: "VoteRequest", answer: "VoteReply" },
   lead: { service: "SuperNode", method: "Lead", request: "LeadRequest", answer: "VoteReply" },
-  confirm: { service: "SuperNode", method: "Confirm", request: "ConfirmRequest", answer: "ConfirmReply" },
+  confirmMap: { service: "SuperNode", method: "ConfirmMap", request: "ConfirmRequest", answer: "ConfirmReply" },
   forward: { service: "SuperNode", method: "Forward", request: "ForwardRequest", answer: "ForwardReply" },
   scrub: { service: "Maintenance", method: "Scrub", request: "ScrubRequest", answer: "ScrubReport" },
   repair: { service: "Maintenance", method: "Repair", request: "RepairRequest", answer: "RepairReply" },
