@@ -147,7 +147,7 @@ export class MembersCluster {
     const disk = new Disk({ diskId: firstDiskId(number), timers: runtime.timers, random: runtime.random, onDurable: () => {} });
     const machine = { host: `dn-${number}`, disk };
     this.dataNodes.push(machine);
-    const addresses = { grpc: `${machine.host}:1`, http: `${machine.host}:2`, supernode: () => "s1:1" };
+    const addresses = { grpc: `${machine.host}:1`, http: `${machine.host}:2`, supernodes: () => ["s1:1"] };
     const program = { clusterId: "simulated", repairedBy: "comparing", version: "test", format: FORMAT_LEVEL };
     const onFatal = (error: unknown) => void this.failures.push(error);
     const node = await dataNodeOn({ disk, proc: this.#begin(machine), network, ...addresses, ...program, onFatal });

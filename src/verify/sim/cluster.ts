@@ -249,9 +249,10 @@ export class SimCluster {
       network,
       grpc,
       http,
-      // The operator gives a new DataNode the current address of the SuperNode. A member has to find out by itself if that has
-      // changed.
-      supernode: (isMember) => (isMember ? SUPERNODE : `${this.superHost.name}:1`),
+      // The operator gives a new DataNode the current addresses of the SuperNodes, as a token has them. A member has to find out
+      // by itself if they have changed.
+      supernodes: (isMember) =>
+        isMember ? [SUPERNODE] : [...new Set([`${this.superHost.name}:1`, ...(this.#hasSeveral ? this.map.supernodes : [])])],
       clusterId: this.map.clusterId,
       repairedBy: this.shape.repairedBy,
       coding: this.shape.coding,

@@ -31,8 +31,8 @@ export interface DataNodeBoot {
   /** The address as HOST:PORT, like `http`. */
   readonly grpc: string;
   readonly http: string;
-  /** The address of the SuperNode that the operator gives to a member, or to a new DataNode. */
-  readonly supernode: (isMember: boolean) => string;
+  /** The addresses of SuperNodes that the operator gives to a member, or to a new DataNode. */
+  readonly supernodes: (isMember: boolean) => readonly string[];
   readonly clusterId: string;
   readonly repairedBy: ClusterShape["repairedBy"];
   readonly coding?: ClusterShape["coding"];
@@ -48,8 +48,8 @@ export async function dataNodeOn(boot: DataNodeBoot): Promise<DataNode> {
   const { endpoint } = proc;
   const store = storeOf(disk, proc);
   const incarnations = beginIncarnation(store, endpoint);
-  const given = boot.supernode(store.diskState.map !== undefined);
-  const supernodes = new SuperNodes(proc, new MemoryControlDialer(network, endpoint, proc), [given], knownSuperNodes(store));
+  const given = boot.supernodes(store.diskState.map !== undefined);
+  const supernodes = new SuperNodes(proc, new MemoryControlDialer(network, endpoint, proc), given, knownSuperNodes(store));
   const joined = {
     clusterId: disk.number === 0 ? "" : boot.clusterId,
     number: disk.number,
