@@ -107,6 +107,18 @@ test("shards that two disks have lost with their rows are rebuilt, those of the 
   expect(await read()).toEqual(BYTES);
 });
 
+test("whichever two of six disks lose their shards, every byte is read, and that has them rebuilt", async () => {
+  await start(6, FOUR_TWO);
+  for (let first = 1; first <= 6; first += 1) {
+    for (let second = first + 1; second <= 6; second += 1) {
+      for (const number of [first, second]) for (const shard of shardsAt(number)) await cluster.disk(number).files.remove(shard);
+      expect([space(), await read()]).toEqual([1, BYTES]);
+      eventually(1.5);
+      cluster.runtime.advance(5_000); // all replicas record them
+    }
+  }
+});
+
 test("the scrub finds a damaged shard, and ends its alarm when the shard is back", async () => {
   await start(3, TWO_ONE);
   const [shard] = shardsAt(2);

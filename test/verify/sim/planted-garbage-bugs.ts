@@ -41,7 +41,7 @@ export const GARBAGE_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "garbage",
-    seed: 50_122,
+    seed: 50_011,
   },
   {
     name: "chunks-deleted-without-a-settle",

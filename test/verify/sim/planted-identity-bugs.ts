@@ -26,7 +26,7 @@ export const IDENTITY_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "copies",
-    seed: 50_031,
+    seed: 50_059,
   },
   {
     name: "older-copy-votes",
