@@ -48,7 +48,7 @@ const QUICK: Settings = {
   treeFiles: 20,
 };
 
-const LARGE_FULL: LargeSettings = { largeBytes: 512 * MIB, rounds: 3, durationMs: 1000 };
+const LARGE_FULL: LargeSettings = { largeBytes: 512 * MIB, rounds: 5, durationMs: 1000 };
 const LARGE_QUICK: LargeSettings = { largeBytes: 24 * MIB, rounds: 1, durationMs: 100 };
 
 const SAVED = "build/bench.json";
