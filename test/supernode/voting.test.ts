@@ -100,6 +100,19 @@ describe("joining", () => {
     expect((await cluster.start(joiner, { join: ["s1:1"] })).name).toBe("sn-2");
   });
 
+  test("a SuperNode joins although the leader cannot reach it at first", async () => {
+    const cluster = await MembersCluster.of(1);
+    const { superNode } = cluster.members[0];
+    const [join, refusals] = [superNode.joinSuperNode.bind(superNode), []];
+    superNode.joinSuperNode = (request, caller) => {
+      if (refusals.length >= 3) return join(request, caller);
+      refusals.push(request);
+      return join({ ...request, member: { ...request.member, address: "unresolved:1" } }, caller);
+    };
+    expect((await cluster.start(cluster.addMember(), { join: ["s1:1"] })).name).toBe("sn-2");
+    expect(refusals).toHaveLength(3);
+  });
+
   test("only encrypted SuperNodes join encrypted ones", async () => {
     const cluster = await MembersCluster.of(1);
     const [first] = cluster.members;

@@ -53,22 +53,28 @@ export async function joinMembers(applying: Applying): Promise<JoinSuperNodeRepl
   });
 }
 
-/** Asks at one address after the other, until a server decides. @throws QdfsError CLUSTER_UNREACHABLE; that server's refusal */
+/**
+ * Asks at one address after the other, until a server decides. If the leader cannot reach the one who asks, that is tried again,
+ * too: the name of a new container may not resolve yet.
+ * @throws QdfsError CLUSTER_UNREACHABLE; that server's refusal
+ */
 export async function askInTurn<T>(asking: Asking, ask: (address: string) => Promise<T>): Promise<T> {
   const { runtime, addresses, patienceMs, isOver } = asking;
   const endMs = runtime.clock.monotonicMs() + patienceMs;
   for (let tries = 1; ; tries += 1) {
     const causes: string[] = [];
+    let unreached: QdfsError | undefined;
     for (const address of addresses) {
       try {
         return await ask(address);
       } catch (error) {
-        if (!UNDECIDED.has(codeOf(error))) throw error;
+        if (error instanceof QdfsError && error.details.isSilent === true) unreached = error;
+        else if (!UNDECIDED.has(codeOf(error))) throw error;
         causes.push(messageOf(error));
       }
     }
-    const why = `no SuperNode that leads has answered (${causes.join("; ")})`;
-    if (runtime.clock.monotonicMs() >= endMs) throw new QdfsError("CLUSTER_UNREACHABLE", why, { causes });
+    const why = unreached?.message ?? `no SuperNode that leads has answered (${causes.join("; ")})`;
+    if (runtime.clock.monotonicMs() >= endMs) throw unreached ?? new QdfsError("CLUSTER_UNREACHABLE", why, { causes });
     if (tries % 20 === 8) runtime.log.warn(`still waiting: ${why}`); // a short wait is normal when servers start together
     await sleep(runtime.timers, LEAD_MS / 2);
     if (isOver?.()) throw new QdfsError("SHUTTING_DOWN", "the SuperNode is stopping");

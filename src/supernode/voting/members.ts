@@ -133,17 +133,21 @@ export class Members {
     parseAddress(address);
     const connection = this.#parts.control.connect(address);
     let why = "another server answers there";
+    let isSilent = false;
     try {
       await connection.getMap();
     } catch (error) {
       if (!(error instanceof QdfsError)) throw error;
       if (error.details.diskId === diskId) return;
       if (codeOf(error) !== "CLUSTER_WAITING") why = messageOf(error);
+      isSilent = codeOf(error) === "CLUSTER_UNREACHABLE";
     } finally {
       connection.close();
     }
     const advice = "Check its --host and --advertise, and that a firewall lets both of its ports through";
-    throw refusal(`the leader cannot reach the new SuperNode at ${address} (${why}). ${advice}`);
+    throw new QdfsError("WRONG_STATE", `the leader cannot reach the new SuperNode at ${address} (${why}). ${advice}`, {
+      isSilent,
+    });
   }
 
   /**
