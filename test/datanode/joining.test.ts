@@ -2,6 +2,7 @@ import { expect, test } from "bun:test";
 import { admit, join } from "../../src/datanode/membership/joining.ts";
 import { knownSuperNodes, SuperNodes } from "../../src/datanode/membership/supernodes.ts";
 import { Startup } from "../../src/datanode/startup.ts";
+import { CONTROL_CALL_MS } from "../../src/limits.ts";
 import type { ControlConnection } from "../../src/ports.ts";
 import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
 import { MemoryNodeStore } from "../../src/storage/memory/memory-node-store.ts";
@@ -29,6 +30,19 @@ test("a DataNode that returns to its old address after an interrupted move waits
   const map = await cluster.until(admit(runtime, supernodes, { request, store, admitted: () => {}, onFatal: () => {} }));
   expect(map.nodes[1]?.grpc).toBe(request.grpc);
   expect(map.nodes[1]?.entering).toBeGreaterThan(0);
+});
+
+test("a member asks all of five silent SuperNodes, and waits for them no longer than for one", async () => {
+  const runtime = new FakeRuntime();
+  const [store, asked] = [new MemoryNodeStore(), new Set()];
+  const map = testMap({ supernodes: ["a:1", "b:1", "c:1", "d:1", "e:1"] });
+  await store.commit(writes({ map }));
+  const connect = (address) => ({ join: () => new Promise(() => asked.add(address)), close: () => {} });
+  const supernodes = new SuperNodes(runtime, { connect }, [], map.supernodes);
+  const beganMs = runtime.clock.monotonicMs();
+  const admitted = admit(runtime, supernodes, { request: map.nodes[0], store, admitted: () => {}, onFatal: () => {} });
+  expect(await runtime.until(admitted, 60_000)).toEqual(map);
+  expect([runtime.clock.monotonicMs() - beganMs, asked.size]).toEqual([CONTROL_CALL_MS, 5]);
 });
 
 test("after a restart, a DataNode knows the address of the SuperNode that it follows, though its map names another", async () => {

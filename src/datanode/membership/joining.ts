@@ -1,6 +1,9 @@
 /** How a DataNode is admitted to its cluster. */
+
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
+import { SUPERNODES_MAX } from "../../cluster/supernodes.ts";
 import type { NodeStore } from "../../datanode-ports.ts";
+import { CONTROL_CALL_MS } from "../../limits.ts";
 import type { Runtime, SuperNodeApi } from "../../ports.ts";
 import type { ClusterMap, JoinReply, JoinRequest } from "../../wire/messages.ts";
 import { isAway, patiently, type SuperNodes } from "./supernodes.ts";
@@ -65,7 +68,8 @@ async function firstMap(runtime: Runtime, supernodes: SuperNodes, admission: Adm
   // The SuperNode may leave this incarnation out of the map until the other DataNodes have seen its disk (P33).
   const joinTentatively = (supernode: SuperNodeApi) => supernode.join({ ...request, tentative: true });
   try {
-    return (await supernodes.call(joinTentatively)).map;
+    // Several silent SuperNodes keep a member from serving no longer than one does.
+    return (await supernodes.call(joinTentatively, CONTROL_CALL_MS / SUPERNODES_MAX, CONTROL_CALL_MS)).map;
   } catch (error) {
     if (!isAway(error)) throw error;
     // A start at another address may have changed the map, and ended before it could store it.

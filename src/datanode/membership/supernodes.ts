@@ -61,20 +61,27 @@ export class SuperNodes {
   }
 
   /**
-   * Asks the SuperNode that answered last. If there are several, it asks the next when one is away, or silent for `hedgeMs`.
+   * Asks the SuperNode that answered last. If there are several, it asks the next when one is away, or silent for `hedgeMs`,
+   * and gives up after `limitMs`.
    * @throws QdfsError CLUSTER_UNREACHABLE, SUPERSEDED (another SuperNode took its place): the next call tries the next address.
    * CLUSTER_WAITING: it is being rebuilt, and will soon answer there. Or the error that the SuperNode returned
    */
-  async call<T>(run: (supernode: SuperNodeApi) => Promise<T>, hedgeMs = JOIN_HEDGE_MS): Promise<T> {
+  async call<T>(run: (supernode: SuperNodeApi) => Promise<T>, hedgeMs = JOIN_HEDGE_MS, limitMs = Infinity): Promise<T> {
     const addresses = this.#addresses();
     const at = this.#next % addresses.length;
     const address = addresses[at];
     if (address === undefined) throw new QdfsError("CLUSTER_UNREACHABLE", "no SuperNode is known");
     if (this.#known.length <= 1 && this.#given.length <= 1) return await this.#callAt(address, run);
-    return await this.#callAny([...addresses.slice(at), ...addresses.slice(0, at)], run, hedgeMs);
+    return await this.#callAny([...addresses.slice(at), ...addresses.slice(0, at)], run, hedgeMs, limitMs);
   }
 
-  async #callAny<T>(addresses: readonly string[], run: (supernode: SuperNodeApi) => Promise<T>, hedgeMs: number): Promise<T> {
+  async #callAny<T>(
+    addresses: readonly string[],
+    run: (supernode: SuperNodeApi) => Promise<T>,
+    hedgeMs: number,
+    limitMs: number,
+  ): Promise<T> {
+    const endMs = this.#runtime.clock.monotonicMs() + limitMs;
     const connections = this.#connections;
     const failures: unknown[] = [];
     const inquiry = new Inquiry({
@@ -88,11 +95,14 @@ export class SuperNodes {
     const isLeaderless = (): boolean => failures.some((error) => codeOf(error) === "SUPERSEDED");
     // While none leads, a silent one is not worth waiting for. It is probably the former leader.
     const answered =
-      (await inquiry.round(addresses, hedgeMs, Infinity)) ??
-      (await inquiry.wait(Infinity, () => inquiry.open.size > 0 && !isLeaderless()));
+      (await inquiry.round(addresses, hedgeMs, endMs)) ??
+      (await inquiry.wait(endMs, () => inquiry.open.size > 0 && !isLeaderless()));
     if (answered === undefined) {
       const decided = failures.find((error) => error instanceof QdfsError && error.details.moved);
-      throw decided ?? new QdfsError("CLUSTER_UNREACHABLE", [...new Set(failures.map(messageOf))].join("; "));
+      throw (
+        decided ??
+        new QdfsError("CLUSTER_UNREACHABLE", [...new Set(failures.map(messageOf))].join("; ") || "no SuperNode answers")
+      );
     }
     if (connections === this.#connections) this.#next = this.#addresses().indexOf(answered.address);
     return answered.answer;

@@ -82,6 +82,8 @@ export interface DataHost extends Host {
 }
 
 export interface SuperHost extends Host, SuperDisk {
+  /** The addresses that its last start was given with --join. */
+  join?: readonly string[] | undefined;
   /** Undefined if it is not serving yet, or not any more. */
   superNode: SuperNode | undefined;
   /** The SuperNode's API as callers see it. */
@@ -364,6 +366,7 @@ export class SimCluster {
       host.superNode = undefined;
       host.control = undefined;
     });
+    host.join = this.#hasSeveral ? this.superHosts.filter((other) => other !== host).map(({ name }) => `${name}:1`) : undefined;
     const { changingMax, replaceAfterMs = null } = this.shape;
     return {
       disk: host,
@@ -371,7 +374,7 @@ export class SimCluster {
       network: this.network,
       address,
       front,
-      join: this.#hasSeveral ? this.superHosts.filter((other) => other !== host).map(({ name }) => `${name}:1`) : undefined,
+      join: host.join,
       version: VERSION,
       rebalance: { calmMs: REBALANCE_CALM_MS, changingMax },
       replaceAfterMs,

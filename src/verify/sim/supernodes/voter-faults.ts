@@ -335,7 +335,14 @@ export class VoterFaults {
   /** The faults are over. */
   end(): void {
     this.#over = true;
-    for (const host of this.#cluster.superHosts) this.#restart(host);
+    const cluster = this.#cluster;
+    const exists = (address: string): boolean => cluster.superHosts.some(({ name }) => `${name}:1` === address);
+    for (const host of cluster.superHosts) {
+      // All SuperNodes that it was told to join are gone for good, so the operator names others.
+      const isStranded = host.superNode === undefined && isJoining(host) && host.join?.some(exists) === false;
+      if (isStranded && host.proc !== undefined) cluster.kill(host, "kill");
+      this.#restart(host);
+    }
   }
 }
 
