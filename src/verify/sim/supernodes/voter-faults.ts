@@ -329,20 +329,25 @@ export class VoterFaults {
     } else if (this.#isBusy) {
       this.#cluster.wipeSuperNode(host); // it was struck off
       this.#later(RESTART_MS, () => this.#restart(host));
-    } else this.#cluster.burySuperNode(host);
+    } else this.#bury(host);
+  }
+
+  /** If a new SuperNode was told to join only such as are gone now, the operator starts it again with other addresses. */
+  #bury(gone: SuperHost): void {
+    const cluster = this.#cluster;
+    cluster.burySuperNode(gone);
+    const exists = (address: string): boolean => cluster.superHosts.some(({ name }) => `${name}:1` === address);
+    for (const host of cluster.superHosts) {
+      if (host.proc === undefined || !isJoining(host) || host.join?.some(exists) !== false) continue;
+      cluster.kill(host, "kill");
+      this.#later(RESTART_MS, () => this.#restart(host));
+    }
   }
 
   /** The faults are over. */
   end(): void {
     this.#over = true;
-    const cluster = this.#cluster;
-    const exists = (address: string): boolean => cluster.superHosts.some(({ name }) => `${name}:1` === address);
-    for (const host of cluster.superHosts) {
-      // All SuperNodes that it was told to join are gone for good, so the operator names others.
-      const isStranded = host.superNode === undefined && isJoining(host) && host.join?.some(exists) === false;
-      if (isStranded && host.proc !== undefined) cluster.kill(host, "kill");
-      this.#restart(host);
-    }
+    for (const host of this.#cluster.superHosts) this.#restart(host);
   }
 }
 
