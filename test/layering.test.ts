@@ -72,7 +72,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   views: ["base", "limits.ts", "wire", "cluster", "doctor"],
   "verify/check": ["base", "limits.ts"],
   runtime: PURE,
-  storage: PURE,
+  storage: [...PURE, "mount"],
   telemetry: PURE,
   transport: [...PURE, "telemetry"],
   supernode: PURE,
@@ -81,14 +81,16 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   "buckets/settings": PURE,
   buckets: [...PURE, "buckets/settings", "client"],
   client: [...PURE, "doctor"],
+  mount: ["base", "limits.ts", "ports.ts", "wire", "cluster", "client"],
+  "mount/fuse": ["base", "limits.ts", "ports.ts", "mount", "runtime"],
   s3: [...BUCKETS, "base", "limits.ts", "ports.ts", "wire", "cluster", "access", "client"],
   console: [...BUCKETS, "base", "limits.ts", "ports.ts", "wire", "cluster", "register", "doctor", "views", "client"],
   // It runs in browsers.
   "console/page": ["base", "limits.ts", "wire", "views", "console"],
   "verify/bench": [...PURE, "views", "verify/check"],
   "verify/chaos": [...PURE, "client", "verify/bench", "verify/check"],
-  "verify/sim": [...PURE, "verify/check", "supernode", "datanode", "client", ...ADAPTERS],
-  cli: [...BUCKETS, ...PURE, "doctor", "views", "s3", "console", ...VERIFY, ...ROLES, ...ADAPTERS],
+  "verify/sim": [...PURE, "verify/check", "mount", "supernode", "datanode", "client", ...ADAPTERS],
+  cli: [...BUCKETS, ...PURE, "doctor", "views", "s3", "console", "mount", "mount/fuse", ...VERIFY, ...ROLES, ...ADAPTERS],
   "main.ts": ["base", "cli"],
   tools: ["base", "limits.ts", "s3", "cluster", "views", "cli", "client", "console", "runtime"],
 };
@@ -106,12 +108,13 @@ const ASSEMBLIES = [
   "datanode/startup-gate",
 ].map((file) => `src/${file}.ts`);
 /** Parts that may use the real clock, timers and randomness. ASSEMBLIES may, too. */
-const WORLDLY = ["runtime", "transport", "telemetry", "storage", "console/page", "cli", "main.ts", "tools"];
+const WORLDLY = ["runtime", "transport", "telemetry", "storage", "console/page", "mount/fuse", "cli", "main.ts", "tools"];
 
 function partOf(file: string): string {
   const [, part = file, below] = file.split("/");
   if (part === "buckets" && (below === "settings.ts" || below === "bucket-error.ts")) return "buckets/settings";
-  return part === "verify" || (part === "console" && below === "page") ? `${part}/${below}` : part;
+  const inner = `${part}/${below}`;
+  return part === "verify" || inner === "console/page" || inner === "mount/fuse" ? inner : part;
 }
 
 /** The folder of a file. A file directly in a part of src stands for itself. */

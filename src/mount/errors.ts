@@ -1,0 +1,55 @@
+/** Failures as programs get them. */
+import { codeOf, type ErrorCode, messageOf } from "../base/errors.ts";
+
+export type Errno =
+  | "EACCES"
+  | "EBADF"
+  | "EBUSY"
+  | "EEXIST"
+  | "EFBIG"
+  | "EILSEQ"
+  | "EINVAL"
+  | "EIO"
+  | "EISDIR"
+  | "ENAMETOOLONG"
+  | "ENODATA"
+  | "ENOENT"
+  | "ENOSPC"
+  | "ENOTDIR"
+  | "ENOTEMPTY"
+  | "ENOTSUP"
+  | "EPERM"
+  | "EROFS"
+  | "ESTALE"
+  | "EXDEV";
+
+/** It is no Error, because a stack trace costs more than the rest of most look-ups that fail. */
+export class MountError {
+  readonly errno: Errno;
+  /** For the log. Empty for everyday answers, such as ENOENT. */
+  readonly message: string;
+
+  constructor(errno: Errno, message = "") {
+    this.errno = errno;
+    this.message = message;
+  }
+}
+
+const ERRNOS: Partial<Record<ErrorCode, Errno>> = {
+  BAD_PATH: "ENAMETOOLONG",
+  NOT_FOUND: "ENOENT",
+  ALREADY_EXISTS: "EEXIST",
+  VERSION_DIFFERS: "ESTALE",
+  ACCESS_DENIED: "EACCES",
+  NOT_ALLOWED: "EPERM",
+  STORAGE_FULL: "ENOSPC",
+};
+
+/** What a program is told of an operating failure. @throws the error itself if it is a bug */
+export function mountErrorOf(error: unknown): MountError {
+  if (error instanceof MountError) return error;
+  const code = codeOf(error);
+  if (code === undefined) throw error;
+  const isEveryday = code === "NOT_FOUND" || code === "ALREADY_EXISTS" || code === "BAD_PATH";
+  return new MountError(ERRNOS[code] ?? "EIO", isEveryday ? "" : messageOf(error));
+}

@@ -1,0 +1,191 @@
+/**
+ * What a mount offers to a kernel, and what it needs of the machine. Nothing here knows FUSE, so the simulator can run mounts,
+ */
+
+/** The kernel's name for a file or directory. It is never used again. */
+export type NodeId = number;
+export const ROOT_NODE: NodeId = 1;
+
+/** An open file or directory. */
+export type HandleId = number;
+
+export type FileType = "file" | "directory" | "link";
+
+export interface Owner {
+  readonly uid: number;
+  readonly gid: number;
+}
+
+/** The process that makes a call. */
+export interface Caller extends Owner {
+  /** The id of its thread. 0: unknown. */
+  readonly pid: number;
+}
+
+/** A time as versions have it: ms since the Unix epoch, and ns to be added. */
+export interface Time {
+  readonly ms: number;
+  readonly ns: number;
+}
+
+export interface Stat extends Owner {
+  readonly node: NodeId;
+  /** The number that programs see. It is the same on every mount, and commits and renames keep it. */
+  readonly inode: bigint;
+  readonly type: FileType;
+  /** Permission bits. */
+  readonly mode: number;
+  /** 0: it has no name any more. */
+  readonly links: 0 | 1;
+  readonly sizeBytes: number;
+  /** Also stands for the time of the last access. */
+  readonly modified: Time;
+  readonly changedAtMs: number;
+  /** How long the kernel may keep this, and the name. */
+  readonly validMs: number;
+}
+
+export interface AttributeChanges {
+  readonly sizeBytes?: number;
+  readonly mode?: number;
+  readonly uid?: number;
+  readonly gid?: number;
+  readonly modified?: Time | "now";
+}
+
+export interface OpenFlags {
+  readonly writes: boolean;
+  readonly appends: boolean;
+  readonly truncates: boolean;
+  /** Only for `create`. */
+  readonly isExclusive?: boolean;
+}
+
+export interface Opened {
+  readonly handle: HandleId;
+  /** False: the kernel must drop the pages that it has of this file. */
+  readonly keepsPages: boolean;
+}
+
+export interface DirectoryEntry {
+  readonly name: string;
+  readonly stat: Stat;
+  /** The offset at which the listing goes on. */
+  readonly next: number;
+}
+
+export interface Space {
+  /** As files can use them, so without the space of further copies. */
+  readonly totalBytes: number;
+  readonly freeBytes: number;
+  readonly files: number;
+}
+
+/**
+ * The calls of a kernel. Any number may run at a time. All reject with a MountError (errors.ts), and anything else is a bug.
+ *
+ * A Stat from `lookUp`, `create`, `makeDirectory` or `makeLink` counts one reference to its node, which `forget` gives back.
+ */
+export interface FileSystem {
+  lookUp(parent: NodeId, name: string, caller: Caller): Promise<Stat>;
+  forget(node: NodeId, references: number): void;
+  stat(node: NodeId): Promise<Stat>;
+  /** `handle`: the call was made through it, as `ftruncate` is. */
+  setAttributes(node: NodeId, changes: AttributeChanges, handle?: HandleId): Promise<Stat>;
+
+  /** Rejects with ESTALE if the kernel's attributes are outdated. It then looks the name up, and opens it once more. */
+  open(node: NodeId, flags: OpenFlags, caller: Caller): Promise<Opened>;
+  /** For a name that `lookUp` has just missed. */
+  create(parent: NodeId, name: string, mode: number, flags: OpenFlags, caller: Caller): Promise<Opened & { readonly stat: Stat }>;
+  /** Fewer bytes only at the end of the file. The pieces must not be changed. */
+  read(handle: HandleId, offset: number, sizeBytes: number): Promise<readonly Uint8Array[]>;
+  /** `bytes` must stay as they are until the call has ended. */
+  write(handle: HandleId, offset: number | "end", bytes: Uint8Array): Promise<void>;
+  /**
+   * A descriptor is being closed. Commits what was written. If the file was only created or emptied so far, this asks
+   * `isOpenElsewhere` whether the process has another descriptor of it, and leaves the commit to that one.
+   */
+  flush(handle: HandleId, isOpenElsewhere: (inode: bigint) => Promise<boolean>): Promise<void>;
+  sync(handle: HandleId): Promise<void>;
+  /**
+   * The last descriptor and the last mapping are gone. Commits what is left, and logs a failure, because nobody waits for this.
+   */
+  release(handle: HandleId): Promise<void>;
+
+  makeLink(parent: NodeId, name: string, target: Uint8Array, caller: Caller): Promise<Stat>;
+  readLink(node: NodeId): Promise<Uint8Array>;
+  makeDirectory(parent: NodeId, name: string, mode: number, caller: Caller): Promise<Stat>;
+  unlink(parent: NodeId, name: string): Promise<void>;
+  removeDirectory(parent: NodeId, name: string): Promise<void>;
+  rename(parent: NodeId, name: string, newParent: NodeId, newName: string, mayReplace: boolean): Promise<void>;
+
+  openDirectory(node: NodeId): HandleId;
+  /**
+   * Offers entries from `offset` on, "." and ".." first, until `take` returns false. Offset 0 lists the directory anew. Each
+   * entry that is taken counts one reference, except for those two.
+   */
+  readDirectory(handle: HandleId, offset: number, take: (entry: DirectoryEntry) => boolean): Promise<void>;
+  releaseDirectory(handle: HandleId): void;
+
+  /** Extended attributes, by their full names, as in `user.colour`. */
+  listXattrs(node: NodeId): Promise<readonly string[]>;
+  getXattr(node: NodeId, name: string): Promise<Uint8Array>;
+  setXattr(node: NodeId, name: string, value: Uint8Array, only?: "create" | "replace"): Promise<void>;
+  removeXattr(node: NodeId, name: string): Promise<void>;
+
+  space(): Promise<Space>;
+  /**
+   * Commits all open files, and refuses further changes with EROFS. Resolves with the number of files that could not be stored.
+   */
+  stop(): Promise<number>;
+}
+
+export interface MountOptions {
+  /** The directory of the cluster that is mounted. */
+  readonly root: string;
+  readonly isReadOnly: boolean;
+  /** Shows the files as they were at this time, read-only. */
+  readonly atMs?: number | undefined;
+  /** Whether every directory has a hidden `.versions`. */
+  readonly hasVersions: boolean;
+  /** Of files that have none. */
+  readonly owner: Owner;
+  /** Who makes the changes, as versions record it. */
+  readonly by: string;
+  /** The name of this machine, for conflict files. */
+  readonly host: string;
+  /** How long a call waits for a quorum. */
+  readonly timeoutMs: number;
+}
+
+/** Notices to the kernel. */
+export interface Kernel {
+  /**
+   * Makes it drop the attributes of a node, and its pages if `withPages`. With pages, this waits for reads and writes of the
+   * node.
+   */
+  invalidate(node: NodeId, withPages: boolean): Promise<void>;
+}
+
+/** Holds what was written and is not in the cluster yet. */
+export interface Spool {
+  /** The mount keeps the sizes of all its files within this. */
+  readonly sizeBytesMax: number;
+  /** An empty file that will never have more than `capacityBytes`. */
+  create(capacityBytes: number): SpoolFile;
+}
+
+/** All methods but `remove` throw QdfsError LOCAL_FILE if the local disk fails, and STORAGE_FULL if it is full. */
+export interface SpoolFile {
+  write(offset: number, bytes: Uint8Array): void;
+  /** Fills all of `target`. What was never written is zeros. */
+  read(offset: number, target: Uint8Array): void;
+  truncate(sizeBytes: number): void;
+  /** Ends the file. */
+  remove(): void;
+  /**
+   * Writes the first `sizeBytes` at `offset` into a local file that outlives the mount, and returns its path. Calls with the same
+   * `name`, which may be any text, fill the same file.
+   */
+  keep(name: string, offset: number, sizeBytes: number): string;
+}
