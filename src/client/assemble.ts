@@ -25,6 +25,11 @@ export interface Assembly extends Connections {
   readonly runtime: Runtime;
   readonly timeoutMs?: number;
   readonly absentMs?: number;
+  /**
+   * How long reads, changes and chunk transfers wait for a quorum, and calls for a SuperNode. An operation's own time limit still
+   * holds. Default: a few seconds.
+   */
+  readonly patienceMs?: number | undefined;
   /** See ConnectOptions. */
   readonly traceparent?: (() => string | undefined) | undefined;
   /** The connections of a gateway that speaks for the owner of an S3 key. Only in a secure cluster. */
@@ -33,10 +38,10 @@ export interface Assembly extends Connections {
 
 /** Builds a client over any adapters and fetches the map. @throws QdfsError CLUSTER_UNREACHABLE */
 export async function assemble(assembly: Assembly): Promise<Client> {
-  const { addresses, cache, runtime, timeoutMs, traceparent } = assembly;
+  const { addresses, cache, runtime, timeoutMs, patienceMs, traceparent } = assembly;
   const counter = new HeardCounter();
   const servers = new ControlServers(assembly.control);
-  const holder = new MapHolder(servers, addresses, cache, counter, runtime, timeoutMs);
+  const holder = new MapHolder(servers, addresses, cache, counter, runtime, timeoutMs, patienceMs);
   const limits = new TransferLimits(runtime.timers);
   const portsOver = (connections: Connections, servers: ControlServers): ClientPorts => {
     const { bulk } = connections;
@@ -51,7 +56,7 @@ export async function assemble(assembly: Assembly): Promise<Client> {
     };
     const router = new Router(peers, holder, runtime);
     const badCopies = new BadCopyReports(runtime, peers);
-    const superNodes = new SuperNodes(holder, servers, runtime, assembly.absentMs);
+    const superNodes = new SuperNodes(holder, servers, runtime, assembly.absentMs ?? patienceMs);
     return { holder, peers, router, counter, runtime, stores, limits, badCopies, superNodes, traceparent, close };
   };
   const own = portsOver(assembly, servers);

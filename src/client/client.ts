@@ -9,6 +9,7 @@ import { requireMember } from "../cluster/leave.ts";
 import { STORAGE_LEVEL, validateStorage } from "../cluster/storage-plan.ts";
 import { requireMembersKnow } from "../cluster/store-level.ts";
 import type { KnownAccount, Observations } from "../doctor/observations.ts";
+import type { NamedChunk } from "../wire/extents.ts";
 import type {
   Account,
   Attributes,
@@ -40,6 +41,7 @@ import { type NodeRepair, type NodeScrub, repairAt, repairFile, scrubNode } from
 import { type Purged, type PurgeOptions, purge } from "./admin/purge.ts";
 import type { SuperNodeRemoval } from "./admin-types.ts";
 import { checkedOptions } from "./check-options.ts";
+import { readChunk } from "./chunks/download.ts";
 import type { SuperNodes } from "./cluster/super-node.ts";
 import { amend } from "./files/amend.ts";
 import { change } from "./files/change.ts";
@@ -161,6 +163,14 @@ export class Client implements FileClient {
 
   async read(path: string, options: ReadOptions = {}): Promise<ReadResult> {
     return await traced(this.#ports, "read", path, (ports) => readWhole(ports, checkedName(path), this.#with(options)));
+  }
+
+  /**
+   * One verified chunk of a version that the caller knows, without reading the head.
+   * @throws QdfsError CORRUPT: no replica has it, perhaps because the version is not kept any more; QUORUM_UNAVAILABLE
+   */
+  async readChunk(path: string, chunk: NamedChunk): Promise<Uint8Array> {
+    return await traced(this.#ports, "read chunk", path, (ports) => readChunk(ports, checkedName(path), chunk));
   }
 
   /** Also says what each replica of the file holds. */

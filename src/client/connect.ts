@@ -12,7 +12,7 @@ import { HttpControlDialer } from "../transport/http/control.ts";
 import { askCertificate } from "../transport/http/introduction.ts";
 import { WebSocketSessionDialer } from "../transport/http/web-socket-session.ts";
 import { SecurityMode } from "../wire/messages.ts";
-import { assemble, type Connections } from "./assemble.ts";
+import { type Assembly, assemble, type Connections } from "./assemble.ts";
 import { HeapFriendlyBulkClient } from "./chunks/heap-friendly-bulk.ts";
 import type { Client } from "./client.ts";
 import { certificateFor } from "./cluster/known-clusters.ts";
@@ -26,11 +26,14 @@ export { Client } from "./client.ts";
 
 export const DEFAULT_ADDRESS = "127.0.0.1:7000";
 
+/** Options that are not part of the npm package. */
+type InternalOptions = Partial<Pick<Assembly, "runtime" | "patienceMs">>;
+
 /**
  * Finds the cluster and fetches its map. The caller closes the client.
  * @throws QdfsError CLUSTER_UNREACHABLE after about 4.5 s
  */
-export async function connect(options: ConnectOptions & { readonly runtime?: Runtime } = {}): Promise<Client> {
+export async function connect(options: ConnectOptions & InternalOptions = {}): Promise<Client> {
   const runtime = options.runtime ?? realRuntime();
   const cacheDir = options.cacheDir === undefined ? defaultCacheDir(process.env) : options.cacheDir;
   const given = options.addresses?.flatMap((one) => parseAddresses(one)) ?? environmentAddresses(process.env.QDFS_SUPERNODE);
@@ -51,6 +54,7 @@ export async function connect(options: ConnectOptions & { readonly runtime?: Run
     runtime,
     timeoutMs: options.timeoutMs,
     absentMs: options.absentMs,
+    patienceMs: options.patienceMs,
     traceparent: options.traceparent,
     ...connectionsWith(runtime, credentials, clusterId),
     speakingFor: credentials && ((owner) => connectionsWith(runtime, speakingFor(owner, credentials), clusterId)),

@@ -7,7 +7,7 @@ import { codeOf, ERRORS, messageOf, QdfsError } from "../../base/errors.ts";
 import type { ChunkId, NodeNumber, Path } from "../../base/ids.ts";
 import { sleep } from "../../base/sleep.ts";
 import { replicasOf } from "../../cluster/map.ts";
-import { CHUNK_STRAGGLE_MS, RETRY_BASE_MS, RETRY_MAX_MS, UNAVAILABLE_PATIENCE_MS } from "../../limits.ts";
+import { CHUNK_STRAGGLE_MS, RETRY_BASE_MS, RETRY_MAX_MS } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import { reaches, Tally, writeNeed } from "../../register/quorum.ts";
 import type { Configuration } from "../../wire/messages.ts";
@@ -21,6 +21,8 @@ export interface ChunkToPut {
   readonly configuration: Configuration;
   /** How an error message begins: `chunk 3 of /big`. */
   readonly what: string;
+  /** How long stores that fail are tried again. */
+  readonly patienceMs: number;
 }
 
 /** Aborts late copies of chunks that are already durable. Repair brings these copies to the slow replicas later. */
@@ -132,7 +134,7 @@ export class ChunkPut {
   }
 
   #wanted(): boolean {
-    return !this.#isDurable && !this.#abort.signal.aborted && this.ageMs < UNAVAILABLE_PATIENCE_MS;
+    return !this.#isDurable && !this.#abort.signal.aborted && this.ageMs < this.#put.patienceMs;
   }
 
   #copyEnded(node: NodeNumber): void {

@@ -11,13 +11,7 @@ import { assert, codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName, type Path } from "../../base/ids.ts";
 import { sleep } from "../../base/sleep.ts";
 import { replicasOf } from "../../cluster/map.ts";
-import {
-  CHUNKS_IN_FLIGHT,
-  RETRY_BASE_MS,
-  RETRY_MAX_MS,
-  TRANSFER_BUFFER_BYTES_MAX,
-  UNAVAILABLE_PATIENCE_MS,
-} from "../../limits.ts";
+import { CHUNKS_IN_FLIGHT, RETRY_BASE_MS, RETRY_MAX_MS, TRANSFER_BUFFER_BYTES_MAX } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import { EventQueue } from "../../routing/event-queue.ts";
 import { chunksOf, type NamedChunk } from "../../wire/extents.ts";
@@ -45,11 +39,14 @@ export interface ByteRange {
 }
 
 interface ChunkToGet extends NamedChunk {
-  /** Where the chunk begins in the content. */
-  readonly startByte: number;
   readonly owner: Path;
   /** How an error message begins: `chunk 3 of /big`. */
   readonly what: string;
+}
+
+interface PlacedChunk extends ChunkToGet {
+  /** Where the chunk begins in the content. */
+  readonly startByte: number;
 }
 
 export interface DownloadOptions {
@@ -108,8 +105,17 @@ export async function* download(
   }
 }
 
+/**
+ * One verified chunk of a file, in a buffer of its own. The head is not read.
+ * @throws QdfsError as `download`
+ */
+export function readChunk(ports: DownloadPorts, path: Path, chunk: NamedChunk): Promise<Uint8Array> {
+  const wanted = { ...chunk, owner: path, what: `chunk ${chunk.chunk} of ${path}` };
+  return getChunk(ports, wanted, new AbortController().signal, undefined);
+}
+
 /** The chunks that hold bytes start … end of the version, in order. */
-function* chunksWithin(path: Path, version: Version, start: number, end: number): Generator<ChunkToGet, undefined> {
+function* chunksWithin(path: Path, version: Version, start: number, end: number): Generator<PlacedChunk, undefined> {
   let [index, startByte] = [0, 0];
   for (const chunk of chunksOf(version)) {
     if (startByte > end) return;
@@ -119,7 +125,7 @@ function* chunksWithin(path: Path, version: Version, start: number, end: number)
   }
 }
 
-/** One valid copy from any replica. Stores that cannot be reached are tried again, up to UNAVAILABLE_PATIENCE_MS. */
+/** One valid copy from any replica. Stores that cannot be reached are tried again, as long as the client is patient. */
 async function getChunk(
   ports: DownloadPorts,
   wanted: ChunkToGet,
@@ -139,7 +145,7 @@ async function getChunk(
       if ((await holder.configurationOfChunk(wanted.chunk)).number !== configuration.number) continue;
       if (isMapCurrent) throw getting.failure("CORRUPT");
     }
-    const late = runtime.clock.monotonicMs() - startedMs >= UNAVAILABLE_PATIENCE_MS;
+    const late = runtime.clock.monotonicMs() - startedMs >= holder.patienceMs;
     if (late || signal.aborted) throw getting.failure("QUORUM_UNAVAILABLE");
     await sleep(runtime.timers, backoffMs(runtime.random, RETRY_BASE_MS, tries, RETRY_MAX_MS));
     await holder.refresh();

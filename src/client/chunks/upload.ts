@@ -223,7 +223,14 @@ class Uploading {
     if (!limits.sending.take(slots)) await limits.sending.wait(slots);
     if (this.#failure !== undefined) limits.sending.give(slots);
     this.#check();
-    const put = new ChunkPut(stores, runtime, { ...chunk, owner: this.#owner, bytes, configuration, what });
+    const put = new ChunkPut(stores, runtime, {
+      ...chunk,
+      owner: this.#owner,
+      bytes,
+      configuration,
+      what,
+      patienceMs: holder.patienceMs,
+    });
     const sent = () => limits.sending.give(slots);
     put.durable.then(sent, sent);
     this.#puts.add(put);

@@ -4,7 +4,7 @@ import { codeOf } from "../../base/errors.ts";
 import type { NodeNumber, Path } from "../../base/ids.ts";
 import { sleep } from "../../base/sleep.ts";
 import { nodeOf, replicasOf } from "../../cluster/map.ts";
-import { RETRY_BASE_MS, RETRY_MAX_MS, UNAVAILABLE_PATIENCE_MS } from "../../limits.ts";
+import { RETRY_BASE_MS, RETRY_MAX_MS } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import type { Configuration } from "../../wire/messages.ts";
 import { askInTurn } from "./ask.ts";
@@ -40,7 +40,7 @@ export async function askReplicas<Answer>(
 ): Promise<FreshAnswer<Answer>> {
   const { clock } = runtime;
   await holder.configurationOf(path); // in a new cluster this takes a while, which is not the replicas' fault
-  const endMs = clock.monotonicMs() + Math.min(budgetMs, UNAVAILABLE_PATIENCE_MS);
+  const endMs = clock.monotonicMs() + Math.min(budgetMs, holder.patienceMs);
   for (let tries = 0; ; tries += 1) {
     const configuration = await holder.configurationOf(path);
     let staleAt: NodeNumber | undefined;

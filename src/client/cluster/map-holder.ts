@@ -9,7 +9,7 @@ import { messageOf, QdfsError } from "../../base/errors.ts";
 import type { ChunkId, NodeNumber, Path } from "../../base/ids.ts";
 import { sleep } from "../../base/sleep.ts";
 import { chunkPartitionOf, configurationOf, isNewerMap, partitionOf } from "../../cluster/map.ts";
-import { HEDGE_MS, RETRY_MAX_MS } from "../../limits.ts";
+import { HEDGE_MS, RETRY_MAX_MS, UNAVAILABLE_PATIENCE_MS } from "../../limits.ts";
 import type { ControlConnection, Grant, LamportCounter, Runtime } from "../../ports.ts";
 import { EventQueue } from "../../routing/event-queue.ts";
 import type { ClusterMap, Configuration, MapReply, NodeLoad } from "../../wire/messages.ts";
@@ -54,6 +54,8 @@ export class MapHolder {
   #keeping: Promise<void> = Promise.resolve();
   /** The server that has sent the first map. So it was alive a moment ago, which a short-lived client knows of no other. */
   firstHeard: string | undefined;
+  /** How long the operations of this client try again while too few replicas answer. */
+  readonly patienceMs: number;
 
   /** `timeoutMs`: the caller's own time limit, if any. */
   constructor(
@@ -63,7 +65,9 @@ export class MapHolder {
     counter: LamportCounter,
     runtime: Runtime,
     timeoutMs = FIRST_NODES_MS,
+    patienceMs = UNAVAILABLE_PATIENCE_MS,
   ) {
+    this.patienceMs = patienceMs;
     this.#servers = servers;
     this.#addresses = addresses;
     this.#cache = cache;

@@ -20,7 +20,7 @@ import { typedName } from "../../base/path.ts";
 import { shellCommand } from "../../base/shell.ts";
 import { formatDuration } from "../../base/units.ts";
 import { nodeOf, replicasOf } from "../../cluster/map.ts";
-import { HEDGE_MS, QUORUM_PATIENCE_MS, RETRY_BASE_MS, RETRY_MAX_MS, UNAVAILABLE_PATIENCE_MS } from "../../limits.ts";
+import { HEDGE_MS, QUORUM_PATIENCE_MS, RETRY_BASE_MS, RETRY_MAX_MS } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import type { HeardCounter } from "../../register/heard-counter.ts";
 import { Tally, writeNeed } from "../../register/quorum.ts";
@@ -36,7 +36,7 @@ import { alreadyExists, versionDiffers } from "./preconditions.ts";
 export const BUSY_PATIENCE_MS = 1_000;
 
 /** A coordinator that is asked at the last moment still needs time to reach its own time limit. */
-const GIVE_UP_MS = UNAVAILABLE_PATIENCE_MS + 2 * QUORUM_PATIENCE_MS;
+const LAST_ATTEMPT_MS = 2 * QUORUM_PATIENCE_MS;
 
 export interface Mutation {
   readonly path: Path;
@@ -87,6 +87,7 @@ class Mutating {
   readonly #mutation: Mutation;
   readonly #events: EventQueue<Event>;
   readonly #startedMs: number;
+  readonly #giveUpMs: number;
   readonly #attempts = new Attempts();
   readonly #pendingAt = new Set<NodeNumber>();
   readonly #tries = new Map<NodeNumber, number>();
@@ -109,6 +110,7 @@ class Mutating {
     this.#mutation = mutation;
     this.#events = new EventQueue(ports.runtime.timers);
     this.#startedMs = ports.runtime.clock.monotonicMs();
+    this.#giveUpMs = ports.holder.patienceMs + LAST_ATTEMPT_MS;
     this.#operation = this.#newOperation();
   }
 
@@ -134,7 +136,7 @@ class Mutating {
       if (leftMs <= 0) throw this.#ended("DEADLINE", `no result within ${formatDuration(this.#mutation.budgetMs)}`);
       const event = await this.#events.next(Math.min(waitMs, leftMs));
       if (event === undefined) {
-        if (this.#lacking && this.#elapsedMs() >= GIVE_UP_MS) throw this.#ended("NODE_SILENT", "too few replicas answer");
+        if (this.#lacking && this.#elapsedMs() >= this.#giveUpMs) throw this.#ended("NODE_SILENT", "too few replicas answer");
         if (this.#isBusy()) {
           waitMs = HEDGE_MS;
           continue;
@@ -172,11 +174,11 @@ class Mutating {
 
   /** Once replicas have been unavailable for this long, nothing more is sent. If they are only slow, we keep trying. */
   #outOfPatience(): boolean {
-    return this.#lacking && this.#elapsedMs() >= UNAVAILABLE_PATIENCE_MS;
+    return this.#lacking && this.#elapsedMs() >= this.#ports.holder.patienceMs;
   }
 
   #untilGivingUp(): number {
-    return Math.max(1, GIVE_UP_MS - this.#elapsedMs());
+    return Math.max(1, this.#giveUpMs - this.#elapsedMs());
   }
 
   #elapsedMs(): number {
