@@ -407,3 +407,28 @@ export interface OpenedChunk {
   /** Only if this node has no copy. Then `blob` reads the chunk from the shards. */
   readonly stripe?: Stripe;
 }
+
+// ------------------------------------------------------------------------------------------------------- spool
+
+/** Holds what was written and is not in the cluster yet. */
+export interface Spool {
+  /** Its user keeps the sizes of all its files within this. */
+  readonly sizeBytesMax: number;
+  /** An empty file that will never have more than `capacityBytes`. */
+  create(capacityBytes: number): SpoolFile;
+}
+
+/** All methods but `remove` throw QdfsError LOCAL_FILE if the local disk fails, and STORAGE_FULL if it is full. */
+export interface SpoolFile {
+  write(offset: number, bytes: Uint8Array): void;
+  /** Fills all of `target`. What was never written is zeros. */
+  read(offset: number, target: Uint8Array): void;
+  truncate(sizeBytes: number): void;
+  /** Ends the file. */
+  remove(): void;
+  /**
+   * Writes the first `sizeBytes` at `offset` into a local file that outlives the process, and returns its path. Calls with the
+   * same `name`, which may be any text, fill the same file.
+   */
+  keep(name: string, offset: number, sizeBytes: number): string;
+}

@@ -72,7 +72,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   views: ["base", "limits.ts", "wire", "cluster", "doctor"],
   "verify/check": ["base", "limits.ts"],
   runtime: PURE,
-  storage: [...PURE, "mount"],
+  storage: PURE,
   telemetry: PURE,
   transport: [...PURE, "telemetry"],
   supernode: PURE,

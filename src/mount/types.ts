@@ -166,26 +166,3 @@ export interface Kernel {
    */
   invalidate(node: NodeId, withPages: boolean): Promise<void>;
 }
-
-/** Holds what was written and is not in the cluster yet. */
-export interface Spool {
-  /** The mount keeps the sizes of all its files within this. */
-  readonly sizeBytesMax: number;
-  /** An empty file that will never have more than `capacityBytes`. */
-  create(capacityBytes: number): SpoolFile;
-}
-
-/** All methods but `remove` throw QdfsError LOCAL_FILE if the local disk fails, and STORAGE_FULL if it is full. */
-export interface SpoolFile {
-  write(offset: number, bytes: Uint8Array): void;
-  /** Fills all of `target`. What was never written is zeros. */
-  read(offset: number, target: Uint8Array): void;
-  truncate(sizeBytes: number): void;
-  /** Ends the file. */
-  remove(): void;
-  /**
-   * Writes the first `sizeBytes` at `offset` into a local file that outlives the mount, and returns its path. Calls with the same
-   * `name`, which may be any text, fill the same file.
-   */
-  keep(name: string, offset: number, sizeBytes: number): string;
-}

@@ -1,6 +1,6 @@
 /** A spool that has no disk, for tests, the simulator and small changes. */
 import { assert } from "../../base/errors.ts";
-import type { Spool, SpoolFile } from "../../mount/types.ts";
+import type { Spool, SpoolFile } from "../../ports.ts";
 
 export class MemorySpool implements Spool {
   readonly sizeBytesMax: number;
