@@ -45,6 +45,7 @@ import { readChunk } from "./chunks/download.ts";
 import type { SuperNodes } from "./cluster/super-node.ts";
 import { amend } from "./files/amend.ts";
 import { change } from "./files/change.ts";
+import { ChunkUpload } from "./files/chunk-upload.ts";
 import { copy, move } from "./files/copy.ts";
 import { requireEncryption, requireLevel, requireStoreLevel } from "./files/format.ts";
 import { type FoundFile, get, readWhole } from "./files/get.ts";
@@ -147,6 +148,11 @@ export class Client implements FileClient {
 
   async put(path: string, content: Content, options: ObjectPutOptions = {}): Promise<PutResult> {
     return await traced(this.#ports, "put", path, (ports) => put(ports, checkedName(path), content, this.#with(options)));
+  }
+
+  /** For a version that is written chunk by chunk. It costs nothing until it is used. The caller closes it. */
+  chunkUpload(path: string, by: string): ChunkUpload {
+    return new ChunkUpload(this.#ports, checkedName(path), this.#with<ChangeOptions>({ by }));
   }
 
   async makeDirectory(path: string, options: DirectoryOptions = {}): Promise<PutResult> {

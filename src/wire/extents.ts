@@ -56,21 +56,28 @@ export function* chunksOf(version: Extended): Generator<NamedChunk, undefined> {
   }
 }
 
-/** The extents of a version with these chunks, in order. All but the last have `chunkSizeBytes`. */
+/**
+ * The extents of a version with these chunks, in order. They may have any sizes. An extent of a single chunk says that its chunks
+ * have at least `chunkSizeBytes`.
+ */
 export function extentsOf(chunks: readonly NamedChunk[], chunkSizeBytes: number): readonly Extent[] {
-  const extents: { upload: string; first: number; checksums: string[] }[] = [];
-  for (const { chunk, checksum } of chunks) {
+  const runs: { upload: string; first: number; checksums: string[]; fullBytes: number; sizeBytes: number }[] = [];
+  for (const { chunk, checksum, sizeBytes } of chunks) {
     const { upload, index } = partsOfId(chunk);
-    const last = extents.at(-1);
-    if (last?.upload === upload && last.first + last.checksums.length === index) last.checksums.push(checksum);
-    else extents.push({ upload, first: index, checksums: [checksum] });
+    const last = runs.at(-1);
+    const follows = last?.upload === upload && last.first + last.checksums.length === index;
+    // Only the last chunk of an extent may be shorter than the first.
+    if (follows && last.sizeBytes === last.checksums.length * last.fullBytes && sizeBytes <= last.fullBytes) {
+      last.checksums.push(checksum);
+      last.sizeBytes += sizeBytes;
+    } else runs.push({ upload, first: index, checksums: [checksum], fullBytes: sizeBytes, sizeBytes });
   }
-  return extents.map(({ upload, first, checksums }, at) => ({
+  return runs.map(({ upload, first, checksums, fullBytes, sizeBytes }, at) => ({
     upload,
-    chunkSizeBytes,
+    chunkSizeBytes: checksums.length > 1 ? fullBytes : Math.max(fullBytes, chunkSizeBytes),
     checksums: checksumBytes(checksums),
     first,
-    sizeBytes: at === extents.length - 1 ? 0 : checksums.length * chunkSizeBytes,
+    sizeBytes: at === runs.length - 1 ? 0 : sizeBytes,
   }));
 }
 

@@ -115,10 +115,14 @@ export class MemoryCluster {
     return this.#host(number).disk;
   }
 
-  async client(name = "client"): Promise<Client> {
+  async client(name = "client", patienceMs?: number): Promise<Client> {
     return await this.until(
       new Promise<Client>((resolve, reject) => {
-        this.#cluster.startClient(name, (client) => (client === undefined ? reject(new Error("no cluster")) : resolve(client)));
+        this.#cluster.startClient(
+          name,
+          (client) => (client === undefined ? reject(new Error("no cluster")) : resolve(client)),
+          patienceMs,
+        );
       }),
     );
   }

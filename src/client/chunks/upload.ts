@@ -18,7 +18,7 @@ import type { MapHolder } from "../cluster/map-holder.ts";
 import type { Content } from "../types.ts";
 import { ChunkChooser } from "./chunk-chooser.ts";
 import { ChunkFiller } from "./chunk-filler.ts";
-import { abandonStragglers, ChunkPut } from "./chunk-put.ts";
+import { abandonStragglers, ChunkPut, type ChunkToPut } from "./chunk-put.ts";
 import type { ChunkStores, Comparison } from "./chunk-stores.ts";
 import { ContentReader } from "./content-reader.ts";
 import { SLOTS_PER_CHUNK, type TransferLimits } from "./transfer-limits.ts";
@@ -98,6 +98,32 @@ export function chunkSizeFor(sizeBytes: number, policyBytes: number): number {
   let chunkSizeBytes = policyBytes;
   while (chunkSizeBytes * CHUNKS_MAX < sizeBytes && chunkSizeBytes < CHUNK_BYTES_MAX) chunkSizeBytes *= 2;
   return chunkSizeBytes;
+}
+
+/**
+ * Begins to send a chunk to its stores as soon as the client's limits allow it. Its bytes must stay until the put has `ended`.
+ * `check` throws if the chunk is not wanted any more by then.
+ */
+export async function sendChunk(
+  { stores, limits, holder, runtime }: UploadPorts,
+  chunk: Omit<ChunkToPut, "configuration" | "patienceMs">,
+  chunkSizeBytes: number,
+  check: () => void,
+): Promise<ChunkPut> {
+  const configuration = await holder.configurationOfChunk(chunk.chunk);
+  const slots = Math.ceil((SLOTS_PER_CHUNK * chunk.bytes.length) / chunkSizeBytes);
+  const sent = () => limits.sending.give(slots);
+  if (!limits.sending.take(slots)) await limits.sending.wait(slots);
+  try {
+    check();
+  } catch (error) {
+    sent();
+    throw error;
+  }
+  const put = new ChunkPut(stores, runtime, { ...chunk, configuration, patienceMs: holder.patienceMs });
+  put.durable.then(sent, sent);
+  limits.memory.lend(put);
+  return put;
 }
 
 type Event = { readonly kind: "ended" | "failed" };
@@ -215,26 +241,10 @@ class Uploading {
 
   /** Sends a chunk to its stores. Resolves when it is durable. */
   async #send(index: number, chunk: NamedChunk, bytes: Uint8Array, buffer: Uint8Array): Promise<void> {
-    const { stores, limits, holder, runtime } = this.#ports;
-    const { path } = this.#request;
-    const configuration = await holder.configurationOfChunk(chunk.chunk);
-    const what = `chunk ${index} of ${path}`;
-    const slots = Math.ceil((SLOTS_PER_CHUNK * bytes.length) / this.#chunkSizeBytes);
-    if (!limits.sending.take(slots)) await limits.sending.wait(slots);
-    if (this.#failure !== undefined) limits.sending.give(slots);
-    this.#check();
-    const put = new ChunkPut(stores, runtime, {
-      ...chunk,
-      owner: this.#owner,
-      bytes,
-      configuration,
-      what,
-      patienceMs: holder.patienceMs,
-    });
-    const sent = () => limits.sending.give(slots);
-    put.durable.then(sent, sent);
+    const toPut = { ...chunk, owner: this.#owner, bytes, what: `chunk ${index} of ${this.#request.path}` };
+    const put = await sendChunk(this.#ports, toPut, this.#chunkSizeBytes, () => this.#check());
+    if (this.#failure !== undefined) put.abandon();
     this.#puts.add(put);
-    limits.memory.lend(put);
     void put.ended.then((clean) => {
       this.#puts.delete(put);
       this.#give(buffer, clean); // an aborted transfer may still read it

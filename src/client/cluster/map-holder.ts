@@ -9,7 +9,7 @@ import { messageOf, QdfsError } from "../../base/errors.ts";
 import type { ChunkId, NodeNumber, Path } from "../../base/ids.ts";
 import { sleep } from "../../base/sleep.ts";
 import { chunkPartitionOf, configurationOf, isNewerMap, partitionOf } from "../../cluster/map.ts";
-import { HEDGE_MS, RETRY_MAX_MS, UNAVAILABLE_PATIENCE_MS } from "../../limits.ts";
+import { HEDGE_MS, OPERATION_BUDGET_MS, RETRY_MAX_MS, UNAVAILABLE_PATIENCE_MS } from "../../limits.ts";
 import type { ControlConnection, Grant, LamportCounter, Runtime } from "../../ports.ts";
 import { EventQueue } from "../../routing/event-queue.ts";
 import type { ClusterMap, Configuration, MapReply, NodeLoad } from "../../wire/messages.ts";
@@ -80,6 +80,11 @@ export class MapHolder {
   get map(): ClusterMap {
     if (this.#map === undefined) throw new QdfsError("CLUSTER_UNREACHABLE", "the cluster map was not fetched yet");
     return this.#map;
+  }
+
+  /** The time limit of a step for which the caller has given none. */
+  get budgetMs(): number {
+    return Math.max(OPERATION_BUDGET_MS, this.patienceMs);
   }
 
   /** Empty until there is a map. */

@@ -20,7 +20,7 @@ import { typedName } from "../../base/path.ts";
 import { shellCommand } from "../../base/shell.ts";
 import { formatDuration } from "../../base/units.ts";
 import { nodeOf, replicasOf } from "../../cluster/map.ts";
-import { HEDGE_MS, QUORUM_PATIENCE_MS, RETRY_BASE_MS, RETRY_MAX_MS } from "../../limits.ts";
+import { HEDGE_MS, QUORUM_PATIENCE_MS, RETRY_BASE_MS, RETRY_MAX_MS, UNAVAILABLE_PATIENCE_MS } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import type { HeardCounter } from "../../register/heard-counter.ts";
 import { Tally, writeNeed } from "../../register/quorum.ts";
@@ -53,6 +53,7 @@ export interface MutationDone {
   readonly version: number;
   /** The id of the operation. */
   readonly operationId: string;
+  readonly stamp: number;
   readonly acks: number;
   /** False only for an early answer that may not last (P9). */
   readonly chosen: boolean;
@@ -87,7 +88,6 @@ class Mutating {
   readonly #mutation: Mutation;
   readonly #events: EventQueue<Event>;
   readonly #startedMs: number;
-  readonly #giveUpMs: number;
   readonly #attempts = new Attempts();
   readonly #pendingAt = new Set<NodeNumber>();
   readonly #tries = new Map<NodeNumber, number>();
@@ -110,7 +110,6 @@ class Mutating {
     this.#mutation = mutation;
     this.#events = new EventQueue(ports.runtime.timers);
     this.#startedMs = ports.runtime.clock.monotonicMs();
-    this.#giveUpMs = ports.holder.patienceMs + LAST_ATTEMPT_MS;
     this.#operation = this.#newOperation();
   }
 
@@ -136,7 +135,7 @@ class Mutating {
       if (leftMs <= 0) throw this.#ended("DEADLINE", `no result within ${formatDuration(this.#mutation.budgetMs)}`);
       const event = await this.#events.next(Math.min(waitMs, leftMs));
       if (event === undefined) {
-        if (this.#lacking && this.#elapsedMs() >= this.#giveUpMs) throw this.#ended("NODE_SILENT", "too few replicas answer");
+        if (this.#lacking && this.#elapsedMs() >= this.#giveUpMs()) throw this.#ended("NODE_SILENT", "too few replicas answer");
         if (this.#isBusy()) {
           waitMs = HEDGE_MS;
           continue;
@@ -174,11 +173,21 @@ class Mutating {
 
   /** Once replicas have been unavailable for this long, nothing more is sent. If they are only slow, we keep trying. */
   #outOfPatience(): boolean {
-    return this.#lacking && this.#elapsedMs() >= this.#ports.holder.patienceMs;
+    return this.#lacking && this.#elapsedMs() >= this.#patienceMs();
+  }
+
+  /** Full disks do not pass by themselves, so even a patient client reports them soon. */
+  #patienceMs(): number {
+    const { patienceMs } = this.#ports.holder;
+    return this.#failure?.code === "STORAGE_FULL" ? Math.min(patienceMs, UNAVAILABLE_PATIENCE_MS) : patienceMs;
+  }
+
+  #giveUpMs(): number {
+    return this.#patienceMs() + LAST_ATTEMPT_MS;
   }
 
   #untilGivingUp(): number {
-    return Math.max(1, this.#giveUpMs - this.#elapsedMs());
+    return Math.max(1, this.#giveUpMs() - this.#elapsedMs());
   }
 
   #elapsedMs(): number {
@@ -237,10 +246,11 @@ class Mutating {
     if (outcome.refusal === "") {
       const configuration = this.#configuration;
       assert(configuration !== undefined, "an attempt that is answered was sent");
-      const { random } = this.#operation;
+      const { random, stamp } = this.#operation;
       return {
         version: outcome.version,
         operationId: random,
+        stamp,
         acks: mutated.acks,
         chosen: mutated.chosen,
         coordinator: node,

@@ -3,10 +3,10 @@ import { QdfsError } from "../../base/errors.ts";
 import { nodeName, type Path } from "../../base/ids.ts";
 import { formatDuration } from "../../base/units.ts";
 import { levelOf, OBJECTS_LEVEL, SHARING_LEVEL } from "../../cluster/format-level.ts";
-import { METADATA_BYTES_MAX, OPERATION_BUDGET_MS } from "../../limits.ts";
+import { METADATA_BYTES_MAX } from "../../limits.ts";
 import type { Version } from "../../wire/messages.ts";
 import { checkedHeaders } from "../check-options.ts";
-import { type UploadPorts, upload } from "../chunks/upload.ts";
+import { type Uploaded, type UploadPorts, upload } from "../chunks/upload.ts";
 import type { ObjectPutOptions } from "../objects.ts";
 import type { Content, PutOptions, PutResult } from "../types.ts";
 import { levelOfName, requireLevel } from "./format.ts";
@@ -22,11 +22,8 @@ export type PutPorts = MutatePorts & ReadPorts & UploadPorts;
  * Stores a new version. The bytes are durable on W replicas before the head is proposed, so a failed put leaves nothing visible.
  */
 export async function put(ports: PutPorts, path: Path, content: Content, options: ObjectPutOptions): Promise<PutResult> {
-  const { clock } = ports.runtime;
-  const startedMs = clock.monotonicMs();
-  checkOptions(ports, options);
-  const level = neededLevel(path, options);
-  if (levelOf(ports.holder.map) < level) await requireLevel(ports, level, `${path} can be stored`);
+  const startedMs = ports.runtime.clock.monotonicMs();
+  await checkPut(ports, path, options);
   const precondition = preconditionOf(options);
   const limit = timeLimit(ports, path, options);
   let unfinished: UnfinishedUpload | undefined;
@@ -46,41 +43,80 @@ export async function put(ports: PutPorts, path: Path, content: Content, options
         return { current, unfinished };
       },
     });
-    const { sizeBytes, checksum, extents, inline } = uploaded;
-    const attributes = { ...options, headers: checkedHeaders(options.headers?.()) };
-    const version = newVersion(uploaded, canShareChunks(ports) ? attributes : { ...attributes, modifiedNs: 0 }, clock.wallMs());
-    const spentMs = clock.monotonicMs() - startedMs;
-    const done = await mutate(ports, {
-      path,
-      change: { put: { version, content: inline, upload: unfinished?.register } },
-      precondition,
-      ack: options.ack ?? 0,
-      budgetMs: options.timeoutMs === undefined ? OPERATION_BUDGET_MS : Math.max(1, options.timeoutMs - spentMs),
-      signal: options.signal,
-    });
-    if (unfinished !== undefined) await closeUpload(ports, unfinished);
-    if (extents.length === 0) options.onProgress?.(sizeBytes);
-    if (options.ack !== undefined && done.acks < options.ack) {
-      throw new QdfsError(
-        "OUTCOME_UNKNOWN",
-        `version ${done.version} of ${path} was created, but only ${done.acks} of the ${options.ack} requested replicas have confirmed it`,
-        { version: done.version, acks: done.acks },
-      );
-    }
-    return {
+    const onDone = async () => {
+      if (unfinished !== undefined) await closeUpload(ports, unfinished);
+      if (uploaded.extents.length === 0) options.onProgress?.(uploaded.sizeBytes);
+    };
+    return (await propose(ports, path, uploaded, options, { startedMs, register: unfinished?.register, onDone })).result;
+  } finally {
+    limit.clear();
+  }
+}
+
+/** Refuses a put before its bytes are sent. @throws QdfsError BAD_USAGE, WRONG_STATE */
+export async function checkPut(ports: PutPorts, path: Path, options: ObjectPutOptions): Promise<void> {
+  checkOptions(ports, options);
+  const level = neededLevel(path, options);
+  if (levelOf(ports.holder.map) < level) await requireLevel(ports, level, `${path} can be stored`);
+}
+
+interface Proposing {
+  /** When the put began, by the monotonic clock. */
+  readonly startedMs: number;
+  /** The unfinished upload that owns some of the chunks. */
+  readonly register: Path | undefined;
+  /** Called once the version exists, even if fewer replicas than `ack` have confirmed it. */
+  readonly onDone?: () => Promise<void>;
+}
+
+export interface Proposed {
+  /** As it is stored, except for what the coordinator adds: its own time of writing, and a bucket's default lock. */
+  readonly version: Version;
+  readonly result: PutResult;
+}
+
+/** The last step of a put: makes content that is inline, or whose chunks are durable, the file's new version. */
+export async function propose(
+  ports: PutPorts,
+  path: Path,
+  uploaded: Uploaded,
+  options: ObjectPutOptions,
+  { startedMs, register, onDone }: Proposing,
+): Promise<Proposed> {
+  const { clock } = ports.runtime;
+  const attributes = { ...options, headers: checkedHeaders(options.headers?.()) };
+  const version = newVersion(uploaded, canShareChunks(ports) ? attributes : { ...attributes, modifiedNs: 0 }, clock.wallMs());
+  const spentMs = clock.monotonicMs() - startedMs;
+  const done = await mutate(ports, {
+    path,
+    change: { put: { version, content: uploaded.inline, upload: register } },
+    precondition: preconditionOf(options),
+    ack: options.ack ?? 0,
+    budgetMs: options.timeoutMs === undefined ? ports.holder.budgetMs : Math.max(1, options.timeoutMs - spentMs),
+    signal: options.signal,
+  });
+  await onDone?.();
+  if (options.ack !== undefined && done.acks < options.ack) {
+    throw new QdfsError(
+      "OUTCOME_UNKNOWN",
+      `version ${done.version} of ${path} was created, but only ${done.acks} of the ${options.ack} requested replicas have confirmed it`,
+      { version: done.version, acks: done.acks },
+    );
+  }
+  return {
+    version: { ...version, version: done.version, operation: { stamp: done.stamp, random: done.operationId } },
+    result: {
       path,
       version: done.version,
       random: done.operationId,
-      sizeBytes,
-      checksum,
+      sizeBytes: uploaded.sizeBytes,
+      checksum: uploaded.checksum,
       guarantee: done.chosen ? "linearizable" : "early-ack",
       acks: done.acks,
       elapsedMs: clock.monotonicMs() - startedMs,
       node: nodeName(done.coordinator),
-    };
-  } finally {
-    limit.clear();
-  }
+    },
+  };
 }
 
 function canShareChunks({ holder }: PutPorts): boolean {
@@ -103,11 +139,11 @@ function checkOptions({ holder }: PutPorts, { ack, metadata }: PutOptions): void
 }
 
 async function currentVersion(ports: ReadPorts, path: Path): Promise<Version | undefined> {
-  return (await readStrong(ports, { path, version: 0, want: "head", budgetMs: OPERATION_BUDGET_MS })).head?.current;
+  return (await readStrong(ports, { path, version: 0, want: "head", budgetMs: ports.holder.budgetMs })).head?.current;
 }
 
 /** Combines the caller's signal and time limit into one signal for the upload. */
-function timeLimit({ runtime }: PutPorts, path: Path, { signal, timeoutMs }: PutOptions) {
+export function timeLimit({ runtime }: PutPorts, path: Path, { signal, timeoutMs }: PutOptions) {
   if (timeoutMs === undefined) return { signal, clear: () => {} };
   const limit = new AbortController();
   const forward = () => limit.abort(signal?.reason);

@@ -6,8 +6,8 @@ import { checksumOf, sha256 } from "../../base/checksum.ts";
 import { codeOf, messageOf } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
 import { uploadName } from "../../base/register-name.ts";
-import { OPERATION_BUDGET_MS } from "../../limits.ts";
 import { isLive } from "../../register/head.ts";
+import type { Precondition } from "../../wire/messages.ts";
 import { change } from "./change.ts";
 import { type MutatePorts, mutate } from "./mutate.ts";
 import { newVersion } from "./new-version.ts";
@@ -26,20 +26,15 @@ export interface UnfinishedUpload {
 export async function openUpload(ports: UploadPorts, path: Path, key: string, by: string): Promise<UnfinishedUpload> {
   const register = uploadName(path, sha256(new TextEncoder().encode(key)).slice(0, 16));
   for (;;) {
-    const request = { path: register, version: 0, want: "content", budgetMs: OPERATION_BUDGET_MS } as const;
+    const request = { path: register, version: 0, want: "content", budgetMs: ports.holder.budgetMs } as const;
     const read = await readStrong(ports, request);
     if (isLive(read.head)) {
       const upload = new TextDecoder().decode(await inlineContent(ports, request, read, read.head.current));
       return { register, upload, isOld: true };
     }
     const upload = ports.runtime.random.hex(16);
-    const content = new TextEncoder().encode(upload);
-    const attributes = { sizeBytes: content.length, checksum: checksumOf(content), extents: [] };
-    const version = newVersion(attributes, { by }, ports.runtime.clock.wallMs());
-    const precondition = { absent: true, version: 0, random: "" };
     try {
-      const budgetMs = OPERATION_BUDGET_MS;
-      await mutate(ports, { path: register, change: { put: { version, content } }, precondition, ack: 0, budgetMs });
+      await beginUpload(ports, { register, upload }, by, { absent: true, version: 0, random: "" });
       return { register, upload, isOld: false };
     } catch (error) {
       if (codeOf(error) !== "ALREADY_EXISTS") throw error; // another process has begun the same upload
@@ -47,8 +42,27 @@ export async function openUpload(ports: UploadPorts, path: Path, key: string, by
   }
 }
 
+/** Writes the register. Its chunks are kept for UPLOAD_KEPT_MS from now on. */
+export async function beginUpload(
+  ports: MutatePorts,
+  { register, upload }: Pick<UnfinishedUpload, "register" | "upload">,
+  by: string,
+  precondition?: Precondition,
+): Promise<void> {
+  const content = new TextEncoder().encode(upload);
+  const attributes = { sizeBytes: content.length, checksum: checksumOf(content), extents: [] };
+  const version = newVersion(attributes, { by }, ports.runtime.clock.wallMs());
+  await mutate(ports, {
+    path: register,
+    change: { put: { version, content } },
+    precondition,
+    ack: 0,
+    budgetMs: ports.holder.budgetMs,
+  });
+}
+
 /** The file owns the chunks now. If this fails, the register is removed later (tombstone-collector.ts). */
-export async function closeUpload(ports: UploadPorts, { register }: UnfinishedUpload): Promise<void> {
+export async function closeUpload(ports: UploadPorts, { register }: Pick<UnfinishedUpload, "register">): Promise<void> {
   try {
     await change(ports, register, "remove", {});
   } catch (error) {

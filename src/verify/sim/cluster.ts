@@ -433,7 +433,7 @@ export class SimCluster {
   }
 
   /** Starts a client's process. `ready` is called once it has found the cluster, or with undefined if it has not. */
-  startClient(name: string, ready: (client: Client | undefined) => void): ClientHost {
+  startClient(name: string, ready: (client: Client | undefined) => void, patienceMs?: number): ClientHost {
     const { network } = this;
     const host: ClientHost = { ...this.#host(name), client: undefined };
     this.clientHosts.push(host);
@@ -442,6 +442,7 @@ export class SimCluster {
     assemble({
       addresses: [SUPERNODE, ...this.dataHosts.map((data) => `${data.name}:1`)],
       cache: noMapCache,
+      patienceMs,
       runtime: proc,
       control: new MemoryControlDialer(network, endpoint, proc),
       sessions: (counter, clusterId) =>

@@ -1,0 +1,271 @@
+/**
+ * Writes a version chunk by chunk, in any order. The version may keep chunks of the one that it replaces, so only what has
+ * changed is sent. Nothing is visible before `commit`, which is one put.
+ */
+import { NO_BYTES } from "../../base/bytes.ts";
+import { checksumOf, type StreamingChecksum, streamingChecksum } from "../../base/checksum.ts";
+import { assert, QdfsError } from "../../base/errors.ts";
+import type { ChunkId, Path } from "../../base/ids.ts";
+import { uploadName } from "../../base/register-name.ts";
+import { Semaphore } from "../../base/semaphore.ts";
+import { OBJECTS_LEVEL, SHARING_LEVEL } from "../../cluster/format-level.ts";
+import { CHUNK_BYTES_MAX, CHUNKS_IN_FLIGHT, CHUNKS_MAX, EXTENTS_MAX, UPLOAD_KEPT_MS } from "../../limits.ts";
+import { chunkId, extentsOf, type NamedChunk } from "../../wire/extents.ts";
+import type { Version } from "../../wire/messages.ts";
+import { checkedOptions } from "../check-options.ts";
+import type { ChunkPut } from "../chunks/chunk-put.ts";
+import { type DownloadPorts, readChunk } from "../chunks/download.ts";
+import { sendChunk } from "../chunks/upload.ts";
+import type { ObjectPutOptions } from "../objects.ts";
+import type { ChangeOptions } from "../types.ts";
+import { requireLevel } from "./format.ts";
+import { checkPut, type Proposed, type PutPorts, propose } from "./put.ts";
+import { beginUpload, closeUpload } from "./unfinished-upload.ts";
+
+/** An unfinished upload that still gets chunks is begun anew this often, so that it is not deleted for its age. */
+const RENEW_MS = UPLOAD_KEPT_MS / 7;
+
+export type ChunkUploadPorts = PutPorts & DownloadPorts;
+
+export class ChunkUpload {
+  readonly #ports: ChunkUploadPorts;
+  readonly #path: Path;
+  readonly #defaults: ChangeOptions;
+  /** A chunk never changes. So the n-th put of an index is named after the n-th of these ids, as is that of its neighbours. */
+  readonly #uploads: string[] = [];
+  readonly #putCounts = new Map<number, number>();
+  /** One chunk is filled while the others are sent. So an upload of many chunks leaves memory for other uploads. */
+  readonly #slots = new Semaphore(CHUNKS_IN_FLIGHT + 1);
+  /** Chunks are filled one at a time, in the order of the calls. */
+  readonly #filling = new Semaphore(1);
+  readonly #whole = new WholeChecksum();
+  /** Chunks that are not durable yet. */
+  readonly #sending = new Set<ChunkPut>();
+  /** The register that owns the early chunks, once it exists. */
+  #register: Path | undefined;
+  #begun: { readonly register: Promise<Path>; readonly atMs: number } | undefined;
+  #closedBy: unknown;
+  /** Ends the wait for memory. */
+  #interrupt: ((error: unknown) => void) | undefined;
+
+  /** `defaults`: for a commit that does not give them. */
+  constructor(ports: ChunkUploadPorts, path: Path, defaults: ChangeOptions) {
+    this.#ports = ports;
+    this.#path = path;
+    this.#defaults = defaults;
+  }
+
+  /**
+   * Stores one chunk, and resolves when it is durable at W. Any number of puts may wait at a time.
+   * @param index its place in the file. It may be put again with other bytes.
+   * @param fill is called once, when there is memory, and must write all of the buffer: it still holds earlier bytes
+   * @param isEarly the commit may be hours away. An unfinished upload then owns the chunk, so that it is not taken for garbage.
+   * @throws QdfsError QUORUM_UNAVAILABLE, STORAGE_FULL, BAD_USAGE (too many chunks), INTERRUPTED (closed); what `fill` throws
+   */
+  async put(
+    index: number,
+    sizeBytes: number,
+    fill: (buffer: Uint8Array) => void,
+    { isEarly }: { readonly isEarly: boolean },
+  ): Promise<NamedChunk> {
+    assert(Number.isInteger(index) && index >= 0, "a chunk has a place");
+    assert(Number.isInteger(sizeBytes) && sizeBytes >= 1 && sizeBytes <= CHUNK_BYTES_MAX, "a chunk has a valid size");
+    if (index >= CHUNKS_MAX) throw tooManyChunks(this.#path, index + 1);
+    const id = this.#nameFor(index);
+    await this.#slots.wait();
+    try {
+      const bytes = await this.#filled(id, index, sizeBytes, fill);
+      const chunk = { chunk: id, sizeBytes, checksum: checksumOf(bytes) };
+      await this.#send(index, chunk, bytes, isEarly);
+      return chunk;
+    } finally {
+      this.#slots.give();
+    }
+  }
+
+  /** A chunk of this upload, or of the file. @throws QdfsError CORRUPT, QUORUM_UNAVAILABLE */
+  read(chunk: NamedChunk): Promise<Uint8Array> {
+    return readChunk(this.#ports, this.#path, chunk);
+  }
+
+  /**
+   * Makes these chunks the file's new version: those of this upload, and those of the version in `ifVersion`.
+   * @throws QdfsError as a put. After ALREADY_EXISTS or VERSION_DIFFERS it may be called again. BAD_USAGE with `details.extents`
+   * or `details.chunks`: a version cannot have so many. CHUNKS_MISSING: a chunk was collected, or too few of its stores answer.
+   */
+  async commit(chunks: readonly NamedChunk[], options: ObjectPutOptions): Promise<Version> {
+    return (await this.propose(chunks, options)).version;
+  }
+
+  /** Like `commit`, with all that a put returns. `checksum`: of the whole content, if the caller knows it. */
+  async propose(chunks: readonly NamedChunk[], given: ObjectPutOptions, checksum = this.#whole.of(chunks)): Promise<Proposed> {
+    const [ports, path] = [this.#ports, this.#path];
+    const startedMs = ports.runtime.clock.monotonicMs();
+    this.#checkOpen();
+    const options = checkedOptions({ ...this.#defaults, ...given });
+    if (chunks.length > CHUNKS_MAX) throw tooManyChunks(path, chunks.length);
+    const extents = extentsOf(chunks, ports.holder.map.policy.chunkSizeBytes);
+    if (extents.length > EXTENTS_MAX) {
+      const message = `${path} would consist of ${extents.length} extents, but at most ${EXTENTS_MAX} are allowed: write it anew`;
+      throw new QdfsError("BAD_USAGE", message, { path, extents: extents.length });
+    }
+    if (checksum === "" || extents.length > 1) await requireLevel(ports, OBJECTS_LEVEL, `${path} can be changed in place`);
+    const headers = checksum === "" ? () => ({ ...options.headers?.(), etag: etagOf(chunks) }) : options.headers;
+    await checkPut(ports, path, options);
+    const sizeBytes = chunks.reduce((sum, chunk) => sum + chunk.sizeBytes, 0);
+    const uploaded = { sizeBytes, checksum, extents, inline: NO_BYTES };
+    return await propose(ports, path, uploaded, { ...options, headers }, { startedMs, register: this.#register });
+  }
+
+  /**
+   * Ends the upload. Puts that have not ended reject with `reason`, and `fill` is not called any more. Chunks that no commit has
+   * named become garbage. Never rejects with an operating failure.
+   */
+  async close(reason?: unknown): Promise<void> {
+    if (this.#closedBy !== undefined) return;
+    this.#closedBy = reason ?? CLOSED;
+    this.#interrupt?.(this.#closedError());
+    for (const put of this.#sending) put.abandon();
+    this.#whole.end();
+    await this.#begun?.register.catch(() => {}); // the put that needed it reports the error
+    if (this.#register !== undefined) await closeUpload(this.#ports, { register: this.#register });
+  }
+
+  #nameFor(index: number): ChunkId {
+    const count = this.#putCounts.get(index) ?? 0;
+    this.#putCounts.set(index, count + 1);
+    return chunkId(this.#uploadAt(count), index);
+  }
+
+  #uploadAt(count: number): string {
+    this.#uploads[count] ??= this.#ports.runtime.random.hex(16);
+    return this.#uploads[count];
+  }
+
+  /** A buffer of the client's memory with the bytes of the chunk. */
+  async #filled(id: ChunkId, index: number, sizeBytes: number, fill: (buffer: Uint8Array) => void): Promise<Uint8Array> {
+    const { limits, holder } = this.#ports;
+    let buffer: Uint8Array | undefined;
+    await this.#filling.wait();
+    try {
+      this.#checkOpen();
+      buffer =
+        limits.memory.take(sizeBytes) ??
+        (await limits.memory.wait(
+          sizeBytes,
+          new Promise((_, reject) => {
+            this.#interrupt = reject;
+          }),
+        ));
+      this.#checkOpen();
+      fill(buffer);
+      await this.#whole.add(id, index, buffer, sizeBytes < holder.map.policy.chunkSizeBytes);
+      return buffer;
+    } catch (error) {
+      if (buffer !== undefined) limits.memory.give(buffer, true);
+      throw error;
+    } finally {
+      this.#interrupt = undefined;
+      this.#filling.give();
+    }
+  }
+
+  /** Resolves when the chunk is durable. Gives the buffer back when the last copy has ended. */
+  async #send(index: number, chunk: NamedChunk, bytes: Uint8Array, isEarly: boolean): Promise<void> {
+    const { limits, holder } = this.#ports;
+    let put: ChunkPut;
+    try {
+      const owner = isEarly ? await this.#earlyOwner() : this.#path;
+      const what = `chunk ${index} of ${this.#path}`;
+      const chunkSizeBytes = Math.max(bytes.length, holder.map.policy.chunkSizeBytes);
+      put = await sendChunk(this.#ports, { ...chunk, owner, bytes, what }, chunkSizeBytes, () => this.#checkOpen());
+    } catch (error) {
+      limits.memory.give(bytes, true);
+      throw error;
+    }
+    void put.ended.then((clean) => limits.memory.give(bytes, clean)); // an aborted transfer may still read it
+    this.#sending.add(put);
+    try {
+      await put.durable;
+    } catch (error) {
+      this.#checkOpen();
+      throw error;
+    } finally {
+      this.#sending.delete(put);
+    }
+  }
+
+  #earlyOwner(): Promise<Path> {
+    this.#checkOpen();
+    const atMs = this.#ports.runtime.clock.wallMs();
+    if (this.#begun === undefined || atMs - this.#begun.atMs >= RENEW_MS) this.#begun = { register: this.#begin(), atMs };
+    return this.#begun.register;
+  }
+
+  async #begin(): Promise<Path> {
+    const upload = this.#uploadAt(0);
+    const register = uploadName(this.#path, upload);
+    try {
+      await requireLevel(this.#ports, SHARING_LEVEL, `${this.#path} can be stored piece by piece`);
+      await beginUpload(this.#ports, { register, upload }, this.#defaults.by ?? "");
+    } catch (error) {
+      this.#begun = undefined; // the next put tries again
+      throw error;
+    }
+    this.#register = register;
+    return register;
+  }
+
+  #checkOpen(): void {
+    if (this.#closedBy !== undefined) throw this.#closedError();
+  }
+
+  #closedError(): unknown {
+    return this.#closedBy === CLOSED ? new QdfsError("INTERRUPTED", `the upload to ${this.#path} was ended`) : this.#closedBy;
+  }
+}
+
+/** Stands for the usual reason, because making an error for every upload would be slow. */
+const CLOSED = Symbol("closed");
+
+export function tooManyChunks(path: Path, chunks: number): QdfsError {
+  const message = `${path} would have ${chunks} chunks, but at most ${CHUNKS_MAX} are allowed`;
+  return new QdfsError("BAD_USAGE", message, { path, chunks });
+}
+
+/**
+ * S3 clients tell contents apart by their ETags. It is usually made of the whole checksum, so a version without one needs this.
+ */
+function etagOf(chunks: readonly NamedChunk[]): string {
+  const checksums = new TextEncoder().encode(chunks.map(({ checksum }) => checksum).join(""));
+  return `${checksumOf(checksums).replace("xxh3:", "")}-${chunks.length}`;
+}
+
+/** The checksum of the whole content, for as long as the chunks come once each and in order. */
+class WholeChecksum {
+  readonly #chunks: ChunkId[] = [];
+  #stream: StreamingChecksum | undefined;
+  #checksum: string | undefined;
+
+  /** `isShort`: no chunk is likely to follow. One call at a time. */
+  async add(chunk: ChunkId, index: number, bytes: Uint8Array, isShort: boolean): Promise<void> {
+    if (this.#checksum !== undefined) return;
+    if (index !== this.#chunks.length || (index === 0 && isShort)) return this.end();
+    this.#stream ??= await streamingChecksum();
+    if (this.#checksum !== undefined) return void this.#stream.digest(); // it has ended meanwhile
+    this.#stream.update(bytes);
+    this.#chunks.push(chunk);
+  }
+
+  /** Empty if it is not known. Later chunks are not hashed. */
+  of(chunks: readonly NamedChunk[]): string {
+    this.end();
+    if (chunks.length <= 1) return chunks[0]?.checksum ?? checksumOf(NO_BYTES);
+    const isHashed = chunks.length === this.#chunks.length && chunks.every(({ chunk }, at) => chunk === this.#chunks[at]);
+    return isHashed ? (this.#checksum ?? "") : "";
+  }
+
+  end(): void {
+    this.#checksum ??= this.#stream?.digest() ?? "";
+  }
+}
