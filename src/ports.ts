@@ -4,6 +4,7 @@
  * random numbers, and open sockets and files only through them.
  */
 
+import type { BufferPool } from "./base/buffer-pool.ts";
 import type { QdfsError } from "./base/errors.ts";
 import type { ChunkId, NodeNumber, Path } from "./base/ids.ts";
 import type { AnswerOf, Api, CallName, RequestOf, SuperNodeCall } from "./wire/calls.ts";
@@ -374,6 +375,30 @@ export interface BulkClient {
   /** Reports a damaged copy to its DataNode, which then checks, quarantines and replaces it. Best effort. */
   reportChunk(http: string, chunk: ChunkId): Promise<void>;
   close(): void;
+}
+
+/** Chunks that a client has had. They never change, so nothing in it is ever stale. */
+export interface ChunkCache {
+  /** A copy of the wanted bytes. Readers of the same key share one fetch. Rejects only as `fetch` does. */
+  read(read: CacheRead): Promise<Uint8Array>;
+  /** Copies a whole chunk at once. */
+  put(key: string, chunk: Uint8Array): void;
+}
+
+export interface CacheRead {
+  /** Any text. The same key always means the same bytes. */
+  readonly key: string;
+  /** Of the whole chunk. */
+  readonly sizeBytes: number;
+  /** Bytes `start … end` (inclusive) are wanted. */
+  readonly start: number;
+  readonly end: number;
+  /** Where the copy is taken from. Undefined: it is new memory. */
+  readonly buffers: BufferPool | undefined;
+  /** The one that ends `fetch`. Other readers then fetch for themselves. */
+  readonly signal: AbortSignal;
+  /** The whole chunk, verified, in one of these buffers. It then belongs to the cache. */
+  fetch(buffers: BufferPool): Promise<Uint8Array>;
 }
 
 /** The receiving side of the bulk plane. The client's call fails with the same QdfsError as the handler. */

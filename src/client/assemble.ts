@@ -1,6 +1,8 @@
-import type { BulkClient, ControlDialer, LamportCounter, Runtime, SessionDialer } from "../ports.ts";
+import type { BulkClient, ChunkCache, ControlDialer, LamportCounter, Runtime, SessionDialer } from "../ports.ts";
 import { HeardCounter } from "../register/heard-counter.ts";
+import { CallerCache } from "./chunks/chunk-cache.ts";
 import { ChunkStores } from "./chunks/chunk-stores.ts";
+import type { DownloadPorts } from "./chunks/download.ts";
 import { TransferLimits } from "./chunks/transfer-limits.ts";
 import { Client, type ClientPorts } from "./client.ts";
 import { BadCopyReports } from "./cluster/bad-copy-reports.ts";
@@ -30,6 +32,8 @@ export interface Assembly extends Connections {
    * holds. Default: a few seconds.
    */
   readonly patienceMs?: number | undefined;
+  /** All chunks are read through it. Whoever has opened it closes it. */
+  readonly chunkCache?: ChunkCache | undefined;
   /** See ConnectOptions. */
   readonly traceparent?: (() => string | undefined) | undefined;
   /** The connections of a gateway that speaks for the owner of an S3 key. Only in a secure cluster. */
@@ -43,7 +47,7 @@ export async function assemble(assembly: Assembly): Promise<Client> {
   const servers = new ControlServers(assembly.control);
   const holder = new MapHolder(servers, addresses, cache, counter, runtime, timeoutMs, patienceMs);
   const limits = new TransferLimits(runtime.timers);
-  const portsOver = (connections: Connections, servers: ControlServers): ClientPorts => {
+  const portsOver = (connections: Connections, servers: ControlServers, spokenFor?: string): ClientPorts & DownloadPorts => {
     const { bulk } = connections;
     const dialer = connections.sessions(counter, () => holder.clusterId);
     const peers = new Peers(dialer, holder);
@@ -57,7 +61,8 @@ export async function assemble(assembly: Assembly): Promise<Client> {
     const router = new Router(peers, holder, runtime);
     const badCopies = new BadCopyReports(runtime, peers);
     const superNodes = new SuperNodes(holder, servers, runtime, assembly.absentMs ?? patienceMs);
-    return { holder, peers, router, counter, runtime, stores, limits, badCopies, superNodes, traceparent, close };
+    const chunkCache = assembly.chunkCache && new CallerCache(assembly.chunkCache, holder, spokenFor);
+    return { holder, peers, router, counter, runtime, stores, limits, badCopies, chunkCache, superNodes, traceparent, close };
   };
   const own = portsOver(assembly, servers);
   const others = new Set<ClientPorts>();
@@ -75,7 +80,7 @@ export async function assemble(assembly: Assembly): Promise<Client> {
   const speakingFor = (owner: string): ClientPorts | undefined => {
     const connections = assembly.speakingFor?.(owner);
     if (connections === undefined) return undefined;
-    const made = portsOver(connections, new ControlServers(connections.control));
+    const made = portsOver(connections, new ControlServers(connections.control), owner);
     const ports = {
       ...made,
       close: async () => {

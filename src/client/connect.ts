@@ -27,7 +27,7 @@ export { Client } from "./client.ts";
 export const DEFAULT_ADDRESS = "127.0.0.1:7000";
 
 /** Options that are not part of the npm package. */
-type InternalOptions = Partial<Pick<Assembly, "runtime" | "patienceMs">>;
+type InternalOptions = Partial<Pick<Assembly, "runtime" | "patienceMs" | "chunkCache">>;
 
 /**
  * Finds the cluster and fetches its map. The caller closes the client.
@@ -55,6 +55,7 @@ export async function connect(options: ConnectOptions & InternalOptions = {}): P
     timeoutMs: options.timeoutMs,
     absentMs: options.absentMs,
     patienceMs: options.patienceMs,
+    chunkCache: options.chunkCache,
     traceparent: options.traceparent,
     ...connectionsWith(runtime, credentials, clusterId),
     speakingFor: credentials && ((owner) => connectionsWith(runtime, speakingFor(owner, credentials), clusterId)),

@@ -2,8 +2,8 @@ import { describe, expect, test } from "bun:test";
 import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, symlinkSync, truncateSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { KIB, MIB } from "../../src/limits.ts";
-import { openSpool } from "../../src/storage/files/spool.ts";
 import { MemorySpool } from "../../src/storage/memory/memory-spool.ts";
+import { openSpool } from "../../src/storage/spool.ts";
 import { onSmallDisk } from "../small-disk.ts";
 import { temporaryDirs } from "../temporary-dirs.ts";
 
@@ -106,7 +106,7 @@ describe("the spool of a mount", () => {
     const living = openSpool(directory, MIB, quiet, 0);
     const own = written(living, 10, 1);
     const program = `
-      const { openSpool } = await import(${JSON.stringify(join(import.meta.dir, "../../src/storage/files/spool.ts"))});
+      const { openSpool } = await import(${JSON.stringify(join(import.meta.dir, "../../src/storage/spool.ts"))});
       globalThis.spools = [1, 2].map(() => openSpool(${JSON.stringify(directory)}, 1000, { info() {}, warn() {} }, 0));
       const files = spools.map((spool) => spool.create(10));
       for (const file of files) file.write(0, Buffer.from("unsaved"));

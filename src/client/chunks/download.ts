@@ -18,6 +18,7 @@ import { chunksOf, type NamedChunk } from "../../wire/extents.ts";
 import type { Version } from "../../wire/messages.ts";
 import type { BadCopyReports } from "../cluster/bad-copy-reports.ts";
 import type { MapHolder } from "../cluster/map-holder.ts";
+import type { CallerCache } from "./chunk-cache.ts";
 import type { ChunkStores } from "./chunk-stores.ts";
 import type { TransferLimits } from "./transfer-limits.ts";
 
@@ -30,6 +31,7 @@ export interface DownloadPorts {
   readonly holder: MapHolder;
   readonly runtime: Runtime;
   readonly badCopies: BadCopyReports;
+  readonly chunkCache?: CallerCache | undefined;
 }
 
 /** Bytes start … end, inclusive. Both must be inside the content. */
@@ -38,15 +40,11 @@ export interface ByteRange {
   readonly end: number;
 }
 
-interface ChunkToGet extends NamedChunk {
+/** The range is the part of the chunk that is wanted. */
+interface ChunkToGet extends NamedChunk, ByteRange {
   readonly owner: Path;
   /** How an error message begins: `chunk 3 of /big`. */
   readonly what: string;
-}
-
-interface PlacedChunk extends ChunkToGet {
-  /** Where the chunk begins in the content. */
-  readonly startByte: number;
 }
 
 export interface DownloadOptions {
@@ -74,7 +72,7 @@ export async function* download(
   const buffers = passing ? ports.limits.downloadBuffers : undefined;
   const abort = new AbortController();
   const wanted = chunksWithin(path, version, start, end);
-  const fetching: { readonly startByte: number; readonly bytes: Promise<Uint8Array>; readonly isAhead: boolean }[] = [];
+  const fetching: { readonly bytes: Promise<Uint8Array>; readonly isAhead: boolean }[] = [];
   const { readAhead } = ports.limits;
   try {
     for (;;) {
@@ -89,14 +87,14 @@ export async function* download(
         const bytes = getChunk(ports, chunk, abort.signal, buffers);
         // It may fail while we still wait for an earlier chunk. The error is reported when its turn comes.
         bytes.catch(() => {});
-        fetching.push({ startByte: chunk.startByte, bytes, isAhead });
+        fetching.push({ bytes, isAhead });
       }
       const [next] = fetching;
       if (next === undefined) return;
       const bytes = await next.bytes;
       fetching.shift();
       if (next.isAhead) readAhead.give();
-      yield bytes.subarray(Math.max(0, start - next.startByte), Math.min(bytes.length, end + 1 - next.startByte));
+      yield bytes;
       buffers?.give(bytes);
     }
   } finally {
@@ -106,27 +104,44 @@ export async function* download(
 }
 
 /**
- * One verified chunk of a file, in a buffer of its own. The head is not read.
+ * One verified chunk of a file, or a range within it, in a buffer of its own. The head is not read.
  * @throws QdfsError as `download`
  */
-export function readChunk(ports: DownloadPorts, path: Path, chunk: NamedChunk): Promise<Uint8Array> {
-  const wanted = { ...chunk, owner: path, what: `chunk ${chunk.chunk} of ${path}` };
+export function readChunk(ports: DownloadPorts, path: Path, chunk: NamedChunk, range?: ByteRange): Promise<Uint8Array> {
+  const { start, end } = range ?? { start: 0, end: chunk.sizeBytes - 1 };
+  const wanted = { ...chunk, start, end, owner: path, what: `chunk ${chunk.chunk} of ${path}` };
   return getChunk(ports, wanted, new AbortController().signal, undefined);
 }
 
 /** The chunks that hold bytes start … end of the version, in order. */
-function* chunksWithin(path: Path, version: Version, start: number, end: number): Generator<PlacedChunk, undefined> {
+function* chunksWithin(path: Path, version: Version, start: number, end: number): Generator<ChunkToGet, undefined> {
   let [index, startByte] = [0, 0];
   for (const chunk of chunksOf(version)) {
     if (startByte > end) return;
-    if (startByte + chunk.sizeBytes > start) yield { ...chunk, startByte, owner: path, what: `chunk ${index} of ${path}` };
+    if (startByte + chunk.sizeBytes > start) {
+      const range = { start: Math.max(0, start - startByte), end: Math.min(chunk.sizeBytes - 1, end - startByte) };
+      yield { ...chunk, ...range, owner: path, what: `chunk ${index} of ${path}` };
+    }
     index += 1;
     startByte += chunk.sizeBytes;
   }
 }
 
-/** One valid copy from any replica. Stores that cannot be reached are tried again, as long as the client is patient. */
+/** The wanted part of a chunk, through the cache if there is one. */
 async function getChunk(
+  ports: DownloadPorts,
+  wanted: ChunkToGet,
+  signal: AbortSignal,
+  buffers: BufferPool | undefined,
+): Promise<Uint8Array> {
+  const { owner, start, end } = wanted;
+  const fetch = (into: BufferPool | undefined) => fetchChunk(ports, wanted, signal, into);
+  if (ports.chunkCache !== undefined) return await ports.chunkCache.read(owner, wanted, { start, end, buffers, signal, fetch });
+  return (await fetch(buffers)).subarray(start, end + 1);
+}
+
+/** One valid copy from any replica. Stores that cannot be reached are tried again, as long as the client is patient. */
+async function fetchChunk(
   ports: DownloadPorts,
   wanted: ChunkToGet,
   signal: AbortSignal,

@@ -87,6 +87,11 @@ export class MapHolder {
     return Math.max(OPERATION_BUDGET_MS, this.patienceMs);
   }
 
+  /** Who this client is to the cluster. Undefined: the cluster is open. */
+  get grant(): Grant | undefined {
+    return this.#grant;
+  }
+
   /** Empty until there is a map. */
   get clusterId(): string {
     return this.#map?.clusterId ?? "";

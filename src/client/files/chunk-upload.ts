@@ -76,6 +76,7 @@ export class ChunkUpload {
     try {
       const bytes = await this.#filled(id, index, sizeBytes, fill);
       const chunk = { chunk: id, sizeBytes, checksum: checksumOf(bytes) };
+      if (!isEarly) this.#ports.chunkCache?.put(this.#path, chunk, bytes);
       await this.#send(index, chunk, bytes, isEarly);
       return chunk;
     } finally {

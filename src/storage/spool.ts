@@ -20,14 +20,14 @@ import {
   writeSync,
 } from "node:fs";
 import { join } from "node:path";
-import { BufferPool } from "../../base/buffer-pool.ts";
-import { sha256 } from "../../base/checksum.ts";
-import { assert, messageOf, QdfsError } from "../../base/errors.ts";
-import { formatSize } from "../../base/units.ts";
-import { CHUNK_BYTES_DEFAULT, KIB, MIB } from "../../limits.ts";
-import type { Log, Spool, SpoolFile } from "../../ports.ts";
-import { syncDirectoryNow } from "./directory-sync.ts";
-import { isOutOfSpace, systemCode } from "./file-failure.ts";
+import { BufferPool } from "../base/buffer-pool.ts";
+import { sha256 } from "../base/checksum.ts";
+import { assert, messageOf, QdfsError } from "../base/errors.ts";
+import { formatSize } from "../base/units.ts";
+import { CHUNK_BYTES_DEFAULT, KIB, MIB } from "../limits.ts";
+import type { Log, Spool, SpoolFile } from "../ports.ts";
+import { syncDirectoryNow } from "./files/directory-sync.ts";
+import { isOutOfSpace, systemCode } from "./files/file-failure.ts";
 import { claimDirectory, forEachAbandoned, namesIn, PRIVATE_DIRECTORY, PRIVATE_FILE, removeFile } from "./private-directory.ts";
 
 const PREFIX = "qdfs-spool";

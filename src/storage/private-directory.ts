@@ -5,9 +5,9 @@
  */
 import { lstatSync, mkdirSync, readdirSync, rmdirSync, rmSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
-import { lockFile } from "../sqlite/sqlite.ts";
-import { systemCode } from "./file-failure.ts";
+import { codeOf, messageOf, QdfsError } from "../base/errors.ts";
+import { systemCode } from "./files/file-failure.ts";
+import { lockFile } from "./sqlite/sqlite.ts";
 
 const DIRECTORIES_MAX = 1_000;
 const LOCK = "lock.db";

@@ -1,0 +1,225 @@
+/**
+ * A bounded cache of chunks, in memory and optionally on disk. Readers get copies of the bytes that they ask for. So nobody else
+ * holds the cache's buffers, and the one that is dropped takes the next chunk, without waiting for the garbage collector.
+ *
+ * Chunks are written to the disk from memory, one at a time, and no reader waits for that. One that is dropped from memory before
+ * its turn is not written.
+ */
+import { BufferPool } from "../../base/buffer-pool.ts";
+import { assert } from "../../base/errors.ts";
+import { HeapCollector } from "../../base/heap-collector.ts";
+import { KIB, MIB } from "../../limits.ts";
+import type { CacheRead, ChunkCache, Log } from "../../ports.ts";
+import { DiskCache } from "./disk-cache.ts";
+
+const MEMORY_BYTES = 128 * MIB;
+/** Buffers that wait for their next chunk. */
+const SPARE_BYTES = 32 * MIB;
+/** Small chunks count as this, which bounds their number. */
+const ENTRY_BYTES_MIN = 16 * KIB;
+
+export interface CacheSizes {
+  /** Default: 128 MiB. */
+  readonly memoryBytes?: number | undefined;
+  readonly diskBytes: number;
+}
+
+export interface CacheCounts {
+  /** Reads, and the bytes that they asked for. A miss has fetched its chunk. */
+  readonly reads: Readonly<Record<Source, { count: number; bytes: number }>>;
+  readonly memoryBytes: number;
+  readonly diskBytes: number;
+}
+
+type Source = "memory" | "disk" | "miss";
+
+export interface OpenChunkCache extends ChunkCache {
+  counts(): CacheCounts;
+  /**
+   * Removes what is on disk, also what ended processes have left beside it. From now on, all is encrypted there, with a key that
+   * only this process knows. Further calls do nothing.
+   */
+  encrypt(): void;
+  /** Resolves when nothing waits to be written to the disk. */
+  written(): Promise<void>;
+  /** Waits for the chunk that is being written, and lets another process have the directory. */
+  close(): Promise<void>;
+}
+
+/** Without a directory, it is only in memory. @throws QdfsError LOCAL_FILE: the directory cannot be used */
+export function openChunkCache(directory: string | undefined, sizes: CacheSizes, log: Log): OpenChunkCache {
+  const disk = directory === undefined ? undefined : new DiskCache(directory, sizes.diskBytes, log);
+  return new TieredCache(sizes.memoryBytes ?? MEMORY_BYTES, disk);
+}
+
+/** A chunk in memory. */
+interface Held {
+  readonly bytes: Uint8Array;
+  /** The cache itself, the write to the disk, and readers that wait for the fetch. With the last one, the buffer is free. */
+  users: number;
+}
+
+interface Fetch {
+  readonly held: Promise<Held>;
+  readonly signal: AbortSignal;
+  readonly waiting: { readers: number };
+}
+
+class TieredCache implements OpenChunkCache {
+  readonly #bytesMax: number;
+  readonly #buffers = new BufferPool(SPARE_BYTES);
+  readonly #collector = new HeapCollector({ monotonicMs: () => performance.now() }, () => Bun.gc(true));
+  /** The one that was used least recently is first. */
+  readonly #held = new Map<string, Held>();
+  readonly #fetches = new Map<string, Fetch>();
+  /** A part of #held. */
+  readonly #unwritten = new Map<string, Held>();
+  readonly #reads = { memory: { count: 0, bytes: 0 }, disk: { count: 0, bytes: 0 }, miss: { count: 0, bytes: 0 } };
+  #disk: DiskCache | undefined;
+  #bytes = 0;
+  #writing: Promise<void> | undefined;
+
+  constructor(bytesMax: number, disk: DiskCache | undefined) {
+    this.#bytesMax = bytesMax;
+    this.#disk = disk;
+  }
+
+  async read(read: CacheRead): Promise<Uint8Array> {
+    const { key, sizeBytes, start, end, signal } = read;
+    assert(start >= 0 && start <= end && end < sizeBytes, "a range is within its chunk");
+    if (!this.#held.has(key) && this.#disk?.use(key)) {
+      const target = this.#allocate(read);
+      if (await this.#disk.read(key, sizeBytes, start, target)) return this.#counted("disk", target);
+    }
+    for (;;) {
+      const held = this.#held.get(key);
+      if (held !== undefined) {
+        this.#held.delete(key);
+        this.#held.set(key, held);
+        this.#writeLater(key, held);
+        return this.#counted("memory", this.#copy(held, read));
+      }
+      const joined = this.#fetches.get(key);
+      const fetch = joined ?? this.#fetch(read);
+      fetch.waiting.readers += 1;
+      try {
+        const fetched = await fetch.held;
+        const bytes = this.#copy(fetched, read);
+        this.#release(fetched);
+        return this.#counted(joined === undefined ? "miss" : "memory", bytes);
+      } catch (error) {
+        // The reader that began the fetch has lost interest, but this one has not.
+        if (signal.aborted || !fetch.signal.aborted) throw error;
+      }
+    }
+  }
+
+  put(key: string, chunk: Uint8Array): void {
+    if (this.#held.has(key) || chunk.length > this.#bytesMax) return;
+    const bytes = this.#buffers.take(chunk.length);
+    bytes.set(chunk);
+    this.#hold(key, { bytes, users: 1 });
+  }
+
+  counts(): CacheCounts {
+    return { reads: structuredClone(this.#reads), memoryBytes: this.#bytes, diskBytes: this.#disk?.sizeBytes ?? 0 };
+  }
+
+  encrypt(): void {
+    this.#disk?.encrypt();
+  }
+
+  async written(): Promise<void> {
+    await this.#writing;
+  }
+
+  async close(): Promise<void> {
+    const disk = this.#disk;
+    this.#disk = undefined;
+    this.#unwritten.clear();
+    await this.#writing;
+    disk?.close();
+  }
+
+  #fetch({ key, signal, fetch }: CacheRead): Fetch {
+    const waiting = { readers: 0 };
+    const arrived = (bytes: Uint8Array): Held => {
+      this.#fetches.delete(key);
+      const held = { bytes, users: 1 + waiting.readers };
+      this.#drop(key); // `put` may have been faster
+      this.#writeLater(key, held);
+      this.#hold(key, held);
+      return held;
+    };
+    const failed = (error: unknown): never => {
+      this.#fetches.delete(key);
+      throw error;
+    };
+    const begun = { held: fetch(this.#buffers).then(arrived, failed), signal, waiting };
+    this.#fetches.set(key, begun);
+    return begun;
+  }
+
+  #hold(key: string, held: Held): void {
+    this.#held.set(key, held);
+    this.#bytes += roomFor(held);
+    if (roomFor(held) > this.#bytesMax) this.#drop(key);
+    for (const oldest of this.#held.keys()) {
+      if (this.#bytes <= this.#bytesMax) break;
+      this.#drop(oldest);
+    }
+  }
+
+  #drop(key: string): void {
+    const held = this.#held.get(key);
+    if (held === undefined) return;
+    this.#held.delete(key);
+    this.#unwritten.delete(key);
+    this.#bytes -= roomFor(held);
+    this.#release(held);
+  }
+
+  #release(held: Held): void {
+    held.users -= 1;
+    if (held.users === 0) this.#buffers.give(held.bytes);
+  }
+
+  #writeLater(key: string, held: Held): void {
+    if (this.#disk === undefined || this.#disk.use(key)) return;
+    this.#unwritten.set(key, held);
+    this.#writing ??= this.#writeAll(this.#disk);
+  }
+
+  async #writeAll(disk: DiskCache): Promise<void> {
+    for (const [key, held] of this.#unwritten) {
+      held.users += 1;
+      await disk.write(key, held.bytes);
+      this.#unwritten.delete(key);
+      this.#release(held);
+    }
+    this.#writing = undefined;
+  }
+
+  #copy({ bytes }: Held, read: CacheRead): Uint8Array {
+    const target = this.#allocate(read);
+    target.set(bytes.subarray(read.start, read.end + 1));
+    return target;
+  }
+
+  #allocate({ start, end, buffers }: CacheRead): Uint8Array {
+    const sizeBytes = end + 1 - start;
+    if (buffers !== undefined) return buffers.take(sizeBytes);
+    this.#collector.moved(sizeBytes);
+    return new Uint8Array(sizeBytes);
+  }
+
+  #counted(source: Source, bytes: Uint8Array): Uint8Array {
+    this.#reads[source].count += 1;
+    this.#reads[source].bytes += bytes.length;
+    return bytes;
+  }
+}
+
+function roomFor({ bytes }: Held): number {
+  return Math.max(ENTRY_BYTES_MIN, bytes.buffer.byteLength);
+}
