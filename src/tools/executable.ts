@@ -7,7 +7,12 @@ import { PUBLIC_PATH } from "../console/page-files.ts";
 import { DIST, ROOT } from "./repository.ts";
 import { run } from "./run-command.ts";
 
-export const ENTRY_POINTS: readonly string[] = ["src/main.ts", "src/s3/hash-worker.ts"];
+export const ENTRY_POINTS: readonly string[] = [
+  "src/main.ts",
+  "src/s3/hash-worker.ts",
+  "src/mount/fuse/wake-worker.ts",
+  "src/mount/fuse/notice-worker.ts",
+];
 /** Machine code instead of JavaScript: commands start in half the time, and servers need no time to warm up. */
 export const MACHINE_CODE: readonly string[] = ["--aot"];
 /** Quick to compile, and the only choice for another platform. */
@@ -54,7 +59,7 @@ export async function compile(outfile: string, flags: readonly string[]): Promis
     const command = [
       ...[process.execPath, "build", "--compile", ...flags, "--no-compile-autoload-dotenv", "--no-compile-autoload-bunfig"],
       `--define=QDFS_COMMIT=${JSON.stringify(currentCommit())}`,
-      // The root decides the path of the worker in the executable (s3/hash-thread.ts).
+      // The root decides the paths of the workers in the executable (s3/hash-thread.ts, mount/fuse/threads.ts).
       ...["--root=src", ...ENTRY_POINTS],
       ...["--loader=.gz:file", ...(await writePage(page))],
       ...["--outfile", outfile],

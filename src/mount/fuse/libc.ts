@@ -1,0 +1,107 @@
+/** The calls of the C library that Bun does not offer. Numbers and layouts are those of Linux on x64 and arm64. */
+import { dlopen, ptr, read } from "bun:ffi";
+import { constants } from "node:os";
+
+/** `read` and `recvmsg` return 64 bits, but never more than fits into 32. */
+function load() {
+  return dlopen("libc.so.6", {
+    socketpair: { args: ["i32", "i32", "i32", "ptr"], returns: "i32" },
+    recvmsg: { args: ["i32", "ptr", "i32"], returns: "i32" },
+    mount: { args: ["ptr", "ptr", "ptr", "u64", "ptr"], returns: "i32" },
+    umount2: { args: ["ptr", "i32"], returns: "i32" },
+    fcntl: { args: ["i32", "i32", "i32"], returns: "i32" },
+    poll: { args: ["ptr", "u64", "i32"], returns: "i32" },
+    read: { args: ["i32", "ptr", "u64"], returns: "i32" },
+    __errno_location: { args: [], returns: "ptr" },
+  }).symbols;
+}
+
+let loaded: ReturnType<typeof load> | undefined;
+
+/** It is loaded at its first use, because other systems have no such file. */
+function libc(): ReturnType<typeof load> {
+  loaded ??= load();
+  return loaded;
+}
+
+/** Makes a call that returns -1 if it fails. Returns the name of the error, as in "EPERM"; undefined: it has worked. */
+function attempt(call: () => number): string | undefined {
+  const location = libc().__errno_location();
+  if (call() !== -1) return undefined;
+  const errno = location === null ? 0 : read.i32(location);
+  return Object.entries(constants.errno).find(([, number]) => number === errno)?.[0] ?? `error ${errno}`;
+}
+
+const cString = (text: string): Buffer => Buffer.from(`${text}\0`);
+
+export const MountFlag = { ro: 1, nosuid: 2, nodev: 4, noexec: 8 } as const;
+
+/** Returns the name of the error, if any. */
+export function mount(source: string, point: string, type: string, flags: number, options: string): string | undefined {
+  return attempt(() => libc().mount(cString(source), cString(point), cString(type), flags, cString(options)));
+}
+
+/** Removes a mount, even if it is in use. Returns the name of the error, if any. */
+export function unmount(point: string): string | undefined {
+  const [MNT_DETACH, UMOUNT_NOFOLLOW] = [2, 8];
+  return attempt(() => libc().umount2(cString(point), MNT_DETACH | UMOUNT_NOFOLLOW));
+}
+
+export function makeNonBlocking(descriptor: number): void {
+  const [F_GETFL, F_SETFL, O_NONBLOCK] = [3, 4, 0o4000];
+  libc().fcntl(descriptor, F_SETFL, libc().fcntl(descriptor, F_GETFL, 0) | O_NONBLOCK);
+}
+
+/** The number of bytes, or -1. Unlike `readSync`, it makes no exception if there is nothing to read. */
+export function readInto(descriptor: number, buffer: Uint8Array): number {
+  return libc().read(descriptor, buffer, buffer.length);
+}
+
+/** Two `struct pollfd`. */
+const polled = new Int32Array(4);
+
+/**
+ * Waits until the kernel has a request, for at most `timeoutMs` (-1: for ever), or until `other` can be read. "gone": the file
+ * system was unmounted.
+ */
+export function pollDevice(device: number, timeoutMs: number, other = -1): "ready" | "nothing" | "gone" {
+  const [POLLIN, POLLERR, POLLNVAL] = [1, 8, 32];
+  polled[0] = device;
+  polled[1] = POLLIN;
+  polled[2] = other;
+  polled[3] = POLLIN;
+  if (libc().poll(polled, 2, timeoutMs) <= 0) return "nothing";
+  const events = polled[1] >>> 16;
+  if (events & (POLLERR | POLLNVAL)) return "gone";
+  return events & POLLIN ? "ready" : "nothing";
+}
+
+/** Two connected sockets. Undefined: this process has no descriptors left. */
+export function socketPair(): readonly [number, number] | undefined {
+  const [AF_UNIX, SOCK_STREAM, SOCK_CLOEXEC] = [1, 1, 0o2000000];
+  const pair = new Int32Array(2);
+  if (libc().socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) !== 0) return undefined;
+  const [one = -1, other = -1] = pair;
+  return [one, other];
+}
+
+/** The descriptor that another process has sent over this socket, if it has. */
+export function receiveDescriptor(socket: number): number | undefined {
+  const [SOL_SOCKET, SCM_RIGHTS, MSG_DONTWAIT, MSG_CMSG_CLOEXEC] = [1, 1, 0x40, 0x40000000];
+  // One buffer, so that nothing is collected while only its address is known: msghdr, iovec, cmsghdr and one byte of data.
+  const memory = Buffer.from(new ArrayBuffer(4096));
+  const [IOVEC, CONTROL, CONTROL_BYTES, DATA] = [64, 96, 24, 128];
+  const base = ptr(memory);
+  const fields = [
+    [16, base + IOVEC],
+    [24, 1],
+    [32, base + CONTROL],
+    [40, CONTROL_BYTES],
+    [IOVEC, base + DATA],
+    [IOVEC + 8, 1],
+  ] as const;
+  for (const [at, value] of fields) memory.writeBigUInt64LE(BigInt(value), at);
+  if (libc().recvmsg(socket, memory, MSG_DONTWAIT | MSG_CMSG_CLOEXEC) < 1) return undefined;
+  const hasRights = memory.readInt32LE(CONTROL + 8) === SOL_SOCKET && memory.readInt32LE(CONTROL + 12) === SCM_RIGHTS;
+  return hasRights ? memory.readInt32LE(CONTROL + 16) : undefined;
+}

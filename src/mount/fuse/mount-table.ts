@@ -1,0 +1,28 @@
+/** The kernel's list of mounts. Reading it touches none of them. */
+import { readFileSync } from "node:fs";
+
+export interface MountEntry {
+  readonly id: number;
+  /** As in `0:52`. Bind mounts of one file system have the same. */
+  readonly device: string;
+  readonly point: string;
+  readonly type: string;
+  readonly source: string;
+}
+
+/** Parses /proc/PID/mountinfo. */
+export function parseMountTable(text: string): readonly MountEntry[] {
+  const unescaped = (field: string) =>
+    field.replace(/\\([0-7]{3})/g, (_, octal) => String.fromCharCode(Number.parseInt(octal, 8)));
+  return text.split("\n").flatMap((line) => {
+    const fields = line.split(" ").map(unescaped);
+    const [id, , device = "", , point] = fields;
+    const [type = "", source = ""] = fields.slice(fields.indexOf("-", 6) + 1);
+    return point === undefined ? [] : { id: Number(id), device, point, type, source };
+  });
+}
+
+/** The uppermost mount at a path without links. */
+export function mountAt(point: string): MountEntry | undefined {
+  return parseMountTable(readFileSync("/proc/self/mountinfo", "utf8")).findLast((entry) => entry.point === point);
+}

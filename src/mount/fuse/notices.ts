@@ -1,0 +1,38 @@
+/**
+ * Tells the kernel what is outdated. Dropping pages waits for their reads and writes, which the main thread must go on serving.
+ * So that has a thread of its own: in the common pool, it could take the last thread from the very read that it waits for.
+ */
+import { write } from "node:fs";
+import type { Kernel, NodeId } from "../types.ts";
+import { encodeInvalidation } from "./replies.ts";
+import { startThread } from "./threads.ts";
+
+export class Notices implements Kernel {
+  #device: number | undefined;
+  #thread: Worker | undefined;
+  /** In the order in which the thread answers. */
+  readonly #waiting: (() => void)[] = [];
+
+  /** Until this is called, the kernel has nothing that could be outdated. */
+  sendTo(device: number): void {
+    this.#device = device;
+  }
+
+  invalidate(node: NodeId, withPages: boolean): Promise<void> {
+    const device = this.#device;
+    return new Promise((resolve) => {
+      if (device === undefined) return resolve();
+      // It fails only if the kernel has forgotten the node, or the mount is gone.
+      if (!withPages) return write(device, encodeInvalidation(node, false), () => resolve());
+      this.#thread ??= this.#start();
+      this.#waiting.push(resolve);
+      this.#thread.postMessage({ device, node });
+    });
+  }
+
+  #start(): Worker {
+    const thread = startThread("notice-worker.ts");
+    thread.onmessage = () => this.#waiting.shift()?.();
+    return thread;
+  }
+}
