@@ -56,6 +56,23 @@ export function* chunksOf(version: Extended): Generator<NamedChunk, undefined> {
   }
 }
 
+/** The chunk that holds the byte at `offset`, and where it begins. Undefined beyond the end, and if the content is inline. */
+export function chunkAt(
+  version: Extended,
+  offset: number,
+): { readonly chunk: NamedChunk; readonly startByte: number } | undefined {
+  let startByte = 0;
+  for (const extent of sizedExtents(version)) {
+    if (offset < startByte + extent.sizeBytes) {
+      const at = Math.floor((offset - startByte) / extent.chunkSizeBytes);
+      const chunk = chunkIn(extent, extent.first + at);
+      return chunk && { chunk, startByte: startByte + at * extent.chunkSizeBytes };
+    }
+    startByte += extent.sizeBytes;
+  }
+  return undefined;
+}
+
 /**
  * The extents of a version with these chunks, in order. They may have any sizes. An extent of a single chunk says that its chunks
  * have at least `chunkSizeBytes`.

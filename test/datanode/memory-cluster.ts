@@ -35,7 +35,7 @@ export class MemoryCluster {
 
   constructor(
     quorum: Pick<ClusterShape, "n" | "w" | "r" | "quorumName" | "upgrades"> &
-      Partial<Pick<ClusterShape, "nodes" | "keepVersions">> = { n: 3, w: 2, r: 2 },
+      Partial<Pick<ClusterShape, "nodes" | "keepVersions" | "garbage">> = { n: 3, w: 2, r: 2 },
     seed = 1,
     repairedBy: ClusterShape["repairedBy"] = "both",
   ) {

@@ -14,7 +14,7 @@ import { chunkId, extentsOf, type NamedChunk } from "../../wire/extents.ts";
 import type { Version } from "../../wire/messages.ts";
 import { checkedOptions } from "../check-options.ts";
 import type { ChunkPut } from "../chunks/chunk-put.ts";
-import { type DownloadPorts, readChunk } from "../chunks/download.ts";
+import type { DownloadPorts } from "../chunks/download.ts";
 import { sendChunk } from "../chunks/upload.ts";
 import type { ObjectPutOptions } from "../objects.ts";
 import type { ChangeOptions } from "../types.ts";
@@ -56,7 +56,8 @@ export class ChunkUpload {
   }
 
   /**
-   * Stores one chunk, and resolves when it is durable at W. Any number of puts may wait at a time.
+   * Stores one chunk, and resolves when it is durable at W. `readChunk` can read it from then on. Any number of puts may wait at
+   * a time.
    * @param index its place in the file. It may be put again with other bytes.
    * @param fill is called once, when there is memory, and must write all of the buffer: it still holds earlier bytes
    * @param isEarly the commit may be hours away. An unfinished upload then owns the chunk, so that it is not taken for garbage.
@@ -84,13 +85,9 @@ export class ChunkUpload {
     }
   }
 
-  /** A chunk of this upload, or of the file. @throws QdfsError CORRUPT, QUORUM_UNAVAILABLE */
-  read(chunk: NamedChunk): Promise<Uint8Array> {
-    return readChunk(this.#ports, this.#path, chunk);
-  }
-
   /**
-   * Makes these chunks the file's new version: those of this upload, and those of the version in `ifVersion`.
+   * Makes these chunks the file's new version: those of this upload, and those of the version in `ifVersion`. It
+   * returns the version without what the coordinator adds (see Proposed).
    * @throws QdfsError as a put. After ALREADY_EXISTS or VERSION_DIFFERS it may be called again. BAD_USAGE with `details.extents`
    * or `details.chunks`: a version cannot have so many. CHUNKS_MISSING: a chunk was collected, or too few of its stores answer.
    */

@@ -58,7 +58,7 @@ async function readOnce(ports: GetPorts, path: Path, options: ReadOptions): Prom
 }
 
 /** The requested version, and the register that holds it. `bytes`: its inline bytes, or undefined if they are in chunks. */
-async function find(ports: GetPorts, path: Path, options: ReadOptions) {
+export async function find(ports: GetPorts, path: Path, options: ReadOptions) {
   const { version: number = 0 } = options;
   return await whereKept(path, number, async (register, version) => {
     const found = await findIn(ports, register, { ...options, version });
@@ -79,9 +79,11 @@ async function findIn(ports: GetPorts, path: Path, { version: number = 0, consis
       return { ...found, bytes: await inlineContent(ports, request, read, version) };
     } catch (error) {
       // If no replica holds the bytes, the version may have been superseded and dropped while we were reading it.
-      if (codeOf(error) !== "CORRUPT") throw error;
-      if (number !== 0) await checkStillKept(ports, path, version);
-      if (tries === OVERTAKEN_TRIES_MAX || (await isStillKept(ports, path, version))) throw error;
+      // If some do not answer, that may be so, too. Or they are back once the head could be read again.
+      const isLost = codeOf(error) === "CORRUPT";
+      if (!isLost && (eventual || codeOf(error) !== "QUORUM_UNAVAILABLE")) throw error;
+      if (isLost && number !== 0) await checkStillKept(ports, path, version);
+      if (tries === OVERTAKEN_TRIES_MAX || (isLost && (await isStillKept(ports, path, version)))) throw error;
       eventual = false; // the replica that answered is behind, and would answer the same again
     }
   }
@@ -118,7 +120,7 @@ async function checkStillKept(ports: GetPorts, path: Path, version: Version): Pr
   throw new QdfsError("NOT_FOUND", what, { path, archived });
 }
 
-async function isStillKept(ports: GetPorts, path: Path, version: Version): Promise<boolean> {
+export async function isStillKept(ports: GetPorts, path: Path, version: Version): Promise<boolean> {
   const { head } = await readStrong(ports, { path, version: 0, want: "head", budgetMs: OPERATION_BUDGET_MS });
   const kept = head === undefined ? [] : [head.current, ...head.history];
   return kept.some(({ operation }) => operation.random === version.operation.random);

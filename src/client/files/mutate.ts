@@ -135,7 +135,8 @@ class Mutating {
       if (leftMs <= 0) throw this.#ended("DEADLINE", `no result within ${formatDuration(this.#mutation.budgetMs)}`);
       const event = await this.#events.next(Math.min(waitMs, leftMs));
       if (event === undefined) {
-        if (this.#lacking && this.#elapsedMs() >= this.#giveUpMs()) throw this.#ended("NODE_SILENT", "too few replicas answer");
+        const isOver = this.#attempts.pending === 0 || this.#elapsedMs() >= this.#giveUpMs();
+        if (this.#outOfPatience() && isOver) throw this.#ended("NODE_SILENT", "too few replicas answer");
         if (this.#isBusy()) {
           waitMs = HEDGE_MS;
           continue;

@@ -70,7 +70,7 @@ interface Proposing {
 }
 
 export interface Proposed {
-  /** As it is stored, except for what the coordinator adds: its own time of writing, and a bucket's default lock. */
+  /** As stored, but for what the coordinator adds: its time of writing, a bucket's lock, and the token's name in `by`. */
   readonly version: Version;
   readonly result: PutResult;
 }

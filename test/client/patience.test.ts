@@ -1,0 +1,104 @@
+/** A client with `patienceMs` outlasts the loss of a quorum, in the cluster in memory. */
+import { expect, test } from "bun:test";
+import { warmUpChecksums } from "../../src/base/checksum.ts";
+import { RECONNECT_MAX_MS, RETRY_MAX_MS } from "../../src/limits.ts";
+import { chunksOf } from "../../src/wire/extents.ts";
+import { MemoryCluster } from "../datanode/memory-cluster.ts";
+import { LONG } from "../long.ts";
+import { codeFrom } from "../refusal.ts";
+import { someBytes } from "./fakes.ts";
+
+const PATIENCE_MS = 30_000;
+const AWAY_MS = 20_000;
+const LARGE = someBytes(3 * 4096);
+
+async function made(seed = 1, patienceMs = PATIENCE_MS) {
+  await warmUpChecksums(8);
+  const cluster = new MemoryCluster({ n: 3, w: 2, r: 2 }, seed);
+  return { cluster, client: await cluster.client("mount", patienceMs) };
+}
+
+/** Each takes the quorum away, and returns what brings it back. */
+const OUTAGES = {
+  "two DataNodes crash": (cluster) => crash(cluster, [1, 2]),
+  "all DataNodes crash": (cluster) => crash(cluster, [1, 2, 3]),
+  "two DataNodes freeze": ({ network }) => {
+    for (const host of ["dn-1", "dn-2"]) network.hold(host);
+    return () => {
+      for (const host of ["dn-1", "dn-2"]) network.release(host);
+    };
+  },
+};
+
+function crash(cluster, nodes) {
+  for (const node of nodes) cluster.crash(node);
+  return () => {
+    for (const node of nodes) cluster.restart(node);
+  };
+}
+
+const SEEDS = Array.from({ length: LONG ? 12 : 1 }, (_, index) => index + 1);
+
+test.each(Object.keys(OUTAGES).flatMap((outage) => SEEDS.map((seed) => [outage, seed])))(
+  "when %s for 20 s, reads and changes wait, and each change is applied once (seed %i)",
+  async (outage, seed) => {
+    const { cluster, client } = await made(seed);
+    const paths = Array.from({ length: 6 }, (_, index) => `/f${index}`);
+    await cluster.until(Promise.all([...paths, "/gone"].map((path) => client.put(path, someBytes(5)))));
+    // The outage begins while these are under way.
+    const puts = paths.map((path, index) => client.put(path, someBytes(9), index % 2 ? { ifVersion: { version: 1 } } : {}));
+    cluster.runtime.advance(seed / 4);
+    const end = OUTAGES[outage](cluster);
+    const upload = client.chunkUpload("/pieces", "");
+    const waiting = [
+      client.put("/large", LARGE),
+      client.put("/new", someBytes(3), { ifAbsent: true }),
+      client.remove("/gone"),
+      client.read("/f0").then(() => ({ version: 0 })),
+      upload.put(0, 5, (buffer) => buffer.fill(7), { isEarly: true }).then((chunk) => upload.commit([chunk], {})),
+    ];
+    let ended = 0;
+    for (const one of waiting) void codeFrom(one).then(() => ended++);
+    cluster.runtime.advance(AWAY_MS);
+    expect(ended).toBe(0);
+    end();
+    const backMs = cluster.runtime.clock.monotonicMs();
+    const results = await cluster.until(Promise.all([...puts, ...waiting]));
+    expect(cluster.runtime.clock.monotonicMs() - backMs).toBeLessThan(2 * (RECONNECT_MAX_MS + RETRY_MAX_MS));
+    expect(results.map(({ version }) => version)).toEqual([...paths.map(() => 2), 1, 1, 2, 0, 1]);
+    cluster.runtime.advance(2_000);
+    const counts = [...paths, "/large", "/new", "/gone", "/pieces"].map(async (path) => (await client.versions(path)).length);
+    expect(await cluster.until(Promise.all(counts))).toEqual([...paths.map(() => 2), 1, 1, 2, 1]);
+    expect(cluster.fatal).toEqual([]);
+  },
+);
+
+test("a chunk is read, and one is stored, as soon as their stores are back", async () => {
+  const { cluster, client } = await made();
+  await cluster.until(client.put("/a", LARGE));
+  const [chunk] = chunksOf((await cluster.until(client.stat("/a"))).version);
+  const end = crash(cluster, [1, 2, 3]);
+  const reading = client.readChunk("/a", chunk);
+  const storing = client.chunkUpload("/b", "").put(0, 5, (buffer) => buffer.fill(7), { isEarly: false });
+  cluster.runtime.advance(AWAY_MS);
+  end();
+  expect(await cluster.until(reading)).toEqual(LARGE.subarray(0, 4096));
+  expect((await cluster.until(storing)).sizeBytes).toBe(5);
+});
+
+test("patience has an end, and an operation's own time limit comes first", async () => {
+  const { cluster, client } = await made(1, 8_000);
+  crash(cluster, [1, 2, 3]);
+  cluster.runtime.advance(100);
+  const { clock } = cluster.runtime;
+  const startedMs = clock.monotonicMs();
+  const timed = async (work) => [await codeFrom(work), Math.floor((clock.monotonicMs() - startedMs) / 1_000)];
+  const all = [
+    client.read("/a"),
+    client.put("/a", someBytes(1)),
+    client.chunkUpload("/a", "").put(0, 1, () => {}, { isEarly: false }),
+    client.read("/a", { timeoutMs: 5_000 }),
+    client.put("/a", someBytes(1), { timeoutMs: 5_000 }),
+  ];
+  expect(await cluster.until(Promise.all(all.map(timed)))).toEqual([8, 8, 8, 5, 5].map((sec) => ["QUORUM_UNAVAILABLE", sec]));
+});
