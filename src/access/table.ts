@@ -9,7 +9,7 @@ import type { AccessRole, Path } from "../base/ids.ts";
 import { ACCESS_KEYS, fileOf, isAtOrBelow, isPolicy, isWebhook } from "../base/register-name.ts";
 import { shellCommand } from "../base/shell.ts";
 import type { Caller, Clock, Grant } from "../ports.ts";
-import type { Mutate, RequestBody } from "../wire/messages.ts";
+import type { Claim, Mutate, RequestBody } from "../wire/messages.ts";
 
 export const READERS = ["reader", "writer", "admin", "gateway", "datanode", "supernode"] as const;
 export const WRITERS = ["writer", "admin"] as const;
@@ -64,12 +64,26 @@ const SHARDS = { store: DATANODES, read: READERS } as const;
 
 const FIELDS = Object.keys(REQUESTS).filter((kind): kind is RequestField => !kind.includes(" "));
 
-const CHANGES = ["put", "remove", "restore", "copy", "amend", "discard"] as const satisfies readonly (keyof Mutate)[];
+const CHANGES = [
+  "put",
+  "remove",
+  "restore",
+  "copy",
+  "amend",
+  "discard",
+  "attributes",
+  "claim",
+] as const satisfies readonly (keyof Mutate)[];
 export type ChangeKind = (typeof CHANGES)[number] | "unknown";
 
 export function changeIn(mutate: Mutate): ChangeKind {
   for (const kind of CHANGES) if (mutate[kind]) return kind;
   return "unknown"; // a change from a newer version
+}
+
+/** The claim that a change writes (P47). */
+export function claimIn({ put, copy, claim }: Mutate): Claim | undefined {
+  return put?.version.claim ?? copy?.move?.arriving ?? claim?.claim ?? undefined;
 }
 
 /** The field that holds what is asked for. Undefined: this version does not know it. */
@@ -156,7 +170,11 @@ function validateRole(what: string, allowed: readonly AccessRole[], grant: Grant
 function outside({ mutate, read, fetch, settle, confirm, suspect }: RequestBody, grant: Grant): string | undefined {
   const about = mutate ?? read ?? fetch ?? settle ?? confirm ?? suspect;
   const problem = about ? validatePathAccess(grant, about.path) : undefined;
-  return problem ?? (mutate?.copy ? validatePathAccess(grant, mutate.copy.from) : undefined);
+  if (problem !== undefined || !mutate) return problem;
+  // Others finish the move that a claim names, with their own rights.
+  const claim = claimIn(mutate);
+  const others = [mutate.copy?.from, claim?.to, claim?.from];
+  return others.map((other) => (other ? validatePathAccess(grant, other) : undefined)).find((one) => one !== undefined);
 }
 
 /**

@@ -43,30 +43,37 @@ import type { SuperNodeRemoval } from "./admin-types.ts";
 import { checkedOptions } from "./check-options.ts";
 import { readChunk } from "./chunks/download.ts";
 import type { SuperNodes } from "./cluster/super-node.ts";
-import { amend } from "./files/amend.ts";
-import { change } from "./files/change.ts";
+import { amend, setAttributes } from "./files/amend.ts";
+import { remove } from "./files/change.ts";
+import { copy } from "./files/copy.ts";
 import { ChunkUpload } from "./files/chunk-upload.ts";
-import { copy, move } from "./files/copy.ts";
 import { requireEncryption, requireLevel, requireStoreLevel } from "./files/format.ts";
 import { type FoundFile, get, readWhole } from "./files/get.ts";
 import { isIncomplete, Listing } from "./files/listing.ts";
+import { move } from "./files/move.ts";
+import { finishMove, moveDirectory } from "./files/move-directory.ts";
 import { MultipartUploads } from "./files/multipart.ts";
 import { type PastFile, pastFiles, versionAt } from "./files/past.ts";
 import { type PutPorts, put } from "./files/put.ts";
 import { restore } from "./files/restore.ts";
 import { type Stat, stat } from "./files/stat.ts";
-import { removeVersion, versionsOf } from "./files/versions.ts";
+import { findVersion, removeVersion, versionsOf } from "./files/versions.ts";
 import { watch } from "./files/watch.ts";
-import type { LockOptions, NamesOptions, ObjectCopyOptions, ObjectPutOptions, VersionId } from "./objects.ts";
+import type { LockOptions, NamesOptions, ObjectCopyOptions, ObjectMoveOptions, ObjectPutOptions, VersionId } from "./objects.ts";
 import { callersContext, traced, within } from "./traced.ts";
 import type {
+  AttributeChanges,
   ChangeOptions,
   ChangeResult,
   Content,
   DirectoryOptions,
+  ExpectedVersion,
   FileClient,
+  FinishMoveOptions,
   GetOptions,
+  HeadOptions,
   ListOptions,
+  MoveDirectoryOptions,
   OperationOptions,
   PutResult,
   ReadOptions,
@@ -155,7 +162,7 @@ export class Client implements FileClient {
     return new ChunkUpload(this.#ports, checkedName(path), this.#with<ChangeOptions>({ by }));
   }
 
-  async makeDirectory(path: string, options: DirectoryOptions = {}): Promise<PutResult> {
+  async makeDirectory(path: string, options: DirectoryOptions & Pick<ObjectPutOptions, "fileId"> = {}): Promise<PutResult> {
     const directory = checkedDirectory(path);
     if (directory === ROOT) throw new QdfsError("ALREADY_EXISTS", "/ exists");
     return await traced(this.#ports, "make directory", path, (ports) =>
@@ -189,6 +196,21 @@ export class Client implements FileClient {
     return await chunkHealth(this.#ports, checkedName(path), version);
   }
 
+  async head(path: string, options: HeadOptions = {}): Promise<Version | undefined> {
+    return await traced(this.#ports, "head", path, (ports) => findVersion(ports, checkedName(path), this.#with(options)));
+  }
+
+  async setAttributes(
+    path: string,
+    version: ExpectedVersion,
+    changes: AttributeChanges,
+    options: ChangeOptions = {},
+  ): Promise<void> {
+    await traced(this.#ports, "set attributes", path, (ports) =>
+      setAttributes(ports, checkedName(path), version, changes, this.#with(options)),
+    );
+  }
+
   async versions(path: string, options: VersionsOptions = {}): Promise<readonly Version[]> {
     return await traced(this.#ports, "versions", path, (ports) => versionsOf(ports, checkedName(path), this.#with(options)));
   }
@@ -209,7 +231,7 @@ export class Client implements FileClient {
   }
 
   async remove(path: string, options: RemoveOptions = {}): Promise<ChangeResult> {
-    return await traced(this.#ports, "remove", path, (ports) => change(ports, checkedName(path), "remove", this.#with(options)));
+    return await traced(this.#ports, "remove", path, (ports) => remove(ports, checkedName(path), this.#with(options)));
   }
 
   async copy(from: string, to: string, options: ObjectCopyOptions = {}): Promise<PutResult> {
@@ -233,8 +255,20 @@ export class Client implements FileClient {
     );
   }
 
-  async move(from: string, to: string, options: ChangeOptions = {}): Promise<ChangeResult> {
+  async move(from: string, to: string, options: ObjectMoveOptions = {}): Promise<ChangeResult> {
     return await traced(this.#ports, "move", to, (ports) => move(ports, checkedName(from), checkedName(to), this.#with(options)));
+  }
+
+  async moveDirectory(from: string, to: string, options: MoveDirectoryOptions = {}): Promise<void> {
+    await traced(this.#ports, "move directory", to, (ports) =>
+      moveDirectory(ports, checkedDirectory(from), checkedDirectory(to), this.#with(options)),
+    );
+  }
+
+  async finishMove(directory: string, options: FinishMoveOptions = {}): Promise<void> {
+    await traced(this.#ports, "finish move", directory, (ports) =>
+      finishMove(ports, checkedDirectory(directory), this.#with(options)),
+    );
   }
 
   list(prefix: string, options: ListOptions = {}): Listing {

@@ -39,6 +39,19 @@ export class Client implements Files.FileClient {
     return this.#client.stat(absolute(path), options);
   }
 
+  head(path: string, options?: Files.HeadOptions): Promise<Files.FileVersion | undefined> {
+    return this.#client.head(absolute(path), options);
+  }
+
+  setAttributes(
+    path: string,
+    version: Files.ExpectedVersion,
+    changes: Files.AttributeChanges,
+    options?: Files.OperationOptions,
+  ): Promise<void> {
+    return this.#client.setAttributes(absolute(path), version, changes, options);
+  }
+
   versions(path: string, options?: Files.VersionsOptions): Promise<readonly Files.FileVersion[]> {
     return this.#client.versions(absolute(path), options);
   }
@@ -55,8 +68,16 @@ export class Client implements Files.FileClient {
     return this.#client.copy(absolute(from), absolute(to), options);
   }
 
-  move(from: string, to: string, options?: Files.ChangeOptions): Promise<Files.ChangeResult> {
+  move(from: string, to: string, options?: Files.MoveOptions): Promise<Files.ChangeResult> {
     return this.#client.move(absolute(from), absolute(to), options);
+  }
+
+  moveDirectory(from: string, to: string, options?: Files.MoveDirectoryOptions): Promise<void> {
+    return this.#client.moveDirectory(absolute(from), absolute(to), options);
+  }
+
+  finishMove(directory: string, options?: Files.FinishMoveOptions): Promise<void> {
+    return this.#client.finishMove(absolute(directory), options);
   }
 
   list(prefix: string, options?: Files.ListOptions): Files.FileList {

@@ -1,5 +1,6 @@
 /** What the S3 gateway needs of a client besides types.ts. These types are not part of the npm package. */
-import type { ChangeOptions, CopyOptions, PutOptions } from "./types.ts";
+import type { Version } from "../wire/messages.ts";
+import type { ChangeOptions, CopyOptions, MoveOptions, PutOptions } from "./types.ts";
 
 /** Everything that a caller may say about a version besides its content. */
 export interface ObjectAttributes {
@@ -14,11 +15,18 @@ export interface ObjectAttributes {
 export interface ObjectPutOptions extends PutOptions {
   /** Called after the last byte of the content, before the change is proposed. If it throws, nothing is changed. */
   readonly headers?: () => Readonly<Record<string, string>>;
+  /** The id of the file that this version continues (`fileIdOf`). Default: it is a new file. */
+  readonly fileId?: string;
 }
 
 export interface ObjectCopyOptions extends CopyOptions, Pick<PutOptions, "ifAbsent" | "ifVersion"> {
   /** Replace all attributes of the source. With them, a file can also be copied to itself. */
   readonly attributes?: ObjectAttributes;
+}
+
+export interface ObjectMoveOptions extends MoveOptions {
+  /** The version to move, which spares a read. If it is not current, nothing is changed: VERSION_DIFFERS or NOT_FOUND. */
+  readonly source?: Version;
 }
 
 export interface NamesOptions {

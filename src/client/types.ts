@@ -45,6 +45,17 @@ export interface FileClient {
   read(path: string, options?: ReadOptions): Promise<ReadResult>;
   /** A version's metadata. @throws QdfsError NOT_FOUND, QUORUM_UNAVAILABLE */
   stat(path: string, options?: ReadOptions): Promise<ReadFacts>;
+  /**
+   * A version's metadata, with one strong read. Undefined if the file is missing or deleted, or the version is not kept.
+   * @throws QdfsError QUORUM_UNAVAILABLE
+   */
+  head(path: string, options?: HeadOptions): Promise<FileVersion | undefined>;
+  /**
+   * Changes what is given of the current version, in place. Changes of different attributes never undo each other.
+   * @throws QdfsError VERSION_DIFFERS: `version` is not current; BAD_USAGE: too much metadata; NOT_ALLOWED: the metadata of a
+   * locked version; WRONG_STATE: a server must be upgraded first; and as `put`
+   */
+  setAttributes(path: string, version: ExpectedVersion, changes: AttributeChanges, options?: OperationOptions): Promise<void>;
   /** The versions that are kept, newest first, including tombstones. @throws QdfsError NOT_FOUND, QUORUM_UNAVAILABLE */
   versions(path: string, options?: VersionsOptions): Promise<readonly FileVersion[]>;
   /**
@@ -56,8 +67,24 @@ export interface FileClient {
   remove(path: string, options?: RemoveOptions): Promise<ChangeResult>;
   /** Writes a version of `from` to `to`. However large it is, its chunks stay where they are, and both files own them. */
   copy(from: string, to: string, options?: CopyOptions): Promise<PutResult>;
-  /** Copies, then removes the source. If the source changed meanwhile, it stays: VERSION_DIFFERS. */
-  move(from: string, to: string, options?: ChangeOptions): Promise<ChangeResult>;
+  /**
+   * Copies, then removes the source. Of several moves of one file, one wins, and the others change nothing: NOT_FOUND.
+   * @throws QdfsError VERSION_DIFFERS with `details.from`: the source changed after it was copied, so it stays; and as `put`
+   */
+  move(from: string, to: string, options?: MoveOptions): Promise<ChangeResult>;
+  /**
+   * Moves a directory with all that is below it: copies everything, then removes everything. Of several moves of one directory,
+   * one wins. `timeoutMs` is the limit of each step. Needs the SuperNode.
+   * @throws QdfsError NOT_FOUND, ALREADY_EXISTS (`to` is not empty), BAD_PATH (a name would get too long), BAD_USAGE (with
+   * `details.entries`: too many): nothing was moved. VERSION_DIFFERS: others have written files meanwhile, so some stay at
+   * `from`. OUTCOME_UNKNOWN: the move has stopped halfway, and `finishMove` goes on with it
+   */
+  moveDirectory(from: string, to: string, options?: MoveDirectoryOptions): Promise<void>;
+  /**
+   * If a directory is being moved, from or to this name, waits until that has ended. If its mover has stopped, finishes the move.
+   * @throws QdfsError CONFLICT: the move goes on for longer than `timeoutMs`; OUTCOME_UNKNOWN as `moveDirectory`
+   */
+  finishMove(directory: string, options?: FinishMoveOptions): Promise<void>;
   /** The files and directories under a prefix, or the file with exactly this name. Iterating rejects with CLUSTER_UNREACHABLE. */
   list(prefix: string, options?: ListOptions): FileList;
   /** Deleted files whose versions are still kept. `version` is the last one before the deletion. */
@@ -120,6 +147,7 @@ export interface PutOptions extends OperationOptions {
   readonly kind?: "file" | "link";
   /** Permission bits. 0, the default, means unknown, and 0o100000 none. */
   readonly mode?: number;
+  readonly owner?: FileOwner;
   /** Who makes the change. Any text; it is kept with the version. */
   readonly by?: string;
   /** The expected size of a stream. A very large file needs larger chunks. */
@@ -135,8 +163,25 @@ export interface PutOptions extends OperationOptions {
   readonly signal?: AbortSignal;
 }
 
-/** Mode and times of a directory. `ifAbsent: false` replaces those of an existing one. */
-export type DirectoryOptions = OperationOptions & Pick<PutOptions, "ifAbsent" | "modifiedAtMs" | "modifiedNs" | "mode" | "by">;
+/** The user and the group that a mounted file system shows. They give no rights in the cluster. */
+export interface FileOwner {
+  readonly uid: number;
+  readonly gid: number;
+}
+
+export interface AttributeChanges {
+  /** As in PutOptions. */
+  readonly mode?: number;
+  /** `ns` is added to `ms`, and is below 1,000,000. */
+  readonly modified?: { readonly ms: number; readonly ns?: number };
+  readonly owner?: FileOwner;
+  /** Null removes a key. Keys that are not named stay. */
+  readonly metadata?: Readonly<Record<string, string | null>>;
+}
+
+/** The attributes of a directory. `ifAbsent: false` replaces those of an existing one. */
+export type DirectoryOptions = OperationOptions &
+  Pick<PutOptions, "ifAbsent" | "modifiedAtMs" | "modifiedNs" | "mode" | "owner" | "metadata" | "by">;
 
 /** The facts about one version of a file. */
 export interface FileVersion {
@@ -156,6 +201,7 @@ export interface FileVersion {
   readonly writtenAtMs: number;
   /** Permission bits. 0 means unknown, and 0o100000 none. */
   readonly mode: number;
+  readonly owner?: FileOwner | null;
   readonly by: string;
   /** HTTP headers that S3 clients get with this version, with names in lower case. */
   readonly headers: Readonly<Record<string, string>>;
@@ -174,6 +220,11 @@ export interface PutResult {
   readonly elapsedMs: number;
   /** The coordinator. */
   readonly node: string;
+}
+
+export interface HeadOptions extends OperationOptions {
+  /** 0, the default, means the current version. */
+  readonly version?: number;
 }
 
 export interface ReadOptions extends OperationOptions {
@@ -221,6 +272,22 @@ export interface RemoveOptions extends ChangeOptions {
   /** Write a tombstone even if there is no file, as S3 does in a bucket with versioning. */
   readonly always?: boolean;
   readonly ifVersion?: ExpectedVersion;
+  /** False: the file does not go to the trash, unless versioning or a lock keeps it. Earlier files of this name stay there. */
+  readonly trash?: boolean;
+}
+
+export interface MoveOptions extends ChangeOptions {
+  /** Fail with ALREADY_EXISTS if the target exists. */
+  readonly ifAbsent?: boolean;
+  /** False: the old name does not go to the trash. See RemoveOptions. */
+  readonly trash?: boolean;
+}
+
+export type FinishMoveOptions = Omit<MoveOptions, "ifAbsent">;
+
+export interface MoveDirectoryOptions extends FinishMoveOptions {
+  /** The most files and directories that may be below it. The default and the maximum is 100,000. */
+  readonly entriesMax?: number;
 }
 
 export interface ListOptions {

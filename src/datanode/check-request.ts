@@ -1,13 +1,14 @@
 /** Checks the requests of clients. Invalid ones are refused before anything is done. */
 
+import { claimIn } from "../access/table.ts";
 import { textBytes } from "../base/bytes.ts";
 import { checksumOf } from "../base/checksum.ts";
 import { QdfsError } from "../base/errors.ts";
 import { nodeName, type Path } from "../base/ids.ts";
-import { checkedName, fileOf, isArchivedName, isUpload } from "../base/register-name.ts";
+import { checkedName, fileOf, isArchivedName, isMarker, isOwn, isUpload } from "../base/register-name.ts";
 import { GENERATION_MAX } from "../cluster/generation.ts";
 import { isReplica, partitionOf } from "../cluster/map.ts";
-import { olderServerError } from "../cluster/store-level.ts";
+import { FILE_SYSTEM_LEVEL, olderServerError, storeLevelOf } from "../cluster/store-level.ts";
 import {
   CHUNKS_MAX,
   DATE_MS_MAX,
@@ -18,10 +19,12 @@ import {
   TAKE_CHUNKS_MAX,
 } from "../limits.ts";
 import type { Caller } from "../ports.ts";
+import { metadataBytesOf, NS_PER_MS } from "../register/attributes.ts";
 import { validateExtents } from "../wire/extents.ts";
 import { operationsNamed } from "../wire/head-summary.ts";
 import type {
   Accept,
+  Claim,
   ClusterMap,
   Confirm,
   FollowRequest,
@@ -31,12 +34,14 @@ import type {
   Recheck,
   Release,
   Request,
+  SetAttributes,
   Take,
   Version,
 } from "../wire/messages.ts";
 import { isShardName } from "../wire/stripe.ts";
 
 const CHUNK_ID = /^[0-9a-f]{16}-(0|[1-9]\d{0,8})$/;
+const ID = /^[0-9a-f]{16}$/;
 const CHECKSUM = /^xxh3:[0-9a-f]{16}$/;
 
 function bad(message: string): QdfsError {
@@ -119,7 +124,7 @@ export function checkRecheck({ chunks, shards }: Recheck): void {
 export function checkRelease({ path, uploads }: Release): void {
   checkedName(path);
   if (uploads.length > CHUNKS_MAX) throw bad(`${uploads.length} uploads to release, but at most ${CHUNKS_MAX} are allowed`);
-  if (!uploads.every((upload) => /^[0-9a-f]{16}$/.test(upload))) throw bad("the id of an upload must have 16 hex digits");
+  if (!uploads.every((upload) => ID.test(upload))) throw bad("the id of an upload must have 16 hex digits");
 }
 
 /** One word of limited length. */
@@ -150,15 +155,21 @@ export function authored(mutate: Mutate, { grant }: Caller): Mutate {
   return copy ? { ...mutate, copy: { ...copy, by } } : mutate;
 }
 
-/** How high the stamp may be depends on time (dispatcher.ts). @throws QdfsError BAD_PATH, BAD_REQUEST */
-export function checkMutate(mutate: Mutate, policy: Policy): void {
+/** How high the stamp may be depends on time (dispatcher.ts). @throws QdfsError BAD_PATH, BAD_REQUEST, WRONG_STATE */
+export function checkMutate(mutate: Mutate, map: ClusterMap): void {
   checkedName(mutate.path);
   // Only the coordinator of the file moves versions into the archive, and discards them there. It checks locks (P37).
   if (isArchivedName(mutate.path) && !mutate.amend) throw bad("an archived version changes only with its file");
-  if (!/^[0-9a-f]{16}$/.test(mutate.operation.random)) throw bad("an operation id must have 16 hex digits");
+  if (!ID.test(mutate.operation.random)) throw bad("an operation id must have 16 hex digits");
   if (mutate.operation.stamp < 1) throw bad("the stamp of an operation must be at least 1");
   if (mutate.attempt < 1) throw bad("the number of an attempt must be at least 1");
-  if (mutate.put) checkPut(mutate.put, mutate.path, policy);
+  if (usesFileSystemLevel(mutate)) {
+    if (isOwn(mutate.path)) throw bad("only files and directories have ids, owners and claims");
+    if (storeLevelOf(map) < FILE_SYSTEM_LEVEL)
+      throw new QdfsError("WRONG_STATE", `this change needs store level ${FILE_SYSTEM_LEVEL}: call RaiseStoreLevel first`);
+    checkClaim(claimIn(mutate), mutate.path);
+  }
+  if (mutate.put) checkPut(mutate.put, mutate.path, map.policy);
   else if (mutate.copy) {
     checkedName(mutate.copy.from);
     if (mutate.copy.facts) checkAttributes(mutate.copy.facts);
@@ -167,12 +178,42 @@ export function checkMutate(mutate: Mutate, policy: Policy): void {
     if (mutate.amend.attributes) checkTime(mutate.amend.attributes.modifiedAtMs);
   } else if (mutate.discard) {
     if (mutate.discard.version < 1) throw bad("versions begin at 1");
-  } else if (!mutate.remove && !mutate.restore) throw bad("a mutation must put, remove, restore, copy, amend or discard");
+  } else if (mutate.attributes) checkSetAttributes(mutate.attributes);
+  else if (!mutate.remove && !mutate.restore && !mutate.claim)
+    throw bad("a mutation must put, remove, restore, copy, amend or discard, or set attributes or a claim");
+}
+
+function usesFileSystemLevel({ put, remove, copy, attributes, claim }: Mutate): boolean {
+  const isInPut = put && (put.version.fileId || put.version.owner || put.version.claim);
+  return Boolean(isInPut || remove?.noTrash || remove?.moved || copy?.move || attributes || claim);
+}
+
+function checkClaim(claim: Claim | undefined, path: Path): void {
+  if (claim === undefined) return;
+  if (!ID.test(claim.id)) throw bad("the id of a claim must have 16 hex digits");
+  if (claim.to && claim.from) throw bad("a claim cannot name both a source and a target");
+  const other = claim.to || claim.from;
+  if (!other) return;
+  if (!isMarker(path) || !isMarker(checkedName(other)) || isOwn(other))
+    throw bad("only a directory can name a directory in a claim");
+  if (other.startsWith(path) || path.startsWith(other))
+    throw bad("a directory cannot be moved into itself, or onto one above it");
+}
+
+function checkSetAttributes({ modified, metadata, removed }: SetAttributes): void {
+  if (modified) checkTime(modified.ms);
+  if (modified && modified.ns >= NS_PER_MS) throw bad(`the nanoseconds of a time must be below ${NS_PER_MS}`);
+  if (
+    Math.max(textBytes(metadata), Buffer.byteLength(removed.join(""))) > METADATA_BYTES_MAX ||
+    removed.length > METADATA_BYTES_MAX
+  )
+    throw bad(`at most ${METADATA_BYTES_MAX} bytes of user metadata are allowed`);
 }
 
 function checkPut({ version, content, upload }: Put, path: Path, policy: Policy): void {
   if (upload && (!isUpload(upload) || fileOf(upload) !== path)) throw bad("the upload of a put must belong to its file");
   checkAttributes(version);
+  if (version.fileId && !ID.test(version.fileId)) throw bad("a file id must have 16 hex digits");
   if (version.extents.length > 0) {
     const problem = validateExtents(version);
     if (problem !== undefined) throw bad(problem);
@@ -191,8 +232,9 @@ function checkPut({ version, content, upload }: Put, path: Path, policy: Policy)
 }
 
 /** What a client says about a version besides its content. */
-function checkAttributes({ contentType, by, metadata, headers, modifiedAtMs }: Version): void {
-  const metadataBytes = contentType.length + by.length + textBytes(metadata);
+function checkAttributes(version: Version): void {
+  const { headers, modifiedAtMs } = version;
+  const metadataBytes = metadataBytesOf(version);
   if (metadataBytes > METADATA_BYTES_MAX)
     throw bad(`user metadata has ${metadataBytes} bytes, at most ${METADATA_BYTES_MAX} are allowed`);
   checkHeaders(headers);

@@ -190,7 +190,7 @@ export class Dispatcher {
         run: (mutate, reply, body) => {
           beginOperation(mutate, body);
           this.writes += 1;
-          checkMutate(mutate, maps.map.policy);
+          checkMutate(mutate, maps.map);
           this.#leaps.allow(mutate.operation.stamp, counter.current());
           counter.observe(mutate.operation.stamp); // otherwise new operations could have lower stamps than old ones (P12)
           this.#answerLater(coordinator.mutate(mutate, body.trace), (mutated) => reply({ mutated }), reply);

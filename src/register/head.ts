@@ -7,9 +7,9 @@ import { assert, type ErrorCode } from "../base/errors.ts";
 import { isArchivedName } from "../base/register-name.ts";
 import { isLocked, mayRelock, unlocked } from "../cluster/locks.ts";
 import { isKept, type Periods } from "../cluster/versioning.ts";
-import { HEADERS_BYTES_MAX, KIB } from "../limits.ts";
+import { HEADERS_BYTES_MAX, KIB, METADATA_BYTES_MAX } from "../limits.ts";
 import { extentsBytes, plainExtents } from "../wire/extents.ts";
-import type { Mutate, Precondition } from "../wire/messages.ts";
+import type { Mutate, Precondition, SetAttributes } from "../wire/messages.ts";
 import { type Head, Kind, type OperationId, type Outcome, type Version } from "../wire/messages.ts";
 import {
   ARCHIVED_RANGES_MAX,
@@ -20,6 +20,8 @@ import {
   withArchived,
   withoutArchived,
 } from "./archived.ts";
+import { metadataBytesOf, sameAttributes, sameTexts, withAttributes } from "./attributes.ts";
+import { asNewFile, claimIdOf, fileIdOf, unclaimed } from "./file-id.ts";
 
 /** Size of the history in a head, bytes. The oldest versions are dropped first. */
 export const HISTORY_BYTES_MAX = 512 * KIB;
@@ -50,7 +52,7 @@ export type Decision =
   | { readonly kind: "stale" }
   /** A precondition does not hold. On a later attempt, `head` is proposed to record the refusal (P13). */
   | { readonly kind: "refused"; readonly outcome: Outcome; readonly head: Head; readonly content: ContentOrigin }
-  /** The head changes without a new version: headers of a kept version change, or one is discarded. */
+  /** The head changes without a new version: attributes or the claim of a version change, or one is discarded. */
   | { readonly kind: "revised"; readonly outcome: Outcome; readonly head: Head; readonly content: ContentOrigin }
   | {
       readonly kind: "changed";
@@ -158,6 +160,12 @@ export function decide(base: Head, mutate: Mutate, { keepVersions, keepSinceMs, 
     const head = { ...base, current: amended(base.current), history: base.history.map(amended), ...remember(base, outcome) };
     return { kind: "revised", outcome, head, content: storedContent(base.current) };
   }
+  if (mutate.attributes || mutate.claim) {
+    const { attributes, claim } = mutate;
+    const current = attributes ? withAttributes(base.current, attributes) : { ...base.current, claim: claim?.claim };
+    const outcome: Outcome = { operation: mutate.operation, refusal: "", version: current.version };
+    return { kind: "revised", outcome, head: { ...base, current, ...remember(base, outcome) }, content: storedContent(current) };
+  }
   if (mutate.discard) {
     const { version } = mutate.discard;
     const outcome: Outcome = { operation: mutate.operation, refusal: "", version };
@@ -170,9 +178,10 @@ export function decide(base: Head, mutate: Mutate, { keepVersions, keepSinceMs, 
 
   const { version, content } = nextVersion(base, mutate, Math.max(nowMs, base.current.writtenAtMs));
   const outcome: Outcome = { operation: version.operation, refusal: "", version: version.version };
+  const droppedId = mutate.remove?.noTrash && isLive(base) ? fileIdOf(base.current) : undefined;
   const head: Head = {
     current: version,
-    history: historyAfter(base, keepVersions, keepSinceMs, besides.periods ?? [], version.writtenAtMs),
+    history: historyAfter(base, { keepVersions, keepSinceMs, nowMs: version.writtenAtMs }, besides.periods ?? [], droppedId),
     ...remember(base, outcome),
     older: olderWith(version.version, version.version, base.older?.archived ?? [], base.older?.storedBytes ?? 0),
   };
@@ -244,11 +253,16 @@ function refusalOf(base: Head, mutate: Mutate, nowMs: number, { archived }: Besi
   const live = isLive(base);
   // P37: of two coordinators, the one that has read the newer head decides what is in the archive.
   if (isArchivedName(mutate.path) && !mutate.amend && mutate.operation.stamp <= newestStamp(base)) return "VERSION_DIFFERS";
+  if (mutate.claim && !live) return "NOT_FOUND";
   if (mutate.precondition) {
     const refusal = preconditionRefusal(base, mutate.precondition);
     if (refusal !== undefined) return refusal;
   }
   if (mutate.remove && !live && mutate.remove.always !== true) return "NOT_FOUND";
+  const moved = mutate.remove?.moved;
+  if (moved && (claimIdOf(base.current) !== moved.claim || !sameAttributes(base.current, moved.copy))) return "VERSION_DIFFERS";
+  if (mutate.claim && claimIdOf(base.current) !== mutate.claim.expected) return "CONFLICT";
+  if (mutate.attributes) return live ? attributesRefusal(base.current, mutate.attributes, nowMs) : "VERSION_DIFFERS";
   if (mutate.restore) {
     const version = keptVersion(base, mutate.restore.version);
     if (version === undefined || version.tombstone) return "NOT_FOUND";
@@ -272,6 +286,13 @@ function refusalOf(base: Head, mutate: Mutate, nowMs: number, { archived }: Besi
     if (leavesGap && ranges.length >= 2 * ARCHIVED_RANGES_MAX) return "BAD_USAGE";
   }
   return undefined;
+}
+
+/** To S3 clients, the metadata is a part of the object, so a lock protects it. */
+function attributesRefusal(current: Version, attributes: SetAttributes, nowMs: number): ErrorCode | undefined {
+  const changed = withAttributes(current, attributes);
+  if (metadataBytesOf(changed) > Math.max(METADATA_BYTES_MAX, metadataBytesOf(current))) return "BAD_USAGE";
+  return isLocked(current.headers, nowMs, false) && !sameTexts(current.metadata, changed.metadata) ? "NOT_ALLOWED" : undefined;
 }
 
 function preconditionRefusal(base: Head, precondition: Precondition): ErrorCode | undefined {
@@ -304,21 +325,21 @@ function nextVersion(base: Head, mutate: Mutate, writtenAtMs: number): { version
   assert(source !== undefined && !source.tombstone, "refusalOf has looked the restored version up");
   const { by } = mutate.restore;
   return {
-    version: { ...source, version, operation, writtenAtMs, by, headers: unlocked(source.headers) },
+    version: { ...asNewFile(source), version, operation, writtenAtMs, by, headers: unlocked(source.headers) },
     content: storedContent(source),
   };
 }
 
 /**
  * The history, newest first, limited by number, by age and by the bytes of the chunk lists. The version that is superseded now
- * has age 0. Versions that the bucket keeps stay in any case. `nowMs`: the time of the new version.
+ * has age 0. Versions that the bucket keeps stay in any case. `nowMs`: the time of the new version. `droppedId`: the id of a
+ * file whose versions are not wanted.
  */
 function historyAfter(
   base: Head,
-  keepVersions: number,
-  keepSinceMs: number,
+  { keepVersions, keepSinceMs, nowMs }: Terms,
   periods: Periods,
-  nowMs: number,
+  droppedId: string | undefined,
 ): readonly Version[] {
   if (base.current.version === 0) return base.history;
   const history: Version[] = [];
@@ -329,7 +350,8 @@ function historyAfter(
     sizeBytes += historyBytes(version);
     hasRoom &&= version === base.current || replacedAtMs >= keepSinceMs;
     hasRoom &&= history.length < keepVersions && sizeBytes <= HISTORY_BYTES_MAX;
-    if (hasRoom || mustStay(periods, version, replacedAtMs)) history.push(version);
+    const isWanted = hasRoom && fileIdOf(version) !== droppedId;
+    if (isWanted || mustStay(periods, version, replacedAtMs)) history.push(unclaimed(version));
     replacedAtMs = version.writtenAtMs;
   }
   return history;

@@ -72,6 +72,35 @@ export interface Version {
   readonly modifiedNs: number;
   /** HTTP headers that S3 clients get with this version, in lower case (format level 3) */
   readonly headers: Readonly<Record<string, string>>;
+  /**
+   * 16 hex digits that stay the same while a file is changed in part or moved (store level 1). Empty: the id is the `random` of
+   * the operation.
+   */
+  readonly fileId?: string;
+  /** (store level 1) */
+  readonly owner?: Owner | null;
+  /** somebody is moving the file. Only a current version has this (store level 1) */
+  readonly claim?: Claim | null;
+}
+
+/** The user and the group of a file, as a mounted file system shows them. They give no rights in the cluster. */
+export interface Owner {
+  readonly uid: number;
+  readonly gid: number;
+}
+
+/**
+ * The mark of a move in progress (P47). With `to` or `from`, it is on the marker of a directory, and is about all that is below.
+ */
+export interface Claim {
+  /** 16 hex digits. A mover shows that it is alive by replacing its claim */
+  readonly id: string;
+  /** the marker of the directory to which this one is being moved */
+  readonly to?: Path;
+  /** the marker of the directory that is being moved here */
+  readonly from?: Path;
+  /** the mover's wall clock, Unix epoch */
+  readonly atMs: number;
 }
 
 /** The recorded outcome of an operation. Later attempts get it as their answer. */
@@ -276,6 +305,8 @@ export interface Mutate {
   readonly copy?: Copy | null;
   readonly amend?: Amend | null;
   readonly discard?: Discard | null;
+  readonly attributes?: SetAttributes | null;
+  readonly claim?: SetClaim | null;
 }
 
 export interface Put {
@@ -291,6 +322,18 @@ export interface Remove {
   readonly by: string;
   /** write a tombstone even if there is no file (format level 4) */
   readonly always?: boolean;
+  /** Also drop the versions that have the file's id, unless the bucket or a lock keeps them (store level 1). */
+  readonly noTrash?: boolean;
+  /** the removal ends a move (store level 1) */
+  readonly moved?: Moved | null;
+}
+
+/** The removal is refused with VERSION_DIFFERS unless the file has this claim, and still the attributes of its copy (P47). */
+export interface Moved {
+  /** its time, mode, owner, metadata and headers count */
+  readonly copy: Version;
+  /** the id; empty: no claim */
+  readonly claim: string;
 }
 
 export interface Restore {
@@ -308,6 +351,16 @@ export interface Copy {
   readonly by: string;
   /** Content type, metadata, headers and time in place of those of the source (format level 3). */
   readonly facts?: Version | null;
+  /** the copy is a step of a move, and keeps the file's id (store level 1) */
+  readonly move?: MoveStep | null;
+}
+
+/** The copy is refused with NOT_FOUND unless the version is the current one of its file, and has this claim (P47). */
+export interface MoveStep {
+  /** the id; empty: no claim */
+  readonly claim: string;
+  /** the claim of the new version */
+  readonly arriving?: Claim | null;
 }
 
 /** Changes headers of version `version`, which operation `random` created, in place (format level 3). */
@@ -327,6 +380,34 @@ export interface Attributes {
   readonly modifiedAtMs: number;
   readonly modifiedNs: number;
   readonly mode: number;
+}
+
+/** Changes what is given of the current version, in place (store level 1). */
+export interface SetAttributes {
+  readonly mode?: Mode | null;
+  readonly modified?: Modified | null;
+  readonly owner?: Owner | null;
+  /** these keys are set. The others stay */
+  readonly metadata: Readonly<Record<string, string>>;
+  /** these keys of the metadata are removed */
+  readonly removed: readonly string[];
+}
+
+export interface Mode {
+  readonly bits: number;
+}
+
+export interface Modified {
+  readonly ms: number;
+  readonly ns: number;
+}
+
+/** Replaces the claim of the current version, in place (P47, store level 1). Refused with CONFLICT if it has another one. */
+export interface SetClaim {
+  /** the id of the claim that it must have; empty: none */
+  readonly expected: string;
+  /** absent: it has none afterwards */
+  readonly claim?: Claim | null;
 }
 
 /** Deletes version `version`, which operation `random` created, for good (format level 4). */
@@ -2162,6 +2243,8 @@ export interface Messages {
   readonly OperationId: OperationId;
   readonly Extent: Extent;
   readonly Version: Version;
+  readonly Owner: Owner;
+  readonly Claim: Claim;
   readonly Outcome: Outcome;
   readonly Older: Older;
   readonly Head: Head;
@@ -2179,10 +2262,16 @@ export interface Messages {
   readonly Mutate: Mutate;
   readonly Put: Put;
   readonly Remove: Remove;
+  readonly Moved: Moved;
   readonly Restore: Restore;
   readonly Copy: Copy;
+  readonly MoveStep: MoveStep;
   readonly Amend: Amend;
   readonly Attributes: Attributes;
+  readonly SetAttributes: SetAttributes;
+  readonly Mode: Mode;
+  readonly Modified: Modified;
+  readonly SetClaim: SetClaim;
   readonly Discard: Discard;
   readonly Settle: Settle;
   readonly Confirm: Confirm;

@@ -2,14 +2,14 @@ import { codeOf } from "../../base/errors.ts";
 import { nodeName, type Path } from "../../base/ids.ts";
 import { archivedName } from "../../base/register-name.ts";
 import { OBJECTS_LEVEL, VERSIONS_LEVEL } from "../../cluster/format-level.ts";
-import { OPERATION_BUDGET_MS } from "../../limits.ts";
 import { isArchived } from "../../register/archived.ts";
 import type { Amend } from "../../wire/messages.ts";
-import { checkedHeaders } from "../check-options.ts";
+import { checkedAttributes, checkedHeaders } from "../check-options.ts";
 import type { LockOptions, VersionId } from "../objects.ts";
-import type { ChangeResult } from "../types.ts";
-import { requireLevel } from "./format.ts";
+import type { AttributeChanges, ChangeResult, ExpectedVersion, OperationOptions } from "../types.ts";
+import { type LevelPorts, requireFileSystemLevel, requireLevel } from "./format.ts";
 import { type MutatePorts, type MutationDone, mutate } from "./mutate.ts";
+import { expectedVersion } from "./preconditions.ts";
 import { type ReadPorts, settledAnew } from "./read.ts";
 import { stat } from "./stat.ts";
 import { isInArchive } from "./versions.ts";
@@ -20,7 +20,7 @@ export async function amend(
   path: Path,
   { version, random }: VersionId,
   { headers = {}, attributes }: Partial<Pick<Amend, "headers" | "attributes">>,
-  { timeoutMs: budgetMs = OPERATION_BUDGET_MS, bypass = false }: LockOptions,
+  { timeoutMs: budgetMs = ports.holder.budgetMs, bypass = false }: LockOptions,
 ): Promise<ChangeResult> {
   const { clock } = ports.runtime;
   const startedMs = clock.monotonicMs();
@@ -46,4 +46,26 @@ export async function amend(
     }
   }
   return { path, version, random, elapsedMs: clock.monotonicMs() - startedMs, node: nodeName(done.coordinator) };
+}
+
+/** See FileClient.setAttributes. */
+export async function setAttributes(
+  ports: MutatePorts & LevelPorts,
+  path: Path,
+  expected: ExpectedVersion,
+  changes: AttributeChanges,
+  { timeoutMs: budgetMs = ports.holder.budgetMs }: OperationOptions,
+): Promise<void> {
+  const { mode, modified, owner, metadata = {} } = checkedAttributes(changes);
+  const precondition = expectedVersion(expected);
+  const entries = Object.entries(metadata);
+  const attributes = {
+    mode: mode === undefined ? null : { bits: mode },
+    modified: modified && { ms: modified.ms, ns: modified.ns ?? 0 },
+    owner,
+    metadata: Object.fromEntries(entries.flatMap(([key, value]) => (value === null ? [] : [[key, value]]))),
+    removed: entries.flatMap(([key, value]) => (value === null ? [key] : [])),
+  };
+  await requireFileSystemLevel(ports, "attributes can be set");
+  await mutate(ports, { path, change: { attributes }, precondition, ack: 0, budgetMs });
 }

@@ -1,18 +1,23 @@
 import { QdfsError } from "../../base/errors.ts";
 import { nodeName, type Path } from "../../base/ids.ts";
 import { VERSIONS_LEVEL } from "../../cluster/format-level.ts";
-import { OPERATION_BUDGET_MS } from "../../limits.ts";
 import type { ChangeResult, RemoveOptions } from "../types.ts";
-import { requireLevel } from "./format.ts";
+import { type LevelPorts, requireFileSystemLevel, requireLevel } from "./format.ts";
 import { type MutatePorts, type Mutation, mutate } from "./mutate.ts";
 import { expectedVersion } from "./preconditions.ts";
+
+/** See FileClient.remove. */
+export async function remove(ports: MutatePorts & LevelPorts, path: Path, options: RemoveOptions): Promise<ChangeResult> {
+  if (options.trash === false) await requireFileSystemLevel(ports, "files can be removed without the trash");
+  return await change(ports, path, "remove", options);
+}
 
 /** A change without content: removes the file, or restores a version by its number. */
 export async function change(
   ports: MutatePorts,
   path: Path,
   what: "remove" | { readonly restore: number },
-  { ifVersion, by = "", always, timeoutMs }: RemoveOptions,
+  { ifVersion, by = "", always, trash = true, timeoutMs }: RemoveOptions,
 ): Promise<ChangeResult> {
   const { clock } = ports.runtime;
   const startedMs = clock.monotonicMs();
@@ -22,11 +27,11 @@ export async function change(
     path,
     change:
       what === "remove"
-        ? { remove: { writtenAtMs, by, ...(always && { always }) } }
+        ? { remove: { writtenAtMs, by, ...(always && { always }), ...(!trash && { noTrash: true }) } }
         : { restore: { version: versionNumber(what.restore), writtenAtMs, by } },
     precondition: ifVersion === undefined ? undefined : expectedVersion(ifVersion),
     ack: 0,
-    budgetMs: timeoutMs ?? OPERATION_BUDGET_MS,
+    budgetMs: timeoutMs ?? ports.holder.budgetMs,
   };
   const done = await mutate(ports, mutation);
   const { version, operationId, coordinator } = done;

@@ -1,12 +1,10 @@
 import { codeOf, QdfsError } from "../../base/errors.ts";
 import { nodeName, type Path } from "../../base/ids.ts";
 import { OBJECTS_LEVEL, SHARING_LEVEL } from "../../cluster/format-level.ts";
-import { OPERATION_BUDGET_MS, OVERTAKEN_TRIES_MAX } from "../../limits.ts";
-import type { Version } from "../../wire/messages.ts";
+import { OVERTAKEN_TRIES_MAX } from "../../limits.ts";
 import { checkedHeaders, checkedOptions } from "../check-options.ts";
 import type { ObjectCopyOptions } from "../objects.ts";
-import type { ChangeOptions, ChangeResult, PutResult } from "../types.ts";
-import { change } from "./change.ts";
+import type { PutResult } from "../types.ts";
 import { levelOfName, requireLevel } from "./format.ts";
 import { type MutatePorts, type Mutation, mutate } from "./mutate.ts";
 import { newVersion } from "./new-version.ts";
@@ -17,44 +15,12 @@ import { whereKept } from "./versions.ts";
 type CopyPorts = MutatePorts & ReadPorts;
 
 /** The coordinator copies the version: no bytes pass through this client, and chunks stay where they are (P21). */
-export async function copy(ports: CopyPorts, from: Path, to: Path, options: ObjectCopyOptions): Promise<PutResult> {
-  return (await copied(ports, from, to, options)).put;
-}
-
-/**
- * Copies, then removes the source if it has not changed since. A crash in between leaves both files, never none.
- * @throws QdfsError VERSION_DIFFERS if the source changed meanwhile. The target then has the earlier content.
- */
-export async function move(ports: CopyPorts, from: Path, to: Path, options: ChangeOptions): Promise<ChangeResult> {
-  const { put: made, source } = await copied(ports, from, to, options);
-  const ifVersion = { version: source.version, random: source.operation.random };
-  try {
-    await change(ports, from, "remove", { ...options, ifVersion });
-  } catch (error) {
-    if (codeOf(error) !== "VERSION_DIFFERS") throw error;
-    throw new QdfsError(
-      "VERSION_DIFFERS",
-      `${from} was changed or removed while it was being moved; ${to} has its earlier content`,
-      {
-        from,
-        to,
-      },
-    );
-  }
-  return { path: to, version: made.version, random: made.random, elapsedMs: made.elapsedMs, node: made.node };
-}
-
-interface Copied {
-  readonly put: PutResult;
-  readonly source: Version;
-}
-
-function copied(ports: CopyPorts, from: Path, to: Path, options: ObjectCopyOptions): Promise<Copied> {
+export function copy(ports: CopyPorts, from: Path, to: Path, options: ObjectCopyOptions): Promise<PutResult> {
   return whereKept(from, options.version ?? 0, (register, version) => copiedFrom(ports, register, to, { ...options, version }));
 }
 
-async function copiedFrom(ports: CopyPorts, from: Path, to: Path, options: ObjectCopyOptions): Promise<Copied> {
-  const { version: number = 0, timeoutMs: budgetMs = OPERATION_BUDGET_MS, by = "", attributes } = options;
+async function copiedFrom(ports: CopyPorts, from: Path, to: Path, options: ObjectCopyOptions): Promise<PutResult> {
+  const { version: number = 0, timeoutMs: budgetMs = ports.holder.budgetMs, by = "", attributes } = options;
   if (from === to && attributes === undefined) throw new QdfsError("BAD_USAGE", `${from}: source and target are the same file`);
   if (attributes !== undefined) {
     checkedHeaders(attributes.headers);
@@ -82,7 +48,7 @@ async function copiedFrom(ports: CopyPorts, from: Path, to: Path, options: Objec
       const { acks, coordinator, version: made, operationId } = done;
       const node = nodeName(coordinator);
       const put = { path: to, version: made, random: operationId, sizeBytes, checksum, acks, elapsedMs, node };
-      return { put: { ...put, guarantee: "linearizable" }, source };
+      return { ...put, guarantee: "linearizable" };
     } catch (error) {
       // The source was overwritten meanwhile, and the version that we read is in the archive, or not kept any more.
       if (codeOf(error) !== "NOT_FOUND" || tries === OVERTAKEN_TRIES_MAX) throw error;

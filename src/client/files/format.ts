@@ -6,7 +6,7 @@ import { isPlain } from "../../base/path.ts";
 import { fileOf, isMarker, isMultipart, isOwn } from "../../base/register-name.ts";
 import { requireMembersEncrypted } from "../../cluster/encryption.ts";
 import { levelOf, OBJECTS_LEVEL, SHARING_LEVEL } from "../../cluster/format-level.ts";
-import { requireMembersKnow, storeLevelOf } from "../../cluster/store-level.ts";
+import { FILE_SYSTEM_LEVEL, requireMembersKnow, storeLevelOf } from "../../cluster/store-level.ts";
 import type { MapHolder } from "../cluster/map-holder.ts";
 import type { SuperNodes } from "../cluster/super-node.ts";
 
@@ -27,29 +27,34 @@ export async function requireLevel({ holder }: { readonly holder: MapHolder }, l
   throw new QdfsError("WRONG_STATE", `${what} once all DataNodes run this version of qdfs (qdfs nodes)`);
 }
 
-/** See Client.requireStoreLevel. */
+export interface LevelPorts {
+  readonly holder: MapHolder;
+  readonly superNodes: SuperNodes;
+}
+
+/** @throws as Client.requireStoreLevel */
+export async function requireFileSystemLevel(ports: LevelPorts, what: string): Promise<void> {
+  if (storeLevelOf(ports.holder.map) < FILE_SYSTEM_LEVEL) await requireStoreLevel(ports, FILE_SYSTEM_LEVEL, what);
+}
+
+/** See Client.requireStoreLevel. `reachMs`: how long to look for a SuperNode. */
 export async function requireStoreLevel(
-  { holder, superNodes }: { readonly holder: MapHolder; readonly superNodes: SuperNodes },
+  { holder, superNodes }: LevelPorts,
   level: number,
   what: string,
+  reachMs?: number,
 ): Promise<void> {
   if (storeLevelOf(holder.map) < level) await holder.refreshAnew();
   if (storeLevelOf(holder.map) >= level) return;
   requireMembersKnow(holder.map, level, what); // an older SuperNode does not know the call, and lists all members with level 0
-  await superNodes.call((server) => server.raiseStoreLevel({ level }));
+  await superNodes.call((server) => server.raiseStoreLevel({ level }), { reachMs });
   await holder.refreshAnew();
   if (storeLevelOf(holder.map) < level)
     throw new QdfsError("CLUSTER_UNREACHABLE", `no server has answered with the map that has store level ${level}`);
 }
 
 /** See Client.requireEncryption. */
-export async function requireEncryption({
-  holder,
-  superNodes,
-}: {
-  readonly holder: MapHolder;
-  readonly superNodes: SuperNodes;
-}): Promise<void> {
+export async function requireEncryption({ holder, superNodes }: LevelPorts): Promise<void> {
   if (!holder.map.encrypted) await holder.refreshAnew();
   if (holder.map.encrypted) return;
   requireMembersEncrypted(holder.map); // an older SuperNode does not know the call

@@ -25,7 +25,7 @@ import type { Runtime } from "../../ports.ts";
 import type { HeardCounter } from "../../register/heard-counter.ts";
 import { Tally, writeNeed } from "../../register/quorum.ts";
 import { EventQueue } from "../../routing/event-queue.ts";
-import type { Configuration, Mutate, Mutated, OperationId, Outcome, Precondition } from "../../wire/messages.ts";
+import type { Configuration, Mutate, Mutated, OperationId, Outcome, Precondition, Version } from "../../wire/messages.ts";
 import type { MapHolder } from "../cluster/map-holder.ts";
 import type { Peers } from "../cluster/peers.ts";
 import type { Router } from "../cluster/router.ts";
@@ -40,7 +40,7 @@ const LAST_ATTEMPT_MS = 2 * QUORUM_PATIENCE_MS;
 
 export interface Mutation {
   readonly path: Path;
-  readonly change: Pick<Mutate, "put" | "remove" | "restore" | "copy" | "amend" | "discard">;
+  readonly change: Pick<Mutate, "put" | "remove" | "restore" | "copy" | "amend" | "discard" | "attributes" | "claim">;
   readonly precondition?: Precondition;
   /** 0 means the policy's W. */
   readonly ack: number;
@@ -51,6 +51,8 @@ export interface Mutation {
 export interface MutationDone {
   /** The number of the new version. */
   readonly version: number;
+  /** The new version itself. Undefined if the change made none, or if a later attempt found that it is not kept any more. */
+  readonly made: Version | undefined;
   /** The id of the operation. */
   readonly operationId: string;
   readonly stamp: number;
@@ -250,6 +252,7 @@ class Mutating {
       const { random, stamp } = this.#operation;
       return {
         version: outcome.version,
+        made: mutated.version ?? undefined,
         operationId: random,
         stamp,
         acks: mutated.acks,
@@ -356,9 +359,14 @@ function refusalError({ path, precondition, change }: Mutation, { refusal, versi
       if (change.discard) return new QdfsError(refusal, `version ${change.discard.version} of ${path} is not kept`, { path });
       return new QdfsError(refusal, `${path} does not exist`, { path });
     }
+    case "CONFLICT":
+      return new QdfsError(refusal, `somebody else is moving ${path}`, { path, claimed: true });
     case "NOT_ALLOWED":
-      return new QdfsError(refusal, `version ${(change.amend ?? change.discard)?.version} of ${path} is locked`, { path });
+      return new QdfsError(refusal, `version ${(change.amend ?? change.discard)?.version ?? version} of ${path} is locked`, {
+        path,
+      });
     case "BAD_USAGE": {
+      if (change.attributes) return new QdfsError(refusal, `${path} would have too much metadata`, { path, metadata: true });
       const problem = change.discard
         ? "too many gaps between its old versions: delete the oldest ones first"
         : "too many headers";

@@ -1,7 +1,7 @@
 import { Kind, type Version } from "../../wire/messages.ts";
 import type { PutOptions } from "../types.ts";
 
-type VersionAttributes = PutOptions & Partial<Pick<Version, "headers">>;
+type VersionAttributes = PutOptions & Partial<Pick<Version, "headers" | "fileId">>;
 
 /** The version that a put proposes. The coordinator fills in its number and its operation. */
 export function newVersion(
@@ -15,6 +15,8 @@ export function newVersion(
     kind = "file",
     modifiedNs = 0,
     headers = {},
+    owner,
+    fileId,
   }: VersionAttributes,
   nowMs: number,
 ): Version {
@@ -34,5 +36,7 @@ export function newVersion(
     kind: kind === "link" ? Kind.LINK : Kind.FILE,
     modifiedNs,
     headers,
+    ...(owner && { owner: { uid: owner.uid, gid: owner.gid } }),
+    ...(fileId && { fileId }),
   };
 }

@@ -9,14 +9,14 @@ import { checkedHeaders } from "../check-options.ts";
 import { type Uploaded, type UploadPorts, upload } from "../chunks/upload.ts";
 import type { ObjectPutOptions } from "../objects.ts";
 import type { Content, PutOptions, PutResult } from "../types.ts";
-import { levelOfName, requireLevel } from "./format.ts";
+import { type LevelPorts, levelOfName, requireFileSystemLevel, requireLevel } from "./format.ts";
 import { type MutatePorts, mutate } from "./mutate.ts";
 import { newVersion } from "./new-version.ts";
 import { checkPrecondition, preconditionOf } from "./preconditions.ts";
 import { type ReadPorts, readStrong } from "./read.ts";
 import { closeUpload, openUpload, type UnfinishedUpload } from "./unfinished-upload.ts";
 
-export type PutPorts = MutatePorts & ReadPorts & UploadPorts;
+export type PutPorts = MutatePorts & ReadPorts & UploadPorts & LevelPorts;
 
 /**
  * Stores a new version. The bytes are durable on W replicas before the head is proposed, so a failed put leaves nothing visible.
@@ -58,6 +58,7 @@ export async function checkPut(ports: PutPorts, path: Path, options: ObjectPutOp
   checkOptions(ports, options);
   const level = neededLevel(path, options);
   if (levelOf(ports.holder.map) < level) await requireLevel(ports, level, `${path} can be stored`);
+  if (options.owner || options.fileId) await requireFileSystemLevel(ports, "files can have owners and ids");
 }
 
 interface Proposing {

@@ -3,12 +3,12 @@ import { QdfsError } from "../../base/errors.ts";
 import { nodeName, type Path } from "../../base/ids.ts";
 import { archivedName } from "../../base/register-name.ts";
 import { VERSIONS_LEVEL } from "../../cluster/format-level.ts";
-import { FILES_IN_FLIGHT, OPERATION_BUDGET_MS } from "../../limits.ts";
+import { FILES_IN_FLIGHT } from "../../limits.ts";
 import { archivedBelow, archivedCount, fromArchive, isArchived } from "../../register/archived.ts";
-import { isLive } from "../../register/head.ts";
+import { isLive, keptVersion } from "../../register/head.ts";
 import type { Head, Version } from "../../wire/messages.ts";
 import type { LockOptions, VersionId } from "../objects.ts";
-import type { ChangeResult, VersionsOptions } from "../types.ts";
+import type { ChangeResult, HeadOptions, VersionsOptions } from "../types.ts";
 import { requireLevel } from "./format.ts";
 import { type MutatePorts, mutate } from "./mutate.ts";
 import { type ReadPorts, readStrong } from "./read.ts";
@@ -18,7 +18,7 @@ const ARCHIVED_MAX = 2 ** 24;
 
 /** The kept versions, newest first, tombstones included. @throws QdfsError NOT_FOUND, QUORUM_UNAVAILABLE */
 export async function versionsOf(ports: ReadPorts, path: Path, options: VersionsOptions): Promise<readonly Version[]> {
-  const { below = Number.POSITIVE_INFINITY, limit = Number.POSITIVE_INFINITY, timeoutMs = OPERATION_BUDGET_MS } = options;
+  const { below = Number.POSITIVE_INFINITY, limit = Number.POSITIVE_INFINITY, timeoutMs = ports.holder.budgetMs } = options;
   const head = await headOf(ports, path, timeoutMs);
   if (head === undefined) throw new QdfsError("NOT_FOUND", `${path} does not exist`, { path });
   const found: Version[] = [head.current, ...head.history].filter(({ version }) => version > 0 && version < below);
@@ -31,6 +31,16 @@ export async function versionsOf(ports: ReadPorts, path: Path, options: Versions
   return found.sort((a, b) => b.version - a.version).slice(0, limit);
 }
 
+/** See FileClient.head. */
+export async function findVersion(ports: ReadPorts, path: Path, options: HeadOptions): Promise<Version | undefined> {
+  const { version: number = 0, timeoutMs = ports.holder.budgetMs } = options;
+  const head = await headOf(ports, path, timeoutMs);
+  if (head === undefined) return undefined;
+  const found =
+    keptVersion(head, number) ?? (isArchived(head, number) ? await readArchived(ports, path, number, timeoutMs) : undefined);
+  return found?.tombstone ? undefined : found;
+}
+
 /** The newest archived version that was written by then. The times of a file's versions never go back. */
 export async function archivedAt(ports: ReadPorts, path: Path, head: Head, atMs: number): Promise<Version | undefined> {
   const numbers = archivedIn(head, path, Number.POSITIVE_INFINITY);
@@ -38,7 +48,7 @@ export async function archivedAt(ports: ReadPorts, path: Path, head: Head, atMs:
   let [from, to] = [0, numbers.length];
   while (from < to) {
     const middle = Math.floor((from + to) / 2);
-    const version = await readArchived(ports, path, numbers[middle] ?? 0, OPERATION_BUDGET_MS);
+    const version = await readArchived(ports, path, numbers[middle] ?? 0, ports.holder.budgetMs);
     if (version === undefined) {
       numbers.splice(middle, 1);
       to -= 1;
@@ -69,7 +79,7 @@ export async function removeVersion(
   ports: MutatePorts,
   path: Path,
   { version, random }: VersionId,
-  { timeoutMs: budgetMs = OPERATION_BUDGET_MS, bypass = false }: LockOptions,
+  { timeoutMs: budgetMs = ports.holder.budgetMs, bypass = false }: LockOptions,
 ): Promise<ChangeResult> {
   const { clock } = ports.runtime;
   const startedMs = clock.monotonicMs();
@@ -80,7 +90,7 @@ export async function removeVersion(
 
 /** Whether the file's head lists the version as archived. @throws QdfsError QUORUM_UNAVAILABLE … */
 export async function isInArchive(ports: ReadPorts, path: Path, version: number): Promise<boolean> {
-  const head = await headOf(ports, path, OPERATION_BUDGET_MS);
+  const head = await headOf(ports, path, ports.holder.budgetMs);
   return head !== undefined && isArchived(head, version);
 }
 

@@ -13,6 +13,7 @@ import { configurationOf, partitionOf, replicasOf } from "../../cluster/map.ts";
 import type { Runtime } from "../../ports.ts";
 import { newestArchived } from "../../register/archived.ts";
 import type { BallotCounter } from "../../register/counter.ts";
+import { asNewFile, claimIdOf, fileIdOf } from "../../register/file-id.ts";
 import { isInline, keptVersion, mustStay } from "../../register/head.ts";
 import { versionsOf } from "../../register/holdings.ts";
 import type { NextPromise } from "../../register/next-promise.ts";
@@ -189,19 +190,23 @@ function isCurrent({ version, operation: { random } }: Version): Precondition {
 /**
  * The put that makes the copy. The chunks stay where they are, and get another owner (P21). The coordinator reads the
  * version itself, and never takes a list of chunks from a client.
- * @throws QdfsError NOT_FOUND if the version is not kept any more, CONFIGURATION_STALE, and as settledHead
+ * @throws QdfsError NOT_FOUND if the version is not kept any more or cannot be moved (P47), CONFIGURATION_STALE, and as
+ * settledHead
  */
 async function copiedVersion({ maps: { map }, contents }: FileChangeParts, settler: Settler, copy: Copy): Promise<Put> {
-  const { from, version: number, random, writtenAtMs, by, facts } = copy;
+  const { from, version: number, random, writtenAtMs, by, facts, move } = copy;
   if (levelOf(map) < SHARING_LEVEL)
     throw new QdfsError("CONFIGURATION_STALE", "the format level that a copy needs is not known here yet");
   const head = await settler.settledHead(from, "settle");
   const version = versionsOf(head).find((one) => one.version === number && one.operation.random === random);
   if (version === undefined) throw new QdfsError("NOT_FOUND", `${from}@${number} is not kept any more`, { path: from });
+  if (move && (version !== head.current || claimIdOf(version) !== move.claim))
+    throw new QdfsError("NOT_FOUND", `${from}@${number} has been changed, or somebody else is moving it`, { path: from });
   const configuration = configurationOf(map, partitionOf(map, from));
   const content = isInline(version) ? await contents.inlineBytes(from, configuration, version) : NO_BYTES;
   const own = facts ? replacedBy(facts) : { headers: unlocked(version.headers) };
-  return { version: { ...version, ...own, writtenAtMs, by }, content };
+  const file = move ? { ...version, fileId: fileIdOf(version), claim: move.arriving } : asNewFile(version);
+  return { version: { ...file, ...own, writtenAtMs, by }, content };
 }
 
 function replacedBy({ contentType, metadata, headers, modifiedAtMs, modifiedNs }: Version): Partial<Version> {

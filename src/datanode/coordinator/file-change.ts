@@ -144,11 +144,12 @@ export class FileChange implements WaitingChange {
   }
 
   /**
-   * The new version, if it can be decided without asking other replicas. Undefined for recorded outcomes and refusals, which need
-   * R promises (P8), and for files with chunks, which are confirmed after phase 1 (P21).
+   * The change, if it can be decided without asking other replicas. Undefined for recorded outcomes and refusals, which need
+   * R promises (P8), and for new versions with chunks, which are confirmed after phase 1 (P21).
    */
-  #changeUnasked(head: Head): NewVersion | undefined {
+  #changeUnasked(head: Head): Change | undefined {
     const decision = this.#decider.atOnce(head);
+    if (decision?.kind === "revised" && (this.#mutate.claim || this.#mutate.attributes)) return decision;
     return decision?.kind === "changed" && !hasChunks(decision.version) ? decision : undefined;
   }
 
@@ -219,7 +220,8 @@ export class FileChange implements WaitingChange {
 
   joining(head: Head): NewVersion | undefined {
     if (this.#mutate.ack > 0 || this.#mutate.restore) return undefined;
-    return this.#changeUnasked(head);
+    const change = this.#changeUnasked(head);
+    return change?.kind === "changed" ? change : undefined;
   }
 
   taken({ outcome, version }: NewVersion, acks: number): void {

@@ -49,7 +49,7 @@ function writeExtent(w: DirectWriter, m: Message): void {
   if (m.sizeBytes != null) w.uint32(40).uint64(m.sizeBytes);
 }
 function readVersion(r: StrictReader, outer: number): Message {
-  const m: Message = { version: 0, tombstone: false, operation: null, sizeBytes: 0, modifiedAtMs: 0, writtenAtMs: 0, checksum: "", contentType: "", metadata: {}, mode: 0, by: "", extents: [], kind: 0, modifiedNs: 0, headers: {} };
+  const m: Message = { version: 0, tombstone: false, operation: null, sizeBytes: 0, modifiedAtMs: 0, writtenAtMs: 0, checksum: "", contentType: "", metadata: {}, mode: 0, by: "", extents: [], kind: 0, modifiedNs: 0, headers: {}, fileId: "", owner: null, claim: null };
   while (r.pos < r.len) {
     const tag = r.uint32();
     switch (tag) {
@@ -68,6 +68,9 @@ function readVersion(r: StrictReader, outer: number): Message {
       case 112: m.kind = r.int32(); break;
       case 120: m.modifiedNs = r.uint32(); break;
       case 130: r.entry(m.headers); break;
+      case 138: m.fileId = r.string(); break;
+      case 146: m.owner = readOwner(r, r.enter()); break;
+      case 154: m.claim = readClaim(r, r.enter()); break;
       default: r.skip(tag);
     }
   }
@@ -90,6 +93,47 @@ function writeVersion(w: DirectWriter, m: Message): void {
   if (m.kind != null) w.uint32(112).int32(m.kind);
   if (m.modifiedNs != null) w.uint32(120).uint32(m.modifiedNs);
   if (m.headers != null) for (const key in m.headers) w.uint32(130).fork().uint32(10).string(key).uint32(18).string(m.headers[key]).ldelim();
+  if (m.fileId != null) w.uint32(138).string(m.fileId);
+  if (m.owner != null) { w.uint32(146).fork(); writeOwner(w, m.owner); w.ldelim(); }
+  if (m.claim != null) { w.uint32(154).fork(); writeClaim(w, m.claim); w.ldelim(); }
+}
+function readOwner(r: StrictReader, outer: number): Message {
+  const m: Message = { uid: 0, gid: 0 };
+  while (r.pos < r.len) {
+    const tag = r.uint32();
+    switch (tag) {
+      case 8: m.uid = r.uint32(); break;
+      case 16: m.gid = r.uint32(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeOwner(w: DirectWriter, m: Message): void {
+  if (m.uid != null) w.uint32(8).uint32(m.uid);
+  if (m.gid != null) w.uint32(16).uint32(m.gid);
+}
+function readClaim(r: StrictReader, outer: number): Message {
+  const m: Message = { id: "", to: "", from: "", atMs: 0 };
+  while (r.pos < r.len) {
+    const tag = r.uint32();
+    switch (tag) {
+      case 10: m.id = r.string(); break;
+      case 18: m.to = r.string(); break;
+      case 26: m.from = r.string(); break;
+      case 32: m.atMs = r.int64(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeClaim(w: DirectWriter, m: Message): void {
+  if (m.id != null) w.uint32(10).string(m.id);
+  if (m.to != null) w.uint32(18).string(m.to);
+  if (m.from != null) w.uint32(26).string(m.from);
+  if (m.atMs != null) w.uint32(32).int64(m.atMs);
 }
 function readOutcome(r: StrictReader, outer: number): Message {
   const m: Message = { operation: null, refusal: "", version: 0 };
@@ -460,6 +504,8 @@ function readMutate(r: StrictReader, outer: number): Message {
       case 82: m.copy = readCopy(r, r.enter()); change += 1; break;
       case 90: m.amend = readAmend(r, r.enter()); change += 1; break;
       case 98: m.discard = readDiscard(r, r.enter()); change += 1; break;
+      case 106: m.attributes = readSetAttributes(r, r.enter()); change += 1; break;
+      case 114: m.claim = readSetClaim(r, r.enter()); change += 1; break;
       default: r.skip(tag);
     }
   }
@@ -481,6 +527,8 @@ function writeMutate(w: DirectWriter, m: Message): void {
   if (m.copy != null) { w.uint32(82).fork(); writeCopy(w, m.copy); w.ldelim(); }
   if (m.amend != null) { w.uint32(90).fork(); writeAmend(w, m.amend); w.ldelim(); }
   if (m.discard != null) { w.uint32(98).fork(); writeDiscard(w, m.discard); w.ldelim(); }
+  if (m.attributes != null) { w.uint32(106).fork(); writeSetAttributes(w, m.attributes); w.ldelim(); }
+  if (m.claim != null) { w.uint32(114).fork(); writeSetClaim(w, m.claim); w.ldelim(); }
 }
 function readPut(r: StrictReader, outer: number): Message {
   const m: Message = { version: null, content: NO_BYTES, upload: "" };
@@ -503,13 +551,15 @@ function writePut(w: DirectWriter, m: Message): void {
   if (m.upload != null) w.uint32(26).string(m.upload);
 }
 function readRemove(r: StrictReader, outer: number): Message {
-  const m: Message = { writtenAtMs: 0, by: "", always: false };
+  const m: Message = { writtenAtMs: 0, by: "", always: false, noTrash: false, moved: null };
   while (r.pos < r.len) {
     const tag = r.uint32();
     switch (tag) {
       case 8: m.writtenAtMs = r.int64(); break;
       case 18: m.by = r.string(); break;
       case 24: m.always = r.bool(); break;
+      case 32: m.noTrash = r.bool(); break;
+      case 42: m.moved = readMoved(r, r.enter()); break;
       default: r.skip(tag);
     }
   }
@@ -520,6 +570,26 @@ function writeRemove(w: DirectWriter, m: Message): void {
   if (m.writtenAtMs != null) w.uint32(8).int64(m.writtenAtMs);
   if (m.by != null) w.uint32(18).string(m.by);
   if (m.always != null) w.uint32(24).bool(m.always);
+  if (m.noTrash != null) w.uint32(32).bool(m.noTrash);
+  if (m.moved != null) { w.uint32(42).fork(); writeMoved(w, m.moved); w.ldelim(); }
+}
+function readMoved(r: StrictReader, outer: number): Message {
+  const m: Message = { copy: null, claim: "" };
+  while (r.pos < r.len) {
+    const tag = r.uint32();
+    switch (tag) {
+      case 10: m.copy = readVersion(r, r.enter()); break;
+      case 18: m.claim = r.string(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  if (m.copy === null) throw new RangeError("missing required 'copy'");
+  return m;
+}
+function writeMoved(w: DirectWriter, m: Message): void {
+  { w.uint32(10).fork(); writeVersion(w, m.copy); w.ldelim(); }
+  if (m.claim != null) w.uint32(18).string(m.claim);
 }
 function readRestore(r: StrictReader, outer: number): Message {
   const m: Message = { version: 0, writtenAtMs: 0, by: "" };
@@ -541,7 +611,7 @@ function writeRestore(w: DirectWriter, m: Message): void {
   if (m.by != null) w.uint32(26).string(m.by);
 }
 function readCopy(r: StrictReader, outer: number): Message {
-  const m: Message = { from: "", version: 0, random: "", writtenAtMs: 0, by: "", facts: null };
+  const m: Message = { from: "", version: 0, random: "", writtenAtMs: 0, by: "", facts: null, move: null };
   while (r.pos < r.len) {
     const tag = r.uint32();
     switch (tag) {
@@ -551,6 +621,7 @@ function readCopy(r: StrictReader, outer: number): Message {
       case 32: m.writtenAtMs = r.int64(); break;
       case 42: m.by = r.string(); break;
       case 50: m.facts = readVersion(r, r.enter()); break;
+      case 58: m.move = readMoveStep(r, r.enter()); break;
       default: r.skip(tag);
     }
   }
@@ -564,6 +635,24 @@ function writeCopy(w: DirectWriter, m: Message): void {
   if (m.writtenAtMs != null) w.uint32(32).int64(m.writtenAtMs);
   if (m.by != null) w.uint32(42).string(m.by);
   if (m.facts != null) { w.uint32(50).fork(); writeVersion(w, m.facts); w.ldelim(); }
+  if (m.move != null) { w.uint32(58).fork(); writeMoveStep(w, m.move); w.ldelim(); }
+}
+function readMoveStep(r: StrictReader, outer: number): Message {
+  const m: Message = { claim: "", arriving: null };
+  while (r.pos < r.len) {
+    const tag = r.uint32();
+    switch (tag) {
+      case 10: m.claim = r.string(); break;
+      case 18: m.arriving = readClaim(r, r.enter()); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeMoveStep(w: DirectWriter, m: Message): void {
+  if (m.claim != null) w.uint32(10).string(m.claim);
+  if (m.arriving != null) { w.uint32(18).fork(); writeClaim(w, m.arriving); w.ldelim(); }
 }
 function readAmend(r: StrictReader, outer: number): Message {
   const m: Message = { version: 0, random: "", headers: {}, bypass: false, attributes: null };
@@ -606,6 +695,78 @@ function writeAttributes(w: DirectWriter, m: Message): void {
   if (m.modifiedAtMs != null) w.uint32(8).int64(m.modifiedAtMs);
   if (m.modifiedNs != null) w.uint32(16).uint32(m.modifiedNs);
   if (m.mode != null) w.uint32(24).uint32(m.mode);
+}
+function readSetAttributes(r: StrictReader, outer: number): Message {
+  const m: Message = { mode: null, modified: null, owner: null, metadata: {}, removed: [] };
+  while (r.pos < r.len) {
+    const tag = r.uint32();
+    switch (tag) {
+      case 10: m.mode = readMode(r, r.enter()); break;
+      case 18: m.modified = readModified(r, r.enter()); break;
+      case 26: m.owner = readOwner(r, r.enter()); break;
+      case 34: r.entry(m.metadata); break;
+      case 42: m.removed.push(r.string()); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeSetAttributes(w: DirectWriter, m: Message): void {
+  if (m.mode != null) { w.uint32(10).fork(); writeMode(w, m.mode); w.ldelim(); }
+  if (m.modified != null) { w.uint32(18).fork(); writeModified(w, m.modified); w.ldelim(); }
+  if (m.owner != null) { w.uint32(26).fork(); writeOwner(w, m.owner); w.ldelim(); }
+  if (m.metadata != null) for (const key in m.metadata) w.uint32(34).fork().uint32(10).string(key).uint32(18).string(m.metadata[key]).ldelim();
+  if (m.removed != null) for (const value of m.removed) w.uint32(42).string(value);
+}
+function readMode(r: StrictReader, outer: number): Message {
+  const m: Message = { bits: 0 };
+  while (r.pos < r.len) {
+    const tag = r.uint32();
+    switch (tag) {
+      case 8: m.bits = r.uint32(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeMode(w: DirectWriter, m: Message): void {
+  if (m.bits != null) w.uint32(8).uint32(m.bits);
+}
+function readModified(r: StrictReader, outer: number): Message {
+  const m: Message = { ms: 0, ns: 0 };
+  while (r.pos < r.len) {
+    const tag = r.uint32();
+    switch (tag) {
+      case 8: m.ms = r.int64(); break;
+      case 16: m.ns = r.uint32(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeModified(w: DirectWriter, m: Message): void {
+  if (m.ms != null) w.uint32(8).int64(m.ms);
+  if (m.ns != null) w.uint32(16).uint32(m.ns);
+}
+function readSetClaim(r: StrictReader, outer: number): Message {
+  const m: Message = { expected: "", claim: null };
+  while (r.pos < r.len) {
+    const tag = r.uint32();
+    switch (tag) {
+      case 10: m.expected = r.string(); break;
+      case 18: m.claim = readClaim(r, r.enter()); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeSetClaim(w: DirectWriter, m: Message): void {
+  if (m.expected != null) w.uint32(10).string(m.expected);
+  if (m.claim != null) { w.uint32(18).fork(); writeClaim(w, m.claim); w.ldelim(); }
 }
 function readDiscard(r: StrictReader, outer: number): Message {
   const m: Message = { version: 0, random: "", bypass: false };
@@ -4240,6 +4401,8 @@ export const MESSAGES: { readonly [Name in MessageName]: MessageType<Messages[Na
   OperationId: { read: readOperationId, write: writeOperationId },
   Extent: { read: readExtent, write: writeExtent },
   Version: { read: readVersion, write: writeVersion },
+  Owner: { read: readOwner, write: writeOwner },
+  Claim: { read: readClaim, write: writeClaim },
   Outcome: { read: readOutcome, write: writeOutcome },
   Older: { read: readOlder, write: writeOlder },
   Head: { read: readHead, write: writeHead },
@@ -4257,10 +4420,16 @@ export const MESSAGES: { readonly [Name in MessageName]: MessageType<Messages[Na
   Mutate: { read: readMutate, write: writeMutate },
   Put: { read: readPut, write: writePut },
   Remove: { read: readRemove, write: writeRemove },
+  Moved: { read: readMoved, write: writeMoved },
   Restore: { read: readRestore, write: writeRestore },
   Copy: { read: readCopy, write: writeCopy },
+  MoveStep: { read: readMoveStep, write: writeMoveStep },
   Amend: { read: readAmend, write: writeAmend },
   Attributes: { read: readAttributes, write: writeAttributes },
+  SetAttributes: { read: readSetAttributes, write: writeSetAttributes },
+  Mode: { read: readMode, write: writeMode },
+  Modified: { read: readModified, write: writeModified },
+  SetClaim: { read: readSetClaim, write: writeSetClaim },
   Discard: { read: readDiscard, write: writeDiscard },
   Settle: { read: readSettle, write: writeSettle },
   Confirm: { read: readConfirm, write: writeConfirm },

@@ -5,7 +5,7 @@ export const VERSION_BUGS: readonly PlantedBug[] = [
   {
     name: "versioning-overlooked",
     wrong: "a head drops versions that the bucket must keep (P37)",
-    edits: [{ file: "src/register/head.ts", find: "if (hasRoom || mustStay(", replace: "if (hasRoom && mustStay(" }],
+    edits: [{ file: "src/register/head.ts", find: "if (isWanted || mustStay(", replace: "if (isWanted && mustStay(" }],
     recipe: "versions",
     seed: 1,
   },

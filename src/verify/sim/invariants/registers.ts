@@ -22,6 +22,7 @@ import { chunkPartitionOf, configurationOf, partitionOf, replicasOf } from "../.
 import type { AcceptWrite, NodeWrites } from "../../../datanode-ports.ts";
 import { lastNumber } from "../../../register/archived.ts";
 import { compareBallots, formatBallot } from "../../../register/ballot.ts";
+import { fileIdOf } from "../../../register/file-id.ts";
 import { sameOperation } from "../../../register/head.ts";
 import { reaches, writeNeed } from "../../../register/quorum.ts";
 import { headCodec } from "../../../wire/codec.ts";
@@ -35,6 +36,7 @@ import type {
   Mutated,
   OperationId,
   Request,
+  Version,
 } from "../../../wire/messages.ts";
 import { type OwnedChunk, rowName } from "../../../wire/owned-chunk.ts";
 import type { Disk } from "../disk.ts";
@@ -195,6 +197,7 @@ export class RegisterInvariants {
         from.version === 0 ||
         this.#keepVersions <= combined ||
         isArchivedName(path) ||
+        hasDropped(newer.head, from) ||
         (parent && sameOperation(parent.operation, from.operation));
       this.#violations.check(follows === true, "I3", words);
     } else this.#violations.found("I3", words());
@@ -301,6 +304,12 @@ export class RegisterInvariants {
     }
     return remembers(head, operation);
   }
+}
+
+/** Whether a removal without the trash may have dropped this version. Then no version of its file is left. */
+function hasDropped({ current, history, combined = 0 }: Head, version: Version): boolean {
+  const isRemoval = [current, ...history][combined]?.tombstone === true;
+  return isRemoval && history.slice(combined).every((one) => fileIdOf(one) !== fileIdOf(version));
 }
 
 /** True also if the head has forgotten operations this old. */

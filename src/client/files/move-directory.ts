@@ -1,0 +1,319 @@
+/**
+ * Moves a directory (P47). The plan is a claim on its marker, which names the target. The marker is copied first, and the copy
+ * has a claim that names the source. Then all entries are copied, then removed (move-entry.ts), and the marker goes last. So one
+ * of the two directories is whole at any time, and whoever finds either marker can finish the move.
+ */
+import { NO_BYTES } from "../../base/bytes.ts";
+import { checksumOf } from "../../base/checksum.ts";
+import { codeOf, QdfsError } from "../../base/errors.ts";
+import type { Path } from "../../base/ids.ts";
+import { several } from "../../base/parallel.ts";
+import { ROOT } from "../../base/path.ts";
+import { checkedName, isRegisterName, markerOf, unmarked } from "../../base/register-name.ts";
+import { OBJECTS_LEVEL } from "../../cluster/format-level.ts";
+import { FILES_IN_FLIGHT, LIST_PAGE_MAX, OVERTAKEN_TRIES_MAX } from "../../limits.ts";
+import { claimIdOf, fileIdOf, isMoving } from "../../register/file-id.ts";
+import type { Version } from "../../wire/messages.ts";
+import type { FinishMoveOptions, MoveDirectoryOptions } from "../types.ts";
+import { requireFileSystemLevel, requireLevel } from "./format.ts";
+import { isIncomplete } from "./listing.ts";
+import { EntryMove } from "./move-entry.ts";
+import {
+  CLAIM_WATCHED_MS,
+  IF_ABSENT,
+  ifCurrent,
+  isSameVersion,
+  type MovePorts,
+  MoveSteps,
+  stoppedHalfway,
+  unlessOvertaken,
+} from "./move-steps.ts";
+import { newVersion } from "./new-version.ts";
+
+/** A mover keeps two versions of each entry in memory. */
+const ENTRIES_MAX = 100_000;
+const RENEW_MS = CLAIM_WATCHED_MS / 5;
+/** Each round moves what has arrived during the one before. */
+const ROUNDS_MAX = 3;
+
+/** `overtaken`: somebody has taken the plan over, or has replaced the marker. `split`: some entries stay at the source. */
+type Ending = "moved" | "split" | "overtaken";
+
+/** See FileClient.moveDirectory. */
+export async function moveDirectory(ports: MovePorts, from: Path, to: Path, options: MoveDirectoryOptions): Promise<void> {
+  const { entriesMax = ENTRIES_MAX } = options;
+  if (!(Number.isInteger(entriesMax) && entriesMax >= 0 && entriesMax <= ENTRIES_MAX))
+    throw new QdfsError("BAD_USAGE", `entriesMax must be 0 … ${ENTRIES_MAX}, not ${entriesMax}`);
+  const [source, target] = [markerOf(from), markerOf(to)];
+  if (target.startsWith(source)) throw new QdfsError("BAD_USAGE", `${from} cannot go into itself (${to})`, { from, to });
+  if (source.startsWith(target)) throw occupied(target);
+  checkedName(target);
+  await requireLevel(ports, OBJECTS_LEVEL, "directories can be moved");
+  await requireFileSystemLevel(ports, "directories can be moved");
+  const steps = new MoveSteps(ports, options);
+  for (let tries = 1; tries <= OVERTAKEN_TRIES_MAX; tries += 1) {
+    const ending = await new DirectoryMove(steps, source, target).begin(entriesMax);
+    if (ending === undefined) continue;
+    if (ending === "moved") return;
+    if (ending === "overtaken" && (await wasFinished(steps, source, target))) return;
+    const message = `files were written while ${from} was being moved to ${to}, so some may still be in ${from}`;
+    throw new QdfsError("VERSION_DIFFERS", message, { from, to });
+  }
+  throw new QdfsError("CONFLICT", `${from} keeps changing, so it was not moved`, { path: from });
+}
+
+/** See FileClient.finishMove. */
+export async function finishMove(ports: MovePorts, directory: Path, options: FinishMoveOptions): Promise<void> {
+  if (directory === ROOT) return;
+  const steps = new MoveSteps(ports, options);
+  const marker = await steps.read(markerOf(directory));
+  if (marker !== undefined && isMoving(marker)) await markerAtRest(steps, markerOf(directory));
+}
+
+async function wasFinished(steps: MoveSteps, from: Path, to: Path): Promise<boolean> {
+  try {
+    return (await markerAtRest(steps, from)) === undefined && (await namesBelow(steps, from, 0)).length === 0;
+  } catch (error) {
+    throw stoppedHalfway(error, from, to, "somebody else has taken it over");
+  }
+}
+
+/** A marker, once its directory is not being moved. It may still have the abandoned claim of a move of the marker alone. */
+async function markerAtRest(steps: MoveSteps, path: Path): Promise<Version | undefined> {
+  for (let tries = 0; tries <= OVERTAKEN_TRIES_MAX; tries += 1) {
+    const marker = await steps.read(path);
+    if (!marker?.claim) return marker;
+    const from = marker.claim.from || path;
+    if (from !== path && (await steps.read(from))?.claim?.to !== path) {
+      await unlessOvertaken(steps.setClaim(path, marker, null)); // only this last step is left
+      continue;
+    }
+    const source = await steps.readWhenFree(from);
+    if (source?.claim?.to) await new DirectoryMove(steps, from, source.claim.to).takeOver(source);
+    else if (from === path && (source === undefined || !isMoving(source))) return source;
+  }
+  throw new QdfsError("CONFLICT", `${path} is moved again and again`, { path });
+}
+
+/**
+ * The names below a marker. It stops soon after it has more than `most`.
+ * @throws QdfsError QUORUM_UNAVAILABLE: the listing is incomplete; CLUSTER_UNREACHABLE
+ */
+async function namesBelow({ ports }: MoveSteps, marker: Path, most: number): Promise<readonly Path[]> {
+  const names: Path[] = [];
+  for (let more = true; more && names.length <= most; ) {
+    const limit = Math.min(LIST_PAGE_MAX, most + 1);
+    const request = { prefix: marker, delimiter: "", after: names.at(-1) ?? marker, limit, deleted: false, eventual: false };
+    const page = await ports.superNodes.call((server) => server.names(request), { isIncomplete });
+    if (page.incomplete !== "")
+      throw new QdfsError("QUORUM_UNAVAILABLE", `the listing of ${marker} is incomplete: ${page.incomplete}`, { path: marker });
+    names.push(...page.entries.map(({ name }) => name));
+    more = page.more && page.entries.length > 0;
+  }
+  return names;
+}
+
+function occupied(marker: Path): QdfsError {
+  const path = unmarked(marker);
+  return new QdfsError("ALREADY_EXISTS", `${path} exists, and is not an empty directory`, { path });
+}
+
+/** Ends the work on the entries when the plan is no longer ours. */
+class Overtaken extends Error {}
+
+class DirectoryMove {
+  readonly #steps: MoveSteps;
+  /** Both are markers. */
+  readonly #from: Path;
+  readonly #to: Path;
+
+  constructor(steps: MoveSteps, from: Path, to: Path) {
+    this.#steps = steps;
+    this.#from = from;
+    this.#to = to;
+  }
+
+  /** Undefined: another mover was quicker, and nothing was changed. */
+  async begin(entriesMax: number): Promise<Ending | undefined> {
+    const steps = this.#steps;
+    const marker = await markerAtRest(steps, this.#from);
+    const target = await markerAtRest(steps, this.#to);
+    let names = await this.#checkedNames(marker, entriesMax);
+    if (!(await this.#isVacant())) {
+      const now = await steps.read(this.#from);
+      if (now?.claim || !isSameVersion(now, marker)) return undefined;
+      throw occupied(this.#to);
+    }
+    const plan = await this.#claim(marker);
+    if (plan === undefined) return undefined;
+    let copy: Version | undefined;
+    try {
+      // Without a marker, nothing has shown whether another mover has come and gone since the listing.
+      if (marker === undefined) names = await this.#checkedNames(undefined, entriesMax);
+      copy = await this.#copyMarker(plan, target);
+    } catch (error) {
+      if (codeOf(error) === "OUTCOME_UNKNOWN") throw this.#stopped(error);
+      if (codeOf(error) !== undefined) await (marker === undefined ? plan.removeUnused() : plan.release());
+      throw error;
+    }
+    return copy === undefined ? "overtaken" : await this.#run(plan, copy, names);
+  }
+
+  /** `marker` has an abandoned plan. If nothing was copied yet and the target is in use by now, the plan is dropped. */
+  async takeOver(marker: Version): Promise<void> {
+    const plan = await this.#claim(marker);
+    if (plan === undefined) return;
+    const target = await this.#steps.read(this.#to);
+    if (target !== undefined && fileIdOf(target) === fileIdOf(marker)) return void (await this.#run(plan, target));
+    try {
+      if (target?.claim || !(await this.#isVacant())) throw occupied(this.#to);
+      const copy = await this.#copyMarker(plan, target);
+      if (copy !== undefined) await this.#run(plan, copy);
+    } catch (error) {
+      if (codeOf(error) !== "ALREADY_EXISTS") throw error;
+      await plan.release();
+    }
+  }
+
+  /** @throws QdfsError NOT_FOUND, BAD_USAGE, BAD_PATH */
+  async #checkedNames(marker: Version | undefined, entriesMax: number): Promise<readonly Path[]> {
+    const path = unmarked(this.#from);
+    const names = await namesBelow(this.#steps, this.#from, entriesMax);
+    if (marker === undefined && names.length === 0) throw new QdfsError("NOT_FOUND", `there is no directory ${path}`, { path });
+    if (names.length > entriesMax)
+      throw new QdfsError("BAD_USAGE", `${path} has more than ${entriesMax} entries`, { path, entries: names.length });
+    for (const name of names) checkedName(this.#targetOf(name));
+    return names;
+  }
+
+  #targetOf(name: Path): Path {
+    return this.#to + name.slice(this.#from.length);
+  }
+
+  async #isVacant(): Promise<boolean> {
+    const directory = unmarked(this.#to);
+    if (directory !== this.#to && (await this.#steps.read(directory)) !== undefined) return false;
+    return (await namesBelow(this.#steps, this.#to, 0)).length === 0;
+  }
+
+  /** Records the plan. A directory without a marker gets one. Undefined: somebody else was quicker. */
+  async #claim(marker: Version | undefined): Promise<Plan | undefined> {
+    const steps = this.#steps;
+    const claim = steps.newClaim({ to: this.#to });
+    if (marker !== undefined) {
+      const claimed = await unlessOvertaken(steps.setClaim(this.#from, marker, claim));
+      return claimed && new Plan(steps, this.#from, claimed);
+    }
+    const empty = { sizeBytes: 0, checksum: checksumOf(NO_BYTES), extents: [] };
+    const version = { ...newVersion(empty, { by: steps.by }, steps.ports.runtime.clock.wallMs()), claim };
+    const done = await unlessOvertaken(steps.change(this.#from, { put: { version, content: NO_BYTES } }, IF_ABSENT));
+    return done?.made && new Plan(steps, this.#from, done.made);
+  }
+
+  /** `target`: the marker that is replaced. Undefined: the plan is no longer ours. @throws QdfsError ALREADY_EXISTS */
+  async #copyMarker({ marker }: Plan, target: Version | undefined): Promise<Version | undefined> {
+    const arriving = this.#steps.newClaim({ from: this.#from });
+    try {
+      return (await this.#steps.copy(this.#from, marker, this.#to, target ? ifCurrent(target) : IF_ABSENT, arriving)).copy;
+    } catch (error) {
+      const code = codeOf(error);
+      if (code === "NOT_FOUND") return undefined;
+      throw code === "ALREADY_EXISTS" || code === "VERSION_DIFFERS" ? occupied(this.#to) : error;
+    }
+  }
+
+  /** `copy`: the marker at the target. `listed`: the entries, if they have just been listed. */
+  async #run(plan: Plan, copy: Version, listed?: readonly Path[]): Promise<Ending> {
+    try {
+      const isMoved = (await this.#moveEntries(plan, listed)) && (await this.#removeMarker(plan, copy));
+      if (!isMoved) await plan.release();
+      await this.#releaseTarget();
+      return isMoved ? "moved" : "split";
+    } catch (error) {
+      if (error instanceof Overtaken) return "overtaken";
+      throw this.#stopped(error);
+    }
+  }
+
+  #stopped(error: unknown): unknown {
+    return stoppedHalfway(error, unmarked(this.#from), unmarked(this.#to), "each file is in one of them, or in both");
+  }
+
+  /** Whether nothing is left below the source. */
+  async #moveEntries(plan: Plan, listed: readonly Path[] | undefined): Promise<boolean> {
+    const list = () => namesBelow(this.#steps, this.#from, ENTRIES_MAX);
+    const keepAlive = () => plan.keepAlive();
+    let names = listed ?? (await list());
+    for (let round = 1; round <= ROUNDS_MAX && (round === 1 || names.length > 0); round += 1) {
+      const movable = names.filter((name) => isRegisterName(this.#targetOf(name)));
+      const entries = movable.map((name) => new EntryMove(this.#steps, name, this.#targetOf(name), keepAlive));
+      await several(entries, FILES_IN_FLIGHT, (entry) => entry.copy());
+      await several(entries, FILES_IN_FLIGHT, (entry) => entry.remove());
+      names = await list();
+    }
+    return names.length === 0;
+  }
+
+  /** Attributes that the marker has got since it was claimed are copied first. False: it keeps changing. */
+  async #removeMarker(plan: Plan, first: Version): Promise<boolean> {
+    const steps = this.#steps;
+    let [copy, seen] = [first, plan.marker];
+    for (let tries = 1; tries <= OVERTAKEN_TRIES_MAX; tries += 1) {
+      if (await steps.remove(this.#from, { source: plan.marker, copy: seen })) return true;
+      const now = await steps.read(this.#from);
+      if (now === undefined || claimIdOf(now) !== claimIdOf(plan.marker)) throw new Overtaken();
+      seen = now;
+      // If somebody has replaced the marker at the target, theirs stays.
+      copy = (await unlessOvertaken(this.#copyMarker(plan, copy))) ?? copy;
+    }
+    return false;
+  }
+
+  /** Whoever finds this claim without a plan at the source releases it, too. */
+  async #releaseTarget(): Promise<void> {
+    const target = await this.#steps.read(this.#to);
+    if (target?.claim?.from === this.#from) await this.#steps.release(this.#to, target);
+  }
+}
+
+/** Our claim on the marker of the source. */
+class Plan {
+  readonly #steps: MoveSteps;
+  readonly #path: Path;
+  marker: Version;
+  #renewedMs: number;
+  #renewal: Promise<void> = Promise.resolve();
+
+  constructor(steps: MoveSteps, path: Path, marker: Version) {
+    this.#steps = steps;
+    this.#path = path;
+    this.marker = marker;
+    this.#renewedMs = steps.ports.runtime.clock.monotonicMs();
+  }
+
+  /** Renews the claim now and then. So a mover that was paused finds out that it was overtaken. @throws Overtaken */
+  keepAlive(): Promise<void> {
+    if (this.#steps.ports.runtime.clock.monotonicMs() - this.#renewedMs >= RENEW_MS) {
+      this.#renewedMs = Number.POSITIVE_INFINITY;
+      this.#renewal = this.#renew();
+    }
+    return this.#renewal;
+  }
+
+  async #renew(): Promise<void> {
+    const steps = this.#steps;
+    const renewed = await unlessOvertaken(steps.setClaim(this.#path, this.marker, steps.newClaim({ to: this.marker.claim?.to })));
+    if (renewed === undefined) throw new Overtaken();
+    this.marker = renewed;
+    this.#renewedMs = steps.ports.runtime.clock.monotonicMs();
+  }
+
+  release(): Promise<void> {
+    return this.#steps.release(this.#path, this.marker);
+  }
+
+  /** For a marker that was only made to hold the plan. */
+  async removeUnused(): Promise<void> {
+    await this.#steps.remove(this.#path, { source: this.marker, copy: this.marker });
+  }
+}

@@ -1,0 +1,161 @@
+/** The steps of which moves consist (P47): claim the source, copy it, remove it. Each is one conditional change of one file. */
+import { backoffMs } from "../../base/backoff.ts";
+import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
+import type { Path } from "../../base/ids.ts";
+import { sleep } from "../../base/sleep.ts";
+import { formatDuration } from "../../base/units.ts";
+import { FILE_SYSTEM_LEVEL, storeLevelOf } from "../../cluster/store-level.ts";
+import { claimIdOf } from "../../register/file-id.ts";
+import type { Claim, Precondition, Version } from "../../wire/messages.ts";
+import type { MoveOptions } from "../types.ts";
+import type { LevelPorts } from "./format.ts";
+import { type MutatePorts, type Mutation, type MutationDone, mutate } from "./mutate.ts";
+import type { ReadPorts } from "./read.ts";
+import { findVersion } from "./versions.ts";
+
+export type MovePorts = MutatePorts & ReadPorts & LevelPorts;
+
+/** A claim that we have watched for this long is abandoned. */
+export const CLAIM_WATCHED_MS = 5_000;
+/** So is one of this age. That depends on two clocks, so it is much longer. */
+const CLAIM_AGE_MS = 60_000;
+const POLL_BASE_MS = 5;
+const POLL_MAX_MS = 250;
+/** A claim that stays only delays the next mover, so its release is not worth a long wait. */
+const RELEASE_MS = 2_000;
+
+export const IF_ABSENT: Precondition = { absent: true, version: 0, random: "" };
+
+export function ifCurrent({ version, operation }: Version): Precondition {
+  return { absent: false, version, random: operation.random };
+}
+
+export function isSameVersion(a: Version | undefined, b: Version | undefined): boolean {
+  return a?.version === b?.version && a?.operation.random === b?.operation.random;
+}
+
+/** Whether a step was refused because somebody else has changed the file, or has claimed it. */
+function isOvertaken(error: unknown): boolean {
+  const code = codeOf(error);
+  if (code === "VERSION_DIFFERS" || code === "NOT_FOUND" || code === "ALREADY_EXISTS") return true;
+  return error instanceof QdfsError && error.details.claimed === true;
+}
+
+/** Undefined if the step was overtaken. */
+export async function unlessOvertaken<T>(step: Promise<T>): Promise<T | undefined> {
+  try {
+    return await step;
+  } catch (error) {
+    if (!isOvertaken(error)) throw error;
+    return undefined;
+  }
+}
+
+/** Most codes say that nothing was done, which is not true once something has been copied. */
+export function stoppedHalfway(error: unknown, from: Path, to: Path, state: string): unknown {
+  const cause = codeOf(error);
+  if (cause === undefined) return error;
+  const message = `the move of ${from} to ${to} has stopped halfway: ${state}. Its last step failed: ${messageOf(error)}`;
+  return new QdfsError("OUTCOME_UNKNOWN", message, { from, to, cause });
+}
+
+export interface Copied {
+  readonly source: Version;
+  /** The version that the target got. */
+  readonly copy: Version;
+  readonly done: MutationDone;
+}
+
+export class MoveSteps {
+  readonly ports: MovePorts;
+  readonly by: string;
+  /** The limit of each step, and of each wait for another mover. */
+  readonly budgetMs: number;
+  readonly #trash: boolean;
+
+  constructor(ports: MovePorts, { by = "", timeoutMs = ports.holder.budgetMs, trash = true }: MoveOptions) {
+    this.ports = ports;
+    this.by = by;
+    this.budgetMs = timeoutMs;
+    this.#trash = trash;
+  }
+
+  /** Below this level, coordinators know only plain copies and removals. */
+  get hasClaims(): boolean {
+    return storeLevelOf(this.ports.holder.map) >= FILE_SYSTEM_LEVEL;
+  }
+
+  read(path: Path): Promise<Version | undefined> {
+    return findVersion(this.ports, path, { timeoutMs: this.budgetMs });
+  }
+
+  newClaim(plan: Pick<Claim, "to" | "from"> = {}): Claim {
+    const { random, clock } = this.ports.runtime;
+    return { id: random.hex(16), atMs: Math.round(clock.wallMs()), to: plan.to, from: plan.from };
+  }
+
+  /** Replaces the claim that `version` has, if any. Returns the version with the new one. */
+  async setClaim(path: Path, version: Version, claim: Claim | null, budgetMs: number = this.budgetMs): Promise<Version> {
+    await this.change(path, { claim: { expected: claimIdOf(version), claim } }, ifCurrent(version), budgetMs);
+    return { ...version, claim };
+  }
+
+  /** Gives up a claim. Never rejects with an operating failure. */
+  async release(path: Path, version: Version): Promise<void> {
+    if (!version.claim) return;
+    try {
+      await this.setClaim(path, version, null, Math.min(this.budgetMs, RELEASE_MS));
+    } catch (error) {
+      if (codeOf(error) === undefined) throw error;
+    }
+  }
+
+  /**
+   * The current version, as soon as it has no claim or an abandoned one. `meanwhile` is called between the reads.
+   * @throws QdfsError CONFLICT: the time is up
+   */
+  async readWhenFree(path: Path, meanwhile?: () => Promise<void>): Promise<Version | undefined> {
+    const { clock, random, timers } = this.ports.runtime;
+    const startedMs = clock.monotonicMs();
+    let watched = { id: "", sinceMs: startedMs };
+    for (let tries = 0; ; tries += 1) {
+      const version = await this.read(path);
+      if (!version?.claim) return version;
+      const nowMs = clock.monotonicMs();
+      if (version.claim.id !== watched.id) watched = { id: version.claim.id, sinceMs: nowMs };
+      if (nowMs - watched.sinceMs >= CLAIM_WATCHED_MS || clock.wallMs() - version.claim.atMs >= CLAIM_AGE_MS) return version;
+      if (nowMs - startedMs >= this.budgetMs)
+        throw new QdfsError("CONFLICT", `somebody else is still moving ${path} after ${formatDuration(this.budgetMs)}`, { path });
+      await sleep(timers, backoffMs(random, POLL_BASE_MS, tries, POLL_MAX_MS));
+      await meanwhile?.();
+    }
+  }
+
+  /** @throws QdfsError NOT_FOUND: `source` is not current, or has another claim; and the refusals of `precondition` */
+  async copy(from: Path, source: Version, to: Path, precondition?: Precondition, arriving?: Claim): Promise<Copied> {
+    const { version, operation } = source;
+    const move = this.hasClaims ? { claim: claimIdOf(source), arriving } : null;
+    const writtenAtMs = this.ports.runtime.clock.wallMs();
+    const copy = { from, version, random: operation.random, writtenAtMs, by: this.by, move };
+    const done = await this.change(to, { copy }, precondition);
+    const made = done.made ?? { ...source, version: done.version, operation: { stamp: 0, random: done.operationId } };
+    return { source, copy: made, done };
+  }
+
+  /** Removes the source if it is still what was copied. False if it is not. */
+  async remove(from: Path, { source, copy }: Pick<Copied, "source" | "copy">): Promise<boolean> {
+    const moved = { claim: claimIdOf(source), copy: { ...copy, extents: [] } };
+    const writtenAtMs = this.ports.runtime.clock.wallMs();
+    const remove = { writtenAtMs, by: this.by, ...(this.hasClaims && { moved, noTrash: !this.#trash }) };
+    return (await unlessOvertaken(this.change(from, { remove }, ifCurrent(source)))) !== undefined;
+  }
+
+  change(
+    path: Path,
+    change: Mutation["change"],
+    precondition?: Precondition,
+    budgetMs: number = this.budgetMs,
+  ): Promise<MutationDone> {
+    return mutate(this.ports, { path, change, precondition, ack: 0, budgetMs });
+  }
+}

@@ -1,0 +1,157 @@
+/**
+ * Moves one file (P47): claims it, copies it, and removes it if it is still what was copied. Whoever does not get the claim has
+ * copied nothing, so there is nothing to take back. A crash leaves the old name or both, never none.
+ */
+import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
+import { nodeName, type Path } from "../../base/ids.ts";
+import { SHARING_LEVEL } from "../../cluster/format-level.ts";
+import { FILE_SYSTEM_LEVEL, serversBelow } from "../../cluster/store-level.ts";
+import { OVERTAKEN_TRIES_MAX } from "../../limits.ts";
+import { claimIdOf, unclaimed } from "../../register/file-id.ts";
+import type { Version } from "../../wire/messages.ts";
+import type { ObjectMoveOptions } from "../objects.ts";
+import type { ChangeResult } from "../types.ts";
+import { levelOfName, requireFileSystemLevel, requireLevel, requireStoreLevel } from "./format.ts";
+import {
+  type Copied,
+  IF_ABSENT,
+  ifCurrent,
+  isSameVersion,
+  type MovePorts,
+  MoveSteps,
+  stoppedHalfway,
+  unlessOvertaken,
+} from "./move-steps.ts";
+import { versionDiffers } from "./preconditions.ts";
+import { readStrong, versionIn } from "./read.ts";
+
+/** A move needs no SuperNode, so it does not wait long for one that could raise the store level. */
+const RAISE_REACH_MS = 1_000;
+
+/** See FileClient.move. */
+export async function move(ports: MovePorts, from: Path, to: Path, options: ObjectMoveOptions): Promise<ChangeResult> {
+  const { clock } = ports.runtime;
+  const startedMs = clock.monotonicMs();
+  if (from === to) throw new QdfsError("BAD_USAGE", `${from}: source and target are the same file`);
+  await requireLevel(ports, Math.max(levelOfName(to), SHARING_LEVEL), "files can be copied and moved like this");
+  if (options.trash === false) await requireFileSystemLevel(ports, "files can be moved without the trash");
+  const { done } = await new FileMove(new MoveSteps(ports, options), from, to, options).run();
+  const elapsedMs = clock.monotonicMs() - startedMs;
+  return { path: to, version: done.version, random: done.operationId, elapsedMs, node: nodeName(done.coordinator) };
+}
+
+class FileMove {
+  readonly #steps: MoveSteps;
+  readonly #from: Path;
+  readonly #to: Path;
+  readonly #options: ObjectMoveOptions;
+
+  constructor(steps: MoveSteps, from: Path, to: Path, options: ObjectMoveOptions) {
+    this.#steps = steps;
+    this.#from = from;
+    this.#to = to;
+    this.#options = options;
+  }
+
+  async run(): Promise<Copied> {
+    const copied = await this.#claimAndCopy();
+    let moved: Copied | undefined;
+    try {
+      moved = await this.#remove(copied);
+    } catch (error) {
+      throw stoppedHalfway(error, this.#from, this.#to, "it was copied, and the old name may still exist");
+    }
+    if (moved !== undefined) return moved;
+    const [from, to] = [this.#from, this.#to];
+    const message = `${from} was changed or removed while it was being moved; ${to} has its earlier content`;
+    throw new QdfsError("VERSION_DIFFERS", message, { from, to });
+  }
+
+  async #claimAndCopy(): Promise<Copied> {
+    const steps = this.#steps;
+    const { clock } = steps.ports.runtime;
+    const startedMs = clock.monotonicMs();
+    const { source: given } = this.#options;
+    let source = given && steps.hasClaims ? given : await this.#read();
+    await this.#raiseLevel();
+    source = unclaimed(source); // a claim is taken over only after it has been watched
+    for (let tries = 1; ; tries += 1) {
+      const claimed = steps.hasClaims ? await this.#claim(source) : source;
+      const copied = claimed && (await this.#copy(claimed));
+      if (copied !== undefined) return copied;
+      source = this.#checked((await steps.readWhenFree(this.#from)) ?? unclaimed(await this.#read()));
+      if (tries >= OVERTAKEN_TRIES_MAX && clock.monotonicMs() - startedMs >= steps.budgetMs)
+        throw new QdfsError("CONFLICT", `${this.#from} keeps changing, so it was not moved`, { path: this.#from });
+    }
+  }
+
+  /** @throws QdfsError NOT_FOUND with the versions that are kept; VERSION_DIFFERS */
+  async #read(): Promise<Version> {
+    const { ports, budgetMs } = this.#steps;
+    const read = await readStrong(ports, { path: this.#from, version: 0, want: "head", budgetMs });
+    return this.#checked(versionIn(read, this.#from, 0).version);
+  }
+
+  #checked(current: Version): Version {
+    const { source = current } = this.#options;
+    if (isSameVersion(current, source)) return current;
+    throw versionDiffers(this.#from, current.version, source.version);
+  }
+
+  /** If that is not possible, the file is moved without a claim. */
+  async #raiseLevel(): Promise<void> {
+    const { ports, hasClaims } = this.#steps;
+    if (hasClaims || serversBelow(ports.holder.map, FILE_SYSTEM_LEVEL).length > 0) return;
+    try {
+      await requireStoreLevel(ports, FILE_SYSTEM_LEVEL, "a move can claim its file", RAISE_REACH_MS);
+    } catch (error) {
+      if (codeOf(error) === undefined) throw error;
+    }
+  }
+
+  /** Undefined: the file has changed, or somebody else has claimed it. */
+  async #claim(source: Version): Promise<Version | undefined> {
+    try {
+      return await unlessOvertaken(this.#steps.setClaim(this.#from, source, this.#steps.newClaim()));
+    } catch (error) {
+      if (codeOf(error) !== "OUTCOME_UNKNOWN") throw error;
+      // At most the claim was written, and the next mover takes that over.
+      const message = `${this.#from} was not moved, because too few replicas have confirmed its claim`;
+      throw new QdfsError("QUORUM_UNAVAILABLE", message, { path: this.#from, cause: messageOf(error) });
+    }
+  }
+
+  /** Undefined: the source has changed, or its claim was taken over. */
+  async #copy(source: Version): Promise<Copied | undefined> {
+    try {
+      return await this.#steps.copy(this.#from, source, this.#to, this.#options.ifAbsent ? IF_ABSENT : undefined);
+    } catch (error) {
+      const code = codeOf(error);
+      if (code === "NOT_FOUND") return undefined;
+      // A copy that may still be made keeps its claim.
+      if (code !== undefined && code !== "OUTCOME_UNKNOWN") await this.#steps.release(this.#from, source);
+      throw error;
+    }
+  }
+
+  /** Attributes that were set since the copy are copied, too. Undefined: the source stays. */
+  async #remove(first: Copied): Promise<Copied | undefined> {
+    const steps = this.#steps;
+    let copied = first;
+    for (let tries = 1; !(await steps.remove(this.#from, copied)); tries += 1) {
+      const source = await steps.read(this.#from);
+      if (source === undefined || !isSameVersion(source, first.source) || claimIdOf(source) !== claimIdOf(first.source))
+        return undefined;
+      const again =
+        tries < OVERTAKEN_TRIES_MAX
+          ? await unlessOvertaken(steps.copy(this.#from, source, this.#to, ifCurrent(copied.copy)))
+          : undefined;
+      if (again === undefined) {
+        await steps.release(this.#from, source);
+        return undefined;
+      }
+      copied = again;
+    }
+    return copied;
+  }
+}
