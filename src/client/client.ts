@@ -41,12 +41,12 @@ import { type NodeRepair, type NodeScrub, repairAt, repairFile, scrubNode } from
 import { type Purged, type PurgeOptions, purge } from "./admin/purge.ts";
 import type { SuperNodeRemoval } from "./admin-types.ts";
 import { checkedOptions } from "./check-options.ts";
-import { readChunk } from "./chunks/download.ts";
+import { type ByteRange, readChunk } from "./chunks/download.ts";
 import type { SuperNodes } from "./cluster/super-node.ts";
 import { amend, setAttributes } from "./files/amend.ts";
 import { remove } from "./files/change.ts";
-import { copy } from "./files/copy.ts";
 import { ChunkUpload } from "./files/chunk-upload.ts";
+import { copy } from "./files/copy.ts";
 import { requireEncryption, requireLevel, requireStoreLevel } from "./files/format.ts";
 import { type FoundFile, get, readWhole } from "./files/get.ts";
 import { isIncomplete, Listing } from "./files/listing.ts";
@@ -182,8 +182,8 @@ export class Client implements FileClient {
    * One verified chunk of a version that the caller knows, without reading the head.
    * @throws QdfsError CORRUPT: no replica has it, perhaps because the version is not kept any more; QUORUM_UNAVAILABLE
    */
-  async readChunk(path: string, chunk: NamedChunk): Promise<Uint8Array> {
-    return await traced(this.#ports, "read chunk", path, (ports) => readChunk(ports, checkedName(path), chunk));
+  async readChunk(path: string, chunk: NamedChunk, range?: ByteRange): Promise<Uint8Array> {
+    return await traced(this.#ports, "read chunk", path, (ports) => readChunk(ports, checkedName(path), chunk, range));
   }
 
   /** Also says what each replica of the file holds. */
