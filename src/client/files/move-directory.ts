@@ -1,5 +1,5 @@
 /**
- * Moves a directory (P47). The plan is a claim on its marker, which names the target. The marker is copied first, and the copy
+ * Moves a directory (P48). The plan is a claim on its marker, which names the target. The marker is copied first, and the copy
  * has a claim that names the source. Then all entries are copied, then removed (move-entry.ts), and the marker goes last. So one
  * of the two directories is whole at any time, and whoever finds either marker can finish the move.
  */

@@ -1,5 +1,5 @@
 /**
- * Moves one file or marker of a directory that is being moved (P47). It has no claim of its own, so any number of movers may work
+ * Moves one file or marker of a directory that is being moved (P48). It has no claim of its own, so any number of movers may work
  * on it, and any of them may have stopped anywhere. Two rules make that safe:
  * * A mover removes the source only after it has written the target itself, even if it finds a copy there.
  * * So a target that only one mover has written is needed by no other. That mover takes it back if the source disappears.
