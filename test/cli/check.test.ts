@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { Exit } from "../../src/base/errors.ts";
 import type { RecordedListing, RecordedOperation } from "../../src/verify/check/history.ts";
 import { historyLine } from "../../src/verify/check/history-file.ts";
+import { LONG } from "../long.ts";
 import { temporaryDirs } from "../temporary-dirs.ts";
 import { get, ls, put, rm } from "../verify/check/write.ts";
 import { runCli } from "./run-cli.ts";
@@ -48,7 +49,7 @@ test("a listing that lacks a file is a violation", async () => {
   expect(stdout).toContain("/d/f: a listing lacks a file whose put had returned before it began");
 });
 
-test("a history that cannot be judged is not called ok, and has its own exit code", async () => {
+test.if(LONG)("a history that cannot be judged is not called ok, and has its own exit code", async () => {
   const puts = Array.from({ length: 40 }, (_, i) => put(0, 100, null, `v${i}`));
   const gets = Array.from({ length: 40 }, (_, i) => get(0, 100, null, `v${i}`));
   const hard = [...puts, ...gets, get(200, 201, null, "v0"), get(202, 203, null, "v1")];

@@ -147,18 +147,18 @@ const BEAT = {
 };
 const LIST: ListRequest = { prefix: "/", recursive: true, node: 0, limit: 10, after: "", eventual: false, kind: 0 };
 
-export function controlConformance(name: string, makeWorld: () => ControlWorld): void {
-  async function outcome(world: ControlWorld, promise: Promise<unknown>): Promise<QdfsError> {
-    const caught = await world.until(
-      promise.then(
-        () => undefined,
-        (error) => error,
-      ),
-    );
-    expect(caught).toBeInstanceOf(QdfsError);
-    return caught;
-  }
+async function outcome(world: ControlWorld, promise: Promise<unknown>): Promise<QdfsError> {
+  const caught = await world.until(
+    promise.then(
+      () => undefined,
+      (error) => error,
+    ),
+  );
+  expect(caught).toBeInstanceOf(QdfsError);
+  return caught;
+}
 
+export function controlConformance(name: string, makeWorld: () => ControlWorld): void {
   describe(`${name}: control plane`, () => {
     test("an inconsistent map is not passed on", async () => {
       const world = makeWorld();
@@ -293,7 +293,12 @@ export function controlConformance(name: string, makeWorld: () => ControlWorld):
       expect((await world.until(api.getMap())).counter).toBe(9);
       world.close();
     });
+  });
+}
 
+/** It only waits. So call this for all transports in a row, and they wait together. */
+export function controlTimeoutConformance(name: string, makeWorld: () => ControlWorld): void {
+  describe(`${name}: control plane`, () => {
     test.concurrent("an unanswered call ends in time", async () => {
       const world = makeWorld();
       const { address } = await world.serve(superNode());

@@ -314,7 +314,7 @@ export function nodeStoreConformance(name: string, open: () => OpenNodeStore): v
             if (reopen !== undefined) compare(reopen(), model);
           }),
         ),
-        { numRuns: LONG ? 60 : 20 },
+        { numRuns: LONG ? 60 : 10 },
       );
     });
   });

@@ -10,6 +10,7 @@ import { HINT_DELAY_MS } from "../../src/transport/session/outbox.ts";
 import type { SessionService } from "../../src/transport/session/wire.ts";
 import { failureAnswer } from "../../src/wire/failure.ts";
 import type { AnswerBody, Chosen, Hello, Request, RequestBody } from "../../src/wire/messages.ts";
+import { LONG } from "../long.ts";
 import { atOnceMs } from "../patience.ts";
 
 export interface SessionWorld {
@@ -411,7 +412,7 @@ export function sessionConformance(name: string, makeWorld: () => Promise<Sessio
       };
       await scene({ request }, async ({ world, dialer, address }) => {
         const session = dialer.session(address);
-        const calls = Promise.all(Array.from({ length: 2000 }, () => session.call(1, readOf("/a"), 50_000)));
+        const calls = Promise.all(Array.from({ length: LONG ? 2000 : 600 }, () => session.call(1, readOf("/a"), 50_000)));
         let done = false;
         const settled = calls.then((answers) => {
           done = true;

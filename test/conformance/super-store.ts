@@ -14,6 +14,7 @@ import type {
   NamesQuery,
 } from "../../src/supernode-ports.ts";
 import { Kind, ListKind } from "../../src/wire/messages.ts";
+import { LONG } from "../long.ts";
 import { MAP } from "./sample-map.ts";
 
 export interface Opened<T> {
@@ -263,7 +264,7 @@ export function catalogueStoreConformance(name: string, open: () => Opened<Catal
               for (const query of queries) compareNames(store, files, query);
             }),
         ),
-        { numRuns: 20 },
+        { numRuns: LONG ? 20 : 8 },
       ));
 
     test("a listed name has the facts of its file", () =>
@@ -339,7 +340,7 @@ export function catalogueStoreConformance(name: string, open: () => Opened<Catal
             if (reopen !== undefined) compare(reopen(), model);
           }),
         ),
-        { numRuns: 60 },
+        { numRuns: LONG ? 60 : 15 },
       ));
   });
 }

@@ -16,6 +16,7 @@ import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
 import { MemoryNodeStore } from "../../src/storage/memory/memory-node-store.ts";
 import { batchCodec, headCodec } from "../../src/wire/codec.ts";
 import type { ClusterMap, Compare, Configuration, RequestBody } from "../../src/wire/messages.ts";
+import { LONG } from "../long.ts";
 
 const [US, PEER] = [1, 2];
 const set = (...nodes: number[]) => ({ nodes, w: 1, r: nodes.length });
@@ -184,7 +185,7 @@ describe("comparing with a peer", () => {
         else expect(bench.found).toEqual(expected);
         expect(bench.found.every(isShared)).toBe(true);
       }),
-      { numRuns: 60 },
+      { numRuns: LONG ? 60 : 20 },
     );
   });
 

@@ -133,7 +133,7 @@ test("an interrupted upload goes on where it was, and leaves nothing behind", as
   expect(listed).toEqual(["/a"]);
 });
 
-test("the chunks of a finished upload do not count as garbage, and those of a deleted copy count once", async () => {
+test.if(LONG)("the chunks of a finished upload do not count as garbage, and those of a deleted copy count once", async () => {
   const { cluster, client } = await made();
   const orphans = async () => {
     cluster.runtime.advance(2 * GARBAGE_LOOK_MS_MAX + 2_000);

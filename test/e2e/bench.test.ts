@@ -25,7 +25,7 @@ async function bench(...args: readonly string[]): Promise<BenchResult> {
   return result;
 }
 
-for (const mix of ["read-heavy", "write-heavy", "balanced", "state-query"]) {
+for (const mix of [...(LONG ? ["read-heavy", "write-heavy"] : []), "balanced", "state-query"]) {
   test(`${mix} runs without an error and gives its figures`, async () => {
     const result = await bench("--mix", mix, "--clients", "4", "--size", "4KiB");
     expect(result).toMatchObject({

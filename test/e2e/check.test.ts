@@ -33,13 +33,13 @@ test("the answers of a healthy cluster are linearizable, on many files and on on
   }
 });
 
-test("its listings show what was written", async () => {
+test.if(LONG)("its listings show what was written", async () => {
   const { check, operations } = await checked("--mix", "state-query", "--clients", "2", "--files", "50");
   expect(check).toMatchObject({ verdict: "ok", operationsChecked: 50, listingsViolated: 0 });
   expect(check?.listingsChecked).toBeGreaterThan(operations.ls.count / 4 - 2);
 });
 
-test("contents of several chunks are judged by all their bytes", async () => {
+test.if(LONG)("contents of several chunks are judged by all their bytes", async () => {
   const { check } = await checked("--mix", "balanced", "--clients", "2", "--files", "3", "--size", "6MiB");
   expect(check).toMatchObject({ verdict: "ok", files: 3 });
 });

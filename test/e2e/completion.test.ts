@@ -3,7 +3,7 @@
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { dirname } from "node:path";
 import { LONG } from "../long.ts";
-import { PATIENCE_MS, scratch, startCluster } from "./harness.ts";
+import { PATIENCE_MS, scratch, startCluster, startSmallCluster } from "./harness.ts";
 
 setDefaultTimeout(PATIENCE_MS);
 
@@ -36,7 +36,7 @@ test("commands, flags, nodes and paths in the cluster are completed", async () =
 });
 
 test("names of clusters are completed, and paths in the cluster that was named", async () => {
-  await using home = await startCluster();
+  await using home = await startSmallCluster();
   await using office = await startCluster({ nodes: 1, quorum: "n=1,w=1,r=1" });
   using files = scratch();
   const env = { XDG_CONFIG_HOME: files.path };

@@ -4,13 +4,13 @@ import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Exit } from "../../src/base/errors.ts";
 import type { LocalCluster } from "../../src/tools/local-cluster.ts";
-import { fails, PATIENCE_MS, putText, scratch, startCluster } from "./harness.ts";
+import { fails, PATIENCE_MS, putText, scratch, startSmallCluster } from "./harness.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 let cluster: LocalCluster;
 beforeAll(async () => {
-  cluster = await startCluster();
+  cluster = await startSmallCluster();
 }, PATIENCE_MS);
 afterAll(() => cluster?.stop());
 

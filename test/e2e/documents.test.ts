@@ -25,7 +25,7 @@ test("README.md works for a newcomer, line by line", async () => {
   expect(readme.left).toEqual(["machines"]);
 });
 
-test("the commands in README.md make a secure cluster of three machines, which goes on without the first", async () => {
+test.if(LONG)("the commands in README.md make a secure cluster of three machines, which goes on without the first", async () => {
   await using readme = await TypedDocument.open("README.md");
   await readme.type("machines");
   await readme.run("qdfs login TOKEN; echo hello | qdfs put - /a --wait 1m");
@@ -102,7 +102,7 @@ test.if(LONG)("docs/tracing.md leads an operator to a log in JSON and to a trace
   expect(guide.left).toEqual([]);
 });
 
-test("docs/library.md works for a programmer, on Node.js and on Bun", async () => {
+test(`docs/library.md works for a programmer, on Node.js${LONG ? " and on Bun" : ""}`, async () => {
   await using guide = await TypedDocument.open("docs/library.md");
   await guide.serve("qdfs up --temp");
   await guide.write("package.json", "{}");
@@ -124,7 +124,7 @@ test("docs/library.md works for a programmer, on Node.js and on Bun", async () =
     const shown = [...program.matchAll(/\/\/ => (.*)$/gm)].map(([, line = ""]) => line);
     expect((await guide.run(run)).trim().split("\n")).toEqual(shown);
   };
-  await Promise.all(runs.map(works));
+  await Promise.all((LONG ? runs : runs.slice(0, 1)).map(works));
   // Node.js has other code for hashes, which decide where a file is.
   expect(await guide.run("qdfs cat /node/log.txt | tail -n 1")).toContain("line 20000");
 });

@@ -29,7 +29,7 @@ async function caughtUp(cluster: LocalCluster, path: string): Promise<void> {
 }
 
 describe("DataNodes", () => {
-  test("one that is killed under load delays puts, but fails none", async () => {
+  test.if(LONG)("one that is killed under load delays puts, but fails none", async () => {
     await using cluster = await startCluster();
     const args = [
       "bench",

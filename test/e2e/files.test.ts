@@ -17,7 +17,7 @@ import { Exit } from "../../src/base/errors.ts";
 import type { LocalCluster } from "../../src/tools/local-cluster.ts";
 import { LONG } from "../long.ts";
 import { onSmallDisk } from "../small-disk.ts";
-import { BINARY, bytesOf, fails, makeTree, PATIENCE_MS, putText, scratch, startCluster, textOf, until } from "./harness.ts";
+import { BINARY, bytesOf, fails, makeTree, PATIENCE_MS, putText, scratch, startSmallCluster, textOf, until } from "./harness.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
@@ -25,7 +25,7 @@ const MIB = 2 ** 20;
 
 let cluster: LocalCluster;
 beforeAll(async () => {
-  cluster = await startCluster();
+  cluster = await startSmallCluster();
 }, PATIENCE_MS);
 afterAll(() => cluster?.stop());
 

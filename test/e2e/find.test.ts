@@ -1,11 +1,11 @@
 /** `qdfs find` and `qdfs tree` */
 import { expect, setDefaultTimeout, test } from "bun:test";
-import { PATIENCE_MS, startCluster } from "./harness.ts";
+import { PATIENCE_MS, startSmallCluster } from "./harness.ts";
 
 setDefaultTimeout(PATIENCE_MS);
 
 test("files are found by name, size, age, type and version, and shown as a tree", async () => {
-  await using cluster = await startCluster();
+  await using cluster = await startSmallCluster();
   const put = (path: string, sizeBytes: number) => cluster.ok(["put", "-", path], { stdin: Buffer.alloc(sizeBytes) });
   await put("/p/a.jpg", 10);
   await put("/p/deep/er/b.jpg", 2000);

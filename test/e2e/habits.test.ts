@@ -7,7 +7,7 @@ import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { LocalCluster } from "../../src/tools/local-cluster.ts";
-import { PATIENCE_MS, scratch, startCluster } from "./harness.ts";
+import { PATIENCE_MS, scratch, startSmallCluster } from "./harness.ts";
 
 setDefaultTimeout(PATIENCE_MS);
 
@@ -15,7 +15,7 @@ const files = scratch();
 let cluster: LocalCluster;
 
 beforeAll(async () => {
-  cluster = await startCluster();
+  cluster = await startSmallCluster();
   mkdirSync(join(files.path, "photos"));
   for (const name of ["a.jpg", "b.jpg"]) writeFileSync(join(files.path, "photos", name), `photo ${name}`);
   await cluster.ok(["cluster", "add", "home", cluster.address]);

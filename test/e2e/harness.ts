@@ -29,6 +29,11 @@ export function startCluster(options: Partial<LocalClusterOptions> = {}): Promis
   return LocalCluster.start({ binary: BINARY, env: ENGINE, ...options });
 }
 
+/** For tests of commands to which replicas make no difference. It has one DataNode, and the usual three in the long tests. */
+export function startSmallCluster(options: Partial<LocalClusterOptions> = {}): Promise<LocalCluster> {
+  return startCluster(LONG ? options : { nodes: 1, quorum: "n=1,w=1,r=1", ...options });
+}
+
 /** Runs a command that must fail with this exit code, and with a reason on stderr but no stack trace. */
 export async function fails(
   cluster: LocalCluster,

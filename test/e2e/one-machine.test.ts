@@ -8,6 +8,7 @@ import { endWithThisProcess } from "../../src/tools/children.ts";
 import { freePort } from "../../src/tools/free-port.ts";
 import { runCommand } from "../../src/tools/run-command.ts";
 import { BROWSER, flawsOf, TestBrowser } from "../console/browser.ts";
+import { LONG } from "../long.ts";
 import { BINARY, PATIENCE_MS, readLines, scratch, until } from "./harness.ts";
 
 setDefaultTimeout(PATIENCE_MS);
@@ -64,7 +65,8 @@ function listens(host: string, address: string): Promise<boolean> {
   });
 }
 
-test("others reach only S3 and the page, buckets exist at once, and health follows the DataNode", async () => {
+// These tests mostly wait.
+test.concurrent("others reach only S3 and the page, buckets exist at once, and health follows the DataNode", async () => {
   using dir = scratch();
   const env = { ...envOf(FIRST), QDFS_BUCKETS: "photos,site:public", QDFS_HEALTH_FILE: join(dir.path, "health") };
   await using one = await up(dir.path, ["--cors-origin", "https://*.Example.com/"], env);
@@ -102,37 +104,40 @@ test("others reach only S3 and the page, buckets exist at once, and health follo
   expect(await statusOf(`${endpoint}/site/a`)).toBe(200);
 });
 
-test.each([[[]], [["--secure"]]])("with %j, a changed key ends the former one, for S3 and for the page", async (flags) => {
-  using dir = scratch();
-  const secrets = join(dir.path, "secrets");
-  const secretOf = (name: string) => new RegExp(`^${name}=(.*)$`, "m").exec(readFileSync(secrets, "utf8"))?.[1] ?? "";
-  let generated: Key;
-  {
-    await using first = await up(dir.path, [...flags, "--bucket", "photos:public", "--secrets-file", secrets]);
-    generated = { accessKey: secretOf("QDFS_S3_ACCESS_KEY"), secretKey: secretOf("QDFS_S3_SECRET_KEY") };
-    expect(await put(first.s3.endpoint, "photos/a", generated)).toBe(200);
-    for (const secret of [generated.secretKey, "qdfs1-", ...flags.map(() => secretOf("QDFS_RECOVERY_KEY"))])
-      expect(first.said()).not.toContain(secret);
-  }
-  writeFileSync(join(dir.path, "password"), `${SECOND.secretKey}\n`);
-  const env = { MINIO_ROOT_USER: SECOND.accessKey, MINIO_ROOT_PASSWORD_FILE: join(dir.path, "password") };
-  await using second = await up(dir.path, [...flags, "--bucket", "photos:private"], env);
-  const { s3, console: page } = second;
-  expect([await put(s3.endpoint, "photos/b", generated), await put(s3.endpoint, "photos/b", SECOND)]).toEqual([403, 200]);
-  expect(await statusOf(`${s3.endpoint}/photos/a`)).toBe(403);
+test.concurrent.each([[[]], [["--secure"]]])(
+  "with %j, a changed key ends the former one, for S3 and for the page",
+  async (flags) => {
+    using dir = scratch();
+    const secrets = join(dir.path, "secrets");
+    const secretOf = (name: string) => new RegExp(`^${name}=(.*)$`, "m").exec(readFileSync(secrets, "utf8"))?.[1] ?? "";
+    let generated: Key;
+    {
+      await using first = await up(dir.path, [...flags, "--bucket", "photos:public", "--secrets-file", secrets]);
+      generated = { accessKey: secretOf("QDFS_S3_ACCESS_KEY"), secretKey: secretOf("QDFS_S3_SECRET_KEY") };
+      expect(await put(first.s3.endpoint, "photos/a", generated)).toBe(200);
+      for (const secret of [generated.secretKey, "qdfs1-", ...flags.map(() => secretOf("QDFS_RECOVERY_KEY"))])
+        expect(first.said()).not.toContain(secret);
+    }
+    writeFileSync(join(dir.path, "password"), `${SECOND.secretKey}\n`);
+    const env = { MINIO_ROOT_USER: SECOND.accessKey, MINIO_ROOT_PASSWORD_FILE: join(dir.path, "password") };
+    await using second = await up(dir.path, [...flags, "--bucket", "photos:private"], env);
+    const { s3, console: page } = second;
+    expect([await put(s3.endpoint, "photos/b", generated), await put(s3.endpoint, "photos/b", SECOND)]).toEqual([403, 200]);
+    expect(await statusOf(`${s3.endpoint}/photos/a`)).toBe(403);
 
-  for (const path of ["/api/status", "/api/content?path=/photos/a"]) expect(await statusOf(page + path)).toBe(401);
-  for (const path of ["/metrics", "/cluster"]) expect(await statusOf(page + path)).toBe(404);
-  for (const wrong of [generated, { ...SECOND, secretKey: "" }]) expect((await signIn(page, wrong)).status).toBe(401);
-  expect((await signIn(page, SECOND, s3.endpoint)).status).toBe(401);
-  const cookie = (await signIn(page, SECOND)).headers.get("set-cookie")?.split(";")[0] ?? "";
-  const content = await fetch(`${page}/api/content?path=/photos/a`, { headers: { cookie } });
-  expect(await content.text()).toBe("hi");
-  await fetch(`${page}/api/sign-out`, { method: "POST", headers: { cookie, origin: page } });
-  expect(await statusOf(`${page}/api/status`, { headers: { cookie } })).toBe(401);
-});
+    for (const path of ["/api/status", "/api/content?path=/photos/a"]) expect(await statusOf(page + path)).toBe(401);
+    for (const path of ["/metrics", "/cluster"]) expect(await statusOf(page + path)).toBe(404);
+    for (const wrong of [generated, { ...SECOND, secretKey: "" }]) expect((await signIn(page, wrong)).status).toBe(401);
+    expect((await signIn(page, SECOND, s3.endpoint)).status).toBe(401);
+    const cookie = (await signIn(page, SECOND)).headers.get("set-cookie")?.split(";")[0] ?? "";
+    const content = await fetch(`${page}/api/content?path=/photos/a`, { headers: { cookie } });
+    expect(await content.text()).toBe("hi");
+    await fetch(`${page}/api/sign-out`, { method: "POST", headers: { cookie, origin: page } });
+    expect(await statusOf(`${page}/api/status`, { headers: { cookie } })).toBe(401);
+  },
+);
 
-test("the command line makes a bucket, a key and a link, and takes each back", async () => {
+test.concurrent("the command line makes a bucket, a key and a link, and takes each back", async () => {
   using dir = scratch();
   await using one = await up(dir.path, [], envOf(FIRST));
   const { endpoint } = one.s3;
@@ -152,7 +157,7 @@ test("the command line makes a bucket, a key and a link, and takes each back", a
   expect(String((await run("bucket ls --json")).stdout)).toBe("");
 });
 
-test.if(BROWSER !== undefined)("a browser signs in to the page with the key, and out again", async () => {
+test.if(LONG && BROWSER !== undefined)("a browser signs in to the page with the key, and out again", async () => {
   using dir = scratch();
   await using one = await up(dir.path, ["--bucket", "photos"], envOf(FIRST));
   await using browser = await TestBrowser.start();

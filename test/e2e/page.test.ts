@@ -111,7 +111,7 @@ describe.if(BROWSER !== undefined)("the page", () => {
     expect(browser.complaints).toEqual([]);
   });
 
-  test("shows how much there is to do, which node is slow, and what another quorum would cost", async () => {
+  test.if(LONG)("shows how much there is to do, which node is slow, and what another quorum would cost", async () => {
     const page = await browser.open(cluster.supernode.ready.http);
     const writes = page.getByRole("img", { name: /^Writes: (?!0\/s|none)/ });
     await until(async () => {

@@ -3,13 +3,13 @@ import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { LocalCluster } from "../../src/tools/local-cluster.ts";
-import { PATIENCE_MS, scratch, startCluster } from "./harness.ts";
+import { PATIENCE_MS, scratch, startSmallCluster } from "./harness.ts";
 
 setDefaultTimeout(PATIENCE_MS);
 
 let cluster: LocalCluster;
 beforeAll(async () => {
-  cluster = await startCluster();
+  cluster = await startSmallCluster();
 }, PATIENCE_MS);
 afterAll(() => cluster?.stop());
 

@@ -18,6 +18,10 @@ import { credentialsIn, stolenFrom } from "./intruder.ts";
 
 setDefaultTimeout(PATIENCE_MS);
 
+/** Without a pause, the load takes all processors for as long as the test lasts. */
+const PAUSE_MS = LONG ? 0 : 40;
+const OPERATIONS_PER_STEP = LONG ? 200 : 40;
+
 /** Writes and reads files of its own until it is ended. Every operation must succeed. */
 class SteadyLoad {
   readonly failures: unknown[] = [];
@@ -39,12 +43,13 @@ class SteadyLoad {
       } catch (error) {
         this.failures.push(error);
       }
+      await Bun.sleep(PAUSE_MS);
     }
   }
 
   /** Waits for more operations. */
   async more(): Promise<void> {
-    const enough = this.done + 200;
+    const enough = this.done + OPERATIONS_PER_STEP;
     await until(() => this.done >= enough || this.failures.length > 0, "the load goes on");
     expect(this.failures).toEqual([]);
   }

@@ -199,7 +199,7 @@ test("a lost SuperNode is replaced with the recovery key, and all tokens still w
   await small.addNode().start("--supernode", made?.token ?? ""); // it has the key of the cluster, so it can admit others
 });
 
-test("the list of processes shows no token of a cluster that `qdfs up` has made", async () => {
+test.if(LONG)("the list of processes shows no token of a cluster that `qdfs up` has made", async () => {
   using files = scratch();
   const env = { HOME: files.path, PATH: process.env.PATH ?? "" };
   const args = ["up", "--secure", "--temp", "--no-s3", "--port", "0", "--json"];

@@ -132,7 +132,7 @@ describe("a broken client does no harm when it", () => {
     expect(await codeOfCall(call)).toBe(status.RESOURCE_EXHAUSTED);
   });
 
-  test("sends valid but pointless messages without end", async () => {
+  test.if(LONG)("sends valid but pointless messages without end", async () => {
     const ballot = { configuration: 1, counter: 1, node: 1 };
     await flood(batchOf({ counter: 1, chosen: Array(1000).fill({ path: "/nonsense", ballot }) }));
   });

@@ -8,6 +8,7 @@ import { Exit } from "../../src/base/errors.ts";
 import { parseAddress } from "../../src/base/units.ts";
 import { connect as connectClient } from "../../src/client/connect.ts";
 import { runCommand } from "../../src/tools/run-command.ts";
+import { LONG } from "../long.ts";
 import { BINARY, bytesOf, PATIENCE_MS, scratch, startCluster, until } from "./harness.ts";
 import { S3Gateway } from "./s3-gateway.ts";
 
@@ -99,7 +100,7 @@ test.if(prlimit !== null)(
   },
 );
 
-test.if(prlimit !== null)("nor those of a gateway", async () => {
+test.if(LONG && prlimit !== null)("nor those of a gateway", async () => {
   using dir = scratch();
   await using cluster = await startCluster({ quorum: "n=1,w=1,r=1", nodes: 1 });
   cluster.binary = limitedIn(dir.path);

@@ -14,13 +14,13 @@ import {
 } from "node:fs";
 import { dirname, join } from "node:path";
 import type { LocalCluster } from "../../src/tools/local-cluster.ts";
-import { PATIENCE_MS, scratch, startCluster } from "./harness.ts";
+import { PATIENCE_MS, scratch, startSmallCluster } from "./harness.ts";
 
 setDefaultTimeout(PATIENCE_MS);
 
 let cluster: LocalCluster;
 beforeAll(async () => {
-  cluster = await startCluster();
+  cluster = await startSmallCluster();
 }, PATIENCE_MS);
 afterEach(() => cluster.run(["rm", "-r", "/t"]));
 afterAll(() => cluster?.stop());

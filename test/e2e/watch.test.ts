@@ -5,7 +5,7 @@ import { Exit } from "../../src/base/errors.ts";
 import { endWithThisProcess } from "../../src/tools/children.ts";
 import type { LocalCluster } from "../../src/tools/local-cluster.ts";
 import { LONG } from "../long.ts";
-import { BINARY, fails, follow, putText, startCluster, until } from "./harness.ts";
+import { BINARY, fails, follow, putText, startCluster, startSmallCluster, until } from "./harness.ts";
 import { expectAllInOrder, SteadyWriters } from "./steady-writers.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
@@ -70,7 +70,7 @@ test("each acknowledged version is shown, and in order, whoever is killed", asyn
 });
 
 test("a watcher can begin with everything that is kept, and is told what is not", async () => {
-  await using cluster = await startCluster({ superFlags: ["--keep-versions", "1"] });
+  await using cluster = await startSmallCluster({ superFlags: ["--keep-versions", "1"] });
   for (const text of ["1", "2", "3"]) await putText(cluster, "/a", text);
   await putText(cluster, "/b", "x");
   await cluster.ok(["rm", "/b"]);

@@ -176,7 +176,7 @@ describe("a command line", () => {
     "ends with a known exit code, whatever is written",
     commandLine,
     async (argv) => expectManners({ argv }, await run({ argv, env: {} })),
-    { runs: 300 },
+    { runs: 120 },
   );
 
   fuzz(

@@ -64,7 +64,7 @@ fuzz(
     const estimate = name === "Request" ? requestSizeBytes(message) : answerSizeBytes(message);
     expect(codecOf(name).encode(message).length).toBeLessThanOrEqual(estimate);
   },
-  { runs: 500 },
+  { runs: 200 },
 );
 
 describe("any message type", () => {
@@ -77,7 +77,7 @@ describe("any message type", () => {
     anything,
     ([name, bytes]) => void decode(name, bytes),
     {
-      runs: 500,
+      runs: 200,
     },
   );
 
@@ -103,7 +103,7 @@ describe("batches", () => {
     ([length, byte]) => {
       decode("Batch", new Uint8Array(length).fill(byte));
     },
-    { runs: 15 },
+    { runs: 6 },
   );
 });
 

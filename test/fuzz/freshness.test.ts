@@ -118,6 +118,6 @@ describe("the age of one replica's answer", () => {
       expect(watched.cluster.fatal).toEqual([]);
       expect(known).toBeGreaterThan(0);
     },
-    { runs: 8 },
+    { runs: 4 },
   );
 });

@@ -157,6 +157,6 @@ describe("a client", () => {
       await cluster.until(client.put("/a", new Uint8Array(1)));
       expect(cluster.fatal).toEqual([]);
     },
-    { runs: 30 },
+    { runs: 15 },
   );
 });

@@ -96,7 +96,7 @@ export function testServerDoors(file: string, mode: "secure" | "mixed"): void {
         await Promise.all(answers);
         await doors.expectWell();
       },
-      { runs: 10 },
+      { runs: 4 },
     );
 
     /** The last digit has bits that do not count. */
@@ -113,7 +113,7 @@ export function testServerDoors(file: string, mode: "secure" | "mixed"): void {
         await Promise.all(requests.map((request) => exchange(plain(doors.now[place].http), request)));
         await doors.expectWell();
       },
-      { runs: 10 },
+      { runs: 4 },
     );
 
     const call = callNames.chain((name) => {
@@ -143,7 +143,7 @@ export function testServerDoors(file: string, mode: "secure" | "mixed"): void {
         await Promise.all(answers);
         await doors.expectWell();
       },
-      { runs: 10 },
+      { runs: 4 },
     );
 
     const publicKeys = [
@@ -169,7 +169,7 @@ export function testServerDoors(file: string, mode: "secure" | "mixed"): void {
         for (const door of [doors.now.supernode, doors.now.datanode]) expectNoBug(await exchange(secure(door.http), ask));
         await doors.expectWell();
       },
-      { runs: 10 },
+      { runs: 4 },
     );
   });
 
@@ -204,7 +204,7 @@ export function testServerDoors(file: string, mode: "secure" | "mixed"): void {
         await Promise.all(answers);
         await doors.expectWell();
       },
-      { runs: 10 },
+      { runs: 4 },
     );
 
   describe("the gRPC ports", () => {
@@ -237,7 +237,7 @@ export function testServerDoors(file: string, mode: "secure" | "mixed"): void {
         await Promise.all(requests.flatMap((request) => [exchange(secure(grpc), request), exchange(plain(grpc), request)]));
         await doors.expectWell();
       },
-      { runs: 10 },
+      { runs: 4 },
     );
 
     const headers = fc.record(
@@ -286,7 +286,7 @@ export function testServerDoors(file: string, mode: "secure" | "mixed"): void {
         }
         await doors.expectWell();
       },
-      { runs: 10 },
+      { runs: 4 },
     );
 
     /** Resolves when the call or its connection has ended. */

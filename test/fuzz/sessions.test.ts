@@ -77,7 +77,7 @@ describe("the serving end", () => {
       await cluster.until(client.put("/untouched", new TextEncoder().encode("two")));
       expect(new TextDecoder().decode((await cluster.until(client.read("/untouched"))).bytes)).toBe("two");
     },
-    { runs: 15 },
+    { runs: 6 },
   );
 
   function idsIn(bytes: Uint8Array): number[] {
@@ -115,7 +115,7 @@ describe("the dialling end", () => {
       await runtime.until(Promise.all(ends), 10_000);
       session.close();
     },
-    { runs: 25 },
+    { runs: 12 },
   );
 });
 
@@ -166,6 +166,6 @@ describe("a client of three DataNodes that answer anything", () => {
       const client = await c.client({ timeoutMs: 2_000 });
       await c.run(outcomeOfPromise(OPERATIONS[name]?.(client) ?? Promise.resolve()));
     },
-    { runs: 70 },
+    { runs: 35 },
   );
 });

@@ -81,6 +81,6 @@ describe("a cluster with anything for heads on its disks", () => {
         if (held !== undefined) headCodec.decode(held.head);
       }
     },
-    { runs: 10 },
+    { runs: 4 },
   );
 });

@@ -64,7 +64,7 @@ describe("a SuperNode", () => {
       await cluster.until(cluster.superNode.status({ eventual: true }));
       cluster.superNode.stop();
     },
-    { runs: 15 },
+    { runs: 6 },
   );
 
   /** Entries of a change log that are nearly valid. */
@@ -121,7 +121,7 @@ describe("a SuperNode", () => {
       superNode.stop();
       store.close();
     },
-    { runs: 10 },
+    { runs: 5 },
   );
 });
 

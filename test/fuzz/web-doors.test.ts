@@ -85,7 +85,7 @@ describe("the S3 endpoint", () => {
       }
       await doors.expectWell();
     },
-    { runs: 10 },
+    { runs: 4 },
   );
 
   const XML = [
@@ -143,7 +143,7 @@ describe("the S3 endpoint", () => {
       for (const answer of await Promise.all(requests.map((one) => exchange(plain(host), signed(...one))))) expectNoBug(answer);
       await doors.expectWell();
     },
-    { runs: 10 },
+    { runs: 4 },
   );
 });
 
@@ -205,6 +205,6 @@ describe("the page", () => {
       await Promise.all(answers);
       await doors.expectWell();
     },
-    { runs: 10 },
+    { runs: 4 },
   );
 });

@@ -49,8 +49,8 @@ function serverOn(cluster: LocalCluster, disk: string): ServerProcess {
 /** Which servers lose power, one outage after another. */
 function outages(seed: number): readonly (readonly string[])[] {
   const all = [SUPERNODE, ...NODES];
+  if (!LONG) return [all];
   const first = [["dn2"], ["dn1", "dn3"], all];
-  if (!LONG) return first;
   const random = seededRandom(seed);
   return [...first, ...Array.from({ length: 40 }, () => all.filter(() => random.unit() < 0.5))];
 }
@@ -107,7 +107,7 @@ async function loseUnderLoad(disks: PowerDisks, cluster: LocalCluster, client: C
   return verdict === "unknown" ? ["the history could not be judged"] : violations;
 }
 
-test.skipIf(!canLosePower)("power loss of one server, of several and of all loses no acknowledged put", async () => {
+test.skipIf(!canLosePower)("power loss of servers under load loses no acknowledged put", async () => {
   await using disks = new PowerDisks();
   await using cluster = await startOn(disks, NODES);
   expect(await withClient(cluster.nodes, (client) => loseUnderLoad(disks, cluster, client))).toEqual([]);

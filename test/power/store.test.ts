@@ -24,7 +24,7 @@ setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 const SEEDS = LONG ? [1, 2, 3, 4] : [1];
 /** Every moment keeps and reads all that is stored. So time and memory grow with the square of this number. */
-const COMMITS = LONG ? 150 : 40;
+const COMMITS = LONG ? 150 : 30;
 const MOMENTS_MIN = 15;
 const FILES = 100;
 /** A large file now and then fills the log. It is then copied into the database while commits go on. */
@@ -255,7 +255,7 @@ for (const [what, followedIncarnation] of [
   ["a DataNode that loses power keeps what it acknowledged, and", (seed: number) => nodeLife(seed)],
   ...(LONG ? [["an encrypted DataNode that loses power", (seed: number) => nodeLife(seed, newKeyFile())] as const] : []),
   ["a SuperNode that loses power keeps what it acknowledged, and", superNodeLife],
-  ["a catalogue that loses power", catalogueLife],
+  ...(LONG ? [["a catalogue that loses power", catalogueLife] as const] : []),
 ] as const) {
   test.skipIf(!canLosePower)(`${what} shows nothing half written`, async () => {
     for (const seed of SEEDS) {

@@ -10,6 +10,8 @@ setDefaultTimeout(600_000);
 
 const SEEDS = LONG ? [1, 2, 3, 4] : [1];
 const QUORUMS = [{ n: 3, w: 2, r: 2 }, { n: 3, w: 3, r: 1 }, ...(LONG ? [{ n: 5, w: 3, r: 3 }] : [])];
+/** Operations in flight, and every how many of them is a put. */
+const LOADS: readonly (readonly [number, number?])[] = LONG ? [[1], [16], [16, 4]] : [[16]];
 const SLOW_NODE = 2;
 const TENFOLD = 10;
 const READS = LONG ? 2_000 : 1_000;
@@ -21,7 +23,7 @@ describe("with one DataNode slowed tenfold", () => {
     "p99 of strong reads stays within twice the healthy cluster's, from the first moment on (n=$n w=$w r=$r)",
     async (quorum) => {
       for (const seed of SEEDS) {
-        for (const [inFlight, putEvery] of [[1] as const, [16] as const, [16, 4] as const]) {
+        for (const [inFlight, putEvery] of LOADS) {
           const slowed = await SlowedCluster.start(quorum, seed);
           const healthy = await slowed.read(READS, inFlight, putEvery);
           slowed.slow(SLOW_NODE, TENFOLD);

@@ -18,6 +18,7 @@ import {
   type Opened,
   queryOf,
 } from "../conformance/super-store.ts";
+import { LONG } from "../long.ts";
 import { refusalOf } from "../refusal.ts";
 import { temporaryDirs } from "../temporary-dirs.ts";
 
@@ -119,7 +120,7 @@ test("a damaged catalogue is rebuilt, because it is derived data", () => {
   dispose();
 });
 
-test("the first page of a large directory costs about as much as that of a small one", () => {
+test.if(LONG)("the first page of a large directory costs about as much as that of a small one", () => {
   const firstPageMs = (directories: number, filesEach: number): number => {
     const { store, dispose } = onDisk(SqliteCatalogueStore.open);
     for (let directory = 0; directory < directories; directory += 1) {

@@ -9,14 +9,14 @@ import { GrpcServer } from "../../src/transport/grpc/server.ts";
 import { HttpControlDialer } from "../../src/transport/http/control.ts";
 import { MemoryControlDialer } from "../../src/transport/memory/control.ts";
 import { MemoryNetwork } from "../../src/transport/memory/network.ts";
-import { type ControlWorld, controlConformance } from "../conformance/control.ts";
+import { type ControlWorld, controlConformance, controlTimeoutConformance } from "../conformance/control.ts";
 import { MAP } from "../conformance/sample-map.ts";
 import { codeFrom } from "../refusal.ts";
 import { grpcControl } from "./grpc-dialers.ts";
 import { realServers } from "./real-servers.ts";
 import { SecureCluster } from "./secure-cluster.ts";
 
-controlConformance("memory", () => {
+function memoryWorld(): ControlWorld {
   const runtime = new FakeRuntime();
   const network = new MemoryNetwork(runtime);
   return {
@@ -30,19 +30,36 @@ controlConformance("memory", () => {
     until: (promise) => runtime.until(promise),
     close: () => {},
   };
-});
+}
 
 function realWorld(dialer: (runtime: Runtime) => ControlDialer, gate?: Gate): ControlWorld {
   const { start, ...world } = realServers(gate);
   return { ...world, serve: (control, address) => start({ control }, address), dialer: () => dialer(world.runtime) };
 }
 
-controlConformance("HTTP", () => realWorld((runtime) => new HttpControlDialer(runtime)));
-controlConformance("gRPC", () => realWorld(grpcControl));
-
 const secure = await SecureCluster.make();
 const [gate, credentials] = [await secure.gate("sn-1"), secure.admit()];
-controlConformance("HTTPS", () => realWorld((runtime) => new HttpControlDialer(runtime, credentials), gate));
+const WORLDS = Object.entries({
+  memory: memoryWorld,
+  HTTP: () => realWorld((runtime) => new HttpControlDialer(runtime)),
+  gRPC: () => realWorld(grpcControl),
+  HTTPS: () => realWorld((runtime) => new HttpControlDialer(runtime, credentials), gate),
+});
+for (const [name, makeWorld] of WORLDS) controlConformance(name, makeWorld);
+for (const [name, makeWorld] of WORLDS) controlTimeoutConformance(name, makeWorld);
+
+// With its neighbours above, because all of them only wait.
+test.concurrent("a host that accepts the connection and stays silent is given up after CONNECT_MS", async () => {
+  const mute = createServer().listen(0, "127.0.0.1");
+  await new Promise((resolve) => mute.once("listening", resolve));
+  const address = mute.address();
+  const port = typeof address === "object" ? address?.port : 0;
+  const startMs = performance.now();
+  const connection = new HttpControlDialer(realRuntime("quiet")).connect(`127.0.0.1:${port}`);
+  expect(await codeFrom(connection.getMap())).toBe("CLUSTER_UNREACHABLE");
+  expect(performance.now() - startMs).toBeGreaterThan(CONNECT_MS - 50);
+  mute.close();
+});
 
 test("a server that only speaks gRPC is called over gRPC", async () => {
   const runtime = realRuntime("quiet");
@@ -68,19 +85,6 @@ test("the leader's call has room for a map with 1,000 DataNodes and 1,000 large 
   await expect(connection.removeAccount({ name: "x".repeat(2 * MIB) })).rejects.toThrow("too large");
   connection.close();
   await world.close();
-});
-
-// With its neighbour of the conformance suite, because both only wait.
-test.concurrent("a host that accepts the connection and stays silent is given up after CONNECT_MS", async () => {
-  const mute = createServer().listen(0, "127.0.0.1");
-  await new Promise((resolve) => mute.once("listening", resolve));
-  const address = mute.address();
-  const port = typeof address === "object" ? address?.port : 0;
-  const startMs = performance.now();
-  const connection = new HttpControlDialer(realRuntime("quiet")).connect(`127.0.0.1:${port}`);
-  expect(await codeFrom(connection.getMap())).toBe("CLUSTER_UNREACHABLE");
-  expect(performance.now() - startMs).toBeGreaterThan(CONNECT_MS - 50);
-  mute.close();
 });
 
 test("a host that accepts connections and breaks them is described in a few words", async () => {

@@ -37,7 +37,7 @@ describe("protobufjs writes the same of any", () => {
         }
         expect(codecOf(name).encode(fields, sizeBytes).equals(theirs)).toBe(true);
       }),
-      { numRuns: LONG ? 60 : 25 },
+      { numRuns: LONG ? 60 : 10 },
     );
   });
 });
@@ -50,7 +50,7 @@ describe("protobufjs reads the same of any", () => {
         const theirs = type.toObject(type.decode(bytes), { defaults: true, longs: Number });
         expect(codecOf(name).decode(bytes)).toEqual(theirs);
       }),
-      { numRuns: LONG ? 60 : 25 },
+      { numRuns: LONG ? 60 : 10 },
     );
   });
 });

@@ -5,6 +5,7 @@ import { WebSocketSessionDialer } from "../../../src/transport/http/web-socket-s
 import { secureLink } from "../../../src/transport/links.ts";
 import type { Hello } from "../../../src/wire/messages.ts";
 import { readOf, type SessionWorld, serviceOf, sessionConformance, TestCounter } from "../../conformance/session.ts";
+import { LONG } from "../../long.ts";
 import { grpcSessions } from "../grpc-dialers.ts";
 import { realServers } from "../real-servers.ts";
 import { SecureCluster } from "../secure-cluster.ts";
@@ -29,7 +30,7 @@ const [gate, credentials] = [await secure.gate("dn-1"), secure.admit()];
 const overTls: MakeDialer = (...own) => new WebSocketSessionDialer(...own, undefined, credentials);
 sessionConformance("secure WebSocket", () => realWorld(overTls, gate));
 const link = secureLink("", "dn-1", credentials);
-sessionConformance("gRPC over TLS", () => realWorld((...own) => grpcSessions(...own, link), gate));
+if (LONG) sessionConformance("gRPC over TLS", () => realWorld((...own) => grpcSessions(...own, link), gate));
 
 test("a DataNode that refuses the disk of the one that it calls tells it why, with a proof", async () => {
   const { start, runtime, close } = realServers();

@@ -9,6 +9,7 @@ import { reportOf } from "../../../src/verify/bench/report.ts";
 import type { BenchResult } from "../../../src/verify/bench/result.ts";
 import { runBench } from "../../../src/verify/bench/run.ts";
 import { contentBlock, Values } from "../../../src/verify/bench/values.ts";
+import { LONG } from "../../long.ts";
 import { FakeTarget, ORIGIN } from "./fakes.ts";
 
 function setUp() {
@@ -195,7 +196,7 @@ describe("bench --operations … --check", () => {
     test(`finds ${lie}`, async () => {
       const { run, target } = setUp();
       plant(target);
-      expect((await checkOf(run({ operations }))).verdict).toBe("violated");
+      expect((await checkOf(run({ operations, duration: LONG ? "300ms" : "100ms" }))).verdict).toBe("violated");
     });
   }
 });

@@ -137,7 +137,7 @@ describe("--until-stable", () => {
 
   test("ends at --duration if its throughput never levels off, and says so", async () => {
     const { run, target, world } = setUp();
-    target.delayMs = () => (Math.floor(world.clock.monotonicMs() / 2000) % 2 === 0 ? 1 : 5);
+    target.delayMs = () => (Math.floor(world.clock.monotonicMs() / 2000) % 2 === 0 ? 10 : 50);
     const { stability, durationSec } = await run({ only: "put", untilStable: true, duration: "20s" });
     expect(stability?.reached).toBe(false);
     expect(Math.round(durationSec)).toBe(20);

@@ -5,6 +5,7 @@ import { type Operation, recordOf, traceLine } from "../../../src/verify/bench/o
 import { type PlanFlags, planOf } from "../../../src/verify/bench/plan.ts";
 import { reportOf } from "../../../src/verify/bench/report.ts";
 import { runBench } from "../../../src/verify/bench/run.ts";
+import { LONG } from "../../long.ts";
 import { FakeTarget, ORIGIN } from "./fakes.ts";
 
 function setUp() {
@@ -95,7 +96,7 @@ describe("what is measured", () => {
     expect(sum("gets")).toBe(operations.get.count);
   });
 
-  test("no two puts write the same bytes", async () => {
+  test.if(LONG)("no two puts write the same bytes", async () => {
     const { run, target } = setUp();
     await run({ only: "put", duration: "1s", size: "8", inFlight: "16" });
     expect(new Set(target.contents.map((bytes) => bytes.toHex())).size).toBe(target.contents.length);

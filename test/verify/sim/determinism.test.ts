@@ -8,17 +8,21 @@ import { LONG } from "../../long.ts";
 setDefaultTimeout(600_000);
 
 const ROOT = join(import.meta.dir, "..", "..", "..");
+/** The executable needs no time to warm up, but is not worth building for this file alone. */
+const PROGRAM = process.env.QDFS_BIN ? [process.env.QDFS_BIN] : [process.execPath, join(ROOT, "src/main.ts")];
 const SEEDS = LONG ? [1, 2, 3, 4, 5, 6] : [1, 2];
 const SWEEP = LONG ? 4 : 1;
+/** The long tests have as many as each recipe says. */
+const OPERATIONS = LONG ? undefined : 40;
 
 beforeAll(() => warmUpChecksums(32));
 
 test("the same seed gives the same run in one process, to the byte, and another seed gives another run", async () => {
   const digests = new Set<string>();
   for (const seed of SEEDS) {
-    const first = simulate(planOf({ seed, recipe: "all" }), true);
+    const first = simulate(planOf({ seed, recipe: "all", operations: OPERATIONS }), true);
     await warmUpChecksums(32);
-    const second = simulate(planOf({ seed, recipe: "all" }), true);
+    const second = simulate(planOf({ seed, recipe: "all", operations: OPERATIONS }), true);
     expect(second.digest).toBe(first.digest);
     expect(second.trace).toEqual(first.trace);
     digests.add(first.digest);
@@ -29,8 +33,7 @@ test("the same seed gives the same run in one process, to the byte, and another 
 test("two processes agree on the digest of a sweep", async () => {
   const sweep = async (): Promise<unknown> => {
     const command = [
-      process.execPath,
-      join(ROOT, "src/main.ts"),
+      ...PROGRAM,
       "sim",
       "--seed",
       "11",
@@ -38,6 +41,7 @@ test("two processes agree on the digest of a sweep", async () => {
       `${SWEEP}`,
       "--recipe",
       "all",
+      ...(OPERATIONS === undefined ? [] : ["--ops", `${OPERATIONS}`]),
       "--json",
     ];
     const process_ = Bun.spawn(command, { stdout: "pipe", stderr: "inherit" });
@@ -50,7 +54,7 @@ test("two processes agree on the digest of a sweep", async () => {
 
 test("recording the trace changes nothing in the run", async () => {
   await warmUpChecksums(32);
-  const kept = simulate(planOf({ seed: 21 }), true);
+  const kept = simulate(planOf({ seed: 21, operations: OPERATIONS }), true);
   await warmUpChecksums(32);
-  expect(simulate(planOf({ seed: 21 }), false).digest).toBe(kept.digest);
+  expect(simulate(planOf({ seed: 21, operations: OPERATIONS }), false).digest).toBe(kept.digest);
 });

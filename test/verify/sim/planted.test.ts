@@ -124,7 +124,7 @@ const BROKEN: readonly Mistake[] = ["return noSuchName;", "return a.noSuchField.
   edits: [{ file: "src/register/ballot.ts", find: "return a.node - b.node;", replace }],
 }));
 
-test.concurrent.each(BROKEN.filter(isUsual))(
+test.concurrent.each(LONG ? [...BROKEN] : [])(
   "an edit that only breaks the code does not count as found: $name",
   async (broken) => {
     const output = await inTurn(() => failureOf({ ...broken, test: "test/register/acceptor.test.ts" }));
