@@ -401,6 +401,27 @@ export interface CacheRead {
   fetch(buffers: BufferPool): Promise<Uint8Array>;
 }
 
+export interface CacheCounts {
+  /** Reads, and the bytes that they asked for. A miss has fetched its chunk. */
+  readonly reads: Readonly<Record<"memory" | "disk" | "miss", { readonly count: number; readonly bytes: number }>>;
+  readonly memoryBytes: number;
+  readonly diskBytes: number;
+}
+
+/** A cache as the process sees it that has opened it. */
+export interface OpenChunkCache extends ChunkCache {
+  counts(): CacheCounts;
+  /**
+   * Removes what is on disk, also what ended processes have left beside it. From now on, all is encrypted there, with a key that
+   * only this process knows. Further calls do nothing.
+   */
+  encrypt(): void;
+  /** Resolves when nothing waits to be written to the disk. */
+  written(): Promise<void>;
+  /** Waits a moment for that, and lets another process have the directory. */
+  close(): Promise<void>;
+}
+
 /** The receiving side of the bulk plane. The client's call fails with the same QdfsError as the handler. */
 export interface BulkHandler {
   /**

@@ -16,6 +16,7 @@ import type { Runtime } from "../ports.ts";
 import { EventLoopWatch, processMetrics } from "../telemetry/process-metrics.ts";
 import { type Certificate, type CertificateFiles, readCertificate, watchCertificate } from "../transport/certificate-files.ts";
 import { ConnectionGuard } from "../transport/connection-guard.ts";
+import { GatewayCache } from "./cache.ts";
 import { keysOfAccounts } from "./gateway/access-keys.ts";
 import { Gateway } from "./gateway/gateway.ts";
 import { type KeyUse, openKeys } from "./gateway/open-keys.ts";
@@ -29,6 +30,12 @@ import { Webhook, type WebhookOptions } from "./webhooks/webhook.ts";
 
 /** A connection is closed if nothing moves on it for this long. The client has gone, or it reads less than 7 KiB a second. */
 const S3_STALLED_MS = 10 * 60_000;
+
+interface CacheOptions {
+  readonly directory: string;
+  /** Of what is on disk. */
+  readonly sizeBytes: number;
+}
 
 export interface S3Options {
   readonly host: string;
@@ -55,6 +62,8 @@ export interface S3Options {
   readonly tls?: CertificateFiles | undefined;
   /** The webhooks that buckets may notify. All gateways of a cluster need the same ones. */
   readonly webhooks?: readonly WebhookOptions[];
+  /** Where chunks are kept that were read. */
+  readonly cache?: CacheOptions | undefined;
   readonly runtime: Runtime;
 }
 
@@ -72,13 +81,20 @@ const METRICS_TARGET = "/.metrics";
 
 /**
  * @throws QdfsError ADDRESS_IN_USE, BAD_USAGE, CLUSTER_UNREACHABLE; WRONG_STATE: some DataNodes do not support objects yet;
- * ACCESS_DENIED: this is not the token of a gateway; LOCAL_FILE: the certificate cannot be used
+ * ACCESS_DENIED: this is not the token of a gateway; LOCAL_FILE: the certificate or the cache cannot be used
  */
 export async function serveS3(options: S3Options): Promise<S3Server> {
   const { host, port, addresses, region, requiredRegion, domain, key, tls, webhooks = [], runtime } = options;
   const certificate = tls && readCertificate(tls);
-  const client = await connect({ addresses, runtime, traceparent: currentTraceparent });
+  const cache = options.cache && (await openCache(options.cache, runtime));
+  const connecting = connect({ addresses, runtime, chunkCache: cache, traceparent: currentTraceparent });
+  const client = await connecting.catch(async (error: unknown) => {
+    await cache?.close();
+    throw error;
+  });
+  const close = () => Promise.all([cache?.close(), client.close()]);
   try {
+    cache?.follow(client);
     const isSecure = tokenIn(addresses) !== undefined; // not what the map says: an open cluster can still have accounts
     if (isSecure && key !== undefined) throw foreignKey();
     const { keys, newest } = isSecure
@@ -105,7 +121,7 @@ export async function serveS3(options: S3Options): Promise<S3Server> {
       if (url === METRICS_TARGET && isOwn && headers.authorization === undefined) {
         response.setHeader("content-type", "text/plain; charset=utf-8");
         const ofWebhooks = webhookMetrics(notifiers, runtime.clock.wallMs());
-        response.end(meter.metrics() + ofWebhooks + loop.metrics() + processMetrics(runtime.tracer));
+        response.end(meter.metrics() + (cache?.metrics() ?? "") + ofWebhooks + loop.metrics() + processMetrics(runtime.tracer));
         return;
       }
       const { remoteAddress = "", remotePort = 0 } = socket;
@@ -146,13 +162,19 @@ export async function serveS3(options: S3Options): Promise<S3Server> {
       const closed = new Promise<void>((resolve) => server.close(() => resolve()));
       await Promise.race([Promise.all([closed, ...notifiers.map((notifier) => notifier.stop())]), late]);
       server.closeAllConnections();
-      await client.close();
+      await close();
     };
     return { endpoint: `${secure ? "https" : "http"}://${formatAddress(host, own)}`, region, ...newest, drain };
   } catch (error) {
-    await client.close();
+    await close();
     throw asListenFailure(error, host, port);
   }
+}
+
+/** Only a gateway with a cache loads SQLite, for the lock of its directory. */
+async function openCache({ directory, sizeBytes }: CacheOptions, runtime: Runtime): Promise<GatewayCache> {
+  const { openChunkCache } = await import("../storage/cache/chunk-cache.ts");
+  return new GatewayCache(openChunkCache(directory, { diskBytes: sizeBytes }, runtime.log), runtime);
 }
 
 function foreignKey(): QdfsError {

@@ -1,7 +1,7 @@
 /**
  * A directory that only one process uses, below one that the user has named. That one may hold anything else, and other processes
  * and users may have been given the same. So each process locks the first of PREFIX-1, PREFIX-2, … that is free and belongs to
- * its user. These directories and their locks are never removed, so two processes cannot lock different files of the same name.
+ * its user. None of them removes such a directory or its lock, because two could then lock different files of the same name.
  */
 import { lstatSync, mkdirSync, readdirSync, rmdirSync, rmSync } from "node:fs";
 import { join, resolve } from "node:path";
@@ -14,49 +14,82 @@ const LOCK = "lock.db";
 export const PRIVATE_DIRECTORY = 0o700;
 export const PRIVATE_FILE = 0o600;
 
-export interface PrivateDirectory {
+export class PrivateDirectory {
+  readonly #parent: string;
+  readonly #prefix: string;
+  #claim: Claim;
+
+  /** Creates `parent` if it is missing. @throws QdfsError LOCAL_FILE */
+  constructor(parent: string, prefix: string) {
+    this.#parent = resolve(parent);
+    this.#prefix = prefix;
+    this.#claim = claim(this.#parent, prefix);
+  }
+
   /** Absolute. */
+  get path(): string {
+    return this.#claim.path;
+  }
+
+  /**
+   * Takes a new one if somebody has removed it, which is how people clear a cache. True: it had to.
+   * @throws QdfsError LOCAL_FILE
+   */
+  renew(): boolean {
+    const lost = this.#claim;
+    if (lockInode(lost.path) === lost.inode) return false;
+    this.#claim = claim(this.#parent, this.#prefix);
+    lost.release();
+    return true;
+  }
+
+  /** Calls `visit` with each directory beside it that this user has, and no process. None can take it meanwhile. Best effort. */
+  forEachAbandoned(visit: (path: string) => void): void {
+    for (const name of namesIn(this.#parent, new RegExp(`^${this.#prefix}-\\d+$`))) {
+      const path = join(this.#parent, name);
+      try {
+        const release = isOwn(path) && lockInode(path) !== undefined ? lock(path) : undefined;
+        if (release === undefined) continue;
+        try {
+          visit(path);
+        } finally {
+          release();
+        }
+      } catch (error) {
+        if (systemCode(error) === "") throw error;
+      }
+    }
+  }
+
+  release(): void {
+    this.#claim.release();
+  }
+}
+
+interface Claim {
   readonly path: string;
+  /** Of its lock. */
+  readonly inode: bigint | undefined;
   release(): void;
 }
 
-/** Creates `parent` if it is missing. @throws QdfsError LOCAL_FILE */
-export function claimDirectory(parent: string, prefix: string): PrivateDirectory {
+function claim(parent: string, prefix: string): Claim {
   try {
     mkdirSync(parent, { recursive: true, mode: PRIVATE_DIRECTORY });
     for (let number = 1; number <= DIRECTORIES_MAX; number += 1) {
-      const path = resolve(parent, `${prefix}-${number}`);
+      const path = join(parent, `${prefix}-${number}`);
       if (makeDirectory(path) && !isOwn(path)) {
         rmdirSync(path);
         throw new QdfsError("LOCAL_FILE", "its file system cannot keep files private");
       }
       const release = isOwn(path) ? lock(path) : undefined;
-      if (release !== undefined) return { path, release };
+      if (release !== undefined) return { path, inode: lockInode(path), release };
     }
   } catch (error) {
     if (systemCode(error) === "") throw error;
     throw new QdfsError("LOCAL_FILE", `cannot use the directory ${parent}: ${messageOf(error)}`, { path: parent });
   }
   throw new QdfsError("LOCAL_FILE", `cannot use the directory ${parent}: all ${prefix}-N in it are in use`, { path: parent });
-}
-
-/** Calls `visit` with each directory of this user that no process holds. None can take it meanwhile. Best effort. */
-export function forEachAbandoned(parent: string, prefix: string, visit: (path: string) => void): void {
-  const pattern = new RegExp(`^${prefix}-\\d+$`);
-  for (const name of namesIn(parent, pattern)) {
-    const path = resolve(parent, name);
-    try {
-      const release = isOwn(path) && lstatSync(join(path, LOCK)).isFile() ? lock(path) : undefined;
-      if (release === undefined) continue;
-      try {
-        visit(path);
-      } finally {
-        release();
-      }
-    } catch (error) {
-      if (systemCode(error) === "") throw error;
-    }
-  }
 }
 
 /** The names that match. None if the directory cannot be read. */
@@ -93,6 +126,14 @@ function isOwn(path: string): boolean {
   const stats = lstatSync(path);
   const uid = process.getuid?.();
   return stats.isDirectory() && (uid === undefined || (stats.uid === uid && (stats.mode & 0o077) === 0));
+}
+
+function lockInode(path: string): bigint | undefined {
+  try {
+    return lstatSync(join(path, LOCK), { bigint: true }).ino;
+  } catch {
+    return undefined;
+  }
 }
 
 /** Undefined: another process has the lock. */

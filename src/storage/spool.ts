@@ -28,7 +28,7 @@ import { CHUNK_BYTES_DEFAULT, KIB, MIB } from "../limits.ts";
 import type { Log, Spool, SpoolFile } from "../ports.ts";
 import { syncDirectoryNow } from "./files/directory-sync.ts";
 import { isOutOfSpace, systemCode } from "./files/file-failure.ts";
-import { claimDirectory, forEachAbandoned, namesIn, PRIVATE_DIRECTORY, PRIVATE_FILE, removeFile } from "./private-directory.ts";
+import { namesIn, PRIVATE_DIRECTORY, PRIVATE_FILE, PrivateDirectory, removeFile } from "./private-directory.ts";
 
 const PREFIX = "qdfs-spool";
 const SPOOL_FILE = /^[0-9a-f]{16}\.spool$/;
@@ -44,23 +44,23 @@ export interface OpenSpool extends Spool {
 }
 
 /** @throws QdfsError LOCAL_FILE: the directory cannot be used */
-export function openSpool(directory: string, sizeBytesMax: number, log: Log, memoryBytes = MEMORY_BYTES): OpenSpool {
-  const { path, release } = claimDirectory(directory, PREFIX);
+export function openSpool(parent: string, sizeBytesMax: number, log: Log, memoryBytes = MEMORY_BYTES): OpenSpool {
+  const directory = new PrivateDirectory(parent, PREFIX);
   const cleanUp = (left: string): void => {
     const files = removeSpoolFiles(left);
     if (files > 0) log.info("removed what a killed mount had not stored", { directory: left, files });
     const kept = namesIn(join(left, KEPT), /./).length;
     if (kept > 0) log.warn("files that could not be stored are still kept", { directory: join(left, KEPT), files: kept });
   };
-  cleanUp(path);
-  forEachAbandoned(directory, PREFIX, cleanUp);
-  const shared = { path, memory: new SpoolMemory(memoryBytes), kept: new KeptFiles(join(path, KEPT), sizeBytesMax) };
+  cleanUp(directory.path);
+  directory.forEachAbandoned(cleanUp);
+  const shared = { directory, memory: new SpoolMemory(memoryBytes), kept: new KeptFiles(directory, sizeBytesMax) };
   return {
     sizeBytesMax,
     create: (capacityBytes) => new SpillingFile(shared, capacityBytes),
     close: () => {
-      removeSpoolFiles(path);
-      release();
+      removeSpoolFiles(directory.path);
+      directory.release();
     },
   };
 }
@@ -110,7 +110,7 @@ class SpoolMemory {
 }
 
 interface Shared {
-  readonly path: string;
+  readonly directory: PrivateDirectory;
   readonly memory: SpoolMemory;
   readonly kept: KeptFiles;
 }
@@ -178,7 +178,9 @@ class SpillingFile implements SpoolFile, Spillable {
   }
 
   spill(): void {
-    const path = join(this.#shared.path, `${randomBytes(8).toString("hex")}.spool`);
+    const { directory } = this.#shared;
+    directory.renew();
+    const path = join(directory.path, `${randomBytes(8).toString("hex")}.spool`);
     try {
       withFile(path, "wx", (file) => writeAll(file, this.#buffer.subarray(0, this.#sizeBytes), 0));
     } catch (error) {
@@ -216,17 +218,22 @@ class SpillingFile implements SpoolFile, Spillable {
 
 /** Nothing here is ever removed to make room. When it is full, nothing more is kept. */
 class KeptFiles {
-  readonly #directory: string;
+  readonly #parent: PrivateDirectory;
   readonly #bytesMax: number;
   /** Makes the names differ from those of earlier mounts. */
   readonly #salt = randomBytes(8).toString("hex");
 
-  constructor(directory: string, bytesMax: number) {
-    this.#directory = directory;
+  constructor(parent: PrivateDirectory, bytesMax: number) {
+    this.#parent = parent;
     this.#bytesMax = bytesMax;
   }
 
+  get #directory(): string {
+    return join(this.#parent.path, KEPT);
+  }
+
   write(name: string, offset: number, bytes: Uint8Array): string {
+    this.#parent.renew();
     // It ends as the name does, so that programs recognise the type of the file.
     const readable = name.replace(/[^\p{L}\p{N}._-]+/gu, "_").replace(/^.*(.{50})$/u, "$1");
     const fileName = `${sha256(Buffer.from(this.#salt + name)).slice(0, 12)}-${readable}`;

@@ -220,8 +220,8 @@ describe("a cache on disk", () => {
     const warnings = [];
     const cache = onDisk(directory, MIB, { ...quiet, warn: (message) => warnings.push(message) });
     await readEach(cache, "ab");
-    rmSync(join(directory, "qdfs-cache-1"), { recursive: true });
-    writeFileSync(join(directory, "qdfs-cache-1"), "");
+    rmSync(directory, { recursive: true });
+    writeFileSync(directory, "");
     expect(await readEach(cache, "abca")).toBe("abca");
     expect(warnings).toEqual(["the disk of the cache fails"]);
     expect(cache.counts().diskBytes).toBe(0);

@@ -185,6 +185,17 @@ describe("the spool of a mount", () => {
     spool.close();
   });
 
+  test("goes on in a new directory if its own was removed, and leaves the old name to whoever has taken it", () => {
+    const directory = newDir();
+    const spool = openSpool(directory, MIB, quiet, 0);
+    rmSync(directory, { recursive: true });
+    const other = openSpool(directory, MIB, quiet, 0);
+    const file = written(spool, 10, 1);
+    other.close();
+    expect(contentOf(file, 10)).toEqual(filled(10, 1));
+    spool.close();
+  });
+
   test("loses nothing on a full disk, and goes on when there is room", async () => {
     await onSmallDisk(2 * MIB, async ({ path }) => {
       const spool = openSpool(path, 100 * MIB, quiet, 2 * MIB);

@@ -1,6 +1,7 @@
 import { Command, Option } from "clipanion";
-import type { Exit } from "../../base/errors.ts";
-import { parseAddresses, parseCount } from "../../base/units.ts";
+import { type Exit, QdfsError } from "../../base/errors.ts";
+import { parseAddresses, parseCount, parseSize } from "../../base/units.ts";
+import type { S3Options } from "../../s3/serve.ts";
 import { DEFAULT_SUPERNODE } from "../base-command.ts";
 import { PORT_MAX, validateHost } from "../flags/options.ts";
 import { givenSupernode, supernodeFileOption } from "../flags/supernode-flags.ts";
@@ -13,6 +14,7 @@ import { CLUSTER_HEALTH_ROUTE } from "../serve/service-command.ts";
 import { type GatewayReady, serveUntilStopped } from "../serve/serving.ts";
 
 const PORT_DEFAULT = "9000";
+const CACHE_SIZE_DEFAULT = "1GiB";
 
 export class S3Command extends GatewayCommand {
   static override paths = [["s3"]];
@@ -21,7 +23,10 @@ export class S3Command extends GatewayCommand {
       Runs a gateway for S3 clients until SIGTERM or SIGINT. Buckets are the top directories of the cluster, and objects are
       files. So S3 clients and \`qdfs\` see the same data.
 
-      A cluster can have any number of gateways. They store nothing themselves, and all guarantees hold across them.
+      A cluster can have any number of gateways. They have no state, and all guarantees hold across them.
+
+      With --cache, the gateway keeps what it has read, in memory and in that directory. It still asks the cluster for the
+      current version and the rights at every request. If DataNodes are encrypted, so is the cache.
 
       For a secure cluster, a gateway needs a token of its own (\`qdfs token create --role gateway\`), as in QDFS_SUPERNODE. Each
       client gets an access key from \`qdfs token create --s3\`, and can do what this key allows.
@@ -35,6 +40,7 @@ export class S3Command extends GatewayCommand {
       ["For a secure cluster", "$0 s3 --supernode qdfs1-…@10.0.0.9:7000 --host 10.0.0.5"],
       ["Over HTTPS", "$0 s3 --host 10.0.0.5 --tls-cert fullchain.pem --tls-key privkey.pem"],
       ["Buckets also as photos.s3.example.com", "$0 s3 --domain s3.example.com"],
+      ["Far from the cluster", "$0 s3 --supernode 10.0.0.9:7000 --cache /var/cache/qdfs --cache-size 100GiB"],
       ["Notify a web server of changes (see docs/s3.md)", "$0 s3 --webhook index=http://10.0.0.8:8080/changed"],
     ],
   });
@@ -47,19 +53,32 @@ export class S3Command extends GatewayCommand {
     description: `HOST:PORT[,…] addresses of SuperNodes or DataNodes (default: QDFS_SUPERNODE, then the cluster of \`qdfs login\`, then ${DEFAULT_SUPERNODE})`,
   });
   readonly supernodeFile = supernodeFileOption();
+  readonly cache = Option.String("--cache", { description: "DIR keep what was read in this directory (default: no cache)" });
+  readonly cacheSize = Option.String("--cache-size", {
+    description: `SIZE most that is kept there; 0: cache only in memory (default: ${CACHE_SIZE_DEFAULT})`,
+  });
 
   override async run(output: Output): Promise<Exit> {
     const port = parseCount(this.port, "--port", 0, PORT_MAX);
     validateHost(this.host);
     const settings = gatewaySettingsOf(this);
+    const cache = cacheOf(this);
     const given = givenSupernode(this);
     const addresses = given === undefined ? (addressesOf(undefined) ?? [DEFAULT_SUPERNODE]) : parseAddresses(given);
     const key = givenKey(this);
     const [{ serveS3 }, runtime] = await Promise.all([import("../../s3/serve.ts"), serverRuntime(this, "s3")]);
-    const { drain, ...access } = await serveS3({ ...settings, host: this.host, port, addresses, key, runtime });
+    const { drain, ...access } = await serveS3({ ...settings, host: this.host, port, addresses, key, cache, runtime });
     const ready: GatewayReady = { event: "ready", role: "s3", ...access, pid: process.pid };
     const words = [`qdfs s3 is running on ${access.endpoint} (pid ${process.pid})`, ...formatAccess(access, key === undefined)];
     this.noteHealth(output, access.endpoint, CLUSTER_HEALTH_ROUTE);
     return await serveUntilStopped(output, ready, words.join("\n"), drain);
   }
+}
+
+/** @throws QdfsError BAD_USAGE */
+function cacheOf({ cache, cacheSize }: S3Command): S3Options["cache"] {
+  if (cache === "") throw new QdfsError("BAD_USAGE", "--cache needs the name of a directory");
+  if (cache !== undefined) return { directory: cache, sizeBytes: parseSize(cacheSize ?? CACHE_SIZE_DEFAULT) };
+  if (cacheSize !== undefined) throw new QdfsError("BAD_USAGE", "--cache-size needs --cache DIR");
+  return undefined;
 }

@@ -9,7 +9,7 @@ import { BufferPool } from "../../base/buffer-pool.ts";
 import { assert } from "../../base/errors.ts";
 import { HeapCollector } from "../../base/heap-collector.ts";
 import { KIB, MIB } from "../../limits.ts";
-import type { CacheRead, ChunkCache, Log } from "../../ports.ts";
+import type { CacheCounts, CacheRead, Log, OpenChunkCache } from "../../ports.ts";
 import { DiskCache } from "./disk-cache.ts";
 
 const MEMORY_BYTES = 128 * MIB;
@@ -17,33 +17,13 @@ const MEMORY_BYTES = 128 * MIB;
 const SPARE_BYTES = 32 * MIB;
 /** Small chunks count as this, which bounds their number. */
 const ENTRY_BYTES_MIN = 16 * KIB;
+/** How long a closing cache goes on writing. */
+const CLOSE_MS = 2_000;
 
 export interface CacheSizes {
   /** Default: 128 MiB. */
   readonly memoryBytes?: number | undefined;
   readonly diskBytes: number;
-}
-
-export interface CacheCounts {
-  /** Reads, and the bytes that they asked for. A miss has fetched its chunk. */
-  readonly reads: Readonly<Record<Source, { count: number; bytes: number }>>;
-  readonly memoryBytes: number;
-  readonly diskBytes: number;
-}
-
-type Source = "memory" | "disk" | "miss";
-
-export interface OpenChunkCache extends ChunkCache {
-  counts(): CacheCounts;
-  /**
-   * Removes what is on disk, also what ended processes have left beside it. From now on, all is encrypted there, with a key that
-   * only this process knows. Further calls do nothing.
-   */
-  encrypt(): void;
-  /** Resolves when nothing waits to be written to the disk. */
-  written(): Promise<void>;
-  /** Waits for the chunk that is being written, and lets another process have the directory. */
-  close(): Promise<void>;
 }
 
 /** Without a directory, it is only in memory. @throws QdfsError LOCAL_FILE: the directory cannot be used */
@@ -136,8 +116,9 @@ class TieredCache implements OpenChunkCache {
   async close(): Promise<void> {
     const disk = this.#disk;
     this.#disk = undefined;
-    this.#unwritten.clear();
+    const late = setTimeout(() => this.#unwritten.clear(), CLOSE_MS);
     await this.#writing;
+    clearTimeout(late);
     disk?.close();
   }
 
@@ -213,7 +194,7 @@ class TieredCache implements OpenChunkCache {
     return new Uint8Array(sizeBytes);
   }
 
-  #counted(source: Source, bytes: Uint8Array): Uint8Array {
+  #counted(source: keyof CacheCounts["reads"], bytes: Uint8Array): Uint8Array {
     this.#reads[source].count += 1;
     this.#reads[source].bytes += bytes.length;
     return bytes;

@@ -6,9 +6,9 @@
  *     <32 hex digits>.chunk   cache-entry.ts. Other files are left alone
  */
 import { randomBytes } from "node:crypto";
-import { lstatSync, mkdirSync } from "node:fs";
+import { lstatSync } from "node:fs";
 import { unlink } from "node:fs/promises";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { sha256 } from "../../base/checksum.ts";
 import { messageOf } from "../../base/errors.ts";
 import { MIB } from "../../limits.ts";
@@ -16,14 +16,7 @@ import type { Log } from "../../ports.ts";
 import { diskSpace } from "../files/disk-space.ts";
 import { isOutOfSpace, systemCode } from "../files/file-failure.ts";
 import { KEY_BYTES, SealingKey } from "../files/sealing-key.ts";
-import {
-  claimDirectory,
-  forEachAbandoned,
-  namesIn,
-  PRIVATE_DIRECTORY,
-  type PrivateDirectory,
-  removeFile,
-} from "../private-directory.ts";
+import { namesIn, PrivateDirectory, removeFile } from "../private-directory.ts";
 import { BLOCK_BYTES, type CacheEntry, CLEAR_BLOCKS, readEntry, sealedBlocks, storedBytes, writeEntry } from "./cache-entry.ts";
 
 const PREFIX = "qdfs-cache";
@@ -49,12 +42,10 @@ export class DiskCache {
 
   /** @throws QdfsError LOCAL_FILE: the directory cannot be used */
   constructor(parent: string, bytesMax: number, log: Log) {
-    this.#directory = claimDirectory(parent, PREFIX);
+    this.#directory = new PrivateDirectory(parent, PREFIX);
     this.#bytesMax = bytesMax;
     this.#log = log;
-    const found = namesIn(this.#directory.path, ENTRY).flatMap((name) => this.#inspect(name) ?? []);
-    for (const { name, size } of found.sort((a, b) => a.mtimeMs - b.mtimeMs)) this.#add(name, roomFor(size));
-    for (const name of this.#evict(bytesMax)) removeFile(this.#pathOf(name));
+    this.#load();
   }
 
   get sizeBytes(): number {
@@ -86,11 +77,14 @@ export class DiskCache {
 
   /** One call at a time. `chunk` must stay as it is until the call has ended. */
   async write(key: string, chunk: Uint8Array): Promise<void> {
-    const entry = this.#entryOf(key, chunk.length);
+    let entry = this.#entryOf(key, chunk.length);
     const room = roomFor(storedBytes(entry));
     if (room > this.#bytesMax || performance.now() < this.#pausedUntilMs) return;
     try {
-      mkdirSync(this.#directory.path, { recursive: true, mode: PRIVATE_DIRECTORY }); // people clear a cache by removing it
+      if (this.#directory.renew()) {
+        this.#load();
+        entry = this.#entryOf(key, chunk.length);
+      }
       const { sizeBytes, freeBytes } = diskSpace(this.#directory.path);
       const spareBytes = freeBytes - Math.min(sizeBytes * RESERVE_SHARE, RESERVE_BYTES_MAX);
       const allowedBytes = Math.min(this.#bytesMax, this.#bytes + spareBytes);
@@ -121,11 +115,19 @@ export class DiskCache {
       if (left.length > 0) this.#log.warn("cached chunks cannot be removed, and may be in clear", { directory });
     };
     clear(this.#directory.path);
-    forEachAbandoned(dirname(this.#directory.path), PREFIX, clear);
+    this.#directory.forEachAbandoned(clear);
   }
 
   close(): void {
     this.#directory.release();
+  }
+
+  /** Takes over what the directory holds, as far as it fits and can be read. */
+  #load(): void {
+    this.#evict(0);
+    const found = namesIn(this.#directory.path, ENTRY).flatMap((name) => this.#inspect(name) ?? []);
+    for (const { name, size } of found.sort((a, b) => a.mtimeMs - b.mtimeMs)) this.#add(name, roomFor(size));
+    for (const name of this.#evict(this.#format === CLEAR_BLOCKS ? this.#bytesMax : 0)) removeFile(this.#pathOf(name));
   }
 
   #inspect(name: string): { readonly name: string; readonly size: number; readonly mtimeMs: number } | undefined {
