@@ -1,0 +1,59 @@
+/** What Linux keeps of a file or directory of a mount: its attributes, its pages, the names in it, and its lock. */
+import { Semaphore } from "../../../base/semaphore.ts";
+import type { Stat } from "../../../mount/types.ts";
+
+/** A name in a directory. It holds its inode. */
+export interface Dentry {
+  readonly inode: Inode;
+  validUntilMs: number;
+}
+
+/** More than there are ever at a time. */
+const READERS_MAX = 1 << 20;
+
+export class Inode {
+  /** As the kernel believes them. It changes the size itself when it writes. */
+  stat: Stat;
+  validUntilMs = Number.NEGATIVE_INFINITY;
+  /** The kernel's counter when the attributes last changed. The answer to a request from before then is ignored. */
+  changedAt = 0;
+  /** A write or a truncation is changing the size, so the attributes in answers are ignored. */
+  isResizing = false;
+  /** The references that `forget` must give back. */
+  references = 0;
+  /** Names, open files and running calls. The kernel forgets the node with the last one. */
+  holds = 0;
+  readonly entries = new Map<string, Dentry>();
+  /** By index. Each is a whole page, with zeros after the end of the file. */
+  readonly pages = new Map<number, Promise<Uint8Array>>();
+  /** Reads and writes of pages that the mount has not answered yet. */
+  readonly transfers = new Set<Promise<unknown>>();
+  readonly #lock = new Semaphore(READERS_MAX);
+
+  constructor(stat: Stat) {
+    this.stat = stat;
+  }
+
+  get isDirectory(): boolean {
+    return this.stat.type === "directory";
+  }
+
+  async locked<T>(how: "shared" | "exclusive", work: () => Promise<T>): Promise<T> {
+    const count = how === "shared" ? 1 : READERS_MAX;
+    await this.#lock.wait(count);
+    try {
+      return await work();
+    } finally {
+      this.#lock.give(count);
+    }
+  }
+
+  async transfer<T>(request: Promise<T>): Promise<T> {
+    this.transfers.add(request);
+    try {
+      return await request;
+    } finally {
+      this.transfers.delete(request);
+    }
+  }
+}
