@@ -53,7 +53,7 @@ import { isIncomplete, Listing } from "./files/listing.ts";
 import { move } from "./files/move.ts";
 import { finishMove, moveDirectory } from "./files/move-directory.ts";
 import { MultipartUploads } from "./files/multipart.ts";
-import { type PastFile, pastFiles, versionAt } from "./files/past.ts";
+import { type PastFile, pastFiles, type VersionThen, versionAt, versionThen } from "./files/past.ts";
 import { type PutPorts, put } from "./files/put.ts";
 import { restore } from "./files/restore.ts";
 import { type Stat, stat } from "./files/stat.ts";
@@ -280,9 +280,9 @@ export class Client implements FileClient {
    * `multipart /b/`. Needs the SuperNode.
    */
   async names(prefix: string, options: NamesOptions = {}): Promise<NamePage> {
-    const { delimiter = "", after = "", limit = 0, deleted = false, eventual = false } = options;
+    const { delimiter = "", after = "", limit = 0, deleted = false, eventual = false, reachMs } = options;
     const request = { prefix, delimiter, after, limit, deleted, eventual };
-    return await this.#ports.superNodes.call((server) => server.names(request), { isIncomplete });
+    return await this.#ports.superNodes.call((server) => server.names(request), { reachMs, isIncomplete });
   }
 
   trash(prefix: string, options: ListOptions = {}): Listing {
@@ -302,6 +302,11 @@ export class Client implements FileClient {
   /** The version of a file that was current at `atMs`. @throws QdfsError NOT_FOUND: there was none, or it is no longer kept */
   async versionAt(path: string, atMs: number): Promise<Version> {
     return await versionAt(this.#ports, checkedName(path), atMs);
+  }
+
+  /** As `versionAt`, but a file without a version of that time is no error. */
+  async versionThen(path: string, atMs: number): Promise<VersionThen> {
+    return await versionThen(this.#ports, checkedName(path), atMs);
   }
 
   /**

@@ -39,6 +39,8 @@ export interface NamesOptions {
   readonly deleted?: boolean;
   /** Do not wait for the DataNodes' change logs. The answer may be outdated. */
   readonly eventual?: boolean;
+  /** How long to look for a SuperNode that answers. */
+  readonly reachMs?: number;
 }
 
 export interface LockOptions extends ChangeOptions {

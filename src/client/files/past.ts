@@ -71,7 +71,13 @@ function entryOf(path: Path, version: Version): ListEntry {
   return { path, directory: isMarker(path), link: kind === Kind.LINK, ...fields };
 }
 
-async function versionThen(ports: ReadPorts, path: Path, atMs: number) {
+export interface VersionThen {
+  /** Undefined: the file did not exist then, or its version of that time is no longer kept. */
+  readonly version: Version | undefined;
+  readonly isDropped: boolean;
+}
+
+export async function versionThen(ports: ReadPorts, path: Path, atMs: number): Promise<VersionThen> {
   const { head } = await readStrong(ports, { path, version: 0, want: "head", budgetMs: OPERATION_BUDGET_MS });
   const versions = head === undefined || head.current.version === 0 ? [] : [head.current, ...head.history];
   const inHead = versions.find(({ writtenAtMs }) => writtenAtMs <= atMs);

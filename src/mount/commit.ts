@@ -1,0 +1,187 @@
+/**
+ * Stores what was written to an open file as one version. Every commit is conditional. If another writer was faster, it depends
+ * on how the file was written:
+ * * Replaced as a whole: it goes on top, and the other is an earlier version. Not where no earlier versions are kept.
+ * * Only appended: the same bytes are appended to the newest version.
+ * * Otherwise it becomes a conflict file, and the program gets ESTALE. The pages of two writers are never mixed.
+ *
+ * The caller has the name's turn.
+ */
+import { backoffMs } from "../base/backoff.ts";
+import { assert, codeOf, messageOf, QdfsError } from "../base/errors.ts";
+import { sleep } from "../base/sleep.ts";
+import { type Base, Draft } from "../client/files/draft.ts";
+import type { ObjectPutOptions } from "../client/objects.ts";
+import { OVERTAKEN_TRIES_MAX, PATH_BYTES_MAX, QUORUM_PATIENCE_MS } from "../limits.ts";
+import type { Version } from "../wire/messages.ts";
+import { MountError, mountErrorOf } from "./errors.ts";
+import { NO_EDIT, type Node, type OpenFile } from "./node.ts";
+import { attributesOf } from "./stat.ts";
+import { FRESH_MS, type Tree } from "./tree.ts";
+import { inlineOf } from "./view.ts";
+
+const NAME_BYTES_MAX = 255;
+/** Pauses between the tries of writers that keep overtaking each other. */
+const CONTENDED_BASE_MS = 2;
+const CONTENDED_MAX_MS = 100;
+
+/** @throws MountError: the changes are not stored, and never will be */
+export async function commit(tree: Tree, node: Node): Promise<void> {
+  const { file } = node;
+  if (file?.failure !== undefined) throw file.failure;
+  if (file === undefined || file.edit.kind === "none" || node.standing === "unlinked") return;
+  const beganMs = tree.ports.clock.monotonicMs();
+  try {
+    await store(tree, node, file);
+    node.commits += 1;
+    node.checkedMs = beganMs;
+  } catch (error) {
+    throw giveUp(tree, node, file, error);
+  } finally {
+    file.edit = NO_EDIT;
+    file.isWritten = false;
+    node.pending = undefined;
+  }
+}
+
+async function store(tree: Tree, node: Node, file: OpenFile): Promise<void> {
+  const { client, runtime, options } = tree.ports;
+  const { clock, random, timers, log } = runtime;
+  const { generation } = node;
+  let expected = node.stored;
+  // Somebody elsewhere may have changed the mode of a file that has been open for long.
+  if (expected !== undefined && clock.monotonicMs() - node.checkedMs >= FRESH_MS) {
+    const current = await client.head(node.path);
+    if (current?.operation.random === expected.operation.random) node.stored = current;
+  }
+  let contendedSinceMs: number | undefined;
+  for (let tries = 0; ; tries += 1) {
+    const stored = await storeOver(tree, node, file.draft, expected);
+    if (stored !== undefined) return node.generation === generation ? tree.rebase(node, stored) : tree.adopt(node, stored);
+
+    contendedSinceMs ??= clock.monotonicMs();
+    if (clock.monotonicMs() - contendedSinceMs >= options.timeoutMs)
+      throw new QdfsError("CONFLICT", `other writers of ${node.path} were always faster`);
+    if (tries > 0) await sleep(timers, backoffMs(random, CONTENDED_BASE_MS, tries, CONTENDED_MAX_MS));
+    const { edit } = file;
+    const newest = node.parent && (await node.parent.view.find(node.parent, node.name, { was: "file", withContent: true }));
+    expected = newest?.version;
+    if (edit.kind === "in place" || (newest !== undefined && newest.type !== "file")) return await storeAside(tree, node, file);
+    if (edit.kind === "appended") {
+      const base = expected && { version: expected, inline: newest?.inline };
+      const isEmpty = edit.from === file.draft.sizeBytes;
+      if (isEmpty && base !== undefined) return tree.adopt(node, base);
+      await appendTo(tree, node, file, edit.from, base);
+    } else if (expected !== undefined) {
+      if (client.map.policy.keepVersions === 0) return await storeAside(tree, node, file);
+      log.warn("another writer was faster, and its file becomes an earlier version", {
+        path: node.path,
+        version: expected.version,
+      });
+    }
+  }
+}
+
+/** Undefined: `expected` is not the current version. */
+async function storeOver(tree: Tree, node: Node, draft: Draft, expected: Version | undefined): Promise<Base | undefined> {
+  const condition: ObjectPutOptions =
+    expected === undefined ? { ifAbsent: true } : { ifVersion: { version: expected.version, random: expected.operation.random } };
+  try {
+    return await draft.commit({ ...attributesOf(node), ...condition, by: tree.ports.by });
+  } catch (error) {
+    const code = codeOf(error);
+    if (code === "ALREADY_EXISTS" || code === "VERSION_DIFFERS") return undefined;
+    const stored = code === "OUTCOME_UNKNOWN" ? await madeBy(tree, node, error) : undefined;
+    if (stored === undefined) throw error;
+    return stored;
+  }
+}
+
+/** The version of an operation whose outcome is unknown, if a quick look finds it. */
+async function madeBy({ ports: { client } }: Tree, { path }: Node, unknown: unknown): Promise<Base | undefined> {
+  const operation = unknown instanceof QdfsError ? unknown.details.operation : undefined;
+  try {
+    const versions = await client.versions(path, { limit: 64, timeoutMs: QUORUM_PATIENCE_MS });
+    const version = versions.find((one) => one.operation.random === operation);
+    return version && { version, inline: await inlineOf(client, path, version) };
+  } catch (error) {
+    if (codeOf(error) === undefined) throw error;
+    return undefined;
+  }
+}
+
+/** Begins the draft anew: `base`, or nothing if the file is gone, and then what was appended. */
+async function appendTo(tree: Tree, node: Node, file: OpenFile, from: number, base: Base | undefined): Promise<void> {
+  const draft = new Draft(tree.ports, node.path, base);
+  try {
+    for await (const piece of file.draft.stream(from)) await draft.write(draft.sizeBytes, piece);
+  } catch (error) {
+    draft.close();
+    throw error;
+  }
+  file.draft.close();
+  file.draft = draft;
+  file.edit = { kind: "appended", from: base?.version.sizeBytes ?? 0 };
+  node.generation += 1;
+  const modified = { ms: tree.ports.clock.wallMs(), ns: 0 };
+  if (base === undefined) {
+    // It is a new file, because the old one may live on under another name.
+    const { mode = 0, owner } = attributesOf(node);
+    node.pending = { ...(mode !== 0 && { mode: mode & 0o7777 }), ...(owner && { owner }), modified };
+    node.newFileId = tree.ports.runtime.random.hex(16);
+  } else {
+    // The mode and owner of a file that this mount meant to create do not replace those of the one that is there.
+    node.pending = node.stored === undefined ? { modified } : { ...node.pending, modified };
+  }
+  node.stored = base?.version;
+}
+
+/** Stores the file under a new name. Its handles stay with that one. */
+async function storeAside(tree: Tree, node: Node, file: OpenFile): Promise<void> {
+  const { runtime, options, by } = tree.ports;
+  const { parent, path } = node;
+  assert(parent !== undefined, "a file is in a directory");
+  const attributes = { ...attributesOf(node), fileId: runtime.random.hex(16), ifAbsent: true, by };
+  for (let tries = 1; ; tries += 1) {
+    const name = conflictName(node, options.host, runtime.clock.wallMs() + tries - 1);
+    try {
+      const stored = await file.draft.putWhole(parent.pathOf(name), attributes);
+      tree.detach(node, "displaced");
+      node.name = name;
+      tree.rebase(node, stored);
+      file.hasConflict = true;
+      runtime.log.warn("another writer was faster, so the changes are in a conflict file", { path, conflict: node.path });
+      return;
+    } catch (error) {
+      if (codeOf(error) !== "ALREADY_EXISTS" || tries === OVERTAKEN_TRIES_MAX) throw error;
+    }
+  }
+}
+
+/** `NAME.conflict-HOST-20261201T090030.123Z`. A long name is cut, so that it fits. */
+function conflictName({ name, path }: Node, host: string, atMs: number): string {
+  const suffix = `.conflict-${host.replace(/[^\w.-]/g, "_").slice(0, 64)}-${new Date(atMs).toISOString().replace(/[-:]/g, "")}`;
+  const directoryBytes = Buffer.byteLength(path) - Buffer.byteLength(name);
+  const roomBytes = Math.min(NAME_BYTES_MAX, PATH_BYTES_MAX - directoryBytes) - suffix.length;
+  const { read } = new TextEncoder().encodeInto(name, new Uint8Array(Math.max(0, roomBytes)));
+  return name.slice(0, read) + suffix;
+}
+
+/** Sending the changes later could apply them twice, or over a newer version. So they only go into a local file. */
+function giveUp(tree: Tree, node: Node, file: OpenFile, error: unknown): MountError {
+  const { path } = node;
+  let kept: Readonly<Record<string, string | undefined>>;
+  try {
+    kept = { kept: file.draft.keep(path) };
+  } catch (failure) {
+    kept = { notKept: messageOf(failure) };
+  }
+  tree.ports.runtime.log.warn("a file could not be stored", { path, why: messageOf(error), ...kept });
+  file.draft.close();
+  tree.detach(node, "displaced");
+  // Set first, in case the error is a bug, and is thrown on.
+  file.failure = new MountError("EIO");
+  const { errno } = mountErrorOf(error);
+  if (errno === "ENOSPC" || errno === "EACCES" || errno === "EPERM") file.failure = new MountError(errno);
+  return file.failure;
+}

@@ -1,0 +1,155 @@
+/** Creating and removing the entries of directories. */
+import { codeOf } from "../base/errors.ts";
+import { joinPath, ROOT } from "../base/path.ts";
+import { checkedName, markerOf } from "../base/register-name.ts";
+import { putMarker } from "./attributes.ts";
+import type { Catalogue } from "./catalogue.ts";
+import { MountError } from "./errors.ts";
+import type { Node } from "./node.ts";
+import type { OpenFiles } from "./open-files.ts";
+import { modeOf, ownerOf, storedMode } from "./stat.ts";
+import type { Tree } from "./tree.ts";
+import type { Caller, FileType, Opened, OpenFlags, Owner, Stat } from "./types.ts";
+
+const SET_GROUP = 0o2000;
+
+export class Entries {
+  readonly #tree: Tree;
+  readonly #catalogue: Catalogue;
+  readonly #files: OpenFiles;
+
+  constructor(tree: Tree, catalogue: Catalogue, files: OpenFiles) {
+    this.#tree = tree;
+    this.#catalogue = catalogue;
+    this.#files = files;
+  }
+
+  /** With O_EXCL, an empty version decides at once who wins. Otherwise the first version is that of the first commit. */
+  create(parent: Node, name: string, mode: number, flags: OpenFlags, caller: Caller): Promise<Opened & { readonly stat: Stat }> {
+    const tree = this.#tree;
+    return this.#adding(parent, name, async () => {
+      const node = flags.isExclusive
+        ? await this.#put(parent, name, "file", mode, caller)
+        : this.#reserve(parent, name, mode, caller);
+      node.createdMs = tree.ports.clock.monotonicMs();
+      node.references += 1;
+      try {
+        return { ...(await this.#files.created(node, flags)), stat: tree.stat(node) };
+      } catch (error) {
+        tree.release(node);
+        throw error;
+      }
+    });
+  }
+
+  makeDirectory(parent: Node, name: string, mode: number, caller: Caller): Promise<Stat> {
+    const inherited = mode | (modeOf(parent) & SET_GROUP);
+    return this.#adding(parent, name, async () => this.#told(await this.#put(parent, name, "directory", inherited, caller)));
+  }
+
+  makeLink(parent: Node, name: string, target: Uint8Array, caller: Caller): Promise<Stat> {
+    const copy = Uint8Array.from(target);
+    return this.#adding(parent, name, async () => this.#told(await this.#put(parent, name, "link", 0o777, caller, copy)));
+  }
+
+  async unlink(parent: Node, name: string): Promise<void> {
+    const { client, by } = this.#tree.ports;
+    await this.keep(parent);
+    await this.#changing(parent, name, async () => {
+      const node = parent.children?.get(name);
+      // A file that was never committed is not in the cluster. One of that name there would be somebody else's.
+      if (node === undefined || node.stored !== undefined) await client.remove(parent.pathOf(name), { by });
+      if (node !== undefined) this.unlinked(node);
+    });
+  }
+
+  /** A file that arrives from elsewhere meanwhile keeps the directory. */
+  async removeDirectory(parent: Node, name: string): Promise<void> {
+    const { client, by } = this.#tree.ports;
+    await this.keep(parent);
+    await this.#changing(parent, name, async () => {
+      const path = parent.pathOf(name);
+      await this.requireEmpty(path);
+      await client.remove(markerOf(path), { by });
+      const node = parent.children?.get(name);
+      if (node !== undefined) this.unlinked(node);
+    });
+  }
+
+  /** @throws MountError ENOTEMPTY */
+  async requireEmpty(directory: string): Promise<void> {
+    const isWritten = this.#tree.openWithin(directory).some((node) => node.isDirty);
+    if (isWritten || !(await this.#catalogue.isEmpty(directory))) throw new MountError("ENOTEMPTY");
+  }
+
+  /** To be called before an entry leaves a directory. One without a marker would vanish with its last entry, so it gets one. */
+  async keep(directory: Node): Promise<void> {
+    const tree = this.#tree;
+    tree.writable(directory);
+    if (directory.stored !== undefined || directory.standing !== "named" || directory.path === ROOT) return;
+    if ((await this.#catalogue.count(directory.path, 2)) === 2) return;
+    try {
+      await tree.locked(directory, async () => void (directory.stored ?? (await putMarker(tree, directory))));
+    } catch (error) {
+      if (codeOf(error) !== "ALREADY_EXISTS") throw error;
+    }
+  }
+
+  unlinked(node: Node): void {
+    this.#tree.detach(node, "unlinked");
+    node.changedAtMs = this.#tree.ports.clock.wallMs();
+  }
+
+  touched(directory: Node): void {
+    directory.changedAtMs = this.#tree.ports.clock.wallMs();
+    directory.touchedAtMs = directory.changedAtMs;
+  }
+
+  #adding<T>(parent: Node, name: string, work: () => Promise<T>): Promise<T> {
+    return this.#changing(parent, name, () => {
+      // Somebody elsewhere has removed or renamed the directory. An entry would bring it back.
+      if (parent.standing !== "named") throw new MountError("ESTALE");
+      return work();
+    });
+  }
+
+  async #changing<T>(parent: Node, name: string, work: () => Promise<T>): Promise<T> {
+    const { locks } = this.#tree;
+    this.#tree.writable(parent);
+    const done = await locks.run(() => [joinPath(parent.path, name)], work);
+    this.touched(parent);
+    return done;
+  }
+
+  /** @throws QdfsError ALREADY_EXISTS */
+  async #put(parent: Node, name: string, type: FileType, mode: number, caller: Caller, target?: Uint8Array): Promise<Node> {
+    const path = parent.pathOf(name);
+    const register = checkedName(type === "directory" ? markerOf(path) : path);
+    const kind = type === "link" ? type : "file";
+    const attributes = { kind, mode: storedMode(mode), owner: this.#ownerIn(parent, caller) } as const;
+    const beganMs = this.#tree.ports.clock.monotonicMs();
+    const version = await this.#tree.putSmall(register, attributes, target);
+    const node = this.#tree.add(parent, name, { type, version, view: parent.view });
+    node.checkedMs = beganMs;
+    node.target = target;
+    return node;
+  }
+
+  #reserve(parent: Node, name: string, mode: number, caller: Caller): Node {
+    const { clock, random } = this.#tree.ports.runtime;
+    const node = this.#tree.add(parent, name, { type: "file", version: undefined, view: parent.view });
+    node.newFileId = random.hex(16);
+    node.changedAtMs = clock.wallMs();
+    node.pending = { mode, owner: this.#ownerIn(parent, caller), modified: { ms: node.changedAtMs, ns: 0 } };
+    return node;
+  }
+
+  #ownerIn(parent: Node, { uid, gid }: Caller): Owner {
+    return { uid, gid: modeOf(parent) & SET_GROUP ? (ownerOf(parent) ?? this.#tree.ports.options.owner).gid : gid };
+  }
+
+  #told(node: Node): Stat {
+    node.references += 1;
+    return this.#tree.stat(node);
+  }
+}

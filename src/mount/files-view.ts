@@ -1,0 +1,112 @@
+/** The files of the cluster, as they are or as they were. A file hides a directory of the same name. */
+import { NO_BYTES } from "../base/bytes.ts";
+import { codeOf, messageOf } from "../base/errors.ts";
+import type { Path } from "../base/ids.ts";
+import { joinPath } from "../base/path.ts";
+import { isRegisterName, markerOf } from "../base/register-name.ts";
+import type { Client } from "../client/client.ts";
+import type { Log } from "../ports.ts";
+import { isMoving } from "../register/file-id.ts";
+import { isInline } from "../register/head.ts";
+import type { Version } from "../wire/messages.ts";
+import type { Catalogue } from "./catalogue.ts";
+import type { MountOptions } from "./types.ts";
+import { VERSIONS_NAME, VersionsView } from "./versions-view.ts";
+import { type FindOptions, type Found, inlineOf, type NamesPage, type Place, typeOf, type View } from "./view.ts";
+
+export class FilesView implements View {
+  readonly isWritable: boolean;
+  readonly #client: Client;
+  readonly #catalogue: Catalogue;
+  readonly #options: MountOptions;
+  readonly #log: Log;
+
+  constructor(client: Client, catalogue: Catalogue, options: MountOptions, log: Log) {
+    this.#client = client;
+    this.#catalogue = catalogue;
+    this.#options = options;
+    this.#log = log;
+    this.isWritable = !options.isReadOnly && options.atMs === undefined;
+  }
+
+  async find(place: Place, name: string, options: FindOptions): Promise<Found | undefined> {
+    const found = await this.findPath(joinPath(place.path, name), options);
+    if (found !== undefined || name !== VERSIONS_NAME || !this.#options.hasVersions) return found;
+    return { type: "directory", version: place.stored, view: new VersionsView(this.#client, this.#catalogue) };
+  }
+
+  list({ path }: Place, after: string, limit: number): Promise<NamesPage> {
+    return this.#catalogue.list(path, after, limit, this.#options.atMs !== undefined);
+  }
+
+  async findPath(path: Path, { was, listedAs, withContent = false }: FindOptions): Promise<Found | undefined> {
+    if (listedAs === "directory") return await this.#directory(path, await this.#marker(path), true);
+    if (listedAs === "file") return await this.#file(path, withContent);
+    const isFileLikely = was === "file" || was === "link";
+    const [file, marker] = await Promise.all([this.#file(path, withContent), isFileLikely ? undefined : this.#marker(path)]);
+    if (file !== undefined) return file;
+    return await this.#directory(path, isFileLikely ? await this.#marker(path) : marker, was === "directory" ? undefined : false);
+  }
+
+  async #file(path: Path, withContent: boolean): Promise<Found | undefined> {
+    if (withContent && this.#options.atMs === undefined) return await this.#currentContent(path);
+    const version = await this.#version(path);
+    if (version === undefined) return undefined;
+    const inline = withContent ? await inlineOf(this.#client, path, version) : undefined;
+    return { type: typeOf(version), version, inline, view: this };
+  }
+
+  /** Head and content come in one read. */
+  async #currentContent(path: Path): Promise<Found | undefined> {
+    try {
+      const { version, body } = await this.#client.get(path);
+      const inline = isInline(version) ? ((await Array.fromAsync(body))[0] ?? NO_BYTES) : undefined;
+      return { type: typeOf(version), version, inline, view: this };
+    } catch (error) {
+      if (codeOf(error) === "NOT_FOUND") return undefined;
+      throw error;
+    }
+  }
+
+  /** Also finishes a rename of the directory that another mount has left half done. */
+  async #marker(directory: Path): Promise<Version | undefined> {
+    const marker = markerOf(directory);
+    const version = isRegisterName(marker) ? await this.#version(marker) : undefined;
+    if (version === undefined || !this.isWritable || !isMoving(version)) return version;
+    try {
+      await this.#client.finishMove(directory, { by: this.#options.by });
+    } catch (error) {
+      if (codeOf(error) === undefined) throw error;
+      this.#log.warn("an interrupted rename could not be finished", { directory, why: messageOf(error) });
+    }
+    return await this.#version(marker);
+  }
+
+  /**
+   * Without a marker, a directory exists while something is below it. `isListed`: a listing has just shown it. Undefined: it was
+   * known before, so it stays if no SuperNode can tell.
+   */
+  async #directory(path: Path, marker: Version | undefined, isListed: boolean | undefined): Promise<Found | undefined> {
+    const exists = marker !== undefined || (isRegisterName(markerOf(path)) && (await this.#hasEntries(path, isListed)));
+    return exists ? { type: "directory", version: marker, view: this } : undefined;
+  }
+
+  async #hasEntries(directory: Path, isListed: boolean | undefined): Promise<boolean> {
+    const { atMs } = this.#options;
+    if (atMs === undefined) {
+      const count = isListed ? 1 : await this.#catalogue.count(directory, 1);
+      return count === undefined ? isListed === undefined : count > 0;
+    }
+    for await (const { path, past } of this.#client.past(directory, atMs))
+      if (past !== undefined && path !== directory) return true;
+    return false;
+  }
+
+  async #version(name: Path): Promise<Version | undefined> {
+    const { atMs } = this.#options;
+    if (atMs === undefined) return await this.#client.head(name);
+    const { version, isDropped } = await this.#client.versionThen(name, atMs);
+    if (isDropped) this.#log.warn("left out, because its version of that time is not kept any more", { path: name });
+    return version;
+  }
+}

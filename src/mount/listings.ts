@@ -1,0 +1,164 @@
+/** Open directories. The names come page by page from a SuperNode, and the attributes from the heads, many at a time. */
+import { LIST_PAGE_MAX } from "../limits.ts";
+import { MountError } from "./errors.ts";
+import type { Node } from "./node.ts";
+import { FRESH_MS, type Tree } from "./tree.ts";
+import type { DirectoryEntry, HandleId } from "./types.ts";
+import type { ListedName } from "./view.ts";
+
+/** Heads that are read at a time. */
+const BATCH = 256;
+/** Names that an open directory remembers. If a program seeks further back, the directory is listed again. */
+const REMEMBERED_MAX = 20 * LIST_PAGE_MAX;
+/** The offsets of "." and ".." come before those of the names. */
+const DOTS = 2;
+
+type Listed = Pick<ListedName, "name"> & Partial<ListedName>;
+
+class Listing {
+  readonly #tree: Tree;
+  readonly #directory: Node;
+  #names: Listed[] = [];
+  /** The same names. */
+  readonly #seen = new Set<string>();
+  /** The index of the first of them in the whole listing. */
+  #first = 0;
+  /** Where the next page begins. Undefined: there is none. */
+  #next: string | undefined = "";
+  /** The nodes of the names from `#batchFirst` on, each with a reference. */
+  #batch: readonly (Node | undefined)[] = [];
+  #batchFirst = 0;
+  #batchMs = 0;
+
+  constructor(tree: Tree, directory: Node) {
+    this.#tree = tree;
+    this.#directory = directory;
+    directory.references += 1;
+  }
+
+  async read(offset: number, take: (entry: DirectoryEntry) => boolean): Promise<void> {
+    const tree = this.#tree;
+    const directory = this.#directory;
+    if (offset === 0 || Math.max(0, offset - DOTS) < this.#first) this.#rewind();
+    // Nothing is offered before all that can fail is done, so that no reference gets lost.
+    let index = Math.max(0, offset - DOTS);
+    while ((await this.#load(index)) && this.#entryAt(index) === undefined) index += 1;
+
+    const dots = [directory, directory.parent ?? directory];
+    for (const [at, node] of dots.entries())
+      if (at >= offset && !take({ name: ".".repeat(at + 1), stat: tree.peek(node), next: at + 1 })) return;
+    for (; this.#isLoaded(index); index += 1) {
+      const node = this.#entryAt(index);
+      if (node === undefined) continue;
+      if (!take({ name: node.name, stat: tree.peek(node), next: DOTS + index + 1 })) return;
+      node.references += 1;
+    }
+  }
+
+  #isLoaded(index: number): boolean {
+    return index >= this.#batchFirst && index < this.#batchFirst + this.#batch.length;
+  }
+
+  /** What a loaded name stands for. A program here may have removed or replaced it since it was read. */
+  #entryAt(index: number): Node | undefined {
+    const listed = this.#names[index - this.#first];
+    return listed && this.#directory.children?.get(listed.name);
+  }
+
+  close(): void {
+    this.#dropBatch();
+    this.#tree.release(this.#directory);
+  }
+
+  #rewind(): void {
+    this.#dropBatch();
+    this.#names = [];
+    this.#seen.clear();
+    this.#first = 0;
+    this.#next = "";
+    // Files that were created here and are not committed yet.
+    for (const node of this.#tree.open)
+      if (node.stored === undefined && this.#directory.children?.get(node.name) === node) this.#remember({ name: node.name });
+  }
+
+  /** Makes the batch include this index. False: the listing has ended before it. */
+  async #load(index: number): Promise<boolean> {
+    const { clock } = this.#tree.ports;
+    if (this.#isLoaded(index) && clock.monotonicMs() - this.#batchMs < FRESH_MS) return true;
+    this.#dropBatch();
+    while (this.#next !== undefined && index >= this.#first + this.#names.length) await this.#fetchPage(this.#next);
+    const names = this.#names.slice(index - this.#first, index - this.#first + BATCH);
+    const ended = await Promise.allSettled(names.map((name) => this.#lookUp(name)));
+    this.#batchMs = clock.monotonicMs();
+    this.#batch = ended.map((one) => (one.status === "fulfilled" ? one.value : undefined));
+    this.#batchFirst = index;
+    const failed = ended.find((one) => one.status === "rejected");
+    if (failed === undefined) return names.length > 0;
+    this.#dropBatch();
+    throw failed.reason;
+  }
+
+  #lookUp({ name, listedAs }: Listed): Promise<Node | undefined> {
+    // What the mount knows as something else is looked up in full.
+    const type = this.#directory.children?.get(name)?.type;
+    const isAsKnown = type === undefined || (type === "directory") === (listedAs === "directory");
+    return this.#tree.lookUp(this.#directory, name, isAsKnown ? { listedAs } : {});
+  }
+
+  async #fetchPage(after: string): Promise<void> {
+    const { names, next } = await this.#directory.view.list(this.#directory, after, LIST_PAGE_MAX);
+    if (this.#names.length >= REMEMBERED_MAX) {
+      const forgotten = this.#names.splice(0, REMEMBERED_MAX / 2);
+      for (const { name } of forgotten) this.#seen.delete(name);
+      this.#first += forgotten.length;
+    }
+    for (const name of names) this.#remember(name);
+    this.#next = next;
+  }
+
+  #remember(listed: Listed): void {
+    if (!this.#seen.has(listed.name)) this.#names.push(listed);
+    else {
+      // A file and a directory have this name. If the file turns out to be gone, the directory must be found.
+      const at = this.#names.findLastIndex(({ name }) => name === listed.name);
+      this.#names[at] = { name: listed.name };
+    }
+    this.#seen.add(listed.name);
+  }
+
+  #dropBatch(): void {
+    for (const node of this.#batch) if (node !== undefined) this.#tree.release(node);
+    this.#batch = [];
+  }
+}
+
+export class Listings {
+  readonly #tree: Tree;
+  /** With the end of the last call of each. A read that the kernel has given up may still be running. */
+  readonly #open = new Map<HandleId, { readonly listing: Listing; idle: Promise<unknown> }>();
+  #lastHandle: HandleId = 0;
+
+  constructor(tree: Tree) {
+    this.#tree = tree;
+  }
+
+  open(directory: Node): HandleId {
+    this.#lastHandle += 1;
+    this.#open.set(this.#lastHandle, { listing: new Listing(this.#tree, directory), idle: Promise.resolve() });
+    return this.#lastHandle;
+  }
+
+  async read(handle: HandleId, offset: number, take: (entry: DirectoryEntry) => boolean): Promise<void> {
+    const open = this.#open.get(handle);
+    if (open === undefined) throw new MountError("EBADF");
+    const read = open.idle.then(() => open.listing.read(offset, take));
+    open.idle = read.catch(() => {});
+    await read;
+  }
+
+  release(handle: HandleId): void {
+    const open = this.#open.get(handle);
+    this.#open.delete(handle);
+    void open?.idle.then(() => open.listing.close());
+  }
+}

@@ -1,0 +1,132 @@
+/** Assembles the file system of a mount. */
+import { QdfsError } from "../base/errors.ts";
+import { ROOT } from "../base/path.ts";
+import type { Client } from "../client/client.ts";
+import { DraftSpace } from "../client/files/draft-space.ts";
+import type { Runtime, Spool } from "../ports.ts";
+import { getXattr, listXattrs, setAttributes, setXattr } from "./attributes.ts";
+import { Catalogue } from "./catalogue.ts";
+import { Entries } from "./entries.ts";
+import { MountError, mountErrorOf } from "./errors.ts";
+import { FilesView } from "./files-view.ts";
+import { Listings } from "./listings.ts";
+import type { Node } from "./node.ts";
+import { OpenFiles } from "./open-files.ts";
+import { rename } from "./rename.ts";
+import { SpaceMeter } from "./space.ts";
+import { Tree } from "./tree.ts";
+import type { FileSystem, Kernel, MountOptions } from "./types.ts";
+import type { Found } from "./view.ts";
+
+export interface MountPorts {
+  /** It waits for a quorum as long as `timeoutMs` says, and has a cache of chunks. */
+  readonly client: Client;
+  readonly runtime: Runtime;
+  readonly spool: Spool;
+  readonly kernel: Kernel;
+}
+
+/** @throws QdfsError NOT_FOUND: there is no such directory; BAD_USAGE: it is a file; and as a read */
+export async function mount({ client, runtime, spool, kernel }: MountPorts, options: MountOptions): Promise<FileSystem> {
+  const { clock, log } = runtime;
+  const catalogue = new Catalogue(client, runtime, options.timeoutMs);
+  const root = await findRoot(new FilesView(client, catalogue, options, log), options);
+  const tree = new Tree({ client, runtime, clock, kernel, options, space: new DraftSpace(spool), by: options.by }, root);
+  const files = new OpenFiles(tree);
+  const entries = new Entries(tree, catalogue, files);
+  const listings = new Listings(tree);
+  const meter = new SpaceMeter(client, clock);
+
+  return {
+    lookUp: told(async (parent, name, caller) => {
+      try {
+        const node = await tree.lookUp(tree.node(parent), name);
+        if (node === undefined) throw new MountError("ENOENT");
+        return tree.stat(node);
+      } catch (error) {
+        files.endRetry(caller);
+        throw error;
+      }
+    }),
+    forget: (id, references) => tree.forget(id, references),
+    stat: told(async (id) => {
+      const node = tree.node(id);
+      await tree.freshen(node);
+      return tree.stat(node);
+    }),
+    setAttributes: told((id, changes, handle) => {
+      const node = tree.writable(tree.node(id));
+      const { sizeBytes } = changes;
+      return tree.locked(node, async () => {
+        const others = () => setAttributes(tree, node, changes);
+        await (sizeBytes === undefined ? others() : files.resize(node, sizeBytes, handle, others));
+        return tree.stat(node);
+      });
+    }),
+
+    open: told((id, flags, caller) => files.open(tree.node(id), flags, caller)),
+    create: told((parent, name, mode, flags, caller) => entries.create(tree.node(parent), name, mode, flags, caller)),
+    read: told((handle, offset, sizeBytes) => files.read(handle, offset, sizeBytes)),
+    write: told((handle, offset, bytes) => files.write(handle, offset, bytes)),
+    flush: told((handle, isOpenElsewhere) => files.flush(handle, isOpenElsewhere)),
+    sync: told((handle) => files.sync(handle)),
+    release: told((handle) => files.release(handle)),
+
+    makeLink: told((parent, name, target, caller) => entries.makeLink(tree.node(parent), name, target, caller)),
+    readLink: told((id) => readLink(tree, tree.node(id))),
+    makeDirectory: told((parent, name, mode, caller) => entries.makeDirectory(tree.node(parent), name, mode, caller)),
+    unlink: told((parent, name) => entries.unlink(tree.node(parent), name)),
+    removeDirectory: told((parent, name) => entries.removeDirectory(tree.node(parent), name)),
+    rename: told((parent, name, newParent, newName, mayReplace) =>
+      rename(tree, entries, { parent: tree.node(parent), name }, { parent: tree.node(newParent), name: newName }, mayReplace),
+    ),
+
+    openDirectory: (id) => listings.open(tree.node(id)),
+    readDirectory: told((handle, offset, take) => listings.read(handle, offset, take)),
+    releaseDirectory: (handle) => listings.release(handle),
+
+    listXattrs: told((id) => listXattrs(tree, tree.node(id))),
+    getXattr: told((id, name) => getXattr(tree, tree.node(id), name)),
+    setXattr: told((id, name, value, only) => setXattr(tree, tree.node(id), name, value, only)),
+    removeXattr: told((id, name) => setXattr(tree, tree.node(id), name, null, "replace")),
+
+    space: told(() => meter.read()),
+    stop: () => {
+      tree.isStopped = true;
+      return files.commitAll();
+    },
+  };
+}
+
+async function findRoot(view: FilesView, { root, atMs }: MountOptions): Promise<Found> {
+  const found: Found | undefined =
+    root === ROOT ? { type: "directory", version: undefined, view } : await view.findPath(root, {});
+  if (found?.type === "directory") return found;
+  if (found !== undefined)
+    throw new QdfsError("BAD_USAGE", `${root} is a file, and only directories can be mounted`, { path: root });
+  throw new QdfsError("NOT_FOUND", `there ${atMs === undefined ? "is" : "was"} no directory ${root}`, { path: root });
+}
+
+async function readLink(tree: Tree, node: Node): Promise<Uint8Array> {
+  if (node.type !== "link") throw new MountError("EINVAL");
+  if (node.target !== undefined) return node.target;
+  return await tree.locked(node, async () => {
+    const target = await tree.refresh(node, undefined, true);
+    if (target === undefined) throw new MountError(node.standing === "named" ? "ENAMETOOLONG" : "ESTALE");
+    node.target = target;
+    return target;
+  });
+}
+
+/** The same call, with operating failures as programs get them. */
+function told<Inputs extends readonly unknown[], Result>(
+  call: (...inputs: Inputs) => Promise<Result>,
+): (...inputs: Inputs) => Promise<Result> {
+  return async (...inputs) => {
+    try {
+      return await call(...inputs);
+    } catch (error) {
+      throw mountErrorOf(error);
+    }
+  };
+}

@@ -1,0 +1,123 @@
+/** What a mount knows of a file or directory that the kernel knows. */
+import type { Path } from "../base/ids.ts";
+import { markerOf } from "../base/register-name.ts";
+import type { Draft } from "../client/files/draft.ts";
+import type { Version } from "../wire/messages.ts";
+import type { MountError } from "./errors.ts";
+import type { FileType, NodeId, OpenFlags, Owner, Time } from "./types.ts";
+import type { Found, Place, View } from "./view.ts";
+
+/** Changes of attributes that are not stored yet. Null removes a key of the metadata. */
+export interface Changes {
+  readonly mode?: number;
+  readonly owner?: Owner;
+  readonly modified?: Time;
+  readonly metadata?: Readonly<Record<string, string | null>>;
+}
+
+/** How the content has changed since the last commit. That decides what happens if another writer was faster (commit.ts). */
+export type Edit =
+  | { readonly kind: "none" }
+  /** Only bytes from this offset on were added, each at the end. */
+  | { readonly kind: "appended"; readonly from: number }
+  /** Nothing of the stored version is left. */
+  | { readonly kind: "replaced" }
+  | { readonly kind: "in place" };
+
+export const NO_EDIT: Edit = { kind: "none" };
+
+/** The state that all handles of a file share, as they share the kernel's pages. */
+export interface OpenFile {
+  readonly handles: Set<OpenFlags>;
+  draft: Draft;
+  edit: Edit;
+  /** False while it was only created or emptied. */
+  isWritten: boolean;
+  /** It has lost a conflict, and goes on under another name. Every close says so. */
+  hasConflict: boolean;
+  /** A commit has failed. Its changes are given up, and every further call gets this. */
+  failure: MountError | undefined;
+}
+
+/**
+ * `named`: its name stands for it. `displaced`: somebody elsewhere has removed the name, or stored something that this node
+ * cannot follow. What is written to it is still committed. `unlinked`: a program has removed it here, and what is written stays
+ * local.
+ */
+export type Standing = "named" | "displaced" | "unlinked";
+
+export class Node implements Place {
+  readonly id: NodeId;
+  readonly type: FileType;
+  readonly view: View;
+  readonly #register: Path | undefined;
+  /** The root has none, and its path as its name. */
+  parent: Node | undefined;
+  name: string;
+  standing: Standing = "named";
+  /** The nodes of its entries that are named. */
+  readonly children: Map<string, Node> | undefined;
+  /** Those of the kernel, of handles, and of the nodes below it. */
+  references = 0;
+
+  /** Undefined: a directory without a marker, or a file that was created and not committed yet. */
+  stored: Version | undefined;
+  /** The id that a file gets with its first commit. */
+  newFileId: string | undefined;
+  /** When this mount created the file under its present name, by the monotonic clock. */
+  createdMs = Number.NEGATIVE_INFINITY;
+  commits = 0;
+  /** Of a file with changes that are not committed. They are stored with them. */
+  pending: Changes | undefined;
+  file: OpenFile | undefined;
+  /** What a symbolic link points to, once it is known. */
+  target: Uint8Array | undefined;
+  /** When the read began that last confirmed `stored`, by the monotonic clock. */
+  checkedMs = 0;
+  /** When it was last changed, also by a call that makes no version. */
+  changedAtMs: number;
+  /** When this mount last added or removed an entry of a directory. That is not stored. */
+  touchedAtMs: number | undefined;
+
+  /** Counts the versions that came from elsewhere. */
+  generation = 0;
+  /** The generation whose attributes the kernel was last told, and the oldest of which it may have pages. */
+  toldGeneration = 0;
+  pagesGeneration = 0;
+
+  constructor(id: NodeId, parent: Node | undefined, name: string, found: Found, nowMs: number) {
+    this.id = id;
+    this.parent = parent;
+    this.name = name;
+    this.type = found.type;
+    this.view = found.view;
+    this.#register = found.register;
+    this.children = found.type === "directory" ? new Map() : undefined;
+    this.stored = found.version;
+    this.changedAtMs = found.version?.writtenAtMs ?? nowMs;
+  }
+
+  get path(): Path {
+    return this.parent === undefined ? this.name : this.parent.pathOf(this.name);
+  }
+
+  /** Of an entry of this directory. */
+  pathOf(name: string): Path {
+    return markerOf(this.path) + name;
+  }
+
+  /** The register that has `stored`. */
+  get register(): Path {
+    return this.#register ?? (this.type === "directory" ? markerOf(this.path) : this.path);
+  }
+
+  /** It has content that only this mount knows. */
+  get isDirty(): boolean {
+    return this.file !== undefined && this.file.edit.kind !== "none";
+  }
+
+  /** It must keep its version, so that the pages of two writers are never mixed. */
+  get isPinned(): boolean {
+    return this.isDirty || (this.file?.handles.values().some(({ writes, appends }) => writes && !appends) ?? false);
+  }
+}

@@ -1,0 +1,49 @@
+/** Makes the calls of one mount that concern the same name take turns, in the order of their arrival. So none can deadlock. */
+import type { Path } from "../base/ids.ts";
+import { isAtOrBelow } from "../base/register-name.ts";
+
+interface TreeTurn {
+  readonly directories: readonly Path[];
+  readonly ended: Promise<void>;
+}
+
+export class PathLocks {
+  /** The end of the last turn of each name. */
+  readonly #last = new Map<Path, Promise<void>>();
+  readonly #trees = new Set<TreeTurn>();
+
+  /**
+   * Runs `work` alone for these names, and with `withAllBelow` for everything below them. `work` must not ask for another turn.
+   * A rename may come first, so the names are worked out again when the turn has come.
+   */
+  async run<T>(pathsOf: () => readonly Path[], work: () => Promise<T>, withAllBelow = false): Promise<T> {
+    for (;;) {
+      const paths = pathsOf();
+      const { promise: ended, resolve } = Promise.withResolvers<void>();
+      const earlier = this.#earlier(paths, withAllBelow);
+      const tree = { directories: paths, ended };
+      if (withAllBelow) this.#trees.add(tree);
+      for (const path of paths) this.#last.set(path, ended);
+      try {
+        if (earlier.length === 0) return await work();
+        await Promise.all(earlier);
+        if (pathsOf().every((path, at) => path === paths[at])) return await work();
+      } finally {
+        this.#trees.delete(tree);
+        for (const path of paths) if (this.#last.get(path) === ended) this.#last.delete(path);
+        resolve();
+      }
+    }
+  }
+
+  #earlier(paths: readonly Path[], withAllBelow: boolean): readonly Promise<void>[] {
+    const earlier = paths.flatMap((path) => this.#last.get(path) ?? []);
+    for (const { directories, ended } of this.#trees) if (paths.some((path) => isInAny(path, directories))) earlier.push(ended);
+    if (withAllBelow) for (const [path, ended] of this.#last) if (isInAny(path, paths)) earlier.push(ended);
+    return earlier;
+  }
+}
+
+function isInAny(path: Path, directories: readonly Path[]): boolean {
+  return directories.some((directory) => isAtOrBelow(path, directory));
+}

@@ -1,0 +1,151 @@
+/** Renames. The client moves files and directories so that one mount wins, and a crash leaves both names, never none. */
+import { assert, codeOf, QdfsError } from "../base/errors.ts";
+import type { Path } from "../base/ids.ts";
+import { several } from "../base/parallel.ts";
+import { joinPath } from "../base/path.ts";
+import { FILES_IN_FLIGHT, OVERTAKEN_TRIES_MAX } from "../limits.ts";
+import { fileIdOf } from "../register/file-id.ts";
+import { chunksOf } from "../wire/extents.ts";
+import type { Version } from "../wire/messages.ts";
+import { commit } from "./commit.ts";
+import type { Entries } from "./entries.ts";
+import { MountError } from "./errors.ts";
+import type { Node } from "./node.ts";
+import type { Tree } from "./tree.ts";
+
+/** A directory with more gets EXDEV. `mv` then copies it file by file. */
+const MOVED_ENTRIES_MAX = 10_000;
+
+/** A file that is renamed this soon after it was created and written once had a temporary name, which stays out of the trash. */
+const TEMPORARY_MS = 60_000;
+
+export interface Name {
+  readonly parent: Node;
+  readonly name: string;
+}
+
+export async function rename(tree: Tree, entries: Entries, from: Name, to: Name, mayReplace: boolean): Promise<void> {
+  tree.writable(from.parent);
+  tree.writable(to.parent);
+  if (from.parent !== to.parent) await entries.keep(from.parent);
+  const paths = (): readonly Path[] => [from, to].map(({ parent, name }) => joinPath(parent.path, name));
+  const known = from.parent.children?.get(from.name);
+  const isDirectory = known === undefined || known.type === "directory";
+  await tree.locks.run(paths, () => new Renaming(tree, entries, from, to, mayReplace).run(isDirectory), isDirectory);
+  entries.touched(from.parent);
+  entries.touched(to.parent);
+}
+
+/** It has the turns of both names. */
+class Renaming {
+  readonly #tree: Tree;
+  readonly #entries: Entries;
+  readonly #from: Name;
+  readonly #to: Name;
+  readonly #fromPath: Path;
+  readonly #toPath: Path;
+  #mayReplace: boolean;
+
+  constructor(tree: Tree, entries: Entries, from: Name, to: Name, mayReplace: boolean) {
+    this.#tree = tree;
+    this.#entries = entries;
+    this.#from = from;
+    this.#to = to;
+    this.#fromPath = from.parent.pathOf(from.name);
+    this.#toPath = to.parent.pathOf(to.name);
+    this.#mayReplace = mayReplace;
+  }
+
+  /** `hasAllBelow`: it also has the turns of everything below the names. */
+  async run(hasAllBelow: boolean): Promise<void> {
+    const tree = this.#tree;
+    const { parent, name } = this.#from;
+    if (this.#to.parent.standing !== "named") throw new MountError("ESTALE");
+    if (this.#fromPath === this.#toPath) return;
+    const replaced = this.#to.parent.children?.get(this.#to.name);
+    if (replaced !== undefined) tree.writable(replaced);
+    // Chunks that are uploaded early belong to the old name.
+    const dirty = tree.openWithin(this.#fromPath).filter((node) => node.isDirty);
+    await several(dirty, FILES_IN_FLIGHT, (node) => commit(tree, node));
+
+    for (let tries = 1; ; tries += 1) {
+      const known = tries === 1 ? parent.children?.get(name) : undefined;
+      if (known !== undefined) known.references += 1;
+      const node = known ?? (await tree.find(parent, name));
+      if (node === undefined) throw new MountError("ENOENT");
+      try {
+        tree.writable(node);
+        if (node.type === "directory" && !hasAllBelow) throw new MountError("ESTALE");
+        if (node.type === "directory") return await this.#moveDirectory(node);
+        if (await this.#moveFile(node)) return;
+        if (tries === OVERTAKEN_TRIES_MAX) throw new MountError("EBUSY", `${this.#fromPath} keeps changing while it is renamed`);
+      } finally {
+        tree.release(node);
+      }
+    }
+  }
+
+  /** False: the source has a newer version, which is to be moved. */
+  async #moveFile(node: Node): Promise<boolean> {
+    const { client, clock, by } = this.#tree.ports;
+    const source = node.stored;
+    assert(source !== undefined, "a file is committed before it is moved");
+    try {
+      const isTemporary = node.commits <= 1 && node.generation === 0 && clock.monotonicMs() - node.createdMs < TEMPORARY_MS;
+      const options = { source, by, ifAbsent: !this.#mayReplace, trash: !isTemporary };
+      const { version, random } = await client.move(this.#fromPath, this.#toPath, options);
+      this.#moved(node);
+      const moved = { ...source, version, operation: { stamp: 0, random }, fileId: fileIdOf(source) };
+      this.#tree.rebase(node, { version: moved, inline: node.file?.draft.inline });
+      return true;
+    } catch (error) {
+      const code = codeOf(error);
+      if (!(error instanceof QdfsError) || (code !== "VERSION_DIFFERS" && code !== "NOT_FOUND")) throw error;
+      if (error.details.to === undefined) return false;
+      // The target has the file as it was. If somebody has gone on writing it at the source, that must follow.
+      const current = await client.head(this.#fromPath);
+      this.#mayReplace = true;
+      if (current !== undefined && fileIdOf(current) === fileIdOf(source)) return false;
+      this.#moved(node);
+      await this.#catchUp(node);
+      return true;
+    }
+  }
+
+  async #moveDirectory(node: Node): Promise<void> {
+    const { client, by } = this.#tree.ports;
+    const isWritten = this.#tree.openWithin(this.#toPath).some((one) => one.isDirty);
+    if (isWritten) throw new MountError("ENOTEMPTY");
+    try {
+      await client.moveDirectory(this.#fromPath, this.#toPath, { by, entriesMax: MOVED_ENTRIES_MAX });
+    } catch (error) {
+      if (codeOf(error) === "ALREADY_EXISTS") throw new MountError(this.#mayReplace ? "ENOTEMPTY" : "EEXIST");
+      throw error instanceof QdfsError && error.details.entries !== undefined ? new MountError("EXDEV") : error;
+    }
+    this.#moved(node);
+    // Other nodes below it follow when they are next used.
+    await several(this.#tree.openWithin(this.#toPath), FILES_IN_FLIGHT, (one) => this.#catchUp(one));
+  }
+
+  #moved(node: Node): void {
+    const { parent, name } = this.#to;
+    const replaced = parent.children?.get(name);
+    if (replaced !== undefined) this.#entries.unlinked(replaced);
+    this.#tree.attach(node, parent, name);
+    node.changedAtMs = this.#tree.ports.clock.wallMs();
+    node.createdMs = Number.NEGATIVE_INFINITY;
+  }
+
+  /** An open file goes on with the copy of its version. Otherwise its next commit would take that for another writer's. */
+  async #catchUp(node: Node): Promise<void> {
+    const { stored, file } = node;
+    if (stored === undefined || file === undefined || file.failure !== undefined) return;
+    const copy = await this.#tree.ports.client.head(node.path);
+    if (copy !== undefined && isCopy(copy, stored)) this.#tree.rebase(node, { version: copy, inline: file.draft.inline });
+  }
+}
+
+function isCopy(copy: Version, source: Version): boolean {
+  const chunks = (version: Version): string => Array.from(chunksOf(version), ({ chunk }) => chunk).join();
+  return fileIdOf(copy) === fileIdOf(source) && copy.checksum === source.checksum && chunks(copy) === chunks(source);
+}

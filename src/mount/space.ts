@@ -1,0 +1,53 @@
+/** What `df` shows. */
+import { codeOf } from "../base/errors.ts";
+import type { Client } from "../client/client.ts";
+import { canHoldBytes } from "../doctor/storage.ts";
+import type { Clock } from "../ports.ts";
+import { NodeState, type StatusReply } from "../wire/messages.ts";
+import type { Space } from "./types.ts";
+
+/** Many programs ask often. */
+const KEPT_MS = 5_000;
+
+export class SpaceMeter {
+  readonly #client: Client;
+  readonly #clock: Clock;
+  #known: { readonly space: Space; readonly atMs: number } | undefined;
+  #asking: Promise<Space> | undefined;
+
+  constructor(client: Client, clock: Clock) {
+    this.#client = client;
+    this.#clock = clock;
+  }
+
+  /** While no SuperNode answers, this is what was last known. */
+  async read(): Promise<Space> {
+    const known = this.#known;
+    if (known !== undefined && (this.#asking !== undefined || this.#clock.monotonicMs() - known.atMs < KEPT_MS))
+      return known.space;
+    this.#asking ??= this.#ask().finally(() => {
+      this.#asking = undefined;
+    });
+    return await this.#asking;
+  }
+
+  async #ask(): Promise<Space> {
+    let space = this.#known?.space;
+    try {
+      space = this.#spaceOf(await this.#client.status({ eventual: true }));
+    } catch (error) {
+      if (space === undefined || codeOf(error) === undefined) throw error;
+    }
+    this.#known = { space, atMs: this.#clock.monotonicMs() };
+    return space;
+  }
+
+  #spaceOf({ nodes, policy, files }: StatusReply): Space {
+    const { k = 0, m = 0 } = this.#client.map.storage ?? {};
+    const diskBytesPerByte = k > 0 ? (k + m) / k : policy.n;
+    const up = nodes.filter(({ node }) => node.state !== NodeState.DOWN);
+    const totalBytes = up.reduce((sum, node) => sum + canHoldBytes(node), 0) / diskBytesPerByte;
+    const usedBytes = up.reduce((sum, node) => sum + node.usedBytes, 0) / diskBytesPerByte;
+    return { totalBytes: Math.floor(totalBytes), freeBytes: Math.floor(totalBytes - usedBytes), files };
+  }
+}

@@ -1,0 +1,80 @@
+/** The attributes of a node: those of its version, with the changes that are not stored yet. */
+import { xxHash3 } from "../base/xxhash.ts";
+import { NO_PERMISSIONS } from "../client/check-options.ts";
+import type { ObjectPutOptions } from "../client/objects.ts";
+import { fileIdOf } from "../register/file-id.ts";
+import type { Node } from "./node.ts";
+import type { FileType, Owner, Stat, Time } from "./types.ts";
+import { VERSIONS_NAME } from "./versions-view.ts";
+
+/** For versions that were stored without a mode. */
+const MODES: Readonly<Record<FileType, number>> = { file: 0o644, directory: 0o755, link: 0o777 };
+
+/** `owner`: of a file that has none. */
+export function statOf(node: Node, owner: Owner, validMs: number): Stat {
+  const { uid, gid } = ownerOf(node) ?? owner;
+  return {
+    node: node.id,
+    inode: BigInt(`0x${idOf(node)}`),
+    type: node.type,
+    mode: modeOf(node),
+    links: node.standing === "named" ? 1 : 0,
+    uid,
+    gid,
+    sizeBytes: node.type === "directory" ? 0 : (node.file?.draft.sizeBytes ?? node.stored?.sizeBytes ?? 0),
+    modified: modifiedOf(node),
+    changedAtMs: node.changedAtMs,
+    validMs,
+  };
+}
+
+/** The id of its file, 16 hex digits. Old versions must differ from their file, or `cp` would refuse to copy one over it. */
+export function idOf(node: Node): string {
+  const { stored, newFileId } = node;
+  if (stored !== undefined && !isInVersions(node)) return fileIdOf(stored);
+  return newFileId ?? xxHash3(Buffer.from(node.path)).toString(16).padStart(16, "0");
+}
+
+function isInVersions({ view, name, parent }: Node): boolean {
+  return !view.isWritable && parent !== undefined && (name === VERSIONS_NAME ? view !== parent.view : isInVersions(parent));
+}
+
+export function modeOf({ pending, stored, type }: Node): number {
+  return type === "link" ? MODES.link : (pending?.mode ?? (stored?.mode || MODES[type]) & ~NO_PERMISSIONS);
+}
+
+/** As versions have it, for which 0 means unknown. */
+export function storedMode(mode: number): number {
+  return mode || NO_PERMISSIONS;
+}
+
+export function ownerOf({ pending, stored }: Node): Owner | undefined {
+  return pending?.owner ?? stored?.owner ?? undefined;
+}
+
+function modifiedOf({ pending, stored, touchedAtMs, changedAtMs }: Node): Time {
+  if (pending?.modified !== undefined) return pending.modified;
+  if (touchedAtMs !== undefined || stored === undefined) return { ms: touchedAtMs ?? changedAtMs, ns: 0 };
+  return { ms: stored.modifiedAtMs, ns: stored.modifiedNs };
+}
+
+export function metadataOf({ pending, stored }: Pick<Node, "pending" | "stored">): Readonly<Record<string, string>> {
+  const all = Object.entries({ ...stored?.metadata, ...pending?.metadata });
+  return Object.fromEntries(all.filter((entry): entry is [string, string] => entry[1] !== null));
+}
+
+/** Everything but the content, for the next version. */
+export function attributesOf(node: Node): ObjectPutOptions {
+  const { pending, stored } = node;
+  const { ms: modifiedAtMs, ns: modifiedNs } = modifiedOf(node);
+  const owner = ownerOf(node);
+  return {
+    fileId: idOf(node),
+    mode: pending?.mode === undefined ? (stored?.mode ?? 0) : storedMode(pending.mode),
+    ...(owner !== undefined && { owner }),
+    modifiedAtMs,
+    modifiedNs,
+    contentType: stored?.contentType ?? "",
+    metadata: metadataOf(node),
+  };
+}

@@ -1,0 +1,270 @@
+/**
+ * The nodes that the kernel knows, kept in line with the cluster. A node *follows* a newer version of the same file. If the name
+ * stands for something else now, or the node is pinned, it is *displaced*, and the name gets a new node.
+ */
+
+import { NO_BYTES } from "../base/bytes.ts";
+import { assert } from "../base/errors.ts";
+import type { Path } from "../base/ids.ts";
+import { ROOT } from "../base/path.ts";
+import { markerOf } from "../base/register-name.ts";
+import type { Client } from "../client/client.ts";
+import { type Base, Draft, type DraftPorts, putInline } from "../client/files/draft.ts";
+import type { ObjectPutOptions } from "../client/objects.ts";
+import type { Runtime } from "../ports.ts";
+import { fileIdOf } from "../register/file-id.ts";
+import type { Version } from "../wire/messages.ts";
+import { MountError } from "./errors.ts";
+import { Node, type Standing } from "./node.ts";
+import { PathLocks } from "./path-locks.ts";
+import { statOf } from "./stat.ts";
+import { type Kernel, type MountOptions, type NodeId, ROOT_NODE, type Stat } from "./types.ts";
+import type { FindOptions, Found } from "./view.ts";
+
+/** How old the answer to `stat` may be. */
+export const FRESH_MS = 1_000;
+
+export interface TreePorts extends DraftPorts {
+  readonly client: Client;
+  readonly runtime: Runtime;
+  readonly kernel: Kernel;
+  readonly options: MountOptions;
+}
+
+export class Tree {
+  readonly ports: TreePorts;
+  readonly locks = new PathLocks();
+  /** The nodes that have a `file`. */
+  readonly open = new Set<Node>();
+  /** No more changes are taken. */
+  isStopped = false;
+  readonly #nodes = new Map<NodeId, Node>();
+  readonly #startedAtMs: number;
+  #lastId: NodeId = ROOT_NODE;
+  /** The last look-up that failed, and when, by the monotonic clock. */
+  #failed: { readonly error: unknown; readonly atMs: number } | undefined;
+
+  constructor(ports: TreePorts, root: Found) {
+    this.ports = ports;
+    this.#startedAtMs = ports.clock.wallMs();
+    const node = new Node(ROOT_NODE, undefined, ports.options.root, root, this.#startedAtMs);
+    node.references = Number.POSITIVE_INFINITY;
+    node.checkedMs = ports.clock.monotonicMs();
+    this.#nodes.set(ROOT_NODE, node);
+  }
+
+  node(id: NodeId): Node {
+    const node = this.#nodes.get(id);
+    if (node === undefined) throw new MountError("ESTALE");
+    return node;
+  }
+
+  /** @throws MountError EROFS */
+  writable(node: Node): Node {
+    if (this.isStopped || !node.view.isWritable) throw new MountError("EROFS");
+    return node;
+  }
+
+  /** Runs `work` in the turn of the node's name. */
+  locked<T>(node: Node, work: () => Promise<T>): Promise<T> {
+    return this.locks.run(() => [node.path], work);
+  }
+
+  /** Reads what a name stands for now. The node has one more reference. */
+  lookUp(parent: Node, name: string, options: FindOptions = {}): Promise<Node | undefined> {
+    const calledMs = this.ports.clock.monotonicMs();
+    return this.locks.run(
+      () => [parent.pathOf(name)],
+      async () => {
+        const known = parent.children?.get(name);
+        // Calls that have waited for the same name share a read that began after them.
+        if (known === undefined || known.checkedMs <= calledMs) return await this.find(parent, name, options, calledMs);
+        known.references += 1;
+        return known;
+      },
+    );
+  }
+
+  /** As `lookUp`, for a caller that has the name's turn, and has waited for it since `calledMs`. */
+  async find(parent: Node, name: string, options: FindOptions = {}, calledMs?: number): Promise<Node | undefined> {
+    const askedMs = this.ports.clock.monotonicMs();
+    const known = parent.children?.get(name);
+    const withContent = known?.file !== undefined;
+    const found = await this.#ask(calledMs, () => parent.view.find(parent, name, { was: known?.type, withContent, ...options }));
+    const node = this.#absorb(parent, name, found, askedMs);
+    if (node !== undefined) node.references += 1;
+    return node;
+  }
+
+  /**
+   * Reads what the name of a node stands for now, and follows or displaces it. The caller has the name's turn.
+   * `withContent`: the caller needs the content of a small file, which is returned if the node is still named.
+   */
+  async refresh(node: Node, calledMs?: number, withContent = node.file !== undefined): Promise<Uint8Array | undefined> {
+    const { client, clock } = this.ports;
+    const { parent, name, type } = node;
+    if (node.standing !== "named") return undefined;
+    const askedMs = clock.monotonicMs();
+    if (parent === undefined) {
+      // The root stays, whatever happens to its marker. The past does not change.
+      const isRead = name !== ROOT && this.ports.options.atMs === undefined;
+      if (isRead) this.#followMarker(node, await this.#ask(calledMs, () => client.head(markerOf(name))));
+      node.checkedMs = askedMs;
+      return undefined;
+    }
+    const found = await this.#ask(calledMs, () => parent.view.find(parent, name, { was: type, withContent }));
+    if (this.#follow(node, found)) node.checkedMs = askedMs;
+    else this.detach(node, "displaced");
+    return node.standing === "named" ? found?.inline : undefined;
+  }
+
+  /** Makes sure that a node is not older than FRESH_MS. */
+  async freshen(node: Node): Promise<void> {
+    const calledMs = this.ports.clock.monotonicMs();
+    const isDue = (): boolean => node.standing === "named" && !node.isDirty && calledMs - node.checkedMs >= FRESH_MS;
+    if (isDue()) await this.locked(node, async () => void (isDue() && (await this.refresh(node, calledMs))));
+  }
+
+  /** Calls in a queue for one name must not each wait for the whole time limit while the cluster is away. */
+  async #ask<T>(calledMs: number | undefined, ask: () => Promise<T>): Promise<T> {
+    const { clock, options } = this.ports;
+    const askedMs = clock.monotonicMs();
+    const failed = this.#failed;
+    if (calledMs !== undefined && failed !== undefined && failed.atMs > calledMs && askedMs - calledMs >= options.timeoutMs / 2)
+      throw failed.error;
+    try {
+      return await ask();
+    } catch (error) {
+      if (clock.monotonicMs() - askedMs >= options.timeoutMs / 2) this.#failed = { error, atMs: clock.monotonicMs() };
+      throw error;
+    }
+  }
+
+  #absorb(parent: Node, name: string, found: Found | undefined, askedMs: number): Node | undefined {
+    let node = parent.children?.get(name);
+    if (node !== undefined && !this.#follow(node, found)) {
+      this.detach(node, "displaced");
+      node = undefined;
+    }
+    node ??= found && this.add(parent, name, found);
+    if (node !== undefined) node.checkedMs = askedMs;
+    return node;
+  }
+
+  /** Brings the node up to date. False: it cannot stand for what was found. */
+  #follow(node: Node, found: Found | undefined): boolean {
+    const { stored } = node;
+    if (node.type !== "directory" && stored === undefined) return found === undefined;
+    if (found === undefined || found.type !== node.type) return false;
+    if (node.type === "directory") {
+      this.#followMarker(node, found.version);
+      return found.view.isWritable === node.view.isWritable;
+    }
+    const { version, inline } = found;
+    assert(version !== undefined && stored !== undefined, "files have versions");
+    if (version.operation.random === stored.operation.random) {
+      if (!hasSameAttributes(version, stored)) node.changedAtMs = this.ports.clock.wallMs();
+      node.stored = version;
+      return true;
+    }
+    if (node.isPinned || fileIdOf(version) !== fileIdOf(stored)) return false;
+    this.adopt(node, { version, inline });
+    return true;
+  }
+
+  #followMarker(node: Node, marker: Version | undefined): void {
+    const { stored } = node;
+    if (marker !== undefined && (stored === undefined || !hasSameAttributes(marker, stored))) {
+      node.changedAtMs = this.ports.clock.wallMs();
+      if (marker.modifiedAtMs !== stored?.modifiedAtMs) node.touchedAtMs = undefined;
+    }
+    node.stored = marker;
+  }
+
+  /** Gives a file content of which the kernel knows nothing. */
+  adopt(node: Node, base: Base): void {
+    this.rebase(node, base);
+    node.generation += 1;
+    node.changedAtMs = base.version.writtenAtMs;
+    node.target = undefined;
+    // This waits for the kernel's reads and writes of the file, which may wait for the name's turn.
+    if (node.file !== undefined) void this.ports.kernel.invalidate(node.id, true);
+  }
+
+  /** Gives a node a version with the content that the kernel knows. An open file begins a new draft. */
+  rebase(node: Node, base: Base): void {
+    node.stored = base.version;
+    if (node.file === undefined) return;
+    node.file.draft.close();
+    node.file.draft = new Draft(this.ports, node.register, base);
+  }
+
+  /** A new node without references. The caller has the name's turn. An earlier node of that name is displaced. */
+  add(parent: Node, name: string, found: Found): Node {
+    this.#lastId += 1;
+    const node = new Node(this.#lastId, undefined, name, found, this.#startedAtMs);
+    node.checkedMs = this.ports.clock.monotonicMs();
+    this.#nodes.set(node.id, node);
+    this.attach(node, parent, name);
+    return node;
+  }
+
+  /** Gives a node a name, in place of the one that it has. */
+  attach(node: Node, parent: Node, name: string): void {
+    const former = node.parent;
+    const replaced = parent.children?.get(name);
+    if (replaced !== undefined) this.detach(replaced, "displaced");
+    this.detach(node, "named");
+    parent.references += 1;
+    parent.children?.set(name, node);
+    node.parent = parent;
+    node.name = name;
+    if (former !== undefined) this.release(former);
+  }
+
+  /** Takes its name from a node. It remembers the name, for commits. */
+  detach(node: Node, standing: Standing): void {
+    if (node.parent?.children?.get(node.name) === node) node.parent.children.delete(node.name);
+    node.standing = standing;
+  }
+
+  release(node: Node, references = 1): void {
+    node.references -= references;
+    if (node.references > 0 || !this.#nodes.delete(node.id)) return;
+    this.detach(node, "displaced");
+    if (node.parent !== undefined) this.release(node.parent);
+  }
+
+  forget(id: NodeId, references: number): void {
+    const node = this.#nodes.get(id);
+    if (node !== undefined) this.release(node, references);
+  }
+
+  /** The attributes, for an answer from which the kernel is sure to take them. */
+  stat(node: Node): Stat {
+    node.toldGeneration = node.generation;
+    return this.peek(node);
+  }
+
+  peek(node: Node): Stat {
+    const ageMs = node.isDirty ? 0 : this.ports.clock.monotonicMs() - node.checkedMs;
+    return statOf(node, this.ports.options.owner, node.standing === "named" ? Math.max(0, FRESH_MS - ageMs) : 0);
+  }
+
+  /** Stores a new empty file, marker or link. @throws QdfsError ALREADY_EXISTS */
+  async putSmall(register: Path, attributes: ObjectPutOptions, content: Uint8Array = NO_BYTES): Promise<Version> {
+    const { client, clock, by } = this.ports;
+    return await putInline(client, clock, register, content, { ...attributes, ifAbsent: true, by });
+  }
+
+  /** The open files at or below a path. */
+  openWithin(path: Path): readonly Node[] {
+    const prefix = markerOf(path);
+    return [...this.open].filter((node) => node.standing !== "unlinked" && (node.path === path || node.path.startsWith(prefix)));
+  }
+}
+
+function hasSameAttributes(a: Version, b: Version): boolean {
+  const isSameOwner = a.owner?.uid === b.owner?.uid && a.owner?.gid === b.owner?.gid;
+  return isSameOwner && a.mode === b.mode && a.modifiedAtMs === b.modifiedAtMs && a.modifiedNs === b.modifiedNs;
+}

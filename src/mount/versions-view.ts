@@ -1,0 +1,90 @@
+/**
+ * The past as directories. `DIR/.versions` has a directory for each file of DIR, deleted or not, with a file for each version.
+ */
+import { codeOf } from "../base/errors.ts";
+import type { Path } from "../base/ids.ts";
+import { joinPath } from "../base/path.ts";
+import type { Client } from "../client/client.ts";
+import type { VersionsOptions } from "../client/types.ts";
+import { Kind, type Version } from "../wire/messages.ts";
+import type { Catalogue } from "./catalogue.ts";
+import { type FindOptions, type Found, inlineOf, type NamesPage, type Place, typeOf, type View } from "./view.ts";
+
+/** It is in no listing, so programs that walk a tree do not enter it. A real entry of this name hides it. */
+export const VERSIONS_NAME = ".versions";
+
+/** Two deletions hardly ever follow each other. So a file that has a readable version has one among these. */
+const NEWEST_VERSIONS = 8;
+
+/** The entries of a `.versions`. They have the mode and owner of the directory that it is in. */
+export class VersionsView implements View {
+  readonly isWritable = false;
+  readonly #client: Client;
+  readonly #catalogue: Catalogue;
+
+  constructor(client: Client, catalogue: Catalogue) {
+    this.#client = client;
+    this.#catalogue = catalogue;
+  }
+
+  async find(place: Place, name: string): Promise<Found | undefined> {
+    const file = joinPath(directoryOf(place), name);
+    if (!(await versionsOf(this.#client, file, { limit: NEWEST_VERSIONS })).some(isReadable)) return undefined;
+    return { type: "directory", version: place.stored, view: new FileVersionsView(this.#client) };
+  }
+
+  async list(place: Place, after: string, limit: number): Promise<NamesPage> {
+    const { names, next } = await this.#catalogue.list(directoryOf(place), after, limit, true);
+    return { names: names.filter(({ listedAs }) => listedAs === "file"), next };
+  }
+}
+
+/** The entries of a `.versions/NAME`. */
+class FileVersionsView implements View {
+  readonly isWritable = false;
+  readonly #client: Client;
+
+  constructor(client: Client) {
+    this.#client = client;
+  }
+
+  async find(place: Place, name: string, { withContent }: FindOptions): Promise<Found | undefined> {
+    const register = fileOf(place);
+    const version = /^[1-9]\d{0,14}$/.test(name) ? await this.#client.head(register, { version: Number(name) }) : undefined;
+    if (version === undefined) return undefined;
+    const inline = withContent ? await inlineOf(this.#client, register, version) : undefined;
+    return { type: typeOf(version), version, inline, register, view: this };
+  }
+
+  async list(place: Place, after: string, limit: number): Promise<NamesPage> {
+    const versions = await versionsOf(this.#client, fileOf(place), { limit, ...(after !== "" && { below: Number(after) }) });
+    return {
+      names: versions.filter(isReadable).map(({ version }) => ({ name: String(version), listedAs: "file" })),
+      next: versions.length < limit ? undefined : String(versions.at(-1)?.version),
+    };
+  }
+}
+
+/** `/a/.versions` → `/a/` */
+function directoryOf({ path }: Place): Path {
+  return path.slice(0, -VERSIONS_NAME.length);
+}
+
+/** `/a/.versions/b` → `/a/b` */
+function fileOf({ path }: Place): Path {
+  const slash = path.lastIndexOf("/");
+  return path.slice(0, slash - VERSIONS_NAME.length) + path.slice(slash + 1);
+}
+
+function isReadable({ tombstone, kind }: Version): boolean {
+  return !tombstone && kind !== Kind.DELETED;
+}
+
+async function versionsOf(client: Client, path: Path, options: VersionsOptions): Promise<readonly Version[]> {
+  try {
+    return await client.versions(path, options);
+  } catch (error) {
+    if (codeOf(error) === "NOT_FOUND") return [];
+    throw error;
+  }
+}
