@@ -17,6 +17,11 @@ const MEMORY_BYTES = 128 * MIB;
 const SPARE_BYTES = 32 * MIB;
 /** Small chunks count as this, which bounds their number. */
 const ENTRY_BYTES_MIN = 16 * KIB;
+/**
+ * How fast chunks are written to the disk while somebody reads much. A write takes as much processor time as a fetch, so writing
+ * all would slow a download from a cluster nearby. All is written that comes through a gigabit link, or that small reads fetch.
+ */
+const STREAMING_BYTES_PER_MS = (128 * MIB) / 1_000;
 /** How long a closing cache goes on writing. */
 const CLOSE_MS = 2_000;
 
@@ -57,6 +62,8 @@ class TieredCache implements OpenChunkCache {
   readonly #reads = { memory: { count: 0, bytes: 0 }, disk: { count: 0, bytes: 0 }, miss: { count: 0, bytes: 0 } };
   #disk: DiskCache | undefined;
   #bytes = 0;
+  /** To readers, since the last write to the disk. */
+  #servedBytes = 0;
   #writing: Promise<void> | undefined;
 
   constructor(bytesMax: number, disk: DiskCache | undefined) {
@@ -174,9 +181,14 @@ class TieredCache implements OpenChunkCache {
   async #writeAll(disk: DiskCache): Promise<void> {
     for (const [key, held] of this.#unwritten) {
       held.users += 1;
+      const startedMs = performance.now();
       await disk.write(key, held.bytes);
       this.#unwritten.delete(key);
       this.#release(held);
+      const isStreaming = this.#servedBytes >= held.bytes.length / 8;
+      this.#servedBytes = 0;
+      const pauseMs = startedMs + held.bytes.length / STREAMING_BYTES_PER_MS - performance.now();
+      if (isStreaming && pauseMs >= 1) await Bun.sleep(pauseMs);
     }
     this.#writing = undefined;
   }
@@ -195,6 +207,7 @@ class TieredCache implements OpenChunkCache {
   }
 
   #counted(source: keyof CacheCounts["reads"], bytes: Uint8Array): Uint8Array {
+    this.#servedBytes += bytes.length;
     this.#reads[source].count += 1;
     this.#reads[source].bytes += bytes.length;
     return bytes;
