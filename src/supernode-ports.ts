@@ -166,6 +166,8 @@ export interface CatalogueQuery {
    */
   readonly recursive: boolean;
   readonly kind: ListKind;
+  /** Only files of which an earlier version is kept. Subdirectories are listed in any case. */
+  readonly restorable?: boolean;
   /** Only paths after this one, in byte order; empty: from the start. */
   readonly after: string;
   /** Entries per page, at least 1. A file and a directory of the same name always share a page, which then has one more entry. */

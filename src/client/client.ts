@@ -49,7 +49,7 @@ import { ChunkUpload } from "./files/chunk-upload.ts";
 import { copy } from "./files/copy.ts";
 import { requireEncryption, requireLevel, requireStoreLevel } from "./files/format.ts";
 import { type FoundFile, get, readWhole } from "./files/get.ts";
-import { isIncomplete, Listing } from "./files/listing.ts";
+import { isIncomplete, Listing, type ListingOptions } from "./files/listing.ts";
 import { move } from "./files/move.ts";
 import { finishMove, moveDirectory } from "./files/move-directory.ts";
 import { MultipartUploads } from "./files/multipart.ts";
@@ -285,7 +285,7 @@ export class Client implements FileClient {
     return await this.#ports.superNodes.call((server) => server.names(request), { reachMs, isIncomplete });
   }
 
-  trash(prefix: string, options: ListOptions = {}): Listing {
+  trash(prefix: string, options: ListingOptions = {}): Listing {
     return new Listing(this.#ports.superNodes, checkedDirectory(prefix), ListKind.TRASH, { recursive: true, ...options });
   }
 
@@ -295,7 +295,7 @@ export class Client implements FileClient {
 
   /** Every file below a directory that exists now or existed at `atMs`, with what it was then. Needs the SuperNode. */
   past(directory: string, atMs: number): AsyncIterable<PastFile> {
-    const options = { recursive: true };
+    const options = { recursive: true, withEmpty: true };
     return pastFiles(this.#ports, this.list(directory, options), this.trash(directory, options), atMs);
   }
 

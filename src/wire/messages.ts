@@ -1544,6 +1544,8 @@ export interface ListRequest {
   /** do not wait for the change logs */
   readonly eventual: boolean;
   readonly kind: ListKind;
+  /** only files of which an earlier version is kept */
+  readonly restorable?: boolean;
   /** the tag of an earlier answer that the client still has (src/wire/known-pages.ts) */
   readonly known?: string;
 }

@@ -104,6 +104,17 @@ describe("a session", () => {
     const copy = { from: "/secret", version: 1, random: "00", ...CHANGE };
     expect(refusal({ mutate: { ...removal("/photos/a").mutate, remove: null, copy } }, alice)).toBe("ACCESS_DENIED");
   });
+
+  test("refuses a claim that names a directory outside the caller's, because others would finish that move", () => {
+    const alice = caller("writer", ["/photos"]);
+    const refusals = (claim: object) =>
+      [{ claim: { claim } }, { put: { version: { claim } } }, { copy: { from: "/photos/b/", move: { arriving: claim } } }].map(
+        (change) => refusal({ mutate: { ...removal("/photos/a/").mutate, remove: null, ...change } }, alice),
+      );
+    expect(refusals({ to: "/photos/b/" })).toEqual([undefined, undefined, undefined]);
+    for (const claim of [{ to: "/secret/" }, { from: "/secret/" }])
+      expect(refusals(claim)).toEqual(Array(3).fill("ACCESS_DENIED"));
+  });
 });
 
 test("nobody but a DataNode reads the access keys from when the cluster was open", () => {

@@ -242,6 +242,8 @@ export function catalogueStoreConformance(name: string, open: () => Opened<Catal
         expect(shown(store, { kind: ListKind.TRASH, recursive: true })).toEqual(["/d/a", "/e/c"]);
         expect(store.usage("/")).toEqual({ files: 1, sizeBytes: 20, storedBytes: 22, oldVersions: 2 });
         expect(store.usage("/e")).toEqual({ files: 0, sizeBytes: 0, storedBytes: 0, oldVersions: 0 });
+        store.apply({ files: [fileOf("/d/a", 6, { tombstone: true, oldVersions: 0 })] });
+        expect(shown(store, { kind: ListKind.TRASH, recursive: true, restorable: true })).toEqual(["/e/c"]);
       }));
 
     test("usage counts the files below a path and the file at that path", () =>
@@ -436,6 +438,7 @@ function compare(store: CatalogueStore, model: CatalogueStore): void {
         for (const partitions of PARTITION_SETS)
           comparePages(store, model, queryOf({ prefix, recursive, kind, partitions, limit: 2 }));
       }
+      comparePages(store, model, queryOf({ prefix, recursive, kind: ListKind.TRASH, restorable: true, limit: 2 }));
     }
   }
 }

@@ -38,7 +38,7 @@ async function start(nodes = 3) {
     },
     versions: async (path: string) => (await until(client.versions(path))).map(({ version }) => version),
     bytes: async (path: string) => (await until(client.read(path))).bytes,
-    trash: async () => (await until(Array.fromAsync(client.trash("/")))).map(({ path }) => path),
+    trash: async () => (await until(Array.fromAsync(client.trash("/", { withEmpty: true })))).map(({ path }) => path),
     /** The chunk files on these disks. */
     chunks: (numbers = Array.from({ length: nodes }, (_, at) => at + 1)) =>
       numbers.flatMap((number) => {

@@ -38,14 +38,14 @@ test.concurrent.if(LONG)("a node that missed a deletion delays the erase, and br
   await cluster.ok(["rm", "/large"]);
   const waiting = await cluster.waitFor(({ garbage }) => garbage?.waitsFor.includes("dn-3") === true);
   expect(waiting.garbage?.tombstones).toBeGreaterThan(0);
-  expect((await cluster.rows<Row>(["trash"])).map(({ path }) => path)).toEqual(["/large", "/small"]);
+  expect(await cluster.rows<Row>(["trash"])).toEqual([]);
   const trash = (await usage(cluster)).reclaimable.find(({ why }) => why === "trash");
   expect(trash).toMatchObject({ count: 2, sizeBytes: 0 }); // the versions are gone, the tombstones still wait
   expect((await cluster.run(["restore", "/small@1"])).exit).toBe(3);
 
   await cluster.node(2).start();
   await cluster.waitFor(({ garbage }) => garbage?.tombstones === 0, 180_000);
-  expect(await cluster.rows<Row>(["trash"])).toEqual([]);
+  expect((await usage(cluster)).reclaimable.find(({ why }) => why === "trash")?.count ?? 0).toBe(0);
   for (const path of ["/small", "/large"]) expect((await cluster.run(["get", path, "-"])).exit).toBe(3);
   // Two chunks on three nodes.
   await cluster.waitFor(({ garbage }) => (garbage?.collectedChunks ?? 0) >= 6 && garbage?.orphanChunks === 0, 180_000);

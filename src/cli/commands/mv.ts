@@ -10,7 +10,8 @@ export class MvCommand extends TwoPathsCommand {
   static override usage = Command.Usage({
     details: `
       Copies A to B, then deletes A if it has not changed in between. If the client is killed halfway, both files may exist,
-      but the content is never lost. If B ends with / or is a directory, A goes into it and keeps its name.
+      but the content is never lost. Of several moves of one file at a time, one wins, and the others change nothing.
+      If B ends with / or is a directory, A goes into it and keeps its name.
 
       A directory is moved with everything below, one file after the other. After an interruption, use -T and the whole new
       name to move the rest, as in \`mv -T /photos /archive/photos\`.

@@ -49,7 +49,7 @@ export async function expanded<Item extends { readonly path: Path; readonly isEx
 /** The file's replicas are asked, too, because a listing can be incomplete. */
 async function isKnownName(client: Client, path: Path): Promise<boolean> {
   if ((await ifFound(client.versions(path, { limit: 1 })))?.length) return true;
-  return (await Array.fromAsync(client.trash(path, { limit: 1 }))).length > 0;
+  return (await Array.fromAsync(client.trash(path, { limit: 1, withEmpty: true }))).length > 0;
 }
 
 async function* existing(client: Client, directory: Path, isDeep: boolean): AsyncIterable<Path> {

@@ -9,6 +9,11 @@ export function isIncomplete({ incomplete, ageMs = 0 }: { readonly incomplete: s
   return incomplete !== "" || ageMs > CATALOGUE_BEHIND_MS;
 }
 
+export interface ListingOptions extends ListOptions {
+  /** The trash also lists deleted files of which nothing is kept. It does so, too, if the listing is that of a node. */
+  readonly withEmpty?: boolean;
+}
+
 /**
  * The entries under a prefix, ordered by the bytes of their paths. Pages are fetched during iteration. `incomplete`, `ageMs` and
  * `prefixIsFile` are valid once the iteration has ended.
@@ -23,10 +28,10 @@ export class Listing implements AsyncIterable<ListEntry> {
   readonly #superNodes: SuperNodes;
   readonly #prefix: Path;
   readonly #kind: ListKind;
-  readonly #options: ListOptions;
+  readonly #options: ListingOptions;
   readonly #node: NodeNumber;
 
-  constructor(superNodes: SuperNodes, prefix: Path, kind: ListKind, options: ListOptions) {
+  constructor(superNodes: SuperNodes, prefix: Path, kind: ListKind, options: ListingOptions) {
     this.#superNodes = superNodes;
     this.#prefix = prefix;
     this.#kind = kind;
@@ -35,7 +40,8 @@ export class Listing implements AsyncIterable<ListEntry> {
   }
 
   async *[Symbol.asyncIterator](): AsyncGenerator<ListEntry, undefined> {
-    const { recursive = false, limit = Number.POSITIVE_INFINITY, eventual = false, reachMs } = this.#options;
+    const { recursive = false, limit = Number.POSITIVE_INFINITY, eventual = false, reachMs, withEmpty } = this.#options;
+    const isTrash = this.#kind === ListKind.TRASH;
     let after = this.#options.after ?? "";
     let left = limit;
     for (let more = true; more && left > 0; ) {
@@ -47,13 +53,13 @@ export class Listing implements AsyncIterable<ListEntry> {
         after,
         eventual,
         kind: this.#kind,
+        ...(isTrash && !withEmpty && this.#node === 0 && { restorable: true }),
       };
       const page = await this.#superNodes.call((server) => server.list(request), { reachMs, isIncomplete });
       this.incomplete ||= page.incomplete;
       this.ageMs = Math.max(this.ageMs, page.ageMs);
       this.prefixIsFile ||= page.prefixIsFile;
       // A deletion is a version, too. It follows the last restorable version, which the other fields describe.
-      const isTrash = this.#kind === ListKind.TRASH;
       // In an async generator, this takes two thirds of the time of `yield*`.
       for (const entry of page.entries) yield isTrash ? { ...entry, version: entry.version - 1 } : entry;
       left -= page.entries.length;

@@ -188,13 +188,14 @@ export class MemoryCatalogueStore implements CatalogueStore {
   }
 
   /** The entries that match the query, in no particular order. */
-  #entries({ prefix, recursive, kind, partitions }: CatalogueQuery): ListEntry[] {
+  #entries({ prefix, recursive, kind, restorable, partitions }: CatalogueQuery): ListEntry[] {
     const below = markerOf(prefix);
     const found = new Map<string, ListEntry>();
     for (const file of this.#files.values()) {
       if (!file.path.startsWith(below) || file.path === below || file.tombstone !== (kind === ListKind.TRASH)) continue;
       if (partitions !== undefined && !partitions.has(file.partition)) continue;
       const end = recursive ? -1 : file.path.indexOf("/", below.length);
+      if (restorable && end === -1 && file.oldVersions === 0) continue;
       const path = end === -1 ? file.path : unmarked(file.path.slice(0, end + 1));
       found.set(`${path}${end === -1 ? "" : "/"}`, end === -1 ? fileEntry(file) : directoryEntry(path));
     }

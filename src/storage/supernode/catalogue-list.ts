@@ -24,24 +24,30 @@ export function listPage(sql: Statements, query: CatalogueQuery): CataloguePage 
 }
 
 /** What both kinds of listings need. The directory's own marker comes first, and is not in the directory. */
-function rangeOf({ prefix, after, kind, partitions }: CatalogueQuery) {
+function rangeOf({ prefix, after, kind, restorable, partitions }: CatalogueQuery) {
   const directory = directoryOf(markerOf(prefix));
   const from = compareUtf8(after, `${directory}/`) > 0 ? after : `${directory}/`;
   const deleted = kind === ListKind.TRASH ? 1 : 0;
-  return { directory, from, deleted, wanted: partitions === undefined ? null : maskOf(partitions) } as const;
+  return {
+    directory,
+    from,
+    deleted,
+    oldMin: restorable ? 1 : 0,
+    wanted: partitions === undefined ? null : maskOf(partitions),
+  } as const;
 }
 
 function entriesBelow(sql: Statements, query: CatalogueQuery): ListEntry[] {
-  const { directory, from, deleted, wanted } = rangeOf(query);
-  return sql.filesBelow.rows(deleted, from, behind(directory), wanted, query.limit + 1).map(fileEntry);
+  const { directory, from, deleted, oldMin, wanted } = rangeOf(query);
+  return sql.filesBelow.rows(deleted, from, behind(directory), oldMin, wanted, query.limit + 1).map(fileEntry);
 }
 
 /** Reads as many files as the page can have, and as many subdirectories, and one more to know whether there are more. */
 function entriesIn(sql: Statements, query: CatalogueQuery): ListEntry[] {
-  const { directory, from, deleted, wanted } = rangeOf(query);
+  const { directory, from, deleted, oldMin, wanted } = rangeOf(query);
   const id = sql.directory.row(directory)?.[0];
   if (id === undefined) return [];
-  const files = sql.filesIn.rows(id, deleted, from, wanted, query.limit + 1).map(fileEntry);
+  const files = sql.filesIn.rows(id, deleted, from, oldMin, wanted, query.limit + 1).map(fileEntry);
   const children = deleted === 1 ? sql.trashed : sql.listed;
   const directories = children.rows(id, from, wanted, wanted, query.limit + 1).map(([path]) => directoryEntry(path));
   // The subdirectory whose own name is empty. Its row is the first one, but its entry stands where its files do.

@@ -177,7 +177,7 @@ export function catalogueStatements(database: Database) {
     ),
     remove: database.prepare<[]>("DELETE FROM files WHERE deleted = ? AND path = ?"),
     filesBelow: database.prepare<ListedRow>(
-      `SELECT ${LISTED} FROM files WHERE deleted = ? AND path > ? AND path < ? AND ${WANTED} ORDER BY path LIMIT ?`,
+      `SELECT ${LISTED} FROM files WHERE deleted = ? AND path > ? AND path < ? AND old >= ? AND ${WANTED} ORDER BY path LIMIT ?`,
     ),
     names: database.prepare<ListedRow>(
       `SELECT ${LISTED} FROM files WHERE deleted = ? AND path >= ? AND path < ? ORDER BY path LIMIT ?`,
@@ -206,7 +206,7 @@ export function catalogueStatements(database: Database) {
     holds: database.prepare<[number]>(`SELECT 1 FROM files WHERE deleted = ? AND path >= ? AND path < ? AND ${WANTED} LIMIT 1`),
     filesIn: database.prepare<ListedRow>(
       `SELECT ${LISTED} FROM files INDEXED BY files_by_directory
-       WHERE directory = ? AND deleted = ? AND path > ? AND ${WANTED} ORDER BY path LIMIT ?`,
+       WHERE directory = ? AND deleted = ? AND path > ? AND old >= ? AND ${WANTED} ORDER BY path LIMIT ?`,
     ),
     directory: database.prepare<[id: number, files: number, size: number, stored: number, old: number]>(
       "SELECT id, files, size, stored, old FROM directories WHERE path = ?",

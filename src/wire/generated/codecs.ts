@@ -3028,7 +3028,7 @@ function writeHeartbeatReply(w: DirectWriter, m: Message): void {
   if (m.loads != null) for (const value of m.loads) { w.uint32(18).fork(); writeNodeLoad(w, value); w.ldelim(); }
 }
 function readListRequest(r: StrictReader, outer: number): Message {
-  const m: Message = { prefix: "", recursive: false, node: 0, limit: 0, after: "", eventual: false, kind: 0, known: "" };
+  const m: Message = { prefix: "", recursive: false, node: 0, limit: 0, after: "", eventual: false, kind: 0, restorable: false, known: "" };
   while (r.pos < r.len) {
     const tag = r.uint32();
     switch (tag) {
@@ -3039,6 +3039,7 @@ function readListRequest(r: StrictReader, outer: number): Message {
       case 42: m.after = r.string(); break;
       case 48: m.eventual = r.bool(); break;
       case 56: m.kind = r.int32(); break;
+      case 64: m.restorable = r.bool(); break;
       case 162: m.known = r.string(); break;
       default: r.skip(tag);
     }
@@ -3054,6 +3055,7 @@ function writeListRequest(w: DirectWriter, m: Message): void {
   if (m.after != null) w.uint32(42).string(m.after);
   if (m.eventual != null) w.uint32(48).bool(m.eventual);
   if (m.kind != null) w.uint32(56).int32(m.kind);
+  if (m.restorable != null) w.uint32(64).bool(m.restorable);
   if (m.known != null) w.uint32(162).string(m.known);
 }
 function readListEntry(r: StrictReader, outer: number): Message {

@@ -398,6 +398,37 @@ export const PART_BUGS: readonly PartBug[] = [
     test: "test/register/head.test.ts",
   },
   {
+    name: "claim-overlooked",
+    wrong: "a mover gets its claim although the file has another (P47)",
+    edits: [{ file: "src/register/head.ts", find: "claimIdOf(base.current) !== mutate.claim.expected", replace: "false" }],
+    test: "test/datanode/move.test.ts",
+  },
+  {
+    name: "copied-without-the-claim",
+    wrong: "a mover whose claim was taken over still copies the file (P47)",
+    edits: [{ file: "src/datanode/coordinator/coordinator.ts", find: "claimIdOf(version) !== move.claim", replace: "false" }],
+    test: "test/datanode/move.test.ts",
+  },
+  {
+    name: "attributes-left-behind",
+    wrong: "a move removes a file whose attributes were set after its copy (P47)",
+    edits: [{ file: "src/register/head.ts", find: "!sameAttributes(base.current, moved.copy)", replace: "false" }],
+    test: "test/datanode/move.test.ts",
+  },
+  {
+    name: "found-copy-not-written",
+    wrong: "the mover of a directory relies on a copy that another mover may take back (P48)",
+    edits: [
+      {
+        file: "src/client/files/move-entry.ts",
+        find: "const isOurs =",
+        replace:
+          "if (target && holdsTheSame(source, target)) { this.#copied = { source, copy: source }; return; } const isOurs =",
+      },
+    ],
+    test: "test/datanode/move-directory.test.ts",
+  },
+  {
     name: "amendment-left-behind",
     wrong: "an archived version is amended while it comes back into the head without the amendment (P37)",
     edits: [
