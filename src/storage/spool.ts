@@ -83,7 +83,7 @@ class SpoolMemory {
 
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax;
-    this.#pool = new BufferPool(bytesMax / 2);
+    this.#pool = new BufferPool((bytesMax * 3) / 4);
   }
 
   /** Makes room at the cost of other files. Undefined: there cannot be enough. */

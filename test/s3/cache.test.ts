@@ -8,6 +8,7 @@ import { CallerCache } from "../../src/client/chunks/chunk-cache.ts";
 import { realRuntime } from "../../src/runtime/runtime.ts";
 import { GatewayCache } from "../../src/s3/cache.ts";
 import { openChunkCache } from "../../src/storage/cache/chunk-cache.ts";
+import { runCli } from "../cli/run-cli.ts";
 import { temporaryDirs } from "../temporary-dirs.ts";
 import { ServedS3 } from "./served.ts";
 
@@ -124,4 +125,14 @@ test("a head with the id of another's chunk does not find it in the cache", asyn
   expect(await finds({ ...mount, grant: { name: "bob", role: "writer" } }, undefined, "/a/secret")).toBe(false);
   expect(await finds({ ...mount, clusterId: "c2" }, undefined, "/a/secret")).toBe(false);
   expect(await finds(mount, undefined, "/a/secret", { ...chunk, checksum: "xxh3:0000000000000001" })).toBe(false);
+});
+
+test.each([
+  [["--cache-size", "1GiB"], "--cache-size needs --cache"],
+  [["--cache="], "--cache needs"],
+  [["--cache", import.meta.path, "--cache-size", "lots"], "is not a size"],
+])("qdfs s3 %j does not start", async (flags, said) => {
+  const { exit, stderr } = await runCli(["s3", ...flags]);
+  expect(stderr).toContain(said);
+  expect(exit).toBe(2);
 });
