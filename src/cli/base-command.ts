@@ -7,7 +7,7 @@ import { hostname } from "node:os";
 import { Command, Option } from "clipanion";
 import { codeOf, type Exit, QdfsError } from "../base/errors.ts";
 import { parseAddresses, parseSeconds } from "../base/units.ts";
-import type { Client } from "../client/connect.ts";
+import type { Client, connect } from "../client/connect.ts";
 import type { ConnectOptions } from "../client/types.ts";
 import { RETRY_MAX_MS } from "../limits.ts";
 import { secretOfVariable } from "./config/small-file.ts";
@@ -29,6 +29,9 @@ const TIMEOUT_GRACE_MS = 500;
 
 /** Without --wait, a command reports after this long that no SuperNode is running. */
 const ABSENT_MS = 1_000;
+
+/** For a command that needs another client than the usual one. */
+export type ClientOptions = NonNullable<Parameters<typeof connect>[0]>;
 
 export abstract class QdfsCommand extends Command<CommandContext> {
   readonly json = Option.Boolean("--json", false, { description: "print results as NDJSON, one object per line" });
@@ -99,17 +102,18 @@ export abstract class ClientCommand extends QdfsCommand {
    * Connects to the cluster that the flags name, or to another one. The caller closes the client.
    * @throws QdfsError BAD_USAGE, CLUSTER_UNREACHABLE
    */
-  async connectClient(cluster = this.cluster): Promise<Client> {
+  async connectClient(cluster = this.cluster, own: ClientOptions = {}): Promise<Client> {
     const options: ConnectOptions = {
       addresses: this.addresses(cluster),
       timeoutMs: this.timeoutMs(),
       absentMs: Math.max(ABSENT_MS, this.#waitMs()),
     };
     const [{ connect }, { realRuntime }] = await Promise.all([import("../client/connect.ts"), import("../runtime/runtime.ts")]);
+    if (own.runtime !== undefined) return await connect({ ...options, ...own });
     // Without --verbose, a command says nothing about a collector that does not answer.
     const { tracer } = await withTracer(realRuntime(this.verbose ? "info" : "quiet"), "qdfs");
     const traceparent = () => process.env.TRACEPARENT;
-    return await connect({ ...options, runtime: { ...realRuntime(), tracer }, traceparent });
+    return await connect({ ...options, runtime: { ...realRuntime(), tracer }, traceparent, ...own });
   }
 
   /** Connects, does the work and closes the client, all within --timeout. */
@@ -141,7 +145,7 @@ export abstract class ClientCommand extends QdfsCommand {
   }
 
   async #connected<Result>(work: (client: Client) => Promise<Result>, cluster: string | undefined): Promise<Result> {
-    const client = await this.#connectServing(cluster);
+    const client = await this.connectServing(cluster);
     try {
       return await work(client);
     } catch (error) {
@@ -154,12 +158,12 @@ export abstract class ClientCommand extends QdfsCommand {
   }
 
   /** Connects, and with --wait tries again until the cluster serves. */
-  async #connectServing(cluster: string | undefined): Promise<Client> {
+  protected async connectServing(cluster: string | undefined, own?: ClientOptions): Promise<Client> {
     const deadlineMs = performance.now() + this.#waitMs();
     for (;;) {
       const isLast = performance.now() >= deadlineMs;
       try {
-        const client = await this.connectClient(cluster);
+        const client = await this.connectClient(cluster, own);
         if (isLast || client.map.partitions.length > 0) return client;
         await client.close();
       } catch (error) {

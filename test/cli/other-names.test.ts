@@ -10,7 +10,7 @@ test.each([
   ["copy", "qdfs has no command `copy`: use `qdfs cp`"],
   ["MOVE", "qdfs has no command `MOVE`: use `qdfs mv`"],
   ["undo", "qdfs has no command `undo`: use `qdfs restore`"],
-  ["mount", "qdfs cannot mount a directory: use `qdfs sync qdfs:/PATH DIR` instead"],
+  ["cd", "qdfs cannot change the directory: use whole paths instead"],
   ["quota", "qdfs has no command `quota`: use `qdfs bucket set NAME --quota SIZE`"],
   ["gateway", "qdfs has no command `gateway`: use `qdfs s3`"],
   ["frobnicate", 'unknown command "frobnicate"'],
@@ -20,7 +20,7 @@ test.each([
 
 test("what people try first has an answer", () => {
   const typed = `copy copyto move delete rmdir mirror lsl lsf lsd size rcat listremotes config mb rb undo head info
-    alias touch remotes ncdu dir type download upload link serve mount`;
+    alias touch remotes ncdu dir type download upload link serve umount`;
   expect(typed.split(/\s+/).filter((name) => unknownCommand(name, VERBS).message.startsWith("unknown"))).toEqual([]);
 });
 

@@ -3,6 +3,7 @@ import { expect, setDefaultTimeout, test } from "bun:test";
 import { resolve } from "node:path";
 import { runCommand } from "../../src/tools/run-command.ts";
 import { LONG } from "../long.ts";
+import { canMount } from "../mount/harness.ts";
 import { installClients } from "../s3/clients/install.ts";
 import { Receiver } from "../s3/receiver.ts";
 import { Collector } from "../telemetry/collector.ts";
@@ -137,6 +138,13 @@ test.if(LONG)("docs/grpc.md works for a programmer in Python", async () => {
   await guide.write("files.py", guide.program("python"));
   expect(await guide.run("QDFS_SUPERNODE=TOKEN uv run --script files.py")).toContain("version 1\n['/from-python']");
   expect(await guide.run("qdfs cat /from-python")).toContain("hello from Python");
+});
+
+test.if(LONG && canMount)("docs/mount.md mounts a directory, and reads an earlier version there", async () => {
+  await using guide = await TypedDocument.open("docs/mount.md");
+  await guide.serve("qdfs up --temp --no-s3");
+  const guarded = { "mkdir projects": "trap 'fusermount3 -u -z -q projects || true' EXIT; mkdir projects" };
+  expect(await guide.type("mount", guarded)).toMatch(/is mounted at .*\nsecond draft\nfirst draft\n/s);
 });
 
 test.if(LONG)("docs/s3.md works with the tools that people have", async () => {

@@ -239,6 +239,8 @@ describe.if(LONG)("installation", () => {
         const complete = 'COMP_LINE="qdfs doc" COMP_POINT=8 COMP_WORDS=(qdfs doc) COMP_CWORD=1; _qdfs; declare -p COMPREPLY';
         expect(await server.run(`set +eu; . /usr/share/bash-completion/completions/qdfs; ${complete}`)).toContain("doctor");
         expect(await server.run("zsh -c 'autoload compinit; compinit; echo $_comps[qdfs]'")).toBe("_qdfs\n");
+        for (const type of ["qdfs", "fuse.qdfs"])
+          expect(await server.run(`mount -t ${type} home:/ /mnt 2>&1 || true`)).toMatch(/^qdfs: /);
 
         await server.run("sed -i 's/^#bucket/bucket/' /etc/qdfs/qdfs.toml");
         const secrets = await server.run(guide("single"));

@@ -106,9 +106,10 @@ export class CompletionCommand extends ClientCommand {
     if (valueFlags.has(flag)) return [];
     if (word.startsWith("-")) return starting(flags);
     if (["drain", "remove", "admit"].includes(name)) return starting(await this.#nodes());
+    const isFirst = !arrange(words, valueFlags).includes("--");
+    if (name === "mount" && !isFirst) return [];
     const { location, prefix } = locationAt(before, word);
     if (location !== undefined) return (await this.#remotePaths(location.path, location.cluster)).map((path) => prefix + path);
-    const isFirst = !arrange(words, valueFlags).includes("--");
     const isLocal = TAKE_LOCATIONS.includes(name) || (name === "put" && isFirst) || (name === "get" && !isFirst);
     if (word.startsWith("/") || (word === "" && verb.category === "Files" && !isLocal))
       return await this.#remotePaths(

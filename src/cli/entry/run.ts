@@ -27,6 +27,9 @@ const ASK_VERSION = new Set(["--version", "-V", "-v", "version"]);
 /** Flags that the parser rejects, but that only ask for the default behaviour: readable sizes, and one name per line. */
 const HABITUAL: Readonly<Record<string, readonly string[]>> = { ls: ["-h", "-1"], du: ["-h"] };
 
+/** mount(8) calls the program by these names, for the types `qdfs` and `fuse.qdfs`. */
+const MOUNT_HELPER = /(?:^|\/)mount\.(?:fuse\.)?qdfs$/;
+
 /** The flags in force, which include those that a server takes from its configuration. */
 let flagsInForce: readonly string[] = [];
 
@@ -41,6 +44,7 @@ export async function runCommandLine(argv: readonly string[]): Promise<Exit> {
   flagsInForce = flags;
   watchSignals(currentFailureFormat);
   try {
+    if (MOUNT_HELPER.test(process.argv0)) return await runMountHelper(argv);
     return await dispatch(verbFirst(withoutMinio(argv)), flags);
   } catch (error) {
     if (error instanceof StdoutClosed) return Exit.DONE;
@@ -48,6 +52,11 @@ export async function runCommandLine(argv: readonly string[]): Promise<Exit> {
   } finally {
     await endTracing();
   }
+}
+
+async function runMountHelper(argv: readonly string[]): Promise<Exit> {
+  const words = (await import("../mount/fstab.ts")).helperCommandLine(argv);
+  return words === undefined ? Exit.DONE : await dispatch(words, beforeDashes(words));
 }
 
 /** Compose files often repeat the name of the program: `command: minio server /data`. */
@@ -100,7 +109,11 @@ async function parse(verb: Verb, rest: readonly string[]): Promise<{ command: Qd
   const valueFlags = valueFlagsOf(definitions);
   const named = beforeDashes(rest).filter((_, index) => !valueFlags.has(rest[index - 1] ?? ""));
   refuseGarbledFlags(named);
-  const arranged = withHome(arrange(rest, valueFlags), definitions);
+  const typed = arrange(rest, valueFlags);
+  const arranged = withHome(
+    verb.name === "mount" ? (await import("../mount/fstab.ts")).withoutOptions(typed) : typed,
+    definitions,
+  );
   const locations = arranged.slice(beforeDashes(arranged).length + 1);
   refuseEmpty(verb.name, locations);
   const words = [...TAKE_LOCATIONS, ...TAKE_ADDRESSES].includes(verb.name) ? arranged : withoutClusters(arranged);

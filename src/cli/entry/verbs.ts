@@ -87,6 +87,12 @@ export const VERBS: readonly Verb[] = [
     load: async () => (await import("../commands/sync.ts")).SyncCommand,
   },
   {
+    name: "mount",
+    category: "Files",
+    summary: "show a directory of the cluster as a local one (Linux)",
+    load: async () => (await import("../commands/mount.ts")).MountCommand,
+  },
+  {
     name: "diff",
     category: "Files",
     summary: "compare files or directories, local or in a cluster",

@@ -157,7 +157,6 @@ export class Operations {
       const { mode } = await this.#files.stat(request.node);
       if (mode !== withoutSetId(mode)) changes = { ...changes, mode: withoutSetId(mode) };
     }
-    if (Object.keys(changes).length === 0) return await this.#files.stat(request.node);
     return await this.#files.setAttributes(request.node, changes, valid & Valid.HANDLE ? request.i64(8) : undefined);
   }
 
@@ -187,8 +186,7 @@ export class Operations {
       await this.#release(made.handle);
       this.#files.forget(made.stat.node, 1);
     };
-    // Even without the right to write, this handle has made a file, which its close must commit.
-    return { body: [encodeEntry(made.stat), encodeFile(made, { ...flags, writes: true })], undo };
+    return { body: [encodeEntry(made.stat), encodeFile(made, flags)], undo };
   }
 
   async #makeNode(request: Request): Promise<Reply> {
@@ -275,10 +273,10 @@ async function done(call: Promise<void>): Promise<Reply> {
   return DONE;
 }
 
-function encodeFile({ handle, keepsPages }: Opened, { writes, appends, truncates }: OpenFlags): Buffer {
+function encodeFile({ handle, keepsPages }: Opened, { writes, appends }: OpenFlags): Buffer {
   // The kernel does not know where an append ends up, so it must not put the bytes into its pages.
   const direct = appends ? OpenAs.DIRECT_IO : 0;
-  return encodeOpened(handle, direct | (keepsPages ? OpenAs.KEEP_CACHE : 0) | (writes || truncates ? 0 : OpenAs.NOFLUSH));
+  return encodeOpened(handle, direct | (keepsPages ? OpenAs.KEEP_CACHE : 0) | (writes ? 0 : OpenAs.NOFLUSH));
 }
 
 /** @throws MountError ENOTSUP for ACLs, capabilities and the like, which `ls -l` and the kernel ask for all the time */

@@ -11,6 +11,7 @@ const GROUPS: Readonly<Record<string, Variables>> = {
     QDFS_DEBUG: "`1` prints the stack of an error, and makes servers log more",
     QDFS_STRIPES_SPEED: "for tests: a DataNode's work on erasure codes waits so many times less, 1 to 100",
     "XDG_CONFIG_HOME XDG_CACHE_HOME HOME": "where a client keeps [its files](../formats.md#files-of-a-client)",
+    XDG_STATE_HOME: "where a [mount](../mount.md) in the background has its log",
     "USER LOGNAME": "the author of the versions that a command writes to an open cluster",
     MIMALLOC_PURGE_DELAY: "after how many milliseconds a server gives freed memory back to the system (default: 2000)",
     TERM: "`dumb` turns off progress bars and full screens",

@@ -1,5 +1,5 @@
 /** The Debian package, from the files in deploy/debian. */
-import { chmodSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
+import { chmodSync, mkdirSync, mkdtempSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { VERSION } from "../../base/version.ts";
 import { LICENSES_FILE } from "../licenses.ts";
@@ -42,6 +42,9 @@ export function buildDeb(executable: string, architecture: string, outfile: stri
   };
 
   install("usr/bin/qdfs", readFileSync(executable), 0o755);
+  // Where mount(8) looks for the helpers of the types `qdfs` and `fuse.qdfs`.
+  mkdirSync(join(tree, "usr/sbin"));
+  for (const helper of ["mount.qdfs", "mount.fuse.qdfs"]) symlinkSync("../bin/qdfs", join(tree, "usr/sbin", helper));
   for (const { name, command, description } of UNITS)
     install(`usr/lib/systemd/system/${name}.service`, fill("qdfs.service.in", { COMMAND: command, DESCRIPTION: description }));
   install("usr/share/bash-completion/completions/qdfs", completion("bash"));

@@ -19,4 +19,5 @@ ls, cat, cp, mv, rm, mkdir, stat, du, find, tree and sync do what you expect. Wh
 * \`put -r DIR PATH\` puts the contents of DIR under PATH. If PATH ends with /, it puts DIR itself there.
 * \`sync\` deletes only with --delete.
 * Every put makes a new version. \`restore\` brings back an earlier version or a deleted file.
+* \`qdfs mount PATH DIR\` takes the place of \`rclone mount\`. It has no cache modes: when \`close\` returns, the file is stored.
 * -r is recursive, also for \`ls\`.`;

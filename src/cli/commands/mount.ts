@@ -1,0 +1,123 @@
+import { Command, Option } from "clipanion";
+import { Exit, QdfsError } from "../../base/errors.ts";
+import { parseDirectoryPath } from "../../base/path.ts";
+import { formatRoundSize, parseAddresses, parseCount, parseSize } from "../../base/units.ts";
+import { ClientCommand } from "../base-command.ts";
+import { secretOfFlag } from "../config/small-file.ts";
+import { atFlag, parseMoment } from "../flags/at-flag.ts";
+import { logFormatOption } from "../flags/log-format-flag.ts";
+import { supernodeFileOption } from "../flags/supernode-flags.ts";
+import type { MountSettings } from "../mount/settings.ts";
+import type { Output } from "../output/output.ts";
+
+const TIMEOUT_DEFAULT_MS = 30_000;
+/** Room for a few chunks. */
+const SPOOL_BYTES_MIN = 16 * 2 ** 20;
+/** The kernel takes the next one for "nobody". */
+const ID_MAX = 2 ** 32 - 2;
+
+export class MountCommand extends ClientCommand {
+  static override paths = [["mount"]];
+  static override usage = Command.Usage({
+    details: `
+      Shows a directory of the cluster at MOUNTPOINT, so that any program can use its files. It needs Linux with /dev/fuse, and
+      either root or the program \`fusermount3\`.
+
+      An open sees every close that has returned before it, on any machine. When \`close\` or \`fsync\` returns, the file is a
+      version in the cluster. There are no hard links, and locks hold only within one mount. DIR/.versions/NAME/3 is version 3 of a
+      file. docs/mount.md has the rest.
+
+      It runs until it is unmounted, with \`umount\` or \`fusermount3 -u\`. After SIGTERM or SIGINT, it stores all open files and
+      unmounts. If it is killed, the mount point gives errors until the next start.
+
+      Called as \`mount.qdfs\`, it serves /etc/fstab. Flags are options there, as in \`ro,allow_other,cache_size=10GiB\`.
+    `,
+    examples: [
+      ["Until Ctrl-C", "$0 mount /projects ~/projects"],
+      ["From the cluster home, for all users", "$0 mount home:/projects /mnt/projects --background --allow-other"],
+      ["As it was yesterday", "$0 mount /projects /mnt/then --at yesterday"],
+    ],
+  });
+
+  readonly directory = Option.String({ name: "PATH" });
+  readonly mountpoint = Option.String({ name: "MOUNTPOINT" });
+  readonly background = Option.Boolean("--background", false, { description: "return as soon as it is mounted" });
+  readonly readOnly = Option.Boolean("--read-only", false, { description: "refuse all changes" });
+  readonly at = atFlag("the directory, read-only,");
+  readonly allowOther = Option.Boolean("--allow-other", false, {
+    description: "let in all users of this machine, as far as modes and owners allow",
+  });
+  readonly uid = Option.String("--uid", { description: "NUMBER owner of files that have none (default: who mounts)" });
+  readonly gid = Option.String("--gid", { description: "NUMBER their group (default: that of who mounts)" });
+  readonly noVersions = Option.Boolean("--no-versions", false, {
+    description: "treat .versions as an ordinary name, instead of showing earlier versions there",
+  });
+  readonly noExec = Option.Boolean("--no-exec", false, { description: "let no program be started from the mount" });
+  readonly suid = Option.Boolean("--suid", false, { description: "honour set-user-id and set-group-id bits; only for root" });
+  override readonly timeout = Option.String("--timeout", {
+    description: "DURATION how long a call waits for a quorum before it fails with EIO (default: 30s)",
+  });
+  readonly cache = Option.String("--cache", { description: "DIR where to keep what was read (default: ~/.cache/qdfs/mount)" });
+  readonly cacheSize = Option.String("--cache-size", "1GiB", {
+    description: "SIZE most that is kept there; 0: cache only in memory (default: 1GiB)",
+  });
+  readonly spool = Option.String("--spool", {
+    description: "DIR where changes wait until they are stored (default: as --cache)",
+  });
+  readonly spoolSize = Option.String("--spool-size", "4GiB", {
+    description: "SIZE most that waits there; beyond that, writers wait (default: 4GiB)",
+  });
+  readonly supernodeFile = supernodeFileOption();
+  readonly logFile = Option.String("--log-file", {
+    description: "FILE the log of --background (default: ~/.local/state/qdfs/mount.log)",
+  });
+  override readonly logFormat = logFormatOption();
+  readonly fsname = Option.String("--fsname", { description: "NAME what `df` and `mount` call it (default: CLUSTER:PATH)" });
+  /** entry/run.ts turns them into flags (mount/fstab.ts). */
+  readonly options = Option.Array("-o,--options", { description: "OPTION[,…] flags as /etc/fstab has them, as in ro,uid=1000" });
+
+  override addresses(cluster = this.cluster): readonly string[] {
+    const given = secretOfFlag("--supernode", this.supernode, this.supernodeFile);
+    return given === undefined ? super.addresses(cluster) : parseAddresses(given);
+  }
+
+  override async run(output: Output): Promise<Exit> {
+    const settings = this.#settings();
+    if (this.background) {
+      const { startInBackground } = await import("../mount/background.ts");
+      return await startInBackground(output, settings, this);
+    }
+    const { runMount } = await import("../mount/run-mount.ts");
+    await runMount(output, settings, this, (options) => this.connectServing(this.cluster, options));
+    return Exit.DONE;
+  }
+
+  #settings(): MountSettings {
+    const root = parseDirectoryPath(this.directory);
+    const spoolBytes = parseSize(this.spoolSize);
+    if (spoolBytes < SPOOL_BYTES_MIN)
+      throw new QdfsError("BAD_USAGE", `--spool-size must be at least ${formatRoundSize(SPOOL_BYTES_MIN)}`);
+    if (this.logFile !== undefined && !this.background)
+      throw new QdfsError("BAD_USAGE", "--log-file is for --background; otherwise the log goes to stderr");
+    return {
+      root,
+      mountpoint: this.mountpoint,
+      source: this.fsname || `${this.cluster ?? "qdfs"}:${root}`,
+      isReadOnly: this.readOnly || this.at !== undefined,
+      atMs: this.at === undefined ? undefined : parseMoment(this.at),
+      hasVersions: !this.noVersions,
+      allowsOthers: this.allowOther,
+      allowsExec: !this.noExec,
+      allowsSetId: this.suid,
+      owner: {
+        uid: this.uid === undefined ? (process.getuid?.() ?? 0) : parseCount(this.uid, "--uid", 0, ID_MAX),
+        gid: this.gid === undefined ? (process.getgid?.() ?? 0) : parseCount(this.gid, "--gid", 0, ID_MAX),
+      },
+      timeoutMs: this.timeoutMs() ?? TIMEOUT_DEFAULT_MS,
+      cache: this.cache,
+      cacheBytes: parseSize(this.cacheSize),
+      spool: this.spool,
+      spoolBytes,
+    };
+  }
+}

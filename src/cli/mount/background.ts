@@ -1,0 +1,80 @@
+/** `qdfs mount --background`: starts the mount in a session of its own, and waits until it serves or has failed. */
+import { spawn } from "node:child_process";
+import { closeSync, fstatSync, mkdirSync, openSync, readSync } from "node:fs";
+import { dirname } from "node:path";
+import { createInterface } from "node:readline";
+import { Exit, QdfsError } from "../../base/errors.ts";
+import { asFlags } from "../entry/arguments.ts";
+import { programArguments } from "../entry/long-lived.ts";
+import { asLocalFailure } from "../local/local-failure.ts";
+import { parseFailureLine } from "../output/failure.ts";
+import type { Output } from "../output/output.ts";
+import { defaultLogFile, LOG_ENV } from "./log-file.ts";
+import { prepareMountPoint, requireOutside } from "./mount-point.ts";
+import { formatReady, type MountReady, type MountSettings } from "./settings.ts";
+
+/** The fields of the command that the child gets as flags. */
+const PASSED_ON = [
+  ...["readOnly", "at", "allowOther", "uid", "gid", "noVersions", "noExec", "suid", "timeout", "wait"],
+  ...["cache", "cacheSize", "spool", "spoolSize", "logFormat", "verbose"],
+] as const;
+const SAID_BYTES_MAX = 64 * 1024;
+
+type MountFlags = Readonly<Record<(typeof PASSED_ON)[number], string | boolean | undefined>> & {
+  readonly directory: string;
+  readonly logFile: string | undefined;
+  addresses(): readonly string[];
+};
+
+export async function startInBackground(output: Output, settings: MountSettings, flags: MountFlags): Promise<Exit> {
+  const point = await prepareMountPoint(output, settings);
+  const log = requireOutside(point, flags.logFile ?? defaultLogFile(), "--log-file");
+  // Other users of the machine can see arguments, but not the environment.
+  const env = { ...process.env, QDFS_SUPERNODE: flags.addresses().join(), QDFS_SUPERNODE_FILE: undefined, [LOG_ENV]: log };
+  const passedOn = asFlags({ ...Object.fromEntries(PASSED_ON.map((field) => [field, flags[field]])), fsname: settings.source });
+  const descriptor = openLog(log);
+  const loggedBytes = fstatSync(descriptor).size;
+  const args = [...programArguments(), "mount", "--json", ...passedOn, "--", flags.directory, point];
+  const child = spawn(process.execPath, args, { env, detached: true, stdio: ["ignore", "pipe", descriptor] });
+  const abandon = () => child.kill("SIGTERM");
+  process.once("exit", abandon);
+  const outcome = await new Promise<{ line: string } | { end: string }>((resolve) => {
+    if (child.stdout) createInterface({ input: child.stdout }).once("line", (line) => resolve({ line }));
+    child.on("error", (error) => resolve({ end: error.message }));
+    child.on("close", (code, signal) => resolve({ end: signal ?? `exit code ${code}` }));
+  });
+  process.off("exit", abandon);
+  const said = linesSince(descriptor, loggedBytes);
+  closeSync(descriptor);
+  if ("end" in outcome) throw failureIn(said) ?? new QdfsError("BUG", `the mount has ended (${outcome.end}); see ${log}`);
+  for (const line of said) output.notice(line);
+  const ready: MountReady = { ...JSON.parse(outcome.line), log };
+  output.row(ready, formatReady(settings, ready));
+  return Exit.DONE;
+}
+
+function openLog(file: string): number {
+  try {
+    mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
+    return openSync(file, "a+", 0o600);
+  } catch (error) {
+    const { message, details } = asLocalFailure(error, file);
+    throw new QdfsError("LOCAL_FILE", message, { ...details, hint: "choose another place with --log-file" });
+  }
+}
+
+function linesSince(descriptor: number, offset: number): readonly string[] {
+  const { size } = fstatSync(descriptor);
+  const start = size < offset ? 0 : offset; // the child has emptied a large log
+  const bytes = Buffer.alloc(Math.min(size - start, SAID_BYTES_MAX));
+  if (bytes.length > 0) readSync(descriptor, bytes, 0, bytes.length, size - bytes.length);
+  return bytes.toString().split("\n").filter(Boolean);
+}
+
+/** The child's own failure, with its hint. */
+function failureIn(lines: readonly string[]): QdfsError | undefined {
+  const line = lines.findLast((one) => parseFailureLine(one) !== undefined);
+  if (line === undefined) return undefined;
+  const { code, message, details } = JSON.parse(line).error;
+  return new QdfsError(code, message, details);
+}

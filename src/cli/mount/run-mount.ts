@@ -1,0 +1,77 @@
+/** The life of a mount: it connects, mounts, serves until it is unmounted or stopped, and stores what is still open. */
+import { hostname } from "node:os";
+import { join } from "node:path";
+import { QdfsError } from "../../base/errors.ts";
+import { formatFiles } from "../../base/units.ts";
+import { defaultCacheDir } from "../../client/cluster/map-cache-files.ts";
+import type { Client } from "../../client/connect.ts";
+import { FILE_SYSTEM_LEVEL } from "../../cluster/store-level.ts";
+import { Notices } from "../../mount/fuse/notices.ts";
+import { serveFuse } from "../../mount/fuse/serve.ts";
+import { mount } from "../../mount/mount.ts";
+import type { Runtime, Spool } from "../../ports.ts";
+import { author, type ClientOptions } from "../base-command.ts";
+import { stopSignal } from "../entry/signals.ts";
+import { sayMoment } from "../flags/at-flag.ts";
+import type { Output } from "../output/output.ts";
+import { type LogFlags, serverRuntime } from "../serve/server-runtime.ts";
+import { keepLogSmall } from "./log-file.ts";
+import { pathOutside, prepareMountPoint, requireOutside } from "./mount-point.ts";
+import { formatReady, type MountReady, type MountSettings } from "./settings.ts";
+
+interface Parts {
+  readonly client: Client;
+  readonly runtime: Runtime;
+  readonly spool: Spool;
+}
+
+export async function runMount(
+  output: Output,
+  settings: MountSettings,
+  logFlags: LogFlags,
+  connect: (options: ClientOptions) => Promise<Client>,
+): Promise<void> {
+  const { timeoutMs, cacheBytes } = settings;
+  const point = await prepareMountPoint(output, settings);
+  const usual = defaultCacheDir(process.env);
+  const cache = requireOutside(point, settings.cache ?? join(usual, "mount"), "--cache");
+  const spoolDirectory = requireOutside(point, settings.spool ?? cache, "--spool");
+  const [runtime, { openSpool }, { openChunkCache }] = await Promise.all([
+    serverRuntime(logFlags, "mount"),
+    import("../../storage/spool.ts"),
+    import("../../storage/cache/chunk-cache.ts"),
+  ]);
+  keepLogSmall();
+  await using opened = new AsyncDisposableStack();
+  const spool = opened.adopt(openSpool(spoolDirectory, settings.spoolBytes, runtime.log), (one) => one.close());
+  const chunkCache = openChunkCache(cacheBytes === 0 ? undefined : cache, { diskBytes: cacheBytes }, runtime.log);
+  opened.defer(() => chunkCache.close());
+  const cacheDir = pathOutside(point, usual) ?? null;
+  const client = await connect({ runtime, timeoutMs, patienceMs: timeoutMs, chunkCache, cacheDir });
+  opened.defer(() => client.close());
+  await serve(output, settings, point, { client, runtime, spool });
+}
+
+async function serve(output: Output, settings: MountSettings, point: string, parts: Parts): Promise<void> {
+  const { client, runtime } = parts;
+  if (!settings.isReadOnly) await client.requireStoreLevel(FILE_SYSTEM_LEVEL, "a directory can be mounted for writing");
+  if (settings.atMs !== undefined) sayMoment(output, client, settings.atMs);
+  const kernel = new Notices();
+  const files = await mount({ ...parts, kernel }, { ...settings, by: author(), host: hostname() });
+  process.chdir("/"); // so that it keeps no other mount busy
+  // A second signal ends it as a kill does.
+  const stopped = stopSignal(() => {});
+  const served = await serveFuse(files, kernel, runtime, { ...settings, point });
+  const { root: path, isReadOnly: readOnly } = settings;
+  const ready: MountReady = { event: "ready", role: "mount", path, mountpoint: point, readOnly, pid: process.pid };
+  output.row(ready, formatReady(settings, ready));
+  await output.flush();
+  await Promise.race([stopped, served.gone]);
+  const unstored = await files.stop();
+  await served.unmount();
+  if (unstored === 0) return;
+  throw new QdfsError("OUTCOME_UNKNOWN", `${formatFiles(unstored)} of the mount at ${point} could not be stored`, {
+    files: unstored,
+    hint: "the log says why, and where the changes are kept",
+  });
+}

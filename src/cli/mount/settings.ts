@@ -1,0 +1,28 @@
+/** What the flags of `qdfs mount` say. Local paths are as they were typed. */
+import type { AttachOptions } from "../../mount/fuse/attach.ts";
+import type { MountOptions } from "../../mount/types.ts";
+
+export interface MountSettings extends Omit<MountOptions, "by" | "host">, Omit<AttachOptions, "point"> {
+  readonly mountpoint: string;
+  readonly cache: string | undefined;
+  readonly cacheBytes: number;
+  readonly spool: string | undefined;
+  readonly spoolBytes: number;
+}
+
+/** The line that is printed when it is mounted. */
+export interface MountReady {
+  readonly event: "ready";
+  readonly role: "mount";
+  readonly path: string;
+  readonly mountpoint: string;
+  readonly readOnly: boolean;
+  readonly pid: number;
+  /** Only in the background. */
+  readonly log?: string;
+}
+
+export function formatReady({ source, isReadOnly }: MountSettings, { mountpoint, pid, log }: MountReady): string {
+  const where = `${isReadOnly ? "read-only " : ""}at ${mountpoint}`;
+  return `${source} is mounted ${where} (pid ${pid}${log === undefined ? "" : `, log in ${log}`})`;
+}

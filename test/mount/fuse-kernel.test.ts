@@ -1,0 +1,103 @@
+/** The executable, the kernel and ordinary programs, on two mounts of one cluster. */
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import * as fs from "node:fs";
+import { join } from "node:path";
+import { Exit } from "../../src/base/errors.ts";
+import { mountAt } from "../../src/mount/fuse/mount-table.ts";
+import type { LocalCluster } from "../../src/tools/local-cluster.ts";
+import { runCommand } from "../../src/tools/run-command.ts";
+import { BINARY, bytesOf, fails, isRunning, PATIENCE_MS, startCluster, textOf, until } from "../e2e/harness.ts";
+import { canMount, MountPoint, TestMount } from "./harness.ts";
+
+describe.if(canMount)("a mount", () => {
+  let cluster: LocalCluster;
+  let a: TestMount;
+  let b: TestMount;
+
+  beforeAll(async () => {
+    cluster = await startCluster({ nodes: 1, quorum: "n=1,w=1,r=1" });
+    await cluster.ok(["mkdir", "/shared"]);
+    a = await TestMount.start(cluster, "/shared");
+    b = await TestMount.start(cluster, "/shared");
+  }, PATIENCE_MS);
+
+  afterAll(async () => {
+    for (const one of [a, b, cluster]) await one?.[Symbol.asyncDispose]();
+  }, PATIENCE_MS);
+
+  /** What a script prints, with $A and $B for the mounts. */
+  async function shell(script) {
+    const env = { PATH: process.env.PATH, LC_ALL: "C", A: a.path, B: b.path };
+    const { exit, stdout, stderr } = await runCommand("bash", ["-euc", script], { env });
+    expect({ exit, stderr }).toEqual({ exit: 0, stderr: "" });
+    return stdout.toString();
+  }
+
+  test("shows what the other has closed, at once", async () => {
+    const script = `echo one >$A/text; cat $B/text; echo a longer one >$A/text; cat $B/text
+      echo b >>$B/text; echo a >>$A/text; mv $B/text $B/moved; cat $A/moved; cat $A/text 2>/dev/null || echo gone`;
+    expect(await shell(script)).toBe("one\na longer one\na longer one\nb\na\ngone\n");
+  });
+
+  test("makes one version of a shell's redirection", async () => {
+    await shell("echo hello >$A/once");
+    expect(await cluster.rows(["versions", "/shared/once"])).toHaveLength(1);
+  });
+
+  test("keeps a file of several chunks, and a change in its middle", () => {
+    const bytes = bytesOf(9 * 2 ** 20 + 5);
+    fs.writeFileSync(join(a.path, "large"), bytes);
+    const file = fs.openSync(join(b.path, "large"), "r+");
+    fs.writeSync(file, "changed", 4 * 2 ** 20 - 3);
+    fs.closeSync(file);
+    bytes.write("changed", 4 * 2 ** 20 - 3);
+    expect(fs.readFileSync(join(a.path, "large")).equals(bytes)).toBe(true);
+  });
+
+  test("keeps directories, links, modes and times, and refuses hard links", async () => {
+    const script = `mkdir -p $A/d/e; cd $A/d; echo x >f; chmod 750 f; touch -d @1000000000.123456789 f; ln -s f link
+      ln f hard 2>/dev/null || echo refused; cd $B/d; ls -a; readlink link; stat -c '%a %.9Y %s' f; stat -f -c %l .`;
+    expect(await shell(script)).toBe("refused\n.\n..\ne\nf\nlink\nf\n750 1000000000.123456789 2\n255\n");
+  });
+
+  test("is refused where one is alive, and where it would hide its own cache", async () => {
+    expect((await fails(cluster, Exit.LOCAL, ["mount", "/", a.path])).stderr).toContain("qdfs:/shared is already mounted");
+    await using point = new MountPoint();
+    await fails(cluster, Exit.USAGE, ["mount", "/", point.path, "--cache", join(point.path, "cache")]);
+    await fails(cluster, Exit.NOT_FOUND, ["mount", "/missing", point.path, "--background"]);
+    expect(point.isMounted).toBe(false);
+  });
+
+  test("serves fstab in the background, and ends when it is unmounted", async () => {
+    await using point = new MountPoint();
+    await cluster.ok(["put", "-", "/shared/for-fstab"], { stdin: "here" });
+    const helper = join(cluster.dir, "mount.qdfs");
+    fs.symlinkSync(BINARY, helper);
+    const result = await runCommand(helper, ["qdfs:/shared/", point.path, "-v", "-o", "ro,_netdev"], { env: cluster.env });
+    expect(result).toMatchObject({ exit: 0, stderr: "" });
+    expect(mountAt(point.path)).toMatchObject({ source: "qdfs:/shared/", type: "fuse.qdfs" });
+    expect(fs.readFileSync(join(point.path, "for-fstab"), "utf8")).toBe("here");
+    expect(() => fs.mkdirSync(join(point.path, "new"))).toThrow("EROFS");
+    await point.unmount();
+    const pid = Number(/pid (\d+)/.exec(result.stdout.toString())[1]);
+    await until(() => !isRunning(pid), "the mount's process ends");
+  });
+
+  test("gives errors after a kill, until the next start", async () => {
+    await shell("echo kept >$B/closed");
+    await b.stop("SIGKILL");
+    expect(() => fs.writeFileSync(join(b.path, "lost"), "")).toThrow("ENOTCONN");
+    await b.restart();
+    expect(await shell("cat $B/closed")).toBe("kept\n");
+  });
+
+  test("stores open files and unmounts after SIGTERM", async () => {
+    const file = fs.openSync(join(a.path, "open"), "w");
+    fs.writeSync(file, "not closed");
+    expect(await a.stop()).toBe("exit code 0");
+    expect(() => fs.writeSync(file, "too late")).toThrow("ENOTCONN");
+    fs.closeSync(file);
+    expect([a.point.isMounted, a.log]).toEqual([false, ""]);
+    expect(await textOf(cluster, "/shared/open")).toBe("not closed");
+  });
+});
