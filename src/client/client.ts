@@ -45,6 +45,7 @@ import { type ByteRange, readChunk } from "./chunks/download.ts";
 import type { SuperNodes } from "./cluster/super-node.ts";
 import { amend, setAttributes } from "./files/amend.ts";
 import { remove } from "./files/change.ts";
+import { readChunkAt } from "./files/chunk-at.ts";
 import { ChunkUpload } from "./files/chunk-upload.ts";
 import { copy } from "./files/copy.ts";
 import { requireEncryption, requireLevel, requireStoreLevel } from "./files/format.ts";
@@ -54,6 +55,7 @@ import { move } from "./files/move.ts";
 import { finishMove, moveDirectory } from "./files/move-directory.ts";
 import { MultipartUploads } from "./files/multipart.ts";
 import { type PastFile, pastFiles, type VersionThen, versionAt, versionThen } from "./files/past.ts";
+import { patch } from "./files/patch.ts";
 import { type PutPorts, put } from "./files/put.ts";
 import { restore } from "./files/restore.ts";
 import { type Stat, stat } from "./files/stat.ts";
@@ -67,14 +69,18 @@ import type {
   ChangeResult,
   Content,
   DirectoryOptions,
+  Edit,
   ExpectedVersion,
+  FileChunk,
   FileClient,
+  FileVersion,
   FinishMoveOptions,
   GetOptions,
   HeadOptions,
   ListOptions,
   MoveDirectoryOptions,
   OperationOptions,
+  PatchOptions,
   PutResult,
   ReadOptions,
   ReadResult,
@@ -157,6 +163,10 @@ export class Client implements FileClient {
     return await traced(this.#ports, "put", path, (ports) => put(ports, checkedName(path), content, this.#with(options)));
   }
 
+  async patch(path: string, edits: readonly Edit[], options: PatchOptions = {}): Promise<PutResult> {
+    return await traced(this.#ports, "patch", path, (ports) => patch(ports, checkedName(path), edits, this.#with(options)));
+  }
+
   /** For a version that is written chunk by chunk. It costs nothing until it is used. The caller closes it. */
   chunkUpload(path: string, by: string): ChunkUpload {
     return new ChunkUpload(this.#ports, checkedName(path), this.#with<ChangeOptions>({ by }));
@@ -184,6 +194,12 @@ export class Client implements FileClient {
    */
   async readChunk(path: string, chunk: NamedChunk, range?: ByteRange): Promise<Uint8Array> {
     return await traced(this.#ports, "read chunk", path, (ports) => readChunk(ports, checkedName(path), chunk, range));
+  }
+
+  async readChunkAt(path: string, version: FileVersion, offset: number): Promise<FileChunk> {
+    return await traced(this.#ports, "read chunk", path, (ports) =>
+      readChunkAt(ports, checkedName(path), version, offset, this.#defaults),
+    );
   }
 
   /** Also says what each replica of the file holds. */

@@ -22,6 +22,10 @@ export class Client implements Files.FileClient {
     return this.#client.put(absolute(path), content, options);
   }
 
+  patch(path: string, edits: readonly Files.Edit[], options?: Files.PatchOptions): Promise<Files.PutResult> {
+    return this.#client.patch(absolute(path), edits, options);
+  }
+
   makeDirectory(path: string, options?: Files.DirectoryOptions): Promise<Files.PutResult> {
     return this.#client.makeDirectory(absolute(path), options);
   }
@@ -32,6 +36,10 @@ export class Client implements Files.FileClient {
 
   read(path: string, options?: Files.ReadOptions): Promise<Files.ReadResult> {
     return this.#client.read(absolute(path), options);
+  }
+
+  readChunkAt(path: string, version: Files.FileVersion, offset: number): Promise<Files.FileChunk> {
+    return this.#client.readChunkAt(absolute(path), version, offset);
   }
 
   /** A version's metadata, and what each replica of the file holds. @throws QdfsError NOT_FOUND, QUORUM_UNAVAILABLE */

@@ -35,6 +35,14 @@ export interface FileClient {
    */
   put(path: string, content: Content, options?: PutOptions): Promise<PutResult>;
   /**
+   * Changes some bytes of a file, as one new version. Only the chunks that change are sent. The file keeps its mode, owner, type
+   * and metadata, but not the headers of S3. If another writer is faster, the edits are applied to its version instead, unless
+   * `ifVersion` is given.
+   * @throws QdfsError NOT_FOUND; CONFLICT: others were faster until the time limit; BAD_USAGE: it is a link, an edit ends beyond
+   * `sizeBytes`, or the file would have too many chunks or extents; and as `put`
+   */
+  patch(path: string, edits: readonly Edit[], options?: PatchOptions): Promise<PutResult>;
+  /**
    * Makes a directory, which then exists even while it is empty. In every method, the directory's own name ends with "/".
    * @throws QdfsError ALREADY_EXISTS
    */
@@ -43,6 +51,12 @@ export interface FileClient {
   get(path: string, options?: GetOptions): Promise<GetResult>;
   /** Like `get`, but returns all bytes at once, for files that fit into memory. */
   read(path: string, options?: ReadOptions): Promise<ReadResult>;
+  /**
+   * The verified chunk that holds the byte at `offset`, of a version that `head` or another call has returned. This is one
+   * request to one DataNode. A small file is a single chunk.
+   * @throws QdfsError NOT_FOUND: the version is gone; BAD_USAGE: it has no such byte; QUORUM_UNAVAILABLE, CORRUPT
+   */
+  readChunkAt(path: string, version: FileVersion, offset: number): Promise<FileChunk>;
   /** A version's metadata. @throws QdfsError NOT_FOUND, QUORUM_UNAVAILABLE */
   stat(path: string, options?: ReadOptions): Promise<ReadFacts>;
   /**
@@ -163,6 +177,17 @@ export interface PutOptions extends OperationOptions {
   readonly signal?: AbortSignal;
 }
 
+/** Bytes that replace those at `offset`. A gap after the end is filled with zeros. "end" is the end after the earlier edits. */
+export interface Edit {
+  readonly offset: number | "end";
+  readonly bytes: Uint8Array;
+}
+
+export interface PatchOptions extends ChangeOptions, Pick<PutOptions, "ifVersion" | "modifiedAtMs" | "modifiedNs" | "signal"> {
+  /** The size of the new version: the file is cut off, or filled with zeros. Default: it grows as far as the edits reach. */
+  readonly sizeBytes?: number;
+}
+
 /** The user and the group that a mounted file system shows. They give no rights in the cluster. */
 export interface FileOwner {
   readonly uid: number;
@@ -191,7 +216,7 @@ export interface FileVersion {
   /** The operation that created the version. `random` is its id, which `ifVersion` takes. */
   readonly operation: { readonly random: string };
   readonly sizeBytes: number;
-  /** `xxh3:` and 16 hex digits, as the xxhsum tool prints it. Empty after a multipart upload. */
+  /** `xxh3:` and 16 hex digits, as the xxhsum tool prints it. Empty after a multipart upload or a change in place. */
   readonly checksum: string;
   readonly contentType: string;
   readonly metadata: Readonly<Record<string, string>>;
@@ -256,6 +281,12 @@ export interface GetResult extends ReadFacts {
 }
 
 export interface ReadResult extends ReadFacts {
+  readonly bytes: Uint8Array;
+}
+
+export interface FileChunk {
+  /** Where it begins in the file. */
+  readonly offset: number;
   readonly bytes: Uint8Array;
 }
 

@@ -11,7 +11,13 @@ import { assert, codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName, type Path } from "../../base/ids.ts";
 import { sleep } from "../../base/sleep.ts";
 import { replicasOf } from "../../cluster/map.ts";
-import { CHUNKS_IN_FLIGHT, RETRY_BASE_MS, RETRY_MAX_MS, TRANSFER_BUFFER_BYTES_MAX } from "../../limits.ts";
+import {
+  CHUNKS_IN_FLIGHT,
+  RETRY_BASE_MS,
+  RETRY_MAX_MS,
+  TRANSFER_BUFFER_BYTES_MAX,
+  UNAVAILABLE_PATIENCE_MS,
+} from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import { EventQueue } from "../../routing/event-queue.ts";
 import { chunksOf, type NamedChunk } from "../../wire/extents.ts";
@@ -56,7 +62,8 @@ export interface DownloadOptions {
 /**
  * The verified content, or a range of it. Only the chunks in the range are fetched. The checksum of the whole file is not
  * computed again: the head has a checksum for every chunk, and the writer computed both from the same bytes.
- * @throws QdfsError CORRUPT: no replica has a valid copy; QUORUM_UNAVAILABLE: a replica or the newest map is out of reach
+ * @throws QdfsError CORRUPT: no replica has a valid copy; QUORUM_UNAVAILABLE: a replica or the newest map is out of reach;
+ * ACCESS_DENIED
  */
 export async function* download(
   ports: DownloadPorts,
@@ -160,8 +167,11 @@ async function fetchChunk(
       if ((await holder.configurationOfChunk(wanted.chunk)).number !== configuration.number) continue;
       if (isMapCurrent) throw getting.failure("CORRUPT");
     }
-    const late = runtime.clock.monotonicMs() - startedMs >= holder.patienceMs;
-    if (late || signal.aborted) throw getting.failure("QUORUM_UNAVAILABLE");
+    // Stores that refuse us may only lack the map with a new token, and get it within seconds.
+    const { isDenied } = getting;
+    const patienceMs = isDenied ? Math.min(holder.patienceMs, UNAVAILABLE_PATIENCE_MS) : holder.patienceMs;
+    const late = runtime.clock.monotonicMs() - startedMs >= patienceMs;
+    if (late || signal.aborted) throw getting.failure(isDenied ? "ACCESS_DENIED" : "QUORUM_UNAVAILABLE");
     await sleep(runtime.timers, backoffMs(runtime.random, RETRY_BASE_MS, tries, RETRY_MAX_MS));
     await holder.refresh();
   }
@@ -223,7 +233,13 @@ class ChunkGet {
     return this.#causes.size === this.#order.length && [...this.#causes.values()].every(saysItHasNone);
   }
 
-  failure(code: "CORRUPT" | "QUORUM_UNAVAILABLE"): QdfsError {
+  /** Every replica has answered, and those that have the chunk refuse it to us. */
+  get isDenied(): boolean {
+    const others = [...this.#causes.values()].filter((cause) => !saysItHasNone(cause));
+    return others.length > 0 && others.every((cause) => codeOf(cause) === "ACCESS_DENIED");
+  }
+
+  failure(code: "ACCESS_DENIED" | "CORRUPT" | "QUORUM_UNAVAILABLE"): QdfsError {
     const causes = this.#order.map((node) => {
       const cause = this.#causes.get(node);
       return `${nodeName(node)}: ${cause === undefined ? "no answer yet" : messageOf(cause)}`;
