@@ -34,7 +34,7 @@ export class Catalogue {
   /** A page of a directory. `deleted`: also with the names in the trash. @throws MountError EIO, QdfsError */
   async list(directory: Path, after: string, limit: number, deleted = false): Promise<NamesPage> {
     const prefix = markerOf(directory);
-    const { entries, more } = await this.#complete(prefix, { delimiter: "/", after, limit, deleted });
+    const { entries, more } = await this.#complete(prefix, { delimiter: "/", after: after && prefix + after, limit, deleted });
     const names = entries.flatMap(({ name: path, group }): ListedName[] => {
       if (path === prefix) return [];
       const name = path.slice(prefix.length, group ? -1 : undefined);
@@ -42,7 +42,7 @@ export class Catalogue {
       this.#runtime.log.warn("a name that no directory can have is left out", { path });
       return [];
     });
-    return { names, next: more ? entries.at(-1)?.name : undefined };
+    return { names, next: more ? entries.at(-1)?.name.slice(prefix.length) : undefined };
   }
 
   /** False also if it has only names that `list` leaves out. @throws as `list` */

@@ -13,10 +13,11 @@ import { sleep } from "../base/sleep.ts";
 import { type Base, Draft } from "../client/files/draft.ts";
 import type { ObjectPutOptions } from "../client/objects.ts";
 import { OVERTAKEN_TRIES_MAX, PATH_BYTES_MAX, QUORUM_PATIENCE_MS } from "../limits.ts";
+import { fileIdOf } from "../register/file-id.ts";
 import type { Version } from "../wire/messages.ts";
 import { MountError, mountErrorOf } from "./errors.ts";
 import { NO_EDIT, type Node, type OpenFile } from "./node.ts";
-import { attributesOf } from "./stat.ts";
+import { attributesOf, metadataOf, modeOf, ownerOf } from "./stat.ts";
 import { FRESH_MS, type Tree } from "./tree.ts";
 import { inlineOf } from "./view.ts";
 
@@ -40,6 +41,7 @@ export async function commit(tree: Tree, node: Node): Promise<void> {
   } finally {
     file.edit = NO_EDIT;
     file.isWritten = false;
+    file.wasEmptied = false;
     node.pending = undefined;
   }
 }
@@ -72,7 +74,10 @@ async function store(tree: Tree, node: Node, file: OpenFile): Promise<void> {
       const isEmpty = edit.from === file.draft.sizeBytes;
       if (isEmpty && base !== undefined) return tree.adopt(node, base);
       await appendTo(tree, node, file, edit.from, base);
-    } else if (expected !== undefined) {
+      continue;
+    }
+    if (node.stored !== undefined && (expected === undefined || fileIdOf(expected) !== fileIdOf(node.stored))) renew(tree, node);
+    if (expected !== undefined) {
       if (client.map.policy.keepVersions === 0) return await storeAside(tree, node, file);
       log.warn("another writer was faster, and its file becomes an earlier version", {
         path: node.path,
@@ -123,17 +128,19 @@ async function appendTo(tree: Tree, node: Node, file: OpenFile, from: number, ba
   file.draft = draft;
   file.edit = { kind: "appended", from: base?.version.sizeBytes ?? 0 };
   node.generation += 1;
-  const modified = { ms: tree.ports.clock.wallMs(), ns: 0 };
-  if (base === undefined) {
-    // It is a new file, because the old one may live on under another name.
-    const { mode = 0, owner } = attributesOf(node);
-    node.pending = { ...(mode !== 0 && { mode: mode & 0o7777 }), ...(owner && { owner }), modified };
-    node.newFileId = tree.ports.runtime.random.hex(16);
-  } else {
-    // The mode and owner of a file that this mount meant to create do not replace those of the one that is there.
-    node.pending = node.stored === undefined ? { modified } : { ...node.pending, modified };
-  }
+  if (base === undefined) renew(tree, node);
+  // The mode and owner of a file that this mount meant to create do not replace those of the one that is there.
+  else if (node.stored === undefined) node.pending = undefined;
+  node.pending = { ...node.pending, modified: { ms: tree.ports.clock.wallMs(), ns: 0 } };
   node.stored = base?.version;
+}
+
+/** Makes it a new file with the same attributes, because the old one may live on under another name. */
+function renew(tree: Tree, node: Node): void {
+  const owner = ownerOf(node);
+  node.pending = { ...node.pending, mode: modeOf(node), ...(owner && { owner }), metadata: metadataOf(node) };
+  node.stored = undefined;
+  node.newFileId = tree.ports.runtime.random.hex(16);
 }
 
 /** Stores the file under a new name. Its handles stay with that one. */

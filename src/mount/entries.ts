@@ -69,17 +69,12 @@ export class Entries {
     await this.keep(parent);
     await this.#changing(parent, name, async () => {
       const path = parent.pathOf(name);
-      await this.requireEmpty(path);
-      await client.remove(markerOf(path), { by });
       const node = parent.children?.get(name);
+      if (node !== undefined) this.#tree.writable(node);
+      if (this.#tree.dirtyWithin(path).length > 0 || !(await this.#catalogue.isEmpty(path))) throw new MountError("ENOTEMPTY");
+      await client.remove(markerOf(path), { by });
       if (node !== undefined) this.unlinked(node);
     });
-  }
-
-  /** @throws MountError ENOTEMPTY */
-  async requireEmpty(directory: string): Promise<void> {
-    const isWritten = this.#tree.openWithin(directory).some((node) => node.isDirty);
-    if (isWritten || !(await this.#catalogue.isEmpty(directory))) throw new MountError("ENOTEMPTY");
   }
 
   /** To be called before an entry leaves a directory. One without a marker would vanish with its last entry, so it gets one. */
@@ -87,7 +82,7 @@ export class Entries {
     const tree = this.#tree;
     tree.writable(directory);
     if (directory.stored !== undefined || directory.standing !== "named" || directory.path === ROOT) return;
-    if ((await this.#catalogue.count(directory.path, 2)) === 2) return;
+    if (((await this.#catalogue.count(directory.path, 2)) ?? 1) !== 1) return;
     try {
       await tree.locked(directory, async () => void (directory.stored ?? (await putMarker(tree, directory))));
     } catch (error) {
@@ -103,6 +98,7 @@ export class Entries {
   touched(directory: Node): void {
     directory.changedAtMs = this.#tree.ports.clock.wallMs();
     directory.touchedAtMs = directory.changedAtMs;
+    directory.touches += 1;
   }
 
   #adding<T>(parent: Node, name: string, work: () => Promise<T>): Promise<T> {

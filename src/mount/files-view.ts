@@ -40,12 +40,17 @@ export class FilesView implements View {
   }
 
   async findPath(path: Path, { was, listedAs, withContent = false }: FindOptions): Promise<Found | undefined> {
-    if (listedAs === "directory") return await this.#directory(path, await this.#marker(path), true);
+    if (listedAs === "directory") {
+      const marker = await this.#marker(path);
+      // After a rename, what the listing has shown is outdated.
+      return await this.#directory(path, await this.#atRest(path, marker), marker === undefined);
+    }
     if (listedAs === "file") return await this.#file(path, withContent);
     const isFileLikely = was === "file" || was === "link";
     const [file, marker] = await Promise.all([this.#file(path, withContent), isFileLikely ? undefined : this.#marker(path)]);
     if (file !== undefined) return file;
-    return await this.#directory(path, isFileLikely ? await this.#marker(path) : marker, was === "directory" ? undefined : false);
+    const atRest = await this.#atRest(path, isFileLikely ? await this.#marker(path) : marker);
+    return await this.#directory(path, atRest, was === "directory" ? undefined : false);
   }
 
   async #file(path: Path, withContent: boolean): Promise<Found | undefined> {
@@ -68,18 +73,23 @@ export class FilesView implements View {
     }
   }
 
-  /** Also finishes a rename of the directory that another mount has left half done. */
   async #marker(directory: Path): Promise<Version | undefined> {
     const marker = markerOf(directory);
-    const version = isRegisterName(marker) ? await this.#version(marker) : undefined;
-    if (version === undefined || !this.isWritable || !isMoving(version)) return version;
+    return isRegisterName(marker) ? await this.#version(marker) : undefined;
+  }
+
+  /**
+   * Waits for another mount's rename of the directory, or finishes one that was left half done. Returns the marker after that.
+   */
+  async #atRest(directory: Path, marker: Version | undefined): Promise<Version | undefined> {
+    if (marker === undefined || !this.isWritable || !isMoving(marker)) return marker;
     try {
       await this.#client.finishMove(directory, { by: this.#options.by });
     } catch (error) {
       if (codeOf(error) === undefined) throw error;
       this.#log.warn("an interrupted rename could not be finished", { directory, why: messageOf(error) });
     }
-    return await this.#version(marker);
+    return await this.#marker(directory);
   }
 
   /**

@@ -13,11 +13,16 @@ const REMEMBERED_MAX = 20 * LIST_PAGE_MAX;
 /** The offsets of "." and ".." come before those of the names. */
 const DOTS = 2;
 
-type Listed = Pick<ListedName, "name"> & Partial<ListedName>;
+interface Listed extends Partial<ListedName> {
+  readonly name: string;
+  /** Those of the directory when it was listed. */
+  readonly touches?: number;
+}
 
 class Listing {
   readonly #tree: Tree;
   readonly #directory: Node;
+  readonly #handle: HandleId;
   #names: Listed[] = [];
   /** The same names. */
   readonly #seen = new Set<string>();
@@ -30,8 +35,9 @@ class Listing {
   #batchFirst = 0;
   #batchMs = 0;
 
-  constructor(tree: Tree, directory: Node) {
+  constructor(tree: Tree, directory: Node, handle: HandleId) {
     this.#tree = tree;
+    this.#handle = handle;
     this.#directory = directory;
     directory.references += 1;
   }
@@ -98,21 +104,35 @@ class Listing {
     throw failed.reason;
   }
 
-  #lookUp({ name, listedAs }: Listed): Promise<Node | undefined> {
-    // What the mount knows as something else is looked up in full.
-    const type = this.#directory.children?.get(name)?.type;
-    const isAsKnown = type === undefined || (type === "directory") === (listedAs === "directory");
-    return this.#tree.lookUp(this.#directory, name, isAsKnown ? { listedAs } : {});
+  /** The listing spares reads, unless the mount knows the name as something else, or may have removed the directory since. */
+  #lookUp({ name, listedAs, touches }: Listed): Promise<Node | undefined> {
+    const directory = this.#directory;
+    const type = directory.children?.get(name)?.type;
+    const isRight =
+      listedAs === "directory"
+        ? type === "directory" || (type === undefined && touches === directory.touches)
+        : type !== "directory";
+    return this.#tree.lookUp(directory, name, isRight ? { listedAs } : {});
   }
 
   async #fetchPage(after: string): Promise<void> {
-    const { names, next } = await this.#directory.view.list(this.#directory, after, LIST_PAGE_MAX);
+    const tree = this.#tree;
+    const directory = this.#directory;
+    const { touches } = directory;
+    // The turn of a name that no file can have. It keeps out only a rename of the directory, which would cut the page short.
+    const { names, next } = await tree.locks.run(
+      () => [directory.pathOf(`\0${this.#handle}`)],
+      () => directory.view.list(directory, after, LIST_PAGE_MAX),
+    );
+    // A directory that was renamed elsewhere must not look empty.
+    if (names.length === 0) await tree.locked(directory, () => tree.refresh(directory));
+    if (directory.standing === "displaced") throw new MountError("ESTALE");
     if (this.#names.length >= REMEMBERED_MAX) {
       const forgotten = this.#names.splice(0, REMEMBERED_MAX / 2);
       for (const { name } of forgotten) this.#seen.delete(name);
       this.#first += forgotten.length;
     }
-    for (const name of names) this.#remember(name);
+    for (const name of names) this.#remember({ ...name, touches });
     this.#next = next;
   }
 
@@ -144,7 +164,7 @@ export class Listings {
 
   open(directory: Node): HandleId {
     this.#lastHandle += 1;
-    this.#open.set(this.#lastHandle, { listing: new Listing(this.#tree, directory), idle: Promise.resolve() });
+    this.#open.set(this.#lastHandle, { listing: new Listing(this.#tree, directory, this.#lastHandle), idle: Promise.resolve() });
     return this.#lastHandle;
   }
 

@@ -16,7 +16,10 @@ import { rename } from "./rename.ts";
 import { SpaceMeter } from "./space.ts";
 import { Tree } from "./tree.ts";
 import type { FileSystem, Kernel, MountOptions } from "./types.ts";
-import type { Found } from "./view.ts";
+import { contentOf, type Found } from "./view.ts";
+
+/** Of a symbolic link, as Linux has it. */
+const TARGET_BYTES_MAX = 4095;
 
 export interface MountPorts {
   /** It waits for a quorum as long as `timeoutMs` says, and has a cache of chunks. */
@@ -111,10 +114,12 @@ async function readLink(tree: Tree, node: Node): Promise<Uint8Array> {
   if (node.type !== "link") throw new MountError("EINVAL");
   if (node.target !== undefined) return node.target;
   return await tree.locked(node, async () => {
-    const target = await tree.refresh(node, undefined, true);
-    if (target === undefined) throw new MountError(node.standing === "named" ? "ENAMETOOLONG" : "ESTALE");
-    node.target = target;
-    return target;
+    const inline = await tree.refresh(node, undefined, true);
+    const { stored, standing, register } = node;
+    if (stored === undefined || standing !== "named") throw new MountError("ESTALE");
+    if (stored.sizeBytes > TARGET_BYTES_MAX) throw new MountError("ENAMETOOLONG");
+    node.target = inline ?? (await contentOf(tree.ports.client, register, stored));
+    return node.target;
   });
 }
 

@@ -33,6 +33,8 @@ export interface OpenFile {
   edit: Edit;
   /** False while it was only created or emptied. */
   isWritten: boolean;
+  /** It was to be emptied while it was empty. That changes nothing, but what is written next replaces the file. */
+  wasEmptied: boolean;
   /** It has lost a conflict, and goes on under another name. Every close says so. */
   hasConflict: boolean;
   /** A commit has failed. Its changes are given up, and every further call gets this. */
@@ -62,7 +64,7 @@ export class Node implements Place {
 
   /** Undefined: a directory without a marker, or a file that was created and not committed yet. */
   stored: Version | undefined;
-  /** The id that a file gets with its first commit. */
+  /** The id that a new file gets with its first commit. */
   newFileId: string | undefined;
   /** When this mount created the file under its present name, by the monotonic clock. */
   createdMs = Number.NEGATIVE_INFINITY;
@@ -78,6 +80,8 @@ export class Node implements Place {
   changedAtMs: number;
   /** When this mount last added or removed an entry of a directory. That is not stored. */
   touchedAtMs: number | undefined;
+  /** How often it has done that. */
+  touches = 0;
 
   /** Counts the versions that came from elsewhere. */
   generation = 0;
@@ -109,6 +113,11 @@ export class Node implements Place {
   /** The register that has `stored`. */
   get register(): Path {
     return this.#register ?? (this.type === "directory" ? markerOf(this.path) : this.path);
+  }
+
+  /** What to expect of its name. `.versions` is nothing in the cluster. */
+  get was(): FileType | undefined {
+    return this.view === this.parent?.view ? this.type : undefined;
   }
 
   /** It has content that only this mount knows. */

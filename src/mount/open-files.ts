@@ -5,8 +5,9 @@ import { assert, codeOf, QdfsError } from "../base/errors.ts";
 import { several } from "../base/parallel.ts";
 import { Draft } from "../client/files/draft.ts";
 import { FILES_IN_FLIGHT } from "../limits.ts";
+import { setAttributes } from "./attributes.ts";
 import { commit } from "./commit.ts";
-import { MountError } from "./errors.ts";
+import { MountError, mountErrorOf } from "./errors.ts";
 import { type Edit, NO_EDIT, type Node, type OpenFile } from "./node.ts";
 import { ReadAhead, Reader } from "./read-ahead.ts";
 import type { Tree } from "./tree.ts";
@@ -17,8 +18,8 @@ interface Handle extends OpenFlags {
   readonly node: Node;
   readonly file: OpenFile;
   readonly reader: Reader;
-  /** That of the node at the open. After it, the kernel has no older pages. */
-  readonly generation: number;
+  /** Once the kernel has this handle, it has no pages from before this generation of the node. */
+  generation: number;
 }
 
 const TRUNCATING: OpenFlags = { writes: true, appends: false, truncates: false };
@@ -28,8 +29,8 @@ export class OpenFiles {
   readonly #tree: Tree;
   readonly #handles = new Map<HandleId, Handle>();
   readonly #readAhead: ReadAhead;
-  /** Threads whose open got ESTALE. The kernel tries only once more, so their next open must not get it again. */
-  readonly #retrying = new BoundedCache<number, null>(RETRYING_MAX);
+  /** Threads whose open got ESTALE, and when. The kernel tries only once more, so their next open must not get it again. */
+  readonly #retrying = new BoundedCache<number, number>(RETRYING_MAX);
   #lastHandle: HandleId = 0;
 
   constructor(tree: Tree) {
@@ -44,30 +45,43 @@ export class OpenFiles {
 
   async open(node: Node, flags: OpenFlags, caller: Caller): Promise<Opened> {
     const tree = this.#tree;
-    const calledMs = tree.ports.clock.monotonicMs();
-    const isRetry = this.#retrying.get(caller.pid) !== undefined;
+    const { clock, kernel, options } = tree.ports;
+    const calledMs = clock.monotonicMs();
+    // The second try may have ended in the kernel, as for lack of permission.
+    const isRetry = calledMs - (this.#retrying.get(caller.pid) ?? Number.NEGATIVE_INFINITY) <= options.timeoutMs;
     this.endRetry(caller);
     if (flags.writes || flags.truncates) tree.writable(node);
     return await tree.locked(node, async () => {
       const inline = await tree.refresh(node, calledMs, true);
       // With an old size, the kernel would read too little. Only a new look-up is sure to correct it in time.
       const isOutdated = node.toldGeneration !== node.generation && !flags.truncates;
-      if (!isRetry && (isOutdated || node.standing === "displaced")) {
-        this.#retrying.set(caller.pid, null);
+      if (!isRetry && (isOutdated || node.standing !== "named")) {
+        this.#retrying.set(caller.pid, clock.monotonicMs());
         throw new MountError("ESTALE");
       }
-      if (isOutdated) await tree.ports.kernel.invalidate(node.id, false);
       const keepsPages = node.pagesGeneration === node.generation;
+      // The kernel ignores the attributes in an answer if another answer has overtaken it, even an older one.
+      if (!keepsPages && !flags.truncates) await kernel.invalidate(node.id, false);
       const handle = await this.#attach(node, flags, inline);
       try {
-        if (flags.truncates) await this.#resize(node, 0);
-        if (flags.truncates && !flags.writes) await commit(tree, node);
+        if (flags.truncates) await this.#empty(node, flags);
       } catch (error) {
         this.#detach(handle);
         throw error;
       }
+      this.#get(handle).generation = node.generation;
       return { handle, keepsPages };
     });
+  }
+
+  async #empty(node: Node, { writes }: OpenFlags): Promise<void> {
+    await this.#resize(node, 0);
+    if (node.isDirty) return writes ? undefined : await commit(this.#tree, node);
+    try {
+      await setAttributes(this.#tree, node, { modified: "now" }); // `: > stamp` is a way to touch a file
+    } catch (error) {
+      if (mountErrorOf(error).errno !== "ESTALE") throw error; // somebody else has just changed it
+    }
   }
 
   /** Opens a file that was just created, and is empty. The caller has the name's turn. */
@@ -102,10 +116,11 @@ export class OpenFiles {
   }
 
   async write(id: HandleId, offset: number | "end", bytes: Uint8Array): Promise<void> {
-    const { node, file } = this.#get(id);
+    const { node } = this.#get(id);
     await this.#tree.locked(node, async () => {
+      const file = this.#changeable(node);
       const { sizeBytes } = file.draft;
-      this.#note(node, offset === "end" ? { kind: "appended", from: sizeBytes } : { kind: "in place" });
+      this.#note(node, file, offset === "end" ? { kind: "appended", from: sizeBytes } : { kind: "in place" });
       file.isWritten = true;
       await tooLargeAsErrno(file.draft.write(offset === "end" ? sizeBytes : offset, bytes));
     });
@@ -119,7 +134,8 @@ export class OpenFiles {
       return await beforeCommit();
     }
     const inline = await tree.refresh(node, undefined, true);
-    if (node.standing === "displaced") throw new MountError("ESTALE");
+    if (node.standing === "displaced" || (node.standing === "unlinked" && node.file === undefined))
+      throw new MountError("ESTALE");
     const handle = await this.#attach(node, TRUNCATING, inline);
     try {
       await this.#resize(node, sizeBytes);
@@ -131,24 +147,27 @@ export class OpenFiles {
   }
 
   async #resize(node: Node, sizeBytes: number): Promise<void> {
-    const { file } = node;
-    assert(file !== undefined, "a file is open while it is resized");
-    if (file.failure !== undefined) throw file.failure;
+    const file = this.#changeable(node);
+    file.wasEmptied ||= sizeBytes === 0;
     // Emptying an empty file must make no version. Shells do that to the files that they lock.
     if (sizeBytes === file.draft.sizeBytes && !node.isDirty) return;
-    this.#tree.writable(node);
     await tooLargeAsErrno(file.draft.resize(sizeBytes));
-    this.#note(node, { kind: sizeBytes === 0 ? "replaced" : "in place" });
+    this.#note(node, file, { kind: sizeBytes === 0 ? "replaced" : "in place" });
     file.isWritten ||= sizeBytes > 0;
   }
 
-  /** Records that the content changes. */
-  #note(node: Node, edit: Edit): void {
+  #changeable(node: Node): OpenFile {
     const { file } = this.#tree.writable(node);
-    assert(file !== undefined, "a file is open while it is written");
+    assert(file !== undefined, "a file is open while it is changed");
     if (file.failure !== undefined) throw file.failure;
+    return file;
+  }
+
+  /** Records that the content changes. */
+  #note(node: Node, file: OpenFile, edit: Edit): void {
     const before = file.edit.kind;
-    if (edit.kind === "in place" && node.stored === undefined) file.edit = { kind: "replaced" };
+    const isBlank = node.stored === undefined || (file.wasEmptied && node.stored.sizeBytes === 0);
+    if (edit.kind === "in place" && isBlank) file.edit = { kind: "replaced" };
     else if (before === "none" || edit.kind === "replaced" || (before === "appended" && edit.kind === "in place"))
       file.edit = edit;
     node.changedAtMs = this.#tree.ports.clock.wallMs();
@@ -170,12 +189,9 @@ export class OpenFiles {
 
   async release(id: HandleId): Promise<void> {
     const { node, file, writes } = this.#get(id);
-    const isLast = (): boolean => file.handles.size === 1;
     await this.#tree.locked(node, async () => {
       try {
-        if (writes || isLast()) await commit(this.#tree, node);
-      } catch (error) {
-        if (!(error instanceof MountError)) throw error; // the commit has logged it
+        if (writes || file.handles.size === 1) await this.#commitUnattended(node);
       } finally {
         this.#detach(id);
       }
@@ -184,16 +200,19 @@ export class OpenFiles {
 
   /** Commits all files. Returns the number of those that could not be stored under their names. */
   async commitAll(): Promise<number> {
-    let failed = 0;
-    await several([...this.#tree.open], FILES_IN_FLIGHT, async (node) => {
-      try {
-        await this.#tree.locked(node, async () => void (node.isDirty && (await this.#commit(node))));
-      } catch (error) {
-        if (!(error instanceof MountError)) throw error;
-        failed += 1;
-      }
-    });
-    return failed;
+    // A change may be in progress, and so may the commit of a release. Both have the turn first.
+    const nodes = [...this.#tree.open];
+    const files = nodes.flatMap(({ file, isDirty }) => (file !== undefined && (isDirty || !hasFailed(file)) ? [file] : []));
+    await several(nodes, FILES_IN_FLIGHT, (node) => this.#tree.locked(node, () => this.#commitUnattended(node)));
+    return files.filter(hasFailed).length;
+  }
+
+  async #commitUnattended(node: Node): Promise<void> {
+    try {
+      await commit(this.#tree, node);
+    } catch (error) {
+      if (!(error instanceof MountError)) throw error; // the commit has logged it
+    }
   }
 
   async #commit(node: Node): Promise<void> {
@@ -208,10 +227,18 @@ export class OpenFiles {
     if (node.file === undefined) {
       const base = version && { version, inline: inline ?? (await inlineOf(ports.client, register, version)) };
       const draft = new Draft(ports, register, base);
-      node.file = { handles: new Set(), draft, edit: NO_EDIT, isWritten: false, hasConflict: false, failure: undefined };
+      node.file = {
+        handles: new Set(),
+        draft,
+        edit: NO_EDIT,
+        isWritten: false,
+        wasEmptied: false,
+        hasConflict: false,
+        failure: undefined,
+      };
       open.add(node);
     }
-    const handle = { ...flags, node, file: node.file, reader: new Reader(), generation: node.generation };
+    const handle = { ...flags, node, file: node.file, reader: new Reader(), generation: 0 };
     node.file.handles.add(handle);
     node.references += 1;
     this.#lastHandle += 1;
@@ -238,6 +265,10 @@ export class OpenFiles {
     if (handle === undefined) throw new MountError("EBADF");
     return handle;
   }
+}
+
+function hasFailed({ failure, hasConflict }: OpenFile): boolean {
+  return failure !== undefined || hasConflict;
 }
 
 async function tooLargeAsErrno(change: Promise<void>): Promise<void> {

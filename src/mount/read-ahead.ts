@@ -35,7 +35,7 @@ export class ReadAhead {
     if (Math.abs(offset - reader.to) > SLACK_BYTES) Object.assign(reader, { from: offset, to: offset, aheadTo: offset });
     reader.to = Math.max(reader.to, offset + sizeBytes);
     if (reader.to - reader.from < PROOF_BYTES) return;
-    for (const { start, chunk } of draft.chunksAfter(Math.max(reader.aheadTo, offset))) {
+    for (const { start, chunk } of draft.chunksAfter(Math.max(reader.aheadTo, offset + sizeBytes - 1))) {
       if (start > reader.to + AHEAD_BYTES || this.#fetches >= FETCHES_MAX) return;
       reader.aheadTo = start;
       this.#fetches += 1;

@@ -1,5 +1,5 @@
 /** Renames. The client moves files and directories so that one mount wins, and a crash leaves both names, never none. */
-import { assert, codeOf, QdfsError } from "../base/errors.ts";
+import { assert, codeOf, messageOf, QdfsError } from "../base/errors.ts";
 import type { Path } from "../base/ids.ts";
 import { several } from "../base/parallel.ts";
 import { joinPath } from "../base/path.ts";
@@ -65,8 +65,7 @@ class Renaming {
     const replaced = this.#to.parent.children?.get(this.#to.name);
     if (replaced !== undefined) tree.writable(replaced);
     // Chunks that are uploaded early belong to the old name.
-    const dirty = tree.openWithin(this.#fromPath).filter((node) => node.isDirty);
-    await several(dirty, FILES_IN_FLIGHT, (node) => commit(tree, node));
+    await several(tree.dirtyWithin(this.#fromPath), FILES_IN_FLIGHT, (node) => commit(tree, node));
 
     for (let tries = 1; ; tries += 1) {
       const known = tries === 1 ? parent.children?.get(name) : undefined;
@@ -114,12 +113,13 @@ class Renaming {
 
   async #moveDirectory(node: Node): Promise<void> {
     const { client, by } = this.#tree.ports;
-    const isWritten = this.#tree.openWithin(this.#toPath).some((one) => one.isDirty);
-    if (isWritten) throw new MountError("ENOTEMPTY");
+    if (this.#tree.dirtyWithin(this.#toPath).length > 0) throw new MountError("ENOTEMPTY");
     try {
       await client.moveDirectory(this.#fromPath, this.#toPath, { by, entriesMax: MOVED_ENTRIES_MAX });
     } catch (error) {
       if (codeOf(error) === "ALREADY_EXISTS") throw new MountError(this.#mayReplace ? "ENOTEMPTY" : "EEXIST");
+      // Not ESTALE. The kernel would try again, and report a target that is not empty.
+      if (codeOf(error) === "VERSION_DIFFERS") throw new MountError("EIO", messageOf(error));
       throw error instanceof QdfsError && error.details.entries !== undefined ? new MountError("EXDEV") : error;
     }
     this.#moved(node);
@@ -136,12 +136,17 @@ class Renaming {
     node.createdMs = Number.NEGATIVE_INFINITY;
   }
 
-  /** An open file goes on with the copy of its version. Otherwise its next commit would take that for another writer's. */
+  /**
+   * An open file goes on under its new name, with the copy of its version. Otherwise its next commit would take that for another
+   * writer's. The rename has happened, so this must not fail.
+   */
   async #catchUp(node: Node): Promise<void> {
     const { stored, file } = node;
     if (stored === undefined || file === undefined || file.failure !== undefined) return;
-    const copy = await this.#tree.ports.client.head(node.path);
-    if (copy !== undefined && isCopy(copy, stored)) this.#tree.rebase(node, { version: copy, inline: file.draft.inline });
+    const copy = await this.#tree.ports.client.head(node.path).catch((error: unknown) => {
+      if (codeOf(error) === undefined) throw error;
+    });
+    this.#tree.rebase(node, { version: copy && isCopy(copy, stored) ? copy : stored, inline: file.draft.inline });
   }
 }
 

@@ -48,6 +48,6 @@ export class SpaceMeter {
     const up = nodes.filter(({ node }) => node.state !== NodeState.DOWN);
     const totalBytes = up.reduce((sum, node) => sum + canHoldBytes(node), 0) / diskBytesPerByte;
     const usedBytes = up.reduce((sum, node) => sum + node.usedBytes, 0) / diskBytesPerByte;
-    return { totalBytes: Math.floor(totalBytes), freeBytes: Math.floor(totalBytes - usedBytes), files };
+    return { totalBytes: Math.floor(totalBytes), freeBytes: Math.floor(Math.max(0, totalBytes - usedBytes)), files };
   }
 }

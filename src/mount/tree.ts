@@ -7,7 +7,7 @@ import { NO_BYTES } from "../base/bytes.ts";
 import { assert } from "../base/errors.ts";
 import type { Path } from "../base/ids.ts";
 import { ROOT } from "../base/path.ts";
-import { markerOf } from "../base/register-name.ts";
+import { isAtOrBelow, markerOf } from "../base/register-name.ts";
 import type { Client } from "../client/client.ts";
 import { type Base, Draft, type DraftPorts, putInline } from "../client/files/draft.ts";
 import type { ObjectPutOptions } from "../client/objects.ts";
@@ -90,7 +90,7 @@ export class Tree {
     const askedMs = this.ports.clock.monotonicMs();
     const known = parent.children?.get(name);
     const withContent = known?.file !== undefined;
-    const found = await this.#ask(calledMs, () => parent.view.find(parent, name, { was: known?.type, withContent, ...options }));
+    const found = await this.#ask(calledMs, () => parent.view.find(parent, name, { was: known?.was, withContent, ...options }));
     const node = this.#absorb(parent, name, found, askedMs);
     if (node !== undefined) node.references += 1;
     return node;
@@ -102,7 +102,7 @@ export class Tree {
    */
   async refresh(node: Node, calledMs?: number, withContent = node.file !== undefined): Promise<Uint8Array | undefined> {
     const { client, clock } = this.ports;
-    const { parent, name, type } = node;
+    const { parent, name, was } = node;
     if (node.standing !== "named") return undefined;
     const askedMs = clock.monotonicMs();
     if (parent === undefined) {
@@ -112,7 +112,7 @@ export class Tree {
       node.checkedMs = askedMs;
       return undefined;
     }
-    const found = await this.#ask(calledMs, () => parent.view.find(parent, name, { was: type, withContent }));
+    const found = await this.#ask(calledMs, () => parent.view.find(parent, name, { was, withContent }));
     if (this.#follow(node, found)) node.checkedMs = askedMs;
     else this.detach(node, "displaced");
     return node.standing === "named" ? found?.inline : undefined;
@@ -240,7 +240,7 @@ export class Tree {
     if (node !== undefined) this.release(node, references);
   }
 
-  /** The attributes, for an answer from which the kernel is sure to take them. */
+  /** The attributes, for an answer that is about this node alone. */
   stat(node: Node): Stat {
     node.toldGeneration = node.generation;
     return this.peek(node);
@@ -259,8 +259,12 @@ export class Tree {
 
   /** The open files at or below a path. */
   openWithin(path: Path): readonly Node[] {
-    const prefix = markerOf(path);
-    return [...this.open].filter((node) => node.standing !== "unlinked" && (node.path === path || node.path.startsWith(prefix)));
+    return [...this.open].filter((node) => node.standing !== "unlinked" && isAtOrBelow(node.path, path));
+  }
+
+  /** Those of them that have something to commit. */
+  dirtyWithin(path: Path): readonly Node[] {
+    return this.openWithin(path).filter((node) => node.isDirty);
   }
 }
 

@@ -1,5 +1,6 @@
 /** Where the entries of a directory come from: the files of the cluster (files-view.ts), or their versions (versions-view.ts). */
 import { NO_BYTES } from "../base/bytes.ts";
+import { QdfsError } from "../base/errors.ts";
 import type { Path } from "../base/ids.ts";
 import type { Client } from "../client/client.ts";
 import { isInline } from "../register/head.ts";
@@ -41,7 +42,7 @@ export interface ListedName {
 export interface NamesPage {
   /** A name may come twice, first as a file. One whose entry `find` does not find is left out of the directory. */
   readonly names: readonly ListedName[];
-  /** Where the next page begins. Undefined: this is the last. */
+  /** Where the next page begins, even after a rename of the directory. Undefined: this is the last. */
   readonly next: string | undefined;
 }
 
@@ -59,5 +60,12 @@ export function typeOf({ kind }: Version): FileType {
 /** The content of a version if it is inline. @throws QdfsError NOT_FOUND: it is not kept any more */
 export async function inlineOf(client: Client, path: Path, version: Version): Promise<Uint8Array | undefined> {
   if (!isInline(version)) return undefined;
-  return version.sizeBytes === 0 ? NO_BYTES : (await client.read(path, { version: version.version })).bytes;
+  return version.sizeBytes === 0 ? NO_BYTES : await contentOf(client, path, version);
+}
+
+/** All bytes of a version. After a rename, its number may stand for another one. @throws as `inlineOf` */
+export async function contentOf(client: Client, path: Path, { version, operation }: Version): Promise<Uint8Array> {
+  const read = await client.read(path, { version });
+  if (read.version.operation.random === operation.random) return read.bytes;
+  throw new QdfsError("NOT_FOUND", `version ${version} of ${path} is not kept any more`, { path });
 }

@@ -1,5 +1,5 @@
-/** One chunk of a draft. Its bytes are in the spool, or else in the cluster, or else they are zeros. */
-import { assert } from "../../base/errors.ts";
+/** One chunk of a draft. Its bytes are in the spool, in the cluster, or in both. Otherwise they are zeros. */
+import { assert, codeOf } from "../../base/errors.ts";
 import type { SpoolFile } from "../../ports.ts";
 import type { NamedChunk } from "../../wire/extents.ts";
 import type { ChunkUpload } from "./chunk-upload.ts";
@@ -27,9 +27,10 @@ export class Block implements Tenant {
   #spooled: SpoolFile | undefined;
   /** Counts changes, so that an upload can tell whether it has sent the latest bytes. */
   #changes = 0;
-  /** Up to here, it was written in order since it came into the spool. */
+  /** Up to here, it was written in order since its last upload began. */
   #filledBytes = 0;
   #uploading: Promise<void> | undefined;
+  #isDiscarded = false;
 
   constructor(ports: BlockPorts, index: number, start: number, capacityBytes: number, stored?: Stored) {
     this.#ports = ports;
@@ -56,7 +57,7 @@ export class Block implements Tenant {
 
   /** The bytes from `from` up to `to` as they are at the call. */
   async read(from: number, to: number): Promise<Uint8Array> {
-    const stored = this.#stored;
+    const stored = this.#spooled === undefined ? this.#stored : undefined;
     if (stored instanceof Uint8Array) return stored.subarray(from, to);
     if (stored !== undefined) return await this.#ports.readChunk(stored, { start: from, end: to - 1 });
     const bytes = new Uint8Array(to - from);
@@ -89,8 +90,9 @@ export class Block implements Tenant {
     const { space } = this.#ports;
     let kept: Uint8Array | undefined;
     for (;;) {
+      const isAway = this.#spooled === undefined && this.#stored !== undefined;
       if (!space.fits(this, sizeBytes)) await space.makeRoom();
-      else if (this.#stored !== undefined && keptBytes > 0 && kept === undefined) kept = await this.read(0, keptBytes);
+      else if (isAway && keptBytes > 0 && kept === undefined) kept = await this.read(0, keptBytes);
       else break;
     }
     const spooled = this.#spooled ?? space.create(this.capacityBytes);
@@ -109,11 +111,12 @@ export class Block implements Tenant {
     space.use(this, sizeBytes);
   }
 
-  evict(): Promise<void> {
-    return this.#upload(true);
+  async evict(): Promise<void> {
+    if (this.chunk === undefined) await this.#upload(true);
+    if (this.chunk !== undefined) this.#leaveSpool();
   }
 
-  /** Makes its bytes a chunk, for a commit. Nothing may change it meanwhile. */
+  /** Makes its bytes a chunk, for a commit. They stay in the spool, in case that fails. Nothing may change them meanwhile. */
   async store(): Promise<NamedChunk> {
     await this.#uploading?.catch(() => {}); // what it has not stored is sent again
     if (this.chunk === undefined) await this.#upload(false);
@@ -130,26 +133,34 @@ export class Block implements Tenant {
 
   async #send(isEarly: boolean): Promise<void> {
     const changes = this.#changes;
+    this.#filledBytes = 0;
     const fill = (buffer: Uint8Array): void => {
       if (this.#spooled !== undefined) this.#spooled.read(0, buffer);
       else if (this.#stored instanceof Uint8Array) buffer.set(this.#stored);
       else buffer.fill(0);
     };
-    const chunk = await this.#ports.upload.put(this.#index, this.#sizeBytes, fill, { isEarly });
-    if (changes !== this.#changes) return;
-    this.discard();
-    this.#stored = chunk;
+    try {
+      const chunk = await this.#ports.upload.put(this.#index, this.#sizeBytes, fill, { isEarly });
+      if (changes === this.#changes) this.#stored = chunk;
+    } catch (error) {
+      // Closing a draft ends its uploads. That is no failure for the writers of other drafts, who wait for its room.
+      if (!this.#isDiscarded || codeOf(error) === undefined) throw error;
+    }
   }
 
-  /** Writes what is only in the spool into a local file that stays. Returns its path, or undefined if there is nothing. */
+  /** Writes what is in the spool into a local file that stays. Returns its path, or undefined if there is nothing. */
   keep(name: string): string | undefined {
     return this.#spooled?.keep(name, this.start, this.#sizeBytes);
   }
 
-  /** Gives its place in the spool back. */
+  /** Its bytes are not needed any more. */
   discard(): void {
+    this.#isDiscarded = true;
     this.#changes += 1;
-    this.#filledBytes = 0;
+    this.#leaveSpool();
+  }
+
+  #leaveSpool(): void {
     this.#spooled?.remove();
     this.#spooled = undefined;
     this.#ports.space.leave(this);

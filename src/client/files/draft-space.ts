@@ -30,14 +30,22 @@ export class DraftSpace {
     return othersBytes === 0 || othersBytes + sizeBytes <= this.#spool.sizeBytesMax;
   }
 
-  /** Resolves when an upload has ended. @throws QdfsError as an upload does */
+  /**
+   * Resolves when an upload has ended. A file that cannot be uploaded, as for lack of rights, must not stop the writers of
+   * others. So it goes to the back of the queue. @throws QdfsError as an upload does, if all that were tried have failed
+   */
   async makeRoom(): Promise<void> {
-    await Promise.race(
-      this.#tenants
-        .keys()
-        .take(EVICTED_AT_ONCE)
-        .map((tenant) => tenant.evict()),
-    );
+    const evict = async (tenant: Tenant): Promise<void> => {
+      try {
+        await tenant.evict();
+      } catch (error) {
+        const sizeBytes = this.#tenants.get(tenant);
+        if (sizeBytes !== undefined) this.use(tenant, sizeBytes);
+        throw error;
+      }
+    };
+    const evictions = [...this.#tenants.keys().take(EVICTED_AT_ONCE)].map(evict);
+    await Promise.any(evictions).catch(() => Promise.all(evictions));
   }
 
   /** The tenant has just been changed, and has this size. */

@@ -52,6 +52,7 @@ export class Draft {
   readonly #blockPorts: BlockPorts;
   readonly #blocks: Block[] = [];
   readonly #uploads = new Set<Promise<void>>();
+  #isClosed = false;
   /** The content of the base, if it is inline. */
   readonly inline: Uint8Array | undefined;
 
@@ -76,6 +77,7 @@ export class Draft {
 
   /** The bytes as they are at the call. There are fewer only at the end. */
   read(offset: number, sizeBytes: number): Promise<readonly Uint8Array[]> {
+    assert(!this.#isClosed, "a closed draft is not read");
     const end = offset + sizeBytes;
     const read = (block: Block) => block.read(Math.max(0, offset - block.start), Math.min(block.sizeBytes, end - block.start));
     return Promise.all(this.#within(offset, end).map(read));
@@ -168,15 +170,16 @@ export class Draft {
     return { version: await putInline(client, clock, path, inline, options), inline };
   }
 
-  /** Writes the changed chunks that were not uploaded into a local file, each at its place. Undefined: there are none. */
+  /** Writes the changed chunks that are still in the spool into a local file, each at its place. Undefined: there are none. */
   keep(name: string): string | undefined {
     return this.#blocks.map((block) => block.keep(name)).find((path) => path !== undefined);
   }
 
-  /** Forgets its changes. Reads in progress still end. */
+  /** Forgets its bytes, but not its size. Reads in progress still end. */
   close(): void {
-    for (const block of this.#blocks.splice(0)) block.discard();
-    void Promise.allSettled(this.#uploads).then(() => this.#blockPorts.upload.close());
+    this.#isClosed = true;
+    for (const block of this.#blocks) block.discard();
+    void this.#blockPorts.upload.close();
   }
 
   /** A failure reaches the writer only if it has to wait. Otherwise the block stays in the spool, and the commit sends it. */

@@ -1,6 +1,6 @@
 import { codeOf, QdfsError } from "../../base/errors.ts";
 import { nodeName, type Path } from "../../base/ids.ts";
-import { OPERATION_BUDGET_MS, OVERTAKEN_TRIES_MAX } from "../../limits.ts";
+import { OVERTAKEN_TRIES_MAX } from "../../limits.ts";
 import { fromArchive } from "../../register/archived.ts";
 import { isInline } from "../../register/head.ts";
 import type { Version } from "../../wire/messages.ts";
@@ -67,7 +67,7 @@ export async function find(ports: GetPorts, path: Path, options: ReadOptions) {
 }
 
 async function findIn(ports: GetPorts, path: Path, { version: number = 0, consistency, timeoutMs }: ReadOptions) {
-  const request = { path, version: number, want: "content", budgetMs: timeoutMs ?? OPERATION_BUDGET_MS } as const;
+  const request = { path, version: number, want: "content", budgetMs: timeoutMs ?? ports.holder.budgetMs } as const;
   let eventual = consistency === "eventual";
   for (let tries = 1; ; tries += 1) {
     const guarantee = eventual ? "eventual" : "linearizable";
@@ -121,7 +121,7 @@ async function checkStillKept(ports: GetPorts, path: Path, version: Version): Pr
 }
 
 export async function isStillKept(ports: GetPorts, path: Path, version: Version): Promise<boolean> {
-  const { head } = await readStrong(ports, { path, version: 0, want: "head", budgetMs: OPERATION_BUDGET_MS });
+  const { head } = await readStrong(ports, { path, version: 0, want: "head", budgetMs: ports.holder.budgetMs });
   const kept = head === undefined ? [] : [head.current, ...head.history];
   return kept.some(({ operation }) => operation.random === version.operation.random);
 }

@@ -12,7 +12,7 @@ import { isNewerMap } from "../../cluster/map.ts";
 import { hasSeveral } from "../../cluster/supernodes.ts";
 import type { DataNode } from "../../datanode/datanode.ts";
 import type { NodeWrites } from "../../datanode-ports.ts";
-import type { Grant, SessionHandler } from "../../ports.ts";
+import type { ChunkCache, Grant, SessionHandler } from "../../ports.ts";
 import type { FakeRuntime } from "../../runtime/fake-runtime.ts";
 import { seededRandom } from "../../runtime/seeded-random.ts";
 import { type SuperNodeCalls, SuperNodeFront } from "../../supernode/front.ts";
@@ -433,7 +433,12 @@ export class SimCluster {
   }
 
   /** Starts a client's process. `ready` is called once it has found the cluster, or with undefined if it has not. */
-  startClient(name: string, ready: (client: Client | undefined) => void, patienceMs?: number): ClientHost {
+  startClient(
+    name: string,
+    ready: (client: Client | undefined) => void,
+    patienceMs?: number,
+    chunkCache?: ChunkCache,
+  ): ClientHost {
     const { network } = this;
     const host: ClientHost = { ...this.#host(name), client: undefined };
     this.clientHosts.push(host);
@@ -443,6 +448,7 @@ export class SimCluster {
       addresses: [SUPERNODE, ...this.dataHosts.map((data) => `${data.name}:1`)],
       cache: noMapCache,
       patienceMs,
+      chunkCache,
       runtime: proc,
       control: new MemoryControlDialer(network, endpoint, proc),
       sessions: (counter, clusterId) =>
