@@ -2,6 +2,7 @@
 import type { Client } from "../../src/client/client.ts";
 import type { DataNode } from "../../src/datanode/datanode.ts";
 import { HEARTBEAT_MS, PROBE_MS } from "../../src/limits.ts";
+import type { ChunkCache } from "../../src/ports.ts";
 import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
 import type { MemoryChunkFiles } from "../../src/storage/memory/memory-chunk-files.ts";
 import type { MemoryNodeStore } from "../../src/storage/memory/memory-node-store.ts";
@@ -98,6 +99,15 @@ export class MemoryCluster {
     this.#cluster.kill(this.#host(number), "kill");
   }
 
+  crashSuperNode(): void {
+    this.#cluster.kill(this.#cluster.superHost, "kill");
+  }
+
+  /** Its calls never end. */
+  crashClient(name: string): void {
+    for (const host of this.#cluster.clientHosts) if (host.name === name) this.#cluster.kill(host, "kill");
+  }
+
   restart(number: number): void {
     this.#cluster.startDataNode(this.#host(number));
     this.runtime.advance(10);
@@ -115,13 +125,14 @@ export class MemoryCluster {
     return this.#host(number).disk;
   }
 
-  async client(name = "client", patienceMs?: number): Promise<Client> {
+  async client(name = "client", patienceMs?: number, chunkCache?: ChunkCache): Promise<Client> {
     return await this.until(
       new Promise<Client>((resolve, reject) => {
         this.#cluster.startClient(
           name,
           (client) => (client === undefined ? reject(new Error("no cluster")) : resolve(client)),
           patienceMs,
+          chunkCache,
         );
       }),
     );
