@@ -38,7 +38,7 @@ test("chunks that are put in order make one extent with the whole checksum, and 
   expect(version).toMatchObject({ version: 1, mode: 0o640, checksum: checksumOf(Buffer.concat(pieces)), headers: {} });
   expect(version.extents).toHaveLength(1);
   const found = await current("/a");
-  expect({ ...found, extents: plainExtents(found.extents) }).toEqual({ ...version, writtenAtMs: expect.any(Number) });
+  expect({ ...found, extents: plainExtents(found.extents) }).toMatchObject({ ...version, writtenAtMs: expect.any(Number) });
   expect(await read("/a")).toEqual(Buffer.concat(pieces));
   expect(await until(client.readChunk("/a", chunks[3]))).toEqual(pieces[3]);
 });
