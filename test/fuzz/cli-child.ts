@@ -13,6 +13,8 @@ const OUTSIDE: Readonly<Record<string, readonly string[]>> = {
   "datanode/serve.ts": ["serveDataNode"],
   "transport/http/health-check.ts": ["statusAt"],
   "console/serve.ts": ["serveConsole"],
+  "cli/mount/run-mount.ts": ["runMount"],
+  "cli/mount/background.ts": ["startInBackground"],
 };
 /** Classes that start processes. */
 const STARTERS: Readonly<Record<string, string>> = {
