@@ -10,6 +10,7 @@ import { commit } from "./commit.ts";
 import { MountError, mountErrorOf } from "./errors.ts";
 import { type Edit, NO_EDIT, type Node, type OpenFile } from "./node.ts";
 import { ReadAhead, Reader } from "./read-ahead.ts";
+import { modeOf } from "./stat.ts";
 import type { Tree } from "./tree.ts";
 import type { Caller, HandleId, Opened, OpenFlags } from "./types.ts";
 import { inlineOf } from "./view.ts";
@@ -20,6 +21,8 @@ interface Handle extends OpenFlags {
   readonly reader: Reader;
   /** Once the kernel has this handle, it has no pages from before this generation of the node. */
   generation: number;
+  /** Bytes were written through it since its last close or sync. */
+  hasWritten: boolean;
 }
 
 const TRUNCATING: OpenFlags = { writes: true, appends: false, truncates: false };
@@ -52,12 +55,16 @@ export class OpenFiles {
     this.endRetry(caller);
     if (flags.writes || flags.truncates) tree.writable(node);
     return await tree.locked(node, async () => {
-      const inline = await tree.refresh(node, calledMs, true);
+      let inline = await tree.refresh(node, calledMs, true);
       // With an old size, the kernel would read too little. Only a new look-up is sure to correct it in time.
       const isOutdated = node.toldGeneration !== node.generation && !flags.truncates;
       if (!isRetry && (isOutdated || node.standing !== "named")) {
         this.#retrying.set(caller.pid, clock.monotonicMs());
         throw new MountError("ESTALE");
+      }
+      if (node.standing !== "named" && node.file === undefined) {
+        inline = await this.#followName(node, flags, caller);
+        if (node.stored === undefined) return { ...(await this.created(node, flags)), keepsPages: false };
       }
       const keepsPages = node.pagesGeneration === node.generation;
       // The kernel ignores the attributes in an answer if another answer has overtaken it, even an older one.
@@ -72,6 +79,29 @@ export class OpenFiles {
       this.#get(handle).generation = node.generation;
       return { handle, keepsPages };
     });
+  }
+
+  /**
+   * The name has changed again since the look-up of the second try, and the node's version may not be kept. So the node takes
+   * over what the name stands for now. If that is nothing, a writer that may have asked for O_CREAT gets a new file. Returns the
+   * content of a small file.
+   */
+  async #followName(
+    node: Node,
+    { writes, appends, truncates }: OpenFlags,
+    { uid, gid }: Caller,
+  ): Promise<Uint8Array | undefined> {
+    const { parent, name } = node;
+    const found = await parent?.view.find(parent, name, { was: "file", withContent: true });
+    if (found?.type === "file" && found.version !== undefined)
+      this.#tree.adopt(node, { version: found.version, inline: found.inline });
+    else if (found === undefined && writes && (appends || truncates)) {
+      node.pending = { mode: modeOf(node), owner: { uid, gid } };
+      node.stored = undefined;
+      node.newFileId = this.#tree.ports.runtime.random.hex(16);
+    } else throw new MountError(found === undefined ? "ENOENT" : "ESTALE");
+    node.standing = "displaced";
+    return found?.inline;
   }
 
   async #empty(node: Node, { writes }: OpenFlags): Promise<void> {
@@ -116,9 +146,11 @@ export class OpenFiles {
   }
 
   async write(id: HandleId, offset: number | "end", bytes: Uint8Array): Promise<void> {
-    const { node } = this.#get(id);
+    const handle = this.#get(id);
+    const { node } = handle;
     await this.#tree.locked(node, async () => {
       const file = this.#changeable(node);
+      handle.hasWritten = true;
       const { sizeBytes } = file.draft;
       this.#note(node, file, offset === "end" ? { kind: "appended", from: sizeBytes } : { kind: "in place" });
       file.isWritten = true;
@@ -183,15 +215,21 @@ export class OpenFiles {
   }
 
   async sync(id: HandleId): Promise<void> {
-    const { node } = this.#get(id);
-    await this.#tree.locked(node, () => this.#commit(node));
+    const handle = this.#get(id);
+    await this.#tree.locked(handle.node, () => {
+      handle.hasWritten = false;
+      return this.#commit(handle.node);
+    });
   }
 
   async release(id: HandleId): Promise<void> {
-    const { node, file, writes } = this.#get(id);
+    const handle = this.#get(id);
+    const { node, file } = handle;
     await this.#tree.locked(node, async () => {
+      // The kernel releases a handle after its close has returned. The next writer may have emptied the file by then.
+      const isLastWriter = handle.writes && file.handles.values().every((other) => other === handle || !other.writes);
       try {
-        if (writes || file.handles.size === 1) await this.#commitUnattended(node);
+        if (handle.hasWritten || isLastWriter || file.handles.size === 1) await this.#commitUnattended(node);
       } finally {
         this.#detach(id);
       }
@@ -238,7 +276,7 @@ export class OpenFiles {
       };
       open.add(node);
     }
-    const handle = { ...flags, node, file: node.file, reader: new Reader(), generation: 0 };
+    const handle = { ...flags, node, file: node.file, reader: new Reader(), generation: 0, hasWritten: false };
     node.file.handles.add(handle);
     node.references += 1;
     this.#lastHandle += 1;

@@ -1,0 +1,54 @@
+/** Requests that the kernel sends in an unlucky order. */
+import { describe, expect, test } from "bun:test";
+import { errnoOf, Stage } from "./mounted.ts";
+
+describe("without earlier versions", () => {
+  const stage = new Stage({ keepVersions: 0 });
+  const it = (name, play) => test(name, stage.scene(play));
+
+  it("a late release does not commit what the next writer has emptied", async ({ a, text }) => {
+    const { release } = a.files;
+    const held = Promise.withResolvers<void>();
+    a.files.release = (handle) => held.promise.then(() => release(handle));
+    await a.writeFile("f", "first");
+    const file = await a.open("f", "w");
+    held.resolve();
+    await a.kernel.idle();
+    expect(await text("f")).toBe("first");
+    await file.write("second");
+    await file.close();
+    expect(await text("f")).toBe("second");
+  });
+
+  /** Runs a change before each of the two tries of the next open. */
+  function beforeBothTries({ files }, changes): void {
+    const { open } = files;
+    files.open = async (...inputs) => {
+      await changes.shift()?.();
+      return await open(...inputs);
+    };
+  }
+
+  it("a file that is replaced during both tries of an open is not missing", async ({ a, client, root }) => {
+    const put = (text) => () => client.put(`${root}/f`, Buffer.from(text));
+    await put("1")();
+    beforeBothTries(a, [put("22"), put("333")]);
+    expect(await a.readText("f")).toBe("333");
+  });
+
+  for (const how of ["w", "a"] as const)
+    it(`a file that is removed during the second try is created by an open for "${how}"`, async ({ a, client, root, text }) => {
+      const path = `${root}/f`;
+      await client.put(path, Buffer.from("1"));
+      beforeBothTries(a, [() => client.put(path, Buffer.from("22")), () => client.remove(path)]);
+      await a.writeFile("f", "mine", how);
+      expect([await text("f"), await a.readText("f")]).toEqual(["mine", "mine"]);
+    });
+
+  it("a file that is removed during the second try is missing for a reader", async ({ a, client, root }) => {
+    const path = `${root}/f`;
+    await client.put(path, Buffer.from("1"));
+    beforeBothTries(a, [() => client.put(path, Buffer.from("22")), () => client.remove(path)]);
+    expect(await errnoOf(a.readText("f"))).toBe("ENOENT");
+  });
+});
