@@ -3,6 +3,7 @@
  * has a claim that names the source. Then all entries are copied, then removed (move-entry.ts), and the marker goes last. So one
  * of the two directories is whole at any time, and whoever finds either marker can finish the move.
  */
+import { backoffMs } from "../../base/backoff.ts";
 import { NO_BYTES } from "../../base/bytes.ts";
 import { checksumOf } from "../../base/checksum.ts";
 import { codeOf, QdfsError } from "../../base/errors.ts";
@@ -10,10 +11,11 @@ import type { Path } from "../../base/ids.ts";
 import { several } from "../../base/parallel.ts";
 import { ROOT } from "../../base/path.ts";
 import { checkedName, isRegisterName, markerOf, unmarked } from "../../base/register-name.ts";
+import { sleep } from "../../base/sleep.ts";
 import { OBJECTS_LEVEL } from "../../cluster/format-level.ts";
-import { FILES_IN_FLIGHT, LIST_PAGE_MAX, OVERTAKEN_TRIES_MAX } from "../../limits.ts";
+import { FILES_IN_FLIGHT, LIST_PAGE_MAX, OVERTAKEN_TRIES_MAX, RETRY_BASE_MS, RETRY_MAX_MS } from "../../limits.ts";
 import { claimIdOf, fileIdOf, isMoving } from "../../register/file-id.ts";
-import type { Version } from "../../wire/messages.ts";
+import type { NamePage, NamesRequest, Version } from "../../wire/messages.ts";
 import type { FinishMoveOptions, MoveDirectoryOptions } from "../types.ts";
 import { requireFileSystemLevel, requireLevel } from "./format.ts";
 import { isIncomplete } from "./listing.ts";
@@ -99,18 +101,30 @@ async function markerAtRest(steps: MoveSteps, path: Path): Promise<Version | und
  * The names below a marker. It stops soon after it has more than `most`.
  * @throws QdfsError QUORUM_UNAVAILABLE: the listing is incomplete; CLUSTER_UNREACHABLE
  */
-async function namesBelow({ ports }: MoveSteps, marker: Path, most: number): Promise<readonly Path[]> {
+async function namesBelow(steps: MoveSteps, marker: Path, most: number): Promise<readonly Path[]> {
   const names: Path[] = [];
   for (let more = true; more && names.length <= most; ) {
     const limit = Math.min(LIST_PAGE_MAX, most + 1);
     const request = { prefix: marker, delimiter: "", after: names.at(-1) ?? marker, limit, deleted: false, eventual: false };
-    const page = await ports.superNodes.call((server) => server.names(request), { isIncomplete });
-    if (page.incomplete !== "")
-      throw new QdfsError("QUORUM_UNAVAILABLE", `the listing of ${marker} is incomplete: ${page.incomplete}`, { path: marker });
+    const page = await completePage(steps, request);
     names.push(...page.entries.map(({ name }) => name));
     more = page.more && page.entries.length > 0;
   }
   return names;
+}
+
+/** Waits for a complete page as long as the client waits for a quorum. */
+async function completePage({ ports, budgetMs }: MoveSteps, request: NamesRequest): Promise<NamePage> {
+  const { clock, random, timers } = ports.runtime;
+  const untilMs = clock.monotonicMs() + Math.min(budgetMs, ports.holder.patienceMs);
+  const { prefix: path } = request;
+  for (let tries = 0; ; tries += 1) {
+    const page = await ports.superNodes.call((server) => server.names(request), { isIncomplete });
+    if (page.incomplete === "") return page;
+    if (clock.monotonicMs() >= untilMs)
+      throw new QdfsError("QUORUM_UNAVAILABLE", `the listing of ${path} is incomplete: ${page.incomplete}`, { path });
+    await sleep(timers, backoffMs(random, RETRY_BASE_MS, tries, RETRY_MAX_MS));
+  }
 }
 
 function occupied(marker: Path): QdfsError {
