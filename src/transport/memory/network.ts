@@ -16,6 +16,8 @@ export interface Link {
   /** Share of messages that are lost, 0 … 1. */
   dropShare: number;
   duplicateShare: number;
+  /** As over TCP, a message that is lost is sent again after this time, while its sender lives. Undefined: it stays lost. */
+  resendMs?: number;
 }
 
 /** The services of a server, each under its own address. */
@@ -166,11 +168,14 @@ export class MemoryNetwork {
   carry(from: string, to: string, deliver: () => void, lost: () => void = () => {}): void {
     const { random, timers } = this.#runtime;
     const link = this.link(from, to);
+    const { resendMs } = link;
+    const isResent = resendMs !== undefined && !this.#dead.has(from) && !this.#dead.has(to);
+    const missed = isResent ? () => void timers.after(resendMs, () => this.carry(from, to, deliver, lost)) : lost;
     if (link.cut || this.#dead.has(from) || random.unit() < link.dropShare) {
-      timers.soon(lost);
+      timers.soon(missed);
       return;
     }
-    timers.after(link.delayMs(), () => (link.cut ? lost() : this.#arrive(to, deliver)));
+    timers.after(link.delayMs(), () => (link.cut ? missed() : this.#arrive(to, deliver)));
     if (random.unit() >= link.duplicateShare) return;
     timers.after(link.delayMs(), () => {
       if (!link.cut) this.#arrive(to, deliver);

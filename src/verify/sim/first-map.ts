@@ -39,6 +39,23 @@ export interface ClusterShape {
   readonly superNodes?: number;
   /** Maps are not signed, and callers have no roles. */
   readonly isOpen?: boolean;
+  /** The clients are programs on mounts. */
+  readonly mounts?: MountShape;
+}
+
+export interface MountShape {
+  /** How long a call waits for a quorum. */
+  readonly timeoutMs: number;
+  /** The faults may take the quorum away for longer than that, so a call may end with EIO. */
+  readonly mayFail: boolean;
+  /** Instead of the recipe's faults, one of three DataNodes is gone for longer than the time limit. */
+  readonly isOutage: boolean;
+  readonly spoolBytes: number;
+  readonly cacheBytes: number;
+  /** The first size of the file that is changed in place. */
+  readonly tableBytes: number;
+  /** Share of the kernel's requests and answers that wait for a processor. */
+  readonly delayedShare: number;
 }
 
 export interface Coding {

@@ -8,8 +8,8 @@ import type { Code } from "../../cluster/storage.ts";
 import { REPLICAS_MAX } from "../../limits.ts";
 import type { Random } from "../../ports.ts";
 import { seededRandom } from "../../runtime/seeded-random.ts";
-import type { ClusterShape, Coding } from "./first-map.ts";
-import { COPY_FAULTS, type FaultKind, findRecipe, type LinkQuality, RECIPES, type Recipe } from "./recipes.ts";
+import type { ClusterShape, Coding, MountShape } from "./first-map.ts";
+import { COPY_FAULTS, type FaultKind, findRecipe, GOOD_LINKS, type LinkQuality, RECIPES, type Recipe } from "./recipes.ts";
 
 const OPERATION_KINDS = [
   "put",
@@ -144,6 +144,8 @@ const INLINE_LIMIT_BYTES = 128;
 const CHUNK_SIZE_BYTES = 256;
 /** Share of the runs with faults in which an operator copies a data directory, or restores an older one. */
 const MISTAKE_SHARE = 0.1;
+/** About as long as the operations may take. */
+const OUTAGE_MS = 8_000;
 
 export function stream(seed: number, name: string, index = 0): Random {
   return seededRandom(Bun.hash.xxHash32(`${seed} ${name} ${index}`));
@@ -181,12 +183,13 @@ export function planOf(options: PlanOptions): Plan {
   const count = options.operations ?? usual;
   const operations = Array.from({ length: count }, (_, index) => operationOf(seed, recipe, index, { clients, files, paceMs }));
   const lastsMs = recipe.superNodes ? TAKE_OVERS_MS : Math.min(4_000, 300 + (usual / clients) * (paceMs + 8));
-  const faults = faultsOf(seed, recipe, lastsMs);
+  const isOutage = shape.mounts?.isOutage ?? false;
+  const faults = isOutage ? [outageOf(seed)] : faultsOf(seed, recipe, lastsMs);
   return {
     options,
     shape,
     clients,
-    links,
+    links: isOutage ? GOOD_LINKS : links,
     operations: operations.filter(({ client }) => options.clients?.includes(client) ?? true),
     faults: faults.filter(({ index }) => options.faults?.includes(index) ?? true),
   };
@@ -240,7 +243,30 @@ function shapeOf({ seed, nodes: wanted }: PlanOptions, recipe: Recipe): ClusterS
     coding,
     ...(recipe.superNodes && { superNodes: pick([1, 3, 3, 3, 3, 3, 5, 5], random.unit()), isOpen: random.unit() < 0.4 }),
     replaceAfterMs: recipe.weights.away === undefined ? null : between(stream(seed, "replace"), 100, 3_000),
+    ...(recipe.mounts && mountsOf(stream(seed, "mounts"))),
   };
+}
+
+/** Most mounts wait for longer than all faults last, so that none of their calls may fail. */
+function mountsOf(random: Random): Pick<ClusterShape, "keepVersions"> & { readonly mounts: MountShape } {
+  const weather = random.unit();
+  const [mayFail, isOutage] = [weather < 0.25, weather > 0.85];
+  const mounts = {
+    timeoutMs: mayFail ? pick([300, 1_000], random.unit()) : isOutage ? OUTAGE_MS / 2 : 30_000,
+    mayFail,
+    isOutage,
+    spoolBytes: pick([1, 2, 16], random.unit()) * CHUNK_SIZE_BYTES,
+    cacheBytes: pick([1, 4, 64], random.unit()) * CHUNK_SIZE_BYTES,
+    tableBytes: between(random, 16, 3 * CHUNK_SIZE_BYTES),
+    delayedShare: pick([0, 0.1, 0.5], random.unit()),
+  };
+  return { keepVersions: pick([0, 0, 1, 4], random.unit()), mounts };
+}
+
+function outageOf(seed: number): PlannedFault {
+  const random = stream(seed, "outage");
+  const kind = pick(["crash", "power-loss", "freeze", "isolate"] as const, random.unit());
+  return { index: 0, kind, atMs: random.unit() * 100, forMs: OUTAGE_MS, choices: [random.unit(), 0, 0, 0] };
 }
 
 function codingOf(random: Random, codes: readonly Code[], changes: boolean): Coding {
@@ -323,11 +349,12 @@ function faultsOf(seed: number, recipe: Recipe, lastsMs: number): PlannedFault[]
   const kindOf = (own: Random): FaultKind => weighted(weights, ([, weight]) => weight, own)[0];
   const faults = Array.from({ length: count }, (_, index) => planned(index, kindOf));
   if (recipe.superNodes) return faults; // the mistakes below are made with a single SuperNode
+  if (recipe.mounts) return faults; // and may take the quorum away for longer than a mount waits
   const mistake = stream(seed, "mistake");
   return mistake.unit() < MISTAKE_SHARE ? [...faults, planned(count, () => pick(COPY_FAULTS, mistake.unit()))] : faults;
 }
 
-function weighted<T>(items: readonly T[], weight: (item: T) => number, random: Random): T {
+export function weighted<T>(items: readonly T[], weight: (item: T) => number, random: Random): T {
   let left = random.unit() * items.reduce((sum, item) => sum + weight(item), 0);
   for (const item of items) {
     left -= weight(item);

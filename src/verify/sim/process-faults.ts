@@ -50,11 +50,20 @@ export class ProcessFaults {
     freeze: ({ choices: [whom] }) => this.freeze(this.dataHost(whom)),
     flap: (fault) => (fault.choices[1] < 0.7 ? this.#dieRepeatedly(fault) : this.#vanishRepeatedly(fault)),
     "client-death": ({ choices: [whom, when] }) => {
-      const living = this.#cluster.clientHosts.filter(({ proc }) => proc !== undefined);
-      if (living.length === 0) return undefined;
-      const host = pick(living, whom);
-      host.proc?.whenUsed(1 + Math.floor(when * 60), () => this.#cluster.kill(host, "kill"));
+      const host = this.#clientHost(whom);
+      host?.proc?.whenUsed(1 + Math.floor(when * 60), () => this.#cluster.kill(host, "kill"));
       return undefined;
+    },
+    "client-freeze": ({ choices: [whom] }) => {
+      const host = this.#clientHost(whom);
+      return host && this.freeze(host);
+    },
+    "client-cut": ({ index, choices: [whom] }) => {
+      const { cuts, hostNames } = this.#cluster;
+      const host = this.#clientHost(whom);
+      if (host === undefined) return undefined;
+      cuts.cutHost(host.name, `fault ${index}`, hostNames);
+      return () => cuts.healHost(host.name, `fault ${index}`);
     },
     "clock-jump": ({ choices: [whom, how] }) => {
       pick(this.#clocks(), whom).skewMs += (how - 0.5) * 10 * HOUR_MS;
@@ -65,6 +74,11 @@ export class ProcessFaults {
       return undefined;
     },
   } satisfies Readonly<Record<string, Inject>>;
+
+  #clientHost(choice: number): Host | undefined {
+    const living = this.#cluster.clientHosts.filter(({ proc }) => proc !== undefined);
+    return living.length === 0 ? undefined : pick(living, choice);
+  }
 
   #die(host: DataHost, death: Death): Heal {
     this.#cluster.kill(host, death);

@@ -25,6 +25,8 @@ const FAULT_KINDS = [
   "clock-jump",
   "clock-drift",
   "client-death",
+  "client-freeze",
+  "client-cut",
   "freeze",
   "join",
   "row-loss",
@@ -114,6 +116,8 @@ export interface Recipe {
   readonly operations?: number;
   /** Several SuperNodes, with an operator and a watcher. The faults are spread over the time of several take-overs. */
   readonly superNodes?: boolean;
+  /** The clients are programs on mounts. */
+  readonly mounts?: boolean;
 }
 
 export const GOOD_LINKS: LinkQuality = { dropShare: 0, duplicateShare: 0, slowShare: 0, slowMs: 0 };
@@ -542,6 +546,20 @@ export const RECIPES: readonly Recipe[] = [
     pacesMs: [350],
     spare: [0, 1],
     superNodes: true,
+  },
+  {
+    ...BASE,
+    name: "mounts",
+    summary: "programs on two or three mounts write, append, lock, rename and list, while mounts and servers fail",
+    weights: { ...DEATHS, ...NETWORK, ...SUPER, freeze: 2, "client-death": 6, "client-freeze": 4, "client-cut": 4 },
+    swarm: true,
+    faults: [0, 6],
+    clientsMax: 7,
+    chunkedShare: 0.35,
+    operations: 56,
+    spare: [0, 1],
+    quorum: { n: 3, w: 2, r: 2 },
+    mounts: true,
   },
 ];
 

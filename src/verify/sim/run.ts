@@ -27,6 +27,7 @@ import { RegisterInvariants } from "./invariants/registers.ts";
 import { notAsWished, unneededShard } from "./invariants/stored-stripes.ts";
 import { StripeInvariants, type StripeStep } from "./invariants/stripes.ts";
 import { waitsForReplicas } from "./invariants/waiting.ts";
+import { MountWorkload } from "./mounts/workload.ts";
 import { DIRECTORY, listAll, type OperationContext, read, start } from "./operations.ts";
 import { type Plan, type PlannedOperation, stream, TAKE_OVERS_MS } from "./plan.ts";
 import { type FaultKind, GOOD_LINKS } from "./recipes.ts";
@@ -203,7 +204,7 @@ class Run {
       this.#faults.network.begin(GOOD_LINKS);
       this.#several = new SeveralSuperNodes(this.#cluster, this.#chosen, this.#violations, this.#trace);
     }
-    const workload = new Workload({
+    const parts = {
       cluster: this.#cluster,
       plan: this.#plan,
       faults: this.#faults,
@@ -211,7 +212,9 @@ class Run {
       violations: this.#violations,
       trace: this.#trace,
       copied: this.#copied,
-    });
+    };
+    const { mounts } = this.#plan.shape;
+    const workload = mounts === undefined ? new Workload(parts) : new MountWorkload(parts, mounts);
     if (this.#plan.shape.versioned) this.#enableVersioning();
     workload.begin();
     if (this.#plan.shape.purges) this.#purgeDuring(workload);
@@ -227,11 +230,13 @@ class Run {
       );
       return;
     }
-    this.#converge();
+    // What the replicas do afterwards is left to the other recipes.
+    if (workload instanceof MountWorkload) workload.finish();
+    else this.#converge();
   }
 
   /** The invariants of garbage (I7, I9) and the history of the other clients show whether purges delete too much. */
-  #purgeDuring(workload: Workload): void {
+  #purgeDuring(workload: Pick<Workload, "done">): void {
     const purgeAgain = async (client: Client): Promise<void> => {
       for (let round = 0; !workload.done; round += 1) {
         await client.purge("/", { trash: true, versions: true, uploads: round % 4 === 3 });
@@ -256,7 +261,7 @@ class Run {
   }
 
   /** Returns true if all operations end in time, counted from when they have quorums again. */
-  #ends(workload: Workload): boolean {
+  #ends(workload: Pick<Workload, "done">): boolean {
     const { clock } = this.#runtime;
     const endMs = clock.monotonicMs() + CONVERGENCE_MS;
     let sinceMs = clock.monotonicMs();

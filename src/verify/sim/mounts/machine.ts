@@ -1,0 +1,130 @@
+/** A host with one process, from its start to its death: a mount with its kernel, or a plain client. */
+import { codeOf, messageOf } from "../../../base/errors.ts";
+import { Semaphore } from "../../../base/semaphore.ts";
+import { sleep } from "../../../base/sleep.ts";
+import type { Client } from "../../../client/client.ts";
+import { MountError } from "../../../mount/errors.ts";
+import { mount } from "../../../mount/mount.ts";
+import { type Kernel, ROOT_NODE } from "../../../mount/types.ts";
+import { openChunkCache } from "../../../storage/cache/chunk-cache.ts";
+import { MemorySpool } from "../../../storage/memory/memory-spool.ts";
+import type { ClientHost, SimCluster } from "../cluster.ts";
+import type { MountShape } from "../first-map.ts";
+import { ModelKernel, rethrowBug } from "../kernel/kernel.ts";
+import { Program } from "../kernel/program.ts";
+import { DIRECTORY } from "../operations.ts";
+import { never, type SimProcess } from "../process.ts";
+import type { Violations } from "../violation.ts";
+import { TABLE } from "./steps.ts";
+
+/** A quarter of a chunk. */
+const PAGE_BYTES = 64;
+/** A thread that has to wait for a processor does so for up to this long. */
+const SCHEDULING_MS = 3;
+/** A mount waits long for an answer on a connection that stays. So its links must not lose one, as real ones do not. */
+const RESEND_MS = 200;
+
+export class Machine {
+  readonly host: ClientHost;
+  readonly proc: SimProcess;
+  /** Undefined: it has no mount. */
+  readonly kernel: ModelKernel | undefined;
+  /** How often the mount has told the kernel to drop the pages of an open file. */
+  notices = 0;
+  readonly #cluster: SimCluster;
+  readonly #shape: MountShape;
+  readonly #spool: MemorySpool;
+  readonly #locks = new Map<string, Semaphore>();
+
+  /** `ready` is called when programs can run. If it cannot start, it dies. */
+  constructor(
+    { cluster, violations }: { readonly cluster: SimCluster; readonly violations: Violations },
+    shape: MountShape,
+    { name, isMounted }: { readonly name: string; readonly isMounted: boolean },
+    ready: () => void,
+  ) {
+    this.#cluster = cluster;
+    this.#shape = shape;
+    this.#spool = new MemorySpool(shape.spoolBytes);
+    const failed = (error: unknown): void => {
+      if (!(error instanceof MountError) && codeOf(error) === undefined) violations.found("bug", `${name}: ${messageOf(error)}`);
+      this.kill();
+    };
+    const found = (client: Client | undefined): void => {
+      if (client === undefined) this.kill();
+      else this.#mount(client).then(ready, failed);
+    };
+    const cache = openChunkCache(undefined, { memoryBytes: shape.cacheBytes, diskBytes: 0 }, cluster.runtime.log);
+    this.host = cluster.startClient(name, found, shape.timeoutMs, isMounted ? cache : undefined);
+    for (const { name: server } of [...cluster.superHosts, ...cluster.dataHosts])
+      for (const link of [cluster.network.link(name, server), cluster.network.link(server, name)]) link.resendMs = RESEND_MS;
+    const { proc } = this.host;
+    if (proc === undefined) throw new Error("a process that has just started is alive");
+    this.proc = proc;
+    this.kernel = isMounted ? new ModelKernel(proc.clock, { pageBytes: PAGE_BYTES, pause: () => this.#schedule() }) : undefined;
+  }
+
+  async #mount(client: Client): Promise<void> {
+    const { kernel, proc } = this;
+    if (kernel === undefined) return;
+    const { name: host } = this.host;
+    const counting: Kernel = {
+      invalidate: (node, withPages) => {
+        if (withPages) this.notices += 1;
+        return kernel.invalidate(node, withPages);
+      },
+    };
+    const { timeoutMs } = this.#shape;
+    const options = {
+      root: DIRECTORY,
+      isReadOnly: false,
+      hasVersions: true,
+      owner: { uid: 0, gid: 0 },
+      by: host,
+      host,
+      timeoutMs,
+    };
+    await kernel.attach(await mount({ client, runtime: proc, spool: this.#spool, kernel: counting }, options));
+  }
+
+  async #schedule(): Promise<void> {
+    const { random, timers } = this.proc;
+    if (random.unit() < this.#shape.delayedShare) await sleep(timers, random.unit() ** 2 * SCHEDULING_MS);
+    await this.alive();
+  }
+
+  /** Resolves while its process runs. */
+  alive(): Promise<void> {
+    return this.proc.over ? never() : this.proc.awake();
+  }
+
+  kill(): void {
+    this.#cluster.kill(this.host, "kill");
+  }
+
+  /** As with `flock`, which holds within one mount. Without it, two writers would share their pages. */
+  async locked<T>(name: string, work: () => Promise<T>): Promise<T> {
+    const lock = this.#locks.get(name) ?? new Semaphore(1);
+    this.#locks.set(name, lock);
+    await lock.wait();
+    return await work().finally(() => lock.give());
+  }
+
+  /** What the mount still holds after the kernel has forgotten everything. For when its programs have ended. */
+  async leak(): Promise<string | undefined> {
+    const { kernel } = this;
+    if (kernel === undefined) return undefined;
+    await kernel.idle();
+    kernel.dropCaches();
+    // Nodes are numbered as they come, so this is the highest.
+    const { node: last } = await new Program(kernel).stat(TABLE);
+    kernel.dropCaches();
+    if (kernel.nodeCount > 0) throw new Error("the kernel forgets all that is not in use");
+    if (this.#spool.files > 0) return `${this.#spool.files} files of its spool`;
+    for (let node = ROOT_NODE + 1; node <= last; node += 1) {
+      const errno = await kernel.files.stat(node).catch((error) => rethrowBug(error).errno);
+      if (errno !== "ESTALE") return `node ${node}`;
+    }
+    return undefined;
+  }
+}
