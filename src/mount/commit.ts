@@ -62,7 +62,8 @@ async function store(tree: Tree, node: Node, file: OpenFile): Promise<void> {
     if (stored !== undefined) return node.generation === generation ? tree.rebase(node, stored) : tree.adopt(node, stored);
 
     contendedSinceMs ??= clock.monotonicMs();
-    if (clock.monotonicMs() - contendedSinceMs >= options.timeoutMs)
+    // One try may take longer than the time limit, because it sends all that was appended.
+    if (tries >= OVERTAKEN_TRIES_MAX && clock.monotonicMs() - contendedSinceMs >= options.timeoutMs)
       throw new QdfsError("CONFLICT", `other writers of ${node.path} were always faster`);
     if (tries > 0) await sleep(timers, backoffMs(random, CONTENDED_BASE_MS, tries, CONTENDED_MAX_MS));
     const { edit } = file;

@@ -97,7 +97,7 @@ export interface FileSystem {
   open(node: NodeId, flags: OpenFlags, caller: Caller): Promise<Opened>;
   /** For a name that `lookUp` has just missed. */
   create(parent: NodeId, name: string, mode: number, flags: OpenFlags, caller: Caller): Promise<Opened & { readonly stat: Stat }>;
-  /** Fewer bytes only at the end of the file. The pieces must not be changed. */
+  /** Fewer bytes only at the end of the file. The pieces belong to the caller, who may free them. */
   read(handle: HandleId, offset: number, sizeBytes: number): Promise<readonly Uint8Array[]>;
   /** `bytes` must stay as they are until the call has ended. */
   write(handle: HandleId, offset: number | "end", bytes: Uint8Array): Promise<void>;

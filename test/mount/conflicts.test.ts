@@ -1,6 +1,6 @@
 import { describe, expect, test } from "bun:test";
 import { FRESH_MS } from "../../src/mount/tree.ts";
-import { CHUNK, errnoOf, Stage, textOf } from "./mounted.ts";
+import { before, CHUNK, errnoOf, Stage, textOf } from "./mounted.ts";
 
 const CONFLICT = /^f\.conflict-a-\d{8}T\d{6}\.\d{3}Z$/;
 
@@ -114,6 +114,29 @@ describe("two writers", () => {
     expect(conflict).toMatch(/^ü+\.conflict-a-/);
     expect(Buffer.byteLength(conflict)).toBeLessThanOrEqual(255);
     expect([await text(name), await text(conflict)]).toEqual(["other", "mine"]);
+  });
+
+  it("a conflict file may take longer than the client's time limit", async ({ a, b, names, text }) => {
+    await a.writeFile("f", textOf(3 * CHUNK));
+    const file = await a.open("f", "r+");
+    await file.write("A");
+    await b.append("f", "b");
+    const put = a.client.put.bind(a.client);
+    a.client.put = (path, content, options) => put(path, content, { timeoutMs: 1, ...options });
+    const closed = await errnoOf(file.close());
+    delete a.client.put;
+    expect([closed, await text((await names())[1])]).toEqual(["ESTALE", `A${textOf(3 * CHUNK).slice(1)}`]);
+  });
+
+  it("an append that is sent again may take longer than the time limit", async ({ mount, b, text, wait }) => {
+    const a = await mount({ timeoutMs: 10 });
+    await a.writeFile("f", "1");
+    const file = await a.open("f", "a");
+    await file.write("a");
+    const overtake = (line) => wait(20).then(() => b.append("f", line));
+    before(a.client, "put", () => overtake("2").then(() => before(a.client, "put", () => overtake("3"))));
+    await file.close();
+    expect(await text("f")).toBe("123a");
   });
 
   it("two programs on one mount share a file, and have no conflict", async ({ a, names, text }) => {

@@ -194,6 +194,17 @@ describe("renaming a file", () => {
     expect([await names(), await a.readText("g")]).toEqual([["g"], "12"]);
   });
 
+  it("what is appended between the copy and the removal is moved, too", async ({ a, b, root, cluster, names, text, wait }) => {
+    await a.writeFile("f", "1");
+    const renamed = a.rename("f", "g", false);
+    while (!cluster.accepts.some(({ path }) => path === `${root}/g`)) await wait(0.05);
+    cluster.network.hold(a.name);
+    await b.append("f", "2");
+    cluster.network.release(a.name);
+    await renamed;
+    expect([await names(), await text("g", 1), await a.readText("g")]).toEqual([["g"], "1", "12"]);
+  });
+
   for (const [what, from, to, moved] of [
     ["it", "d/f", "d/g", "d/g"],
     ["its directory", "d", "e", "e/f"],

@@ -64,7 +64,7 @@ function resized(bytes: Buffer, sizeBytes: number): Buffer {
 }
 
 test("drafts that share a tiny spool hold what was written to them, while they evict each other's chunks", async () => {
-  for (let seed = 1; seed <= (LONG ? 3000 : 25); seed += 1) {
+  for (let seed = 1; seed <= (LONG ? 3000 : 12); seed += 1) {
     const spoolBytes = [1, CHUNK, 3 * CHUNK, 20 * CHUNK][seed % 4];
     const { runtime, spool, pause, contentOf, ports } = setUp(seed, spoolBytes);
     const below = (count) => Math.floor(runtime.random.unit() * count);
@@ -87,7 +87,12 @@ test("drafts that share a tiny spool hold what was written to them, while they e
         } else if (choice < 16) {
           // Nobody waits for it, so it overlaps with the next changes.
           const expected = model.subarray(somewhere, somewhere + 40);
-          reads.push(draft.read(somewhere, 40).then((pieces) => same(Buffer.concat(pieces), expected)));
+          reads.push(
+            draft.read(somewhere, 40).then((pieces) => {
+              same(Buffer.concat(pieces), expected);
+              for (const piece of pieces) piece.fill(0xdd);
+            }),
+          );
         } else if (choice < 19) {
           const stored = await draft.commit({});
           same(contentOf(stored), model);

@@ -24,9 +24,9 @@ describe("DataNodes", () => {
     cluster.crash(2);
     const beganMs = clock.monotonicMs();
     // Calls that queue for one name do not each wait for the whole time.
-    const calls = [unsaved.close(), ...Array.from({ length: 5 }, () => b.another().open("g"))];
+    const calls = [unsaved.close(), ...Array.from({ length: 9 }, () => b.another().open("g"))];
     expect(await Promise.all(calls.map(errnoOf))).toEqual(calls.map(() => "EIO"));
-    expect(clock.monotonicMs() - beganMs).toBeWithin(TIMEOUT_MS, 3 * TIMEOUT_MS);
+    expect(clock.monotonicMs() - beganMs).toBeWithin(TIMEOUT_MS, 4 * TIMEOUT_MS);
     expect(Buffer.from(a.spool.kept.get(`${scene.root}/unsaved`)).toString()).toBe("precious");
     expect(log()).toMatch(/could not be stored.*kept/);
   });

@@ -15,7 +15,7 @@ import { Program } from "../../src/verify/sim/kernel/program.ts";
 import { MemoryCluster } from "../datanode/memory-cluster.ts";
 
 export const CHUNK = 4096;
-export const TIMEOUT_MS = 4_000;
+export const TIMEOUT_MS = 2_000;
 export const OWNER = { uid: 1000, gid: 100 };
 
 export interface Machine {

@@ -55,10 +55,10 @@ export class Block implements Tenant {
     return this.#spooled !== undefined && this.#filledBytes === this.capacityBytes;
   }
 
-  /** The bytes from `from` up to `to` as they are at the call. */
+  /** A copy of the bytes from `from` up to `to` as they are at the call. */
   async read(from: number, to: number): Promise<Uint8Array> {
     const stored = this.#spooled === undefined ? this.#stored : undefined;
-    if (stored instanceof Uint8Array) return stored.subarray(from, to);
+    if (stored instanceof Uint8Array) return new Uint8Array(stored.subarray(from, to));
     if (stored !== undefined) return await this.#ports.readChunk(stored, { start: from, end: to - 1 });
     const bytes = new Uint8Array(to - from);
     this.#spooled?.read(from, bytes);

@@ -75,7 +75,7 @@ export class Draft {
     return last === undefined ? 0 : last.start + last.sizeBytes;
   }
 
-  /** The bytes as they are at the call. There are fewer only at the end. */
+  /** A copy of the bytes as they are at the call. There are fewer only at the end. */
   read(offset: number, sizeBytes: number): Promise<readonly Uint8Array[]> {
     assert(!this.#isClosed, "a closed draft is not read");
     const end = offset + sizeBytes;
@@ -160,7 +160,8 @@ export class Draft {
     const { client, clock } = this.#ports;
     const { sizeBytes } = this;
     if (sizeBytes > client.map.policy.inlineLimitBytes) {
-      const put = await client.put(path, this.stream(), { ...options, sizeHintBytes: sizeBytes });
+      // The client's time limit is meant for waiting. A large file takes as long as its bytes are moving.
+      const put = await client.put(path, this.stream(), { ...options, sizeHintBytes: sizeBytes, timeoutMs: undefined });
       const version = await client.head(path, { version: put.version });
       if (version?.operation.random === put.random) return { version };
       throw new QdfsError("CONFLICT", `${path} was stored, and replaced at once`, { path });
