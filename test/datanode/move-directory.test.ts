@@ -4,6 +4,7 @@ import { sleep } from "../../src/base/sleep.ts";
 import { CLAIM_WATCHED_MS } from "../../src/client/files/move-steps.ts";
 import { PATH_BYTES_MAX } from "../../src/limits.ts";
 import { fileIdOf, isMoving } from "../../src/register/file-id.ts";
+import { LONG } from "../long.ts";
 import { ending, failAt, movingCluster, restoreStepsAfterEach, slowDown, stopAfter, WATCHED } from "./movers.ts";
 
 restoreStepsAfterEach();
@@ -76,7 +77,7 @@ test("a move that is refused changes nothing", async () => {
 });
 
 test("of two moves of one directory, one wins, with or without a marker", async () => {
-  for (let race = 0; race < 20; race += 1) {
+  for (let race = 0; race < (LONG ? 20 : 6); race += 1) {
     const at = `/race${race}`;
     if (race % 2 === 0) await until(client.makeDirectory(`${at}/d`));
     await put(`${at}/d/a`, "a");
@@ -127,7 +128,7 @@ test.each(STOPS)(
   },
 );
 
-test.each(STOPS)("a move whose step %d gets no answer can be finished", async (step) => {
+test.each(LONG ? STOPS : [1, 2, COPIED + 1])("a move whose step %d gets no answer can be finished", async (step) => {
   const at = `/unknown${step}`;
   await fill(`${at}/d`);
   failAt(step, step % 2 === 1);
