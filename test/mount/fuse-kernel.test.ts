@@ -78,8 +78,10 @@ describe.if(canMount)("a mount", () => {
     expect(mountAt(point.path)).toMatchObject({ source: "qdfs:/shared/", type: "fuse.qdfs" });
     expect(fs.readFileSync(join(point.path, "for-fstab"), "utf8")).toBe("here");
     expect(() => fs.mkdirSync(join(point.path, "new"))).toThrow("EROFS");
-    await point.unmount();
     const pid = Number(/pid (\d+)/.exec(result.stdout.toString())[1]);
+    expect(fs.readFileSync(`/proc/${pid}/stat`, "utf8").split(" ")[5], "it leads its own session").toBe(String(pid));
+    await point.unmount();
+    fs.rmdirSync(point.path); // that ends the copies of the mount in namespaces that other tests have made meanwhile
     await until(() => !isRunning(pid), "the mount's process ends");
   });
 

@@ -236,6 +236,12 @@ describe("open files", () => {
     expect(mount.calls.map(([name]) => name)).toEqual(["write", "sync"]);
   });
 
+  test("the memory of a read is freed after its reply", async () => {
+    const piece = new Uint8Array(5).fill(7);
+    expect((await served({ read: () => [piece] }).ask(Op.READ, 9n, 0n, 4096)).body).toEqual(Buffer.alloc(5, 7));
+    expect(piece).toHaveLength(0);
+  });
+
   test("fallocate makes a file longer, never shorter", async () => {
     const mount = served({ stat: () => ({ ...STAT, sizeBytes: 100 }) });
     for (const length of [50n, 150n]) expect((await mount.ask(Op.FALLOCATE, 9n, 10n, length, 0, 0)).errno).toBe(0);

@@ -1,4 +1,4 @@
-/** `qdfs mount --background`: starts the mount in a session of its own, and waits until it serves or has failed. */
+/** `qdfs mount --background`: starts the mount as another process, and waits until that serves or has failed. */
 import { spawn } from "node:child_process";
 import { closeSync, fstatSync, mkdirSync, openSync, readSync } from "node:fs";
 import { dirname } from "node:path";
@@ -35,7 +35,7 @@ export async function startInBackground(output: Output, settings: MountSettings,
   const descriptor = openLog(log);
   const loggedBytes = fstatSync(descriptor).size;
   const args = [...programArguments(), "mount", "--json", ...passedOn, "--", flags.directory, point];
-  const child = spawn(process.execPath, args, { env, detached: true, stdio: ["ignore", "pipe", descriptor] });
+  const child = spawn(process.execPath, args, { env, stdio: ["ignore", "pipe", descriptor] });
   const abandon = () => child.kill("SIGTERM");
   process.once("exit", abandon);
   const outcome = await new Promise<{ line: string } | { end: string }>((resolve) => {

@@ -6,6 +6,7 @@ import { formatFiles } from "../../base/units.ts";
 import { defaultCacheDir } from "../../client/cluster/map-cache-files.ts";
 import type { Client } from "../../client/connect.ts";
 import { FILE_SYSTEM_LEVEL } from "../../cluster/store-level.ts";
+import { leaveSession } from "../../mount/fuse/libc.ts";
 import { Notices } from "../../mount/fuse/notices.ts";
 import { serveFuse } from "../../mount/fuse/serve.ts";
 import { mount } from "../../mount/mount.ts";
@@ -15,7 +16,7 @@ import { stopSignal } from "../entry/signals.ts";
 import { sayMoment } from "../flags/at-flag.ts";
 import type { Output } from "../output/output.ts";
 import { type LogFlags, serverRuntime } from "../serve/server-runtime.ts";
-import { keepLogSmall } from "./log-file.ts";
+import { keepLogSmall, LOG_ENV } from "./log-file.ts";
 import { pathOutside, prepareMountPoint, requireOutside } from "./mount-point.ts";
 import { formatReady, type MountReady, type MountSettings } from "./settings.ts";
 
@@ -62,6 +63,8 @@ async function serve(output: Output, settings: MountSettings, point: string, par
   // A second signal ends it as a kill does.
   const stopped = stopSignal(() => {});
   const served = await serveFuse(files, kernel, runtime, { ...settings, point });
+  // No earlier: while an automounter waits for a mount, it lets only its own process group reach the mount point.
+  if (process.env[LOG_ENV] !== undefined) leaveSession();
   const { root: path, isReadOnly: readOnly } = settings;
   const ready: MountReady = { event: "ready", role: "mount", path, mountpoint: point, readOnly, pid: process.pid };
   output.row(ready, formatReady(settings, ready));

@@ -10,7 +10,7 @@ import { TRANSFER_BYTES_MAX } from "./requests.ts";
 const DEVICE = "/dev/fuse";
 const SUBTYPE = "qdfs";
 /** A dead mount answers at once. */
-const ALIVE_AFTER_MS = 1_000;
+const ALIVE_AFTER_MS = 3_000;
 
 const WITHOUT_MOUNT = "`qdfs sync qdfs:/PATH DIR` copies a directory, and `rclone nfsmount` can mount what `qdfs s3` serves";
 const IN_CONTAINER = "a container needs `--device /dev/fuse --cap-add SYS_ADMIN`";
@@ -121,6 +121,10 @@ export async function removeDeadMount(point: string): Promise<boolean> {
   if (found?.type !== `fuse.${SUBTYPE}`) return false;
   // The kernel never answers this call from a cache.
   const answer = await Promise.race([statfs(point).then(() => "", systemCode), Bun.sleep(ALIVE_AFTER_MS)]);
+  if (answer === undefined) {
+    const hint = `if its process has ended, root can remove it with \`${shellCommand`umount -f ${point}`}\``;
+    throw failure(`${found.source} is already mounted at ${point}, and does not answer`, hint);
+  }
   if (answer !== "ENOTCONN" && answer !== "ECONNABORTED") {
     const command = isRoot() ? shellCommand`umount ${point}` : shellCommand`fusermount3 -u ${point}`;
     throw failure(`${found.source} is already mounted at ${point}`, `\`${command}\` ends that mount`);

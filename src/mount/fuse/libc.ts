@@ -12,6 +12,7 @@ function load() {
     fcntl: { args: ["i32", "i32", "i32"], returns: "i32" },
     poll: { args: ["ptr", "u64", "i32"], returns: "i32" },
     read: { args: ["i32", "ptr", "u64"], returns: "i32" },
+    setsid: { args: [], returns: "i32" },
     __errno_location: { args: [], returns: "ptr" },
   }).symbols;
 }
@@ -45,6 +46,11 @@ export function mount(source: string, point: string, type: string, flags: number
 export function unmount(point: string): string | undefined {
   const [MNT_DETACH, UMOUNT_NOFOLLOW] = [2, 8];
   return attempt(() => libc().umount2(cString(point), MNT_DETACH | UMOUNT_NOFOLLOW));
+}
+
+/** From now on, the terminal and the process group that started this process do not reach it. */
+export function leaveSession(): void {
+  libc().setsid();
 }
 
 export function makeNonBlocking(descriptor: number): void {

@@ -12,22 +12,28 @@ export class Notices implements Kernel {
   #thread: Worker | undefined;
   /** In the order in which the thread answers. */
   readonly #waiting: (() => void)[] = [];
+  #last: Promise<void> | undefined;
 
   /** Until this is called, the kernel has nothing that could be outdated. */
   sendTo(device: number): void {
     this.#device = device;
   }
 
+  /** Sends no more, and resolves when the thread is idle. A process cannot end while the thread waits for one of its replies. */
+  async close(): Promise<void> {
+    this.#device = undefined;
+    await this.#last;
+  }
+
   invalidate(node: NodeId, withPages: boolean): Promise<void> {
     const device = this.#device;
-    return new Promise((resolve) => {
-      if (device === undefined) return resolve();
-      // It fails only if the kernel has forgotten the node, or the mount is gone.
-      if (!withPages) return write(device, encodeInvalidation(node, false), () => resolve());
-      this.#thread ??= this.#start();
-      this.#waiting.push(resolve);
-      this.#thread.postMessage({ device, node });
-    });
+    if (device === undefined) return Promise.resolve();
+    // It fails only if the kernel has forgotten the node, or the mount is gone.
+    if (!withPages) return new Promise((resolve) => write(device, encodeInvalidation(node, false), () => resolve()));
+    this.#thread ??= this.#start();
+    this.#thread.postMessage({ device, node });
+    this.#last = new Promise((resolve) => this.#waiting.push(resolve));
+    return this.#last;
   }
 
   #start(): Worker {

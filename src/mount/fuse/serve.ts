@@ -39,6 +39,7 @@ export async function serveFuse(files: FileSystem, notices: Notices, runtime: Ru
       isGone = true;
     }),
     unmount: async () => {
+      await notices.close();
       // After `umount -l`, something else may be mounted there.
       if (!isGone && mountAt(point)?.device === mounted.device) await detach(point);
     },

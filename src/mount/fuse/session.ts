@@ -1,6 +1,7 @@
 /** The requests in progress. Each gets one reply: its result, its failure, or EINTR if a signal ends its wait. */
 import { constants } from "node:os";
 import { AssertionFailed, messageOf } from "../../base/errors.ts";
+import { freeBytes } from "../../base/free-bytes.ts";
 import { LineLimit } from "../../base/line-limit.ts";
 import { sleep } from "../../base/sleep.ts";
 import type { Runtime } from "../../ports.ts";
@@ -67,6 +68,7 @@ export class Session {
     }
     if (reply === undefined) return;
     const isTaken = this.#answer(request, reply.errno === undefined ? 0 : constants.errno[reply.errno], reply.body);
+    if (request.op === Op.READ) for (const piece of reply.body) freeBytes(piece);
     if (request.op === Op.INIT) this.#ready.resolve();
     try {
       if (!isTaken) await reply.undo?.();
