@@ -1,6 +1,8 @@
 import { expect, test } from "bun:test";
 import { contentsOf, drive, longestGapMs } from "../../src/tools/bench/load.ts";
 import type { StoreResult } from "../../src/tools/bench/measure.ts";
+import { WORKLOADS } from "../../src/tools/bench/mounts.ts";
+import { mountBlocks } from "../../src/tools/bench/mounts-page.ts";
 import { formatHeadlines, formatPage, type Run } from "../../src/tools/bench/page.ts";
 import { diaryIn } from "../diary.ts";
 
@@ -124,4 +126,13 @@ test("large objects have a column for each store, and a dash for what it does no
   expect(page).toContain("after the coding has ended | 3 | 1.5 |");
   expect(page).toContain("shards per second | – | 55 |");
   expect(diaryIn(page)).toEqual([]);
+});
+
+test("mounts have a row for each workload, and a dash where no command does the same", () => {
+  const times = (seconds) => Object.fromEntries(Object.keys(WORKLOADS).map((name) => [name, seconds]));
+  const seconds = { qdfs: times(1.234), seaweedfs: times(0.5), command: { write: 2 } };
+  const lines = mountBlocks({ settings: { files: 2000, largeBytes: 2 ** 28, rounds: 3 }, seconds }).flat();
+  expect(lines.filter((line) => line.includes("| 1.2 | 0.5 |"))).toHaveLength(Object.keys(WORKLOADS).length);
+  expect(lines).toContain("| write 256 MiB and fsync | 1.2 | 0.5 | 2 |");
+  expect(lines).toContain("| `tar -x` of 2,000 small files | 1.2 | 0.5 | – |");
 });

@@ -1,4 +1,5 @@
 /** `npm run bench`: measures the compiled executable beside other stores, and writes docs/performance.md. */
+
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
@@ -11,6 +12,8 @@ import { type LargeObjects, type LargeSettings, measureLargeObjects } from "./la
 import { largeObjectBlocks } from "./large-objects-page.ts";
 import { describeMachine } from "./machine.ts";
 import { type Competitor, measureCommands, measureStores, type Settings } from "./measure.ts";
+import { type MountSettings, type MountTimes, measureMounts } from "./mounts.ts";
+import { mountBlocks } from "./mounts-page.ts";
 import { formatHeadlines, formatPage, type Run } from "./page.ts";
 import { executableOf, versionOf } from "./programs.ts";
 import type { Setup, Store } from "./store.ts";
@@ -18,7 +21,7 @@ import { etcd } from "./stores/etcd.ts";
 import { garage, garageWithFsync } from "./stores/garage.ts";
 import { minio } from "./stores/minio.ts";
 import { qdfsThroughS3, qdfsWithLibrary, startCoded, startServers } from "./stores/qdfs.ts";
-import { seaweedfs } from "./stores/seaweedfs.ts";
+import { seaweedfs, WEED } from "./stores/seaweedfs.ts";
 import { measureTakeOvers, type TakeOvers } from "./take-overs.ts";
 import { takeOverBlocks } from "./take-overs-page.ts";
 
@@ -51,13 +54,17 @@ const QUICK: Settings = {
 const LARGE_FULL: LargeSettings = { largeBytes: 512 * MIB, rounds: 5, durationMs: 1000 };
 const LARGE_QUICK: LargeSettings = { largeBytes: 24 * MIB, rounds: 1, durationMs: 100 };
 
+const MOUNTS_FULL: MountSettings = { files: 2000, largeBytes: 256 * MIB, rounds: 3 };
+const MOUNTS_QUICK: MountSettings = { files: 100, largeBytes: 16 * MIB, rounds: 1 };
+
 const SAVED = "build/bench.json";
 const TAKE_OVERS = 30;
 const USAGE = `npm run bench -- [--quick] [--only NAME,…] [--take-overs K] [--again]
-Writes docs/performance.md and the figures in README.md. It needs Linux, a quiet machine, about twelve minutes and 20 GB in build/.
+Writes docs/performance.md and the figures in README.md. It needs Linux, a quiet machine, about fifteen minutes and 20 GB in build/.
   --quick        very short loads, to see whether everything works; only prints the page
   --only NAME,…  measure only these of qdfs, minio, seaweedfs, garage and etcd; only prints the page
   --only large   measure only large objects and erasure coding; prints that part, and without --quick keeps it for --again
+  --only mounts  measure only mounts, likewise. That needs /dev/fuse, fusermount3, git, rsync and sqlite3
   --only take-overs
                  measure only what happens when the leading SuperNode fails; prints that part, and keeps it for --again
   --take-overs K kill the leader K times, and freeze it K times (default: ${TAKE_OVERS}; with --quick, 1; with --only NAME, 0)
@@ -81,15 +88,16 @@ async function main(): Promise<void> {
   const usual = values.only !== undefined && !isAlone ? 0 : values.quick ? 1 : TAKE_OVERS;
   const count = asked === undefined ? usual : parseCount(asked, "--take-overs", isAlone ? 1 : 0);
   if (isAlone) return await printTakeOvers(count);
-  if (values.only === "large") {
-    if (asked !== undefined) throw new Error("--only large measures no take-overs");
-    return await printLargeObjects(values.quick);
+  if (values.only === "large" || values.only === "mounts") {
+    if (asked !== undefined) throw new Error(`--only ${values.only} measures no take-overs`);
+    return await (values.only === "large" ? printLargeObjects : printMounts)(values.quick);
   }
   if (isPartial)
     return void process.stdout.write(formatPage(await measure(choose(values.only), values.quick ? QUICK : FULL, count)));
   if (!values.again) {
+    const mounts = await mountsWith(MOUNTS_FULL);
     const largeObjects = await largeObjectsWith(LARGE_FULL);
-    writeFileSync(join(ROOT, SAVED), JSON.stringify({ ...(await measure(STORES, FULL, count)), largeObjects }));
+    writeFileSync(join(ROOT, SAVED), JSON.stringify({ ...(await measure(STORES, FULL, count)), largeObjects, mounts }));
   }
   const run: Run = JSON.parse(readFileSync(join(ROOT, SAVED), "utf8"));
   writeFileSync(join(ROOT, "docs/performance.md"), formatPage(run));
@@ -108,6 +116,19 @@ async function printLargeObjects(isQuick: boolean): Promise<void> {
   const largeObjects = await largeObjectsWith(isQuick ? LARGE_QUICK : LARGE_FULL);
   process.stdout.write(joinBlocks(largeObjectBlocks(largeObjects)));
   if (!isQuick) keep({ largeObjects });
+}
+
+async function printMounts(isQuick: boolean): Promise<void> {
+  const mounts = await mountsWith(isQuick ? MOUNTS_QUICK : MOUNTS_FULL);
+  process.stdout.write(joinBlocks(mountBlocks(mounts)));
+  if (!isQuick) keep({ mounts });
+}
+
+function mountsWith(settings: MountSettings): Promise<MountTimes> {
+  return inScratch(async ({ cleanup, setupOf }) => {
+    const qdfs = setupOf("qdfs-mount", BINARY, cleanup);
+    return await measureMounts({ qdfs, seaweedfs: setupOf("weed-mount", await executableOf(WEED, say), cleanup) }, settings, say);
+  });
 }
 
 /** Replaces a part of the last whole run, if there is one. */

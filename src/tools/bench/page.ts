@@ -1,4 +1,5 @@
 /** docs/performance.md and the figures of the README, from one run. No sentence here may assume a result. */
+
 import { formatRoundSize } from "../../base/units.ts";
 import { type Block, joinBlocks, markdownTable, wrap } from "../markdown.ts";
 import type { LargeObjects } from "./large-objects.ts";
@@ -6,6 +7,8 @@ import { largeObjectBlocks } from "./large-objects-page.ts";
 import { AGAIN_MS, FAULTS, type Fault, median } from "./load.ts";
 import type { Machine } from "./machine.ts";
 import { type CommandTime, findLoad, type LoadResult, type Settings, type StoreResult, type WorkloadKind } from "./measure.ts";
+import type { MountTimes } from "./mounts.ts";
+import { mountBlocks } from "./mounts-page.ts";
 import type { StoreDescription } from "./store.ts";
 import type { TakeOvers } from "./take-overs.ts";
 import { takeOverBlocks } from "./take-overs-page.ts";
@@ -16,6 +19,7 @@ export interface Run {
   readonly stores: readonly StoreResult[];
   readonly commands: readonly CommandTime[];
   readonly largeObjects?: LargeObjects | undefined;
+  readonly mounts?: MountTimes | undefined;
   readonly takeOvers?: TakeOvers | undefined;
 }
 
@@ -158,6 +162,7 @@ export function formatPage(run: Run): string {
     ["## Where others are better"],
     better.length === 0 ? ["In no row of this run."] : markdownTable(["", "qdfs", "better"], better),
     ...(run.largeObjects ? largeObjectBlocks(run.largeObjects) : []),
+    ...(run.mounts ? mountBlocks(run.mounts) : []),
     ["## Commands"],
     wrap(`From the start of the process to its end. The directory has ${formatNumber(settings.treeFiles)} files of
       ${formatRoundSize(settings.sizes[0].bytes)}.`),

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { freePort } from "../../free-port.ts";
 import { Daemon } from "../daemon.ts";
 import { ACCESS, openS3 } from "../s3-client.ts";
-import type { Cluster, Setup, Store } from "../store.ts";
+import { type Cluster, eventually, type Program, type Setup, type Store } from "../store.ts";
 
 /** Two more copies, on other servers. A put needs all three, so it takes a fourth volume server to go on without one. */
 const REPLICATION = "002";
@@ -11,32 +11,58 @@ const REPLICATION = "002";
 const GRPC_PORT_OFFSET = 10_000;
 const IDENTITY = { name: "bench", credentials: [ACCESS], actions: ["Admin", "Read", "Write", "List"] };
 
+export const WEED: Program = {
+  name: "weed",
+  condaPackage: "seaweedfs",
+  versionArgs: ["version"],
+  versionPattern: /^version \S+ (\S+)/m,
+};
+
 export const seaweedfs: Store = {
   name: "SeaweedFS",
   api: "s3",
   servers: "4 volume servers, a master, a filer with its gateway",
   copies: "3 of the content, 1 of the names",
   flushed: "nothing, as by default",
-  program: { name: "weed", condaPackage: "seaweedfs", versionArgs: ["version"], versionPattern: /^version \S+ (\S+)/m },
+  program: WEED,
   start,
 };
 
-async function start(setup: Setup): Promise<Cluster> {
-  const launch = async (role: string, name: string, ...flags: readonly string[]) => {
-    const port = (await freePort()) - GRPC_PORT_OFFSET;
-    const args = ["-logtostderr", role, "-ip=127.0.0.1", `-port=${port}`, ...flags];
-    return { daemon: new Daemon(setup, name, args), address: `127.0.0.1:${port}` };
-  };
+async function launch(setup: Setup, role: string, name: string, ...flags: readonly string[]) {
+  const port = (await freePort()) - GRPC_PORT_OFFSET;
+  const args = ["-logtostderr", role, "-ip=127.0.0.1", `-port=${port}`, ...flags];
+  return { daemon: new Daemon(setup, name, args), address: `127.0.0.1:${port}` };
+}
+
+async function startVolumes(setup: Setup, count: number, replication: string) {
   const alone = ["-peers=none", "-telemetry=false"];
-  const master = await launch("master", "master", "-mdir=.", `-defaultReplication=${REPLICATION}`, ...alone);
-  const volume = async (name: string) => (await launch("volume", name, "-dir=.", `-mserver=${master.address}`, "-max=20")).daemon;
-  const volumes = await Promise.all([volume("volume-1"), volume("volume-2"), volume("volume-3"), volume("volume-4")]);
+  const master = await launch(setup, "master", "master", "-mdir=.", `-defaultReplication=${replication}`, ...alone);
+  const volume = async (number: number) =>
+    (await launch(setup, "volume", `volume-${number}`, "-dir=.", `-mserver=${master.address}`, "-max=20")).daemon;
+  const others = Array.from({ length: count - 1 }, (_, index) => volume(index + 2));
+  return { master, volumes: await Promise.all([volume(1), ...others]) };
+}
+
+/** For its mount: one volume server, so one copy. Returns the filer's address once it stores files. */
+export async function startFiler(setup: Setup): Promise<string> {
+  const { master } = await startVolumes(setup, 1, "000");
+  const flags = [`-master=${master.address}`, "-defaultStoreDir=.", "-localSocket=filer.sock"];
+  const { address } = await launch(setup, "filer", "filer", ...flags);
+  await eventually(async () => {
+    const { ok, status } = await fetch(`http://${address}/ready`, { method: "PUT", body: "ready" });
+    if (!ok) throw new Error(`the filer answers ${status}`);
+  });
+  return address;
+}
+
+async function start(setup: Setup): Promise<Cluster> {
+  const { master, volumes } = await startVolumes(setup, 4, REPLICATION);
   const config = join(setup.logDir, "s3.json");
   writeFileSync(config, JSON.stringify({ identities: [IDENTITY] }));
   const s3Port = (await freePort()) - GRPC_PORT_OFFSET;
   const gateway = ["-s3", `-s3.port=${s3Port}`, "-s3.port.iceberg=0", `-s3.config=${config}`];
   const sockets = ["-localSocket=filer.sock", "-s3.localSocket=s3.sock"];
-  const filer = await launch("filer", "filer", `-master=${master.address}`, "-defaultStoreDir=.", ...gateway, ...sockets);
+  const filer = await launch(setup, "filer", "filer", `-master=${master.address}`, "-defaultStoreDir=.", ...gateway, ...sockets);
   const client = await openS3(`127.0.0.1:${s3Port}`);
   return {
     client,
