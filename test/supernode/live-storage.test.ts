@@ -30,6 +30,12 @@ async function codedCluster(nodes: number) {
   return made;
 }
 
+test("a code leaves what gateways count for quotas as it is: N times the size of all versions", async () => {
+  const { cluster, client } = await codedCluster(6);
+  expect((await statusOf(cluster)).storage?.settled).toBe(true);
+  expect(await cluster.until(client.usage("/"))).toMatchObject({ sizeBytes: BYTES.length, storedBytes: 3 * BYTES.length });
+});
+
 describe("a DataNode with shards", () => {
   test.each([
     ["with the code", false],
