@@ -1,5 +1,5 @@
 /** Mounts of a cluster in memory, each below a model of the kernel. Chunks have 4,096 bytes, and up to 1,024 are inline. */
-import { expect } from "bun:test";
+import { expect, test } from "bun:test";
 import { warmUpChecksums } from "../../src/base/checksum.ts";
 import { sleep } from "../../src/base/sleep.ts";
 import type { Client } from "../../src/client/client.ts";
@@ -108,6 +108,13 @@ export class Stage {
       expect(cluster.fatal).toEqual([]);
     };
   }
+}
+
+const shared = new Stage();
+
+/** A test on the cluster that most share. */
+export function it(name: string, play: (scene: Scene) => Promise<void>): void {
+  test(name, shared.scene(play));
 }
 
 let lastPid = 0;

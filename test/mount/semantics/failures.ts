@@ -1,10 +1,8 @@
 import { describe, expect, test } from "bun:test";
-import { QdfsError } from "../../src/base/errors.ts";
-import { FRESH_MS } from "../../src/mount/tree.ts";
-import { before, CHUNK, errnoOf, Stage, TIMEOUT_MS, textOf } from "./mounted.ts";
+import { QdfsError } from "../../../src/base/errors.ts";
+import { FRESH_MS } from "../../../src/mount/tree.ts";
+import { before, CHUNK, errnoOf, it, Stage, TIMEOUT_MS, textOf } from "../mounted.ts";
 
-const stage = new Stage();
-const it = (name, play) => test(name, stage.scene(play));
 const alone = (name, play) => test(name, new Stage().scene(play));
 const refuse = (code) => () => Promise.reject(new QdfsError(code, "refused"));
 

@@ -1,12 +1,9 @@
-import { describe, expect, spyOn, test } from "bun:test";
-import { ChunkUpload } from "../../src/client/files/chunk-upload.ts";
-import { FRESH_MS } from "../../src/mount/tree.ts";
-import { ROOT_NODE } from "../../src/mount/types.ts";
-import { chunksOf } from "../../src/wire/extents.ts";
-import { before, CHUNK, errnoOf, OWNER, Stage, textOf } from "./mounted.ts";
-
-const stage = new Stage();
-const it = (name, play) => test(name, stage.scene(play));
+import { describe, expect, spyOn } from "bun:test";
+import { ChunkUpload } from "../../../src/client/files/chunk-upload.ts";
+import { FRESH_MS } from "../../../src/mount/tree.ts";
+import { ROOT_NODE } from "../../../src/mount/types.ts";
+import { chunksOf } from "../../../src/wire/extents.ts";
+import { before, CHUNK, errnoOf, it, OWNER, textOf } from "../mounted.ts";
 
 /** The indexes of the chunks that `work` uploads. */
 async function uploadsOf(work) {

@@ -1,13 +1,10 @@
 import { describe, expect, test } from "bun:test";
-import { FRESH_MS } from "../../src/mount/tree.ts";
-import { before, CHUNK, errnoOf, Stage, textOf } from "./mounted.ts";
+import { FRESH_MS } from "../../../src/mount/tree.ts";
+import { before, CHUNK, errnoOf, it, Stage, textOf } from "../mounted.ts";
 
 const CONFLICT = /^f\.conflict-a-\d{8}T\d{6}\.\d{3}Z$/;
 
 describe("two writers", () => {
-  const stage = new Stage();
-  const it = (name, play) => test(name, stage.scene(play));
-
   for (const [what, old] of [
     ["created", undefined],
     ["emptied", textOf(2 * CHUNK)],

@@ -1,11 +1,9 @@
 import { describe, expect, test } from "bun:test";
-import { codeOf } from "../../src/base/errors.ts";
-import { FRESH_MS } from "../../src/mount/tree.ts";
-import { ROOT_NODE } from "../../src/mount/types.ts";
-import { before, CHUNK, errnoOf, Stage, textOf } from "./mounted.ts";
+import { codeOf } from "../../../src/base/errors.ts";
+import { FRESH_MS } from "../../../src/mount/tree.ts";
+import { ROOT_NODE } from "../../../src/mount/types.ts";
+import { before, CHUNK, errnoOf, it, Stage, textOf } from "../mounted.ts";
 
-const stage = new Stage();
-const it = (name, play) => test(name, stage.scene(play));
 const putAll = (client, root, names) => Promise.all(names.map((name) => client.put(`${root}/${name}`, Buffer.from(name))));
 
 /** Gives a client's method another option while `work` runs. */
