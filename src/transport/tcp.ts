@@ -1,9 +1,13 @@
 /** TCP connections, with or without TLS: Bun's sockets or, on Node.js, those of node:net and node:tls. */
 
+import { readSync } from "node:fs";
 import { connect } from "node:net";
 import { freeBytes } from "../base/free-bytes.ts";
-import { CONNECT_MS } from "../limits.ts";
+import { CONNECT_MS, KIB } from "../limits.ts";
 import type { TlsOptions } from "./fetch-options.ts";
+
+/** Bun reads at most so much at a time. After a shorter piece, nothing more has arrived. */
+const PIECE_BYTES_MAX = 512 * KIB;
 
 export interface LinkTls extends TlsOptions {
   readonly ca: string;
@@ -15,6 +19,11 @@ export interface LinkTls extends TlsOptions {
 export interface TcpEvents {
   /** `bytes` may be overwritten after the call. */
   received(bytes: Uint8Array): void;
+  /**
+   * Called after `received` if more bytes have probably arrived. `read` moves them straight into `target`, which saves two
+   * copies, and returns their number without waiting. It is valid only during this call. The rest goes to `received`.
+   */
+  readable?(read: (target: Uint8Array) => number): void;
   /** The socket takes bytes again. */
   drained?(): void;
   closed(): void;
@@ -32,9 +41,11 @@ export interface TcpSocket {
 export async function connectTcp(hostname: string, port: number, events: TcpEvents, tls?: LinkTls): Promise<TcpSocket> {
   if (typeof Bun === "undefined") return await connectOnNode(hostname, port, events, tls);
   const socket = {
-    data: (_: unknown, bytes: Uint8Array) => {
+    data: (from: Bun.Socket, bytes: Uint8Array) => {
+      const hasMore = bytes.length >= PIECE_BYTES_MAX;
       events.received(bytes);
       freeBytes(bytes);
+      if (hasMore && tls === undefined) events.readable?.((target) => readArrived(from, target));
     },
     drain: () => events.drained?.(),
     close: () => events.closed(),
@@ -58,6 +69,16 @@ export async function connectTcp(hostname: string, port: number, events: TcpEven
     };
     Bun.connect<undefined>({ hostname, port, tls, socket: verified }).catch(reject);
   });
+}
+
+/** Reads past Bun, which keeps no bytes of a connection without TLS. */
+function readArrived(socket: Bun.Socket, target: Uint8Array): number {
+  if (process.platform === "win32" || !("fd" in socket) || typeof socket.fd !== "number") return 0;
+  try {
+    return readSync(socket.fd, target);
+  } catch {
+    return 0; // nothing has arrived, or the connection is broken, which Bun finds with its next read
+  }
 }
 
 async function connectOnNode(host: string, port: number, events: TcpEvents, tls?: LinkTls): Promise<TcpSocket> {

@@ -131,6 +131,7 @@ class Connection {
     let made: Connection | undefined;
     const events = {
       received: (bytes: Uint8Array) => made?.received(bytes),
+      readable: (read: (target: Uint8Array) => number) => made?.readRest(read),
       drained: () => made?.sendRest(),
       closed: () => made?.ended("connection lost", "ECONNRESET"),
       failed: (error: Error) => made?.ended(error.message, codeIn(error)),
@@ -191,6 +192,11 @@ class Connection {
     }
   }
 
+  readRest(read: (target: Uint8Array) => number): void {
+    const body = this.#body;
+    if (this.#request !== undefined && body !== undefined) this.#advance(body, read(body.subarray(this.#filled)));
+  }
+
   #finish(): Request | undefined {
     const request = this.#request;
     this.#request = undefined;
@@ -220,7 +226,11 @@ class Connection {
   #takeBody(body: Uint8Array, bytes: Uint8Array): void {
     if (this.#filled + bytes.length > body.length) throw noHttp("more bytes than announced");
     body.set(bytes, this.#filled);
-    this.#filled += bytes.length;
+    this.#advance(body, bytes.length);
+  }
+
+  #advance(body: Uint8Array, receivedBytes: number): void {
+    this.#filled += receivedBytes;
     if (this.#filled < body.length) return;
     // A refusal may come before the body has been sent. The server would take the next request for the rest of it.
     const isCutOff = this.#unsent.length > 0 || (this.#request?.hasBody === true && this.#status >= 300);

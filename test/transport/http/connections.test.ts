@@ -1,7 +1,9 @@
 import { afterEach, describe, expect, test } from "bun:test";
+import { randomBytes } from "node:crypto";
 import { createServer, type Socket } from "node:net";
 import { ConnectionLost, HttpConnections } from "../../../src/transport/http/connections.ts";
 import { openLink } from "../../../src/transport/links.ts";
+import { connectTcp } from "../../../src/transport/tcp.ts";
 import { codeFrom } from "../../refusal.ts";
 
 const never = new AbortController().signal;
@@ -127,6 +129,57 @@ describe("a GET into the caller's memory", () => {
     const failure = await new HttpConnections().send(link, { target: "/", headers: "" }, fresh, never).catch((error) => error);
     expect(failure).toBeInstanceOf(ConnectionLost);
     expect(failure.code).toBe("ECONNREFUSED");
+  });
+});
+
+describe("a large body", () => {
+  const content = randomBytes(16 << 20);
+  const request = { target: "/", headers: "" };
+  const headFor = (sizeBytes: number) => `HTTP/1.1 200 OK\r\ncontent-length: ${sizeBytes}\r\n\r\n`;
+
+  test.skipIf(process.platform !== "linux")("is partly read straight from the socket, in order and without waiting", async () => {
+    const { link } = await serving((socket) => socket.end(content));
+    const room = Buffer.alloc(content.length + 1);
+    let [filled, directBytes] = [0, 0];
+    const { promise, resolve, reject } = Promise.withResolvers<void>();
+    const socket = await connectTcp("127.0.0.1", Number(link.http.split(":")[1]), {
+      received: (bytes) => {
+        room.set(bytes, filled);
+        filled += bytes.length;
+      },
+      readable: (read) => {
+        // The server has the same thread, so a read that waited would never end.
+        for (let count = 1; count > 0; filled += count) {
+          count = read(room.subarray(filled));
+          directBytes += count;
+        }
+      },
+      closed: resolve,
+      failed: reject,
+    });
+    socket.write("go");
+    await promise;
+    expect(room.subarray(0, filled).equals(content)).toBe(true);
+    expect(directBytes).toBeGreaterThan(0);
+  });
+
+  test("arrives whole, and leaves the connection ready for the next request", async () => {
+    const { link, connections } = await serving((socket) => {
+      socket.write(headFor(content.length));
+      socket.write(content);
+    });
+    const client = new HttpConnections();
+    for (const _ of [1, 2]) expect(content.equals((await client.send(link, request, fresh, never)).body)).toBe(true);
+    expect(connections()).toBe(1);
+    client.close();
+  });
+
+  test.each(["end", "resetAndDestroy"] as const)("that is cut off by %s is a lost connection", async (cut) => {
+    const { link } = await serving((socket) => {
+      socket.write(headFor(content.length + 1));
+      socket.write(content, () => socket[cut]());
+    });
+    expect(await new HttpConnections().send(link, request, fresh, never).catch((error) => error)).toBeInstanceOf(ConnectionLost);
   });
 });
 
