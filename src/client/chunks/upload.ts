@@ -35,6 +35,8 @@ export interface UploadRequest {
   readonly content: Content;
   /** The content is one part of a multipart upload, so it is never stored inline. */
   readonly isPart?: boolean;
+  /** If false, content in chunks gets "" as its checksum. Each chunk has its own in any case. */
+  readonly needsChecksum?: boolean;
   readonly sizeHintBytes: number;
   /** Ends the upload with INTERRUPTED, or with the signal's reason if that is a QdfsError. */
   readonly signal?: AbortSignal;
@@ -193,6 +195,7 @@ class Uploading {
   async #sendAll(filler: ChunkFiller): Promise<{ sizeBytes: number; checksum: string }> {
     let whole: StreamingChecksum | undefined;
     let checksum = "";
+    const { needsChecksum = true } = this.#request;
     let sizeBytes = 0;
     for (let index = 0; ; index += 1) {
       await this.#turn();
@@ -202,9 +205,9 @@ class Uploading {
       this.#taken.add(buffer);
       if (index >= CHUNKS_MAX) throw this.#tooLarge();
       const isLast = bytes.length < this.#chunkSizeBytes;
-      if (index === 0 && isLast)
+      if (needsChecksum && index === 0 && isLast)
         checksum = checksumOf(bytes); // several times as fast as a stream
-      else {
+      else if (needsChecksum) {
         whole ??= await streamingChecksum();
         whole.update(bytes);
       }

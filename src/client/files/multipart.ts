@@ -47,6 +47,8 @@ export interface Part {
 
 interface PartOptions {
   readonly sizeHintBytes?: number;
+  /** `headers` will have an ETag. Otherwise the part gets a checksum, which is used for nothing else than to stand in for one. */
+  readonly hasEtag?: boolean;
   /** Called after the last byte. If it throws, the part is not stored. */
   readonly headers: () => Readonly<Record<string, string>>;
 }
@@ -81,13 +83,15 @@ export class MultipartUploads {
    * Stores a part, or replaces the one with this number.
    * @throws QdfsError NOT_FOUND (see `attributes`), and what a put throws
    */
-  async put(of: MultipartUpload, number: number, content: Content, { sizeHintBytes = 0, headers }: PartOptions): Promise<Part> {
+  async put(of: MultipartUpload, number: number, content: Content, options: PartOptions): Promise<Part> {
+    const { sizeHintBytes = 0, hasEtag = false, headers } = options;
     const { path, id } = of;
     await this.attributes(of);
     const uploaded = await upload(this.#ports, {
       path: multipartName(path, id),
       content,
       isPart: true,
+      needsChecksum: !hasEtag,
       sizeHintBytes: hintOfPart(sizeHintBytes),
       beforeChunks: async () => ({}),
     });

@@ -89,7 +89,7 @@ export async function uploadPart(call: Call): Promise<S3Response> {
     const payload = call.payload(await algorithmOfUpload(call, upload));
     const body = await withinQuota(call, payload);
     const written = () => ({ ...payload.summary().checksums, etag: payload.summary().md5 });
-    const options = { sizeHintBytes: payload.sizeBytes, headers: written };
+    const options = { sizeHintBytes: payload.sizeBytes, hasEtag: true, headers: written };
     const { version } = await call.client.uploads.put(upload, number, body, options);
     return { headers: { ...payload.summary().checksums, etag: `"${etagOf(version)}"` } };
   });
@@ -114,7 +114,8 @@ export async function uploadPartCopy(call: Call): Promise<S3Response> {
       ...(algorithm && checksum && { [headerOf(algorithm)]: Buffer.from(checksum.digest()).toString("base64") }),
     });
     const content = checksum === undefined ? hashed(body, md5) : hashed(body, md5, checksum);
-    const { version: part } = await client.uploads.put(upload, number, content, { sizeHintBytes, headers: written });
+    const options = { sizeHintBytes, hasEtag: true, headers: written };
+    const { version: part } = await client.uploads.put(upload, number, content, options);
     const result = {
       LastModified: new Date(call.nowMs).toISOString(),
       ETag: `"${etagOf(part)}"`,
