@@ -242,6 +242,12 @@ describe("open files", () => {
     expect(piece).toHaveLength(0);
   });
 
+  test("a user's fallocate clears set-id bits, as a write does", async () => {
+    const mount = served({ stat: () => ({ ...STAT, mode: 0o6755, sizeBytes: 100 }) });
+    expect((await mount.ask(Op.FALLOCATE, 9n, 0n, 50n, 0, 0)).errno).toBe(0);
+    expect(mount.named("setAttributes")).toEqual([["setAttributes", 3, { mode: 0o755 }, 9]]);
+  });
+
   test("fallocate makes a file longer, never shorter", async () => {
     const mount = served({ stat: () => ({ ...STAT, sizeBytes: 100 }) });
     for (const length of [50n, 150n]) expect((await mount.ask(Op.FALLOCATE, 9n, 10n, length, 0, 0)).errno).toBe(0);

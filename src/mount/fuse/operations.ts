@@ -218,6 +218,8 @@ export class Operations {
   /** Only makes a file longer. If that were refused, `posix_fallocate` would write into every block of the range. */
   async #allocate(request: Request): Promise<void> {
     if (request.u32(24) !== 0) throw new MountError("ENOTSUP");
+    // This request has no flag that says when it is due.
+    if (request.caller.uid !== 0) await this.#setId.clear(request.node, request.i64(0));
     const sizeBytes = request.i64(8) + request.i64(16);
     const stat = await this.#files.stat(request.node);
     if (sizeBytes > stat.sizeBytes) await this.#files.setAttributes(request.node, { sizeBytes }, request.i64(0));
