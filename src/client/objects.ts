@@ -13,6 +13,8 @@ export interface ObjectAttributes {
 }
 
 export interface ObjectPutOptions extends PutOptions {
+  /** With `ifVersion`: see `ifUnchanged`. */
+  readonly ifAttributes?: string;
   /** Called after the last byte of the content, before the change is proposed. If it throws, nothing is changed. */
   readonly headers?: () => Readonly<Record<string, string>>;
   /** The id of the file that this version continues (`fileIdOf`). Default: it is a new file. */

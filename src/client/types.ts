@@ -35,8 +35,8 @@ export interface FileClient {
    */
   put(path: string, content: Content, options?: PutOptions): Promise<PutResult>;
   /**
-   * Changes some bytes of a file, as one new version. Only the chunks that change are sent. The file keeps its mode, owner, type
-   * and metadata, but not the headers of S3. If another writer is faster, the edits are applied to its version instead, unless
+   * Changes some bytes of a file, as one new version. Only the chunks that change are sent. The file keeps its mode, owner, type,
+   * metadata and tags. If another writer is faster, the edits are applied to its version instead, unless
    * `ifVersion` is given.
    * @throws QdfsError NOT_FOUND; CONFLICT: others were faster until the time limit; BAD_USAGE: it is a link, an edit ends beyond
    * `sizeBytes`, or the file would have too many chunks or extents; and as `put`

@@ -11,14 +11,14 @@ import { backoffMs } from "../base/backoff.ts";
 import { assert, codeOf, messageOf, QdfsError } from "../base/errors.ts";
 import { sleep } from "../base/sleep.ts";
 import { type Base, Draft } from "../client/files/draft.ts";
-import type { ObjectPutOptions } from "../client/objects.ts";
+import { ifUnchanged } from "../client/files/preconditions.ts";
 import { OVERTAKEN_TRIES_MAX, PATH_BYTES_MAX, QUORUM_PATIENCE_MS } from "../limits.ts";
 import { fileIdOf } from "../register/file-id.ts";
 import type { Version } from "../wire/messages.ts";
 import { MountError, mountErrorOf } from "./errors.ts";
 import { NO_EDIT, type Node, type OpenFile } from "./node.ts";
 import { attributesOf, metadataOf, modeOf, ownerOf } from "./stat.ts";
-import { FRESH_MS, type Tree } from "./tree.ts";
+import type { Tree } from "./tree.ts";
 import { inlineOf } from "./view.ts";
 
 const NAME_BYTES_MAX = 255;
@@ -35,6 +35,7 @@ export async function commit(tree: Tree, node: Node): Promise<void> {
   try {
     await store(tree, node, file);
     node.commits += 1;
+    node.committedMs = tree.ports.clock.monotonicMs();
     node.checkedMs = beganMs;
   } catch (error) {
     throw giveUp(tree, node, file, error);
@@ -51,11 +52,6 @@ async function store(tree: Tree, node: Node, file: OpenFile): Promise<void> {
   const { clock, random, timers, log } = runtime;
   const { generation } = node;
   let expected = node.stored;
-  // Somebody elsewhere may have changed the mode of a file that has been open for long.
-  if (expected !== undefined && clock.monotonicMs() - node.checkedMs >= FRESH_MS) {
-    const current = await client.head(node.path);
-    if (current?.operation.random === expected.operation.random) node.stored = current;
-  }
   let contendedSinceMs: number | undefined;
   for (let tries = 0; ; tries += 1) {
     const stored = await storeOver(tree, node, file.draft, expected);
@@ -68,7 +64,13 @@ async function store(tree: Tree, node: Node, file: OpenFile): Promise<void> {
     if (tries > 0) await sleep(timers, backoffMs(random, CONTENDED_BASE_MS, tries, CONTENDED_MAX_MS));
     const { edit } = file;
     const newest = node.parent && (await node.parent.view.find(node.parent, node.name, { was: "file", withContent: true }));
+    const isSame = expected !== undefined && newest?.version?.operation.random === expected.operation.random;
     expected = newest?.version;
+    if (isSame) {
+      // Only its attributes were changed. They are passed on, unless the file is one that this has replaced.
+      if (node.stored !== undefined) node.stored = expected;
+      continue;
+    }
     if (edit.kind === "in place" || (newest !== undefined && newest.type !== "file")) return await storeAside(tree, node, file);
     if (edit.kind === "appended") {
       const base = expected && { version: expected, inline: newest?.inline };
@@ -80,6 +82,7 @@ async function store(tree: Tree, node: Node, file: OpenFile): Promise<void> {
     if (node.stored !== undefined && (expected === undefined || fileIdOf(expected) !== fileIdOf(node.stored))) renew(tree, node);
     if (expected !== undefined) {
       if (client.map.policy.keepVersions === 0) return await storeAside(tree, node, file);
+      if (node.stored !== undefined) node.stored = expected;
       log.warn("another writer was faster, and its file becomes an earlier version", {
         path: node.path,
         version: expected.version,
@@ -90,8 +93,7 @@ async function store(tree: Tree, node: Node, file: OpenFile): Promise<void> {
 
 /** Undefined: `expected` is not the current version. */
 async function storeOver(tree: Tree, node: Node, draft: Draft, expected: Version | undefined): Promise<Base | undefined> {
-  const condition: ObjectPutOptions =
-    expected === undefined ? { ifAbsent: true } : { ifVersion: { version: expected.version, random: expected.operation.random } };
+  const condition = expected === undefined ? { ifAbsent: true } : ifUnchanged(expected);
   try {
     return await draft.commit({ ...attributesOf(node), ...condition, by: tree.ports.by });
   } catch (error) {

@@ -31,7 +31,8 @@ export class Entries {
       const node = flags.isExclusive
         ? await this.#put(parent, name, "file", mode, caller)
         : this.#reserve(parent, name, mode, caller);
-      node.createdMs = tree.ports.clock.monotonicMs();
+      node.isExclusive = flags.isExclusive ?? false;
+      node.committedMs = tree.ports.clock.monotonicMs();
       node.references += 1;
       try {
         return { ...(await this.#files.created(node, flags)), stat: tree.stat(node) };

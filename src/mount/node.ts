@@ -66,9 +66,11 @@ export class Node implements Place {
   stored: Version | undefined;
   /** The id that a new file gets with its first commit. */
   newFileId: string | undefined;
-  /** When this mount created the file under its present name, by the monotonic clock. */
-  createdMs = Number.NEGATIVE_INFINITY;
+  /** This mount has created it under its present name, with O_EXCL. */
+  isExclusive = false;
+  /** Its commits by this mount, and when the last one or its creation ended, by the monotonic clock. */
   commits = 0;
+  committedMs = 0;
   /** Of a file with changes that are not committed. They are stored with them. */
   pending: Changes | undefined;
   file: OpenFile | undefined;
@@ -85,8 +87,10 @@ export class Node implements Place {
 
   /** Counts the versions that came from elsewhere. */
   generation = 0;
-  /** The generation whose attributes the kernel was last told, and the oldest of which it may have pages. */
-  toldGeneration = 0;
+  /**
+   * The generation whose attributes the kernel has, unless they were changed since, and the oldest of which it may have pages.
+   */
+  toldGeneration: number | undefined = 0;
   pagesGeneration = 0;
 
   constructor(id: NodeId, parent: Node | undefined, name: string, found: Found, nowMs: number) {

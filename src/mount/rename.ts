@@ -16,8 +16,11 @@ import type { Tree } from "./tree.ts";
 /** A directory with more gets EXDEV. `mv` then copies it file by file. */
 const MOVED_ENTRIES_MAX = 10_000;
 
-/** A file that is renamed this soon after it was created and written once had a temporary name, which stays out of the trash. */
-const TEMPORARY_MS = 60_000;
+/**
+ * rsync and git create a file with O_EXCL, write it once, and rename it within this time. Such a temporary name stays out of the
+ * trash. Every other name keeps its versions: an editor saves by renaming the old file away.
+ */
+const TEMPORARY_MS = 1_000;
 
 export interface Name {
   readonly parent: Node;
@@ -90,7 +93,8 @@ class Renaming {
     const source = node.stored;
     assert(source !== undefined, "a file is committed before it is moved");
     try {
-      const isTemporary = node.commits <= 1 && node.generation === 0 && clock.monotonicMs() - node.createdMs < TEMPORARY_MS;
+      const isWrittenOnce = node.isExclusive && node.commits <= 1 && node.generation === 0;
+      const isTemporary = isWrittenOnce && clock.monotonicMs() - node.committedMs < TEMPORARY_MS;
       const options = { source, by, ifAbsent: !this.#mayReplace, trash: !isTemporary };
       const { version, random } = await client.move(this.#fromPath, this.#toPath, options);
       this.#moved(node);
@@ -133,7 +137,7 @@ class Renaming {
     if (replaced !== undefined) this.#entries.unlinked(replaced);
     this.#tree.attach(node, parent, name);
     node.changedAtMs = this.#tree.ports.clock.wallMs();
-    node.createdMs = Number.NEGATIVE_INFINITY;
+    node.isExclusive = false;
   }
 
   /**

@@ -1,7 +1,9 @@
 /** The attributes of a node: those of its version, with the changes that are not stored yet. */
+
 import { xxHash3 } from "../base/xxhash.ts";
 import { NO_PERMISSIONS } from "../client/check-options.ts";
 import type { ObjectPutOptions } from "../client/objects.ts";
+import { lastingHeaders } from "../register/file-attributes.ts";
 import { fileIdOf } from "../register/file-id.ts";
 import type { Node } from "./node.ts";
 import type { FileType, Owner, Stat, Time } from "./types.ts";
@@ -68,7 +70,9 @@ export function attributesOf(node: Node): ObjectPutOptions {
   const { pending, stored } = node;
   const { ms: modifiedAtMs, ns: modifiedNs } = modifiedOf(node);
   const owner = ownerOf(node);
+  const headers = stored && lastingHeaders(stored);
   return {
+    ...(headers && { headers: () => headers }),
     fileId: idOf(node),
     mode: pending?.mode === undefined ? (stored?.mode ?? 0) : storedMode(pending.mode),
     ...(owner !== undefined && { owner }),

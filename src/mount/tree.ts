@@ -163,7 +163,10 @@ export class Tree {
     const { version, inline } = found;
     assert(version !== undefined && stored !== undefined, "files have versions");
     if (version.operation.random === stored.operation.random) {
-      if (!hasSameAttributes(version, stored)) node.changedAtMs = this.ports.clock.wallMs();
+      if (!hasSameAttributes(version, stored)) {
+        node.changedAtMs = this.ports.clock.wallMs();
+        node.toldGeneration = undefined;
+      }
       node.stored = version;
       return true;
     }
@@ -248,7 +251,9 @@ export class Tree {
 
   peek(node: Node): Stat {
     const ageMs = node.isDirty ? 0 : this.ports.clock.monotonicMs() - node.checkedMs;
-    return statOf(node, this.ports.options.owner, node.standing === "named" ? Math.max(0, FRESH_MS - ageMs) : 0);
+    // An open through a link must find where it points now, so the kernel looks links up each time.
+    const isKept = node.standing === "named" && node.type !== "link";
+    return statOf(node, this.ports.options.owner, isKept ? Math.max(0, FRESH_MS - ageMs) : 0);
   }
 
   /** Stores a new empty file, marker or link. @throws QdfsError ALREADY_EXISTS */

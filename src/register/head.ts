@@ -2,6 +2,7 @@
  * Change functions (CASPaxos, Rystsov 2018). From the head that R promises showed, they compute the head to propose, or the
  * outcome to answer without a proposal. They are pure functions.
  */
+
 import { textBytes } from "../base/bytes.ts";
 import { assert, type ErrorCode } from "../base/errors.ts";
 import { isArchivedName } from "../base/register-name.ts";
@@ -21,6 +22,7 @@ import {
   withoutArchived,
 } from "./archived.ts";
 import { metadataBytesOf, sameAttributes, sameTexts, withAttributes } from "./attributes.ts";
+import { attributesChecksum } from "./file-attributes.ts";
 import { asNewFile, claimIdOf, fileIdOf, unclaimed } from "./file-id.ts";
 
 /** Size of the history in a head, bytes. The oldest versions are dropped first. */
@@ -301,6 +303,7 @@ function preconditionRefusal(base: Head, precondition: Precondition): ErrorCode 
     const same = base.current.version === precondition.version;
     const sameMaker = precondition.random === "" || base.current.operation.random === precondition.random;
     if (!same || !sameMaker) return "VERSION_DIFFERS";
+    if (precondition.attributes && precondition.attributes !== attributesChecksum(base.current)) return "VERSION_DIFFERS";
   }
   return undefined;
 }

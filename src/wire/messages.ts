@@ -288,6 +288,11 @@ export interface Precondition {
   readonly version: number;
   /** with `version`: the operation that created it, because an erased file may be created again */
   readonly random: string;
+  /**
+   * With `version`: a checksum of its attributes (src/register/file-attributes.ts). DataNodes below store level 1 may pass over
+   * it.
+   */
+  readonly attributes?: string;
 }
 
 export interface Mutate {

@@ -236,6 +236,10 @@ export async function putInline(
   options: ObjectPutOptions,
 ): Promise<Version> {
   const { version, random, sizeBytes, checksum } = await client.put(path, content, options);
-  const made = newVersion({ sizeBytes, checksum, extents: [] }, { ...options, headers: {} }, clock.wallMs());
+  const made = newVersion(
+    { sizeBytes, checksum, extents: [] },
+    { ...options, headers: options.headers?.() ?? {} },
+    clock.wallMs(),
+  );
   return { ...made, version, operation: { stamp: 0, random } };
 }

@@ -2,6 +2,7 @@
  * Changes some bytes of a file. The new version keeps the chunks that no edit touches. It is put on condition of the version that
  * it was made from, so the edits of two writers never undo each other: the slower one begins again.
  */
+
 import { backoffMs } from "../../base/backoff.ts";
 import { codeOf, QdfsError } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
@@ -10,6 +11,7 @@ import { isMarker } from "../../base/register-name.ts";
 import { sleep } from "../../base/sleep.ts";
 import { FILE_SYSTEM_LEVEL, storeLevelOf } from "../../cluster/store-level.ts";
 import { CHUNKS_IN_FLIGHT, CHUNKS_MAX, RETRY_BASE_MS, RETRY_MAX_MS, TRANSFER_BUFFER_BYTES_MAX } from "../../limits.ts";
+import { lastingHeaders } from "../../register/file-attributes.ts";
 import { fileIdOf } from "../../register/file-id.ts";
 import { chunksOf, type NamedChunk } from "../../wire/extents.ts";
 import { Kind, type Version } from "../../wire/messages.ts";
@@ -19,7 +21,7 @@ import type { ObjectPutOptions } from "../objects.ts";
 import type { Edit, PatchOptions, PutResult } from "../types.ts";
 import { ChunkUpload, type ChunkUploadPorts, tooManyChunks } from "./chunk-upload.ts";
 import { find, isStillKept } from "./get.ts";
-import { checkPrecondition, preconditionOf } from "./preconditions.ts";
+import { checkPrecondition, ifUnchanged, preconditionOf } from "./preconditions.ts";
 import { put, timeLimit } from "./put.ts";
 
 /** The version that is patched. `bytes`: its content, if that is inline. */
@@ -64,7 +66,7 @@ export async function patch(
     } catch (error) {
       // The chunks of a version that was replaced and dropped may be gone.
       const isDropped = codeOf(error) === "CORRUPT" && !(await isStillKept(ports, path, base.version));
-      if (!isDropped && (codeOf(error) !== "VERSION_DIFFERS" || precondition !== undefined)) throw error;
+      if (!isDropped && codeOf(error) !== "VERSION_DIFFERS") throw error;
     }
     await sleep(timers, backoffMs(random, RETRY_BASE_MS, tries, RETRY_MAX_MS));
     if (spentMs() >= (options.timeoutMs ?? ports.holder.budgetMs))
@@ -122,9 +124,10 @@ async function patchVersion(
   }
 }
 
-/** What makes a put the next version of the same file. The headers are left behind: they describe the old bytes. */
+/** What makes a put the next version of the same file. */
 function keptAttributes({ holder }: ChunkUploadPorts, version: Version): ObjectPutOptions {
-  const { mode, owner, contentType, metadata, operation } = version;
+  const { mode, owner, contentType, metadata } = version;
+  const headers = lastingHeaders(version);
   // Ids matter to mounts, and the first one raises the level. So a patch need not.
   const fileId = version.fileId || storeLevelOf(holder.map) >= FILE_SYSTEM_LEVEL ? fileIdOf(version) : undefined;
   return {
@@ -133,7 +136,8 @@ function keptAttributes({ holder }: ChunkUploadPorts, version: Version): ObjectP
     mode,
     contentType,
     metadata,
-    ifVersion: { version: version.version, random: operation.random },
+    ...(headers && { headers: () => headers }),
+    ...ifUnchanged(version),
   };
 }
 

@@ -1,7 +1,11 @@
 import { QdfsError } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
+import { attributesChecksum } from "../../register/file-attributes.ts";
 import type { Precondition, Version } from "../../wire/messages.ts";
-import type { ExpectedVersion, PutOptions } from "../types.ts";
+import type { ObjectPutOptions } from "../objects.ts";
+import type { ExpectedVersion } from "../types.ts";
+
+type Conditions = Pick<ObjectPutOptions, "ifAbsent" | "ifVersion" | "ifAttributes">;
 
 /** @throws QdfsError BAD_USAGE if the version number is invalid */
 export function expectedVersion({ version, random }: ExpectedVersion): Precondition {
@@ -9,10 +13,15 @@ export function expectedVersion({ version, random }: ExpectedVersion): Precondit
   return { absent: false, version, random: random ?? "" };
 }
 
-export function preconditionOf({ ifAbsent, ifVersion }: Pick<PutOptions, "ifAbsent" | "ifVersion">): Precondition | undefined {
+/** The condition of a put that passes on the attributes of this version. It also fails if they were changed in place. */
+export function ifUnchanged(version: Version): Conditions {
+  return { ifVersion: { version: version.version, random: version.operation.random }, ifAttributes: attributesChecksum(version) };
+}
+
+export function preconditionOf({ ifAbsent, ifVersion, ifAttributes }: Conditions): Precondition | undefined {
   if (ifAbsent && ifVersion !== undefined) throw new QdfsError("BAD_USAGE", "a change cannot be both if-absent and if-version");
   if (ifAbsent) return { absent: true, version: 0, random: "" };
-  return ifVersion === undefined ? undefined : expectedVersion(ifVersion);
+  return ifVersion === undefined ? undefined : { ...expectedVersion(ifVersion), attributes: ifAttributes };
 }
 
 export function alreadyExists(path: Path, version: number): QdfsError {

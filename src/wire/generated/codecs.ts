@@ -468,13 +468,14 @@ function writeFetch(w: DirectWriter, m: Message): void {
   if (m.random != null) w.uint32(18).string(m.random);
 }
 function readPrecondition(r: StrictReader, outer: number): Message {
-  const m: Message = { absent: false, version: 0, random: "" };
+  const m: Message = { absent: false, version: 0, random: "", attributes: "" };
   while (r.pos < r.len) {
     const tag = r.uint32();
     switch (tag) {
       case 8: m.absent = r.bool(); break;
       case 16: m.version = r.uint64(); break;
       case 26: m.random = r.string(); break;
+      case 34: m.attributes = r.string(); break;
       default: r.skip(tag);
     }
   }
@@ -485,6 +486,7 @@ function writePrecondition(w: DirectWriter, m: Message): void {
   if (m.absent != null) w.uint32(8).bool(m.absent);
   if (m.version != null) w.uint32(16).uint64(m.version);
   if (m.random != null) w.uint32(26).string(m.random);
+  if (m.attributes != null) w.uint32(34).string(m.attributes);
 }
 function readMutate(r: StrictReader, outer: number): Message {
   const m: Message = { path: "", operation: null, attempt: 0, budgetMs: 0, ack: 0, precondition: null };

@@ -21,6 +21,30 @@ describe("two writers", () => {
       expect(log()).toContain("becomes an earlier version");
     });
 
+  for (const how of ["a", "r+", "w"])
+    it(`attributes that are changed elsewhere outlast a writer with "${how}"`, async ({ a, b, client, root, names }) => {
+      const headers = { "cache-control": "no-store", etag: "old" };
+      await client.put(`${root}/f`, Buffer.from("old"), { headers: () => headers });
+      const file = await a.open("f", how);
+      await file.write("new");
+      await b.setAttributes("f", { mode: 0o600, uid: 12 });
+      const { version, operation } = await client.head(`${root}/f`);
+      await client.amend(`${root}/f`, { version, random: operation.random }, { "x-amz-tagging": "k=v" });
+      await file.close();
+      const stored = await client.head(`${root}/f`);
+      expect(stored).toMatchObject({ version: 2, mode: 0o600, owner: { uid: 12 } });
+      expect(stored.headers).toEqual({ "cache-control": "no-store", "x-amz-tagging": "k=v" });
+      expect(await names()).toEqual(["f"]);
+    });
+
+  it("an open sees a mode that was changed elsewhere", async ({ a, b }) => {
+    await a.writeFile("f", "x");
+    await b.readText("f");
+    await a.setAttributes("f", { mode: 0o600 });
+    await b.readText("f");
+    expect((await b.stat("f")).mode).toBe(0o600);
+  });
+
   it("a file that is only created gives way", async ({ a, b }) => {
     const file = await a.open("f", "c", 0o600);
     await b.writeFile("f", "faster");

@@ -163,12 +163,24 @@ describe("renaming a file", () => {
     expect([(await a.stat("doc")).inode, (await b.stat("doc")).inode]).toEqual([inode, inode]);
   });
 
-  it("only a temporary name stays out of the trash", async ({ a, client, root }) => {
+  it("only a temporary name stays out of the trash", async ({ a, client, root, wait }) => {
+    await a.writeFile("unpacked", "x", "wx");
+    await wait(FRESH_MS);
     await a.writeFile("temporary", "x", "wx");
+    await a.writeFile("saved", "x");
     await putAll(client, root, ["old"]);
-    await a.rename("temporary", "1");
-    await a.rename("old", "2");
-    expect((await Array.fromAsync(client.trash(root))).map(({ path }) => path)).toEqual([`${root}/old`]);
+    for (const name of ["temporary", "saved", "old", "unpacked"]) await a.rename(name, `${name}~`);
+    const trash = (await Array.fromAsync(client.trash(root))).map(({ path }) => path.slice(root.length + 1));
+    expect(trash).toEqual(["old", "saved", "unpacked"]);
+  });
+
+  it("an open follows a link that was swapped elsewhere at once", async ({ a, b }) => {
+    for (const name of ["1", "2"]) await a.writeFile(name, name);
+    await a.symlink("1", "current");
+    expect(`${await b.readlink("current")}`).toBe("1");
+    await a.symlink("2", "next");
+    await a.rename("next", "current");
+    expect(`${await b.readlink("current")}`).toBe("2");
   });
 
   it("of two mounts that rename one file, one wins", async ({ a, b, names }) => {
