@@ -27,6 +27,7 @@ interface Handle extends OpenFlags {
 
 const TRUNCATING: OpenFlags = { writes: true, appends: false, truncates: false };
 const RETRYING_MAX = 4096;
+const NS_PER_MS = 1_000_000;
 
 export class OpenFiles {
   readonly #tree: Tree;
@@ -154,7 +155,11 @@ export class OpenFiles {
       const { sizeBytes } = file.draft;
       this.#note(node, file, offset === "end" ? { kind: "appended", from: sizeBytes } : { kind: "in place" });
       file.isWritten = true;
-      await tooLargeAsErrno(file.draft.write(offset === "end" ? sizeBytes : offset, bytes));
+      try {
+        await tooLargeAsErrno(file.draft.write(offset === "end" ? sizeBytes : offset, bytes));
+      } finally {
+        this.#touch(node);
+      }
     });
   }
 
@@ -202,8 +207,18 @@ export class OpenFiles {
     if (edit.kind === "in place" && isBlank) file.edit = { kind: "replaced" };
     else if (before === "none" || edit.kind === "replaced" || (before === "appended" && edit.kind === "in place"))
       file.edit = edit;
-    node.changedAtMs = this.#tree.ports.clock.wallMs();
-    node.pending = { ...node.pending, modified: { ms: node.changedAtMs, ns: 0 } };
+    this.#touch(node);
+  }
+
+  /**
+   * Gives the file a time that it has not had. The kernel may read a page again while a write to it is in progress, and only a
+   * new time makes it drop that page.
+   */
+  #touch(node: Node): void {
+    const ms = this.#tree.ports.clock.wallMs();
+    const before = node.pending?.modified;
+    node.changedAtMs = ms;
+    node.pending = { ...node.pending, modified: { ms, ns: before?.ms === ms ? (before.ns + 1) % NS_PER_MS : 0 } };
   }
 
   async flush(id: HandleId, isOpenElsewhere: (inode: bigint) => Promise<boolean>): Promise<void> {

@@ -1,6 +1,6 @@
 /** Requests that the kernel sends in an unlucky order. */
 import { describe, expect, test } from "bun:test";
-import { errnoOf, Stage } from "./mounted.ts";
+import { before, CHUNK, errnoOf, Stage, textOf } from "./mounted.ts";
 
 describe("without earlier versions", () => {
   const stage = new Stage({ keepVersions: 0 });
@@ -18,6 +18,23 @@ describe("without earlier versions", () => {
     await file.write("second");
     await file.close();
     expect(await text("f")).toBe("second");
+  });
+
+  it("a page that is read again during a write to it does not stay", async ({ a, b }) => {
+    const old = textOf(2 * CHUNK);
+    await b.writeFile("f", old);
+    const file = await a.open("f", "r+");
+    const reader = await a.another().open("f");
+    // The write waits for the rest of its chunk. Meanwhile the attributes run out, and the page is read.
+    before(a.client, "readChunk", async () => {
+      await a.kernel.invalidate(node, false);
+      await reader.read(0, 512);
+    });
+    const { node } = await file.stat();
+    await file.write("x".repeat(512), 0);
+    await file.close();
+    expect(await a.readText("f")).toBe("x".repeat(512) + old.slice(512));
+    await reader.close();
   });
 
   /** Runs a change before each of the two tries of the next open. */
