@@ -7,6 +7,7 @@ import { FEW_PROMISES, NO_NEXT_PROMISES, type PlantedBug, SHORT_WINDOW } from ".
 import { GARBAGE_BUGS } from "./planted-garbage-bugs.ts";
 import { IDENTITY_BUGS } from "./planted-identity-bugs.ts";
 import { MEMBERSHIP_BUGS } from "./planted-membership-bugs.ts";
+import { MOUNT_BUGS } from "./planted-mount-bugs.ts";
 import { REGISTER_BUGS } from "./planted-register-bugs.ts";
 import { REPAIR_BUGS } from "./planted-repair-bugs.ts";
 import { ROUND_BUGS } from "./planted-round-bugs.ts";
@@ -45,5 +46,6 @@ const BUGS_BY_PART = [
   VERSION_BUGS,
   VOTING_BUGS,
   STRIPE_BUGS,
+  MOUNT_BUGS,
 ];
 export const PLANTED_BUGS: readonly PlantedBug[] = BUGS_BY_PART.flat();
