@@ -94,7 +94,7 @@ class Machine {
         return await change({ text: textOf(index, sizeBytes) }, [
           "sh",
           "-c",
-          '"$@" && mv -T "$0" "${0%/*}/file"',
+          '"$@" && mv -T "$0" "$(dirname "$0")/file"',
           at,
           ...dd(at, "conv=excl"),
         ]);

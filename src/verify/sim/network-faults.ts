@@ -109,6 +109,13 @@ export class NetworkFaults {
         for (const other of others) this.#cluster.cuts.cutBoth(name, other, reason);
       });
     },
+    // Clients still reach the SuperNode, whose list of files falls behind.
+    "catalogue-cut": (fault: PlannedFault) => {
+      const { superHost, dataHosts, cuts } = this.#cluster;
+      return this.#cutting(fault, (reason) => {
+        for (const { name } of dataHosts) cuts.cutBoth(superHost.name, name, reason);
+      });
+    },
     "slow-link": (fault: PlannedFault) =>
       this.#linkFault(fault, (link) => {
         const before = link.delayMs;

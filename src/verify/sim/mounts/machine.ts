@@ -31,6 +31,8 @@ export class Machine {
   readonly kernel: ModelKernel | undefined;
   /** How often the mount has told the kernel to drop the pages of an open file. */
   notices = 0;
+  /** The indices of its steps in progress. */
+  readonly running = new Set<number>();
   readonly #cluster: SimCluster;
   readonly #shape: MountShape;
   readonly #spool: MemorySpool;

@@ -37,6 +37,19 @@ const WEIGHTS = {
 export type StepKind = keyof typeof WEIGHTS;
 const KINDS = Object.keys(WEIGHTS) as readonly StepKind[];
 
+/** The calls that must have one winner seldom meet by chance. */
+const RIVAL_SHARES: Partial<Readonly<Record<StepKind, number>>> = {
+  lock: 0.4,
+  "lock-by-rename": 0.7,
+  unlock: 0.2,
+  mkdir: 0.4,
+  take: 0.6,
+  append: 0.1,
+  patch: 0.1,
+};
+/** Added to the index of a step, it gives the index and the program of its rival. */
+const RIVAL_FROM = 100_000;
+
 /** The machine of each program. 0 has the library, and no mount. */
 const MACHINES = [1, 2, 1, 0, 2, 3, 1];
 
@@ -47,6 +60,8 @@ export interface Step extends Pick<PlannedOperation, "index" | "client" | "sizeB
   readonly name: string;
   /** How long a writer keeps its file open before it closes it. */
   readonly holdMs: number;
+  /** A program on another mount does the same at the same moment. */
+  readonly hasRival: boolean;
 }
 
 export function stepsOf({ options: { seed }, operations }: Plan): readonly Step[] {
@@ -62,10 +77,17 @@ export function stepsOf({ options: { seed }, operations }: Plan): readonly Step[
     const kind = weighted(kinds, (one) => WEIGHTS[one], random);
     const file = pick(files, random.unit());
     const any = pick(used, random.unit());
-    const name = nameOf(kind, index, file, FILES.includes(any) ? file : any);
+    const hasRival = random.unit() < (RIVAL_SHARES[kind] ?? 0);
+    // Half of the races to create a name have one that is sure to be free.
+    const isOwn = hasRival && choice < 0.5 && (kind === "lock" || kind === "lock-by-rename" || kind === "mkdir");
+    const name = nameOf(kind, index, file, FILES.includes(any) ? file : any) + (isOwn ? `-${index}` : "");
     const holdMs = random.unit() < 0.02 ? 1_200 : pick([0, 0, 2, 20], random.unit());
-    return { index, client, sizeBytes, pauseMs, choice, kind, name, holdMs, machine: MACHINES[client - 1] ?? 1 };
+    return { index, client, sizeBytes, pauseMs, choice, kind, name, holdMs, hasRival, machine: MACHINES[client - 1] ?? 1 };
   });
+}
+
+export function rivalOf(step: Step, machine: number): Step {
+  return { ...step, index: RIVAL_FROM + step.index, client: RIVAL_FROM + step.index, machine, hasRival: false };
 }
 
 function nameOf(kind: StepKind, index: number, file: string, any: string): string {

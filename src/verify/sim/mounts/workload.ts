@@ -14,7 +14,7 @@ import { describe, Judge } from "./judge.ts";
 import { Ledger } from "./ledger.ts";
 import { Machine } from "./machine.ts";
 import { BrokenOff, MountedPerformance, PlainPerformance } from "./perform.ts";
-import { FILES, filesOfJob, LOG, type Step, stepsOf, TABLE, textOf } from "./steps.ts";
+import { FILES, filesOfJob, LOG, rivalOf, type Step, stepsOf, TABLE, textOf } from "./steps.ts";
 
 /** A process that has died is started again after this time. */
 const RESTART_MS = 100;
@@ -76,31 +76,37 @@ export class MountWorkload {
   #start(number: number, programs: readonly Step[][], nth: number): void {
     const { cluster, faults } = this.#parts;
     const name = `${number === 0 ? "client" : `mount-${number}`}${nth === 1 ? "" : `-${nth}`}`;
-    const running = new Set<Step>();
     const machine: Machine = new Machine(this.#parts, this.#shape, { name, isMounted: number > 0 }, () => {
       if (machine.proc.over) return;
       this.#machines.set(number, machine);
-      for (const left of programs) void this.#work(machine, left, running);
+      for (const left of programs) void this.#work(machine, left);
     });
     faults.network.joined(machine.host);
     machine.proc.onDeath(() => {
       this.#machines.delete(number);
-      for (const { index } of running) this.#waiting.delete(index);
+      for (const index of machine.running) this.#waiting.delete(index);
       if (programs.some((left) => left.length > 0))
         cluster.runtime.timers.after(RESTART_MS, () => this.#start(number, programs, nth + 1));
     });
   }
 
-  async #work(machine: Machine, left: Step[], running: Set<Step>): Promise<void> {
+  async #work(machine: Machine, left: Step[]): Promise<void> {
     for (let [step] = left; step !== undefined; [step] = left) {
       await sleep(machine.proc.timers, step.pauseMs);
       if (machine.proc.over) return;
       left.shift();
-      running.add(step);
-      await this.#perform(step, machine);
-      running.delete(step);
-      this.#waiting.delete(step.index);
+      const other = step.hasRival ? [...this.#machines].find(([number, one]) => number > 0 && one !== machine) : undefined;
+      if (other !== undefined) void this.#track(rivalOf(step, other[0]), other[1]);
+      await this.#track(step, machine);
     }
+  }
+
+  async #track(step: Step, machine: Machine): Promise<void> {
+    this.#waiting.add(step.index);
+    machine.running.add(step.index);
+    await this.#perform(step, machine);
+    machine.running.delete(step.index);
+    this.#waiting.delete(step.index);
   }
 
   async #perform(step: Step, machine: Machine): Promise<void> {
@@ -181,5 +187,5 @@ export class MountWorkload {
 
 /** A step before or after the planned ones. */
 function calmStep(kind: Step["kind"], name: string): Step {
-  return { index: -1, client: 0, machine: 0, kind, name, sizeBytes: 0, pauseMs: 0, holdMs: 0, choice: 0 };
+  return { index: -1, client: 0, machine: 0, kind, name, sizeBytes: 0, pauseMs: 0, holdMs: 0, hasRival: false, choice: 0 };
 }
