@@ -66,6 +66,8 @@ export class Node implements Place {
   stored: Version | undefined;
   /** The id that a new file gets with its first commit. */
   newFileId: string | undefined;
+  /** The number that the kernel was last told. A commit or an open may have made it another file since. */
+  toldInode: bigint | undefined;
   /** This mount has created it under its present name, with O_EXCL. */
   isExclusive = false;
   /** Its commits by this mount, and when the last one or its creation ended, by the monotonic clock. */

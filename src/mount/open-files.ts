@@ -10,7 +10,7 @@ import { commit } from "./commit.ts";
 import { MountError, mountErrorOf } from "./errors.ts";
 import { type Edit, NO_EDIT, type Node, type OpenFile } from "./node.ts";
 import { ReadAhead, Reader } from "./read-ahead.ts";
-import { modeOf } from "./stat.ts";
+import { inodeOf, modeOf } from "./stat.ts";
 import type { Tree } from "./tree.ts";
 import type { Caller, HandleId, Opened, OpenFlags } from "./types.ts";
 import { inlineOf } from "./view.ts";
@@ -225,7 +225,10 @@ export class OpenFiles {
     const { node, file, writes } = this.#get(id);
     if (!writes) return;
     // A shell closes `> file` once before it writes. A commit then would make an empty version.
-    if (node.isDirty && !file.isWritten && (await isOpenElsewhere(this.#tree.peek(node).inode))) return;
+    if (node.isDirty && !file.isWritten) {
+      const inodes = new Set([node.toldInode, inodeOf(node)]);
+      for (const inode of inodes) if (inode !== undefined && (await isOpenElsewhere(inode))) return;
+    }
     await this.sync(id);
   }
 

@@ -17,7 +17,7 @@ export function statOf(node: Node, owner: Owner, validMs: number): Stat {
   const { uid, gid } = ownerOf(node) ?? owner;
   return {
     node: node.id,
-    inode: BigInt(`0x${idOf(node)}`),
+    inode: inodeOf(node),
     type: node.type,
     mode: modeOf(node),
     links: node.standing === "named" ? 1 : 0,
@@ -28,6 +28,10 @@ export function statOf(node: Node, owner: Owner, validMs: number): Stat {
     changedAtMs: node.changedAtMs,
     validMs,
   };
+}
+
+export function inodeOf(node: Node): bigint {
+  return BigInt(`0x${idOf(node)}`);
 }
 
 /** The id of its file, 16 hex digits. Old versions must differ from their file, or `cp` would refuse to copy one over it. */

@@ -253,7 +253,9 @@ export class Tree {
     const ageMs = node.isDirty ? 0 : this.ports.clock.monotonicMs() - node.checkedMs;
     // An open through a link must find where it points now, so the kernel looks links up each time.
     const isKept = node.standing === "named" && node.type !== "link";
-    return statOf(node, this.ports.options.owner, isKept ? Math.max(0, FRESH_MS - ageMs) : 0);
+    const stat = statOf(node, this.ports.options.owner, isKept ? Math.max(0, FRESH_MS - ageMs) : 0);
+    node.toldInode = stat.inode;
+    return stat;
   }
 
   /** Stores a new empty file, marker or link. @throws QdfsError ALREADY_EXISTS */

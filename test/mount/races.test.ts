@@ -2,6 +2,21 @@
 import { describe, expect, test } from "bun:test";
 import { before, CHUNK, errnoOf, Stage, textOf } from "./mounted.ts";
 
+test(
+  "the first close of a shell makes no empty version after a commit has made it a new file",
+  new Stage().scene(async ({ a, client, root, text }) => {
+    await a.writeFile("f", "old");
+    const overtaken = await a.open("f", "w");
+    await client.put(`${root}/f`, Buffer.from("faster"));
+    await overtaken.write("first");
+    await overtaken.close();
+    const file = await a.open("f", "w");
+    await file.dup().close();
+    expect(await text("f")).toBe("first");
+    await file.close();
+  }),
+);
+
 describe("without earlier versions", () => {
   const stage = new Stage({ keepVersions: 0 });
   const it = (name, play) => test(name, stage.scene(play));
@@ -61,6 +76,18 @@ describe("without earlier versions", () => {
       await a.writeFile("f", "mine", how);
       expect([await text("f"), await a.readText("f")]).toEqual(["mine", "mine"]);
     });
+
+  it("the first close of a shell makes no empty version after such an open", async ({ a, client, root, text }) => {
+    const put = (content) => () => client.put(`${root}/f`, Buffer.from(content));
+    await put("1")();
+    beforeBothTries(a, [put("22"), put("333")]);
+    const file = await a.open("f", "w");
+    await file.dup().close();
+    expect(await text("f")).toBe("333");
+    await file.write("mine");
+    await file.close();
+    expect(await text("f")).toBe("mine");
+  });
 
   it("a file that is removed during the second try is missing for a reader", async ({ a, client, root }) => {
     const path = `${root}/f`;

@@ -15,6 +15,8 @@ export class Inode {
   /** As the kernel believes them. It changes the size itself when it writes. */
   stat: Stat;
   validUntilMs = Number.NEGATIVE_INFINITY;
+  /** A write outdates only the size and the times. The mode and the owner still serve to check permissions. */
+  modeValidUntilMs = Number.NEGATIVE_INFINITY;
   /** The kernel's counter when the attributes last changed. The answer to a request from before then is ignored. */
   changedAt = 0;
   /** A write or a truncation is changing the size, so the attributes in answers are ignored. */

@@ -99,6 +99,7 @@ export class ModelKernel implements Kernel {
     const inode = this.#inodes.get(node);
     if (inode === undefined) return;
     this.changed(inode);
+    inode.modeValidUntilMs = Number.NEGATIVE_INFINITY;
     if (!withPages) return;
     await Promise.allSettled(inode.transfers);
     inode.pages.clear();
@@ -130,6 +131,12 @@ export class ModelKernel implements Kernel {
     this.changed(inode);
     inode.stat = stat;
     inode.validUntilMs = this.#clock.monotonicMs() + stat.validMs;
+    inode.modeValidUntilMs = inode.validUntilMs;
+  }
+
+  /** Asks for the attributes of a file if the check of its permissions needs that. */
+  async checkPermissions(inode: Inode): Promise<void> {
+    if (this.#clock.monotonicMs() >= inode.modeValidUntilMs) await this.attributes(inode);
   }
 
   /** The attributes, asked for if they have run out. */

@@ -75,7 +75,7 @@ export class Program {
   async #open(call: Call, inode: Inode, flags: OpenFlags): Promise<Descriptor> {
     const kernel = this.#kernel;
     if (inode.stat.type !== "file") throw new MountError(inode.isDirectory ? "EISDIR" : "EINVAL");
-    await kernel.attributes(inode); // for the permissions
+    await kernel.checkPermissions(inode);
     const open = async (): Promise<Descriptor> => {
       const opened = await kernel.ask((files) => files.open(inode.stat.node, flags, call.caller));
       return this.#opened(call, inode, opened, flags, flags.writes);
