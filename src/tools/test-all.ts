@@ -24,10 +24,10 @@ interface Part {
 
 const PARTS: readonly Part[] = [
   // Those come first that a change is most likely to break.
-  { name: "simulator", minutesMax: 13, tests: ["verify"] },
+  { name: "simulator", minutesMax: 16, tests: ["verify"] },
   { name: "clusters", minutesMax: 23, tests: ["e2e"] },
-  { name: "s3", minutesMax: 10, tests: ["s3"] },
-  { name: "mount", minutesMax: 2, tests: ["mount"] },
+  { name: "s3", minutesMax: 6, tests: ["s3"] },
+  { name: "mount", minutesMax: 3, tests: ["mount"] },
   // Its time varies most, from five to nine minutes.
   { name: "power", minutesMax: 9, tests: ["power"] },
   // It compiles qdfs five times, downloads a Debian, and waits for Kubernetes.
