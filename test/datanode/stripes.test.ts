@@ -4,6 +4,7 @@ import { sha256, warmUpChecksums } from "../../src/base/checksum.ts";
 import type { Client } from "../../src/client/client.ts";
 import { chunkPartitionOf, configurationOf, replicasOf } from "../../src/cluster/map.ts";
 import { chunkOfShard, isShardName, shardName } from "../../src/wire/stripe.ts";
+import { LONG } from "../long.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
 
 const CHUNK_BYTES = 4096;
@@ -107,7 +108,7 @@ test("shards that two disks have lost with their rows are rebuilt, those of the 
   expect(await read()).toEqual(BYTES);
 });
 
-test("whichever two of six disks lose their shards, every byte is read, and that has them rebuilt", async () => {
+test.if(LONG)("whichever two of six disks lose their shards, every byte is read, and that has them rebuilt", async () => {
   await start(6, FOUR_TWO);
   for (let first = 1; first <= 6; first += 1) {
     for (let second = first + 1; second <= 6; second += 1) {

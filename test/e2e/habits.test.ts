@@ -49,7 +49,6 @@ const RCLONE: readonly Row[] = [
   ["rmdir home:backup", 2, "use `qdfs rm -r`"],
   ["purge home:backup", 0, "`qdfs rm -r` deletes them"],
   ["rcat home:backup/d", 2, "`qdfs put - PATH` stores standard input"],
-  ["mount home: ./photos", 2, "qdfs cannot mount a directory: use `qdfs sync qdfs:/PATH DIR` instead"],
   ["ls nowhere:backup", 3, "`qdfs cluster add nowhere HOST:PORT` makes it known"],
 ];
 

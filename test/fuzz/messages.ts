@@ -176,6 +176,11 @@ export const version: fc.Arbitrary<Version> = fc
       headers: texts,
       mode: fc.nat(0o777),
       by: fc.string(),
+      fileId: fc.constantFrom("", "0123456789abcdef"),
+      owner: fc.option(fc.record({ uid: fc.nat(), gid: fc.nat() })),
+      claim: fc.option(
+        fc.record({ id: fc.constant("fedcba9876543210"), to: fc.constant(""), from: fc.constant(""), atMs: count }),
+      ),
     }),
     fc.oneof(inline, chunked),
   )

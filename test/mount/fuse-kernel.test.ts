@@ -68,6 +68,16 @@ describe.if(canMount)("a mount", () => {
     expect(point.isMounted).toBe(false);
   });
 
+  test("says that it hides what is in its mount point", async () => {
+    await using point = new MountPoint();
+    const hidden = join(point.path, "hidden");
+    fs.writeFileSync(hidden, "");
+    const flags = ["--background", "--log-file", join(cluster.dir, "hiding.log"), "--cache", join(cluster.dir, "hiding")];
+    expect((await cluster.ok(["mount", "/shared", point.path, ...flags])).stderr).toContain("is not empty");
+    await point.unmount();
+    fs.rmSync(hidden);
+  });
+
   test("serves fstab in the background, and ends when it is unmounted", async () => {
     await using point = new MountPoint();
     await cluster.ok(["put", "-", "/shared/for-fstab"], { stdin: "here" });

@@ -1,7 +1,7 @@
 /**
  * The local paths of a mount. A process that touched its own mount would wait for itself, so none may be below the mount point.
  */
-import { closeSync, openSync, readlinkSync, statSync } from "node:fs";
+import { closeSync, openSync, readdirSync, readlinkSync, statSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import { QdfsError } from "../../base/errors.ts";
 import { shellCommand } from "../../base/shell.ts";
@@ -35,6 +35,15 @@ export async function prepareMountPoint(output: Output, { mountpoint, allowsSetI
     if (isMissing(error))
       throw localFailure(mountpoint, "no such directory", `\`${shellCommand`mkdir -p ${mountpoint}`}\` makes it`);
     throw asLocalFailure(error, mountpoint);
+  }
+}
+
+/** False also for a mount point that cannot be read, which may still be mounted on. */
+export function hasEntries(point: string): boolean {
+  try {
+    return readdirSync(point).length > 0;
+  } catch {
+    return false;
   }
 }
 

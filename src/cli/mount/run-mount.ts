@@ -17,7 +17,7 @@ import { sayMoment } from "../flags/at-flag.ts";
 import type { Output } from "../output/output.ts";
 import { type LogFlags, serverRuntime } from "../serve/server-runtime.ts";
 import { keepLogSmall, LOG_ENV } from "./log-file.ts";
-import { pathOutside, prepareMountPoint, requireOutside } from "./mount-point.ts";
+import { hasEntries, pathOutside, prepareMountPoint, requireOutside } from "./mount-point.ts";
 import { formatReady, type MountReady, type MountSettings } from "./settings.ts";
 
 interface Parts {
@@ -34,6 +34,7 @@ export async function runMount(
 ): Promise<void> {
   const { timeoutMs, cacheBytes } = settings;
   const point = await prepareMountPoint(output, settings);
+  if (hasEntries(point)) output.notice(`${point} is not empty. What is in it is hidden until it is unmounted`);
   const usual = defaultCacheDir(process.env);
   const cache = requireOutside(point, settings.cache ?? join(usual, "mount"), "--cache");
   const spoolDirectory = requireOutside(point, settings.spool ?? cache, "--spool");
