@@ -378,3 +378,16 @@ test("a locked version stays even if the clocks of DataNodes are behind the time
   for (let more = 0; more < 20; more += 1) await until(client.put("/b/f", contentOf(2)));
   expect(Buffer.from((await until(client.read("/b/f", { version: 1 }))).bytes).equals(contentOf(1))).toBe(true);
 });
+
+test("a file can be written although all copies of an old version are damaged", async () => {
+  const { client, until, cluster } = await versioned();
+  const { random } = await until(client.put("/b/f", contentOf(1)));
+  await until(client.put("/b/f", contentOf(2)));
+  cluster.runtime.advance(1_000);
+  for (const node of [1, 2, 3]) expect(cluster.disk(node).store.rows.flipBit("/b/f", random, 0)).toBe(true);
+  for (let version = 3; version <= 20; version += 1) await until(client.put("/b/f", contentOf(version)));
+  expect(await until(client.versions("/b/f"))).toHaveLength(20);
+  await until(client.removeVersion("/b/f", { version: 1, random }));
+  await until(client.put("/b/f", contentOf(21)));
+  expect((await until(client.read(archivedName("/b/f", 2)))).bytes).toEqual(contentOf(2));
+});

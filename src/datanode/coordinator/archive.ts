@@ -60,6 +60,17 @@ export class Archive {
     return done.every((isDone) => isDone);
   }
 
+  /** False if no replica that answers has intact bytes of one of these versions. */
+  async canRead(path: Path, versions: readonly Version[]): Promise<boolean> {
+    try {
+      await Promise.all(versions.map((version) => this.#contentOf(path, version)));
+      return true;
+    } catch (error) {
+      if (codeOf(error) !== "QUORUM_UNAVAILABLE") throw error;
+      return false;
+    }
+  }
+
   async #store(path: Path, version: Version, counter: number): Promise<boolean> {
     const content = await this.#contentOf(path, version);
     const put = { version: toArchive(version), content, upload: path };

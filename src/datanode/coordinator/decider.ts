@@ -97,6 +97,10 @@ export class Decider {
     }
     const leaving = outgrown(base, maps.map.policy.keepVersions, periods);
     if (leaving.length === 0) return decision;
+    // An old version whose bytes are lost must not stop the file's writers. It stays in the head until it is repaired or
+    // discarded.
+    const canArchive = await archive.canRead(this.#path, leaving);
+    if (!canArchive && headCodec.encode(decision.head).length <= HEAD_BYTES_MAX) return decision;
     if (!(await archive.store(this.#path, leaving, counter))) return "retry";
     return { ...decision, head: archiving(decision.head, leaving) };
   }
