@@ -2,6 +2,7 @@
 
 import { assert } from "../../base/errors.ts";
 import { chunkPartitionOf, configurationOf, partitionOf } from "../../cluster/map.ts";
+import type { Configuration } from "../../wire/messages.ts";
 import { isShardName } from "../../wire/stripe.ts";
 import type { DataHost, SimCluster } from "./cluster.ts";
 import type { CopiedDisks } from "./copied-disks.ts";
@@ -81,14 +82,16 @@ export class DiskFaults {
   /**
    * Damages one byte. Only one disk per run is damaged, and only if there is another copy: if a single replica has accepted a
    * value, a read may have returned it, and nothing could restore it. Copies on replicas that are leaving do not count, because
-   * they will be dropped.
+   * they will be dropped. Nor do those of a partition that is moving from a single replica: the move may be taken back.
    */
   #flipBit({ choices: [whom, which, where] }: PlannedFault): undefined {
     const [bad] = this.damaged;
     const disk = bad ?? this.#processes.dataHost(whom).disk;
     const { map } = this.#cluster;
+    const staying = ({ sets }: Configuration) =>
+      sets[0]?.nodes.length === 1 && sets.length > 1 ? [] : (sets.at(-1)?.nodes ?? []);
     const others = (partition: number): readonly Disk[] =>
-      (configurationOf(map, partition).sets.at(-1)?.nodes ?? [])
+      staying(configurationOf(map, partition))
         .map((node) => this.#cluster.diskOfNode(node))
         .filter((other) => other !== undefined)
         .filter((other) => other !== disk && !other.store.isFlushing);
