@@ -48,13 +48,17 @@ class Listing {
     if (offset === 0 || Math.max(0, offset - DOTS) < this.#first) this.#rewind();
     // Nothing is offered before all that can fail is done, so that no reference gets lost.
     let index = Math.max(0, offset - DOTS);
-    while ((await this.#load(index)) && this.#entryAt(index) === undefined) index += 1;
+    while ((await this.#load(index)) && this.#entryAt(index) === undefined) {
+      if (this.#isInDoubt(index)) await this.#reload(index);
+      else index += 1;
+    }
 
     const dots = [directory, directory.parent ?? directory];
     for (const [at, node] of dots.entries())
       if (at >= offset && !take({ name: ".".repeat(at + 1), stat: tree.peek(node), next: at + 1 })) return;
     for (; this.#isLoaded(index); index += 1) {
       const node = this.#entryAt(index);
+      if (node === undefined && this.#isInDoubt(index)) return; // the next call begins here
       if (node === undefined) continue;
       if (!take({ name: node.name, stat: tree.peek(node), next: DOTS + index + 1 })) return;
       node.references += 1;
@@ -69,6 +73,18 @@ class Listing {
   #entryAt(index: number): Node | undefined {
     const listed = this.#names[index - this.#first];
     return listed && this.#directory.children?.get(listed.name);
+  }
+
+  /** For a name without an entry: it had a node, so it may have been replaced rather than removed. */
+  #isInDoubt(index: number): boolean {
+    return this.#batch[index - this.#batchFirst] !== undefined;
+  }
+
+  async #reload(index: number): Promise<void> {
+    const [at, listed] = [index - this.#batchFirst, this.#names[index - this.#first]];
+    const former = this.#batch[at];
+    this.#batch = this.#batch.with(at, listed && (await this.#tree.lookUp(this.#directory, listed.name)));
+    if (former !== undefined) this.#tree.release(former);
   }
 
   close(): void {

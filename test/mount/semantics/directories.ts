@@ -174,6 +174,17 @@ describe("renaming a file", () => {
     expect(trash).toEqual(["old", "saved", "unpacked"]);
   });
 
+  it("a listing has a name that is replaced elsewhere while it is read", async ({ a, b, client, root }) => {
+    await putAll(client, root, ["f", "g"]);
+    const { node } = await a.stat("g");
+    const read = readerOf(a, ROOT_NODE);
+    expect(await read(3)).toEqual([".", "..", "f"]);
+    await b.writeFile("new", "x");
+    await b.rename("new", "g");
+    await errnoOf(a.files.open(node, { writes: false, appends: false, truncates: false }, { pid: 999, uid: 0, gid: 0 }));
+    expect(await read(9)).toEqual(["g"]);
+  });
+
   it("an open follows a link that was swapped elsewhere at once", async ({ a, b }) => {
     for (const name of ["1", "2"]) await a.writeFile(name, name);
     await a.symlink("1", "current");
