@@ -87,7 +87,8 @@ function claim(parent: string, prefix: string): Claim {
     }
   } catch (error) {
     if (systemCode(error) === "") throw error;
-    throw new QdfsError("LOCAL_FILE", `cannot use the directory ${parent}: ${messageOf(error)}`, { path: parent });
+    const why = systemCode(error) === "EEXIST" ? "it is not a directory" : messageOf(error);
+    throw new QdfsError("LOCAL_FILE", `cannot use the directory ${parent}: ${why}`, { path: parent });
   }
   throw new QdfsError("LOCAL_FILE", `cannot use the directory ${parent}: all ${prefix}-N in it are in use`, { path: parent });
 }

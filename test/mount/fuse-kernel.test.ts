@@ -68,6 +68,13 @@ describe.if(canMount)("a mount", () => {
     expect(point.isMounted).toBe(false);
   });
 
+  test("is refused with a cache that is a file, or whose size has lost its unit", async () => {
+    await using point = new MountPoint();
+    const refusal = async (exit, ...flags) => (await fails(cluster, exit, ["mount", "/", point.path, ...flags])).stderr;
+    expect(await refusal(Exit.LOCAL, "--cache", import.meta.path)).toContain(`${import.meta.path}: it is not a directory`);
+    expect(await refusal(Exit.USAGE, "--cache-size", "10")).toContain("--cache-size must be 0 or at least 16 MiB");
+  });
+
   test("says that it hides what is in its mount point", async () => {
     await using point = new MountPoint();
     const hidden = join(point.path, "hidden");

@@ -131,6 +131,7 @@ test.each([
   [["--cache-size", "1GiB"], "--cache-size needs --cache"],
   [["--cache="], "--cache needs"],
   [["--cache", import.meta.path, "--cache-size", "lots"], "is not a size"],
+  [["--cache", import.meta.path, "--cache-size", "10"], "--cache-size must be 0 or at least 16 MiB"],
 ])("qdfs s3 %j does not start", async (flags, said) => {
   const { exit, stderr } = await runCli(["s3", ...flags]);
   expect(stderr).toContain(said);

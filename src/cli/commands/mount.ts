@@ -5,6 +5,7 @@ import { formatRoundSize, parseAddresses, parseCount, parseSize } from "../../ba
 import { ClientCommand } from "../base-command.ts";
 import { secretOfFlag } from "../config/small-file.ts";
 import { atFlag, parseMoment } from "../flags/at-flag.ts";
+import { cacheSizeOption, parseCacheSize } from "../flags/cache-size-flag.ts";
 import { logFormatOption } from "../flags/log-format-flag.ts";
 import { supernodeFileOption } from "../flags/supernode-flags.ts";
 import type { MountSettings } from "../mount/settings.ts";
@@ -58,9 +59,7 @@ export class MountCommand extends ClientCommand {
     description: "DURATION how long a call waits for a quorum before it fails with EIO (default: 30s)",
   });
   readonly cache = Option.String("--cache", { description: "DIR where to keep what was read (default: ~/.cache/qdfs/mount)" });
-  readonly cacheSize = Option.String("--cache-size", "1GiB", {
-    description: "SIZE most that is kept there; 0: cache only in memory (default: 1GiB)",
-  });
+  readonly cacheSize = cacheSizeOption();
   readonly spool = Option.String("--spool", {
     description: "DIR where changes wait until they are stored (default: as --cache)",
   });
@@ -115,7 +114,7 @@ export class MountCommand extends ClientCommand {
       },
       timeoutMs: this.timeoutMs() ?? TIMEOUT_DEFAULT_MS,
       cache: this.cache,
-      cacheBytes: parseSize(this.cacheSize),
+      cacheBytes: parseCacheSize(this.cacheSize),
       spool: this.spool,
       spoolBytes,
     };

@@ -1,8 +1,9 @@
 import { Command, Option } from "clipanion";
 import { type Exit, QdfsError } from "../../base/errors.ts";
-import { parseAddresses, parseCount, parseSize } from "../../base/units.ts";
+import { parseAddresses, parseCount } from "../../base/units.ts";
 import type { S3Options } from "../../s3/serve.ts";
 import { DEFAULT_SUPERNODE } from "../base-command.ts";
+import { cacheSizeOption, parseCacheSize } from "../flags/cache-size-flag.ts";
 import { PORT_MAX, validateHost } from "../flags/options.ts";
 import { givenSupernode, supernodeFileOption } from "../flags/supernode-flags.ts";
 import { addressesOf } from "../locations/clusters.ts";
@@ -14,7 +15,6 @@ import { CLUSTER_HEALTH_ROUTE } from "../serve/service-command.ts";
 import { type GatewayReady, serveUntilStopped } from "../serve/serving.ts";
 
 const PORT_DEFAULT = "9000";
-const CACHE_SIZE_DEFAULT = "1GiB";
 
 export class S3Command extends GatewayCommand {
   static override paths = [["s3"]];
@@ -54,9 +54,7 @@ export class S3Command extends GatewayCommand {
   });
   readonly supernodeFile = supernodeFileOption();
   readonly cache = Option.String("--cache", { description: "DIR keep what was read in this directory (default: no cache)" });
-  readonly cacheSize = Option.String("--cache-size", {
-    description: `SIZE most that is kept there; 0: cache only in memory (default: ${CACHE_SIZE_DEFAULT})`,
-  });
+  readonly cacheSize = cacheSizeOption();
 
   override async run(output: Output): Promise<Exit> {
     const port = parseCount(this.port, "--port", 0, PORT_MAX);
@@ -78,7 +76,7 @@ export class S3Command extends GatewayCommand {
 /** @throws QdfsError BAD_USAGE */
 function cacheOf({ cache, cacheSize }: S3Command): S3Options["cache"] {
   if (cache === "") throw new QdfsError("BAD_USAGE", "--cache needs the name of a directory");
-  if (cache !== undefined) return { directory: cache, sizeBytes: parseSize(cacheSize ?? CACHE_SIZE_DEFAULT) };
+  if (cache !== undefined) return { directory: cache, sizeBytes: parseCacheSize(cacheSize) };
   if (cacheSize !== undefined) throw new QdfsError("BAD_USAGE", "--cache-size needs --cache DIR");
   return undefined;
 }

@@ -1,0 +1,24 @@
+/** `--cache-size` of a mount and of a gateway. */
+import { Option } from "clipanion";
+import { QdfsError } from "../../base/errors.ts";
+import { formatRoundSize, parseSize } from "../../base/units.ts";
+import { MIB } from "../../limits.ts";
+
+const CACHE_SIZE_DEFAULT = "1GiB";
+/** Room for a few chunks. Less is a forgotten unit, and would empty a cache that is there. */
+const CACHE_BYTES_MIN = 16 * MIB;
+
+export function cacheSizeOption() {
+  return Option.String("--cache-size", {
+    description: `SIZE most that is kept there; 0: cache only in memory (default: ${CACHE_SIZE_DEFAULT})`,
+  });
+}
+
+/** @throws QdfsError BAD_USAGE */
+export function parseCacheSize(text: string | undefined): number {
+  const bytes = parseSize(text ?? CACHE_SIZE_DEFAULT);
+  if (bytes === 0 || bytes >= CACHE_BYTES_MIN) return bytes;
+  throw new QdfsError("BAD_USAGE", `--cache-size must be 0 or at least ${formatRoundSize(CACHE_BYTES_MIN)}`, {
+    hint: "a number without a unit is bytes; write it as in 10GiB",
+  });
+}
