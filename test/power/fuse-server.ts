@@ -5,35 +5,11 @@
  */
 import { readSync, writeSync } from "node:fs";
 import { constants } from "node:os";
+import { Op, Valid } from "../../src/mount/fuse/requests.ts";
 import { systemCode } from "../../src/storage/files/file-failure.ts";
 import { Directory, type Entry, PAGE_BYTES, StoredFile } from "./disk-tree.ts";
 
 const { EDQUOT, ENOENT, EEXIST, EIO, EINVAL, ENOTEMPTY, ENOSYS } = constants.errno;
-
-const Op = {
-  LOOKUP: 1,
-  FORGET: 2,
-  GETATTR: 3,
-  SETATTR: 4,
-  MKDIR: 9,
-  UNLINK: 10,
-  RMDIR: 11,
-  RENAME: 12,
-  OPEN: 14,
-  READ: 15,
-  WRITE: 16,
-  STATFS: 17,
-  RELEASE: 18,
-  FSYNC: 20,
-  INIT: 26,
-  OPENDIR: 27,
-  READDIR: 28,
-  RELEASEDIR: 29,
-  FSYNCDIR: 30,
-  CREATE: 35,
-  INTERRUPT: 36,
-  BATCH_FORGET: 42,
-} as const;
 
 /** Where the body of a request begins, after its header. */
 const BODY = 40;
@@ -44,8 +20,6 @@ const MESSAGE_BYTES_MAX = WRITE_BYTES_MAX + PAGE_BYTES;
 /** Flags of INIT: allow writes of more than one page, and of more than 32 pages. */
 const INIT_FLAGS = (1 << 5) | (1 << 22);
 const OPEN_DIRECT_IO = 1;
-const SETATTR_MODE = 1;
-const SETATTR_SIZE = 8;
 const TYPE_DIRECTORY = 0o040000;
 const TYPE_FILE = 0o100000;
 const DISK_PAGES = 2 ** 24;
@@ -255,8 +229,8 @@ export class FuseServer {
   }
 
   #change(entry: Entry, what: number): void {
-    if ((what & SETATTR_SIZE) !== 0) this.#file().resize(this.#number(BODY + 16));
-    if ((what & SETATTR_MODE) !== 0) entry.mode = this.#request.readUInt32LE(BODY + 68);
+    if ((what & Valid.SIZE) !== 0) this.#file().resize(this.#number(BODY + 16));
+    if ((what & Valid.MODE) !== 0) entry.mode = this.#request.readUInt32LE(BODY + 68);
     this.#putAttributes(entry);
   }
 
