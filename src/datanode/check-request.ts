@@ -22,21 +22,22 @@ import type { Caller } from "../ports.ts";
 import { metadataBytesOf, NS_PER_MS } from "../register/attributes.ts";
 import { validateExtents } from "../wire/extents.ts";
 import { operationsNamed } from "../wire/head-summary.ts";
-import type {
-  Accept,
-  Claim,
-  ClusterMap,
-  Confirm,
-  FollowRequest,
-  Mutate,
-  Policy,
-  Put,
-  Recheck,
-  Release,
-  Request,
-  SetAttributes,
-  Take,
-  Version,
+import {
+  type Accept,
+  type Claim,
+  type ClusterMap,
+  type Confirm,
+  type FollowRequest,
+  Kind,
+  type Mutate,
+  type Policy,
+  type Put,
+  type Recheck,
+  type Release,
+  type Request,
+  type SetAttributes,
+  type Take,
+  type Version,
 } from "../wire/messages.ts";
 import { isShardName } from "../wire/stripe.ts";
 
@@ -213,6 +214,7 @@ function checkSetAttributes({ modified, metadata, removed }: SetAttributes): voi
 function checkPut({ version, content, upload }: Put, path: Path, policy: Policy): void {
   if (upload && (!isUpload(upload) || fileOf(upload) !== path)) throw bad("the upload of a put must belong to its file");
   checkAttributes(version);
+  if (version.kind !== Kind.FILE && version.kind !== Kind.LINK) throw bad("a put must store a file or a link");
   if (version.fileId && !ID.test(version.fileId)) throw bad("a file id must have 16 hex digits");
   if (version.extents.length > 0) {
     const problem = validateExtents(version);

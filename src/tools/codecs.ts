@@ -5,9 +5,8 @@
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import protobuf from "protobufjs";
-import { assert } from "../base/errors.ts";
 import { typeSource } from "./codecs-types.ts";
-import { definitions, messageTypes, root } from "./protos.ts";
+import { definitions, messageTypes, root, tagsOf } from "./protos.ts";
 import { ROOT } from "./repository.ts";
 
 const NOTICE = "// Made by `npm run codecs` from proto/qdfs/v1. Do not edit.\n";
@@ -68,6 +67,11 @@ function codecSource(types: readonly protobuf.Type[]): string {
 
 function pairOf(name: string): string {
   return `{ read: read${name}, write: write${name} }`;
+}
+
+/** Undefined unless the field is an enum whose unknown values are refused. */
+function closedEnumOf(field: protobuf.Field): protobuf.Enum | undefined {
+  return field.resolvedType instanceof protobuf.Enum && !tagsOf(field).includes("open") ? field.resolvedType : undefined;
 }
 
 function isMessage(field: protobuf.Field): boolean {
@@ -140,6 +144,8 @@ function readOf(field: protobuf.Field): string {
   const place = `m.${field.name}`;
   if (field.map) return `r.entry(${place})`;
   if (isPacked(field)) return `r.${scalarOf(field)}s(tag, ${place})`;
+  const closed = closedEnumOf(field);
+  if (closed) return `${place} = r.enum("${closed.name}", ${JSON.stringify(Object.values(closed.values))})`;
   const value = isMessage(field) ? `${functionOf("read", field)}(r, r.enter())` : `r.${scalarOf(field)}()`;
   return field.repeated ? `${place}.push(${value})` : `${place} = ${value}`;
 }
@@ -161,7 +167,6 @@ function writeOf(field: protobuf.Field): string {
   const place = `m.${field.name}`;
   const present = `if (${place} != null)`;
   if (field instanceof protobuf.MapField) {
-    assert(field.keyType === "string" && field.type === "string", "maps are from strings to strings");
     const entry = `w.uint32(${tagOf(field)}).fork().uint32(10).string(key).uint32(18).string(${place}[key]).ldelim()`;
     return `${present} for (const key in ${place}) ${entry};`;
   }

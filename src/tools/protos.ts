@@ -6,6 +6,8 @@
  *   `@optional`  A message to be encoded may leave the field out. So may the fields of a oneof.
  *   `@required`  The sub-message is never null: the decoder refuses a message that lacks it.
  *   `@assumed`   The type says that the sub-message is never null, but the decoder leaves the check to its caller.
+ *   `@open`      The decoder lets an enum have values that it does not know, because the message is stored or passed on. Code
+ *                that reads the field must expect them. Without the tag, such a value is refused.
  *   `@Path`      The field has this type of base/ids.ts, or any other that is named so. `@AccessRole|""` also allows the default.
  *                Fields named `path` and `node`, and lists named `paths` and `nodes`, need no tag.
  */
@@ -17,7 +19,10 @@ import sessionText from "../../proto/qdfs/v1/session.proto" with { type: "text" 
 import { assert } from "../base/errors.ts";
 
 export const TAG = /(?<=^|\s)@([A-Za-z]\S*)\s*/g;
-const KNOWN_TAG = /^(optional|required|assumed|[A-Z]\w*(\|"")?)$/;
+const KNOWN_TAG = /^(optional|required|assumed|open|[A-Z]\w*(\|"")?)$/;
+/** What the codecs can read and write, besides maps of strings, and the messages and single enums of the package's top level. */
+const LIST_SCALARS: readonly string[] = ["string", "bytes", "uint32", "uint64"];
+const SCALARS: readonly string[] = [...LIST_SCALARS, "bool", "int32", "int64", "double"];
 
 /** The tags of a field, without "@". */
 export function tagsOf({ comment }: protobuf.Field): readonly string[] {
@@ -41,7 +46,20 @@ export function parseProtos(texts: readonly string[]): protobuf.Root {
     const isSingle = field.resolvedType instanceof protobuf.Type && !field.repeated && field.partOf === null;
     assert(isSingle, `${field.fullName} is a single sub-message, as its tag demands`);
   }
+  for (const field of fields) {
+    const isEnum = field.resolvedType instanceof protobuf.Enum;
+    assert(isEnum || !tagsOf(field).includes("open"), `${field.fullName} is an enum, as its tag demands`);
+    assert(isSupported(field), `${field.fullName} has a type that protos.ts lists`);
+  }
   return parsed;
+}
+
+function isSupported(field: protobuf.Field): boolean {
+  const { type, resolvedType, repeated } = field;
+  if (field instanceof protobuf.MapField) return field.keyType === "string" && type === "string";
+  if (resolvedType === null) return (repeated ? LIST_SCALARS : SCALARS).includes(type);
+  const isNested = resolvedType.parent instanceof protobuf.Type;
+  return !isNested && (resolvedType instanceof protobuf.Type || !repeated);
 }
 
 export const PROTO_TEXTS: readonly string[] = [headText, sessionText, clusterText, maintenanceText];

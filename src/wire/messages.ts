@@ -67,6 +67,7 @@ export interface Version {
    * Programs that write only format level 1 know a single extent with `first` 0.
    */
   readonly extents: readonly Extent[];
+  /** a put must say FILE or LINK */
   readonly kind: Kind;
   /** to be added to modified_at_ms */
   readonly modifiedNs: number;

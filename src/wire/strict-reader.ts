@@ -1,7 +1,8 @@
 /**
- * Reads the parts of a message, for the generated codecs; direct-writer.ts writes them. Besides damaged bytes, it refuses two
+ * Reads the parts of a message, for the generated codecs; direct-writer.ts writes them. Besides damaged bytes, it refuses three
  * values that protobufjs passes on. One is a 64-bit number that a plain number cannot hold exactly: ours are far smaller
- * (limits.ts), and SQLite refuses what exceeds its own 64 bits. The other is a string that is not UTF-8.
+ * (limits.ts), and SQLite refuses what exceeds its own 64 bits. The others are a string that is not UTF-8, and an unknown value
+ * of an enum.
  */
 
 /** An undocumented method of Node's Buffer. It is twice as fast as toString for short strings. */
@@ -50,6 +51,12 @@ export class StrictReader {
 
   int32(): number {
     return this.uint32() | 0;
+  }
+
+  enum(name: string, values: readonly number[]): number {
+    const value = this.int32();
+    if (!values.includes(value)) throw new RangeError(`${value} is no ${name} that this version knows`);
+    return value;
   }
 
   uint64(): number {

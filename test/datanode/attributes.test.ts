@@ -5,6 +5,7 @@ import { LOCK } from "../../src/cluster/locks.ts";
 import { checkMutate } from "../../src/datanode/check-request.ts";
 import { METADATA_BYTES_MAX } from "../../src/limits.ts";
 import { absentHead } from "../../src/register/head.ts";
+import { Kind } from "../../src/wire/messages.ts";
 import { refusalOf } from "../refusal.ts";
 import { ending, movingCluster } from "./movers.ts";
 
@@ -93,6 +94,8 @@ test("a DataNode refuses the new fields below their store level, and when they a
     ]);
   const malformed = [
     putOf({ fileId: "x" }),
+    putOf({ kind: Kind.DELETED }),
+    putOf({ kind: 9 }),
     claim({ id: "" }),
     claim({ to: "/e" }),
     claim({ to: "/d/in/" }),

@@ -7,9 +7,11 @@ import fc from "fast-check";
 import { QdfsError } from "../../src/base/errors.ts";
 import { checkedMap } from "../../src/cluster/check-map.ts";
 import { SqliteCatalogueStore } from "../../src/storage/supernode/catalogue-store.ts";
+import { SERVED_CALLS } from "../../src/supernode/front.ts";
 import { calledApi, servedMethods } from "../../src/transport/control-methods.ts";
 import { batchCodec } from "../../src/wire/codec.ts";
 import { errorOf } from "../../src/wire/failure.ts";
+import { RPCS } from "../../src/wire/generated/rpcs.ts";
 import { type AnswerBody, type ClusterMap, ListKind } from "../../src/wire/messages.ts";
 import { ANYONE } from "../client/fakes.ts";
 import { EVERYTHING, joinRequest, ScriptedCluster } from "../supernode/scripted-cluster.ts";
@@ -27,6 +29,7 @@ describe("a SuperNode", () => {
     fields: {
       clusterId: fc.oneof({ weight: 3, arbitrary: fc.constant("") }, { weight: 1, arbitrary: anyText }),
       number: fc.oneof({ weight: 3, arbitrary: fc.nat(5) }, { weight: 1, arbitrary: fc.nat() }),
+      node: fc.oneof({ weight: 3, arbitrary: fc.nat(5) }, { weight: 1, arbitrary: fc.nat() }),
       diskId: fc.oneof(
         fc.nat(4).map((number) => `disk${number}`),
         anyText,
@@ -39,9 +42,8 @@ describe("a SuperNode", () => {
       after: fc.oneof(fc.constantFrom("", "/", "/f0"), anyText),
     },
   };
-  const METHODS = ["Join", "Heartbeat", "List", "Usage", "Status", "GetMap"] as const;
-  const call = fc.constantFrom(...METHODS).chain((method) => {
-    const request = anyMessage(`${method}Request`, MEMBERLY);
+  const call = fc.constantFrom(...SERVED_CALLS.map((name) => RPCS[name])).chain(({ method, request: type }) => {
+    const request = anyMessage(type, method === "Events" ? {} : MEMBERLY); // its `after` is a number
     return fc.record({
       method: fc.constant(method),
       bytes: fc.oneof(request, request, changedBytes(request), fc.uint8Array({ maxLength: 40 })),

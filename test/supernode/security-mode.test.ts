@@ -92,13 +92,6 @@ test("a DataNode that has just got its keys is not taken for a client without a 
   expect(accounts.insecure(["10.0.0.4"])?.clients).toEqual(["10.0.0.4", "10.0.0.5"]);
 });
 
-test("a mode that this program does not know is refused", async () => {
-  const { maps, accounts } = clusterIn(MIXED);
-  const later = 7 as SecurityMode; // gRPC clients can send any number
-  expect(await refusal(accounts.setMode(later, as("admin")))).toBe("BAD_REQUEST: 7 is not a security mode");
-  expect(maps.map.security?.mode).toBe(MIXED);
-});
-
 test("a secure cluster must be mixed before it is open, and then has no tokens to manage", async () => {
   const { maps, accounts } = clusterIn(SECURE);
   expect(await refusal(accounts.setMode(OPEN, as("admin")))).toStartWith("WRONG_STATE: a secure cluster must be mixed before");

@@ -82,6 +82,23 @@ describe("a decoder", () => {
     }
   });
 
+  test("refuses an unknown value of an enum, except in what is stored or passed on", () => {
+    const open = ["Node.state", "Node.standing", "Security.mode", "Version.kind"];
+    const fields = messageTypes().flatMap(({ fieldsArray }) => fieldsArray);
+    for (const { parent, name, id, resolvedType } of fields.filter((field) => field.resolvedType instanceof protobuf.Enum)) {
+      const decoded = (value) => {
+        const field = protobuf.Writer.create().uint32(id << 3);
+        return codecOf(parent.name).decode(Buffer.concat([smallest(parent), field.int32(value).finish()]))[name];
+      };
+      const known = Object.values(resolvedType.values);
+      expect(known.map(decoded)).toEqual(known);
+      for (const unknown of [Math.max(...known) + 1, -1]) {
+        if (open.includes(`${parent.name}.${name}`)) expect(decoded(unknown)).toBe(unknown);
+        else expect(() => decoded(unknown)).toThrow(`${unknown} is no ${resolvedType.name} that this version knows`);
+      }
+    }
+  });
+
   test("refuses a message with two parts of which it can have only one", () => {
     const two = { suspect: { path: "/mine" }, map: { generation: 1, version: 1 } };
     expect(refusalOf(() => codecOf("Request").decode(codecOf("Request").encode(two)))).toBe("BAD_REQUEST");

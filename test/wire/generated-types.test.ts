@@ -54,6 +54,14 @@ export interface Whole {
 test("a tag that would have no effect is refused", () => {
   expect(() => typesOf("message A {\n  bool a = 1; // @optinal\n}")).toThrow("@optinal of .qdfs.v1.A.a");
   expect(() => typesOf("message A {\n  bool a = 1; // @required\n}")).toThrow("single sub-message");
+  expect(() => typesOf("message A {\n  bool a = 1; // @open\n}")).toThrow("is an enum");
   expect(() => typesOf("// @optional\nmessage A { bool a = 1; }")).toThrow("the one comment of a field");
   expect(() => typesOf("message A {\n  // Above.\n  bool a = 1; // @optional\n}")).toThrow("the one comment of a field");
 });
+
+test.each(["float", "sint32", "fixed64", "repeated bool", "repeated int64", "repeated E", "map<uint32, string>", "Inner"])(
+  "a field of the type %s, which the codecs cannot read, is refused by its name",
+  (type) => {
+    expect(() => typesOf(`enum E { X = 0; }\nmessage A { message Inner {} ${type} a = 1; }`)).toThrow("A.a has a type that");
+  },
+);

@@ -48,7 +48,6 @@ export class PurgeService {
   async answer(request: PurgeRequest): Promise<PurgeReply> {
     const { orphans, runtime } = this.#parts;
     this.#requireRunning();
-    if (!Object.values(PurgeStep).includes(request.step)) throw new QdfsError("BAD_REQUEST", "a purge has no such step");
     for (const [id, job] of this.#jobs) if (this.#hasEnded(job) && job.running === undefined) this.#jobs.delete(id);
     const job = this.#jobs.get(keyOf(request)) ?? this.#begin(request);
     job.askedAtMs = runtime.clock.monotonicMs();

@@ -181,11 +181,9 @@ export class Accounts {
 
   /**
    * Decides whether callers need a proof. SECURE also means that the proof must be new, if the cluster has a new key.
-   * @throws QdfsError BAD_REQUEST; WRONG_STATE: it is open, some DataNodes would be locked out, or some clients could reach no
-   * server
+   * @throws QdfsError WRONG_STATE: it is open, some DataNodes would be locked out, or some clients could reach no server
    */
   async setMode(mode: SecurityMode, caller?: Caller): Promise<void> {
-    if (!Object.values(SecurityMode).includes(mode)) throw new QdfsError("BAD_REQUEST", `${mode} is not a security mode`);
     await this.#maps.change((map) => {
       const { security } = changeable(map, caller);
       if (security?.former && mode !== SecurityMode.SECURE)

@@ -435,7 +435,7 @@ function readRead(r: StrictReader, outer: number): Message {
     const tag = r.uint32();
     switch (tag) {
       case 10: m.path = r.string(); break;
-      case 16: m.want = r.int32(); break;
+      case 16: m.want = r.enum("Want", [0,1,2]); break;
       case 24: m.version = r.uint64(); break;
       case 32: m.age = r.bool(); break;
       default: r.skip(tag);
@@ -2276,7 +2276,7 @@ function readSetSecurityRequest(r: StrictReader, outer: number): Message {
   while (r.pos < r.len) {
     const tag = r.uint32();
     switch (tag) {
-      case 8: m.mode = r.int32(); break;
+      case 8: m.mode = r.enum("SecurityMode", [0,1,2]); break;
       case 18: m.ticket = r.string(); break;
       default: r.skip(tag);
     }
@@ -3040,7 +3040,7 @@ function readListRequest(r: StrictReader, outer: number): Message {
       case 32: m.limit = r.uint32(); break;
       case 42: m.after = r.string(); break;
       case 48: m.eventual = r.bool(); break;
-      case 56: m.kind = r.int32(); break;
+      case 56: m.kind = r.enum("ListKind", [0,1]); break;
       case 64: m.restorable = r.bool(); break;
       case 162: m.known = r.string(); break;
       default: r.skip(tag);
@@ -3741,7 +3741,7 @@ function readLeaveRequest(r: StrictReader, outer: number): Message {
     const tag = r.uint32();
     switch (tag) {
       case 8: m.node = r.uint32(); break;
-      case 16: m.step = r.int32(); break;
+      case 16: m.step = r.enum("LeaveStep", [0,1,2,3,4]); break;
       case 24: m.dryRun = r.bool(); break;
       case 32: m.acceptLoss = r.bool(); break;
       case 42: m.ticket = r.string(); break;
@@ -4331,7 +4331,7 @@ function readPurgeRequest(r: StrictReader, outer: number): Message {
     const tag = r.uint32();
     switch (tag) {
       case 10: m.id = r.string(); break;
-      case 16: m.step = r.int32(); break;
+      case 16: m.step = r.enum("PurgeStep", [0,1,2,3]); break;
       case 26: m.prefix = r.string(); break;
       case 32: m.beforeMs = r.int64(); break;
       case 40: m.trash = r.bool(); break;
