@@ -30,6 +30,10 @@ const USUAL: Readonly<Record<string, Variant>> = {
     },
     wakes: { since: "serving", afterMs: 500 },
   },
+  "the cluster recovers if the original serves while only a dead SuperNode knows of the copy": {
+    ...{ kind: "copied", node: 1, dies: "the SuperNode", isSecure: true, original: "is killed", winnerRestarts: false },
+    ...{ copyStarts: "when the original is down", wakes: { since: "fence", afterMs: 0 } },
+  },
   "a DataNode that has moved waits for replicas that are away, until an operator vouches for it": {
     ...{ kind: "moved", node: 2, dies: "nobody", isSecure: false, signal: "SIGTERM", anotherDiesMs: 0 },
   },

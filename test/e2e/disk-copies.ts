@@ -31,8 +31,11 @@ export interface Copied extends Common {
   /** What the process of the original does meanwhile. */
   readonly original: "is paused" | "is killed" | "runs on";
   readonly copyStarts: "at once" | "when the original is down";
-  /** When the original goes on: this long after the copy was started, or once the copy serves. */
-  readonly wakes: { readonly afterMs: number; readonly since: "start" | "serving" };
+  /**
+   * When the original goes on: this long after the copy was started, serves, or has got its fence. At the fence, the SuperNode
+   * dies, and comes back after the original.
+   */
+  readonly wakes: { readonly afterMs: number; readonly since: "start" | "serving" | "fence" };
   readonly winnerRestarts: boolean;
 }
 
@@ -93,7 +96,8 @@ export async function play(variant: Variant): Promise<void> {
     const loser = await stage.play(variant);
     await stage.makeWhole(loser, variant);
     await load.end();
-    for (const node of cluster.nodes) if (!node.running) throw new Error(`the process of ${node.ready.id} has ended, too`);
+    for (const node of cluster.nodes)
+      if (!node.running && node !== stage.alsoRefused) throw new Error(`the process of ${node.ready.id} has ended, too`);
     if (load.wrong.length > 0) throw new Error(load.wrong.slice(0, 10).join("\n"));
   } catch (error) {
     const said = [cluster.supernode, ...cluster.nodes].map(
@@ -108,6 +112,8 @@ class Stage {
   readonly #load: RegisterLoad;
   readonly #common: Common;
   readonly #original: ServerProcess;
+  /** The other process, if neither directory may serve any more. */
+  alsoRefused: ServerProcess | undefined;
 
   constructor(cluster: LocalCluster, load: RegisterLoad, common: Common) {
     this.#cluster = cluster;
@@ -143,7 +149,7 @@ class Stage {
     const lost = `dn-${variant.node + 1}`;
     const wanted = hasPresent ? lost : "dn-4";
     if (loser.ready.id !== wanted) throw new Error(`${loser.ready.id} was started instead of ${wanted}`);
-    if (variant.kind === "put back" && !hasPresent) {
+    if (this.alsoRefused || (variant.kind === "put back" && !hasPresent)) {
       await this.#cluster.waitFor(({ nodes }) => nodes.find(({ id }) => id === lost)?.state === "down");
       await this.#cluster.ok(["remove", "--dead", lost], { timeoutMs: WHOLE_MS });
     }
@@ -159,11 +165,17 @@ class Stage {
       await this.#cluster.waitFor(({ nodes }) => nodes[this.#common.node]?.state === "down");
     const serves = begin(copy);
     let restarted: Promise<void> | undefined;
-    const someoneDies = this.#someoneDies();
+    const { supernode } = this.#cluster;
+    if (wakes.since === "fence") {
+      await until(() => supernode.stderr().includes("has moved to"), "the map names the copy");
+      await supernode.stop("SIGKILL");
+    }
+    const someoneDies = wakes.since === "fence" ? undefined : this.#someoneDies();
     if (wakes.since === "serving") await serves;
     await Bun.sleep(wakes.afterMs);
     if (original === "is paused") this.#original.signal("SIGCONT");
     if (original === "is killed") restarted = begin(this.#original);
+    if (wakes.since === "fence") await restarted?.then(() => supernode.start());
     await someoneDies;
 
     await until(() => !this.#original.running || !copy.running, "one of the two processes ends");
@@ -171,8 +183,15 @@ class Stage {
     await refused(loser);
     // A SuperNode that has just started takes everybody to be up, also a DataNode that it has not admitted yet.
     await (winner === copy ? serves : restarted);
-    await this.#cluster.waitFor(({ nodes }) => nodes.every(({ state }) => state === "up"), WHOLE_MS);
-    if (winnerRestarts) {
+    const hasWon = ({ nodes }: ClusterStatus) =>
+      nodes[this.#common.node]?.grpc === winner.ready.grpc && nodes.every(({ state }) => state === "up");
+    await this.#cluster.waitFor((status) => !winner.running || hasWon(status), WHOLE_MS);
+    if (!winner.running) {
+      // P33: the map names the copy, but the original has served without that map, and the others have recorded it.
+      if (!this.#original.stderr().includes("serving with the stored cluster map")) throw new Error("both processes have ended");
+      await refused(winner);
+      this.alsoRefused = winner;
+    } else if (winnerRestarts) {
       await winner.stop("SIGKILL");
       await winner.start();
     }
