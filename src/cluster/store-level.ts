@@ -16,9 +16,11 @@ import { standingOf } from "./standing.ts";
 import { superNodeName } from "./supernodes.ts";
 
 /** The highest store level that this program knows. */
-export const STORE_LEVEL = 1;
+export const STORE_LEVEL = 2;
 /** Versions can have a file id, an owner and a claim, and their attributes can be set one by one. */
 export const FILE_SYSTEM_LEVEL = 1;
+/** A file can have a lease, which mounts use for `flock` and `fcntl`. */
+export const LEASE_LEVEL = 2;
 
 /** Of a map: the level in force. Of a server or its message: the highest level that its program knows. */
 export function storeLevelOf({ storeLevel = 0 }: { readonly storeLevel?: number | undefined }): number {

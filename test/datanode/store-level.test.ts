@@ -76,7 +76,7 @@ test("a SuperNode that has lost the level learns it from a DataNode, and says wh
   await cluster.join(cluster.node(1), { storeLevel: 0 });
   await report();
   expect((await superNode.status({ eventual: true })).alarms).toEqual([
-    expect.stringMatching(/^dn-3: its map has store level 1/),
+    expect.stringContaining(`dn-3: its map has store level ${STORE_LEVEL}`),
   ]);
   await cluster.join(cluster.node(1));
   expect((await report()).map?.storeLevel).toBe(STORE_LEVEL);
@@ -92,7 +92,7 @@ test("the level waits for a member that is down, and then older DataNodes can ne
   expect(await refusal(raise())).toMatch(/^WRONG_STATE: .* and dn-3$/);
   await cluster.join(cluster.node(3));
   await raise();
-  const tooOld = /^NOT_ALLOWED: .* store level 1, .* Install a newer version/;
+  const tooOld = new RegExp(`^NOT_ALLOWED: .* store level ${STORE_LEVEL}, .* Install a newer version`);
   for (const node of [cluster.node(2), cluster.addNode()])
     expect(await refusal(cluster.join(node, { storeLevel: 0 }))).toMatch(tooOld);
   expect(await refusal(cluster.superNode.heartbeat(heartbeat(1, { storeLevel: 0 })))).toMatch(tooOld);

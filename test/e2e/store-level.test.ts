@@ -104,7 +104,10 @@ test.if(LONG).each([
   if (superFlags.length === 0) {
     await cluster.ok(["restore-backup", join(cluster.dir, "before.backup"), "--data", join(cluster.dir, "before")]);
     const recovery = await cluster.run(["supernode", ...ports, "--data", join(cluster.dir, "before")], { timeoutMs: 300_000 });
-    expect([recovery.exit, recovery.stderr]).toEqual([Exit.UNAVAILABLE, expect.stringContaining("has store level 1")]);
+    expect([recovery.exit, recovery.stderr]).toEqual([
+      Exit.UNAVAILABLE,
+      expect.stringContaining(`has store level ${STORE_LEVEL}`),
+    ]);
   }
 
   await cluster.supernode.start();
@@ -112,5 +115,5 @@ test.if(LONG).each([
   await putText(cluster, "/a", "after");
   expect(await textOf(cluster, "/a")).toBe("after");
   expect(await cluster.rows(["ls", "/"])).toMatchObject([{ path: "/a", version: 2 }]);
-  expect((await cluster.ok(["events"])).stdout.toString()).toContain("store level 1 is in force");
+  expect((await cluster.ok(["events"])).stdout.toString()).toContain(`store level ${STORE_LEVEL} is in force`);
 });
