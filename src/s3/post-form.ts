@@ -10,7 +10,7 @@ import { checkPolicy, type SizeRange } from "./post-policy.ts";
 import type { S3Request } from "./request.ts";
 import { refused, S3Error } from "./s3-error.ts";
 import { checkSignature, SESSION_TOKEN, type Secrets, type Signed, secretOf } from "./secrets.ts";
-import { ALGORITHM, signerOf } from "./signature.ts";
+import { ALGORITHM, signerOf, timeOf } from "./signature.ts";
 import { signV2 } from "./signature-v2.ts";
 import { xml } from "./xml.ts";
 
@@ -103,7 +103,8 @@ function checkSigned(policy: string, fields: ReadonlyMap<string, string>, secret
   }
   const signer = signerOf({ credential, date, signature, fault: "InvalidArgument", token }, secrets, region);
   checkSignature(signer.sign(policy), signature);
-  return { accessKey: signer.accessKey, token, algorithm: ALGORITHM, authType: "POST" };
+  const signedAtMs = timeOf({ date, fault: "InvalidArgument" });
+  return { accessKey: signer.accessKey, token, algorithm: ALGORITHM, authType: "POST", signedAtMs };
 }
 
 /** Adds a line break, so that the first boundary follows one like all others. */

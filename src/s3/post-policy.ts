@@ -28,7 +28,7 @@ export function checkPolicy(policy: string, fields: ReadonlyMap<string, string>,
     }
     const { kind, field, value } = condition;
     const given = field === "bucket" ? bucket : (fields.get(field) ?? "");
-    if (kind === "eq" ? given !== value : !given.startsWith(value)) {
+    if (kind === "eq" ? given !== value : !startsWith(field, given, value)) {
       throw denied(`Policy Condition failed: ${JSON.stringify([kind, `$${field}`, value])}`);
     }
     covered.add(field);
@@ -36,6 +36,13 @@ export function checkPolicy(policy: string, fields: ReadonlyMap<string, string>,
   const extra = ["bucket", ...fields.keys()].filter((name) => !covered.has(name) && !name.startsWith("x-ignore-"));
   if (extra.length > 0) throw denied(`Extra input fields: ${extra.join(", ")}`);
   return range;
+}
+
+/** Browsers use the last type of a list such as `image/png,text/html`. So every type in it must have the prefix, as in S3. */
+function startsWith(field: string, given: string, prefix: string): boolean {
+  if (!given.startsWith(prefix)) return false;
+  const further = field === "content-type" ? given.slice(prefix.length).split(",").slice(1) : [];
+  return further.every((type) => type.trim().startsWith(prefix));
 }
 
 function parsePolicy(policy: string): { readonly expiresMs: number; readonly conditions: readonly Condition[] } {

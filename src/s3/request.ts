@@ -20,7 +20,7 @@ export interface S3Request {
 
 /**
  * `rawHeaders`: alternating names and values, as in node:http. `domain`: the host may also name the bucket, as in
- * `photos.s3.example.com`.
+ * `photos.s3.example.com`. It can be a comma-separated list.
  * @throws S3Error InvalidURI
  */
 export function parseRequest(method: string, target: string, rawHeaders: readonly string[], domain?: string): S3Request {
@@ -35,10 +35,8 @@ export function parseRequest(method: string, target: string, rawHeaders: readonl
   const [path = "", ...behind] = target.split("?");
   const { query, repeated } = queryOf(behind.join("?"));
   const host = (headers.get("host") ?? "").replace(/:\d+$/, "").toLowerCase();
-  if (domain !== undefined && host.endsWith(`.${domain}`)) {
-    const bucket = host.slice(0, -domain.length - 1);
-    return { method, path, bucket, key: uriDecoded(path.slice(1)), query, repeated, headers };
-  }
+  const ofHost = domain === undefined ? "" : bucketInHost(host, namesIn(domain));
+  if (ofHost !== "") return { method, path, bucket: ofHost, key: uriDecoded(path.slice(1)), query, repeated, headers };
   const end = path.indexOf("/", 1);
   const bucket = uriDecoded(path.slice(1, end === -1 ? undefined : end));
   // A signature for the object /a/b is also valid for /a%2Fb, and must not open a bucket of that name.
@@ -46,6 +44,12 @@ export function parseRequest(method: string, target: string, rawHeaders: readonl
   if (bucket === "" && /[^/]/.test(path))
     throw new S3Error("InvalidBucketName", "The path must begin with the name of a bucket.");
   return { method, path, bucket, key: end === -1 ? "" : uriDecoded(path.slice(end + 1)), query, repeated, headers };
+}
+
+/** "": the host names no bucket. The longest domain counts, so a host that is itself one of the domains is never a bucket. */
+function bucketInHost(host: string, domains: readonly string[]): string {
+  const lengths = domains.filter((domain) => `.${host}`.endsWith(`.${domain}`)).map(({ length }) => length);
+  return lengths.length === 0 ? "" : host.slice(0, -Math.max(...lengths) - 1);
 }
 
 function queryOf(text: string): Pick<S3Request, "query" | "repeated"> {

@@ -5,7 +5,7 @@ import { S3_SILENT_MS } from "../limits.ts";
 import type { Runtime, Timers } from "../ports.ts";
 import { traffic } from "../telemetry/traffic.ts";
 import type { S3Response } from "./gateway/call.ts";
-import type { Answer, Gateway } from "./gateway/gateway.ts";
+import type { Answer, Gateway, Incoming } from "./gateway/gateway.ts";
 import type { RequestMeter } from "./request-meter.ts";
 import { traced } from "./tracing.ts";
 
@@ -32,7 +32,7 @@ export async function respond(
   const source = body();
   const startMs = clock.monotonicMs();
   const answer = await traced(tracer, method, traceparent?.toString(), () =>
-    gateway.answer({ method, target: url, rawHeaders, body: source, address: request.socket.remoteAddress ?? "" }),
+    gateway.answer({ method, target: url, rawHeaders, body: source, ...peerOf(request) }),
   );
   meter.observe(method, answer.status, clock.monotonicMs() - startMs);
   const headers = { ...lengthOf(answer, method), ...sendable(answer.headers) };
@@ -48,6 +48,14 @@ export async function respond(
     await bodyEnd(request, timers);
     response.end();
   } else await send(response, answer.body);
+}
+
+function peerOf({ socket }: IncomingMessage): Pick<Incoming, "address" | "tlsVersion"> {
+  const protocol: unknown = "getProtocol" in socket && typeof socket.getProtocol === "function" && socket.getProtocol();
+  return {
+    address: socket.remoteAddress ?? "",
+    tlsVersion: typeof protocol === "string" ? protocol.replace("TLSv", "") : undefined,
+  };
 }
 
 function isStillSending({ headers, readableEnded }: IncomingMessage): boolean {

@@ -24,6 +24,8 @@ export interface Signed {
   /** These two are named as in the conditions of policies. */
   readonly algorithm: "AWS4-HMAC-SHA256" | "AWS";
   readonly authType: "REST-HEADER" | "REST-QUERY-STRING" | "POST";
+  /** The time that the signature names. Absent for signatures of version 2. */
+  readonly signedAtMs?: number | undefined;
   /** Absent for signatures of version 2, which do not support signed chunks. */
   readonly chunkSigner?: ChunkSigner;
 }
@@ -46,8 +48,12 @@ export function checkSignature(expected: string, given: string, details: S3Detai
   if (!isSameSecret(given, expected)) throw wrongSignature(details);
 }
 
-export function wrongSignature(details?: S3Details): S3Error {
-  const message = "The signature does not match. Check the secret key and how the client signs.";
+/** `missing`: headers that the client has signed, but that did not arrive. */
+export function wrongSignature(details?: S3Details, missing: readonly string[] = []): S3Error {
+  const message =
+    missing.length === 0
+      ? "The signature does not match. Check the secret key and how the client signs."
+      : `The signature covers headers that did not arrive: ${missing.join(", ")}. Check that the client sends them, and that no proxy removes them.`;
   return new S3Error("SignatureDoesNotMatch", message, details);
 }
 

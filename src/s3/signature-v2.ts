@@ -73,7 +73,7 @@ export function signV2(secret: Secret, text: string): string {
 }
 
 function claimOfHeaders(headers: S3Request["headers"], nowMs: number): Claim {
-  const [, accessKey, signature] = /^AWS +([^\s:]+):(\S+)$/.exec(headers.get("authorization") ?? "") ?? [];
+  const [, accessKey, signature] = /^AWS +(\S+):([^\s:]+)$/.exec(headers.get("authorization") ?? "") ?? [];
   if (accessKey === undefined || signature === undefined)
     throw new S3Error("InvalidArgument", "For signature version 2, the header Authorization must be AWS KEY:SIGNATURE.");
   const date = headers.get("date") ?? "";

@@ -86,12 +86,16 @@ export function verifySignature(
     usual ??= { StringToSign: text, CanonicalRequest: canonical };
     return isSameSecret(claim.signature, signer.sign(text));
   });
-  if (!isRight) throw wrongSignature(usual);
+  if (!isRight) {
+    const missing = claim.signedHeaders.filter((name) => !headers.has(name) && !REMOVED_BY_PROXIES.has(name));
+    throw wrongSignature(usual, missing);
+  }
   return {
     accessKey: signer.accessKey,
     token,
     algorithm: ALGORITHM,
     authType: isPresigned ? "REST-QUERY-STRING" : "REST-HEADER",
+    signedAtMs: timeOf(claim),
     chunkSigner: { first: claim.signature, sign: (kind, ...lines) => signer.sign(textOf(`${ALGORITHM}-${kind}`, lines)) },
   };
 }
@@ -195,7 +199,7 @@ function checkExpiry(claim: Claim, query: ReadonlyMap<string, string>, nowMs: nu
   throw new S3Error("AccessDenied", "Request has expired", { Expires, ServerTime: new Date(nowMs).toISOString() });
 }
 
-function timeOf({ date, fault }: Claim): number {
+export function timeOf({ date, fault }: Pick<Claim, "date" | "fault">): number {
   const ms = Date.parse(date.replace(/^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z$/, "$1-$2-$3T$4:$5:$6Z"));
   if (!/^\d{8}T\d{6}Z$/.test(date) || Number.isNaN(ms)) throw new S3Error(fault, "The date must look like 20130524T000000Z.");
   return ms;

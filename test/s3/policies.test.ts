@@ -511,7 +511,7 @@ test("only a trusted proxy is believed about the client", () => {
   ]);
   const from = (address) => originOf(request, { address, isSecure: false }, (one) => one.startsWith("127."));
   expect([from("::ffff:127.0.0.1"), from("::ffff:203.0.113.9")]).toEqual([
-    { address: "198.51.100.7", isSecure: true },
+    { address: "198.51.100.7", isSecure: true, tlsVersion: "1.0" },
     { address: "203.0.113.9", isSecure: false },
   ]);
 });

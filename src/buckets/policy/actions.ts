@@ -68,7 +68,11 @@ const OF_BUCKETS = [
   "PutBucketWebsite",
   "PutEncryptionConfiguration",
   "PutLifecycleConfiguration",
+  "TagResource",
 ] as const;
+
+/** A release accepted these with any resource, because it did not serve them. The policies that it stored must stay valid. */
+export const SERVED_LATER: readonly Action[] = ["TagResource"];
 
 export type Action = (typeof OF_OBJECTS)[number] | (typeof OF_BUCKETS)[number];
 
@@ -101,6 +105,6 @@ export const UNSERVED_ACTIONS: readonly string[] = `
   PutAccelerateConfiguration PutBucketLogging PutBucketRequestPayment PutReplicationConfiguration
   GetObjectTorrent GetObjectVersionTorrent GetObjectVersionForReplication
   ObjectOwnerOverrideToBucketOwner ReplicateDelete ReplicateObject ReplicateTags RestoreObject
-  ListTagsForResource TagResource UntagResource ForceDeleteBucket HeadBucket ListenBucketNotification ListenNotification`
+  ListTagsForResource UntagResource ForceDeleteBucket HeadBucket ListenBucketNotification ListenNotification`
   .trim()
   .split(/\s+/);

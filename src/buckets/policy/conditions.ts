@@ -3,53 +3,12 @@
 import { isIP } from "node:net";
 import { parseAddressRange } from "../../base/address-range.ts";
 import { BucketError } from "../bucket-error.ts";
+import { arnMatcher, inOwnAccount } from "./arn.ts";
+import { isConditionKey } from "./condition-keys.ts";
 import { isFixed, matches, parsePattern } from "./pattern.ts";
 
-/** Keys whose value is the request's header of that name, without `s3:`, and which describe a new object. */
-export const HEADER_KEYS: readonly string[] = [
-  "acl",
-  "copy-source",
-  "metadata-directive",
-  "server-side-encryption",
-  "server-side-encryption-aws-kms-key-id",
-  "server-side-encryption-customer-algorithm",
-  "storage-class",
-  "website-redirect-location",
-  ...["full-control", "read", "read-acp", "write", "write-acp"].map((grant) => `grant-${grant}`),
-].map((name) => `s3:x-amz-${name}`);
-
-/** In lower case. */
-export const OTHER_KEYS = [
-  "aws:currenttime",
-  "aws:epochtime",
-  "aws:principaltype",
-  "aws:referer",
-  "aws:securetransport",
-  "aws:sourceip",
-  "aws:useragent",
-  "aws:userid",
-  "aws:username",
-  "s3:authtype",
-  "s3:delimiter",
-  "s3:if-match",
-  "s3:if-none-match",
-  "s3:max-keys",
-  "s3:object-lock-legal-hold",
-  "s3:object-lock-mode",
-  "s3:object-lock-retain-until-date",
-  "s3:objectcreationoperation",
-  "s3:prefix",
-  "s3:requestobjecttagkeys",
-  "s3:signatureversion",
-  "s3:versionid",
-  "s3:x-amz-content-sha256",
-] as const;
-
-/** The name of a tag follows, as it is written. */
-export const EXISTING_TAG = "s3:existingobjecttag/";
-export const REQUEST_TAG = "s3:requestobjecttag/";
-
 export interface Condition {
+  /** In lower case. */
   readonly key: string;
   /** `values`: those that the request has for the key. Most keys have one or none. */
   holds(values: readonly string[], userName: string | undefined): boolean;
@@ -61,7 +20,7 @@ type Comparison = (value: string, userName: string | undefined) => boolean;
 
 /** A range of addresses that is wider than this counts as the public, as in S3. */
 const NARROW_BITS = { 4: 8, 6: 32 } as const;
-const OPERATOR = /^(?:(ForAnyValue|ForAllValues):)?(String|Numeric|Date|Bool|Null|)(Not)?(\w*?)(IfExists)?$/;
+const OPERATOR = /^(?:(ForAnyValue|ForAllValues):)?(String|Arn|Numeric|Date|Bool|Null|)(Not)?(\w*?)(IfExists)?$/;
 const ORDERS: Readonly<Record<string, (difference: number) => boolean>> = {
   Equals: (difference) => difference === 0,
   LessThan: (difference) => difference < 0,
@@ -77,7 +36,8 @@ export function parseCondition(
   wanted: readonly string[],
   hasVariables: boolean,
 ): Condition {
-  const key = parseKey(spelledKey);
+  const key = spelledKey.toLowerCase();
+  if (!isConditionKey(key)) throw malformed(`The condition key ${spelledKey} is not supported.`);
   const [, set, kind, not, relation = "", ifExists] = OPERATOR.exec(operator) ?? [];
   if (operator === "Null") {
     const answers = wanted.map((text) => parseBoolean(text) === "true");
@@ -85,7 +45,7 @@ export function parseCondition(
   }
   const isNegated = not !== undefined;
   const comparisons = wanted.map((text) => {
-    const comparison = comparisonOf(kind, relation, text, hasVariables);
+    const comparison = comparisonOf(kind, relation, key === "aws:principalarn" ? inOwnAccount(text) : text, hasVariables);
     const mayBeNegated = kind !== "Bool" && !/^(?:Less|Greater)/.test(relation);
     if (comparison === undefined || (isNegated && !mayBeNegated)) throw malformed(`The operator ${operator} is not supported.`);
     return comparison;
@@ -100,14 +60,6 @@ export function parseCondition(
   return { key, holds, isNarrow: isStrict && wanted.every((text) => namesFew(key, relation, text)) };
 }
 
-function parseKey(spelled: string): string {
-  const key = spelled.toLowerCase();
-  if (HEADER_KEYS.includes(key) || OTHER_KEYS.some((one) => one === key)) return key;
-  const tag = [EXISTING_TAG, REQUEST_TAG].find((prefix) => key.startsWith(prefix) && key !== prefix);
-  if (tag === undefined) throw malformed(`The condition key ${spelled} is not supported.`);
-  return `${tag}${spelled.slice(tag.length)}`;
-}
-
 /** Undefined: there is no such operator. */
 function comparisonOf(kind: string | undefined, relation: string, text: string, hasVariables: boolean): Comparison | undefined {
   if (kind === "String" && (relation === "Equals" || relation === "Like")) {
@@ -117,6 +69,11 @@ function comparisonOf(kind: string | undefined, relation: string, text: string, 
   if (kind === "String" && relation === "EqualsIgnoreCase") {
     const pattern = parsePattern(text.toLowerCase(), { hasWildcards: false, hasVariables });
     return (value, userName) => matches(pattern, value.toLowerCase(), userName?.toLowerCase());
+  }
+  if (kind === "Arn" && (relation === "Equals" || relation === "Like")) {
+    const matcher = arnMatcher(text, hasVariables);
+    if (matcher === undefined) throw malformed(`${text} is not an ARN such as arn:aws:iam::qdfs:user/anna.`);
+    return matcher;
   }
   if (kind === "Bool" && relation === "") {
     const wanted = parseBoolean(text);
@@ -153,7 +110,7 @@ function secondsOf(text: string): number {
 }
 
 function namesFew(key: string, relation: string, text: string): boolean {
-  if (key === "aws:username" || key === "aws:userid")
+  if (key === "aws:username" || key === "aws:userid" || key === "aws:principalarn")
     return isFixed(parsePattern(text, { hasWildcards: true, hasVariables: false }));
   const [network = "", bits = "128"] = text.split("/");
   return key === "aws:sourceip" && relation === "IpAddress" && Number(bits) >= NARROW_BITS[isIP(network) === 4 ? 4 : 6];

@@ -1,5 +1,7 @@
 /** What a policy says about a request, by Amazon's rules: a Deny that applies wins, and else an Allow that applies. Pure. */
 import type { Action } from "./actions.ts";
+import { EXISTING_TAG, namesTag, SEE_EXISTING_TAGS } from "./condition-keys.ts";
+import type { Condition } from "./conditions.ts";
 import { EVERY_KEY, EVERYBODY, type Statement } from "./parse.ts";
 import { matches } from "./pattern.ts";
 
@@ -16,8 +18,8 @@ export interface Question {
   /** `bucket` or `bucket/key`. */
   readonly resource: string;
   /**
-   * The values of a condition key. Undefined: the request continues an upload, and conditions with this key were checked when it
-   * began. Then they let it through.
+   * The values of a condition key. Undefined: conditions with this key are checked at another time, such as at the beginning of a
+   * multipart upload, and let the request through now.
    */
   valuesOf(key: string): readonly string[] | undefined;
 }
@@ -33,7 +35,8 @@ export function decide(statements: readonly Statement[], question: Question): St
   return effect;
 }
 
-function applies(statement: Statement, { caller, action, resource, valuesOf }: Question): boolean {
+function applies(statement: Statement, question: Question): boolean {
+  const { caller, action, resource } = question;
   const { effect, actions, principals, isNotPrincipal, resources, isNotResource, conditions } = statement;
   if (!actions.has(action)) return false;
   const isNamed =
@@ -43,11 +46,27 @@ function applies(statement: Statement, { caller, action, resource, valuesOf }: Q
   let isInside = false;
   for (const pattern of resources) isInside ||= matches(pattern, resource, caller?.name);
   if (isInside === isNotResource) return false;
-  for (const condition of conditions) {
-    const values = valuesOf(condition.key);
-    if (!(values === undefined ? effect === "Allow" : condition.holds(values, caller?.name))) return false;
-  }
+  for (const condition of conditions) if (!isMet(condition, effect, question)) return false;
   return true;
+}
+
+/** Where a key can be read in several ways, an Allow needs all readings to hold, and a Deny needs only one. */
+function isMet(condition: Condition, effect: Statement["effect"], question: Question): boolean {
+  const values = question.valuesOf(condition.key);
+  if (values === undefined) return effect === "Allow";
+  const holds = (reading: readonly string[]): boolean => condition.holds(reading, question.caller?.name);
+  const readings = readingsOf(condition.key, values, question);
+  return effect === "Allow" ? readings.every(holds) : readings.some(holds);
+}
+
+function readingsOf(key: string, values: readonly string[], { caller, action }: Question): readonly (readonly string[])[] {
+  // Policies test for a caller without a key either with Null, or with the id that Amazon gives such a caller.
+  if (key === "aws:userid" && caller === undefined) return [[], ["anonymous"]];
+  if (values.length === 0 || !namesTag(key)) return [values];
+  // Tags whose names differ only in case match the same key.
+  const each = values.map((value) => [value]);
+  // Amazon ignores stored tags for puts and deletes. So they grant nothing there, but a Deny can still protect a tagged object.
+  return key.startsWith(EXISTING_TAG) && !SEE_EXISTING_TAGS.includes(action) ? [...each, []] : each;
 }
 
 /** Whether it can allow something to a caller without a key. */

@@ -1,14 +1,14 @@
 /** Reads policies in Amazon's JSON. What is read here is enforced by decide.ts; everything else is refused. Pure. */
 import * as v from "valibot";
 import { BucketError } from "../bucket-error.ts";
-import { ACTIONS, type Action, isOfObjects, OF_VERSION, POLICY_CHANGES, UNSERVED_ACTIONS } from "./actions.ts";
+import { ACTIONS, type Action, isOfObjects, OF_VERSION, POLICY_CHANGES, SERVED_LATER, UNSERVED_ACTIONS } from "./actions.ts";
+import { ACCOUNT } from "./arn.ts";
+import { EXISTING_TAG } from "./condition-keys.ts";
 import { type Condition, parseCondition } from "./conditions.ts";
 import { matches, type Pattern, parsePattern } from "./pattern.ts";
 
 /** The size of a bucket's policy, as in S3. */
 export const POLICY_BYTES_MAX = 20 * 1024;
-/** The account to which every key and every bucket belongs. */
-export const ACCOUNT = "qdfs";
 /** As principals: all callers, with or without a key; and all who have one. No key has such a name. */
 export const EVERYBODY = "*";
 export const EVERY_KEY = ":root";
@@ -119,6 +119,11 @@ function parseJson(text: string): unknown {
   return parsed;
 }
 
+/** Whether a decision needs the tags of the stored object. */
+export function needsExistingTags({ statements }: Policy): boolean {
+  return statements.some(({ conditions }) => conditions.some(({ key }) => key.startsWith(EXISTING_TAG)));
+}
+
 export function formatPolicy({ version = "2008-10-17", id, statements }: Policy): string {
   return JSON.stringify({ Version: version, Id: id, Statement: statements.map(({ source }) => source) });
 }
@@ -131,7 +136,8 @@ function parseStatement(source: StatementSource, bucket: string | undefined, has
   const isNotResource = source.Resource === undefined;
   const patterns = resources.map((arn) => parseResource(arn, bucket, hasVariables));
   const canApply = (action: Action) => resources.some((arn) => (isOfObjects(action) ? /[/*?]/.test(arn) : !arn.includes("/")));
-  if (bucket !== undefined && !isNotResource && actions.size > 0 && ![...actions].some(canApply))
+  const isChecked = bucket !== undefined && !isNotResource && [...actions].some((action) => !SERVED_LATER.includes(action));
+  if (isChecked && ![...actions].some(canApply))
     throw malformed(
       `No action of a statement applies to its resources. Objects are ${ARN}${bucket}/*, and the bucket is ${ARN}${bucket}.`,
     );
@@ -153,7 +159,9 @@ function parseStatement(source: StatementSource, bucket: string | undefined, has
 function principalsOf(source: StatementSource, bucket: string | undefined): Pick<Statement, "principals" | "isNotPrincipal"> {
   const { Effect, Principal, NotPrincipal } = source;
   if (bucket === undefined) {
-    if ((Principal ?? NotPrincipal) !== undefined) throw malformed("The policy of a session has no Principal.");
+    const named = Principal === undefined || Principal === "*" ? [] : listOf(Principal.AWS);
+    if (NotPrincipal !== undefined || named.some((name) => name !== EVERYBODY))
+      throw malformed('The policy of a session applies to that session. Leave out the Principal, or use "*".');
     return { principals: new Set([EVERYBODY]), isNotPrincipal: false };
   }
   const named = either("Principal", Principal, NotPrincipal);
@@ -169,7 +177,7 @@ function principalsOf(source: StatementSource, bucket: string | undefined): Pick
 function parsePrincipal(text: string): string {
   if (text === EVERYBODY) return EVERYBODY;
   if (text === `arn:aws:iam::${ACCOUNT}:root` || text === "arn:aws:iam:::root") return EVERY_KEY;
-  const name = /^(?:arn:aws:iam::\w*:user\/)?([^:*?/]+)$/.exec(text)?.[1];
+  const name = /^(?:arn:aws:iam::\w*:user\/)?(?!arn:|:)([^*?/]+)$/.exec(text)?.[1];
   if (name !== undefined) return name;
   const forms = `"*", an access key, arn:aws:iam::${ACCOUNT}:user/NAME, or arn:aws:iam::${ACCOUNT}:root for all keys`;
   throw malformed(`Invalid principal in policy: ${text}. A principal is ${forms}.`);

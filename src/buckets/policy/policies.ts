@@ -22,9 +22,8 @@ import { Recent } from "../recent.ts";
 import { type BucketSettings, withGrants } from "../settings.ts";
 import { lostRace, unchanged } from "../unchanged.ts";
 import { storedId } from "../versions.ts";
-import { EXISTING_TAG } from "./conditions.ts";
 import { allowsAnonymous, type Caller, isPublic } from "./decide.ts";
-import { formatPolicy, type Policy, parsePolicy, type Statement } from "./parse.ts";
+import { formatPolicy, needsExistingTags, type Policy, parsePolicy, type Statement } from "./parse.ts";
 
 const POLICY_LEVEL = 1;
 /** How often a change is tried while others change the same policy. */
@@ -140,7 +139,7 @@ export class Policies {
       grantsId: stored.metadata.grantsId,
       denies: statements.filter(({ effect }) => effect === "Deny"),
       forKeys: statements.filter((statement) => !allowsAnonymous(statement)),
-      needsTags: statements.some(({ conditions }) => conditions.some(({ key }) => key.startsWith(EXISTING_TAG))),
+      needsTags: needsExistingTags(policy),
     };
     this.#parsed.set(bucket, parsed);
     return parsed;

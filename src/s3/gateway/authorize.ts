@@ -13,19 +13,14 @@ import { decide, isPublic, type Question } from "../../buckets/policy/decide.ts"
 import { type StoredPolicy, statementsInForce } from "../../buckets/policy/policies.ts";
 import { aclsInForce, type BucketSettings } from "../../buckets/settings.ts";
 import type { FileVersion } from "../../client/types.ts";
-import type { S3Request } from "../request.ts";
 import { S3Error } from "../s3-error.ts";
 import { hasExpired, type KnownKey } from "./access-keys.ts";
 import { isPublicObject } from "./canned-acl.ts";
 import { type Circumstances, conditionValues } from "./condition-values.ts";
 import { versionIfAny } from "./find-version.ts";
+import { type Asked, GUARDED_HEADERS, type Need, needOf, needsOf } from "./needs.ts";
 import type { Owners, Store } from "./owners.ts";
-import { nameOf, type Target } from "./target.ts";
-
-/** Something that a request wants to do. The key of a bucket is "". */
-export interface Need extends Target {
-  readonly action: Action;
-}
+import { nameOf, type Target, targetOf } from "./target.ts";
 
 /** A key that may change the policy can always do these. Otherwise a policy could lock everybody out for good. */
 const NEVER_DENIED: readonly Action[] = ["GetBucketPolicy", "PutBucketPolicy", "DeleteBucketPolicy"];
@@ -38,8 +33,10 @@ type Grantor = KnownKey | typeof GATEWAY;
 export class Authorizer {
   readonly #owners: Owners;
   readonly #circumstances: Circumstances;
-  /** The versions whose tags or ACL decided, by their paths. Undefined: there was none. */
+  /** The versions whose tags or ACL decided, by `judgedName`. Undefined: there was none. */
   #judged: Map<string, FileVersion | undefined> | undefined;
+  /** Nothing allows the request. It goes on with the caller's own rights, which the DataNodes will refuse. */
+  #isLeftToDataNodes = false;
 
   constructor(owners: Owners, circumstances: Circumstances) {
     this.#owners = owners;
@@ -47,11 +44,12 @@ export class Authorizer {
   }
 
   /**
-   * The rights with which to do all this: of those that allow a need, the first that reach all. If something is neither allowed
-   * nor denied, they are the caller's own, so that the DataNodes refuse and record it.
+   * The identity with which to carry out the request: of those that grant one of its needs, the first that reaches all. If a need
+   * is neither allowed nor denied, it is the caller's own, so that the DataNodes refuse the request and record that.
    * @throws S3Error AccessDenied
    */
-  async permit(needs: readonly Need[]): Promise<Store> {
+  async permit(): Promise<Store> {
+    const needs = needsOf(this.#circumstances);
     const grantors: (Grantor | undefined)[] = [];
     for (const need of needs) grantors.push(await this.#grantorOf(need));
     const reachesAll = (one: Grantor | undefined) => one !== GATEWAY && one && needs.every((need) => hasRight(one, need));
@@ -59,22 +57,59 @@ export class Authorizer {
     if (chosen !== undefined) return chosen === GATEWAY ? this.#owners.nobody : this.#owners.storeFor(chosen.accessKey);
     const { signer } = this.#circumstances;
     if (signer === undefined) throw notSigned();
+    this.#isLeftToDataNodes = true;
     return this.#owners.storeFor(signer.key.accessKey);
   }
 
-  /** Judges what the request turns out to stand for: one delete of a batch, or a put with the tags of a copy's source. */
-  asIf(request: S3Request): Authorizer {
-    return new Authorizer(this.#owners, { ...this.#circumstances, request });
+  /** An authorizer for one of several requests that this one stands for, such as one delete of a batch. */
+  asIf(asked: Asked): Authorizer {
+    return new Authorizer(this.#owners, { ...this.#circumstances, ...asked });
   }
 
   /** For a need that shows only while the request is carried out. @throws S3Error AccessDenied */
   async require(need: Need): Promise<void> {
-    if ((await this.#grantorOf(need)) === undefined) throw denied("The policy of the bucket", need);
+    if ((await this.#grantorOf(need)) === undefined && !this.#isLeftToDataNodes) throw denied("The policy of the bucket", need);
+  }
+
+  /** Whether the caller has this right. Use it for parts of an answer that are left out rather than refused. */
+  async allows(need: Need): Promise<boolean> {
+    try {
+      return (await this.#grantorOf(need)) !== undefined;
+    } catch (error) {
+      if (error instanceof S3Error && error.code === "AccessDenied") return false;
+      throw error;
+    }
+  }
+
+  /**
+   * A copy that inherits tags reads them from its source and writes them to its target. Tags can decide who may read the copy, so
+   * conditions see them as the tags of the request.
+   * @throws S3Error AccessDenied
+   */
+  async requireInheritedTags(source: Target, inheritedTags: string): Promise<void> {
+    const { bucket, key } = this.#circumstances.request;
+    const informed = new Authorizer(this.#owners, { ...this.#circumstances, inheritedTags });
+    informed.#isLeftToDataNodes = this.#isLeftToDataNodes;
+    await informed.require({ action: "PutObject", bucket, key });
+    if (inheritedTags === "") return;
+    await this.require(needOf("GetObjectTagging", source));
+    await informed.require({ action: "PutObjectTagging", bucket, key });
+  }
+
+  /** The headers of an answer, without those about tags and locks that the caller may not read. */
+  async visibleHeaders(headers: Readonly<Record<string, string>> = {}): Promise<Readonly<Record<string, string>>> {
+    let visible = headers;
+    for (const [action, names] of GUARDED_HEADERS) {
+      if (!names.some((name) => name in headers) || (await this.allows(needOf(action, targetOf(this.#circumstances))))) continue;
+      visible = Object.fromEntries(Object.entries(visible).filter(([name]) => !names.includes(name)));
+    }
+    return visible;
   }
 
   /** @throws S3Error SlowDown: the object was replaced after its tags or its ACL had been looked at */
-  requireJudged(path: string, version: FileVersion): void {
-    if (this.#judged?.has(path) && this.#judged.get(path)?.operation.random !== version.operation.random)
+  requireJudged(target: Target, version: FileVersion): void {
+    if (!this.#judged?.has(judgedName(target))) return;
+    if (this.#judged.get(judgedName(target))?.operation.random !== version.operation.random)
       throw new S3Error("SlowDown", "The object has just been replaced. Please try again.");
   }
 
@@ -148,12 +183,17 @@ export class Authorizer {
     return version !== undefined && isPublicObject(settings, version);
   }
 
+  /** All needs of a request are decided on the same version. */
   async #judge(target: Target): Promise<FileVersion | undefined> {
-    const version = await versionIfAny(this.#owners.nobody, target);
+    const name = judgedName(target);
     this.#judged ??= new Map();
-    this.#judged.set(nameOf(target), version);
-    return version;
+    if (!this.#judged.has(name)) this.#judged.set(name, await versionIfAny(this.#owners.nobody, target));
+    return this.#judged.get(name);
   }
+}
+
+function judgedName(target: Target): string {
+  return JSON.stringify([nameOf(target), target.versionId]);
 }
 
 /** Whether the DataNodes will let the key do this. All keys of an open cluster may do everything. */

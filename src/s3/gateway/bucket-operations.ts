@@ -23,6 +23,7 @@ export async function createBucket(call: Call): Promise<S3Response> {
   const isListed = isPublicAcl(header(call, "x-amz-acl"), { ownership });
   const hasLock = isTrue("x-amz-bucket-object-lock-enabled", header(call, "x-amz-bucket-object-lock-enabled"));
   const tags = (await call.document(new XmlNode(""))).first("Tags");
+  if (tags?.first("Tag") !== undefined) await call.authorizer.require({ action: "TagResource", bucket, key: "" });
   const publicGrants = isListed ? { id: call.random.hex(16), isListed } : undefined;
   await buckets.create(bucket, by, hasLock, { ownership, publicGrants, tags: tags && bucketTagsIn(tags) });
   return { headers: { location: `/${bucket}` } };

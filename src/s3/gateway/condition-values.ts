@@ -1,15 +1,22 @@
-/** What the condition keys of policies are for a request. buckets/policy/conditions.ts lists the keys. */
-import { EXISTING_TAG, HEADER_KEYS, type OTHER_KEYS, REQUEST_TAG } from "../../buckets/policy/conditions.ts";
+/**
+ * Reads the values of condition keys from a request. A caller must not be able to satisfy a condition with input that has no
+ * effect. So a key has a value only for its own actions (buckets/policy/condition-keys.ts), and only if the operation uses the
+ * header or parameter that it stands for.
+ */
+import { userArn } from "../../buckets/policy/arn.ts";
+import { appliesTo, type ConditionKey, EXISTING_TAG, REQUEST_TAG } from "../../buckets/policy/condition-keys.ts";
 import type { FileVersion } from "../../client/types.ts";
+import { DAY_MS } from "../../cluster/lifecycle.ts";
 import { LOCK } from "../../cluster/locks.ts";
-import { TAGGING, tagsIn, tagsOf } from "../attributes.ts";
+import { TAGGING, type Tags, tagsIn, tagsOf } from "../attributes.ts";
 import type { XmlNode } from "../parse-xml.ts";
 import type { S3Request } from "../request.ts";
 import { parseTime } from "../values.ts";
 import { cannedAclIn } from "./canned-acl.ts";
+import { type Asked, inheritsTags, type Need, usedHeader, usedParameter } from "./needs.ts";
 import type { Signer } from "./sessions.ts";
 import type { Origin } from "./source.ts";
-import { copySource, nameOf, type Target } from "./target.ts";
+import { copySource, nameOf } from "./target.ts";
 
 /** How a request arrived. */
 export interface Arrival extends Origin {
@@ -17,40 +24,37 @@ export interface Arrival extends Origin {
   readonly httpHeaders: S3Request["headers"];
 }
 
-export interface Circumstances extends Arrival {
-  readonly request: S3Request;
-  /** Its name in Amazon's model. */
-  readonly operation: string;
+export interface Circumstances extends Arrival, Asked {
   /** Undefined: the request is not signed. */
   readonly signer: Signer | undefined;
   readonly nowMs: number;
   /** The body of a request that sets tags, a lock or an ACL. */
   readonly document: XmlNode | undefined;
+  /** The tags that a copy inherits, encoded as in `x-amz-tagging`. Undefined until the source has been read. */
+  readonly inheritedTags?: string;
 }
 
-type Reader = (circumstances: Circumstances, target: Target) => string | readonly string[] | undefined;
+type Reader = (circumstances: Circumstances, need: Need) => string | readonly string[] | undefined;
 
-/** These add to an upload, whose object was described and judged when it began. */
+/** These operations add to an upload, whose object was described and authorized when the upload began. */
 const CONTINUING = ["UploadPart", "UploadPartCopy", "CompleteMultipartUpload"];
 const CREATING = ["PutObject", "CopyObject", "CompleteMultipartUpload"];
 const DESCRIBING = /^s3:(?:x-amz-(?!copy-source|content-sha256)|object-lock-|requestobjecttag)/;
 
 const header =
   (name: string): Reader =>
-  ({ request }) =>
-    request.headers.get(name);
+  (asked) =>
+    usedHeader(asked, name);
 const parameter =
   (name: string): Reader =>
-  ({ request }) =>
-    request.query.get(name);
-const lock =
-  (name: string, element: string): Reader =>
-  ({ request, document }) =>
-    document?.textOf(element) ?? request.headers.get(name);
+  (asked) =>
+    usedParameter(asked, name);
 
-const READERS: Readonly<Record<(typeof OTHER_KEYS)[number], Reader>> = {
+const READERS: Readonly<Record<ConditionKey, Reader>> = {
   "aws:currenttime": ({ nowMs }) => new Date(nowMs).toISOString(),
   "aws:epochtime": ({ nowMs }) => String(Math.floor(nowMs / 1_000)),
+  "aws:principalarn": ({ signer }) => signer && userArn(signer.key.name),
+  "aws:principalisawsservice": ({ signer }) => signer && "false",
   "aws:principaltype": ({ signer }) => (signer === undefined ? "Anonymous" : signer.session ? "AssumedRole" : "User"),
   "aws:referer": ({ httpHeaders }) => httpHeaders.get("referer"),
   "aws:securetransport": ({ isSecure }) => String(isSecure),
@@ -59,59 +63,81 @@ const READERS: Readonly<Record<(typeof OTHER_KEYS)[number], Reader>> = {
   "aws:userid": ({ signer }) => signer?.key.name,
   "aws:username": ({ signer }) => signer?.key.name,
   "s3:authtype": ({ signer }) => signer?.authType,
+  // A URL or form of version 2 does not say when it was signed, so it counts as older than any limit.
+  "s3:signatureage": ({ signer, nowMs }) =>
+    signer === undefined || signer.authType === "REST-HEADER" ? undefined : String(Math.max(0, nowMs - (signer.signedAtMs ?? 0))),
+  "s3:signatureversion": ({ signer }) => signer?.algorithm,
+  "s3:tlsversion": ({ tlsVersion }) => tlsVersion,
+  "s3:x-amz-content-sha256": ({ request }) => request.headers.get("x-amz-content-sha256"),
+
   "s3:delimiter": parameter("delimiter"),
   "s3:if-match": header("if-match"),
   "s3:if-none-match": header("if-none-match"),
   "s3:max-keys": parameter("max-keys"),
-  "s3:object-lock-legal-hold": lock(LOCK.HOLD, "Status"),
-  "s3:object-lock-mode": lock(LOCK.MODE, "Mode"),
-  // A request can write a time in more ways than a policy.
-  "s3:object-lock-retain-until-date": ({ request, document }) => {
-    const text = document?.textOf("RetainUntilDate") ?? request.headers.get(LOCK.UNTIL);
-    return text ? new Date(parseTime(LOCK.UNTIL, text)).toISOString() : undefined;
-  },
-  "s3:objectcreationoperation": ({ operation }) => String(CREATING.includes(operation)),
+  "s3:object-lock-legal-hold": (asked) => asked.document?.textOf("Status") ?? usedHeader(asked, LOCK.HOLD),
+  "s3:object-lock-mode": (asked) => asked.document?.textOf("Mode") ?? usedHeader(asked, LOCK.MODE),
+  "s3:object-lock-remaining-retention-days": retainUntil((untilMs, nowMs) => String(Math.ceil((untilMs - nowMs) / DAY_MS))),
+  "s3:object-lock-retain-until-date": retainUntil((untilMs) => new Date(untilMs).toISOString()),
+  "s3:objectcreationoperation": ({ operation }) => String(CREATING.includes(operation.name)),
   // A listing without a prefix shows what one with an empty prefix shows.
-  "s3:prefix": ({ request, operation }) => request.query.get("prefix") ?? (operation.startsWith("List") ? "" : undefined),
-  "s3:requestobjecttagkeys": (circumstances) => [...requestTags(circumstances).keys()],
-  "s3:signatureversion": ({ signer }) => signer?.algorithm,
+  "s3:prefix": ({ request, operation }) => (operation.query.has("prefix") ? (request.query.get("prefix") ?? "") : undefined),
+  "s3:requestobjecttagkeys": (circumstances) => requestTags(circumstances).map(([name]) => name),
   "s3:versionid": (_, { versionId }) => versionId,
-  "s3:x-amz-content-sha256": header("x-amz-content-sha256"),
+  "s3:x-amz-grant-full-control": header("x-amz-grant-full-control"),
+  "s3:x-amz-grant-read": header("x-amz-grant-read"),
+  "s3:x-amz-grant-read-acp": header("x-amz-grant-read-acp"),
+  "s3:x-amz-grant-write": header("x-amz-grant-write"),
+  "s3:x-amz-grant-write-acp": header("x-amz-grant-write-acp"),
+  "s3:x-amz-object-ownership": header("x-amz-object-ownership"),
+  "s3:x-amz-server-side-encryption": header("x-amz-server-side-encryption"),
+  "s3:x-amz-server-side-encryption-aws-kms-key-id": header("x-amz-server-side-encryption-aws-kms-key-id"),
+  "s3:x-amz-server-side-encryption-customer-algorithm": header("x-amz-server-side-encryption-customer-algorithm"),
+  "s3:x-amz-website-redirect-location": header("x-amz-website-redirect-location"),
+  // A request can spell each of these in several ways. They are normalized, so that a Deny meets every spelling.
+  "s3:x-amz-acl": (asked) =>
+    asked.document?.first("AccessControlList") ? cannedAclIn(asked.document) : usedHeader(asked, "x-amz-acl"),
+  "s3:x-amz-copy-source": (asked) => usedHeader(asked, "x-amz-copy-source") && nameOf(copySource(asked)).slice(1),
+  "s3:x-amz-metadata-directive": (asked) => usedHeader(asked, "x-amz-metadata-directive")?.trim().toUpperCase(),
+  "s3:x-amz-storage-class": (asked) => usedHeader(asked, "x-amz-storage-class")?.toUpperCase(),
 };
-const READER_OF: ReadonlyMap<string, Reader> = new Map([
-  ...HEADER_KEYS.map((key) => [key, header(key.slice("s3:".length))] as const),
-  ...Object.entries(READERS),
-  // Each of these can be said in several ways, and a Deny must meet them all.
-  [
-    "s3:x-amz-acl",
-    ({ request, document }) => (document?.first("AccessControlList") ? cannedAclIn(document) : request.headers.get("x-amz-acl")),
-  ],
-  ["s3:x-amz-storage-class", ({ request }) => request.headers.get("x-amz-storage-class")?.toUpperCase()],
-  ["s3:x-amz-metadata-directive", ({ request }) => request.headers.get("x-amz-metadata-directive")?.trim().toUpperCase()],
-  [
-    "s3:x-amz-copy-source",
-    ({ request }) => (request.headers.has("x-amz-copy-source") ? nameOf(copySource({ request })).slice(1) : undefined),
-  ],
-]);
+const READER_OF: ReadonlyMap<string, Reader> = new Map(Object.entries(READERS));
 
 /** See Question.valuesOf. `version`: the stored one, if a policy needs its tags. */
 export function conditionValues(
   key: string,
   circumstances: Circumstances,
-  target: Target,
+  need: Need,
   version: FileVersion | undefined,
 ): readonly string[] | undefined {
-  if (CONTINUING.includes(circumstances.operation) && DESCRIBING.test(key)) return undefined;
-  const read = READER_OF.get(key);
-  const value =
-    read !== undefined
-      ? read(circumstances, target)
-      : key.startsWith(EXISTING_TAG)
-        ? tagsOf(version?.headers[TAGGING] ?? "").get(key.slice(EXISTING_TAG.length))
-        : requestTags(circumstances).get(key.slice(REQUEST_TAG.length));
+  if (!appliesTo(key, need.action)) return [];
+  if (isCheckedElsewhere(key, circumstances)) return undefined;
+  if (key.startsWith(EXISTING_TAG)) return valuesOfTag([...tagsOf(version?.headers[TAGGING] ?? "")], key, EXISTING_TAG);
+  if (key.startsWith(REQUEST_TAG)) return valuesOfTag(requestTags(circumstances), key, REQUEST_TAG);
+  const value = READER_OF.get(key)?.(circumstances, need);
   return typeof value === "string" ? [value] : (value ?? []);
 }
 
-function requestTags({ request, document }: Circumstances): ReadonlyMap<string, string> {
-  return document === undefined ? tagsOf(request.headers.get(TAGGING) ?? "") : new Map(tagsIn(document.first("TagSet")));
+/** The parts of an upload were checked when it began. The tags of a copy are checked as soon as its source has been read. */
+function isCheckedElsewhere(key: string, circumstances: Circumstances): boolean {
+  if (CONTINUING.includes(circumstances.operation.name)) return DESCRIBING.test(key);
+  return key.startsWith("s3:requestobjecttag") && circumstances.inheritedTags === undefined && inheritsTags(circumstances);
+}
+
+/** A request can write a time in more ways than a policy. */
+function retainUntil(format: (untilMs: number, nowMs: number) => string): Reader {
+  return (asked) => {
+    const text = asked.document?.textOf("RetainUntilDate") ?? usedHeader(asked, LOCK.UNTIL);
+    return text ? format(parseTime(LOCK.UNTIL, text), asked.nowMs) : undefined;
+  };
+}
+
+function requestTags(circumstances: Circumstances): Tags {
+  const { document, inheritedTags } = circumstances;
+  if (document !== undefined) return tagsIn(document.first("TagSet"));
+  return [...tagsOf(inheritedTags ?? usedHeader(circumstances, TAGGING) ?? "")];
+}
+
+/** As in IAM, the case of a key does not matter, including the name of its tag. So several tags can match. */
+function valuesOfTag(tags: Tags, key: string, prefix: string): readonly string[] {
+  return tags.filter(([name]) => `${prefix}${name.toLowerCase()}` === key).map(([, value]) => value);
 }

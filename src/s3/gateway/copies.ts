@@ -44,7 +44,6 @@ export async function sourceVersion(call: Call, source: Target): Promise<Source>
     if (!(error instanceof S3Error) || error.code !== "MethodNotAllowed") throw error;
     throw new S3Error("InvalidRequest", "The source of a copy may not be a delete marker.");
   });
-  call.authorizer.requireJudged(nameOf(source), version);
   checkConditions(call, version, "x-amz-copy-source-");
   const id = idOf(await call.buckets.versioned(source.bucket), version);
   return { version, headers: id === NULL ? {} : { "x-amz-copy-source-version-id": id } };
@@ -86,7 +85,7 @@ async function copyOnce(call: Call): Promise<S3Response> {
     ? attributes
     : { ...version, modifiedAtMs: modifiedBefore(version) };
   const tags = tagging !== undefined && { [TAGGING]: tagging };
-  if (!newTags) await requireTagRights(call, tagging ?? "");
+  if (!newTags) await call.authorizer.requireInheritedTags(source, tagging ?? "");
   const headers = { ...others, ...tags, [MADE_BY]: "Copy", ...lockOf(call, settings), ...(await aclHeaders(call, settings)) };
   if (!isSame) await requireRoom(call, version.sizeBytes);
   // Clients copy an object to itself to change its metadata. This must not undo a concurrent write.
@@ -107,15 +106,6 @@ async function copyOnce(call: Call): Promise<S3Response> {
     ...checksumElements(checksumHeaders(headers)),
   };
   return { headers: { ...ofSource, ...doneHeaders(settings.versioned, done) }, body: xml("CopyObjectResult", result) };
-}
-
-/** Tags can decide who may read the copy. So a policy judges those that it inherits, whatever the request's header says. */
-async function requireTagRights({ request, authorizer }: Call, tagging: string): Promise<void> {
-  if (tagging === (request.headers.get(TAGGING) ?? "")) return;
-  const judge = authorizer.asIf({ ...request, headers: new Map(request.headers).set(TAGGING, tagging) });
-  const { bucket, key } = request;
-  await judge.require({ action: "PutObject", bucket, key });
-  if (tagging !== "") await judge.require({ action: "PutObjectTagging", bucket, key });
 }
 
 function isOfContent(name: string): boolean {

@@ -7,12 +7,18 @@ import { isTrue } from "../values.ts";
 import { type XmlElements, xml } from "../xml.ts";
 import { notSigned } from "./authorize.ts";
 import { BYPASS, type Call, type S3Response } from "./call.ts";
-import { needsOf } from "./needs.ts";
+import type { Asked } from "./needs.ts";
 import { deleteObject } from "./objects.ts";
 import { header } from "./target.ts";
 
 const KEYS_MAX = 1_000;
-const HEADERS: ReadonlySet<string> = new Set([BYPASS]);
+/** Each object is authorized like a single delete. */
+const operation: Asked["operation"] = {
+  name: "DeleteObject",
+  action: "DeleteObject",
+  query: new Set(["versionId"]),
+  headers: new Set(["if-match", BYPASS]),
+};
 const BOUNDS = { count: 32, weight: Number.POSITIVE_INFINITY };
 
 export async function deleteObjects(call: Call): Promise<S3Response> {
@@ -44,7 +50,7 @@ async function remove(call: Call, object: XmlNode): Promise<XmlElements> {
   const request = { ...call.request, method: "DELETE", key: Key, headers, query };
   try {
     if (Key === "") throw new S3Error("InvalidArgument", "The key of an object is missing.");
-    const store = await call.authorizer.asIf(request).permit(needsOf("DeleteObject", HEADERS, request));
+    const store = await call.authorizer.asIf({ request, operation }).permit();
     const { headers: done = {} } = await deleteObject({ ...call, ...store, request });
     const isMarker = done["x-amz-delete-marker"] !== undefined;
     const marker = isMarker ? { DeleteMarker: true, DeleteMarkerVersionId: done["x-amz-version-id"] } : {};

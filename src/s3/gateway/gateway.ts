@@ -24,11 +24,10 @@ import type { Call, S3Response } from "./call.ts";
 import type { Arrival } from "./condition-values.ts";
 import { corsHeaders, preflight } from "./cors.ts";
 import { ENCRYPTION, encryptionHeaders, honourEncryption } from "./encryption.ts";
-import { needsOf } from "./needs.ts";
 import { isSelective, operationOf } from "./operations.ts";
 import { Owners, type Store } from "./owners.ts";
-import { assumeRole, Sessions, type Signer } from "./sessions.ts";
-import { originOf } from "./source.ts";
+import { Sessions, type Signer, stsResult } from "./sessions.ts";
+import { type Origin, originOf } from "./source.ts";
 import { serveTop, serveWebsite, withIndex } from "./website.ts";
 
 export interface GatewayParts {
@@ -56,6 +55,8 @@ export interface Incoming {
   readonly target: string;
   /** The IP address at the other end of the connection. */
   readonly address: string;
+  /** As in "1.3". Undefined: the connection has no TLS. */
+  readonly tlsVersion?: string | undefined;
   /** Alternating names and values. */
   readonly rawHeaders: readonly string[];
   /** A client may hold back the body until the gateway requests the first piece. */
@@ -85,7 +86,7 @@ export class Gateway {
   }
 
   /** Never rejects: failures become answers. */
-  async answer({ method, target, rawHeaders, body, address }: Incoming): Promise<Answer> {
+  async answer({ method, target, rawHeaders, body, ...peer }: Incoming): Promise<Answer> {
     const requestId = parseTraceContext(currentTraceparent())?.traceId ?? this.#parts.runtime.random.hex(REQUEST_ID_DIGITS);
     const refuse = (thrown: unknown) => this.#refusal(thrown, method, target, requestId);
     let answer: S3Response;
@@ -95,7 +96,7 @@ export class Gateway {
       // Errors need the CORS headers, too, or a web page cannot read them. Afterwards, the bucket may be gone.
       if (method !== "OPTIONS") cors = await corsHeaders(this.#owners.nobody.buckets, request, this.#parts.corsOrigins);
       const isSts = method === "POST" && request.bucket === "";
-      answer = await (isSts ? this.#assumeRole(request, body, requestId) : this.#carryOut(request, body, address)).catch(refuse);
+      answer = await (isSts ? this.#answerSts(request, body, requestId) : this.#carryOut(request, body, peer)).catch(refuse);
     } catch (error) {
       answer = refuse(error);
     }
@@ -128,7 +129,7 @@ export class Gateway {
     if (more !== undefined) log.warn("a request failed", { ...request, why: message, ...more });
   }
 
-  async #carryOut(request: S3Request, source: AsyncIterable<Uint8Array>, address: string): Promise<S3Response> {
+  async #carryOut(request: S3Request, source: AsyncIterable<Uint8Array>, peer: Omit<Origin, "isSecure">): Promise<S3Response> {
     const { runtime, keys, region, requiredRegion, webhooks, isSecure = false, isTrustedProxy = () => false } = this.#parts;
     const owners = this.#owners;
     if (request.method === "OPTIONS") return await preflight(owners.nobody.buckets, request, this.#parts.corsOrigins);
@@ -136,7 +137,7 @@ export class Gateway {
     await keys.refresh();
     const secrets = this.#secrets(nowMs);
     const signed = verifySignature(request, secrets, nowMs, requiredRegion);
-    const arrival = { ...originOf(request, { address, isSecure }, isTrustedProxy), httpHeaders: request.headers };
+    const arrival = { ...originOf(request, { ...peer, isSecure }, isTrustedProxy), httpHeaders: request.headers };
     const common = { nowMs, region, webhooks, owners, random: runtime.random, origin: endpointOf(request, isSecure) };
     if (signed !== undefined || !isForm(request)) {
       const signer = this.#signerOf(signed, nowMs);
@@ -161,14 +162,14 @@ export class Gateway {
 
   #signerOf(signed: Signed | undefined, nowMs: number): Signer | undefined {
     if (signed === undefined) return undefined;
-    const { accessKey, token, algorithm, authType } = signed;
+    const { accessKey, token, algorithm, authType, signedAtMs } = signed;
     const identity = this.#sessions.identify(accessKey, token, nowMs);
     if (identity === undefined) throw noSuchKey(accessKey);
-    return { ...identity, algorithm, authType };
+    return { ...identity, algorithm, authType, signedAtMs };
   }
 
   /** STS has the address of S3, as with MinIO. Its clients expect errors in a form of its own. */
-  async #assumeRole(request: S3Request, source: AsyncIterable<Uint8Array>, RequestId: string): Promise<S3Response> {
+  async #answerSts(request: S3Request, source: AsyncIterable<Uint8Array>, RequestId: string): Promise<S3Response> {
     const { runtime, keys, requiredRegion } = this.#parts;
     const nowMs = runtime.clock.wallMs();
     try {
@@ -176,13 +177,9 @@ export class Gateway {
       const body = (await gathered(source, STS_BODY_BYTES_MAX)).toString();
       const signer = this.#signerOf(verifySignature(request, this.#secrets(nowMs), nowMs, requiredRegion, body), nowMs);
       if (signer === undefined) throw notSigned();
-      const AssumeRoleResult = assumeRole(
-        signer,
-        new Map([...request.query, ...new URLSearchParams(body)]),
-        nowMs,
-        runtime.random,
-      );
-      return { body: stsXml("AssumeRoleResponse", { AssumeRoleResult, ResponseMetadata: { RequestId } }) };
+      const asked = new Map([...request.query, ...new URLSearchParams(body)]);
+      const { action, result } = stsResult(signer, asked, nowMs, runtime.random);
+      return { body: stsXml(`${action}Response`, { [`${action}Result`]: result, ResponseMetadata: { RequestId } }) };
     } catch (thrown) {
       const { status, code, message: Message, cause } = asS3Error(thrown);
       if (cause !== undefined) throw thrown;
@@ -221,7 +218,8 @@ const JUDGED_BY_BODY = ["PutObjectTagging", "PutObjectRetention", "PutObjectLega
 /** Carries out a request whose signer is known: finds its operation, has it authorized, and calls its handler. */
 async function carryOut(received: Received, arrival: Arrival): Promise<S3Response> {
   const { request, signer, nowMs, owners } = received;
-  const { name, action, handler, headers, xml, isCached, showsEncryption } = operationOf(request);
+  const operation = operationOf(request);
+  const { name, handler, headers, xml, isCached, showsEncryption } = operation;
   let reading: Promise<XmlNode> | undefined;
   const read = async (ifEmpty?: XmlNode): Promise<XmlNode> => {
     const sent = await readXml(received.payload(), ifEmpty);
@@ -233,12 +231,13 @@ async function carryOut(received: Received, arrival: Arrival): Promise<S3Respons
     return reading;
   };
   const judged = JUDGED_BY_BODY.includes(name) ? await document(name.endsWith("Acl") ? NO_DOCUMENT : undefined) : undefined;
-  const authorizer = new Authorizer(owners, { ...arrival, request, operation: name, signer, nowMs, document: judged });
+  const authorizer = new Authorizer(owners, { ...arrival, request, operation, signer, nowMs, document: judged });
   // The objects of DeleteObjects are judged one by one.
   const own = (): Store => (signer === undefined ? owners.nobody : owners.storeFor(signer.key.accessKey));
-  const store = name === "DeleteObjects" ? own() : await authorizer.permit(needsOf(action, headers, request));
+  const store = name === "DeleteObjects" ? own() : await authorizer.permit();
   if (headers.has(ENCRYPTION)) await honourEncryption({ ...store, request });
   const answer = await handler({ ...received, ...store, authorizer, document, by: signer?.key.accessKey ?? "anybody" });
+  const visible = await authorizer.visibleHeaders(answer.headers);
   const encryption = showsEncryption || headers.has(ENCRYPTION) ? encryptionHeaders(store) : undefined;
-  return { ...answer, headers: { "x-qdfs-guarantee": isCached ? "eventual" : "linearizable", ...encryption, ...answer.headers } };
+  return { ...answer, headers: { "x-qdfs-guarantee": isCached ? "eventual" : "linearizable", ...encryption, ...visible } };
 }

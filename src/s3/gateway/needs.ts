@@ -1,33 +1,90 @@
-/** The actions that a request needs: that of its operation (operations.ts), and those for what its headers ask besides. */
+/**
+ * The rights that a request needs: the action of its operation (operations.ts), and the actions for what its headers ask in
+ * addition. They follow Amazon's "Required permissions for Amazon S3 API operations".
+ */
 import { type Action, OF_VERSION } from "../../buckets/policy/actions.ts";
 import { LOCK } from "../../cluster/locks.ts";
 import { TAGGING } from "../attributes.ts";
 import type { S3Request } from "../request.ts";
-import { isTrue } from "../values.ts";
-import type { Need } from "./authorize.ts";
-import { BYPASS } from "./call.ts";
+import { isTrue, oneOf } from "../values.ts";
 import { PUBLIC_READ } from "./canned-acl.ts";
-import { copySource, type Target, targetOf } from "./target.ts";
+import type { Understood } from "./demands.ts";
+import { copySource, type Target } from "./target.ts";
 
-function needOf(action: Action, target: Target): Need {
+/** One right that a request needs. The key of a bucket is "". */
+export interface Need extends Target {
+  readonly action: Action;
+}
+
+/** A request and its operation. */
+export interface Asked {
+  readonly request: S3Request;
+  readonly operation: Understood & { readonly name: string; readonly action: Action };
+}
+
+/** Undefined: the header is missing, or the operation ignores it. An ignored header must not influence authorization. */
+export function usedHeader({ request, operation }: Asked, name: string): string | undefined {
+  return operation.headers.has(name) ? request.headers.get(name) : undefined;
+}
+
+/** As usedHeader, for a parameter of the query. */
+export function usedParameter({ request, operation }: Asked, name: string): string | undefined {
+  return operation.query.has(name) ? request.query.get(name) : undefined;
+}
+
+/** Whether the request is a copy that keeps the tags of its source, and therefore ignores `x-amz-tagging`. */
+export function inheritsTags(asked: Asked): boolean {
+  const name = "x-amz-tagging-directive";
+  return asked.operation.headers.has(name) && oneOf(name, usedHeader(asked, name), ["COPY", "REPLACE"]) !== "REPLACE";
+}
+
+export function needOf(action: Action, target: Target): Need {
   return { ...target, action: target.versionId === undefined ? action : (OF_VERSION[action] ?? action) };
 }
 
-/** `understood`: the headers of the operation. The others have no effect, so they need no right. */
-export function needsOf(action: Action, understood: ReadonlySet<string>, request: S3Request): readonly Need[] {
-  const target = targetOf({ request });
-  const sent = (name: string): string => (understood.has(name) ? (request.headers.get(name) ?? "") : "");
-  const isNew = action === "PutObject";
-  const wanted: readonly (Action | false)[] = [
-    action,
-    action === "GetObjectAttributes" && "GetObject",
-    isTrue(BYPASS, sent(BYPASS)) && "BypassGovernanceRetention",
-    isNew && sent("x-amz-acl") === PUBLIC_READ && "PutObjectAcl",
-    isNew && sent(TAGGING) !== "" && "PutObjectTagging",
-    isNew && sent(LOCK.MODE) !== "" && "PutObjectRetention",
-    isNew && sent(LOCK.HOLD) !== "" && "PutObjectLegalHold",
-    action === "CreateBucket" && sent("x-amz-acl") === PUBLIC_READ && "PutBucketAcl",
-  ];
-  const needs = wanted.filter((one) => one !== false).map((one) => needOf(one, target));
-  return understood.has("x-amz-copy-source") ? [...needs, needOf("GetObject", copySource({ request }))] : needs;
+export function needsOf(asked: Asked): readonly Need[] {
+  const { request, operation } = asked;
+  const { action } = operation;
+  const target = { bucket: request.bucket, key: request.key, versionId: usedParameter(asked, "versionId") };
+  const needs = [action, ...impliedActions(asked)].map((one) => needOf(one, target));
+  return operation.headers.has("x-amz-copy-source") ? [...needs, needOf("GetObject", copySource(asked))] : needs;
 }
+
+function impliedActions(asked: Asked): readonly Action[] {
+  const sent = (name: string): string => usedHeader(asked, name) ?? "";
+  const isOn = (name: string): boolean => isTrue(name, sent(name));
+  // The outcome of a change on condition of an ETag reveals the ETag.
+  const comparesEtag = (): boolean => ["if-match", "if-none-match"].some((name) => !["", "*"].includes(sent(name).trim()));
+  const bypass = () => isOn("x-amz-bypass-governance-retention") && "BypassGovernanceRetention";
+  const only = (...actions: readonly (Action | false)[]) => actions.filter((one) => one !== false);
+  switch (asked.operation.action) {
+    case "GetObjectAttributes":
+      return ["GetObject"];
+    case "DeleteObject":
+      return only(bypass(), comparesEtag() && "GetObject");
+    case "PutObject":
+      return only(
+        sent("x-amz-acl") === PUBLIC_READ && "PutObjectAcl",
+        sent(TAGGING) !== "" && !inheritsTags(asked) && "PutObjectTagging",
+        sent(LOCK.MODE) !== "" && "PutObjectRetention",
+        sent(LOCK.HOLD) !== "" && "PutObjectLegalHold",
+        comparesEtag() && "GetObject",
+      );
+    case "CreateBucket":
+      return only(
+        sent("x-amz-acl") === PUBLIC_READ && "PutBucketAcl",
+        sent("x-amz-object-ownership") !== "" && "PutBucketOwnershipControls",
+        isOn("x-amz-bucket-object-lock-enabled") && "PutBucketObjectLockConfiguration",
+        isOn("x-amz-bucket-object-lock-enabled") && "PutBucketVersioning",
+      );
+    default:
+      return only(bypass());
+  }
+}
+
+/** Response headers about an object that only callers with another right may see. */
+export const GUARDED_HEADERS: readonly (readonly [Action, readonly string[]])[] = [
+  ["GetObjectTagging", ["x-amz-tagging-count"]],
+  ["GetObjectRetention", [LOCK.MODE, LOCK.UNTIL]],
+  ["GetObjectLegalHold", [LOCK.HOLD]],
+];

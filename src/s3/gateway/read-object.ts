@@ -35,7 +35,7 @@ export async function getObject(call: Call): Promise<S3Response> {
     const named = target.versionId === undefined ? undefined : await requiredVersion(call, target);
     const options = { ...consistency(call), version: named?.version };
     const [periods, { found, range }] = await Promise.all([call.buckets.versioned(target.bucket), find(call, options, early)]);
-    call.authorizer.requireJudged(nameOf(target), found.version);
+    call.authorizer.requireJudged(target, found.version);
     checkConditions(call, found.version);
     const answer = part === undefined ? await ranged(call, found, range, wanted) : await onePart(call, found, part);
     const headers = { ...answer.headers, ...versionHeaders(periods, found.version) };

@@ -9,8 +9,8 @@ import * as v from "valibot";
 import { dayKeyOf } from "../../access/s3-keys.ts";
 import { BoundedCache } from "../../base/bounded-cache.ts";
 import { isSameSecret } from "../../base/same-secret.ts";
-import { EXISTING_TAG } from "../../buckets/policy/conditions.ts";
-import { ACCOUNT, type Policy, parsePolicy } from "../../buckets/policy/parse.ts";
+import { ACCOUNT, userArn } from "../../buckets/policy/arn.ts";
+import { needsExistingTags, type Policy, parsePolicy } from "../../buckets/policy/parse.ts";
 import type { Random } from "../../ports.ts";
 import { invalidValue, refused, S3Error } from "../s3-error.ts";
 import type { Secret, Signed } from "../secrets.ts";
@@ -20,6 +20,8 @@ import { type AccessKeys, hasExpired, type KnownKey } from "./access-keys.ts";
 export const SESSION_SEC = { min: 900, usual: 3_600, max: 7 * 24 * 3_600 } as const;
 /** Without the spaces between its tokens. The token is sent with each request, and a request's head has 16 KiB. */
 export const SESSION_POLICY_BYTES_MAX = 4_096;
+/** As in STS. A longer name is cut, because it is part of the token. */
+const SESSION_NAME_LENGTH_MAX = 64;
 const KNOWN_MAX = 2_000;
 /** There are no roles, and no policy can name a session's tags or source. So these change nothing. */
 const WITHOUT_EFFECT =
@@ -30,10 +32,12 @@ const Token = v.object({
   day: v.string(),
   untilMs: v.number(),
   nonce: v.string(),
+  name: v.optional(v.string()),
   policy: v.optional(v.string()),
 });
 
 export interface Session {
+  readonly name: string;
   readonly untilMs: number;
   /** Undefined: it may do what its key may. */
   readonly policy: Policy | undefined;
@@ -49,7 +53,7 @@ export interface Identity {
 }
 
 /** Who has signed a request, and how. */
-export type Signer = Identity & Pick<Signed, "algorithm" | "authType">;
+export type Signer = Identity & Pick<Signed, "algorithm" | "authType" | "signedAtMs">;
 
 export class Sessions {
   readonly #keys: AccessKeys;
@@ -74,25 +78,40 @@ export class Sessions {
     let session = this.#known.get(token);
     if (session === undefined) {
       const policy = said.policy === undefined ? undefined : parsePolicy(said.policy, undefined);
-      const needsTags =
-        policy?.statements.some(({ conditions }) => conditions.some(({ key }) => key.startsWith(EXISTING_TAG))) ?? false;
-      session = { untilMs: said.untilMs, policy, needsTags };
+      const needsTags = policy !== undefined && needsExistingTags(policy);
+      session = { name: said.name ?? said.nonce, untilMs: said.untilMs, policy, needsTags };
       this.#known.set(token, session);
     }
     return { key, secret: derived.secretKey, session };
   }
 }
 
-/** The result of `AssumeRole`. @throws S3Error AccessDenied, InvalidArgument, NotImplemented; BucketError MalformedPolicy */
-export function assumeRole(
-  { key, session }: Identity,
+/**
+ * Carries out a request to STS, and returns the name of its action and its result.
+ * @throws S3Error AccessDenied, InvalidArgument, NotImplemented; BucketError MalformedPolicy
+ */
+export function stsResult(
+  identity: Identity,
   asked: ReadonlyMap<string, string>,
   nowMs: number,
   random: Random,
-): XmlElements {
-  if (asked.get("Action") !== "AssumeRole") throw refused(`the action ${asked.get("Action")} of STS`, " It has only AssumeRole.");
-  if (session !== undefined) throw new S3Error("AccessDenied", "Temporary credentials cannot begin another session.");
+): { readonly action: string; readonly result: XmlElements } {
+  const { key, session } = identity;
+  const action = asked.get("Action");
+  if (action !== "AssumeRole" && action !== "GetCallerIdentity")
+    throw refused(`the action ${action} of STS`, " It has only AssumeRole and GetCallerIdentity.");
   if (hasExpired(key, nowMs)) throw new S3Error("AccessDenied", `The key of ${key.name} has expired.`);
+  if (action === "AssumeRole") return { action, result: assumeRole(identity, asked, nowMs, random) };
+  const { Arn, id } = session === undefined ? { Arn: userArn(key.name), id: key.name } : assumedRole(key, session.name);
+  return { action, result: { Arn, UserId: id, Account: ACCOUNT } };
+}
+
+function assumedRole(key: KnownKey, sessionName: string): Record<"Arn" | "id", string> {
+  return { Arn: `arn:aws:sts::${ACCOUNT}:assumed-role/${key.name}/${sessionName}`, id: `${key.name}:${sessionName}` };
+}
+
+function assumeRole({ key, session }: Identity, asked: ReadonlyMap<string, string>, nowMs: number, random: Random): XmlElements {
+  if (session !== undefined) throw new S3Error("AccessDenied", "Temporary credentials cannot begin another session.");
   const { DurationSeconds: duration = String(SESSION_SEC.usual), Policy: sent = "", ...others } = Object.fromEntries(asked);
   const unknown = Object.entries(others).find(([name, value]) => value !== "" && !WITHOUT_EFFECT.test(name));
   if (unknown !== undefined) throw refused(`${unknown[0]} in AssumeRole`);
@@ -105,11 +124,12 @@ export function assumeRole(
     throw new S3Error("InvalidArgument", `The policy of a session has at most ${SESSION_POLICY_BYTES_MAX} bytes.`);
   const untilMs = Math.floor(nowMs / 1_000 + Number(duration)) * 1_000;
   const day = new Date(nowMs).toISOString().slice(0, 10).replaceAll("-", "");
-  const said: v.InferOutput<typeof Token> = { key: key.accessKey, day, untilMs, nonce: random.hex(16), policy };
+  const name = asked.get("RoleSessionName")?.slice(0, SESSION_NAME_LENGTH_MAX).toWellFormed() || undefined;
+  const said: v.InferOutput<typeof Token> = { key: key.accessKey, day, untilMs, nonce: random.hex(16), name, policy };
   const token = Buffer.from(JSON.stringify(said)).toString("base64url");
   const derived = credentialsOf(key, day, token);
   if (derived === undefined) throw new S3Error("ServiceUnavailable", "This gateway has no signing key for today.");
-  const name = asked.get("RoleSessionName") || said.nonce;
+  const { Arn, id } = assumedRole(key, name ?? said.nonce);
   return {
     Credentials: {
       AccessKeyId: derived.accessKey,
@@ -117,7 +137,7 @@ export function assumeRole(
       SessionToken: token,
       Expiration: new Date(untilMs).toISOString().replace(".000", ""),
     },
-    AssumedRoleUser: { Arn: `arn:aws:sts::${ACCOUNT}:assumed-role/${key.name}/${name}`, AssumedRoleId: `${key.name}:${name}` },
+    AssumedRoleUser: { Arn, AssumedRoleId: id },
   };
 }
 

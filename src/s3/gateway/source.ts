@@ -6,7 +6,12 @@ export interface Origin {
   readonly address: string;
   /** The client speaks HTTPS. */
   readonly isSecure: boolean;
+  /** As in "1.3". Undefined: the client does not use TLS. */
+  readonly tlsVersion?: string | undefined;
 }
+
+/** A proxy does not say which version of TLS its client uses, so the gateway assumes the oldest. */
+const TLS_BEHIND_PROXY = "1.0";
 
 /**
  * `peer`: the other end of the connection. Each proxy adds the address that it saw to X-Forwarded-For. The client is the last one
@@ -18,7 +23,9 @@ export function originOf({ headers }: S3Request, peer: Origin, isTrusted: (addre
   const forwarded = (headers.get("x-forwarded-for") ?? direct).split(",").map((one) => withoutMapping(withoutPort(one.trim())));
   const scheme = headers.get("x-forwarded-proto")?.split(",").at(-1)?.trim();
   const address = forwarded.findLast((one) => !isTrusted(one)) ?? forwarded[0] ?? direct;
-  return { address, isSecure: scheme === undefined ? peer.isSecure : scheme === "https" };
+  const isSecure = scheme === undefined ? peer.isSecure : scheme === "https";
+  const isDirect = scheme === undefined && address === direct;
+  return { address, isSecure, tlsVersion: isDirect ? peer.tlsVersion : isSecure ? TLS_BEHIND_PROXY : undefined };
 }
 
 function withoutPort(address: string): string {

@@ -16,12 +16,16 @@ export async function requiredVersion(call: Call, target: Target): Promise<FileV
   if (target.versionId === undefined) {
     const current = await currentVersion(call, path);
     if (current === undefined) throw await missing(call, target);
+    call.authorizer.requireJudged(target, current);
     return current;
   }
   const { versioned } = await call.buckets.require(target.bucket);
   const { value: version } = await storedAs(call, path, versioned, target.versionId).next();
   if (version === undefined) throw await missing(call, target);
-  if (!version.tombstone) return version;
+  if (!version.tombstone) {
+    call.authorizer.requireJudged(target, version);
+    return version;
+  }
   const headers = {
     ...versionHeaders(versioned, version),
     allow: "DELETE",
