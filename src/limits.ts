@@ -196,6 +196,9 @@ export const EVENTS_KEPT_MAX = 10_000;
 // ------------------------------------------------------------------------------------------------------ storage
 /** If less space than this is free, a DataNode refuses new data. The rest is for the change log, settles and deletes. */
 export const FREE_BYTES_MIN = 64 * MIB;
+/** Disk space that a server holds in a file, for the time when another program has filled the disk (storage/files/reserve.ts). */
+export const DATANODE_RESERVE_BYTES = 16 * MIB;
+export const SUPERNODE_RESERVE_BYTES = 8 * MIB;
 
 // -------------------------------------------------------------------------------------------------------- scrub
 /** Every stored byte is read again within this time (`--scrub-period`): well before a second copy is likely to be damaged. */

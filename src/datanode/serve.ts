@@ -10,7 +10,7 @@ import { FORMAT_LEVEL } from "../cluster/format-level.ts";
 import { firstSets } from "../cluster/snapshot.ts";
 import { STORE_LEVEL } from "../cluster/store-level.ts";
 import type { NodeStore } from "../datanode-ports.ts";
-import { DRAIN_MS } from "../limits.ts";
+import { DATANODE_RESERVE_BYTES, DRAIN_MS } from "../limits.ts";
 import type { Runtime } from "../ports.ts";
 import { ownHostId } from "../runtime/host-id.ts";
 import { endProcess } from "../runtime/runtime.ts";
@@ -20,6 +20,7 @@ import { SqliteNodeStore } from "../storage/datanode/node-store.ts";
 import { openAuditLog } from "../storage/files/audit-files.ts";
 import { diskSpace } from "../storage/files/disk-space.ts";
 import type { KeyFiles } from "../storage/files/key-file.ts";
+import { keepReserve } from "../storage/files/reserve.ts";
 import { GrpcServer } from "../transport/grpc/server.ts";
 import { HttpBulkClient } from "../transport/http/bulk-client.ts";
 import { HttpControlDialer } from "../transport/http/control.ts";
@@ -174,6 +175,7 @@ export async function serveDataNode(options: DataNodeOptions): Promise<ServedDat
     await node.adopt(admission);
     await node.enter();
     dataDir.saveFingerprint();
+    const stopReserve = keepReserve(runtime.timers, dataDir.path, DATANODE_RESERVE_BYTES);
     late.serve(node);
     node.start();
     return {
@@ -182,6 +184,7 @@ export async function serveDataNode(options: DataNodeOptions): Promise<ServedDat
       http: http.address,
       dataDir: dataDir.path,
       drain: async () => {
+        stopReserve();
         const drained = grpc.drain(DRAIN_MS);
         await http.drain();
         await node.stop();

@@ -7,6 +7,7 @@
  *                     database, the database was lost
  *   lock.db           an empty SQLite file, locked exclusively while a process uses the directory
  *   place             where the directory was when its last server was admitted (fingerprint.ts)
+ *   reserve           holds disk space for the time when the disk is full (reserve.ts)
  *   audit/            the audit log, in a secure cluster (audit-files.ts)
  *   node.db, chunks/, quarantine/   of a DataNode (node-schema.ts, chunk-files.ts)
  *   node.db-open      exists while node.db is open. During that time node.db-wal is part of the database, with acknowledged data
@@ -23,6 +24,7 @@ import { fileFailure } from "./files/file-failure.ts";
 import { FINGERPRINT_FILE, hasSameFingerprint, saveFingerprint } from "./files/fingerprint.ts";
 import { type Identity, readIdentity, type ServerRole, TEMPORARY_IDENTITY, writeIdentity } from "./files/identity.ts";
 import { type KeyFiles, newDataKey, openDataKey, readKeyFile, requireOutside } from "./files/key-file.ts";
+import { withReserve } from "./files/reserve.ts";
 import type { SealingKey } from "./files/sealing-key.ts";
 import { inspectDatabase, lockFile, lostItsLog, refuseNewerFormat } from "./sqlite/sqlite.ts";
 import { MAP_MIGRATIONS } from "./supernode/map-store.ts";
@@ -92,7 +94,7 @@ export function openDataDir(path: string, role: ServerRole, random: Random, keyF
       // Read it again under the lock: another process may have just created it.
       const stored = identityFor(path, role);
       const { identity, key } = withKey(path, stored ?? newIdentity(role, random, keyFiles), keyFiles);
-      if (identity.clusterId !== "") checkDatabase(path, identity, key);
+      if (identity.clusterId !== "") withReserve(path, () => checkDatabase(path, identity, key));
       if (identity !== stored) writeIdentity(path, identity);
       return new OpenDataDir(path, identity, key, unlock.release);
     } catch (error) {
@@ -143,7 +145,7 @@ class OpenDataDir implements DataDir {
 
   saveFingerprint(): void {
     try {
-      saveFingerprint(this.path, LOCK);
+      withReserve(this.path, () => saveFingerprint(this.path, LOCK));
     } catch (error) {
       throw fileFailure(error, this.path);
     }

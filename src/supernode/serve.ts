@@ -11,7 +11,7 @@ import { VERSION } from "../base/version.ts";
 import type { QuorumSpec } from "../cluster/quorum-spec.ts";
 import type { Retention } from "../cluster/retention.ts";
 import { memberWith, parseSuperNodeName, SUPERNODES_MAX } from "../cluster/supernodes.ts";
-import { DRAIN_MS } from "../limits.ts";
+import { DRAIN_MS, SUPERNODE_RESERVE_BYTES } from "../limits.ts";
 import type { Runtime } from "../ports.ts";
 import { HeardCounter } from "../register/heard-counter.ts";
 import { endProcess } from "../runtime/runtime.ts";
@@ -20,6 +20,7 @@ import { type DataDir, openDataDir } from "../storage/data-dir.ts";
 import { openAuditLog } from "../storage/files/audit-files.ts";
 import type { KeyFiles } from "../storage/files/key-file.ts";
 import { lastSeenFile } from "../storage/files/last-seen-file.ts";
+import { keepReserve } from "../storage/files/reserve.ts";
 import { removeFormerKeys, writeAdminToken, writeServerKeys } from "../storage/files/server-keys.ts";
 import { SqliteCatalogueStore } from "../storage/supernode/catalogue-store.ts";
 import { SqliteEventStore } from "../storage/supernode/event-store.ts";
@@ -224,12 +225,14 @@ async function serveOnce(options: SuperNodeOptions): Promise<ServedSuperNode> {
     await superNode.start(at, access);
     dataDir.joinCluster(clusterId, 0);
     dataDir.saveFingerprint();
+    const stopReserve = keepReserve(runtime.timers, dataDir.path, SUPERNODE_RESERVE_BYTES);
     front.serve(superNode);
     gate?.onUnknown(() => superNode.catchUp());
     isServing = true;
     grpc.setServing(true);
 
     const close = () => {
+      stopReserve();
       superNode.stop();
       for (const port of [dialer, catalogue, events, maps, dataDir]) port.close();
     };

@@ -55,7 +55,8 @@ export class NodeMeta {
 
   addIncarnation(id: string, from: number): void {
     const incarnations = withIncarnation(this.#committed.incarnations, id, from);
-    this.#database.transaction(() => this.#sql.putMeta.run("runs", incarnationsText(incarnations)), this.#database.pageBytes);
+    const write = () => this.#sql.putMeta.run("runs", incarnationsText(incarnations));
+    this.#database.withReserve(() => this.#database.transaction(write, this.#database.pageBytes));
     this.#database.syncNow();
     this.#committed = { ...this.#committed, incarnations };
   }

@@ -193,16 +193,22 @@ export class SqliteNodeStore implements NodeStore {
    */
   async commit(writes: NodeWrites): Promise<void> {
     assert(this.#committing === undefined, "one commit at a time");
-    this.#committing = new NodeCommit(this.#tables, writes, this.#totals, (path) => this.#newest(path));
+    this.#committing = this.#newCommit(writes);
     try {
-      await this.#commit(writes, this.#committing);
+      await this.#commit(writes);
     } finally {
       this.#committing = undefined;
     }
   }
 
-  async #commit(writes: NodeWrites, commit: NodeCommit): Promise<void> {
-    if (this.#checkpointing !== undefined) await this.#checkpointing;
+  #newCommit(writes: NodeWrites): NodeCommit {
+    return new NodeCommit(this.#tables, writes, this.#totals, (path) => this.#newest(path));
+  }
+
+  /** Runs the transaction of a commit. If the disk is full, it leaves a fresh commit behind for another try. */
+  #write(writes: NodeWrites): NodeCommit {
+    const commit = this.#committing;
+    assert(commit !== undefined, "a commit is in progress");
     const saving = this.#marks.worthSaving;
     try {
       this.#index.transaction(
@@ -213,10 +219,19 @@ export class SqliteNodeStore implements NodeStore {
         logBytesOf(writes, this.#database.pageBytes),
       );
     } catch (error) {
-      if (codeOf(error) === "STORAGE_FULL") this.#deleteTrimmed();
+      if (codeOf(error) !== "STORAGE_FULL") throw error;
+      this.#committing = this.#newCommit(writes);
+      this.#checkpointBytes = 1; // the log cannot grow, so it should be overwritten from its start as soon as possible
+      this.#deleteTrimmed();
       throw error;
     }
     if (saving) this.#marks.saved();
+    return commit;
+  }
+
+  async #commit(writes: NodeWrites): Promise<void> {
+    if (this.#checkpointing !== undefined) await this.#checkpointing;
+    const commit = this.#database.withReserve(() => this.#write(writes));
     const bulkRows = writes.chunks.length + (writes.stripes?.length ?? 0) + (writes.shards?.length ?? 0);
     if (writes.accepts.length <= FLUSH_HERE_ACCEPTS && bulkRows === 0) this.#database.syncNow();
     else await this.#database.sync();
@@ -238,7 +253,8 @@ export class SqliteNodeStore implements NodeStore {
     const scatter = xxHash32(`${this.#diskId} ${this.#totals.sequence}`);
     this.#checkpointBytes = CHECKPOINT_BYTES_MIN + (scatter % (CHECKPOINT_BYTES_MAX - CHECKPOINT_BYTES_MIN));
     try {
-      this.#checkpointing = this.#database.checkpoint().then(() => {
+      const flushed = this.#database.withReserve(() => this.#database.checkpoint());
+      this.#checkpointing = flushed.then(() => {
         this.#checkpointing = undefined;
       });
       this.#checkpointing.catch(() => undefined); // the next commit reports the failure

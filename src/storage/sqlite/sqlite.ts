@@ -15,6 +15,7 @@ import { MIB } from "../../limits.ts";
 import { syncDirectoryNow } from "../files/directory-sync.ts";
 import { refusesBytes } from "../files/disk-space.ts";
 import { isOutOfSpace } from "../files/file-failure.ts";
+import { withReserve } from "../files/reserve.ts";
 import type { SealingKey } from "../files/sealing-key.ts";
 import { type Connection, type DriverStatement, openConnection } from "./driver.ts";
 
@@ -117,6 +118,7 @@ export class Database {
   readonly pageBytes: number;
   /** How long `sync` and `syncNow` took, in ms. */
   readonly flushTimes = new Histogram();
+  readonly #directory: string;
   readonly #driver: Connection;
   readonly #begin: Statement<[]>;
   readonly #commit: Statement<[]>;
@@ -129,6 +131,7 @@ export class Database {
 
   private constructor(path: string, driver: Connection) {
     this.path = path;
+    this.#directory = dirname(path);
     this.pageBytes = pageBytesOf(driver);
     this.#driver = driver;
     this.#begin = this.prepare("BEGIN IMMEDIATE");
@@ -142,6 +145,10 @@ export class Database {
    * STORAGE_FULL
    */
   static open(path: string, options: DatabaseOptions): Database {
+    return withReserve(dirname(path), () => Database.#open(path, options));
+  }
+
+  static #open(path: string, options: DatabaseOptions): Database {
     let driver: Connection | undefined;
     try {
       driver = openConnection(path, { timeout: 1000 }, options.key);
@@ -186,6 +193,11 @@ export class Database {
       throw storageFailure(error, this.path);
     }
     this.#logBytes += logBytes;
+  }
+
+  /** Runs a write that can be repeated. On a full disk, it gets space from the reserve of the data directory. */
+  withReserve<T>(write: () => T): T {
+    return withReserve(this.#directory, write);
   }
 
   /**

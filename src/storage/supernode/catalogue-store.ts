@@ -99,6 +99,10 @@ export class SqliteCatalogueStore implements CatalogueStore {
   }
 
   apply(writes: CatalogueWrites): void {
+    this.#database.withReserve(() => this.#apply(writes));
+  }
+
+  #apply(writes: CatalogueWrites): void {
     this.#forgetPages();
     const counts = new Counts();
     const log = { ...this.#log };

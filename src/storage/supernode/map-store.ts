@@ -116,14 +116,12 @@ export class SqliteMapStore implements MapStore, BackupSource {
   async saveVote(vote: StoredVote): Promise<void> {
     const database = this.#database;
     const bytes = voteCodec.encode(vote);
-    database.transaction(
-      () => {
-        database.prepare<[]>(CREATE_VOTE).run();
-        database.prepare<[]>("INSERT OR REPLACE INTO vote VALUES (1, ?)").run(bytes);
-        database.markStoreLevel(Math.max(MEMBERS_LEVEL, storeLevelOf(vote.accepted ?? {})));
-      },
-      4 * database.pageBytes + bytes.length,
-    );
+    const write = (): void => {
+      database.prepare<[]>(CREATE_VOTE).run();
+      database.prepare<[]>("INSERT OR REPLACE INTO vote VALUES (1, ?)").run(bytes);
+      database.markStoreLevel(Math.max(MEMBERS_LEVEL, storeLevelOf(vote.accepted ?? {})));
+    };
+    database.withReserve(() => database.transaction(write, 4 * database.pageBytes + bytes.length));
     database.maintain();
   }
 
@@ -138,14 +136,13 @@ export class SqliteMapStore implements MapStore, BackupSource {
 
   #save(map: ClusterMap, isBackup: boolean): void {
     const bytes = mapCodec.encode(map);
-    this.#database.transaction(
-      () => {
-        this.#replace.run(bytes, map.nextNode);
-        this.#database.markStoreLevel(storeLevelOf(map));
-        if (this.#isBackup !== isBackup) this.#database.setKind(isBackup ? BACKUP_KIND : 0);
-      },
-      2 * this.#database.pageBytes + bytes.length,
-    );
+    const database = this.#database;
+    const write = (): void => {
+      this.#replace.run(bytes, map.nextNode);
+      database.markStoreLevel(storeLevelOf(map));
+      if (this.#isBackup !== isBackup) database.setKind(isBackup ? BACKUP_KIND : 0);
+    };
+    database.withReserve(() => database.transaction(write, 2 * database.pageBytes + bytes.length));
     this.#isBackup = isBackup;
   }
 
