@@ -248,7 +248,7 @@ export class Dispatcher {
         },
       },
       changes: { run: (asked, reply) => changes.answer(asked, reply) },
-      sequence: { run: ({ about }, reply) => reply(changes.sequence(parts.heardOf(about ?? 0))) },
+      sequence: { run: ({ about }, reply) => reply(changes.sequence(parts.heardOf(about ?? 0), alarms.databaseFull)) },
       map: { run: (asked, reply) => this.#answerLater(parts.mapRefresh.answer(asked), (map) => reply({ map }), reply) },
       rescan: { run: ({ of }, reply) => reply({ rescanned: parts.migration.order(of) }) },
       scan: { run: (scan, reply) => parts.inventory.answer(scan, reply) },

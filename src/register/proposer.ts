@@ -3,7 +3,7 @@
  * and the coordinator decides what comes next.
  */
 import { NO_BYTES } from "../base/bytes.ts";
-import { isDefinite, messageOf, QdfsError } from "../base/errors.ts";
+import { type ErrorCode, isDefinite, messageOf, QdfsError } from "../base/errors.ts";
 import type { NodeNumber, Path } from "../base/ids.ts";
 import { isOvertaken } from "../cluster/stale.ts";
 import { LAST_ANSWERS_MS, PREPARE_HEDGE_MS, QUORUM_PATIENCE_MS } from "../limits.ts";
@@ -14,7 +14,7 @@ import { Asking } from "./asking.ts";
 import { ABSENT, highestBallot, isAbsent } from "./ballot.ts";
 import { mayBeErased } from "./erased.ts";
 import { newestIn } from "./newest.ts";
-import { reaches, readNeed, Tally, type Vote, writeNeed } from "./quorum.ts";
+import { fullCode, reaches, readNeed, Tally, type Vote, writeNeed } from "./quorum.ts";
 
 /** How the proposer reaches the replicas. Calls reject as Session.call does. */
 export interface Replicas {
@@ -136,7 +136,7 @@ class Preparing {
       this.#result.reject(error);
       return;
     }
-    this.#tally.no(node, messageOf(error));
+    this.#tally.no(node, messageOf(error), fullCode(error));
     if (this.#tally.vote() === "lost") this.#giveUp();
     else {
       this.#asking.askNext();
@@ -242,8 +242,6 @@ class Proposing {
   readonly #done = Promise.withResolvers<Proposed>();
   /** The highest ballot that a replica has promised to others. */
   #floor: Ballot = ABSENT;
-  /** A replica that did not accept has no room. */
-  #full: QdfsError | undefined;
   /** A replica may have accepted without confirming it. */
   #isUnclear = false;
   /** Replicas that have neither answered nor failed. */
@@ -300,16 +298,15 @@ class Proposing {
 
   #failed(node: NodeNumber, error: unknown): void {
     if (!(error instanceof QdfsError)) throw error;
-    if (error.code === "STORAGE_FULL") this.#full = error;
     this.#isUnclear ||= !isDefinite(error.code);
-    this.#refused(node, messageOf(error));
+    this.#refused(node, messageOf(error), fullCode(error));
   }
 
-  #refused(node: NodeNumber, cause: string): void {
-    this.#tally.no(node, cause);
+  #refused(node: NodeNumber, cause: string, code?: ErrorCode): void {
+    this.#tally.no(node, cause, code);
     this.#open -= 1;
     if (this.#own === undefined || this.#open > 1 || this.#tally.count > 0) return;
-    this.#tally.no(this.#own, "was not asked, because no other replica accepted");
+    this.#tally.skip(this.#own, "was not asked, because no other replica accepted");
     this.#own = undefined;
     this.#open = 0;
   }
@@ -334,7 +331,7 @@ class Proposing {
     if (!isAbsent(this.#floor)) return { kind: "refused", floor: this.#floor, mayHaveTaken: mayHaveTaken || this.#open > 0 };
     if (this.#open > 0) return undefined; // wait for the last answers: if no replica accepted, the failure is certain
     if (mayHaveTaken) return { kind: "undecided", error: this.#tally.unavailable("write") };
-    return { kind: "failed", error: this.#full ?? this.#tally.unavailable("write") };
+    return { kind: "failed", error: this.#tally.unavailable("write") };
   }
 
   /** Once another replica has accepted, ours may, too. It waits a little if the others may be enough. */

@@ -2,7 +2,7 @@
  * Counting replicas. Every count must be reached in each replica set of the configuration, never over their union (P10). A joint
  * configuration has two sets. A vote is pending, won or lost.
  */
-import { type ErrorCode, QdfsError } from "../base/errors.ts";
+import { codeOf, type ErrorCode, QdfsError } from "../base/errors.ts";
 import { type NodeNumber, nodeName } from "../base/ids.ts";
 import type { Configuration, ReplicaSet } from "../wire/messages.ts";
 
@@ -45,6 +45,11 @@ export function mostNeeded({ sets }: Configuration, need: Need): number {
 
 export type Vote = "pending" | "won" | "lost";
 
+/** The code for `Tally.no` between DataNodes, where only a full disk changes the error of a lost vote. */
+export function fullCode(error: unknown): ErrorCode | undefined {
+  return codeOf(error) === "STORAGE_FULL" ? "STORAGE_FULL" : undefined;
+}
+
 export class Tally {
   readonly #sets: readonly ReplicaSet[];
   readonly #need: Need;
@@ -52,6 +57,10 @@ export class Tally {
   readonly #no = new Map<NodeNumber, string>();
   /** The nodes in `#no` that deny us access. */
   readonly #denying = new Set<NodeNumber>();
+  /** The nodes in `#no` that have no room. */
+  readonly #full = new Set<NodeNumber>();
+  /** The node in `#no` that was never asked. */
+  #skipped: NodeNumber | undefined;
 
   constructor(configuration: Configuration, need: Need) {
     this.#sets = configuration.sets;
@@ -68,6 +77,13 @@ export class Tally {
     if (this.#yes.has(node)) return;
     this.#no.set(node, cause);
     if (code === "ACCESS_DENIED") this.#denying.add(node);
+    if (code === "STORAGE_FULL") this.#full.add(node);
+  }
+
+  /** Counts a node that is not asked as a no. It is not blamed for a lost vote. */
+  skip(node: NodeNumber, cause: string): void {
+    this.no(node, cause);
+    this.#skipped = node;
   }
 
   get count(): number {
@@ -109,9 +125,16 @@ export class Tally {
     return undefined;
   }
 
+  /** The nodes that have refused for lack of room, if the count could be reached with them. Otherwise none. */
+  #fullNodes(): readonly NodeNumber[] {
+    const full = [...this.#full].filter((node) => !this.#yes.has(node));
+    const isWilling = (node: NodeNumber): boolean => full.includes(node) || node === this.#skipped || !this.#no.has(node);
+    return this.#sets.every((set) => set.nodes.filter(isWilling).length >= this.#need(set)) ? full : [];
+  }
+
   /**
    * The error with the counts of the set that falls shortest: `write needs 2 of 3, got 1 (dn-2: …; dn-3: …)`. If we have no right
-   * to ask, the error says that instead.
+   * to ask, the error says that instead. If room is what is missing, it is STORAGE_FULL, and names the DataNodes that are full.
    */
   unavailable(what: string): QdfsError {
     const denial = this.#denial();
@@ -126,12 +149,14 @@ export class Tally {
       if (worst === undefined || need - got > worst.need - worst.got) worst = { need, of: set.nodes.length, got, causes };
     }
     const { need, of, got, causes } = worst ?? { need: 0, of: 0, got: 0, causes: [] };
-    return new QdfsError("QUORUM_UNAVAILABLE", `${what} needs ${need} of ${of}, got ${got} (${causes.join("; ")})`, {
-      need,
-      of,
-      got,
-      causes,
-    });
+    const counts = `${what} needs ${need} of ${of}, got ${got} (${causes.join("; ")})`;
+    const details = { need, of, got, causes };
+    const full = this.#fullNodes()
+      .toSorted((a, b) => a - b)
+      .map(nodeName);
+    if (full.length === 0) return new QdfsError("QUORUM_UNAVAILABLE", counts, details);
+    const which = full.length === 1 ? `the disk of ${full[0]} is full` : `the disks of ${full.join(", ")} are full`;
+    return new QdfsError("STORAGE_FULL", `${which}: ${counts}`, { ...details, full });
   }
 }
 

@@ -744,6 +744,8 @@ export interface SequenceAt {
   readonly generation: number;
   readonly life?: string;
   readonly heard?: HeardDisk | null;
+  /** it refuses new inline bytes, because its disk is full */
+  readonly full?: boolean;
 }
 
 /** The latest news of another node's disk (P34). */

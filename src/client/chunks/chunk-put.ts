@@ -45,7 +45,6 @@ export class ChunkPut {
   readonly #abort = new AbortController();
   readonly #startedMs: number;
   readonly #underWay = new Set<NodeNumber>();
-  readonly #full = new Set<NodeNumber>();
   #heldBack: NodeNumber[];
   #isDurable = false;
   #resolve: () => void = () => {};
@@ -127,7 +126,6 @@ export class ChunkPut {
     const code = codeOf(error);
     if (code === undefined) throw error;
     this.#tally.no(node, messageOf(error), code);
-    if (code === "STORAGE_FULL") this.#full.add(node);
     for (const other of this.#heldBack.splice(0)) this.#start(other);
     const retryable = code === "CORRUPT" || (code !== "STORAGE_FULL" && ERRORS[code].retry !== "never");
     return retryable && this.#wanted();
@@ -140,15 +138,7 @@ export class ChunkPut {
   #copyEnded(node: NodeNumber): void {
     this.#underWay.delete(node);
     if (this.#underWay.size > 0) return;
-    if (!this.#isDurable) this.#reject(this.#failure());
+    if (!this.#isDurable) this.#reject(this.#tally.unavailable(this.#put.what));
     this.#end(!this.#abort.signal.aborted);
-  }
-
-  #failure(): QdfsError {
-    const failure = this.#tally.unavailable(this.#put.what);
-    // If W would be reached with the replicas that are full, then space is what is missing.
-    const holders = replicasOf(this.#put.configuration).filter((node) => this.#tally.has(node) || this.#full.has(node));
-    const forWantOfRoom = this.#full.size > 0 && reaches(this.#put.configuration, writeNeed, new Set(holders));
-    return forWantOfRoom ? new QdfsError("STORAGE_FULL", failure.message, failure.details) : failure;
   }
 }

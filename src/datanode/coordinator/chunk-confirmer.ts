@@ -10,7 +10,7 @@ import { chunkPartitionOf, configurationOf } from "../../cluster/map.ts";
 import { isOvertaken } from "../../cluster/stale.ts";
 import { QUORUM_PATIENCE_MS } from "../../limits.ts";
 import { confirmsOf } from "../../register/holdings.ts";
-import { Tally, writeNeed } from "../../register/quorum.ts";
+import { fullCode, Tally, writeNeed } from "../../register/quorum.ts";
 import { chunkId, chunksOf, type NamedChunk } from "../../wire/extents.ts";
 import type { Configuration, Confirm, Version } from "../../wire/messages.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
@@ -36,7 +36,7 @@ export class ChunkConfirmer {
 
   /**
    * `from`: the register that owns the chunks so far. Undefined if the file does.
-   * @throws QdfsError CHUNKS_MISSING with the counts of the chunk that has too few copies
+   * @throws QdfsError CHUNKS_MISSING with the counts of the chunk that has too few copies; STORAGE_FULL
    */
   async confirm(path: Path, version: Version, from: Path | undefined): Promise<void> {
     const { map } = this.#maps;
@@ -54,8 +54,8 @@ export class ChunkConfirmer {
     await Promise.all(owned.flatMap((one) => one.lacking.map((node) => this.#take(node, path, one))));
     const missing = short.find(({ tally }) => tally.vote() !== "won");
     if (missing === undefined) return;
-    const { message, details } = missing.tally.unavailable(`chunk ${missing.chunk} of ${path}`);
-    throw new QdfsError("CHUNKS_MISSING", message, details);
+    const error = missing.tally.unavailable(`chunk ${missing.chunk} of ${path}`);
+    throw error.code === "STORAGE_FULL" ? error : new QdfsError("CHUNKS_MISSING", error.message, error.details);
   }
 
   async #ask(node: NodeNumber, confirm: Confirm, wanted: ReadonlyMap<string, Wanted>): Promise<void> {
@@ -72,7 +72,7 @@ export class ChunkConfirmer {
       }
     } catch (error) {
       this.#failed(error);
-      for (const { one } of asked) one?.tally.no(node, messageOf(error));
+      for (const { one } of asked) one?.tally.no(node, messageOf(error), fullCode(error));
     }
   }
 
@@ -83,6 +83,7 @@ export class ChunkConfirmer {
       if (taken && taken.missing.length + taken.lost.length === 0) tally.yes(node);
     } catch (error) {
       this.#failed(error);
+      if (fullCode(error)) tally.no(node, messageOf(error), "STORAGE_FULL");
     }
   }
 

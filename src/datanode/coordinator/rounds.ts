@@ -6,7 +6,7 @@ import { BoundedCache } from "../../base/bounded-cache.ts";
 import { NO_BYTES } from "../../base/bytes.ts";
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import type { NodeNumber, Path } from "../../base/ids.ts";
-import { replicasOf } from "../../cluster/map.ts";
+import { nodeOf, replicasOf } from "../../cluster/map.ts";
 import { HEAD_BYTES_MAX, MIB, QUORUM_PATIENCE_MS } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import { isAbsent, sameBallot } from "../../register/ballot.ts";
@@ -26,6 +26,7 @@ import {
 import { Tally, writeNeed } from "../../register/quorum.ts";
 import { headCodec } from "../../wire/codec.ts";
 import type { Accept, Ballot, Configuration, Head, RequestBody, Version } from "../../wire/messages.ts";
+import { NO_ROOM } from "../health/alarms.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
 import type { Replica } from "../replica/replica.ts";
@@ -210,6 +211,32 @@ export class Rounds {
       else tally.no(node, cause);
     };
     await Promise.all(open.map(probe));
+    if (tally.vote() === "lost") throw tally.unavailable("write");
+  }
+
+  /** Whether the map says that too many replicas are full. That is only a hint: it may be old, and small files may still fit. */
+  mayLackRoom({ sets }: Configuration): boolean {
+    const { map } = this.#maps;
+    return sets.some(({ nodes, w }) => nodes.filter((node) => !nodeOf(map, node).full).length < w);
+  }
+
+  /**
+   * Asks the replicas whether they have room, before inline bytes are proposed. Otherwise those with room would accept, and the
+   * error would have to be OUTCOME_UNKNOWN.
+   * @throws QdfsError STORAGE_FULL
+   */
+  async requireRoom(configuration: Configuration): Promise<void> {
+    const tally = new Tally(configuration, writeNeed);
+    const ask = async (node: NodeNumber): Promise<void> => {
+      try {
+        const { sequence } = await this.#peers.call(node, 0, { sequence: {} }, QUORUM_PATIENCE_MS / 3);
+        if (sequence?.full) tally.no(node, NO_ROOM, "STORAGE_FULL");
+        else tally.yes(node);
+      } catch (error) {
+        if (codeOf(error) === undefined) throw error; // it may still answer the accept
+      }
+    };
+    await Promise.all(replicasOf(configuration).map(ask));
     if (tally.vote() === "lost") throw tally.unavailable("write");
   }
 }

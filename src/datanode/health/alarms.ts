@@ -13,6 +13,8 @@ import type { Alarm } from "../../wire/messages.ts";
 export const ALARMS_MAX = 20;
 
 const RESERVE_HINT = `new data is refused until ${formatSize(FREE_BYTES_MIN)} are free`;
+/** Why a DataNode refuses new data. */
+export const NO_ROOM = `no room on this DataNode: ${RESERVE_HINT}`;
 
 export class Alarms {
   readonly #log: Log;
@@ -73,7 +75,7 @@ export class Alarms {
 
   /** @throws QdfsError STORAGE_FULL while new data is refused */
   requireRoom(): void {
-    if (this.diskFull) throw new QdfsError("STORAGE_FULL", `no room on this DataNode: ${RESERVE_HINT}`);
+    if (this.diskFull) throw new QdfsError("STORAGE_FULL", NO_ROOM);
   }
 
   setDiskFull(full: boolean, hasRoomInDatabase = false): void {

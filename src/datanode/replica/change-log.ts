@@ -33,9 +33,9 @@ export class ChangeLog {
   }
 
   /** `heard`: what was heard of another disk, if the caller asks for it. */
-  sequence(heard?: HeardDisk): AnswerBody {
+  sequence(heard?: HeardDisk, full = false): AnswerBody {
     const { generation, incarnation } = this.#maps;
-    return { sequence: { diskId: this.#diskId, current: this.#store.sequence, generation, life: incarnation, heard } };
+    return { sequence: { diskId: this.#diskId, current: this.#store.sequence, generation, life: incarnation, heard, full } };
   }
 
   answer(changes: Changes, reply: Reply): void {

@@ -1531,7 +1531,7 @@ function readNoted(r: StrictReader, outer: number): Message {
 }
 function writeNoted(_w: DirectWriter, _m: Message): void {}
 function readSequenceAt(r: StrictReader, outer: number): Message {
-  const m: Message = { diskId: "", current: 0, generation: 0, life: "", heard: null };
+  const m: Message = { diskId: "", current: 0, generation: 0, life: "", heard: null, full: false };
   while (r.pos < r.len) {
     const tag = r.uint32();
     switch (tag) {
@@ -1540,6 +1540,7 @@ function readSequenceAt(r: StrictReader, outer: number): Message {
       case 24: m.generation = r.uint32(); break;
       case 34: m.life = r.string(); break;
       case 42: m.heard = readHeardDisk(r, r.enter()); break;
+      case 48: m.full = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -1552,6 +1553,7 @@ function writeSequenceAt(w: DirectWriter, m: Message): void {
   if (m.generation != null) w.uint32(24).uint32(m.generation);
   if (m.life != null) w.uint32(34).string(m.life);
   if (m.heard != null) { w.uint32(42).fork(); writeHeardDisk(w, m.heard); w.ldelim(); }
+  if (m.full != null) w.uint32(48).bool(m.full);
 }
 function readHeardDisk(r: StrictReader, outer: number): Message {
   const m: Message = { node: 0, diskId: "", run: "", commits: 0, signed: "" };

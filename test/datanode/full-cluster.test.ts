@@ -1,0 +1,32 @@
+/** Every kind of write to a full cluster fails in the same way, and names the DataNodes that are full. */
+import { beforeAll, expect, test } from "bun:test";
+import { warmUpChecksums } from "../../src/base/checksum.ts";
+import { MemoryCluster } from "./memory-cluster.ts";
+
+beforeAll(() => warmUpChecksums(8));
+
+test.each([[[1, 2, 3]], [[1, 3]]])("with the DataNodes %j full, nothing is written, and the error names them", async (full) => {
+  const cluster = new MemoryCluster();
+  const client = await cluster.client();
+  const [small, large] = [new Uint8Array(10), new Uint8Array(20_000).fill(1)];
+  await cluster.until(client.put("/old", small));
+  await cluster.until(client.put("/old", new Uint8Array(11)));
+  for (const number of full) cluster.disk(number).files.bytesMax = 1;
+  cluster.runtime.advance(5_000);
+  const writes = [
+    ...["/a", "/b", "/c", "/d", "/old"].map((path) => () => client.put(path, small)),
+    () => client.put("/large", large),
+    () => client.copy("/old", "/copy"),
+    () => client.restore("/old", 1),
+  ];
+  const names = full.map((number) => `dn-${number}`);
+  for (const write of writes) {
+    const error = await cluster.until(write().catch((thrown) => thrown));
+    expect([error.code, error.details?.full]).toEqual(["STORAGE_FULL", names]);
+    expect(error.message).toContain(`the disks of ${names.join(", ")} are full`);
+  }
+  expect(cluster.members.map(({ store }) => store.usage().files)).toEqual([1, 1, 1]);
+  expect((await cluster.until(client.read("/old"))).bytes).toHaveLength(11);
+  await cluster.until(client.remove("/old"));
+  expect(cluster.fatal).toEqual([]);
+});
