@@ -7,6 +7,7 @@ import { ALARM_KINDS, type AlarmKind, formatAlarm } from "../cluster/alarm.ts";
 import { FREE_BYTES_MIN, LOW_SPACE_BYTES } from "../limits.ts";
 import type { NodeAlarm, NodeStatus } from "../wire/messages.ts";
 import { NodeState } from "../wire/messages.ts";
+import { formatOverCapacity } from "./capacity.ts";
 import { addition, type DoctorFinding, finding, type Severity } from "./finding.ts";
 import type { Observations } from "./observations.ts";
 
@@ -55,7 +56,8 @@ function roomFinding(node: NodeStatus, raised: readonly NodeAlarm[], fix: readon
   const left = Math.min(freeBytes, capacityBytes > 0 ? capacityBytes - usedBytes : freeBytes);
   const share = usedBytes / Math.max(1, canHoldBytes(node));
   if (freeBytes >= LOW_SPACE_BYTES && share < DOCTOR_FILLING_SHARE) return [];
-  return [finding("disk-filling", "warning", `${name} has ${formatSize(Math.max(0, left))} left`, { examples, fix })];
+  const what = formatOverCapacity(node) ?? `${name} has ${formatSize(Math.max(0, left))} left`;
+  return [finding("disk-filling", "warning", what, { examples, fix })];
 }
 
 /** Kinds of alarms that other findings cover. */

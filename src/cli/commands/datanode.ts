@@ -77,7 +77,8 @@ export class DataNodeCommand extends ServerCommand {
     description: "W share of the files relative to other DataNodes (default: 1)",
   });
   readonly capacity = Option.String("--capacity", {
-    description: "SIZE planned size, as in 100GiB; `qdfs doctor` warns near it, but writes go on (default: the size of the disk)",
+    description:
+      "SIZE planned size, as in 100GiB; `qdfs doctor` warns near and above it, but writes go on (default: the size of the disk)",
   });
   readonly scrubPeriod = scrubPeriodOption();
 
