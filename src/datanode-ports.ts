@@ -282,5 +282,7 @@ export interface ChunkFiles {
   /** All chunks of which a copy was ever moved aside. */
   quarantined(): readonly ChunkId[];
   remove(chunk: ChunkId): Promise<void>;
+  /** The names of all chunks and shards that have a file, in groups. Files that come or go meanwhile may be missing. */
+  list(): AsyncIterable<readonly ChunkId[]>;
   freeBytes(): number;
 }

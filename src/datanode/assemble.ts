@@ -149,7 +149,7 @@ function withUpkeep(below: ReturnType<typeof withRegisters>) {
   return {
     ...node,
     repairs,
-    garbage: new GarbageCollector(node, () => repairs.catchUp.all()),
+    garbage: new GarbageCollector({ ...node, chunkRepair: repairs.chunks }, () => repairs.catchUp.all()),
     unownedData: new UnownedDataSweep(node),
     migration: new PartitionMigration(node),
   };

@@ -1,21 +1,24 @@
 /**
- * Garbage collection on a DataNode, in the background: tombstones (tombstone-collector.ts), chunks (chunk-collector.ts), and
- * what a bucket's lifecycle rules delete (lifecycle-collector.ts). Some garbage does not wait for these: what is purged
- * (purge.ts), discarded (chunk-release.ts), or in a bucket without a trash (no-trash-collector.ts).
+ * Garbage collection on a DataNode, in the background: tombstones (tombstone-collector.ts), chunks (chunk-collector.ts), files
+ * without a row (stray-collector.ts), and what a bucket's lifecycle rules delete (lifecycle-collector.ts). Some garbage does not
+ * wait for these: what is purged (purge.ts), discarded (chunk-release.ts), or in a bucket without a trash
+ * (no-trash-collector.ts).
  */
 import type { Garbage } from "../../wire/messages.ts";
 import type { ChunkStore } from "../chunks/chunk-store.ts";
 import { Backlog } from "./backlog.ts";
-import { ChunkCollector, type ChunkCollectorParts } from "./chunk-collector.ts";
+import { ChunkCollector } from "./chunk-collector.ts";
 import { ChunkRelease } from "./chunk-release.ts";
 import { LifecycleCollector } from "./lifecycle-collector.ts";
 import { NoTrashCollector } from "./no-trash-collector.ts";
 import { PurgeService } from "./purge-service.ts";
+import { StrayCollector, type StrayCollectorParts } from "./stray-collector.ts";
 import { TombstoneCollector } from "./tombstone-collector.ts";
 
 export class GarbageCollector {
   readonly #tombstones: TombstoneCollector;
   readonly #orphans: ChunkCollector;
+  readonly #strays: StrayCollector;
   readonly #lifecycle: LifecycleCollector;
   readonly #chunks: ChunkStore;
   readonly #backlog: Backlog;
@@ -24,9 +27,10 @@ export class GarbageCollector {
   readonly purges: PurgeService;
 
   /** `catchUp` fetches the changes that this node has missed. */
-  constructor(parts: ChunkCollectorParts, catchUp: () => Promise<void>) {
+  constructor(parts: StrayCollectorParts, catchUp: () => Promise<void>) {
     this.#tombstones = new TombstoneCollector(parts);
     this.#orphans = new ChunkCollector(parts);
+    this.#strays = new StrayCollector(parts);
     this.#chunks = parts.chunks;
     const backlog = new Backlog(parts);
     this.#backlog = backlog;
@@ -45,6 +49,7 @@ export class GarbageCollector {
   start(): void {
     this.#tombstones.rounds.start();
     this.#orphans.rounds.start();
+    this.#strays.rounds.start();
     this.#lifecycle.rounds.start();
   }
 
@@ -52,6 +57,7 @@ export class GarbageCollector {
   stop(): void {
     this.#tombstones.rounds.stop();
     this.#orphans.rounds.stop();
+    this.#strays.rounds.stop();
     this.#lifecycle.rounds.stop();
     this.#backlog.stop();
     this.#noTrash.stop();
@@ -59,7 +65,7 @@ export class GarbageCollector {
   }
 
   async idle(): Promise<void> {
-    const rounds = [this.#tombstones, this.#orphans, this.#lifecycle].map((collector) => collector.rounds);
+    const rounds = [this.#tombstones, this.#orphans, this.#strays, this.#lifecycle].map((collector) => collector.rounds);
     await Promise.all([...rounds, this.#backlog, this.#noTrash, this.purges].map((work) => work.idle()));
   }
 

@@ -198,6 +198,19 @@ export class ChunkRepair {
     if (taken === "unavailable" || taken === "lost") chunks.bad.add(wanted, "no peer could provide an intact copy");
   }
 
+  /**
+   * Restores the row of a chunk file that has none. The file is stored again, because a crash may have come before its flush. A
+   * damaged one is left for the repair that replaces it.
+   */
+  async adopt(row: ChunkRow): Promise<void> {
+    const { chunks, runtime } = this.#parts;
+    const { chunk, owner, checksum } = row;
+    const bytes = await chunks.readCopy(row);
+    if (bytes === undefined) return;
+    await chunks.putChunk(chunk, owner, once(bytes), checksum);
+    runtime.log.info("restored the index row of a chunk file", { chunk, owner });
+  }
+
   #isOurs(chunk: ChunkId): boolean {
     const { maps } = this.#parts;
     return maps.numberOfPartition(chunkPartitionOf(maps.map, chunk)) !== undefined;

@@ -4,6 +4,7 @@
  *
  * A shard that is found damaged or missing keeps its row, and is not held until a replica sends it again.
  */
+import { once } from "../../base/bytes.ts";
 import { checksumOf } from "../../base/checksum.ts";
 import { codeOf, messageOf } from "../../base/errors.ts";
 import { nodeName } from "../../base/ids.ts";
@@ -84,6 +85,23 @@ export class ShardStore {
       throw staleError(`${nodeName(maps.self)} is not a holder of the shards of ${chunkOfShard(shard)}`, maps.map, false);
     alarms.requireRoom();
     return { ...receipt, sizeBytes: await this.#change([shard], this.#write(shard, body)) };
+  }
+
+  /**
+   * Gives a row to a file that has none, so that it is served or collected like any shard. The file is stored again, because a
+   * crash may have come before its flush. A file whose bytes do not match the checksum in its name is deleted.
+   */
+  async adopt(shard: ShardName): Promise<void> {
+    const { alarms, files, store } = this.#parts;
+    if (this.#changing.has(shard) || store.shardBytes(shard) !== undefined) return;
+    const adopt = async (): Promise<void> => {
+      const bytes = await files.read(shard);
+      if (bytes === undefined) return;
+      if (checksumOf(bytes) !== checksumOfShard(shard)) return await files.remove(shard);
+      alarms.requireRoom();
+      await this.#write(shard, once(bytes));
+    };
+    await this.#change([shard], adopt());
   }
 
   async #write(shard: ShardName, body: AsyncIterable<Uint8Array>): Promise<number> {

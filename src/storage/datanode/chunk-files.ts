@@ -11,7 +11,7 @@
  */
 
 import { existsSync, mkdirSync, readdirSync, rmSync, statSync } from "node:fs";
-import { readFile, rename, rm, writeFile } from "node:fs/promises";
+import { readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { NO_BYTES } from "../../base/bytes.ts";
 import { checksumOf, type StreamingChecksum, streamingChecksum } from "../../base/checksum.ts";
@@ -28,6 +28,8 @@ import { appendSealed, readSealed } from "../files/sealed-file.ts";
 import { SEAL_BYTES, type Sealing, type SealingKey } from "../files/sealing-key.ts";
 
 const CHUNK_ID = /^[0-9a-f]{16}-(0|[1-9]\d{0,8})$/;
+/** The directories in `chunks`. */
+const PREFIXES = Array.from({ length: 256 }, (_, prefix) => prefix.toString(16).padStart(2, "0"));
 
 /** @throws QdfsError BAD_REQUEST if this is neither a chunk id nor a shard's name. Such a name must not become a file name. */
 export function checkChunkId(chunk: string): ChunkId {
@@ -64,10 +66,7 @@ export class DiskChunkFiles implements ChunkFiles {
     rmSync(this.#incoming, { recursive: true, force: true });
     for (const path of [this.#chunks, this.#incoming, this.#quarantine]) mkdirSync(path, { recursive: true });
     const there = new Set(readdirSync(this.#chunks));
-    for (let prefix = 0; prefix < 256; prefix += 1) {
-      const name = prefix.toString(16).padStart(2, "0");
-      if (!there.has(name)) mkdirSync(join(this.#chunks, name));
-    }
+    for (const prefix of PREFIXES) if (!there.has(prefix)) mkdirSync(join(this.#chunks, prefix));
     for (const path of [this.#chunks, dataDir]) syncDirectoryNow(path);
   }
 
@@ -147,6 +146,14 @@ export class DiskChunkFiles implements ChunkFiles {
 
   async remove(chunk: ChunkId): Promise<void> {
     await this.#unlessMissing(chunk, (path) => rm(path));
+  }
+
+  async *list(): AsyncGenerator<readonly ChunkId[], undefined> {
+    for (const prefix of PREFIXES) {
+      const directory = join(this.#chunks, prefix);
+      const names = await readdir(directory).catch((error) => Promise.reject(fileFailure(error, directory)));
+      yield names.filter((name) => name.startsWith(prefix) && (CHUNK_ID.test(name) || isShardName(name)));
+    }
   }
 
   freeBytes(): number {

@@ -69,6 +69,10 @@ export class MemoryChunkFiles implements ChunkFiles {
     this.#chunks.delete(checkChunkId(chunk));
   }
 
+  async *list(): AsyncGenerator<readonly ChunkId[], undefined> {
+    yield this.names();
+  }
+
   freeBytes(): number {
     let used = 0;
     for (const held of this.#chunks.values()) used += held.length;

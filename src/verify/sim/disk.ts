@@ -141,6 +141,7 @@ export function filesOf(disk: Disk, proc: SimProcess): ChunkFiles {
     quarantine: (chunk) => alive(() => files.quarantine(chunk)),
     quarantined: () => files.quarantined(),
     remove: (chunk) => alive(() => disk.delete(chunk)),
+    list: () => files.list(),
     freeBytes: () => files.freeBytes(),
   };
 }

@@ -1,0 +1,161 @@
+/**
+ * Collects stray files: chunk and shard files without a row in the index. A crash leaves them between writing a file and
+ * committing its row, and between dropping a row and deleting its file. But a database that has lost rows leaves them, too, and
+ * such a file may be the last copy. So the lack of a row is never the reason for a deletion.
+ *
+ * A file is a suspect until it has lacked a row for the policy's orphan age. Then:
+ * * A shard gets its row back. The shard collector deletes it if no replica needs it (P42).
+ * * For chunks, every head at every DataNode is read. A chunk that one of them names gets its row back. The others are deleted.
+ *   If a DataNode does not answer, a head cannot be read or replicas change meanwhile, nothing is deleted.
+ *
+ * A head that begins to name the chunk later does not depend on this file: W stores have confirmed the chunk for it (P21), and
+ * a store confirms only chunks with a row.
+ */
+
+import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
+import { type ChunkId, type NodeNumber, nodeName, type Path } from "../../base/ids.ts";
+import { configurationOf, isReplica, partitionOf } from "../../cluster/map.ts";
+import { orphanAgeMs } from "../../cluster/retention.ts";
+import type { ChunkFiles, ChunkRow } from "../../datanode-ports.ts";
+import { CONTROL_CALL_MS, GARBAGE_OWNERS_PER_SEC, KIB, SCAN_PAGE_MAX } from "../../limits.ts";
+import { isAbsent } from "../../register/ballot.ts";
+import { versionsOf } from "../../register/holdings.ts";
+import { readableHead } from "../../wire/codec.ts";
+import { chunksOf, type NamedChunk } from "../../wire/extents.ts";
+import { type ClusterMap, Want } from "../../wire/messages.ts";
+import { isShardName } from "../../wire/stripe.ts";
+import { Pace } from "../health/pace.ts";
+import type { ChunkRepair } from "../reconciler/chunk-repair.ts";
+import type { Stripes } from "../stripes/stripes.ts";
+import type { ChunkCollectorParts } from "./chunk-collector.ts";
+import { GarbageRounds } from "./garbage-rounds.ts";
+
+/** Suspects that are watched at a time. The others are found by a later listing. */
+const SUSPECTS_MAX = 16 * KIB;
+/** The files are listed after every start, and then once in this many orphan ages: by default, once a day. */
+const LIST_EVERY_AGES = 24;
+const LISTED_FILES_PER_SEC = 20_000;
+
+export interface StrayCollectorParts extends ChunkCollectorParts {
+  readonly files: ChunkFiles;
+  readonly chunkRepair: ChunkRepair;
+  readonly stripes: Stripes;
+}
+
+export class StrayCollector {
+  readonly #parts: StrayCollectorParts;
+  readonly rounds: GarbageRounds;
+  readonly #listing: Pace;
+  readonly #reading: Pace;
+  #suspects: readonly ChunkId[] = [];
+  /** When the suspects were found (monotonic). */
+  #listedMs = Number.NEGATIVE_INFINITY;
+
+  constructor(parts: StrayCollectorParts) {
+    const { clock, timers } = parts.runtime;
+    this.#parts = parts;
+    this.#listing = new Pace(clock, timers, LISTED_FILES_PER_SEC);
+    this.#reading = new Pace(clock, timers, GARBAGE_OWNERS_PER_SEC);
+    this.rounds = new GarbageRounds({
+      ...parts,
+      leftAloneMs: () => orphanAgeMs(parts.maps.map.policy),
+      round: () => this.#round(),
+    });
+  }
+
+  async #round(): Promise<void> {
+    const { maps, runtime } = this.#parts;
+    const ages = (runtime.clock.monotonicMs() - this.#listedMs) / orphanAgeMs(maps.map.policy);
+    try {
+      if (this.#suspects.length === 0 && ages >= LIST_EVERY_AGES) await this.#list();
+      else if (this.#suspects.length > 0 && ages >= 1) await this.#collect();
+    } catch (error) {
+      if (codeOf(error) === undefined) throw error;
+      if (!this.rounds.isStopped) runtime.log.info("files without an index row are kept for now", { why: messageOf(error) });
+    }
+  }
+
+  async #list(): Promise<void> {
+    const { files, runtime } = this.#parts;
+    const suspects: ChunkId[] = [];
+    for await (const names of files.list()) {
+      for (const name of names) {
+        await this.#listing.spend(1);
+        if (this.#isStray(name) && suspects.length < SUSPECTS_MAX) suspects.push(name);
+      }
+    }
+    this.#suspects = suspects;
+    this.#listedMs = runtime.clock.monotonicMs();
+  }
+
+  /** @throws QdfsError SHUTTING_DOWN, because the database may be closed by now */
+  #isStray(name: ChunkId): boolean {
+    const { chunks, store } = this.#parts;
+    this.#requireRunning();
+    if (isShardName(name)) return store.shardBytes(name) === undefined;
+    return store.rowsOfChunk(name).length === 0 && !chunks.isArriving(name);
+  }
+
+  #requireRunning(): void {
+    if (this.rounds.isStopped) throw new QdfsError("SHUTTING_DOWN", "this DataNode is stopping");
+  }
+
+  async #collect(): Promise<void> {
+    const { chunkRepair, chunks, runtime, stripes } = this.#parts;
+    const strays = this.#suspects.filter((name) => this.#isStray(name));
+    const strayChunks = new Set(strays.filter((name) => !isShardName(name)));
+    const owners = strayChunks.size === 0 ? new Map<ChunkId, ChunkRow>() : await this.#ownersOf(strayChunks);
+    // Deletions come first, because the others need room.
+    for (const chunk of strayChunks) {
+      if (owners.has(chunk) || !this.#isStray(chunk)) continue;
+      await chunks.dropCopy(chunk);
+      runtime.log.info("deleted a chunk file that has no index row, and that no version names", { chunk });
+    }
+    for (const named of owners.values()) if (this.#isStray(named.chunk)) await chunkRepair.adopt(named);
+    for (const shard of strays) if (isShardName(shard) && this.#isStray(shard)) await stripes.shards.adopt(shard);
+    this.#suspects = [];
+  }
+
+  /** For each of the chunks that any head in the cluster names, one such file. @throws QdfsError if that is not known for sure */
+  async #ownersOf(wanted: ReadonlySet<ChunkId>): Promise<Map<ChunkId, ChunkRow>> {
+    const { maps, peers } = this.#parts;
+    const { map } = maps;
+    const nodes = map.nodes.map(({ number }) => number).filter((node) => map.partitions.some((one) => isReplica(one, node)));
+    if (nodes.length === 0) throw new QdfsError("CLUSTER_WAITING", "the partitions have no replicas yet");
+    for (const node of nodes) await peers.call(node, 0, { sequence: {} }, CONTROL_CALL_MS); // fail before the long work
+    const owners = new Map<ChunkId, ChunkRow>();
+    for (const node of nodes) {
+      for await (const owner of this.#pathsAt(node, map)) {
+        for (const { chunk, sizeBytes, checksum } of await this.#chunksAt(node, map, owner))
+          if (wanted.has(chunk)) owners.set(chunk, { chunk, owner, sizeBytes, checksum });
+      }
+    }
+    if (maps.map.partitions.some(({ number }, partition) => number !== map.partitions[partition]?.number))
+      throw new QdfsError("CONFIGURATION_STALE", "replicas have changed during the search");
+    return owners;
+  }
+
+  async *#pathsAt(node: NodeNumber, map: ClusterMap): AsyncGenerator<Path, undefined> {
+    const of = map.partitions.flatMap((one, partition) => (isReplica(one, node) ? [{ partition, number: one.number }] : []));
+    let after = "";
+    do {
+      const scan = { of, chunks: false, after, limit: SCAN_PAGE_MAX };
+      const { scanned } = await this.#parts.peers.call(node, 0, { scan }, CONTROL_CALL_MS);
+      if (!scanned) throw new QdfsError("BAD_REQUEST", `${nodeName(node)} has not listed its files`);
+      yield* scanned.paths;
+      after = scanned.next;
+    } while (after !== "");
+  }
+
+  /** The chunks that the head of a file names at this replica. */
+  async #chunksAt(node: NodeNumber, map: ClusterMap, path: Path): Promise<readonly NamedChunk[]> {
+    await this.#reading.spend(1);
+    this.#requireRunning();
+    const { number } = configurationOf(map, partitionOf(map, path));
+    const { held } = await this.#parts.peers.call(node, number, { read: { path, want: Want.HEAD, version: 0 } }, CONTROL_CALL_MS);
+    if (held && isAbsent(held.ballot)) return [];
+    const head = held && readableHead(held.head);
+    if (!head) throw new QdfsError("CORRUPT", `the head of ${path} cannot be read at ${nodeName(node)}`);
+    return versionsOf(head).flatMap((version) => [...chunksOf(version)]);
+  }
+}
