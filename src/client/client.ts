@@ -433,10 +433,11 @@ export class Client implements FileClient {
   /**
    * Called before something is written that older servers would lose (P45). Raises the store level unless it is in force, after
    * which no server can go back to an older release. `what` begins the refusal, as in "a bucket can have a policy".
+   * `reachMs`: how long to look for a SuperNode.
    * @throws QdfsError WRONG_STATE: a server must be upgraded first; CLUSTER_UNREACHABLE, ACCESS_DENIED
    */
-  async requireStoreLevel(level: number, what: string): Promise<void> {
-    await requireStoreLevel(this.#ports, level, what);
+  async requireStoreLevel(level: number, what: string, reachMs?: number): Promise<void> {
+    await requireStoreLevel(this.#ports, level, what, reachMs);
   }
 
   /**

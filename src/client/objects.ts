@@ -19,6 +19,8 @@ export interface ObjectPutOptions extends PutOptions {
   readonly headers?: () => Readonly<Record<string, string>>;
   /** The id of the file that this version continues (`fileIdOf`). Default: it is a new file. */
   readonly fileId?: string;
+  /** With `ifVersion`: the new version takes the place of that one, unless something keeps it (P49). Needs REPLACING_LEVEL. */
+  readonly replaces?: boolean;
 }
 
 export interface ObjectCopyOptions extends CopyOptions, Pick<PutOptions, "ifAbsent" | "ifVersion"> {

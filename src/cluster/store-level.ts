@@ -21,6 +21,8 @@ export const STORE_LEVEL = 2;
 export const FILE_SYSTEM_LEVEL = 1;
 /** A file can have a lease, which mounts use for `flock` and `fcntl`. */
 export const LEASE_LEVEL = 2;
+/** A put can replace the current version instead of adding one (P49). */
+export const REPLACING_LEVEL = 2;
 
 /** Of a map: the level in force. Of a server or its message: the highest level that its program knows. */
 export function storeLevelOf({ storeLevel = 0 }: { readonly storeLevel?: number | undefined }): number {

@@ -8,7 +8,7 @@ import { nodeName, type Path } from "../base/ids.ts";
 import { checkedName, fileOf, isArchivedName, isMarker, isOwn, isUpload } from "../base/register-name.ts";
 import { GENERATION_MAX } from "../cluster/generation.ts";
 import { isReplica, partitionOf } from "../cluster/map.ts";
-import { FILE_SYSTEM_LEVEL, olderServerError, storeLevelOf } from "../cluster/store-level.ts";
+import { FILE_SYSTEM_LEVEL, olderServerError, REPLACING_LEVEL, storeLevelOf } from "../cluster/store-level.ts";
 import {
   CHUNKS_MAX,
   DATE_MS_MAX,
@@ -170,6 +170,8 @@ export function checkMutate(mutate: Mutate, map: ClusterMap): void {
       throw new QdfsError("WRONG_STATE", `this change needs store level ${FILE_SYSTEM_LEVEL}: call RaiseStoreLevel first`);
     checkClaim(claimIn(mutate), mutate.path);
   }
+  if (mutate.put?.replaces && storeLevelOf(map) < REPLACING_LEVEL)
+    throw new QdfsError("WRONG_STATE", `this change needs store level ${REPLACING_LEVEL}: call RaiseStoreLevel first`);
   if (mutate.put) checkPut(mutate.put, mutate.path, map.policy);
   else if (mutate.copy) {
     checkedName(mutate.copy.from);

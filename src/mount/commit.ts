@@ -5,20 +5,22 @@
  * * Only appended: the same bytes are appended to the newest version.
  * * Otherwise it becomes a conflict file, and the program gets ESTALE. The pages of two writers are never mixed.
  *
- * The caller has the name's turn.
+ * A version takes the place of the one before it if both belong to one save (P49). The caller must hold the lock on the path.
  */
 import { backoffMs } from "../base/backoff.ts";
 import { assert, codeOf, messageOf, QdfsError } from "../base/errors.ts";
 import { sleep } from "../base/sleep.ts";
-import { type Base, Draft } from "../client/files/draft.ts";
+import type { Base } from "../client/files/draft.ts";
 import { ifUnchanged } from "../client/files/preconditions.ts";
 import { OVERTAKEN_TRIES_MAX, PATH_BYTES_MAX, QUORUM_PATIENCE_MS } from "../limits.ts";
 import { fileIdOf } from "../register/file-id.ts";
 import type { Version } from "../wire/messages.ts";
 import { MountError, mountErrorOf } from "./errors.ts";
-import { NO_EDIT, type Node, type OpenFile } from "./node.ts";
+import type { Node } from "./node.ts";
+import type { CommitReason, OpenFile } from "./open-file.ts";
 import { attributesOf, metadataOf, modeOf, ownerOf } from "./stat.ts";
 import type { Tree } from "./tree.ts";
+import { appliedWriteBack } from "./unconfirmed.ts";
 import { inlineOf } from "./view.ts";
 
 const NAME_BYTES_MAX = 255;
@@ -26,43 +28,53 @@ const NAME_BYTES_MAX = 255;
 const CONTENDED_BASE_MS = 2;
 const CONTENDED_MAX_MS = 100;
 
-/** @throws MountError: the changes are not stored, and never will be */
-export async function commit(tree: Tree, node: Node): Promise<void> {
-  const { file } = node;
+/**
+ * @throws MountError: the changes are not stored, and never will be. But a write-back throws what has made it fail, and the file
+ * keeps its changes.
+ */
+export async function commit(tree: Tree, node: Node, reason: CommitReason = "sync"): Promise<void> {
+  const { file, cache } = node;
   if (file?.failure !== undefined) throw file.failure;
+  if (file?.edit.kind === "none" && reason === "sync") file.synced();
   if (file === undefined || file.edit.kind === "none" || node.standing === "unlinked") return;
-  const beganMs = tree.ports.clock.monotonicMs();
+  const { clock, kernel } = tree.ports;
+  const [beganMs, { generation }] = [clock.monotonicMs(), cache];
+  const continuesSave = node.commits > 0 && node.stored !== undefined && file.mayReplace(node.stored);
   try {
-    await store(tree, node, file);
-    node.commits += 1;
-    node.committedMs = tree.ports.clock.monotonicMs();
-    node.checkedMs = beganMs;
+    file.committed(await store(tree, node, file), reason);
   } catch (error) {
-    throw giveUp(tree, node, file, error);
-  } finally {
-    file.edit = NO_EDIT;
-    file.isWritten = false;
-    file.wasEmptied = false;
-    node.pending = undefined;
+    if (reason !== "write-back") throw giveUp(tree, node, file, error);
+    const operation = error instanceof QdfsError && error.code === "OUTCOME_UNKNOWN" ? error.details.operation : undefined;
+    if (typeof operation === "string") file.doubt(operation);
+    if (cache.generation !== generation) void kernel.invalidate(node.id, true);
+    throw error;
   }
+  node.pending = undefined;
+  if (!continuesSave) node.commits += 1;
+  node.committedMs = clock.monotonicMs();
+  node.checkedMs = beganMs;
 }
 
-async function store(tree: Tree, node: Node, file: OpenFile): Promise<void> {
+/** Returns the operation that has made the new version. Undefined: none was needed, or it is a conflict file. */
+async function store(tree: Tree, node: Node, file: OpenFile): Promise<string | undefined> {
   const { client, runtime, options } = tree.ports;
   const { clock, random, timers, log } = runtime;
-  const { generation } = node;
+  const { generation } = node.cache;
   let expected = node.stored;
   let contendedSinceMs: number | undefined;
   for (let tries = 0; ; tries += 1) {
-    const stored = await storeOver(tree, node, file.draft, expected);
-    if (stored !== undefined) return node.generation === generation ? tree.rebase(node, stored) : tree.adopt(node, stored);
+    const stored = await storeOver(tree, node, file, expected);
+    if (stored !== undefined) {
+      if (node.cache.generation === generation) tree.rebase(node, stored);
+      else tree.adopt(node, stored);
+      return stored.version.operation.random;
+    }
 
     contendedSinceMs ??= clock.monotonicMs();
     // One try may take longer than the time limit, because it sends all that was appended.
     if (tries >= OVERTAKEN_TRIES_MAX && clock.monotonicMs() - contendedSinceMs >= options.timeoutMs)
       throw new QdfsError("CONFLICT", `other writers of ${node.path} were always faster`);
     if (tries > 0) await sleep(timers, backoffMs(random, CONTENDED_BASE_MS, tries, CONTENDED_MAX_MS));
-    const { edit } = file;
     const newest = node.parent && (await node.parent.view.find(node.parent, node.name, { was: "file", withContent: true }));
     const isSame = expected !== undefined && newest?.version?.operation.random === expected.operation.random;
     expected = newest?.version;
@@ -71,11 +83,20 @@ async function store(tree: Tree, node: Node, file: OpenFile): Promise<void> {
       if (node.stored !== undefined) node.stored = expected;
       continue;
     }
+    const base = expected && { version: expected, inline: newest?.inline };
+    if (file.unconfirmed.length > 0) {
+      const applied = await appliedWriteBack(tree, node, file, base);
+      file.settle(applied);
+      if (applied !== undefined && applied.operation === expected?.operation.random) {
+        node.stored = expected;
+        continue;
+      }
+    }
+    const { edit } = file;
     if (edit.kind === "in place" || (newest !== undefined && newest.type !== "file")) return await storeAside(tree, node, file);
     if (edit.kind === "appended") {
-      const base = expected && { version: expected, inline: newest?.inline };
       const isEmpty = edit.from === file.draft.sizeBytes;
-      if (isEmpty && base !== undefined) return tree.adopt(node, base);
+      if (isEmpty && base !== undefined) return void tree.adopt(node, base);
       await appendTo(tree, node, file, edit.from, base);
       continue;
     }
@@ -92,10 +113,11 @@ async function store(tree: Tree, node: Node, file: OpenFile): Promise<void> {
 }
 
 /** Undefined: `expected` is not the current version. */
-async function storeOver(tree: Tree, node: Node, draft: Draft, expected: Version | undefined): Promise<Base | undefined> {
+async function storeOver(tree: Tree, node: Node, file: OpenFile, expected: Version | undefined): Promise<Base | undefined> {
   const condition = expected === undefined ? { ifAbsent: true } : ifUnchanged(expected);
+  const replaces = expected !== undefined && file.mayReplace(expected) && (await tree.replacing.isPossible());
   try {
-    return await draft.commit({ ...attributesOf(node), ...condition, by: tree.ports.by });
+    return await file.draft.commit({ ...attributesOf(node), ...condition, by: tree.ports.by, replaces });
   } catch (error) {
     const code = codeOf(error);
     if (code === "ALREADY_EXISTS" || code === "VERSION_DIFFERS") return undefined;
@@ -118,19 +140,10 @@ async function madeBy({ ports: { client } }: Tree, { path }: Node, unknown: unkn
   }
 }
 
-/** Begins the draft anew: `base`, or nothing if the file is gone, and then what was appended. */
+/** Puts the appended bytes behind `base`, or into a new file if the old one is gone. */
 async function appendTo(tree: Tree, node: Node, file: OpenFile, from: number, base: Base | undefined): Promise<void> {
-  const draft = new Draft(tree.ports, node.path, base);
-  try {
-    for await (const piece of file.draft.stream(from)) await draft.write(draft.sizeBytes, piece);
-  } catch (error) {
-    draft.close();
-    throw error;
-  }
-  file.draft.close();
-  file.draft = draft;
-  file.edit = { kind: "appended", from: base?.version.sizeBytes ?? 0 };
-  node.generation += 1;
+  await file.moveAppends(node.path, from, base);
+  node.cache.contentChanged();
   if (base === undefined) renew(tree, node);
   // The mode and owner of a file that this mount meant to create do not replace those of the one that is there.
   else if (node.stored === undefined) node.pending = undefined;
@@ -147,7 +160,7 @@ function renew(tree: Tree, node: Node): void {
 }
 
 /** Stores the file under a new name. Its handles stay with that one. */
-async function storeAside(tree: Tree, node: Node, file: OpenFile): Promise<void> {
+async function storeAside(tree: Tree, node: Node, file: OpenFile): Promise<undefined> {
   const { runtime, options, by } = tree.ports;
   const { parent, path } = node;
   assert(parent !== undefined, "a file is in a directory");
@@ -159,7 +172,7 @@ async function storeAside(tree: Tree, node: Node, file: OpenFile): Promise<void>
       tree.detach(node, "displaced");
       node.name = name;
       tree.rebase(node, stored);
-      file.hasConflict = true;
+      file.lostConflict();
       runtime.log.warn("another writer was faster, so the changes are in a conflict file", { path, conflict: node.path });
       return;
     } catch (error) {
@@ -187,11 +200,14 @@ function giveUp(tree: Tree, node: Node, file: OpenFile, error: unknown): MountEr
     kept = { notKept: messageOf(failure) };
   }
   tree.ports.runtime.log.warn("a file could not be stored", { path, why: messageOf(error), ...kept });
-  file.draft.close();
   tree.detach(node, "displaced");
-  // Set first, in case the error is a bug, and is thrown on.
-  file.failure = new MountError("EIO");
-  const { errno } = mountErrorOf(error);
-  if (errno === "ENOSPC" || errno === "EACCES" || errno === "EPERM") file.failure = new MountError(errno);
-  return file.failure;
+  node.pending = undefined;
+  let failure = new MountError("EIO");
+  try {
+    const { errno } = mountErrorOf(error); // throws if the error is a bug
+    if (errno === "ENOSPC" || errno === "EACCES" || errno === "EPERM") failure = new MountError(errno);
+  } finally {
+    file.fail(failure);
+  }
+  return failure;
 }

@@ -35,7 +35,7 @@ export class Entries {
       node.committedMs = tree.ports.clock.monotonicMs();
       node.references += 1;
       try {
-        return { ...(await this.#files.created(node, flags)), stat: tree.stat(node) };
+        return { ...(await this.#files.created(node, flags, caller)), stat: tree.stat(node) };
       } catch (error) {
         tree.release(node);
         throw error;

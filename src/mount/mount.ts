@@ -45,6 +45,7 @@ export async function mount({ client, runtime, spool, kernel }: MountPorts, opti
       try {
         const node = await tree.lookUp(tree.node(parent), name);
         if (node === undefined) throw new MountError("ENOENT");
+        files.lookedUp(node, caller);
         return tree.stat(node);
       } catch (error) {
         files.endRetry(caller);
@@ -62,6 +63,7 @@ export async function mount({ client, runtime, spool, kernel }: MountPorts, opti
       const { sizeBytes } = changes;
       return tree.locked(node, async () => {
         const others = () => setAttributes(tree, node, changes);
+        if (changes.modified !== undefined && sizeBytes === undefined) files.timeSet(node);
         await (sizeBytes === undefined ? others() : files.resize(node, sizeBytes, handle, others));
         return tree.stat(node);
       });
@@ -70,8 +72,8 @@ export async function mount({ client, runtime, spool, kernel }: MountPorts, opti
     open: told((id, flags, caller) => files.open(tree.node(id), flags, caller)),
     create: told((parent, name, mode, flags, caller) => entries.create(tree.node(parent), name, mode, flags, caller)),
     read: told((handle, offset, sizeBytes) => files.read(handle, offset, sizeBytes)),
-    write: told((handle, offset, bytes) => files.write(handle, offset, bytes)),
-    flush: told((handle, isOpenElsewhere) => files.flush(handle, isOpenElsewhere)),
+    write: told((handle, offset, bytes, writer) => files.write(handle, offset, bytes, writer)),
+    flush: told((handle, closer) => files.flush(handle, closer)),
     sync: told((handle) => files.sync(handle)),
     release: told((handle) => files.release(handle)),
 
@@ -94,10 +96,7 @@ export async function mount({ client, runtime, spool, kernel }: MountPorts, opti
     removeXattr: told((id, name) => setXattr(tree, tree.node(id), name, null, "replace")),
 
     space: told(() => meter.read()),
-    stop: () => {
-      tree.isStopped = true;
-      return files.commitAll();
-    },
+    stop: () => files.stop(),
   };
 }
 

@@ -1,10 +1,10 @@
 /** What a mount knows of a file or directory that the kernel knows. */
 import type { Path } from "../base/ids.ts";
 import { markerOf } from "../base/register-name.ts";
-import type { Draft } from "../client/files/draft.ts";
 import type { Version } from "../wire/messages.ts";
-import type { MountError } from "./errors.ts";
-import type { FileType, NodeId, OpenFlags, Owner, Time } from "./types.ts";
+import { KernelCache } from "./kernel-cache.ts";
+import type { OpenFile } from "./open-file.ts";
+import type { FileType, NodeId, Owner, Time } from "./types.ts";
 import type { Found, Place, View } from "./view.ts";
 
 /** Changes of attributes that are not stored yet. Null removes a key of the metadata. */
@@ -13,32 +13,6 @@ export interface Changes {
   readonly owner?: Owner;
   readonly modified?: Time;
   readonly metadata?: Readonly<Record<string, string | null>>;
-}
-
-/** How the content has changed since the last commit. That decides what happens if another writer was faster (commit.ts). */
-export type Edit =
-  | { readonly kind: "none" }
-  /** Only bytes from this offset on were added, each at the end. */
-  | { readonly kind: "appended"; readonly from: number }
-  /** Nothing of the stored version is left. */
-  | { readonly kind: "replaced" }
-  | { readonly kind: "in place" };
-
-export const NO_EDIT: Edit = { kind: "none" };
-
-/** The state that all handles of a file share, as they share the kernel's pages. */
-export interface OpenFile {
-  readonly handles: Set<OpenFlags>;
-  draft: Draft;
-  edit: Edit;
-  /** False while it was only created or emptied. */
-  isWritten: boolean;
-  /** It was to be emptied while it was empty. That changes nothing, but what is written next replaces the file. */
-  wasEmptied: boolean;
-  /** It has lost a conflict, and goes on under another name. Every close says so. */
-  hasConflict: boolean;
-  /** A commit has failed. Its changes are given up, and every further call gets this. */
-  failure: MountError | undefined;
 }
 
 /**
@@ -66,11 +40,9 @@ export class Node implements Place {
   stored: Version | undefined;
   /** The id that a new file gets with its first commit. */
   newFileId: string | undefined;
-  /** The number that the kernel was last told. A commit or an open may have made it another file since. */
-  toldInode: bigint | undefined;
   /** This mount has created it under its present name, with O_EXCL. */
   isExclusive = false;
-  /** Its commits by this mount, and when the last one or its creation ended, by the monotonic clock. */
+  /** Its saves by this mount, and when the last one or its creation ended, by the monotonic clock. */
   commits = 0;
   committedMs = 0;
   /** Of a file with changes that are not committed. They are stored with them. */
@@ -87,13 +59,7 @@ export class Node implements Place {
   /** How often it has done that. */
   touches = 0;
 
-  /** Counts the versions that came from elsewhere. */
-  generation = 0;
-  /**
-   * The generation whose attributes the kernel has, unless they were changed since, and the oldest of which it may have pages.
-   */
-  toldGeneration: number | undefined = 0;
-  pagesGeneration = 0;
+  readonly cache = new KernelCache();
 
   constructor(id: NodeId, parent: Node | undefined, name: string, found: Found, nowMs: number) {
     this.id = id;

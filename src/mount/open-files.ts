@@ -3,17 +3,18 @@ import { BoundedCache } from "../base/bounded-cache.ts";
 import { NO_BYTES } from "../base/bytes.ts";
 import { assert, codeOf, QdfsError } from "../base/errors.ts";
 import { several } from "../base/parallel.ts";
-import { Draft } from "../client/files/draft.ts";
 import { FILES_IN_FLIGHT } from "../limits.ts";
 import { setAttributes } from "./attributes.ts";
 import { commit } from "./commit.ts";
 import { MountError, mountErrorOf } from "./errors.ts";
-import { type Edit, NO_EDIT, type Node, type OpenFile } from "./node.ts";
+import type { Node } from "./node.ts";
+import { type CommitReason, OpenFile } from "./open-file.ts";
 import { ReadAhead, Reader } from "./read-ahead.ts";
 import { inodeOf, modeOf } from "./stat.ts";
 import type { Tree } from "./tree.ts";
-import type { Caller, HandleId, Opened, OpenFlags } from "./types.ts";
+import { type Caller, type Closer, type HandleId, type Opened, type OpenFlags, UNKNOWN_PID } from "./types.ts";
 import { inlineOf } from "./view.ts";
+import { WriteBacks } from "./write-back.ts";
 
 interface Handle extends OpenFlags {
   readonly node: Node;
@@ -21,8 +22,8 @@ interface Handle extends OpenFlags {
   readonly reader: Reader;
   /** Once the kernel has this handle, it has no pages from before this generation of the node. */
   generation: number;
-  /** Bytes were written through it since its last close or sync. */
-  hasWritten: boolean;
+  /** The id of the thread that opened it. */
+  readonly opener: number;
 }
 
 const TRUNCATING: OpenFlags = { writes: true, appends: false, truncates: false };
@@ -35,11 +36,29 @@ export class OpenFiles {
   readonly #readAhead: ReadAhead;
   /** Threads whose open got ESTALE, and when. The kernel tries only once more, so their next open must not get it again. */
   readonly #retrying = new BoundedCache<number, number>(RETRYING_MAX);
+  /** The nodes whose names the kernel does not cache. */
+  readonly #uncached = new WeakSet<Node>();
+  /** The handles that were open when a program set the time of their file. */
+  readonly #touched = new WeakSet<OpenFlags>();
+  readonly #writeBacks: WriteBacks;
+  /** Files whose mapped pages arrived after the mount had stopped. */
+  readonly #tooLate = new Set<OpenFile>();
   #lastHandle: HandleId = 0;
 
   constructor(tree: Tree) {
     this.#tree = tree;
     this.#readAhead = new ReadAhead(tree.ports.client);
+    this.#writeBacks = new WriteBacks(tree);
+  }
+
+  /**
+   * Callers outside the mount's PID namespace cannot be told apart, and so neither can their first and second tries to open a
+   * file. Once there is such a caller, the kernel caches no names of files. Each open then follows its own look-up, as a second
+   * try does.
+   */
+  lookedUp(node: Node, { pid }: Caller): void {
+    if (pid === UNKNOWN_PID) this.#tree.mayCacheNames = false;
+    if (!this.#tree.mayCacheNames) this.#uncached.add(node);
   }
 
   /** The thread's second try to open a file has ended without an open. */
@@ -52,32 +71,35 @@ export class OpenFiles {
     const { clock, kernel, options } = tree.ports;
     const calledMs = clock.monotonicMs();
     // The second try may have ended in the kernel, as for lack of permission.
-    const isRetry = calledMs - (this.#retrying.get(caller.pid) ?? Number.NEGATIVE_INFINITY) <= options.timeoutMs;
+    const isRetry =
+      caller.pid === UNKNOWN_PID
+        ? this.#uncached.has(node)
+        : calledMs - (this.#retrying.get(caller.pid) ?? Number.NEGATIVE_INFINITY) <= options.timeoutMs;
     this.endRetry(caller);
     if (flags.writes || flags.truncates) tree.writable(node);
     return await tree.locked(node, async () => {
       let inline = await tree.refresh(node, calledMs, true);
       // With an old size, the kernel would read too little. Only a new look-up is sure to correct it in time.
-      const isOutdated = node.toldGeneration !== node.generation && !flags.truncates;
+      const isOutdated = !node.cache.hasCurrentAttributes && !flags.truncates;
       if (!isRetry && (isOutdated || node.standing !== "named")) {
         this.#retrying.set(caller.pid, clock.monotonicMs());
         throw new MountError("ESTALE");
       }
       if (node.standing !== "named" && node.file === undefined) {
         inline = await this.#followName(node, flags, caller);
-        if (node.stored === undefined) return { ...(await this.created(node, flags)), keepsPages: false };
+        if (node.stored === undefined) return { ...(await this.created(node, flags, caller)), keepsPages: false };
       }
-      const keepsPages = node.pagesGeneration === node.generation;
+      const keepsPages = node.cache.hasCurrentPages;
       // The kernel ignores the attributes in an answer if another answer has overtaken it, even an older one.
       if (!keepsPages && !flags.truncates) await kernel.invalidate(node.id, false);
-      const handle = await this.#attach(node, flags, inline);
+      const handle = await this.#attach(node, flags, inline, caller.pid);
       try {
-        if (flags.truncates) await this.#empty(node, flags);
+        if (flags.truncates) await this.#empty(this.#get(handle));
       } catch (error) {
         this.#detach(handle);
         throw error;
       }
-      this.#get(handle).generation = node.generation;
+      this.#get(handle).generation = node.cache.generation;
       return { handle, keepsPages };
     });
   }
@@ -105,8 +127,9 @@ export class OpenFiles {
     return found?.inline;
   }
 
-  async #empty(node: Node, { writes }: OpenFlags): Promise<void> {
-    await this.#resize(node, 0);
+  async #empty(handle: Handle): Promise<void> {
+    const { node, writes } = handle;
+    await this.#resize(handle, 0);
     if (node.isDirty) return writes ? undefined : await commit(this.#tree, node);
     try {
       await setAttributes(this.#tree, node, { modified: "now" }); // `: > stamp` is a way to touch a file
@@ -115,12 +138,10 @@ export class OpenFiles {
     }
   }
 
-  /** Opens a file that was just created, and is empty. The caller has the name's turn. */
-  async created(node: Node, flags: OpenFlags): Promise<Opened> {
-    const handle = await this.#attach(node, flags, NO_BYTES);
-    if (node.stored !== undefined) return { handle, keepsPages: true };
-    // Unless it is written or was to be emptied, it gives way to a file that somebody else creates meanwhile.
-    this.#get(handle).file.edit = flags.truncates ? { kind: "replaced" } : { kind: "appended", from: 0 };
+  /** Opens a file that was just created, and is empty. The caller must hold the lock on its path. */
+  async created(node: Node, flags: OpenFlags, caller: Caller): Promise<Opened> {
+    const handle = await this.#attach(node, flags, NO_BYTES, caller.pid);
+    this.#get(handle).file.created(this.#get(handle), node.stored);
     try {
       if (!flags.writes) await commit(this.#tree, node); // the kernel does not report the close of such a handle in time
     } catch (error) {
@@ -146,51 +167,53 @@ export class OpenFiles {
     }
   }
 
-  async write(id: HandleId, offset: number | "end", bytes: Uint8Array): Promise<void> {
+  async write(id: HandleId, offset: number | "end", bytes: Uint8Array, writer: number | "mapping"): Promise<void> {
     const handle = this.#get(id);
     const { node } = handle;
     await this.#tree.locked(node, async () => {
+      // No program learns that the kernel could not write a mapped page.
+      if (writer === "mapping" && this.#tree.isStopped && node.standing !== "unlinked") this.#tooLate.add(handle.file);
       const file = this.#changeable(node);
-      handle.hasWritten = true;
-      const { sizeBytes } = file.draft;
-      this.#note(node, file, offset === "end" ? { kind: "appended", from: sizeBytes } : { kind: "in place" });
-      file.isWritten = true;
       try {
-        await tooLargeAsErrno(file.draft.write(offset === "end" ? sizeBytes : offset, bytes));
+        await tooLargeAsErrno(file.write(handle, writer === "mapping" ? UNKNOWN_PID : writer, offset, bytes, node.stored));
       } finally {
         this.#touch(node);
+        this.#writeBacks.schedule(node, file);
       }
     });
   }
 
-  /** Through a handle, this is a write like others. Without one, it is committed at once. The caller has the name's turn. */
+  /**
+   * Through a handle, this is a write like others. Without one, it is committed at once. The caller must hold the lock on the
+   * path.
+   */
   async resize(node: Node, sizeBytes: number, id: HandleId | undefined, beforeCommit: () => Promise<void>): Promise<void> {
     const tree = this.#tree;
     if (id !== undefined && this.#handles.has(id)) {
-      await this.#resize(node, sizeBytes);
+      await this.#resize(this.#get(id), sizeBytes);
       return await beforeCommit();
     }
     const inline = await tree.refresh(node, undefined, true);
     if (node.standing === "displaced" || (node.standing === "unlinked" && node.file === undefined))
       throw new MountError("ESTALE");
-    const handle = await this.#attach(node, TRUNCATING, inline);
+    const handle = await this.#attach(node, TRUNCATING, inline, UNKNOWN_PID);
     try {
-      await this.#resize(node, sizeBytes);
+      await this.#resize(this.#get(handle), sizeBytes);
       await beforeCommit();
-      await this.#commit(node);
+      await this.#commit(node, "close");
     } finally {
       this.#detach(handle);
     }
   }
 
-  async #resize(node: Node, sizeBytes: number): Promise<void> {
-    const file = this.#changeable(node);
-    file.wasEmptied ||= sizeBytes === 0;
-    // Emptying an empty file must make no version. Shells do that to the files that they lock.
-    if (sizeBytes === file.draft.sizeBytes && !node.isDirty) return;
-    await tooLargeAsErrno(file.draft.resize(sizeBytes));
-    this.#note(node, file, { kind: sizeBytes === 0 ? "replaced" : "in place" });
-    file.isWritten ||= sizeBytes > 0;
+  async #resize(handle: Handle, sizeBytes: number): Promise<void> {
+    const { node } = handle;
+    if (await tooLargeAsErrno(this.#changeable(node).resize(handle, sizeBytes, node.stored))) this.#touch(node);
+  }
+
+  /** A program has set the time of the file, as `touch` does. */
+  timeSet(node: Node): void {
+    for (const handle of node.file?.handles ?? []) this.#touched.add(handle);
   }
 
   #changeable(node: Node): OpenFile {
@@ -198,16 +221,6 @@ export class OpenFiles {
     assert(file !== undefined, "a file is open while it is changed");
     if (file.failure !== undefined) throw file.failure;
     return file;
-  }
-
-  /** Records that the content changes. */
-  #note(node: Node, file: OpenFile, edit: Edit): void {
-    const before = file.edit.kind;
-    const isBlank = node.stored === undefined || (file.wasEmptied && node.stored.sizeBytes === 0);
-    if (edit.kind === "in place" && isBlank) file.edit = { kind: "replaced" };
-    else if (before === "none" || edit.kind === "replaced" || (before === "appended" && edit.kind === "in place"))
-      file.edit = edit;
-    this.#touch(node);
   }
 
   /**
@@ -221,23 +234,35 @@ export class OpenFiles {
     node.pending = { ...node.pending, modified: { ms, ns: before?.ms === ms ? (before.ns + 1) % NS_PER_MS : 0 } };
   }
 
-  async flush(id: HandleId, isOpenElsewhere: (inode: bigint) => Promise<boolean>): Promise<void> {
-    const { node, file, writes } = this.#get(id);
-    if (!writes) return;
-    // A shell closes `> file` once before it writes. A commit then would make an empty version.
-    if (node.isDirty && !file.isWritten) {
-      const inodes = new Set([node.toldInode, inodeOf(node)]);
-      for (const inode of inodes) if (inode !== undefined && (await isOpenElsewhere(inode))) return;
+  async flush(id: HandleId, closer: Closer): Promise<void> {
+    const handle = this.#get(id);
+    const { node, file, writes } = handle;
+    if (!writes || (node.isDirty && (await this.#isStillSaving(handle, closer)))) return;
+    await this.#tree.locked(node, async () => {
+      const isEmptiedByAnother = node.isDirty && file.draft.sizeBytes === 0 && !file.isChangedThrough(handle);
+      if (!isEmptiedByAnother) await this.#commit(node, "close");
+    });
+  }
+
+  /** Whether this close leaves the changes to a later one. Every child process closes the descriptors that it has inherited. */
+  async #isStillSaving(handle: Handle, closer: Closer): Promise<boolean> {
+    const { node, file, opener } = handle;
+    if (file.draft.sizeBytes > 0) {
+      const { writers } = file;
+      if (writers.length === 0 || [closer.pid, UNKNOWN_PID].some((pid) => writers.includes(pid))) return false;
+      return (await Promise.all(writers.map((writer) => closer.isOtherProcess(writer)))).every(Boolean);
     }
-    await this.sync(id);
+    // It was only created or emptied. A shell closes `> file` once before it writes, so only the last close means that.
+    // The last close of an unknown process is noticed only by the release that follows it.
+    if (closer.pid === UNKNOWN_PID) return !this.#touched.has(handle);
+    for (const inode of new Set([node.cache.inode, inodeOf(node)]))
+      if (inode !== undefined && (await closer.isOpenElsewhere(inode, opener))) return true;
+    return false;
   }
 
   async sync(id: HandleId): Promise<void> {
-    const handle = this.#get(id);
-    await this.#tree.locked(handle.node, () => {
-      handle.hasWritten = false;
-      return this.#commit(handle.node);
-    });
+    const { node } = this.#get(id);
+    await this.#tree.locked(node, () => this.#commit(node, "sync"));
   }
 
   async release(id: HandleId): Promise<void> {
@@ -247,54 +272,59 @@ export class OpenFiles {
       // The kernel releases a handle after its close has returned. The next writer may have emptied the file by then.
       const isLastWriter = handle.writes && file.handles.values().every((other) => other === handle || !other.writes);
       try {
-        if (handle.hasWritten || isLastWriter || file.handles.size === 1) await this.#commitUnattended(node);
+        if (file.isChangedThrough(handle) || isLastWriter || file.handles.size === 1) await this.#commitUnattended(node);
       } finally {
         this.#detach(id);
       }
     });
   }
 
-  /** Commits all files. Returns the number of those that could not be stored under their names. */
-  async commitAll(): Promise<number> {
-    // A change may be in progress, and so may the commit of a release. Both have the turn first.
-    const nodes = [...this.#tree.open];
+  /** See FileSystem.stop. */
+  async stop(): Promise<number> {
+    const tree = this.#tree;
+    await this.#fetchMappedPages();
+    tree.isStopped = true;
+    // A change may be in progress, and so may the commit of a release. Both get the lock first.
+    const nodes = [...tree.open];
     const files = nodes.flatMap(({ file, isDirty }) => (file !== undefined && (isDirty || !hasFailed(file)) ? [file] : []));
-    await several(nodes, FILES_IN_FLIGHT, (node) => this.#tree.locked(node, () => this.#commitUnattended(node)));
-    return files.filter(hasFailed).length;
+    await several(nodes, FILES_IN_FLIGHT, (node) => tree.locked(node, () => this.#commitUnattended(node)));
+    await this.#fetchMappedPages();
+    for (const { file, path } of tree.open)
+      if (file !== undefined && this.#tooLate.has(file))
+        tree.ports.runtime.log.warn("a mapped file was changed while the mount stopped, and those changes are lost", { path });
+    return new Set([...files.filter(hasFailed), ...this.#tooLate]).size;
+  }
+
+  /** Makes the kernel write the pages that programs have changed through mappings. */
+  async #fetchMappedPages(): Promise<void> {
+    const { open, ports } = this.#tree;
+    const writable = [...open].filter(({ file }) => file?.handles.values().some(({ writes }) => writes));
+    await Promise.all(writable.map(({ id }) => ports.kernel.invalidate(id, true)));
   }
 
   async #commitUnattended(node: Node): Promise<void> {
     try {
-      await commit(this.#tree, node);
+      await commit(this.#tree, node, "release");
     } catch (error) {
       if (!(error instanceof MountError)) throw error; // the commit has logged it
     }
   }
 
-  async #commit(node: Node): Promise<void> {
-    await commit(this.#tree, node);
+  async #commit(node: Node, reason: CommitReason): Promise<void> {
+    await commit(this.#tree, node, reason);
     if (node.file?.hasConflict) throw new MountError("ESTALE");
   }
 
   /** `inline`: the content of a small file, if the caller has just read it. */
-  async #attach(node: Node, flags: OpenFlags, inline: Uint8Array | undefined): Promise<HandleId> {
+  async #attach(node: Node, flags: OpenFlags, inline: Uint8Array | undefined, opener: number): Promise<HandleId> {
     const { ports, open } = this.#tree;
     const { stored: version, register } = node;
     if (node.file === undefined) {
       const base = version && { version, inline: inline ?? (await inlineOf(ports.client, register, version)) };
-      const draft = new Draft(ports, register, base);
-      node.file = {
-        handles: new Set(),
-        draft,
-        edit: NO_EDIT,
-        isWritten: false,
-        wasEmptied: false,
-        hasConflict: false,
-        failure: undefined,
-      };
+      node.file = new OpenFile(ports, register, base);
       open.add(node);
     }
-    const handle = { ...flags, node, file: node.file, reader: new Reader(), generation: 0, hasWritten: false };
+    const handle = { ...flags, node, file: node.file, reader: new Reader(), generation: 0, opener };
     node.file.handles.add(handle);
     node.references += 1;
     this.#lastHandle += 1;
@@ -306,10 +336,9 @@ export class OpenFiles {
     const handle = this.#get(id);
     const { node, file } = handle;
     this.#handles.delete(id);
-    file.handles.delete(handle);
-    node.pagesGeneration = Math.max(node.pagesGeneration, handle.generation);
-    if (file.handles.size === 0) {
-      file.draft.close();
+    node.cache.pagesDropped(handle.generation);
+    if (file.release(handle)) {
+      this.#writeBacks.cancel(file);
       node.file = undefined;
       this.#tree.open.delete(node);
     }
@@ -327,9 +356,9 @@ function hasFailed({ failure, hasConflict }: OpenFile): boolean {
   return failure !== undefined || hasConflict;
 }
 
-async function tooLargeAsErrno(change: Promise<void>): Promise<void> {
+async function tooLargeAsErrno<T>(change: Promise<T>): Promise<T> {
   try {
-    await change;
+    return await change;
   } catch (error) {
     throw error instanceof QdfsError && error.details.sizeBytesMax !== undefined ? new MountError("EFBIG") : error;
   }

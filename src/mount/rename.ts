@@ -93,7 +93,7 @@ class Renaming {
     const source = node.stored;
     assert(source !== undefined, "a file is committed before it is moved");
     try {
-      const isWrittenOnce = node.isExclusive && node.commits <= 1 && node.generation === 0;
+      const isWrittenOnce = node.isExclusive && node.commits <= 1 && node.cache.generation === 0;
       const isTemporary = isWrittenOnce && clock.monotonicMs() - node.committedMs < TEMPORARY_MS;
       const options = { source, by, ifAbsent: !this.#mayReplace, trash: !isTemporary };
       const { version, random } = await client.move(this.#fromPath, this.#toPath, options);

@@ -9,7 +9,7 @@ import type { Path } from "../base/ids.ts";
 import { ROOT } from "../base/path.ts";
 import { isAtOrBelow, markerOf } from "../base/register-name.ts";
 import type { Client } from "../client/client.ts";
-import { type Base, Draft, type DraftPorts, putInline } from "../client/files/draft.ts";
+import { type Base, type DraftPorts, putInline } from "../client/files/draft.ts";
 import type { ObjectPutOptions } from "../client/objects.ts";
 import type { Runtime } from "../ports.ts";
 import { fileIdOf } from "../register/file-id.ts";
@@ -17,6 +17,7 @@ import type { Version } from "../wire/messages.ts";
 import { MountError } from "./errors.ts";
 import { Node, type Standing } from "./node.ts";
 import { PathLocks } from "./path-locks.ts";
+import { Replacing } from "./replacing.ts";
 import { statOf } from "./stat.ts";
 import { type Kernel, type MountOptions, type NodeId, ROOT_NODE, type Stat } from "./types.ts";
 import type { FindOptions, Found } from "./view.ts";
@@ -34,10 +35,13 @@ export interface TreePorts extends DraftPorts {
 export class Tree {
   readonly ports: TreePorts;
   readonly locks = new PathLocks();
+  readonly replacing: Replacing;
   /** The nodes that have a `file`. */
   readonly open = new Set<Node>();
   /** No more changes are taken. */
   isStopped = false;
+  /** False once a caller without a process id was seen. See `OpenFiles.lookedUp`. */
+  mayCacheNames = true;
   readonly #nodes = new Map<NodeId, Node>();
   readonly #startedAtMs: number;
   #lastId: NodeId = ROOT_NODE;
@@ -46,6 +50,7 @@ export class Tree {
 
   constructor(ports: TreePorts, root: Found) {
     this.ports = ports;
+    this.replacing = new Replacing(ports.client, ports.clock);
     this.#startedAtMs = ports.clock.wallMs();
     const node = new Node(ROOT_NODE, undefined, ports.options.root, root, this.#startedAtMs);
     node.references = Number.POSITIVE_INFINITY;
@@ -165,7 +170,7 @@ export class Tree {
     if (version.operation.random === stored.operation.random) {
       if (!hasSameAttributes(version, stored)) {
         node.changedAtMs = this.ports.clock.wallMs();
-        node.toldGeneration = undefined;
+        node.cache.attributesChanged();
       }
       node.stored = version;
       return true;
@@ -187,7 +192,7 @@ export class Tree {
   /** Gives a file content of which the kernel knows nothing. */
   adopt(node: Node, base: Base): void {
     this.rebase(node, base);
-    node.generation += 1;
+    node.cache.contentChanged();
     node.changedAtMs = base.version.writtenAtMs;
     node.target = undefined;
     // This waits for the kernel's reads and writes of the file, which may wait for the name's turn.
@@ -197,9 +202,7 @@ export class Tree {
   /** Gives a node a version with the content that the kernel knows. An open file begins a new draft. */
   rebase(node: Node, base: Base): void {
     node.stored = base.version;
-    if (node.file === undefined) return;
-    node.file.draft.close();
-    node.file.draft = new Draft(this.ports, node.register, base);
+    node.file?.rebase(node.register, base);
   }
 
   /** A new node without references. The caller has the name's turn. An earlier node of that name is displaced. */
@@ -245,7 +248,7 @@ export class Tree {
 
   /** The attributes, for an answer that is about this node alone. */
   stat(node: Node): Stat {
-    node.toldGeneration = node.generation;
+    node.cache.attributesSent();
     return this.peek(node);
   }
 
@@ -254,8 +257,8 @@ export class Tree {
     // An open through a link must find where it points now, so the kernel looks links up each time.
     const isKept = node.standing === "named" && node.type !== "link";
     const stat = statOf(node, this.ports.options.owner, isKept ? Math.max(0, FRESH_MS - ageMs) : 0);
-    node.toldInode = stat.inode;
-    return stat;
+    node.cache.inodeSent(stat.inode);
+    return this.mayCacheNames || node.type === "directory" ? stat : { ...stat, isNameUncached: true };
   }
 
   /** Stores a new empty file, marker or link. @throws QdfsError ALREADY_EXISTS */

@@ -16,10 +16,23 @@ export interface Owner {
   readonly gid: number;
 }
 
+/** The kernel gives this id to processes outside the mount's PID namespace. */
+export const UNKNOWN_PID = 0;
+
 /** The process that makes a call. */
 export interface Caller extends Owner {
-  /** The id of its thread. 0: unknown. */
+  /** The id of its thread, or UNKNOWN_PID. */
   readonly pid: number;
+}
+
+/** The process that closes a descriptor. The kernel does not say whether that is the last one, so the mount has to ask. */
+export interface Closer {
+  /** The id of its thread, or UNKNOWN_PID. */
+  readonly pid: number;
+  /** Whether this thread is running in another process. False if that cannot be found out. */
+  isOtherProcess(thread: number): Promise<boolean>;
+  /** Whether it, the thread that opened the file, or a relative of theirs still has the file open for writing. */
+  isOpenElsewhere(inode: bigint, opener: number): Promise<boolean>;
 }
 
 /** A time as versions have it: ms since the Unix epoch, and ns to be added. */
@@ -43,6 +56,8 @@ export interface Stat extends Owner {
   readonly changedAtMs: number;
   /** How long the kernel may keep this, and the name. */
   readonly validMs: number;
+  /** The kernel may keep only the attributes, and must look the name up for each call. */
+  readonly isNameUncached?: true;
 }
 
 export interface AttributeChanges {
@@ -99,13 +114,13 @@ export interface FileSystem {
   create(parent: NodeId, name: string, mode: number, flags: OpenFlags, caller: Caller): Promise<Opened & { readonly stat: Stat }>;
   /** Fewer bytes only at the end of the file. The pieces belong to the caller, who may free them. */
   read(handle: HandleId, offset: number, sizeBytes: number): Promise<readonly Uint8Array[]>;
-  /** `bytes` must stay as they are until the call has ended. */
-  write(handle: HandleId, offset: number | "end", bytes: Uint8Array): Promise<void>;
   /**
-   * A descriptor is being closed. Commits what was written. If the file was only created or emptied so far, this asks
-   * `isOpenElsewhere` whether the process has another descriptor of it, and leaves the commit to that one.
+   * `bytes` must stay as they are until the call has ended. `writer`: the id of the thread, or "mapping" if the kernel writes
+   * mapped pages back.
    */
-  flush(handle: HandleId, isOpenElsewhere: (inode: bigint) => Promise<boolean>): Promise<void>;
+  write(handle: HandleId, offset: number | "end", bytes: Uint8Array, writer: number | "mapping"): Promise<void>;
+  /** A descriptor is being closed. Commits the changes, unless they are those of a process that still has the file open. */
+  flush(handle: HandleId, closer: Closer): Promise<void>;
   sync(handle: HandleId): Promise<void>;
   /**
    * The last descriptor and the last mapping are gone. Commits what is left, and logs a failure, because nobody waits for this.
@@ -135,7 +150,8 @@ export interface FileSystem {
 
   space(): Promise<Space>;
   /**
-   * Commits all open files, and refuses further changes with EROFS. Resolves with the number of files that could not be stored.
+   * Commits all open files with their mapped pages, and refuses further changes with EROFS. Resolves with the number of files
+   * that could not be stored.
    */
   stop(): Promise<number>;
 }
@@ -156,13 +172,15 @@ export interface MountOptions {
   readonly host: string;
   /** How long a call waits for a quorum. */
   readonly timeoutMs: number;
+  /** How long appended bytes wait for their write-back. Default: WRITE_BACK_MS. */
+  readonly writeBackMs?: number;
 }
 
 /** Notices to the kernel. */
 export interface Kernel {
   /**
    * Makes it drop the attributes of a node, and its pages if `withPages`. With pages, this waits for reads and writes of the
-   * node.
+   * node, and it first writes the pages that were changed through a mapping.
    */
   invalidate(node: NodeId, withPages: boolean): Promise<void>;
 }

@@ -178,16 +178,31 @@ export function decide(base: Head, mutate: Mutate, { keepVersions, keepSinceMs, 
     return { kind: "revised", outcome, head, content };
   }
 
-  const { version, content } = nextVersion(base, mutate, Math.max(nowMs, base.current.writtenAtMs));
+  const { version: next, content } = nextVersion(base, mutate, Math.max(nowMs, base.current.writtenAtMs));
+  const isReplaced = replacesCurrent(base, mutate) && !mustStay(besides.periods ?? [], base.current, next.writtenAtMs);
+  const version = withReplaced(next, isReplaced ? (base.current.replaced ?? 0) + 1 : 0);
   const outcome: Outcome = { operation: version.operation, refusal: "", version: version.version };
   const droppedId = mutate.remove?.noTrash && isLive(base) ? fileIdOf(base.current) : undefined;
   const head: Head = {
     current: version,
-    history: historyAfter(base, { keepVersions, keepSinceMs, nowMs: version.writtenAtMs }, besides.periods ?? [], droppedId),
+    history: isReplaced
+      ? base.history
+      : historyAfter(base, { keepVersions, keepSinceMs, nowMs: version.writtenAtMs }, besides.periods ?? [], droppedId),
     ...remember(base, outcome),
     older: olderWith(version.version, version.version, base.older?.archived ?? [], base.older?.storedBytes ?? 0),
   };
   return { kind: "changed", outcome, version, head, content };
+}
+
+/** P49: a put may replace only the version that it names, and only if the same writer has made that for the same file. */
+function replacesCurrent({ current }: Head, { put, precondition }: Mutate): boolean {
+  if (!put?.replaces || current.tombstone || !precondition?.version || precondition.random === "") return false;
+  return put.version.by === current.by && put.version.fileId === fileIdOf(current);
+}
+
+/** The count is about the version's own register, so a copy or a restored version does not inherit it. */
+function withReplaced(version: Version, replaced: number): Version {
+  return replaced === (version.replaced ?? 0) ? version : { ...version, replaced: replaced || undefined };
 }
 
 /**

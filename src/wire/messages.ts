@@ -82,6 +82,8 @@ export interface Version {
   readonly owner?: Owner | null;
   /** somebody is moving the file. Only a current version has this (store level 1) */
   readonly claim?: Claim | null;
+  /** how many versions just before it were parts of the same save (P49; store level 2) */
+  readonly replaced?: number;
 }
 
 /** The user and the group of a file, as a mounted file system shows them. They give no rights in the cluster. */
@@ -321,6 +323,10 @@ export interface Put {
   readonly content: Uint8Array;
   /** The register of the upload that owns the chunks so far; empty: the file owns them. */
   readonly upload?: Path;
+  /**
+   * The new version takes the place of the current one, if that is the writer's own and nothing keeps it (P49; store level 2).
+   */
+  readonly replaces?: boolean;
 }
 
 export interface Remove {

@@ -54,7 +54,7 @@ function served(methods = {}) {
     files: new Proxy({}, { get: (_, name) => record(name) }),
     kernel: { invalidate: async (...args) => void world.notices.push(args) },
     processes: {
-      hasOpen: async (pid, inode) => pid === CALLER.pid && inode === STAT.inode,
+      closer: (pid) => ({ pid }),
       isInterrupted: async () => world.isInterrupted,
     },
     runtime: {
@@ -227,7 +227,8 @@ describe("open files", () => {
     expect((await mount.ask(...writing(0, O_WRONLY))).body).toEqual(pack(3, 0));
     await mount.ask(...writing(0, O_APPEND));
     await mount.ask(...writing(1, O_APPEND));
-    expect(mount.calls).toEqual([2 ** 33, "end", 2 ** 33].map((offset) => ["write", 9, offset, Buffer.from("abc")]));
+    const call = (offset, writer) => ["write", 9, offset, Buffer.from("abc"), writer];
+    expect(mount.calls).toEqual([call(2 ** 33, CALLER.pid), call("end", CALLER.pid), call(2 ** 33, "mapping")]);
   });
 
   test("a synchronous append is committed", async () => {
@@ -257,8 +258,7 @@ describe("open files", () => {
   test("a flush can ask about the process that closes", async () => {
     const mount = served();
     await mount.ask(Op.FLUSH, 9n, 0, 0, 0n);
-    const [[, handle, isOpenElsewhere]] = mount.calls;
-    expect([handle, await isOpenElsewhere(STAT.inode), await isOpenElsewhere(1n)]).toEqual([9, true, false]);
+    expect(mount.calls).toEqual([["flush", 9, { pid: CALLER.pid }]]);
   });
 
   test("a user's write clears set-id bits, also those set after the open, and looks only once otherwise", async () => {
@@ -366,6 +366,15 @@ describe("a signal", () => {
     ["a blocked SIGTERM", "0", "4000", "4000", false],
   ])("counts or not: %s", (_, own, shared, blocked, expected) => {
     expect(hasEndingSignal(`Name:\tSigPnd: 2\nSigPnd:\t${own}\nShdPnd:\t${shared}\nSigBlk:\t${blocked}\n`)).toBe(expected);
+  });
+
+  test.each([
+    ["a timer with a handler does not", "2000", "2000", false],
+    ["a timer without one does", "2000", "0", true],
+    ["SIGHUP, SIGUSR1 and a real-time signal with handlers do not", "400000201", "400000201", false],
+    ["Ctrl-C does, even with a handler", "2", "2", true],
+  ])("only a signal that would end the program counts: %s", (_, pending, caught, expected) => {
+    expect(hasEndingSignal(`ShdPnd:\t${pending}\nSigCgt:\t${caught}\n`)).toBe(expected);
   });
 });
 

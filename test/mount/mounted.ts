@@ -33,7 +33,7 @@ export type Mounted = Program &
     another(): Program;
   };
 
-type Options = Partial<MountOptions> & { readonly spoolBytes?: number };
+type Options = Partial<MountOptions> & { readonly spoolBytes?: number; readonly hidesPids?: boolean };
 
 /** What a test works with: two mounts of a directory of its own, and a client. */
 export interface Scene {
@@ -122,10 +122,10 @@ let lastPid = 0;
 async function mountOn(
   { runtime }: MemoryCluster,
   machine: Machine,
-  { spoolBytes = MIB, ...options }: Options,
+  { spoolBytes = MIB, hidesPids = false, ...options }: Options,
 ): Promise<Mounted> {
   const { name, client } = machine;
-  const kernel = new ModelKernel(runtime.clock, { pageBytes: 512 });
+  const kernel = new ModelKernel(runtime.clock, { pageBytes: 512, hidesPids });
   const spool = new MemorySpool(spoolBytes);
   const defaults = { root: "/", isReadOnly: false, hasVersions: true, owner: OWNER, by: name, host: name, timeoutMs: TIMEOUT_MS };
   const files = await mount({ client, runtime, spool, kernel }, { ...defaults, ...options });

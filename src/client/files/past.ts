@@ -82,7 +82,8 @@ export async function versionThen(ports: ReadPorts, path: Path, atMs: number): P
   const versions = head === undefined || head.current.version === 0 ? [] : [head.current, ...head.history];
   const inHead = versions.find(({ writtenAtMs }) => writtenAtMs <= atMs);
   const found = inHead ?? (head && (await archivedAt(ports, path, head, atMs)));
-  const isDropped = found === undefined && (versions.at(-1)?.version ?? 0) > 1;
+  const { version: oldest = 0, replaced = 0 } = versions.at(-1) ?? {};
+  const isDropped = found === undefined && oldest - replaced > 1;
   return { version: found === undefined || found.tombstone ? undefined : found, isDropped };
 }
 

@@ -1,6 +1,6 @@
 /** Turns each request of the kernel into calls of the FileSystem, and their results into a reply. */
 import { MountError } from "../errors.ts";
-import type { FileSystem, HandleId, Kernel, NodeId, Opened, OpenFlags, Stat } from "../types.ts";
+import type { Closer, FileSystem, HandleId, Kernel, NodeId, Opened, OpenFlags, Stat } from "../types.ts";
 import {
   encodeAttributes,
   encodeDirectoryEntry,
@@ -26,9 +26,8 @@ export interface Reply {
 
 /** The processes that make the requests. */
 export interface Processes {
-  /** Whether it has a descriptor for writing to this file of the mount. False if that cannot be found out. */
-  hasOpen(pid: number, inode: bigint): Promise<boolean>;
-  /** Whether a signal is pending that is meant to end its wait. True if that cannot be found out. */
+  closer(pid: number): Closer;
+  /** Whether a signal is pending that would end the program. False if that cannot be found out. */
   isInterrupted(pid: number): Promise<boolean>;
 }
 
@@ -85,7 +84,7 @@ export class Operations {
       case Op.FALLOCATE:
         return await done(this.#allocate(request));
       case Op.FLUSH:
-        return await done(files.flush(request.i64(0), (inode) => this.#processes.hasOpen(request.caller.pid, inode)));
+        return await done(files.flush(request.i64(0), this.#processes.closer(request.caller.pid)));
       case Op.FSYNC:
         return await done(files.sync(request.i64(0)));
       case Op.RELEASE:
@@ -209,7 +208,8 @@ export class Operations {
     const [handle, sizeBytes, how, flags] = [request.i64(0), request.u32(16), request.u32(20), request.u32(32)];
     const appends = (flags & O.APPEND) !== 0 && (how & WRITE_FROM_CACHE) === 0;
     if (how & WRITE_KILL_SUIDGID) await this.#setId.clear(request.node, handle);
-    await this.#files.write(handle, appends ? "end" : request.i64(8), request.bytes(40, sizeBytes));
+    const writer = how & WRITE_FROM_CACHE ? "mapping" : request.caller.pid;
+    await this.#files.write(handle, appends ? "end" : request.i64(8), request.bytes(40, sizeBytes), writer);
     // The kernel follows a synchronous write with an FSYNC, but not if it bypasses the page cache.
     if (appends && flags & O.DSYNC) await this.#files.sync(handle);
     return { body: [encodeSize(sizeBytes)] };

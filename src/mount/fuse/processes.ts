@@ -2,28 +2,51 @@
  * What /proc says about the processes that use a mount. A process that closes descriptors in exec or exit holds locks that a
  * reader of /proc may need, while it waits for the mount. So other threads do the reading, and nobody waits long for them.
  */
-import { readdir, readFile } from "node:fs/promises";
+import { readlinkSync } from "node:fs";
+import { access, readdir, readFile } from "node:fs/promises";
 import { constants } from "node:os";
+import { UNKNOWN_PID } from "../types.ts";
 import { type MountEntry, parseMountTable } from "./mount-table.ts";
 import type { Processes } from "./operations.ts";
 import { O } from "./requests.ts";
 
 const PATIENCE_MS = 1_000;
 /** Only the lowest are looked at. They are where a shell redirects to. */
-const DESCRIPTORS_MAX = 256;
+const DESCRIPTORS_MAX = 1024;
 const DESCRIPTORS_AT_ONCE = 16;
+/** The processes that are searched for another descriptor of a file. */
+const RELATIVES_MAX = 64;
 
-/** Shells, profilers and the runtimes of languages get these all the time, and go on afterwards. */
-const HARMLESS = ["CHLD", "CONT", "STOP", "TSTP", "TTIN", "TTOU", "URG", "VTALRM", "PROF", "WINCH", "IO", "PWR"] as const;
+/** Without a handler, these do not end a program. */
+const HARMLESS = signalMask(["CHLD", "CONT", "STOP", "TSTP", "TTIN", "TTOU", "URG", "WINCH"]);
+/** These ask a program to end, and its handler usually does that. */
+const ENDING = signalMask(["INT", "TERM", "QUIT"]);
 
-export function processesOf(mount: Pick<MountEntry, "id" | "device">): Processes {
+type Mount = Pick<MountEntry, "id" | "device">;
+
+export function processesOf(mount: Mount): Processes {
+  const isOurs = isProcOfOurNamespace();
+  const known = (pid: number): number => (isOurs ? pid : UNKNOWN_PID);
   return {
-    hasOpen: (pid, inode) => orElse(false, hasOpen(pid, inode, mount)),
-    isInterrupted: (pid) => orElse(true, readFile(`/proc/${pid}/status`, "latin1").then(hasEndingSignal)),
+    closer: (pid) => ({
+      pid: known(pid),
+      isOtherProcess: async (thread) => known(pid) !== UNKNOWN_PID && (await orElse(false, isOtherProcess(pid, thread))),
+      // If /proc is too slow, the release of the file stores it.
+      isOpenElsewhere: (inode, opener) => orElse(true, hasRelativeOpen(pid, opener, inode, mount)),
+    }),
+    isInterrupted: async (pid) => known(pid) !== UNKNOWN_PID && (await orElse(false, read(pid, "status").then(hasEndingSignal))),
   };
 }
 
-/** The process may have ended, or belong to another user or another namespace. */
+/** After `unshare --pid`, /proc may still show the outer namespace, in which the same ids stand for other processes. */
+function isProcOfOurNamespace(): boolean {
+  try {
+    return readlinkSync("/proc/self") === String(process.pid);
+  } catch {
+    return false;
+  }
+}
+
 function orElse(unknown: boolean, answer: Promise<boolean>): Promise<boolean> {
   return new Promise((resolve) => {
     const timer = setTimeout(resolve, PATIENCE_MS, unknown);
@@ -31,14 +54,45 @@ function orElse(unknown: boolean, answer: Promise<boolean>): Promise<boolean> {
   });
 }
 
+/** Empty if the process has ended, or belongs to another user. */
+function read(pid: number, name: string): Promise<string> {
+  return readFile(`/proc/${pid}/${name}`, "latin1").catch(() => "");
+}
+
+async function numbersIn(pid: number, directory: string): Promise<number[]> {
+  return (await readdir(`/proc/${pid}/${directory}`).catch(() => [])).map(Number);
+}
+
+async function isOtherProcess(pid: number, thread: number): Promise<boolean> {
+  const hasThread = (owner: number): Promise<boolean> =>
+    access(`/proc/${owner}/task/${thread}`).then(
+      () => true,
+      () => false,
+    );
+  // In this order, so that a thread of the same process that ends meanwhile is not taken for a stranger.
+  return !(await hasThread(pid)) && (await hasThread(thread));
+}
+
+/** Looks at the opener, the closer, their descendants and the closer's parent. A parent may close before its child writes. */
+async function hasRelativeOpen(closer: number, opener: number, inode: bigint, mount: Mount): Promise<boolean> {
+  const relatives = new Set([opener, closer]);
+  for (const pid of relatives) {
+    if (await hasOpen(pid, inode, mount)) return true;
+    const threads = (await numbersIn(pid, "task")).slice(0, RELATIVES_MAX);
+    const children = await Promise.all(threads.map((thread) => read(pid, `task/${thread}/children`)));
+    for (const child of children.join(" ").match(/\d+/g) ?? []) if (relatives.size < RELATIVES_MAX) relatives.add(Number(child));
+  }
+  // The thread that opened the file may have ended.
+  return closer !== opener && (await hasOpen(Number(fieldOf(await read(closer, "status"), "PPid")), inode, mount));
+}
+
 function fieldOf(text: string, name: string): string | undefined {
   return new RegExp(`^${name}:\\s*(\\w+)`, "m").exec(text)?.[1];
 }
 
-async function hasOpen(pid: number, inode: bigint, mount: Pick<MountEntry, "id" | "device">): Promise<boolean> {
-  const all = (await readdir(`/proc/${pid}/fdinfo`)).map(Number);
-  const descriptors = all.sort((a, b) => a - b).slice(0, DESCRIPTORS_MAX);
-  const describe = (descriptor: number) => readFile(`/proc/${pid}/fdinfo/${descriptor}`, "latin1").catch(() => "");
+async function hasOpen(pid: number, inode: bigint, mount: Mount): Promise<boolean> {
+  const descriptors = (await numbersIn(pid, "fdinfo")).sort((a, b) => a - b).slice(0, DESCRIPTORS_MAX);
+  const describe = (descriptor: number) => read(pid, `fdinfo/${descriptor}`);
   for (let at = 0; at < descriptors.length; at += DESCRIPTORS_AT_ONCE) {
     for (const text of await Promise.all(descriptors.slice(at, at + DESCRIPTORS_AT_ONCE).map(describe))) {
       // Linux names the inode since 5.14.
@@ -46,16 +100,21 @@ async function hasOpen(pid: number, inode: bigint, mount: Pick<MountEntry, "id" 
       // Another mount of the cluster has the same inodes. A container sees this one under another id.
       const id = Number(fieldOf(text, "mnt_id"));
       if (id === mount.id) return true;
-      const table = parseMountTable(await readFile(`/proc/${pid}/mountinfo`, "utf8"));
+      const table = parseMountTable(await read(pid, "mountinfo"));
       if (table.some((entry) => entry.id === id && entry.device === mount.device)) return true;
     }
   }
   return false;
 }
 
-/** `status`: the text of /proc/PID/status. */
+function signalMask(names: readonly string[]): bigint {
+  const numbers = Object.entries(constants.signals).filter(([name]) => names.includes(name.slice("SIG".length)));
+  return numbers.reduce((mask, [, number]) => mask | (1n << BigInt(number - 1)), 0n);
+}
+
+/** Whether a pending signal would end the program. One that it handles, such as a timer, does not. `status`: /proc/PID/status. */
 export function hasEndingSignal(status: string): boolean {
   const mask = (name: string) => BigInt(`0x${fieldOf(status, name) ?? 0}`);
-  const harmless = HARMLESS.reduce((all, name) => all | (1n << BigInt(constants.signals[`SIG${name}`] - 1)), 0n);
-  return ((mask("SigPnd") | mask("ShdPnd")) & ~mask("SigBlk") & ~harmless) !== 0n;
+  const survived = HARMLESS | mask("SigBlk") | mask("SigIgn") | (mask("SigCgt") & ~ENDING);
+  return ((mask("SigPnd") | mask("ShdPnd")) & ~survived) !== 0n;
 }

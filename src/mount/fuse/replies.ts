@@ -93,7 +93,7 @@ function putAttributes(buffer: Buffer, at: number, stat: Stat): void {
 
 function putEntry(buffer: Buffer, stat: Stat): void {
   put64(buffer, 0, stat.node);
-  putTime(buffer, 16, 32, Math.max(0, stat.validMs));
+  putTime(buffer, 16, 32, stat.isNameUncached ? 0 : Math.max(0, stat.validMs));
   putTime(buffer, 24, 36, Math.max(0, stat.validMs));
   putAttributes(buffer, 40, stat);
 }

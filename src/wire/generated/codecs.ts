@@ -49,7 +49,7 @@ function writeExtent(w: DirectWriter, m: Message): void {
   if (m.sizeBytes != null) w.uint32(40).uint64(m.sizeBytes);
 }
 function readVersion(r: StrictReader, outer: number): Message {
-  const m: Message = { version: 0, tombstone: false, operation: null, sizeBytes: 0, modifiedAtMs: 0, writtenAtMs: 0, checksum: "", contentType: "", metadata: {}, mode: 0, by: "", extents: [], kind: 0, modifiedNs: 0, headers: {}, fileId: "", owner: null, claim: null };
+  const m: Message = { version: 0, tombstone: false, operation: null, sizeBytes: 0, modifiedAtMs: 0, writtenAtMs: 0, checksum: "", contentType: "", metadata: {}, mode: 0, by: "", extents: [], kind: 0, modifiedNs: 0, headers: {}, fileId: "", owner: null, claim: null, replaced: 0 };
   while (r.pos < r.len) {
     const tag = r.uint32();
     switch (tag) {
@@ -71,6 +71,7 @@ function readVersion(r: StrictReader, outer: number): Message {
       case 138: m.fileId = r.string(); break;
       case 146: m.owner = readOwner(r, r.enter()); break;
       case 154: m.claim = readClaim(r, r.enter()); break;
+      case 192: m.replaced = r.uint64(); break;
       default: r.skip(tag);
     }
   }
@@ -96,6 +97,7 @@ function writeVersion(w: DirectWriter, m: Message): void {
   if (m.fileId != null) w.uint32(138).string(m.fileId);
   if (m.owner != null) { w.uint32(146).fork(); writeOwner(w, m.owner); w.ldelim(); }
   if (m.claim != null) { w.uint32(154).fork(); writeClaim(w, m.claim); w.ldelim(); }
+  if (m.replaced != null) w.uint32(192).uint64(m.replaced);
 }
 function readOwner(r: StrictReader, outer: number): Message {
   const m: Message = { uid: 0, gid: 0 };
@@ -533,13 +535,14 @@ function writeMutate(w: DirectWriter, m: Message): void {
   if (m.claim != null) { w.uint32(114).fork(); writeSetClaim(w, m.claim); w.ldelim(); }
 }
 function readPut(r: StrictReader, outer: number): Message {
-  const m: Message = { version: null, content: NO_BYTES, upload: "" };
+  const m: Message = { version: null, content: NO_BYTES, upload: "", replaces: false };
   while (r.pos < r.len) {
     const tag = r.uint32();
     switch (tag) {
       case 10: m.version = readVersion(r, r.enter()); break;
       case 18: m.content = r.bytes(); break;
       case 26: m.upload = r.string(); break;
+      case 32: m.replaces = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -551,6 +554,7 @@ function writePut(w: DirectWriter, m: Message): void {
   { w.uint32(10).fork(); writeVersion(w, m.version); w.ldelim(); }
   if (m.content != null) w.uint32(18).bytes(m.content);
   if (m.upload != null) w.uint32(26).string(m.upload);
+  if (m.replaces != null) w.uint32(32).bool(m.replaces);
 }
 function readRemove(r: StrictReader, outer: number): Message {
   const m: Message = { writtenAtMs: 0, by: "", always: false, noTrash: false, moved: null };

@@ -155,8 +155,8 @@ describe("closing", () => {
   it("what is written after the last close, as from a mapping, is stored by the release", async ({ a, text }) => {
     const flags = { writes: true, appends: false, truncates: false };
     const { handle } = await a.files.create(ROOT_NODE, "f", 0o644, flags, { pid: 99, uid: 0, gid: 0 });
-    await a.files.flush(handle, async () => false);
-    await a.files.write(handle, 0, Buffer.from("mapped"));
+    await a.files.flush(handle, { pid: 99, isOpenElsewhere: async () => false });
+    await a.files.write(handle, 0, Buffer.from("mapped"), "mapping");
     await a.files.release(handle);
     expect(await text("f")).toBe("mapped");
     expect(await errnoOf(a.files.read(handle, 0, 1))).toBe("EBADF");

@@ -19,7 +19,7 @@ export const MOUNT_BUGS: readonly PlantedBug[] = [
     "the kernel is not told that a file has changed, and reads up to its old size",
     5,
     "mount/tree.ts",
-    "this.rebase(node, base); node.generation += 1;",
+    "this.rebase(node, base); node.cache.contentChanged();",
     "this.rebase(node, base);",
   ),
   bug(
@@ -35,16 +35,16 @@ export const MOUNT_BUGS: readonly PlantedBug[] = [
     "a close returns before the commit, which is left to the release",
     1,
     "mount/open-files.ts",
-    "if (node.isDirty && !file.isWritten) {",
-    "if (node.isDirty) return; if (false) {",
+    "(await this.#isStillSaving(handle, closer))",
+    "true",
   ),
   bug(
     "empty-version-of-a-shell",
     "the first close of `> file` commits it, while it is empty",
     6,
     "mount/open-files.ts",
-    "if (node.isDirty && !file.isWritten) {",
-    "if (false) {",
+    "(await this.#isStillSaving(handle, closer))",
+    "false",
   ),
   bug(
     "commit-without-condition",
@@ -75,7 +75,7 @@ export const MOUNT_BUGS: readonly PlantedBug[] = [
     "a close succeeds although the changes are in a conflict file",
     1,
     "mount/commit.ts",
-    "file.hasConflict = true;",
+    "file.lostConflict();",
     "",
   ),
   bug(

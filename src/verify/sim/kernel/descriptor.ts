@@ -1,6 +1,6 @@
 /** A program's descriptor of an open file. Reads and writes go through the kernel's pages, except those of appending ones. */
 import { MountError } from "../../../mount/errors.ts";
-import type { AttributeChanges, HandleId, OpenFlags, Stat } from "../../../mount/types.ts";
+import type { AttributeChanges, Closer, HandleId, OpenFlags, Stat } from "../../../mount/types.ts";
 import type { Inode } from "./inode.ts";
 import type { ModelKernel } from "./kernel.ts";
 
@@ -13,8 +13,14 @@ export interface Description {
   readonly held: readonly Inode[];
   /** False: the kernel does not report its closes. */
   readonly isFlushed: boolean;
-  descriptors: number;
+  readonly descriptors: Set<Descriptor>;
   position: number;
+}
+
+/** The process that has a descriptor. */
+export interface Holder {
+  readonly pid: number;
+  readonly descriptors: Set<Descriptor>;
 }
 
 /** How much `readAll` asks for at a time, in pages. */
@@ -23,19 +29,18 @@ const READ_PAGES = 32;
 export class Descriptor {
   readonly #kernel: ModelKernel;
   readonly #description: Description;
-  /** The descriptors of its program. */
-  readonly #table: Set<Descriptor>;
+  readonly #holder: Holder;
 
-  constructor(kernel: ModelKernel, description: Description, table: Set<Descriptor>) {
+  constructor(kernel: ModelKernel, description: Description, holder: Holder) {
     this.#kernel = kernel;
     this.#description = description;
-    this.#table = table;
-    description.descriptors += 1;
-    table.add(this);
+    this.#holder = holder;
+    description.descriptors.add(this);
+    holder.descriptors.add(this);
   }
 
   get #open(): Description {
-    if (!this.#table.has(this)) throw new MountError("EBADF");
+    if (!this.#holder.descriptors.has(this)) throw new MountError("EBADF");
     return this.#description;
   }
 
@@ -45,7 +50,12 @@ export class Descriptor {
   }
 
   dup(): Descriptor {
-    return new Descriptor(this.#kernel, this.#open, this.#table);
+    return new Descriptor(this.#kernel, this.#open, this.#holder);
+  }
+
+  /** The copy that a child process inherits. */
+  fork(pid: number): Descriptor {
+    return new Descriptor(this.#kernel, this.#open, { pid: this.#kernel.pidOf(pid), descriptors: new Set() });
   }
 
   stat(): Promise<Stat> {
@@ -129,7 +139,7 @@ export class Descriptor {
       const written = flags.appends ? new Set<number>() : await this.#copyToPages(at, bytes);
       inode.isResizing = !flags.appends && at + bytes.length > inode.stat.sizeBytes;
       try {
-        const request = kernel.ask((files) => files.write(handle, flags.appends ? "end" : at, bytes));
+        const request = kernel.ask((files) => files.write(handle, flags.appends ? "end" : at, bytes, this.#holder.pid));
         await (flags.appends ? request : inode.transfer(request));
       } catch (error) {
         written.clear();
@@ -184,18 +194,24 @@ export class Descriptor {
     const kernel = this.#kernel;
     const description = this.#open;
     const { handle, held, isFlushed } = description;
-    this.#table.delete(this);
-    const isOpenElsewhere = async (number: bigint): Promise<boolean> =>
-      this.#table.values().some((other) => other.#description.flags.writes && other.#description.inode.stat.inode === number);
+    const { pid, descriptors } = this.#holder;
+    descriptors.delete(this);
+    const isWriterOf = (number: bigint) => (other: Descriptor) =>
+      other.#holder.descriptors.has(other) && other.#description.flags.writes && other.#description.inode.stat.inode === number;
+    const closer: Closer = {
+      pid,
+      isOtherProcess: async (thread) => thread !== pid,
+      isOpenElsewhere: async (number) => [...descriptors, ...description.descriptors].some(isWriterOf(number)),
+    };
     const release = async (): Promise<void> => {
       await kernel.ask((files) => files.release(handle));
       for (const inode of held.toReversed()) kernel.release(inode);
     };
     try {
-      if (isFlushed) await kernel.ask((files) => files.flush(handle, isOpenElsewhere));
+      if (isFlushed) await kernel.ask((files) => files.flush(handle, closer));
     } finally {
-      description.descriptors -= 1;
-      if (description.descriptors === 0) kernel.later(release());
+      description.descriptors.delete(this);
+      if (description.descriptors.size === 0) kernel.later(release());
     }
   }
 }

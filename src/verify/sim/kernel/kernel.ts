@@ -7,7 +7,15 @@
 import { assert } from "../../../base/errors.ts";
 import { Semaphore } from "../../../base/semaphore.ts";
 import { MountError } from "../../../mount/errors.ts";
-import { type Caller, type FileSystem, type Kernel, type NodeId, ROOT_NODE, type Stat } from "../../../mount/types.ts";
+import {
+  type Caller,
+  type FileSystem,
+  type Kernel,
+  type NodeId,
+  ROOT_NODE,
+  type Stat,
+  UNKNOWN_PID,
+} from "../../../mount/types.ts";
 import type { Clock } from "../../../ports.ts";
 import { Inode } from "./inode.ts";
 
@@ -16,6 +24,8 @@ export interface KernelOptions {
   readonly pageBytes?: number;
   /** Waited for before each request and after each answer, as a thread waits for a processor. */
   readonly pause?: () => Promise<void>;
+  /** The mount runs in a PID namespace of its own, and cannot see the ids of its callers. */
+  readonly hidesPids?: boolean;
 }
 
 /** One try of a system call. */
@@ -33,16 +43,23 @@ export class ModelKernel implements Kernel {
   readonly renames = new Semaphore(1);
   readonly #clock: Pick<Clock, "monotonicMs">;
   readonly #pause: (() => Promise<void>) | undefined;
+  readonly #hidesPids: boolean;
   readonly #inodes = new Map<NodeId, Inode>();
   /** Requests that no program waits for. */
   readonly #background = new Set<Promise<void>>();
   #files: FileSystem | undefined;
   #counter = 0;
 
-  constructor(clock: Pick<Clock, "monotonicMs">, { pageBytes = 4096, pause }: KernelOptions = {}) {
+  constructor(clock: Pick<Clock, "monotonicMs">, { pageBytes = 4096, pause, hidesPids = false }: KernelOptions = {}) {
     this.#clock = clock;
     this.pageBytes = pageBytes;
     this.#pause = pause;
+    this.#hidesPids = hidesPids;
+  }
+
+  /** The id that the mount sees. */
+  pidOf(pid: number): number {
+    return this.#hidesPids ? UNKNOWN_PID : pid;
   }
 
   /** Mounts a file system that was made with this kernel. */
@@ -171,7 +188,7 @@ export class ModelKernel implements Kernel {
       if (stat?.node === inode.stat.node) {
         inode.references += 1;
         this.learn(inode, stat, askedAt);
-        known.validUntilMs = this.#clock.monotonicMs() + stat.validMs;
+        known.validUntilMs = this.#nameValidUntilMs(stat);
         return inode;
       }
       if (stat !== undefined) this.files.forget(stat.node, 1);
@@ -200,8 +217,12 @@ export class ModelKernel implements Kernel {
     this.#inodes.set(stat.node, inode);
     inode.references += 1;
     this.learn(inode, stat, askedAt);
-    this.setName(directory, name, inode, this.#clock.monotonicMs() + stat.validMs);
+    this.setName(directory, name, inode, this.#nameValidUntilMs(stat));
     return inode;
+  }
+
+  #nameValidUntilMs({ validMs, isNameUncached }: Stat): number {
+    return this.#clock.monotonicMs() + (isNameUncached ? 0 : validMs);
   }
 
   setName(directory: Inode, name: string, inode: Inode, validUntilMs: number): void {

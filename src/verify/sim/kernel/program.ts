@@ -49,7 +49,7 @@ export class Program {
   /** Programs that run at the same time need different pids. */
   constructor(kernel: ModelKernel, caller: Partial<Caller> = {}) {
     this.#kernel = kernel;
-    this.#caller = { pid: 1, uid: 0, gid: 0, ...caller };
+    this.#caller = { uid: 0, gid: 0, ...caller, pid: kernel.pidOf(caller.pid ?? 1) };
   }
 
   // ------------------------------------------------------------------------------------------------------ files
@@ -86,8 +86,16 @@ export class Program {
   #opened(call: Call, inode: Inode, { handle, keepsPages }: Opened, flags: OpenFlags, isFlushed: boolean): Descriptor {
     if (flags.truncates) this.#kernel.changed(inode, 0);
     if (flags.truncates || !keepsPages) inode.pages.clear();
-    const description = { inode, handle, flags, isFlushed, held: call.held.splice(0), descriptors: 0, position: 0 };
-    return new Descriptor(this.#kernel, description, this.#descriptors);
+    const description = {
+      inode,
+      handle,
+      flags,
+      isFlushed,
+      held: call.held.splice(0),
+      descriptors: new Set<Descriptor>(),
+      position: 0,
+    };
+    return new Descriptor(this.#kernel, description, { pid: this.#caller.pid, descriptors: this.#descriptors });
   }
 
   /** Opens a file, and closes it after `work`. The first failure counts. */

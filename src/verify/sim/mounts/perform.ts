@@ -131,7 +131,7 @@ export class MountedPerformance extends Performance {
   constructor(step: Step, machine: Machine, ledger: Ledger, kernel: ModelKernel) {
     super(step, machine, ledger);
     this.#kernel = kernel;
-    this.#program = new Program(kernel, { pid: step.client });
+    this.#program = new Program(kernel, { pid: step.client + 1 });
   }
 
   async run(): Promise<string> {

@@ -1,0 +1,245 @@
+/**
+ * The state that all handles of a file share, as they share the kernel's pages: its content, and what has changed since the last
+ * commit.
+ *
+ *   clean --write, resize--> dirty --committed--> clean
+ *                            dirty --failed write-back--> dirty
+ *                            dirty --failed close or fsync--> failed, until its last handle is released
+ *
+ * The caller of every method that changes it must hold the lock on the file's path.
+ */
+import type { Path } from "../base/ids.ts";
+import { type Base, Draft, type DraftPorts } from "../client/files/draft.ts";
+import type { Version } from "../wire/messages.ts";
+import type { MountError } from "./errors.ts";
+import { type OpenFlags, UNKNOWN_PID } from "./types.ts";
+
+/** How the content has changed since the last commit. That decides what happens if another writer was faster (commit.ts). */
+export type Edit =
+  | { readonly kind: "none" }
+  /** Only bytes from this offset on were added, each at the end. */
+  | { readonly kind: "appended"; readonly from: number }
+  /** Nothing of the stored version is left. */
+  | { readonly kind: "replaced" }
+  | { readonly kind: "in place" };
+
+/** `write-back`: a timer stores appended bytes while the file stays open. `sync` makes a version that is never replaced. */
+export type CommitReason = "close" | "release" | "sync" | "write-back";
+
+/** A write-back whose outcome is unknown, and the size that the file had. */
+export interface Unconfirmed {
+  readonly operation: string;
+  readonly sizeBytes: number;
+}
+
+/** A version that the next commit may replace (P49). */
+interface Provisional {
+  readonly operation: string;
+  /** The handle that made all of its changes. Undefined: there were several. */
+  readonly handle: OpenFlags | undefined;
+  /** False: a write-back made it, and no writer has left since. */
+  readonly isClosed: boolean;
+}
+
+const NO_EDIT: Edit = { kind: "none" };
+const WRITERS_MAX = 64;
+const UNCONFIRMED_MAX = 64;
+
+export class OpenFile {
+  readonly handles = new Set<OpenFlags>();
+  readonly #ports: DraftPorts;
+  #draft: Draft;
+  #edit = NO_EDIT;
+  /** The handles through which the uncommitted changes were made. */
+  readonly #changers = new Set<OpenFlags>();
+  /** The threads that made them. */
+  readonly #writers = new Set<number>();
+  #hasAppends = false;
+  /** It was to be emptied while it was empty. That changes nothing, but what is written next replaces the file. */
+  #wasEmptied = false;
+  #provisional: Provisional | undefined;
+  #unconfirmed: readonly Unconfirmed[] = [];
+  #hasConflict = false;
+  #failure: MountError | undefined;
+
+  constructor(ports: DraftPorts, path: Path, base: Base | undefined) {
+    this.#ports = ports;
+    this.#draft = new Draft(ports, path, base);
+  }
+
+  get draft(): Draft {
+    return this.#draft;
+  }
+
+  get edit(): Edit {
+    return this.#edit;
+  }
+
+  /** The ids of the threads that have made the uncommitted changes. UNKNOWN_PID stands for all that are not known. */
+  get writers(): readonly number[] {
+    return [...this.#writers];
+  }
+
+  /** Whether some of the uncommitted bytes were written with O_APPEND. */
+  get hasAppends(): boolean {
+    return this.#hasAppends;
+  }
+
+  /** Oldest first. All had the same condition, so at most one of them was applied. */
+  get unconfirmed(): readonly Unconfirmed[] {
+    return this.#unconfirmed;
+  }
+
+  /** It has lost a conflict, and goes on under another name. Every close says so. */
+  get hasConflict(): boolean {
+    return this.#hasConflict;
+  }
+
+  /** A commit has failed. Its changes are given up, and every further call gets this. */
+  get failure(): MountError | undefined {
+    return this.#failure;
+  }
+
+  isChangedThrough(handle: OpenFlags): boolean {
+    return this.#changers.has(handle);
+  }
+
+  // ---------------------------------------------------------------------------------------------------- changes
+
+  /** `stored`: the empty version that O_EXCL has made. */
+  created(handle: OpenFlags, stored: Version | undefined): void {
+    if (stored !== undefined) this.#provisional = { operation: stored.operation.random, handle, isClosed: true };
+    // Unless it is written or was to be emptied, it gives way to a file that somebody else creates meanwhile.
+    else this.#note(handle, handle.truncates ? { kind: "replaced" } : { kind: "appended", from: 0 }, undefined);
+  }
+
+  /** `stored`: the version that is being changed. @throws as Draft.write */
+  async write(
+    handle: OpenFlags,
+    writer: number,
+    offset: number | "end",
+    bytes: Uint8Array,
+    stored: Version | undefined,
+  ): Promise<void> {
+    const at = offset === "end" ? this.#draft.sizeBytes : offset;
+    this.#note(handle, offset === "end" ? { kind: "appended", from: at } : { kind: "in place" }, stored);
+    this.#writers.add(this.#writers.size < WRITERS_MAX ? writer : UNKNOWN_PID);
+    this.#hasAppends ||= offset === "end";
+    await this.#draft.write(at, bytes);
+  }
+
+  /** False: nothing has changed. @throws as Draft.resize */
+  async resize(handle: OpenFlags, sizeBytes: number, stored: Version | undefined): Promise<boolean> {
+    this.#wasEmptied ||= sizeBytes === 0;
+    // Emptying an empty file must make no version. Shells do that to the files that they lock.
+    if (sizeBytes === this.#draft.sizeBytes && this.#edit.kind === "none") return false;
+    await this.#draft.resize(sizeBytes);
+    this.#note(handle, { kind: sizeBytes === 0 ? "replaced" : "in place" }, stored);
+    if (sizeBytes > 0) this.#writers.add(UNKNOWN_PID);
+    else {
+      this.#writers.clear();
+      this.#hasAppends = false;
+    }
+    return true;
+  }
+
+  #note(handle: OpenFlags, edit: Edit, stored: Version | undefined): void {
+    const before = this.#edit.kind;
+    const isBlank = stored === undefined || (this.#wasEmptied && stored.sizeBytes === 0);
+    if (edit.kind === "in place" && isBlank) this.#edit = { kind: "replaced" };
+    else if (before === "none" || edit.kind === "replaced" || (before === "appended" && edit.kind === "in place"))
+      this.#edit = edit;
+    this.#changers.add(handle);
+  }
+
+  /** Begins a new draft from a stored version. */
+  rebase(path: Path, base: Base): void {
+    this.#draft.close();
+    this.#draft = new Draft(this.#ports, path, base);
+  }
+
+  /** Begins the draft anew: `base`, or nothing if the file is gone, and then the bytes from `from` on. */
+  async moveAppends(path: Path, from: number, base: Base | undefined): Promise<void> {
+    const draft = new Draft(this.#ports, path, base);
+    try {
+      for await (const piece of this.#draft.stream(from)) await draft.write(draft.sizeBytes, piece);
+    } catch (error) {
+      draft.close();
+      throw error;
+    }
+    this.#draft.close();
+    this.#draft = draft;
+    this.#edit = { kind: "appended", from: base?.version.sizeBytes ?? 0 };
+  }
+
+  // ---------------------------------------------------------------------------------------------------- commits
+
+  /**
+   * Whether the next version is to take the place of this one, because both belong to one save. A version that only a write-back
+   * has made also gives way to appends through other handles, which keep all of its bytes.
+   */
+  mayReplace({ operation }: Version): boolean {
+    const last = this.#provisional;
+    if (last?.operation !== operation.random) return false;
+    const isSameSave = last.handle !== undefined && last.handle === this.#soleChanger;
+    return isSameSave || (!last.isClosed && this.#edit.kind === "appended");
+  }
+
+  get #soleChanger(): OpenFlags | undefined {
+    return this.#changers.size === 1 ? this.#changers.values().next().value : undefined;
+  }
+
+  /** The changes are in the version that this operation has made. Undefined: they needed no version. */
+  committed(operation: string | undefined, reason: CommitReason): void {
+    this.#provisional = operation ? { operation, handle: this.#soleChanger, isClosed: reason !== "write-back" } : undefined;
+    if (reason === "sync") this.synced();
+    this.#forgetChanges();
+  }
+
+  /** The current version must stay, whatever is written next. */
+  synced(): void {
+    this.#provisional = undefined;
+  }
+
+  /** A write-back may or may not have been applied. */
+  doubt(operation: string): void {
+    this.#unconfirmed = [...this.#unconfirmed, { operation, sizeBytes: this.#draft.sizeBytes }].slice(-UNCONFIRMED_MAX);
+  }
+
+  /** The file has a newer version, so the unconfirmed write-backs are decided. `applied`: the one that was applied. */
+  settle(applied: Unconfirmed | undefined): void {
+    this.#unconfirmed = [];
+    if (applied === undefined) return;
+    if (this.#edit.kind === "appended") this.#edit = { kind: "appended", from: applied.sizeBytes };
+    this.#provisional = { operation: applied.operation, handle: this.#soleChanger, isClosed: false };
+  }
+
+  lostConflict(): void {
+    this.#hasConflict = true;
+  }
+
+  /** Gives up the changes. */
+  fail(failure: MountError): void {
+    this.#failure = failure;
+    this.#draft.close();
+    this.#forgetChanges();
+  }
+
+  #forgetChanges(): void {
+    this.#edit = NO_EDIT;
+    this.#changers.clear();
+    this.#writers.clear();
+    this.#hasAppends = false;
+    this.#wasEmptied = false;
+    this.#unconfirmed = [];
+  }
+
+  /** True: that was the last handle, and the file has ended. */
+  release(handle: OpenFlags): boolean {
+    this.handles.delete(handle);
+    if (handle.writes && this.#provisional !== undefined) this.#provisional = { ...this.#provisional, isClosed: true };
+    if (this.handles.size > 0) return false;
+    this.#draft.close();
+    return true;
+  }
+}

@@ -1,0 +1,42 @@
+/** Finds out whether the cluster can replace versions (P49), and raises its store level when a mount first needs that. */
+import { codeOf } from "../base/errors.ts";
+import type { Client } from "../client/client.ts";
+import { REPLACING_LEVEL, serversBelow, storeLevelOf } from "../cluster/store-level.ts";
+import type { Clock } from "../ports.ts";
+
+/** A close needs no SuperNode, so it does not wait long for one, and not often. */
+const REACH_MS = 1_000;
+const RETRY_MS = 10_000;
+
+export class Replacing {
+  readonly #client: Client;
+  readonly #clock: Clock;
+  #raising: Promise<void> | undefined;
+  #notBeforeMs = Number.NEGATIVE_INFINITY;
+
+  constructor(client: Client, clock: Clock) {
+    this.#client = client;
+    this.#clock = clock;
+  }
+
+  /** False: a server is too old, or no SuperNode answers. Every commit then adds a version. */
+  async isPossible(): Promise<boolean> {
+    const isInForce = (): boolean => storeLevelOf(this.#client.map) >= REPLACING_LEVEL;
+    if (isInForce()) return true;
+    if (serversBelow(this.#client.map, REPLACING_LEVEL).length > 0 || this.#clock.monotonicMs() < this.#notBeforeMs) return false;
+    this.#raising ??= this.#raise().finally(() => {
+      this.#raising = undefined;
+    });
+    await this.#raising;
+    return isInForce();
+  }
+
+  async #raise(): Promise<void> {
+    try {
+      await this.#client.requireStoreLevel(REPLACING_LEVEL, "a save can replace its own version", REACH_MS);
+    } catch (error) {
+      if (codeOf(error) === undefined) throw error;
+      this.#notBeforeMs = this.#clock.monotonicMs() + RETRY_MS;
+    }
+  }
+}
