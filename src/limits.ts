@@ -32,6 +32,8 @@ export const PARITY_SHARDS_MAX = 4;
 export const SHARDS_ASKED_MAX = 256;
 /** Chunks of one version; each takes 8 bytes in the head. */
 export const CHUNKS_MAX = 32 * KIB;
+/** The size of a file whose size is known when its upload begins. */
+export const FILE_BYTES_MAX: number = CHUNKS_MAX * CHUNK_BYTES_MAX;
 /** Extents of one version. Each takes up to EXTENT_BYTES in the head besides its checksums. */
 export const EXTENTS_MAX = 10_000;
 export const EXTENT_BYTES = 40;

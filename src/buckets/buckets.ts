@@ -414,7 +414,7 @@ function requireTrashIfNeeded(name: string, before: BucketSettings, after: Bucke
 }
 
 function noSuchBucket(name: string): BucketError {
-  return new BucketError("NoSuchBucket", "The bucket does not exist.", { BucketName: name });
+  return new BucketError("NoSuchBucket", "The specified bucket does not exist", { BucketName: name });
 }
 
 function alreadyOwned(name: string): BucketError {

@@ -35,23 +35,37 @@ export interface LifecycleRule {
 }
 
 /** Whether the rule applies to this version of a file. `key`: the file's name in the bucket. */
-export function concerns(rule: LifecycleRule, key: Path, { sizeBytes, headers }: Version): boolean {
+export function concerns(
+  rule: LifecycleRule,
+  key: Path,
+  { sizeBytes, headers }: Pick<Version, "sizeBytes" | "headers">,
+): boolean {
   const { prefix, tags, aboveBytes = -1, belowBytes = Number.POSITIVE_INFINITY } = rule;
   if (!key.startsWith(prefix) || sizeBytes <= aboveBytes || sizeBytes >= belowBytes) return false;
   const own = new URLSearchParams(headers["x-amz-tagging"] ?? "");
   return Object.entries(tags).every(([name, value]) => own.get(name) === value);
 }
 
-/** Whether the time of a rule has passed. As in S3, a number of days ends at the next midnight, UTC. */
-export function hasPassed(afterMs: number, sinceMs: number, nowMs: number): boolean {
+/** When the waiting time of a rule ends. As in S3, a number of days ends at the next midnight, UTC. */
+export function dueAtMs(afterMs: number, sinceMs: number): number {
   const isDays = afterMs > 0 && afterMs % DAY_MS === 0;
-  return nowMs >= (isDays ? Math.ceil((sinceMs + afterMs) / DAY_MS) * DAY_MS : sinceMs + afterMs);
+  return isDays ? Math.ceil((sinceMs + afterMs) / DAY_MS) * DAY_MS : sinceMs + afterMs;
+}
+
+/** Whether the waiting time of a rule has passed. */
+export function hasPassed(afterMs: number, sinceMs: number, nowMs: number): boolean {
+  return nowMs >= dueAtMs(afterMs, sinceMs);
+}
+
+/** When the rule deletes a file that was written at this time. Undefined: the rule deletes no current versions. */
+export function expiresAtMs({ expireAfterMs, expireFromMs }: LifecycleRule, writtenAtMs: number): number | undefined {
+  if (expireAfterMs === undefined) return expireFromMs;
+  return Math.min(dueAtMs(expireAfterMs, writtenAtMs), expireFromMs ?? Number.POSITIVE_INFINITY);
 }
 
 /** Whether the file is to be deleted now. `current`: its current version, which is not a deletion. */
-export function isExpired({ expireAfterMs, expireFromMs }: LifecycleRule, current: Version, nowMs: number): boolean {
-  if (expireFromMs !== undefined && nowMs >= expireFromMs) return true;
-  return expireAfterMs !== undefined && hasPassed(expireAfterMs, current.writtenAtMs, nowMs);
+export function isExpired(rule: LifecycleRule, current: Version, nowMs: number): boolean {
+  return nowMs >= (expiresAtMs(rule, current.writtenAtMs) ?? Number.POSITIVE_INFINITY);
 }
 
 /** Whether an old version is to be discarded now. `newerOld`: how many old versions are newer. */

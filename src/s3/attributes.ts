@@ -27,7 +27,10 @@ const TAGS_BYTES_MAX = HEADERS_BYTES_MAX - 512;
 
 export const STORAGE_CLASS = "x-amz-storage-class";
 /** Amazon's classes whose objects can be read at once. All objects are stored alike, so the class is only their label. */
-const CLASSES = ["REDUCED_REDUNDANCY", "STANDARD_IA", "ONEZONE_IA", "INTELLIGENT_TIERING", "GLACIER_IR", "EXPRESS_ONEZONE"];
+const CLASSES = [
+  ...["REDUCED_REDUNDANCY", "STANDARD_IA", "ONEZONE_IA", "INTELLIGENT_TIERING", "GLACIER_IR", "EXPRESS_ONEZONE"],
+  ...["OUTPOSTS", "SNOW", "FSX_OPENZFS", "FSX_ONTAP"],
+];
 /** Clients do not read an object with the label of an archive. These objects can be read, so they are STANDARD. */
 const UNLABELLED = ["", "STANDARD", "GLACIER", "DEEP_ARCHIVE"];
 export const REDIRECT = "x-amz-website-redirect-location";

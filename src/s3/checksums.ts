@@ -2,8 +2,9 @@
 
 import { createHash } from "node:crypto";
 import { crc32 } from "node:zlib";
-import { createCRC32, createCRC64, createXXHash3, createXXHash64, createXXHash128, type IHasher } from "hash-wasm";
+import { createCRC32, createXXHash3, createXXHash64, createXXHash128, type IHasher } from "hash-wasm";
 import { Crc } from "./crc.ts";
+import { CRC64_POLYNOMIAL, Crc64 } from "./crc64/crc64.ts";
 import { S3Error } from "./s3-error.ts";
 
 /** Computes the checksum of a stream. */
@@ -23,16 +24,11 @@ interface Row {
 
 /** The highest bit of a polynomial is its lowest power. */
 const CRC32C = 0x82f63b78;
-const CRC64NVME = "9a6c9329ac4bc9b5";
 
 const ALGORITHMS = {
   CRC32: { create: crc32Stream, ofNothing: "AAAAAA==", crc: new Crc(32, 0xedb88320n) },
   CRC32C: { create: reused(() => createCRC32(CRC32C)), ofNothing: "AAAAAA==", crc: new Crc(32, BigInt(CRC32C)) },
-  CRC64NVME: {
-    create: reused(() => createCRC64(CRC64NVME)),
-    ofNothing: "AAAAAAAAAAA=",
-    crc: new Crc(64, BigInt(`0x${CRC64NVME}`)),
-  },
+  CRC64NVME: { create: () => new Crc64(), ofNothing: "AAAAAAAAAAA=", crc: new Crc(64, CRC64_POLYNOMIAL) },
   MD5: digestRow("md5"),
   SHA1: digestRow("sha1"),
   SHA256: digestRow("sha256"),
@@ -44,6 +40,9 @@ const ALGORITHMS = {
 
 export type Algorithm = keyof typeof ALGORITHMS;
 
+/** As in S3, an object that is uploaded without a checksum gets one of this algorithm. */
+export const DEFAULT_ALGORITHM: Algorithm = "CRC64NVME";
+
 export const CHECKSUM_ALGORITHMS: readonly Algorithm[] = Object.keys(ALGORITHMS).filter(isAlgorithm);
 export const CHECKSUM_HEADERS: readonly string[] = CHECKSUM_ALGORITHMS.map(headerOf);
 export const CHECKSUM_ELEMENTS: readonly string[] = CHECKSUM_ALGORITHMS.map((algorithm) => `Checksum${algorithm}`);
@@ -54,6 +53,11 @@ function digestRow(name: string): Row {
 
 function sizeOf(algorithm: Algorithm): number {
   return Buffer.byteLength(ALGORITHMS[algorithm].ofNothing, "base64");
+}
+
+/** The checksums of an empty body, as headers. They take as much room as those of any other body. */
+export function checksumsOfNothing(algorithms: Iterable<Algorithm>): Record<string, string> {
+  return Object.fromEntries([...algorithms].map((algorithm) => [headerOf(algorithm), ALGORITHMS[algorithm].ofNothing]));
 }
 
 export function isChecksumOfNothing(header: string, value: string): boolean {

@@ -55,6 +55,8 @@ const ENTITIES = new Map(Object.entries({ amp: "&", lt: "<", gt: ">", quot: '"',
 
 /** The root element of a request's body, or `ifEmpty`. @throws S3Error MalformedXML, or an error of the payload */
 export async function readXml(payload: Payload, ifEmpty?: XmlNode): Promise<XmlNode> {
+  if ((payload.sizeBytes ?? 0) > XML_BYTES_MAX)
+    throw new S3Error("EntityTooLarge", `An XML document can have at most ${XML_BYTES_MAX} bytes.`);
   const bytes = await gathered(payload.body, XML_BYTES_MAX);
   if (bytes.length === 0 && ifEmpty !== undefined) return ifEmpty;
   // Decoding would replace invalid bytes, and so change the name of an object.

@@ -5,7 +5,7 @@
 import { textBytes } from "../base/bytes.ts";
 import type { FileVersion } from "../client/types.ts";
 import { HEADERS_BYTES_MAX } from "../limits.ts";
-import { partSizes } from "./attributes.ts";
+import { PARTS, partSizes } from "./attributes.ts";
 import { algorithmOf, isChecksum } from "./checksums.ts";
 
 type Headers = FileVersion["headers"];
@@ -23,16 +23,25 @@ function checksumNameIn(headers: Headers): string | undefined {
 /** The headers of a completed upload, with the checksums of its parts if they fit. */
 export function withPartChecksums(headers: Headers, parts: readonly { readonly headers: Headers }[]): Headers {
   const name = checksumNameIn(headers);
-  if (name === undefined) return headers;
+  if (name === undefined) return withinLimit(headers);
   const joined = Buffer.concat(parts.map((part) => Buffer.from(part.headers[name] ?? "", "base64")));
-  if (joined.length > PART_CHECKSUMS_BYTES_MAX) return headers;
+  if (joined.length > PART_CHECKSUMS_BYTES_MAX) return withinLimit(headers);
   return withinLimit({ ...headers, [PART_CHECKSUMS]: joined.toString("base64") });
 }
 
-/** The headers of a new version, without the checksums of the parts if there is no room for them. */
+/** Whether a version can have these headers. */
+export function fits(headers: Headers): boolean {
+  return textBytes(headers) <= HEADERS_BYTES_MAX;
+}
+
+/**
+ * The headers of a new version. If they are too large, the checksums of the parts are left out, and then their sizes, which take
+ * much room if they all differ. The object then counts as one part.
+ */
 export function withinLimit(headers: Headers): Headers {
-  const { [PART_CHECKSUMS]: _, ...others } = headers;
-  return textBytes(headers) > HEADERS_BYTES_MAX ? others : headers;
+  const { [PART_CHECKSUMS]: _checksums, ...withSizes } = headers;
+  const { [PARTS]: _sizes, ...others } = withSizes;
+  return [headers, withSizes].find(fits) ?? others;
 }
 
 /** The changes to a version's headers, which also remove the checksums of the parts if their room is needed. */

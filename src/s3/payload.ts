@@ -34,6 +34,8 @@ export interface Payload {
   readonly body: AsyncIterable<Uint8Array>;
   /** Length of the decoded body. Undefined: the client did not send it. */
   readonly sizeBytes: number | undefined;
+  /** The checksums that the summary will have. Another one may be added until the body is read. */
+  readonly algorithms: Set<Algorithm>;
   /** Available once the body has been read to its end. */
   summary(): PayloadSummary;
 }
@@ -110,6 +112,7 @@ export function payloadOf(
   return {
     body: verified(),
     sizeBytes,
+    algorithms,
     summary: () => {
       assert(summary !== undefined, "the summary of a payload is known when its body has ended");
       return summary;
@@ -137,7 +140,7 @@ function sizeOf(length: string | undefined): number | undefined {
 }
 
 /** The algorithms of all checksums in the headers and in the announced trailer, and those that are only named. */
-function algorithmsOf(headers: ReadonlyMap<string, string>, wanted: Algorithm | undefined): ReadonlySet<Algorithm> {
+function algorithmsOf(headers: ReadonlyMap<string, string>, wanted: Algorithm | undefined): Set<Algorithm> {
   const named = ["x-amz-sdk-checksum-algorithm", "x-amz-checksum-algorithm"].map((name) => parseAlgorithm(headers.get(name)));
   const algorithms = new Set([...named, wanted].filter((algorithm) => algorithm !== undefined));
   const announced = namesIn(headers.get("x-amz-trailer")).filter((name) => name !== "");

@@ -14,6 +14,10 @@ export interface S3Request {
   readonly query: ReadonlyMap<string, string>;
   /** The later values of repeated names. The signature covers them, too. */
   readonly repeated: readonly (readonly [name: string, value: string])[];
+  /** The text after "?", exactly as received. */
+  readonly rawQuery: string;
+  /** Some parameter could not be decoded, and is kept as it was sent. Only a web page is served with such a query. */
+  readonly hasInvalidQuery: boolean;
   /** Names in lower case. Repeated values are joined with ",". */
   readonly headers: ReadonlyMap<string, string>;
 }
@@ -33,17 +37,19 @@ export function parseRequest(method: string, target: string, rawHeaders: readonl
     headers.set(name, before === undefined ? value : `${before},${value}`);
   }
   const [path = "", ...behind] = target.split("?");
-  const { query, repeated } = queryOf(behind.join("?"));
+  const parameters = queryOf(behind.join("?"));
+  const mayBePage = (method === "GET" || method === "HEAD") && !headers.has("authorization");
+  if (parameters.hasInvalidQuery && !mayBePage) throw invalidUri();
   const host = (headers.get("host") ?? "").replace(/:\d+$/, "").toLowerCase();
   const ofHost = domain === undefined ? "" : bucketInHost(host, namesIn(domain));
-  if (ofHost !== "") return { method, path, bucket: ofHost, key: uriDecoded(path.slice(1)), query, repeated, headers };
+  if (ofHost !== "") return { method, path, bucket: ofHost, key: uriDecoded(path.slice(1)), ...parameters, headers };
   const end = path.indexOf("/", 1);
   const bucket = uriDecoded(path.slice(1, end === -1 ? undefined : end));
   // A signature for the object /a/b is also valid for /a%2Fb, and must not open a bucket of that name.
   if (bucket.includes("/")) throw new S3Error("InvalidBucketName", "The name of a bucket has no slash.", { BucketName: bucket });
   if (bucket === "" && /[^/]/.test(path))
     throw new S3Error("InvalidBucketName", "The path must begin with the name of a bucket.");
-  return { method, path, bucket, key: end === -1 ? "" : uriDecoded(path.slice(end + 1)), query, repeated, headers };
+  return { method, path, bucket, key: end === -1 ? "" : uriDecoded(path.slice(end + 1)), ...parameters, headers };
 }
 
 /** "": the host names no bucket. The longest domain counts, so a host that is itself one of the domains is never a bucket. */
@@ -52,15 +58,24 @@ function bucketInHost(host: string, domains: readonly string[]): string {
   return lengths.length === 0 ? "" : host.slice(0, -Math.max(...lengths) - 1);
 }
 
-function queryOf(text: string): Pick<S3Request, "query" | "repeated"> {
+function queryOf(rawQuery: string): Pick<S3Request, "query" | "repeated" | "rawQuery" | "hasInvalidQuery"> {
   const query = new Map<string, string>();
   const repeated: [string, string][] = [];
-  for (const pair of text.split("&").filter((each) => each !== "")) {
-    const [name = "", ...value] = pair.replaceAll("+", " ").split("=").map(uriDecoded);
+  let hasInvalidQuery = false;
+  const decoded = (text: string): string => {
+    try {
+      return decodeURIComponent(text);
+    } catch {
+      hasInvalidQuery = true;
+      return text;
+    }
+  };
+  for (const pair of rawQuery.split("&").filter((each) => each !== "")) {
+    const [name = "", ...value] = pair.replaceAll("+", " ").split("=").map(decoded);
     if (query.has(name)) repeated.push([name, value.join("=")]);
     else query.set(name, value.join("="));
   }
-  return { query, repeated };
+  return { query, repeated, rawQuery, hasInvalidQuery };
 }
 
 /** @throws S3Error InvalidURI, including when the bytes are not UTF-8 */
@@ -108,6 +123,6 @@ function headerText(value: string): string {
   return text.includes("\ufffd") ? value : text;
 }
 
-function invalidUri(): S3Error {
+export function invalidUri(): S3Error {
   return new S3Error("InvalidURI", "The path or the query of the request cannot be decoded.");
 }

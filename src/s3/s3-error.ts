@@ -8,6 +8,7 @@ import { xml } from "./xml.ts";
 const STATUS = {
   AccessControlListNotSupported: 400,
   AccessDenied: 403,
+  AccessForbidden: 403,
   AuthorizationHeaderMalformed: 400,
   AuthorizationQueryParametersError: 400,
   BadDigest: 400,
@@ -28,6 +29,7 @@ const STATUS = {
   InvalidBucketState: 409,
   InvalidDigest: 400,
   InvalidPart: 400,
+  InvalidPartNumber: 416,
   InvalidPartOrder: 400,
   InvalidPolicyDocument: 400,
   InvalidRange: 416,
@@ -42,6 +44,7 @@ const STATUS = {
   MalformedPOSTRequest: 400,
   MalformedTrailerError: 400,
   MalformedXML: 400,
+  MetadataTooLarge: 400,
   MethodNotAllowed: 405,
   MissingContentLength: 411,
   NoSuchBucket: 404,
@@ -105,6 +108,11 @@ export function invalidValue(name: string, value: string): S3Error {
   return new S3Error("InvalidArgument", `The value of ${name} is not valid.`, { ArgumentName: name, ArgumentValue: value });
 }
 
+/** Go programs often recognize a missing object by the message, so it has the exact wording of the S3 API. */
+export function noSuchObject(details: S3Details = {}, more: More = {}): S3Error {
+  return new S3Error("NoSuchKey", "The specified key does not exist.", details, more);
+}
+
 /** Most clients show only the message, so it says what is not supported. */
 export function refused(what: string, hint = ""): S3Error {
   return new S3Error("NotImplemented", `qdfs does not support ${what}.${hint}`);
@@ -156,6 +164,7 @@ const CODES: Readonly<Record<ErrorCode, S3Code>> = {
 export function asS3Error(error: unknown): S3Error {
   if (error instanceof S3Error) return error;
   if (error instanceof BucketError) return new S3Error(error.code, error.message, error.details);
+  if (error instanceof QdfsError && error.code === "NOT_FOUND") return noSuchObject();
   if (error instanceof QdfsError && error.code !== "BUG") return new S3Error(CODES[error.code], error.message);
   return new S3Error("InternalError", "This is a bug in qdfs. The log of the gateway has the details.", {}, { cause: error });
 }

@@ -16,9 +16,10 @@ export function oneOf<Choice extends string>(
   return choice;
 }
 
-/** False if the client sent nothing. @throws S3Error InvalidArgument */
+/** Reads a boolean, which XML Schema also allows to be 1 or 0. False if it is absent. @throws S3Error InvalidArgument */
 export function isTrue(name: string, text: string | undefined): boolean {
-  return oneOf(name, text, ["true", "false"]) === "true";
+  const value = oneOf(name, text, ["true", "1", "false", "0"]);
+  return value === "true" || value === "1";
 }
 
 /** As `timeIn`. @throws S3Error InvalidArgument */

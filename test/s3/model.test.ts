@@ -10,7 +10,7 @@ import { ServedS3 } from "./served.ts";
 /** Inputs, besides HARMLESS_HEADERS, for which a senseless value changes nothing and is not refused, and why that is right. */
 const WITHOUT_EFFECT = {
   "HTTP asks a server to pass over a date or a range that it cannot read": /^(Get|Head)Object (if-(un)?modified-since|range)$/,
-  "no object has that ETag, so the condition holds": /^((Get|Head)Object |.* x-amz-copy-source-)if-none-match$/,
+  "no object has that ETag, so the condition holds": /if-none-match$/,
   "a cluster has one location, whatever clients call it": /^CreateBucket LocationConstraint$/,
   "the id says who is meant": /^Put(Bucket|Object)Acl .*DisplayName$/,
   "fetch sets it, and payload.test.ts sends wrong ones": / content-length$/,

@@ -57,7 +57,7 @@ describe("a request", () => {
     expect(() => place("/photos%2Fa")).toThrow(expect.objectContaining({ code: "InvalidBucketName" }));
   });
 
-  test.each(["/b/%", "/b/%FF", "/b?x=%zz", "*", "http://s3/b"])("for %s is refused", (target) => {
+  test.each(["/b/%", "/b/%FF", "*", "http://s3/b"])("for %s is refused", (target) => {
     expect(() => place(target)).toThrow(expect.objectContaining({ code: "InvalidURI", status: 400 }));
   });
 });

@@ -3,7 +3,7 @@ import { QdfsError } from "../../base/errors.ts";
 import { nodeName, type Path } from "../../base/ids.ts";
 import { formatDuration } from "../../base/units.ts";
 import { levelOf, OBJECTS_LEVEL, SHARING_LEVEL } from "../../cluster/format-level.ts";
-import { METADATA_BYTES_MAX } from "../../limits.ts";
+import { FILE_BYTES_MAX, METADATA_BYTES_MAX } from "../../limits.ts";
 import type { Version } from "../../wire/messages.ts";
 import { checkedHeaders } from "../check-options.ts";
 import { type Uploaded, type UploadPorts, upload } from "../chunks/upload.ts";
@@ -128,7 +128,10 @@ function neededLevel(path: Path, { kind, headers }: ObjectPutOptions): number {
   return headers === undefined ? Math.max(levelOfName(path), kind === "link" ? SHARING_LEVEL : 1) : OBJECTS_LEVEL;
 }
 
-function checkOptions({ holder }: PutPorts, { ack, metadata }: PutOptions): void {
+function checkOptions({ holder }: PutPorts, { ack, metadata, sizeHintBytes = 0 }: PutOptions): void {
+  if (sizeHintBytes > FILE_BYTES_MAX) {
+    throw new QdfsError("BAD_USAGE", `the file has ${sizeHintBytes} bytes; at most ${FILE_BYTES_MAX} are allowed`);
+  }
   const { n } = holder.map.policy;
   if (ack !== undefined && (!Number.isInteger(ack) || ack < 1 || ack > n)) {
     throw new QdfsError("BAD_USAGE", `ack must be 1 … ${n} (the number of replicas), not ${ack}`);

@@ -2,7 +2,7 @@
 
 import type { LockOptions } from "../../client/objects.ts";
 import { PARTS_MAX } from "../../limits.ts";
-import type { Random } from "../../ports.ts";
+import type { Random, Runtime } from "../../ports.ts";
 import type { Algorithm } from "../checksums.ts";
 import type { XmlNode } from "../parse-xml.ts";
 import type { Payload } from "../payload.ts";
@@ -21,6 +21,7 @@ export interface Call extends Store {
   readonly signer: Signer | undefined;
   readonly authorizer: Authorizer;
   readonly owners: Owners;
+  readonly runtime: Pick<Runtime, "clock" | "timers">;
   readonly random: Random;
   /** The access key that signed the request, or that began its session. */
   readonly by: string;

@@ -1,6 +1,6 @@
 /** Completes a multipart upload: the parts become one object. */
 
-import { unchanged } from "../../buckets/unchanged.ts";
+import { lostRace, unchanged } from "../../buckets/unchanged.ts";
 import { recentVersions, storedId } from "../../buckets/versions.ts";
 import type { Part } from "../../client/files/multipart.ts";
 import type { FileVersion } from "../../client/types.ts";
@@ -11,18 +11,20 @@ import {
   type Algorithm,
   CHECKSUM_ALGORITHMS,
   compositeChecksum,
+  DEFAULT_ALGORITHM,
   fullObjectChecksum,
   headerOf,
   multipartEtag,
   parseAlgorithm,
 } from "../checksums.ts";
 import type { XmlNode } from "../parse-xml.ts";
-import { withPartChecksums } from "../part-checksums.ts";
+import { fits, withinLimit, withPartChecksums } from "../part-checksums.ts";
 import { S3Error } from "../s3-error.ts";
 import { oneOf } from "../values.ts";
 import { xml } from "../xml.ts";
 import type { Call, S3Response } from "./call.ts";
 import { conditionally, untilUnchanged } from "./conditions.ts";
+import { expirationHeaders } from "./expiration.ts";
 import { ALGORITHM, CONDITION, inUpload, uploadId, usualType } from "./multipart.ts";
 import { doneHeaders } from "./objects.ts";
 import { requireRoom } from "./quota.ts";
@@ -74,12 +76,13 @@ function chosenParts(named: readonly Named[], stored: readonly (Part | undefined
 export async function completeMultipartUpload(call: Call): Promise<S3Response> {
   const named = namedParts(await call.document());
   const id = uploadId(call);
-  return await untilUnchanged(async () => {
+  return await untilUnchanged(call, async () => {
     const { current, answer } = await look(call, id);
     if (answer !== undefined) return answer;
     try {
       return await complete(call, named, current);
     } catch (error) {
+      if (lostRace(error)) throw error; // the next attempt looks again
       const { answer } = await look(call, id);
       if (answer !== undefined) return answer;
       throw error;
@@ -92,7 +95,7 @@ async function look(call: Call, id: string): Promise<{ current: FileVersion | un
   const kept = await recentVersions(call, nameOf(call.request));
   const made = kept.find(({ headers }) => headers[UPLOAD] === id);
   const periods = await call.buckets.versioned(call.request.bucket);
-  const answer = made && completed(call, made.headers, writtenHeaders(periods, storedId(made)));
+  const answer = made && (await completed(call, made, writtenHeaders(periods, storedId(made))));
   return { current: kept[0], answer };
 }
 
@@ -114,25 +117,30 @@ async function complete(call: Call, named: readonly Named[], before: FileVersion
     if (said !== String(sizeBytes))
       throw new S3Error("InvalidRequest", `The parts have ${sizeBytes} bytes, but x-amz-mp-object-size says ${said}.`);
     await requireRoom(call, sizeBytes);
-    const headers = {
-      ...kept,
-      ...checksums,
-      etag: multipartEtag(versions.map(etagOf)),
-      [PARTS]: partsHeader(versions.map(({ sizeBytes }) => sizeBytes)),
-      [UPLOAD]: upload.id,
-    };
-    const attributes = {
-      contentType,
-      metadata,
-      modifiedAtMs: modifiedBefore(begun),
-      headers: withPartChecksums(headers, versions),
-    };
+    const headers = await headersOfObject({ ...kept, [UPLOAD]: upload.id }, checksums, versions);
+    const attributes = { contentType, metadata, modifiedAtMs: modifiedBefore(begun), headers };
     const done = await conditionally(withConditionsOf(begun, call), path, (condition = unchanged(before)) =>
       client.uploads.complete(upload, parts, attributes, { ...condition, by }),
     );
     await call.buckets.confirmWrite(request.bucket, path, done);
-    return completed(call, headers, doneHeaders(await call.buckets.versioned(request.bucket), done));
+    return await completed(call, { sizeBytes, headers }, doneHeaders(await call.buckets.versioned(request.bucket), done));
   });
+}
+
+/**
+ * Adds what describes the content to the headers of the upload. If the client has chosen no checksum, the object gets the default
+ * one. Those of its parts are not kept then, because every read would have to fetch them.
+ */
+async function headersOfObject(
+  ofUpload: Version["headers"],
+  checksums: Version["headers"],
+  parts: readonly Version[],
+): Promise<Version["headers"]> {
+  const etag = multipartEtag(parts.map(etagOf));
+  const headers = { ...ofUpload, ...checksums, etag, [PARTS]: partsHeader(parts.map(({ sizeBytes }) => sizeBytes)) };
+  if (Object.keys(checksums).length > 0) return withPartChecksums(headers, parts);
+  const withDefault = withinLimit({ ...headers, ...(await checksumOfParts(parts, DEFAULT_ALGORITHM, "FULL_OBJECT")) });
+  return fits(withDefault) ? withDefault : withinLimit(headers);
 }
 
 /** Adds the conditions with which the upload began to those of the request. */
@@ -145,13 +153,15 @@ function withConditionsOf({ headers: stored }: Version, call: Call): Call {
   return { ...call, request: { ...call.request, headers } };
 }
 
-function completed(
-  { request, origin }: Call,
-  headers: Readonly<Record<string, string>>,
+async function completed(
+  call: Call,
+  made: Pick<Version, "sizeBytes" | "headers">,
   done: Readonly<Record<string, string>>,
-): S3Response {
+): Promise<S3Response> {
+  const { request, origin } = call;
+  const { headers } = made;
   return {
-    headers: done,
+    headers: { ...(await expirationHeaders(call, made)), ...done },
     body: xml("CompleteMultipartUploadResult", {
       // Programs store it as the address of the object.
       Location: `${origin}${request.path}`,

@@ -1,13 +1,13 @@
 /** Conditional requests: If-Match and similar headers, for reads and changes. */
 
-import { codeOf } from "../../base/errors.ts";
+import { backoffMs } from "../../base/backoff.ts";
 import type { Path } from "../../base/ids.ts";
+import { sleep } from "../../base/sleep.ts";
 import { type Condition, lostRace, unchanged } from "../../buckets/unchanged.ts";
 import { currentVersion } from "../../buckets/versions.ts";
 import type { FileVersion } from "../../client/types.ts";
-import { OVERTAKEN_TRIES_MAX } from "../../limits.ts";
 import { etagOf, validatorsOf } from "../attributes.ts";
-import { invalidValue, refused, S3Error } from "../s3-error.ts";
+import { invalidValue, noSuchObject, S3Error } from "../s3-error.ts";
 import type { Call } from "./call.ts";
 import { header } from "./target.ts";
 
@@ -46,14 +46,10 @@ export function checkConditions(call: Call, version: FileVersion, prefix: "" | "
   };
   const [unmodified, modified] = [secondsIn("if-unmodified-since"), secondsIn("if-modified-since")];
   if (match !== undefined ? !names(match, etag) : writtenAt > unmodified)
-    throw new S3Error("PreconditionFailed", "The object does not meet the conditions of the request.");
-  if (noneMatch !== undefined ? names(noneMatch, etag) : writtenAt <= modified)
-    throw new S3Error(
-      prefix === "" ? "NotModified" : "PreconditionFailed",
-      "The object has not changed.",
-      {},
-      { headers: validatorsOf(call.request, version) },
-    );
+    throw preconditionFailed(`${prefix}${match === undefined ? "If-Unmodified-Since" : "If-Match"}`);
+  if (!(noneMatch !== undefined ? names(noneMatch, etag) : writtenAt <= modified)) return;
+  if (prefix !== "") throw preconditionFailed(`${prefix}${noneMatch === undefined ? "If-Modified-Since" : "If-None-Match"}`);
+  throw new S3Error("NotModified", "The object has not changed.", {}, { headers: validatorsOf(call.request, version) });
 }
 
 /** If-Range: a client that resumes a download needs the whole object if it has changed since. */
@@ -64,17 +60,15 @@ export function fitsIfRange(call: Call, version: FileVersion): boolean {
   return Math.floor(version.writtenAtMs / 1_000) === seconds(expected);
 }
 
-/** The conditions of a request that changes an object. @throws S3Error NotImplemented */
+/** The conditions of a request that changes an object. */
 export function writeConditions(call: Call): Readonly<Partial<Record<"if-match" | "if-none-match", string>>> {
   const [match, noneMatch] = [header(call, "if-match"), header(call, "if-none-match")];
-  if (noneMatch === undefined) return match === undefined ? {} : { "if-match": match };
-  if (noneMatch.trim() !== "*" || match !== undefined) throw refused("If-None-Match");
-  return { "if-none-match": noneMatch };
+  return { ...(match !== undefined && { "if-match": match }), ...(noneMatch !== undefined && { "if-none-match": noneMatch }) };
 }
 
 /**
- * Makes a change under the conditions of the request. If-Match is translated into the current version, so that no other write can
- * come in between, not even one of the same bytes.
+ * Makes a change under the conditions of the request. A condition about ETags is translated into the current version, so that no
+ * other write can come in between, not even one of the same bytes.
  * @throws S3Error PreconditionFailed, NoSuchKey, ConditionalRequestConflict: another change came first, try again
  */
 export async function conditionally<Result>(
@@ -83,39 +77,53 @@ export async function conditionally<Result>(
   work: (condition?: Condition) => Promise<Result>,
 ): Promise<Result> {
   const { "if-match": match, "if-none-match": noneMatch } = writeConditions(call);
-  const expected = match === undefined ? undefined : await matching(call, path, match);
+  if (match === undefined && noneMatch === undefined) return await work();
+  const isCreation = match === undefined && noneMatch?.trim() === "*";
+  const expected = isCreation ? undefined : await matching(call, path);
   try {
-    return await work(match === undefined && noneMatch === undefined ? undefined : unchanged(expected));
+    return await work(unchanged(expected));
   } catch (error) {
-    if (codeOf(error) === "ALREADY_EXISTS" && noneMatch !== undefined)
-      throw new S3Error("PreconditionFailed", "The object already exists.", { Condition: "If-None-Match" });
-    if (codeOf(error) !== "VERSION_DIFFERS" || match === undefined) throw error;
-    await matching(call, path, match);
+    if (!lostRace(error)) throw error;
+    if (isCreation) throw preconditionFailed("If-None-Match");
+    await matching(call, path);
     throw new S3Error("ConditionalRequestConflict", "Another request changed the object at the same time. Please try again.");
   }
 }
 
-/** The current version. @throws S3Error NoSuchKey, or PreconditionFailed if `match` does not contain its ETag */
-async function matching(call: Call, path: Path, match: string): Promise<FileVersion> {
+/** Checks the conditions of a write, and returns the current version, if any. @throws S3Error NoSuchKey, PreconditionFailed */
+async function matching(call: Call, path: Path): Promise<FileVersion | undefined> {
+  const { "if-match": match, "if-none-match": noneMatch } = writeConditions(call);
   const current = await currentVersion(call, path);
-  if (current === undefined) throw new S3Error("NoSuchKey", "The object does not exist.", { Key: call.request.key });
-  if (!names(match, etagOf(current)))
-    throw new S3Error("PreconditionFailed", "The object has a different ETag.", { Condition: "If-Match" });
+  if (current === undefined && match !== undefined) throw noSuchObject({ Key: call.request.key });
+  if (current === undefined) return undefined;
+  if (match !== undefined && !names(match, etagOf(current))) throw preconditionFailed("If-Match");
+  if (noneMatch !== undefined && names(noneMatch, etagOf(current))) throw preconditionFailed("If-None-Match");
   return current;
 }
 
+/** The message has the wording of the S3 API, which programs compare. */
+function preconditionFailed(Condition: string): S3Error {
+  return new S3Error("PreconditionFailed", "At least one of the pre-conditions you specified did not hold", { Condition });
+}
+
+/** Whenever an attempt loses a race, another writer has succeeded. The pauses add up to about ten seconds. */
+const RACE_TRIES_MAX = 30;
+const RACE_PAUSE_BASE_MS = 4;
+const RACE_PAUSE_MAX_MS = 500;
+
 /**
- * Repeats `work` if another writer has changed the object between its read and its write.
+ * Repeats `work` if another writer has changed the object between its read and its write. Random pauses spread the writers out.
  * @throws S3Error SlowDown
  */
-export async function untilUnchanged<Result>(work: () => Promise<Result>): Promise<Result> {
+export async function untilUnchanged<Result>({ runtime, random }: Call, work: () => Promise<Result>): Promise<Result> {
   for (let tries = 1; ; tries += 1) {
     try {
       return await work();
     } catch (error) {
       if (!lostRace(error)) throw error;
-      if (tries === OVERTAKEN_TRIES_MAX)
+      if (tries === RACE_TRIES_MAX)
         throw new S3Error("SlowDown", "Too many other requests are changing the object. Please try again.");
+      await sleep(runtime.timers, backoffMs(random, RACE_PAUSE_BASE_MS, tries, RACE_PAUSE_MAX_MS));
     }
   }
 }

@@ -27,9 +27,11 @@ import { aclHeaders } from "./acl.ts";
 import type { Call, S3Response } from "./call.ts";
 import { checkConditions, conditionally, untilUnchanged } from "./conditions.ts";
 import { ENCRYPTION } from "./encryption.ts";
+import { expirationHeaders } from "./expiration.ts";
 import { lockOf } from "./locks.ts";
 import { doneHeaders } from "./objects.ts";
 import { requireRoom } from "./quota.ts";
+import { checkAttributeSizes } from "./size-limits.ts";
 import { copySource, header, nameOf, type Target } from "./target.ts";
 import { requiredVersion } from "./versions.ts";
 
@@ -50,7 +52,7 @@ export async function sourceVersion(call: Call, source: Target): Promise<Source>
 }
 
 export async function copyObject(call: Call): Promise<S3Response> {
-  return await untilUnchanged(() => copyOnce(call));
+  return await untilUnchanged(call, () => copyOnce(call));
 }
 
 async function copyOnce(call: Call): Promise<S3Response> {
@@ -87,6 +89,7 @@ async function copyOnce(call: Call): Promise<S3Response> {
   const tags = tagging !== undefined && { [TAGGING]: tagging };
   if (!newTags) await call.authorizer.requireInheritedTags(source, tagging ?? "");
   const headers = { ...others, ...tags, [MADE_BY]: "Copy", ...lockOf(call, settings), ...(await aclHeaders(call, settings)) };
+  checkAttributeSizes({ metadata: newAttributes ? metadata : {}, headers: withinLimit(headers) });
   if (!isSame) await requireRoom(call, version.sizeBytes);
   // Clients copy an object to itself to change its metadata. This must not undo a concurrent write.
   const done = await conditionally(call, to, (condition = isSame ? unchanged(version) : undefined) =>
@@ -105,7 +108,11 @@ async function copyOnce(call: Call): Promise<S3Response> {
     ETag: `"${etag}"`,
     ...checksumElements(checksumHeaders(headers)),
   };
-  return { headers: { ...ofSource, ...doneHeaders(settings.versioned, done) }, body: xml("CopyObjectResult", result) };
+  const expiration = await expirationHeaders(call, { sizeBytes: version.sizeBytes, headers });
+  return {
+    headers: { ...ofSource, ...expiration, ...doneHeaders(settings.versioned, done) },
+    body: xml("CopyObjectResult", result),
+  };
 }
 
 function isOfContent(name: string): boolean {

@@ -60,7 +60,7 @@ export async function corsHeaders(
   return rule === undefined ? {} : grant(rule, origin);
 }
 
-/** Answers a preflight request, which browsers never sign. @throws S3Error AccessDenied */
+/** Answers a preflight request, which browsers never sign. @throws S3Error AccessForbidden */
 export async function preflight(
   buckets: Buckets,
   { bucket, headers }: S3Request,
@@ -72,7 +72,7 @@ export async function preflight(
   // With the gateway's origins, a page may also create a bucket, or learn that it is missing.
   const settings = bucket === "" ? undefined : await (origins.length > 0 ? buckets.settings(bucket) : buckets.require(bucket));
   const rule = ruleFor(rulesOr(settings?.cors ?? [], origins), origin, method, wanted);
-  if (rule === undefined) throw new S3Error("AccessDenied", "No CORS rule of the bucket allows this request.");
+  if (rule === undefined) throw new S3Error("AccessForbidden", "No CORS rule of the bucket allows this request.");
   return {
     headers: {
       ...grant(rule, origin),

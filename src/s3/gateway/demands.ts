@@ -53,13 +53,18 @@ export const HARMLESS_HEADERS: Readonly<Record<string, readonly string[]>> = {
     "x-amz-checksum-algorithm",
     "x-amz-checksum-type",
   ],
+  "MinIO's clients send it to create a bucket over the remains of another, and a bucket that exists is still refused": [
+    "x-minio-force-create",
+  ],
   "it is from an answer, which clients send back when they copy an object": [
+    "x-amz-expiration",
     "x-amz-id-2",
     "x-amz-missing-meta",
     "x-amz-mp-parts-count",
     "x-amz-request-id",
     "x-amz-tagging-count",
     "x-amz-version-id",
+    "x-minio-deployment-id",
   ],
 };
 
@@ -73,13 +78,22 @@ const LIMITS_WRITE = [...LIMITS_READ, "if-none-match", "content-range", "range"]
 const OWN_PARAMETER = /^(?:x-.*|AWSAccessKeyId|Expires|Signature)$/i;
 
 /**
+ * An option of MinIO that is turned off asks for nothing. Those of a read concern replication between MinIO's servers, except for
+ * the one that asks for a file inside a ZIP archive.
+ */
+function isIdleOptionOfMinio(name: string, value: string, isRead: boolean): boolean {
+  return name.startsWith("x-minio-") && (/^(?:false|off|)$/i.test(value) || (isRead && name !== "x-minio-extract"));
+}
+
+/**
  * `isKnown`: whether a parameter would mean something if it were spelled or placed otherwise.
  * @throws S3Error NotImplemented, InvalidArgument; AccessDenied: the client expects another owner
  */
 export function checkDemands(request: S3Request, understood: Understood, isKnown: (name: string) => boolean): void {
   const { method, key, query, repeated, headers } = request;
   const isRead = method === "GET" || method === "HEAD";
-  for (const name of headers.keys()) {
+  for (const [name, value] of headers) {
+    if (isIdleOptionOfMinio(name, value, isRead)) continue;
     if (understood.headers.has(name) || PASSING.has(name) || name.startsWith("x-amz-meta-")) continue;
     if (INSTRUCTION.test(name) || (isRead ? LIMITS_READ : LIMITS_WRITE).includes(name)) throw refused(`${name} in this request`);
   }

@@ -24,11 +24,11 @@ import type { Call, S3Response } from "./call.ts";
 import type { Arrival } from "./condition-values.ts";
 import { corsHeaders, preflight } from "./cors.ts";
 import { ENCRYPTION, encryptionHeaders, honourEncryption } from "./encryption.ts";
-import { isSelective, operationOf } from "./operations.ts";
+import { operationOf } from "./operations.ts";
 import { Owners, type Store } from "./owners.ts";
+import { isPageRead, servePage } from "./pages.ts";
 import { Sessions, type Signer, stsResult } from "./sessions.ts";
 import { type Origin, originOf } from "./source.ts";
-import { serveTop, serveWebsite, withIndex } from "./website.ts";
 
 export interface GatewayParts {
   readonly client: Client;
@@ -138,16 +138,15 @@ export class Gateway {
     const secrets = this.#secrets(nowMs);
     const signed = verifySignature(request, secrets, nowMs, requiredRegion);
     const arrival = { ...originOf(request, { ...peer, isSecure }, isTrustedProxy), httpHeaders: request.headers };
-    const common = { nowMs, region, webhooks, owners, random: runtime.random, origin: endpointOf(request, isSecure) };
+    const common = { nowMs, region, webhooks, owners, runtime, random: runtime.random, origin: endpointOf(request, isSecure) };
     if (signed !== undefined || !isForm(request)) {
       const signer = this.#signerOf(signed, nowMs);
       const whole = withHeadersOfUrl(request);
       const payload = (wanted?: Algorithm) => payloadOf(whole, signed, source, wanted);
       const run = (asked: S3Request) => carryOut({ ...common, signer, request: asked, payload }, arrival);
-      if (signed !== undefined || !isPlainRead(whole)) return await run(whole);
-      const { website, publicRead } = (await owners.nobody.buckets.settings(request.bucket).catch(asUnsigned)) ?? {};
-      if (website !== undefined) return await serveWebsite(website, whole, common.origin, run);
-      return await (request.key !== "" || publicRead ? run(withIndex(whole)) : serveTop(whole, run));
+      if (signed !== undefined || !isPageRead(whole)) return await run(whole);
+      const settings = await owners.nobody.buckets.settings(request.bucket).catch(asUnsigned);
+      return await servePage(whole, settings ?? {}, common.origin, run);
     }
     const form = await parsePostForm(request, source, secrets, nowMs, requiredRegion);
     const put = { signer: this.#signerOf(form.signed, nowMs), request: form.request, payload: () => form.payload, isForm: true };
@@ -193,11 +192,6 @@ export class Gateway {
 function endpointOf({ headers }: S3Request, isSecure: boolean): string {
   const isHttps = isSecure || headers.get("x-forwarded-proto") === "https";
   return `${isHttps ? "https" : "http"}://${headers.get("host")}`;
-}
-
-/** What a browser asks for. */
-function isPlainRead(request: S3Request): boolean {
-  return (request.method === "GET" || request.method === "HEAD") && request.bucket !== "" && !isSelective(request);
 }
 
 /** Anonymous callers need not know the name of the gateway, or which buckets it can read. */

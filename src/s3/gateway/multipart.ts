@@ -6,8 +6,17 @@ import { requireComplete } from "../../buckets/buckets.ts";
 import type { ByteRange } from "../../client/chunks/download.ts";
 import type { MultipartUpload, OpenUpload } from "../../client/files/multipart.ts";
 import { PARTS_MAX } from "../../limits.ts";
-import { attributesIn, CHECKSUM_TYPE, checksumElements, etagOf, OWNER, STORAGE_CLASS } from "../attributes.ts";
-import { type Algorithm, checksumStream, hashed, headerOf, isJoinable, parseAlgorithm } from "../checksums.ts";
+import { attributesIn, CHECKSUM_TYPE, checksumElements, etagOf, OWNER, STORAGE_CLASS, UPLOAD } from "../attributes.ts";
+import {
+  type Algorithm,
+  checksumStream,
+  checksumsOfNothing,
+  DEFAULT_ALGORITHM,
+  hashed,
+  headerOf,
+  isJoinable,
+  parseAlgorithm,
+} from "../checksums.ts";
 import { invalidValue, S3Error } from "../s3-error.ts";
 import { oneOf } from "../values.ts";
 import { xml } from "../xml.ts";
@@ -15,9 +24,11 @@ import { aclHeaders } from "./acl.ts";
 import { type Call, partNumber, type S3Response } from "./call.ts";
 import { writeConditions } from "./conditions.ts";
 import { sourceVersion } from "./copies.ts";
+import { abortHeaders } from "./expiration.ts";
 import { encoder, limitIn, NAMES_MAX } from "./listing.ts";
 import { lockOf } from "./locks.ts";
 import { requireRoom, withinQuota } from "./quota.ts";
+import { ANY_MD5, checkAttributeSizes, checkSize } from "./size-limits.ts";
 import { copySource, header, nameOf } from "./target.ts";
 
 export const ALGORITHM = "x-amz-checksum-algorithm";
@@ -31,7 +42,9 @@ export function uploadId(call: Call): string {
 }
 
 function noSuchUpload(id: string): S3Error {
-  return new S3Error("NoSuchUpload", "There is no such upload. It may have been completed or aborted.", { UploadId: id });
+  return new S3Error("NoSuchUpload", "The specified upload does not exist. It may have been completed or aborted.", {
+    UploadId: id,
+  });
 }
 
 export async function inUpload<Result>(call: Call, work: (upload: MultipartUpload) => Promise<Result>): Promise<Result> {
@@ -54,13 +67,25 @@ export async function createMultipartUpload(call: Call): Promise<S3Response> {
     Object.entries(writeConditions(call)).map(([name, value]) => [`${CONDITION}${name}`, value]),
   );
   const acl = await aclHeaders(call, settings);
-  const { id } = await client.uploads.begin(
-    nameOf(request),
-    { ...attributes, headers: { ...attributes.headers, ...lock, ...acl, ...headers, ...conditions } },
-    by,
-  );
+  const begun = { ...attributes.headers, ...lock, ...acl, ...headers, ...conditions };
+  checkAttributeSizes({ ...attributes, headers: { ...begun, ...addedByCompletion(parseAlgorithm(headers[ALGORITHM])) } });
+  const { id } = await client.uploads.begin(nameOf(request), { ...attributes, headers: begun }, by);
   const result = { Bucket: request.bucket, Key: request.key, UploadId: id };
-  return { headers, body: xml("InitiateMultipartUploadResult", result) };
+  return {
+    headers: { ...headers, ...(await abortHeaders(call, call.nowMs)) },
+    body: xml("InitiateMultipartUploadResult", result),
+  };
+}
+
+/** The longest headers that the completion must be able to add. Without room for them, the upload could never be completed. */
+function addedByCompletion(algorithm: Algorithm = DEFAULT_ALGORITHM): Record<string, string> {
+  const checksums = Object.entries(checksumsOfNothing([algorithm])).map(([name, value]) => [name, `${value}-${PARTS_MAX}`]);
+  return {
+    ...Object.fromEntries(checksums),
+    [CHECKSUM_TYPE]: "FULL_OBJECT",
+    [UPLOAD]: "0".repeat(16),
+    etag: `${ANY_MD5}-${PARTS_MAX}`,
+  };
 }
 
 /** The headers with the algorithm and the type of the object's checksum. @throws S3Error InvalidRequest, InvalidArgument */
@@ -78,15 +103,16 @@ export function usualType(algorithm: Algorithm): string {
   return algorithm === "CRC64NVME" ? "FULL_OBJECT" : "COMPOSITE";
 }
 
-/** Every part gets a checksum of the algorithm that the upload began with, whether its client sends one or not. */
-async function algorithmOfUpload({ client }: Call, upload: MultipartUpload): Promise<Algorithm | undefined> {
-  return parseAlgorithm((await client.uploads.attributes(upload)).headers[ALGORITHM]);
+/** Every part gets a checksum of the upload's algorithm, whether its client sends one or not. */
+async function algorithmOfUpload({ client }: Call, upload: MultipartUpload): Promise<Algorithm> {
+  return parseAlgorithm((await client.uploads.attributes(upload)).headers[ALGORITHM]) ?? DEFAULT_ALGORITHM;
 }
 
 export async function uploadPart(call: Call): Promise<S3Response> {
   const number = partNumber(call);
   return await inUpload(call, async (upload) => {
     const payload = call.payload(await algorithmOfUpload(call, upload));
+    checkSize(payload.sizeBytes);
     const body = await withinQuota(call, payload);
     const written = () => ({ ...payload.summary().checksums, etag: payload.summary().md5 });
     const options = { sizeHintBytes: payload.sizeBytes, hasEtag: true, headers: written };
@@ -108,14 +134,13 @@ export async function uploadPartCopy(call: Call): Promise<S3Response> {
   return await inUpload(call, async (upload) => {
     const md5 = createHash("md5");
     const algorithm = await algorithmOfUpload(call, upload);
-    const checksum = algorithm && (await checksumStream(algorithm));
+    const checksum = await checksumStream(algorithm);
     const written = () => ({
       etag: md5.digest("hex"),
-      ...(algorithm && checksum && { [headerOf(algorithm)]: Buffer.from(checksum.digest()).toString("base64") }),
+      [headerOf(algorithm)]: Buffer.from(checksum.digest()).toString("base64"),
     });
-    const content = checksum === undefined ? hashed(body, md5) : hashed(body, md5, checksum);
     const options = { sizeHintBytes, hasEtag: true, headers: written };
-    const { version: part } = await client.uploads.put(upload, number, content, options);
+    const { version: part } = await client.uploads.put(upload, number, hashed(body, md5, checksum), options);
     const result = {
       LastModified: new Date(call.nowMs).toISOString(),
       ETag: `"${etagOf(part)}"`,
@@ -144,13 +169,14 @@ export async function abortMultipartUpload(call: Call): Promise<S3Response> {
 export async function listParts(call: Call): Promise<S3Response> {
   const { request, client } = call;
   return await inUpload(call, async (upload) => {
-    const { headers } = await client.uploads.attributes(upload);
+    const { headers, writtenAtMs } = await client.uploads.attributes(upload);
     const limit = limitIn(call, "max-parts");
     const after = request.query.get("part-number-marker") ? limitIn(call, "part-number-marker", PARTS_MAX) : 0;
     const { numbers, more, incomplete } = await client.uploads.numbers(upload, after, limit);
     requireComplete(incomplete);
     const stored = (await client.uploads.parts(upload, numbers)).flatMap((part) => part ?? []);
     return {
+      headers: await abortHeaders(call, writtenAtMs),
       body: xml("ListPartsResult", {
         Bucket: request.bucket,
         Key: request.key,

@@ -5,14 +5,23 @@ import type { LockOptions } from "../../client/objects.ts";
 import type { PutResult } from "../../client/types.ts";
 import type { Periods } from "../../cluster/versioning.ts";
 import { attributesIn, checksumHeaders, etagOf, MADE_BY, UPLOAD } from "../attributes.ts";
+import { type Algorithm, checksumsOfNothing, DEFAULT_ALGORITHM } from "../checksums.ts";
+import { fits } from "../part-checksums.ts";
+import type { PayloadSummary } from "../payload.ts";
+import { refused } from "../s3-error.ts";
 import { aclHeaders } from "./acl.ts";
 import { type Call, lockOptions, type S3Response } from "./call.ts";
 import { checkConditions, conditionally } from "./conditions.ts";
+import { expirationHeaders } from "./expiration.ts";
 import { storedAs } from "./find-version.ts";
 import { lockOf } from "./locks.ts";
 import { withinQuota } from "./quota.ts";
+import { ANY_MD5, checkAttributeSizes, checkSize } from "./size-limits.ts";
 import { header, nameOf, targetOf } from "./target.ts";
 import { deletedHeaders, versionHeaders, writtenHeaders } from "./versioning.ts";
+
+/** This header of a "snowball" upload looks like metadata, but asks MinIO to unpack the body, which is a tar archive. */
+const UNPACK = "x-amz-meta-snowball-auto-extract";
 
 /** The headers of an answer to a completed write. */
 export function doneHeaders(periods: Periods, done: PutResult): Record<string, string> {
@@ -22,6 +31,7 @@ export function doneHeaders(periods: Periods, done: PutResult): Record<string, s
 export async function putObject(call: Call): Promise<S3Response> {
   const { client, buckets, by } = call;
   const { bucket } = call.request;
+  if (header(call, UNPACK)?.toLowerCase() === "true") throw refused(UNPACK, " Upload the files of the archive one by one.");
   const settings = await buckets.require(bucket);
   const { versioned } = settings;
   const { headers = {}, ...attributes } = attributesIn(call);
@@ -30,10 +40,14 @@ export async function putObject(call: Call): Promise<S3Response> {
   const acl = await aclHeaders(call, settings);
   const invocation = invocationOf(call);
   const request = { ...(invocation !== undefined && { [UPLOAD]: invocation }), ...(call.isForm && { [MADE_BY]: "Post" }) };
-  const written = () => {
-    const { md5, checksums } = payload.summary();
+  const stored = ({ md5, checksums }: Omit<PayloadSummary, "sizeBytes">) => {
     return { ...headers, ...lock, ...acl, ...checksums, etag: md5, ...request };
   };
+  const storedWith = (algorithms: Iterable<Algorithm>) => stored({ md5: ANY_MD5, checksums: checksumsOfNothing(algorithms) });
+  checkSize(payload.sizeBytes);
+  checkAttributeSizes({ ...attributes, headers: storedWith(payload.algorithms) });
+  if (payload.algorithms.size === 0 && fits(storedWith([DEFAULT_ALGORITHM]))) payload.algorithms.add(DEFAULT_ALGORITHM);
+  const written = () => stored(payload.summary());
   const path = nameOf(call.request);
   try {
     const body = await withinQuota(call, payload);
@@ -42,12 +56,14 @@ export async function putObject(call: Call): Promise<S3Response> {
     );
     await buckets.confirmWrite(bucket, path, done);
     const { md5, checksums } = payload.summary();
-    return { headers: { etag: `"${md5}"`, ...checksumHeaders(checksums), ...doneHeaders(versioned, done) } };
+    const expiration = await expirationHeaders(call, { sizeBytes: done.sizeBytes, headers });
+    return { headers: { etag: `"${md5}"`, ...checksumHeaders(checksums), ...expiration, ...doneHeaders(versioned, done) } };
   } catch (error) {
     const kept = invocation === undefined ? [] : await recentVersions(call, path);
     const made = kept.find((version) => version.headers[UPLOAD] === invocation);
     if (made === undefined) throw error;
-    return { headers: { etag: `"${etagOf(made)}"`, ...writtenHeaders(versioned, storedId(made)) } };
+    const described = { ...checksumHeaders(made.headers), ...(await expirationHeaders(call, made)) };
+    return { headers: { etag: `"${etagOf(made)}"`, ...described, ...writtenHeaders(versioned, storedId(made)) } };
   }
 }
 

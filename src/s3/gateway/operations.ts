@@ -8,7 +8,7 @@ import { assert } from "../../base/errors.ts";
 import { ACTIONS, type Action } from "../../buckets/policy/actions.ts";
 import { LOCK } from "../../cluster/locks.ts";
 import { CHECKSUM_ELEMENTS, CHECKSUM_HEADERS } from "../checksums.ts";
-import type { S3Request } from "../request.ts";
+import { invalidUri, type S3Request } from "../request.ts";
 import { refused, S3Error } from "../s3-error.ts";
 import { type XmlShape, xmlShape } from "../xml-shape.ts";
 import { getBucketAcl, getObjectAcl, putBucketAcl, putObjectAcl } from "./acl.ts";
@@ -130,13 +130,13 @@ export const OPERATIONS: Readonly<Record<string, Row>> = {
     route: "GET /bucket?list-type",
     action: "ListBucket",
     handler: listObjects,
-    query: [...LISTING, "max-keys", "continuation-token", "start-after", "fetch-owner"],
+    query: [...LISTING, "max-keys", "continuation-token", "start-after", "fetch-owner", "metadata"],
   },
   ListObjectVersions: {
     route: "GET /bucket?versions",
     action: "ListBucketVersions",
     handler: listObjectVersions,
-    query: [...LISTING, "max-keys", "key-marker", "version-id-marker"],
+    query: [...LISTING, "max-keys", "key-marker", "version-id-marker", "metadata"],
   },
   ListMultipartUploads: {
     route: "GET /bucket?uploads",
@@ -358,9 +358,13 @@ const SELECTORS = [...new Set([...NOT_SERVED, ...[...BY_ROUTE.keys()].flatMap((r
 );
 const SELECTORS_IN_LOWER_CASE = new Set(SELECTORS.filter((name) => name !== "list-type").map((name) => name.toLowerCase()));
 
-/** The operation of a request, if it can be carried out in full. @throws S3Error MethodNotAllowed, and as checkDemands */
+/**
+ * The operation of a request, if it can be carried out in full.
+ * @throws S3Error InvalidURI, MethodNotAllowed, and as checkDemands
+ */
 export function operationOf(request: S3Request): Operation {
   const { method, bucket, key, query, headers } = request;
+  if (request.hasInvalidQuery) throw invalidUri();
   const resource = bucket === "" ? "/" : key === "" ? "/bucket" : "/bucket/key";
   const selector = query.size === 0 ? undefined : SELECTORS.find((name) => query.has(name));
   const plain = `${method} ${resource}${selector === undefined ? "" : `?${selector}`}`;
@@ -377,8 +381,23 @@ export function operationOf(request: S3Request): Operation {
   return operation;
 }
 
-/** Whether the query changes the answer. S3 ignores other parameters, like the `?v=2` of a web page. */
-export function isSelective({ query }: Pick<S3Request, "query">): boolean {
-  const names = [...SELECTORS, ...LISTING, ...READ.query, "marker", "max-keys"];
-  return query.size > 0 && names.some((name) => query.has(name));
+/** Whether a parameter of this name selects an operation. */
+export function isSelector(name: string): boolean {
+  return SELECTORS.includes(name);
+}
+
+/** Parameters that only S3 clients send, whatever their value. */
+const API_OF_BUCKET = /^(?:list-type|encoding-type)$/;
+const API_OF_OBJECT = /^(?:uploadId|versionId|partNumber|lambdaArn|response-(?:cache-control|content-.+|expires))$/i;
+
+/**
+ * Whether the query of a read is meant for the S3 API. A client selects an operation with a parameter that has no value, as in
+ * `?location`. The `?location=north` or `?v=2` of a web page selects none.
+ */
+export function namesOperation({ key, query }: Pick<S3Request, "key" | "query">): boolean {
+  const [resource, api] = key === "" ? ["/bucket", API_OF_BUCKET] : ["/bucket/key", API_OF_OBJECT];
+  return [...query].some(([name, value]) => {
+    if (api.test(name) || (name === "events" && value.startsWith("s3:"))) return true;
+    return value === "" && (BY_ROUTE.has(`GET ${resource}?${name}`) || NOT_SERVED.includes(name));
+  });
 }

@@ -7,6 +7,7 @@ import { partChecksums } from "../part-checksums.ts";
 import { invalidValue, S3Error } from "../s3-error.ts";
 import { type Call, partNumber, type S3Response } from "./call.ts";
 import { checkConditions, fitsIfRange } from "./conditions.ts";
+import { expirationHeaders } from "./expiration.ts";
 import { header, nameOf, targetOf } from "./target.ts";
 import { versionHeaders } from "./versioning.ts";
 import { missing, requiredVersion } from "./versions.ts";
@@ -38,7 +39,8 @@ export async function getObject(call: Call): Promise<S3Response> {
     call.authorizer.requireJudged(target, found.version);
     checkConditions(call, found.version);
     const answer = part === undefined ? await ranged(call, found, range, wanted) : await onePart(call, found, part);
-    const headers = { ...answer.headers, ...versionHeaders(periods, found.version) };
+    const expiration = target.versionId === undefined ? await expirationHeaders(call, found.version) : undefined;
+    const headers = { ...answer.headers, ...expiration, ...versionHeaders(periods, found.version) };
     return { ...answer, headers, ...(typeof answer.body === "object" && { body: await begun(answer.body) }) };
   } catch (error) {
     if (codeOf(error) === "NOT_FOUND") throw await missing(call, target);

@@ -3,7 +3,7 @@
 import { currentVersion, hasBegun, keptVersions, storedId } from "../../buckets/versions.ts";
 import type { FileVersion } from "../../client/types.ts";
 import { makingRoom } from "../part-checksums.ts";
-import { S3Error } from "../s3-error.ts";
+import { noSuchObject, S3Error } from "../s3-error.ts";
 import { type Call, lockOptions } from "./call.ts";
 import { untilUnchanged } from "./conditions.ts";
 import { storedAs } from "./find-version.ts";
@@ -42,7 +42,7 @@ export async function requiredVersion(call: Call, target: Target): Promise<FileV
  */
 export async function amendObject(call: Call, headers: FileVersion["headers"]): Promise<Record<string, string>> {
   const { request, client, buckets } = call;
-  return await untilUnchanged(async () => {
+  return await untilUnchanged(call, async () => {
     const version = await requiredVersion(call, targetOf(call));
     await client.amend(nameOf(request), storedId(version), makingRoom(version.headers, headers), lockOptions(call));
     return versionHeaders(await buckets.versioned(request.bucket), version);
@@ -55,10 +55,10 @@ export async function missing(call: Call, target: Target): Promise<S3Error> {
   const { key, versionId } = target;
   if (versionId !== undefined) {
     const details = { Key: key, VersionId: versionId };
-    return new S3Error("NoSuchVersion", "The object has no such version.", details);
+    return new S3Error("NoSuchVersion", "The specified version does not exist.", details);
   }
   const [latest] = versioned.length === 0 ? [] : await keptVersions(call, nameOf(target), { limit: 1 });
   const isMarker = latest?.tombstone && hasBegun(versioned, latest.writtenAtMs);
   const headers = isMarker ? versionHeaders(versioned, latest) : {};
-  return new S3Error("NoSuchKey", "The object does not exist.", { Key: key }, { headers });
+  return noSuchObject({ Key: key }, { headers });
 }

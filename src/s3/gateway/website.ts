@@ -21,23 +21,11 @@ export const WEBSITE: XmlShape = xmlShape(`WebsiteConfiguration(IndexDocument(Su
   RedirectAllRequestsTo(HostName Protocol) RoutingRules(RoutingRule*(Condition(KeyPrefixEquals HttpErrorCodeReturnedEquals)
   Redirect(HostName Protocol HttpRedirectCode ReplaceKeyPrefixWith ReplaceKeyWith))))`);
 
-type Read = (request: S3Request) => Promise<S3Response>;
+export type Read = (request: S3Request) => Promise<S3Response>;
 
 /** A browser that asks for a folder gets the page in it. */
 export function withIndex(request: S3Request, index: string = INDEX_DEFAULT): S3Request {
   return request.path.endsWith("/") ? { ...request, key: `${request.key}${index}` } : request;
-}
-
-/** The top of a bucket is its listing, as in S3. A browser that may not have that gets the page there, if it may have this. */
-export async function serveTop(request: S3Request, read: Read): Promise<S3Response> {
-  try {
-    return await read(request);
-  } catch (error) {
-    if (asS3Error(error).status !== 403 || !request.path.endsWith("/")) throw error;
-    return await read(withIndex(request)).catch((second: unknown) => {
-      throw asS3Error(second).status === 404 ? error : second;
-    });
-  }
 }
 
 /** `endpoint`: `http://HOST[:PORT]`, as the client knows the gateway. `read` carries out a GetObject or HeadObject. */
@@ -46,7 +34,9 @@ export async function serveWebsite(website: Website, request: S3Request, endpoin
   const { index = INDEX_DEFAULT, errorKey, redirectAll, rules } = website;
   // The host may name the bucket.
   const top = uriDecoded(path) === `/${key}` ? "" : `/${bucket}`;
-  const query = request.query.size === 0 ? "" : `?${new URLSearchParams([...request.query])}`;
+  // Node decodes the target as Latin-1, so each character outside ASCII stands for one byte.
+  const rawQuery = request.rawQuery.replace(/[\x80-\xff]/g, (byte) => `%${byte.charCodeAt(0).toString(16).toUpperCase()}`);
+  const query = rawQuery === "" ? "" : `?${rawQuery}`;
   const follow = ({ host, protocol, status = 301, newKey, newPrefix }: Redirect, prefix = ""): S3Response => {
     const [ownProtocol, ownHost] = endpoint.split("://");
     // A rule may add a query or a fragment, but the client's key stays a path.

@@ -3,9 +3,9 @@ import { formatCount, formatDuration, formatRoundSize } from "../../base/units.t
 import {
   ACCOUNTS_MAX,
   CHUNK_BYTES_DEFAULT,
-  CHUNK_BYTES_MAX,
   CHUNKS_MAX,
   EVENTS_KEPT_MAX,
+  FILE_BYTES_MAX,
   FILE_QUEUE_MAX,
   FREE_BYTES_MIN,
   HEADERS_BYTES_MAX,
@@ -40,7 +40,7 @@ const time = (ms: number): string => formatDuration(ms).replace(".0 ", " ");
 const GROUPS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   Files: {
     "a path, in UTF-8": `${count(PATH_BYTES_MAX)} bytes`,
-    "a file whose size is known when its put begins": size(CHUNKS_MAX * CHUNK_BYTES_MAX),
+    "a file whose size is known when its put begins": size(FILE_BYTES_MAX),
     "a file from a pipe, with the default size of chunks": size(CHUNKS_MAX * CHUNK_BYTES_DEFAULT),
     "a file that is stored without chunks": size(INLINE_BYTES_MAX),
     "the metadata of a version, keys and values together": size(METADATA_BYTES_MAX),
