@@ -28,7 +28,7 @@ import {
   PATH_BYTES_MAX,
   QUORUM_PATIENCE_MS,
 } from "../src/limits.ts";
-import { HISTORY_BYTES_MAX } from "../src/register/head.ts";
+import { HISTORY_BYTES_MAX } from "../src/register/history-room.ts";
 import { HEDGE_SHARE } from "../src/routing/hedge-budget.ts";
 import { HEDGE_MS_MAX, HEDGE_QUANTILE } from "../src/routing/replica-choice.ts";
 import { WAL_BYTES_MAX, WAL_CHECKPOINT_BYTES } from "../src/storage/sqlite/sqlite.ts";

@@ -8,8 +8,8 @@ import { assert, type ErrorCode } from "../base/errors.ts";
 import { isArchivedName } from "../base/register-name.ts";
 import { isLocked, mayRelock, unlocked } from "../cluster/locks.ts";
 import { isKept, type Periods } from "../cluster/versioning.ts";
-import { HEADERS_BYTES_MAX, KIB, METADATA_BYTES_MAX } from "../limits.ts";
-import { extentsBytes, plainExtents } from "../wire/extents.ts";
+import { HEADERS_BYTES_MAX, METADATA_BYTES_MAX } from "../limits.ts";
+import { plainExtents } from "../wire/extents.ts";
 import type { Mutate, Precondition, SetAttributes } from "../wire/messages.ts";
 import { type Head, Kind, type OperationId, type Outcome, type Version } from "../wire/messages.ts";
 import {
@@ -24,9 +24,8 @@ import {
 import { metadataBytesOf, sameAttributes, sameTexts, withAttributes } from "./attributes.ts";
 import { attributesChecksum } from "./file-attributes.ts";
 import { asNewFile, claimIdOf, fileIdOf, unclaimed } from "./file-id.ts";
+import { bytesOfAll, fitsHistory, HISTORY_BYTES_MAX, historyBytes } from "./history-room.ts";
 
-/** Size of the history in a head, bytes. The oldest versions are dropped first. */
-export const HISTORY_BYTES_MAX = 512 * KIB;
 /** Operation ids that a head remembers (P12). With more concurrent writers of ONE file, some must send their operation again. */
 export const WINDOW_OPERATIONS = 32;
 
@@ -185,9 +184,16 @@ export function decide(base: Head, mutate: Mutate, { keepVersions, keepSinceMs, 
   const droppedId = mutate.remove?.noTrash && isLive(base) ? fileIdOf(base.current) : undefined;
   const head: Head = {
     current: version,
-    history: isReplaced
-      ? base.history
-      : historyAfter(base, { keepVersions, keepSinceMs, nowMs: version.writtenAtMs }, besides.periods ?? [], droppedId),
+    history:
+      isReplaced && fitsHistory(base.history.length, bytesOfAll(base.history), version)
+        ? base.history
+        : historyAfter(
+            base,
+            version,
+            { keepVersions, keepSinceMs, nowMs: version.writtenAtMs },
+            besides.periods ?? [],
+            droppedId,
+          ),
     ...remember(base, outcome),
     older: olderWith(version.version, version.version, base.older?.archived ?? [], base.older?.storedBytes ?? 0),
   };
@@ -221,7 +227,7 @@ export function mustStay(periods: Periods, { writtenAtMs, headers }: Version, re
 export function outgrown({ current, history }: Head, keepVersions: number, periods: Periods): readonly Version[] {
   const kept = history.filter((version, at) => mustStay(periods, version, (history[at - 1] ?? current).writtenAtMs));
   if (kept.length === 0) return [];
-  const sizeBytes = kept.reduce((sum, version) => sum + historyBytes(version), historyBytes(current));
+  const sizeBytes = bytesOfAll([current, ...kept]);
   if (sizeBytes > HISTORY_BYTES_MAX) return kept.slice(-ARCHIVED_AT_ONCE_MAX);
   if (history.length < keepVersions + ARCHIVED_AT_ONCE) return [];
   return kept.filter((version) => history.indexOf(version) >= keepVersions).slice(-ARCHIVED_AT_ONCE_MAX);
@@ -355,6 +361,7 @@ function nextVersion(base: Head, mutate: Mutate, writtenAtMs: number): { version
  */
 function historyAfter(
   base: Head,
+  next: Version,
   { keepVersions, keepSinceMs, nowMs }: Terms,
   periods: Periods,
   droppedId: string | undefined,
@@ -367,20 +374,12 @@ function historyAfter(
   for (const version of [base.current, ...base.history]) {
     sizeBytes += historyBytes(version);
     hasRoom &&= version === base.current || replacedAtMs >= keepSinceMs;
-    hasRoom &&= history.length < keepVersions && sizeBytes <= HISTORY_BYTES_MAX;
+    hasRoom &&= history.length < keepVersions && fitsHistory(history.length + 1, sizeBytes, next);
     const isWanted = hasRoom && fileIdOf(version) !== droppedId;
     if (isWanted || mustStay(periods, version, replacedAtMs)) history.push(unclaimed(version));
     replacedAtMs = version.writtenAtMs;
   }
   return history;
-}
-
-/** An upper estimate of a version's encoded size. */
-function historyBytes(version: Version): number {
-  let texts = 3 * (version.by.length + version.contentType.length);
-  for (const [key, value] of [...Object.entries(version.metadata), ...Object.entries(version.headers)])
-    texts += 3 * (key.length + value.length) + 8;
-  return 200 + extentsBytes(version.extents) + texts;
 }
 
 /**

@@ -3,16 +3,8 @@ import fc from "fast-check";
 import { CHECKSUM_BYTES } from "../../src/base/checksum.ts";
 import { CHUNK_BYTES_DEFAULT, CHUNKS_MAX, EXTENTS_MAX, HEAD_BYTES_MAX, HEADERS_BYTES_MAX } from "../../src/limits.ts";
 import { ARCHIVED_RANGES_MAX } from "../../src/register/archived.ts";
-import {
-  absentHead,
-  archiving,
-  decide,
-  HISTORY_BYTES_MAX,
-  isLive,
-  keptVersion,
-  outgrown,
-  WINDOW_OPERATIONS,
-} from "../../src/register/head.ts";
+import { absentHead, archiving, decide, isLive, keptVersion, outgrown, WINDOW_OPERATIONS } from "../../src/register/head.ts";
+import { HISTORY_BYTES_MAX } from "../../src/register/history-room.ts";
 import { headCodec } from "../../src/wire/codec.ts";
 import type { Amend, Extent, Head, Mutate, OperationId, Version } from "../../src/wire/messages.ts";
 
@@ -166,8 +158,8 @@ describe("change functions", () => {
     const huge: readonly Extent[] = [{ upload: "0".repeat(16), chunkSizeBytes: 1, checksums, first: 0, sizeBytes: 0 }];
     let head = absentHead(0);
     for (let i = 0; i < 5; i += 1) head = apply(head, put(id(), { put: { version: facts(huge), content: new Uint8Array(0) } }));
-    expect(head.history).toHaveLength(1);
-    expect(head.history[0]?.version).toBe(4);
+    expect(head.history.map(({ version }) => version)).toEqual([4, 3, 2]);
+    expect(headCodec.encode(head).length).toBeLessThan(HEAD_BYTES_MAX);
   });
 });
 
