@@ -17,6 +17,14 @@ export function chunkId(upload: string, index: number): ChunkId {
   return `${upload}-${index}`;
 }
 
+/** The index in the id of a chunk that holds only zeros, for the holes of a file. No other chunk has it. */
+export const ZEROS_INDEX = CHUNKS_MAX;
+
+/** Whether this is the id of a chunk of zeros, or the name of one of its shards. */
+export function hasZerosIndex(name: string): boolean {
+  return Number.parseInt(name.slice(name.indexOf("-") + 1), 10) === ZEROS_INDEX;
+}
+
 /** The reverse of `chunkId`. */
 export function partsOfId(chunk: ChunkId): { readonly upload: string; readonly index: number } {
   const dash = chunk.indexOf("-");

@@ -8,7 +8,7 @@ import { DraftSpace } from "../../src/client/files/draft-space.ts";
 import { newVersion } from "../../src/client/files/new-version.ts";
 import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
 import { MemorySpool } from "../../src/storage/memory/memory-spool.ts";
-import { chunkId, chunksOf, extentsOf } from "../../src/wire/extents.ts";
+import { chunkId, chunksOf, extentsOf, ZEROS_INDEX } from "../../src/wire/extents.ts";
 import { LONG } from "../long.ts";
 
 const CHUNK = 16;
@@ -20,7 +20,7 @@ function setUp(seed: number, spoolBytes: number) {
   const chunks = new Map<string, Uint8Array>();
   const refused = new Set<string>();
   const client = {
-    map: { policy: { chunkSizeBytes: CHUNK, inlineLimitBytes: 6 } },
+    map: { policy: { chunkSizeBytes: CHUNK, inlineLimitBytes: 6, keepVersions: [10, 700, 1000][seed % 3] } },
     put: async (_, bytes) => ({ version: 1, random: random.hex(16), sizeBytes: bytes.length, checksum: checksumOf(bytes) }),
     readChunk: (_, { chunk }, { start, end }) => pause().then(() => chunks.get(chunk).slice(start, end + 1)),
     chunkUpload: (path) => {
@@ -30,7 +30,8 @@ function setUp(seed: number, spoolBytes: number) {
         await pause();
         if (isClosed) throw new QdfsError("INTERRUPTED", "closed");
       };
-      return {
+      const upload = {
+        putZeros: (sizeBytes) => upload.put(ZEROS_INDEX, sizeBytes, (bytes) => bytes.fill(0)),
         put: async (index, sizeBytes, fill) => {
           const [chunk, bytes] = [chunkId(random.hex(16), index), new Uint8Array(sizeBytes).fill(0xee)];
           await step();
@@ -48,6 +49,7 @@ function setUp(seed: number, spoolBytes: number) {
           isClosed = true;
         },
       };
+      return upload;
     },
   };
   const spool = new MemorySpool(spoolBytes);

@@ -12,6 +12,7 @@ import { type NodeNumber, nodeName, type Path } from "../../base/ids.ts";
 import { sleep } from "../../base/sleep.ts";
 import { replicasOf } from "../../cluster/map.ts";
 import {
+  CHUNK_BYTES_DEFAULT,
   CHUNKS_IN_FLIGHT,
   RETRY_BASE_MS,
   RETRY_MAX_MS,
@@ -27,6 +28,7 @@ import type { MapHolder } from "../cluster/map-holder.ts";
 import type { CallerCache } from "./chunk-cache.ts";
 import type { ChunkStores } from "./chunk-stores.ts";
 import type { TransferLimits } from "./transfer-limits.ts";
+import { isZeros } from "./zeros.ts";
 
 /** A chunk read that is unanswered for this long, or four times the usual time if longer, is repeated at another replica. */
 const CHUNK_HEDGE_MS = 500;
@@ -126,8 +128,11 @@ function* chunksWithin(path: Path, version: Version, start: number, end: number)
   for (const chunk of chunksOf(version)) {
     if (startByte > end) return;
     if (startByte + chunk.sizeBytes > start) {
-      const range = { start: Math.max(0, start - startByte), end: Math.min(chunk.sizeBytes - 1, end - startByte) };
-      yield { ...chunk, ...range, owner: path, what: `chunk ${index} of ${path}` };
+      const last = Math.min(chunk.sizeBytes - 1, end - startByte);
+      // A large chunk of zeros is made in parts, which takes less memory.
+      const stepBytes = isZeros(chunk) ? CHUNK_BYTES_DEFAULT : chunk.sizeBytes;
+      for (let at = Math.max(0, start - startByte); at <= last; at += stepBytes)
+        yield { ...chunk, start: at, end: Math.min(last, at + stepBytes - 1), owner: path, what: `chunk ${index} of ${path}` };
     }
     index += 1;
     startByte += chunk.sizeBytes;
@@ -142,6 +147,7 @@ async function getChunk(
   buffers: BufferPool | undefined,
 ): Promise<Uint8Array> {
   const { owner, start, end } = wanted;
+  if (isZeros(wanted)) return buffers?.take(end + 1 - start).fill(0) ?? new Uint8Array(end + 1 - start);
   const fetch = (into: BufferPool | undefined) => fetchChunk(ports, wanted, signal, into);
   if (ports.chunkCache !== undefined) return await ports.chunkCache.read(owner, wanted, { start, end, buffers, signal, fetch });
   return (await fetch(buffers)).subarray(start, end + 1);

@@ -10,7 +10,7 @@ import { uploadName } from "../../base/register-name.ts";
 import { Semaphore } from "../../base/semaphore.ts";
 import { OBJECTS_LEVEL, SHARING_LEVEL } from "../../cluster/format-level.ts";
 import { CHUNK_BYTES_MAX, CHUNKS_IN_FLIGHT, CHUNKS_MAX, EXTENTS_MAX, UPLOAD_KEPT_MS } from "../../limits.ts";
-import { chunkId, extentsOf, type NamedChunk } from "../../wire/extents.ts";
+import { chunkId, extentsOf, type NamedChunk, ZEROS_INDEX } from "../../wire/extents.ts";
 import type { Version } from "../../wire/messages.ts";
 import { checkedOptions } from "../check-options.ts";
 import type { ChunkPut } from "../chunks/chunk-put.ts";
@@ -72,12 +72,21 @@ export class ChunkUpload {
     assert(Number.isInteger(index) && index >= 0, "a chunk has a place");
     assert(Number.isInteger(sizeBytes) && sizeBytes >= 1 && sizeBytes <= CHUNK_BYTES_MAX, "a chunk has a valid size");
     if (index >= CHUNKS_MAX) throw tooManyChunks(this.#path, index + 1);
+    return await this.#put(index, sizeBytes, fill, isEarly);
+  }
+
+  /** Stores a chunk of zeros, which a commit may name any number of times. @throws QdfsError as `put` */
+  putZeros(sizeBytes: number): Promise<NamedChunk> {
+    return this.#put(ZEROS_INDEX, sizeBytes, (buffer) => buffer.fill(0), false);
+  }
+
+  async #put(index: number, sizeBytes: number, fill: (buffer: Uint8Array) => void, isEarly: boolean): Promise<NamedChunk> {
     const id = this.#nameFor(index);
     await this.#slots.wait();
     try {
       const bytes = await this.#filled(id, index, sizeBytes, fill);
       const chunk = { chunk: id, sizeBytes, checksum: checksumOf(bytes) };
-      if (!isEarly) this.#ports.chunkCache?.put(this.#path, chunk, bytes);
+      if (!isEarly && index !== ZEROS_INDEX) this.#ports.chunkCache?.put(this.#path, chunk, bytes);
       await this.#send(index, chunk, bytes, isEarly);
       return chunk;
     } finally {

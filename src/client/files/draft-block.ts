@@ -1,13 +1,15 @@
-/** One chunk of a draft. Its bytes are in the spool, in the cluster, or in both. Otherwise they are zeros. */
-import { assert, codeOf } from "../../base/errors.ts";
+/** A range of a draft: either one chunk, whose bytes are in the spool or in the cluster, or a hole of any length. */
+import { codeOf } from "../../base/errors.ts";
 import type { SpoolFile } from "../../ports.ts";
 import type { NamedChunk } from "../../wire/extents.ts";
 import type { ChunkUpload } from "./chunk-upload.ts";
+import type { Span } from "./draft-layout.ts";
 import type { DraftSpace, Tenant } from "./draft-space.ts";
 
 export interface BlockPorts {
   readonly space: DraftSpace;
   readonly upload: ChunkUpload;
+  readonly sliceBytes: number;
   /** Bytes start … end of a chunk, inclusive. */
   readChunk(chunk: NamedChunk, range: { readonly start: number; readonly end: number }): Promise<Uint8Array>;
 }
@@ -17,6 +19,7 @@ type Stored = NamedChunk | Uint8Array;
 
 export class Block implements Tenant {
   readonly #ports: BlockPorts;
+  /** The index in the id of its chunk, if that is uploaded before the commit. */
   readonly #index: number;
   /** Where it begins in the file. */
   readonly start: number;
@@ -25,6 +28,10 @@ export class Block implements Tenant {
   #sizeBytes: number;
   #stored: Stored | undefined;
   #spooled: SpoolFile | undefined;
+  /** Whether it began as a chunk of the base. Otherwise the slices that were not written are zeros. */
+  readonly #hasOldBytes: boolean;
+  /** The numbers of the slices that were written to. */
+  #written: Set<number> | undefined;
   /** Counts changes, so that an upload can tell whether it has sent the latest bytes. */
   #changes = 0;
   /** Up to here, it was written in order since its last upload began. */
@@ -32,13 +39,29 @@ export class Block implements Tenant {
   #uploading: Promise<void> | undefined;
   #isDiscarded = false;
 
-  constructor(ports: BlockPorts, index: number, start: number, capacityBytes: number, stored?: Stored) {
+  /** `content`: a number is the size of a hole. */
+  constructor(ports: BlockPorts, index: number, start: number, capacityBytes: number, content: Stored | number) {
     this.#ports = ports;
     this.#index = index;
     this.start = start;
-    this.#stored = stored;
-    this.#sizeBytes = stored instanceof Uint8Array ? stored.length : (stored?.sizeBytes ?? 0);
-    this.capacityBytes = Math.max(capacityBytes, this.#sizeBytes);
+    this.capacityBytes = capacityBytes;
+    this.#stored = typeof content === "number" ? undefined : content;
+    this.#sizeBytes = typeof content === "number" ? content : content instanceof Uint8Array ? content.length : content.sizeBytes;
+    this.#hasOldBytes = this.chunk !== undefined;
+    if (content instanceof Uint8Array) this.#noteWritten(0, content.length);
+  }
+
+  get end(): number {
+    return this.start + this.#sizeBytes;
+  }
+
+  get isHole(): boolean {
+    return this.#stored === undefined && this.#spooled === undefined;
+  }
+
+  /** Whether it can be read without the cluster. */
+  get isLocal(): boolean {
+    return this.#spooled !== undefined || this.chunk === undefined;
   }
 
   get sizeBytes(): number {
@@ -52,7 +75,32 @@ export class Block implements Tenant {
 
   /** Whether a sequential writer has finished with it. */
   get isFilled(): boolean {
-    return this.#spooled !== undefined && this.#filledBytes === this.capacityBytes;
+    return this.#spooled !== undefined && this.#filledBytes === this.capacityBytes && this.#slices().every(isWritten);
+  }
+
+  /** What a commit has to store of it. `maySlice`: if only some of it was written, it is cut into slices. */
+  spans(maySlice: boolean): readonly Span[] {
+    const { start, sizeBytes, chunk } = this;
+    if (chunk !== undefined) return [{ start, sizeBytes, kind: "kept", chunk }];
+    if (this.isHole) return [{ start, sizeBytes, kind: "zeros" }];
+    const slices = maySlice && this.#written !== undefined ? this.#slices() : [];
+    return slices.every(isWritten) ? [{ start, sizeBytes, kind: "written" }] : slices;
+  }
+
+  #slices(): readonly Span[] {
+    const { sliceBytes } = this.#ports;
+    const otherKind = this.#hasOldBytes ? "copied" : "zeros";
+    return Array.from({ length: Math.ceil(this.#sizeBytes / sliceBytes) }, (_, slice) => ({
+      start: this.start + slice * sliceBytes,
+      sizeBytes: Math.min(sliceBytes, this.#sizeBytes - slice * sliceBytes),
+      kind: this.#written?.has(slice) ? "written" : otherKind,
+    }));
+  }
+
+  #noteWritten(from: number, to: number): void {
+    const { sliceBytes } = this.#ports;
+    this.#written ??= new Set();
+    for (let slice = Math.floor(from / sliceBytes); slice * sliceBytes < to; slice += 1) this.#written.add(slice);
   }
 
   /** A copy of the bytes from `from` up to `to` as they are at the call. */
@@ -69,6 +117,7 @@ export class Block implements Tenant {
     const end = offset + bytes.length;
     const isAppend = offset === this.#sizeBytes;
     const keptBytes = offset === 0 && end >= this.#sizeBytes ? 0 : this.#sizeBytes;
+    this.#noteWritten(offset, end);
     await this.#change(keptBytes, Math.max(end, this.#sizeBytes), (spooled) => spooled.write(offset, bytes));
     if (isAppend || offset <= this.#filledBytes) this.#filledBytes = Math.max(this.#filledBytes, end);
   }
@@ -76,7 +125,7 @@ export class Block implements Tenant {
   /** What is added is zeros. */
   async resize(sizeBytes: number): Promise<void> {
     if (sizeBytes === this.#sizeBytes) return;
-    if (this.#stored === undefined && this.#spooled === undefined) {
+    if (this.isHole) {
       this.#sizeBytes = sizeBytes;
       return;
     }
@@ -112,35 +161,27 @@ export class Block implements Tenant {
   }
 
   async evict(): Promise<void> {
-    if (this.chunk === undefined) await this.#upload(true);
+    if (this.chunk === undefined) {
+      this.#uploading ??= this.#send().finally(() => {
+        this.#uploading = undefined;
+      });
+      await this.#uploading;
+    }
     if (this.chunk !== undefined) this.#leaveSpool();
   }
 
-  /** Makes its bytes a chunk, for a commit. They stay in the spool, in case that fails. Nothing may change them meanwhile. */
-  async store(): Promise<NamedChunk> {
-    await this.#uploading?.catch(() => {}); // what it has not stored is sent again
-    if (this.chunk === undefined) await this.#upload(false);
-    assert(this.chunk !== undefined, "a block does not change during a commit");
-    return this.chunk;
-  }
-
-  #upload(isEarly: boolean): Promise<void> {
-    this.#uploading ??= this.#send(isEarly).finally(() => {
-      this.#uploading = undefined;
-    });
+  /** The upload in progress, if there is one. */
+  get uploading(): Promise<void> | undefined {
     return this.#uploading;
   }
 
-  async #send(isEarly: boolean): Promise<void> {
+  async #send(): Promise<void> {
     const changes = this.#changes;
     this.#filledBytes = 0;
-    const fill = (buffer: Uint8Array): void => {
-      if (this.#spooled !== undefined) this.#spooled.read(0, buffer);
-      else if (this.#stored instanceof Uint8Array) buffer.set(this.#stored);
-      else buffer.fill(0);
-    };
+    const fill = (buffer: Uint8Array): void =>
+      this.#spooled === undefined ? void buffer.fill(0) : this.#spooled.read(0, buffer);
     try {
-      const chunk = await this.#ports.upload.put(this.#index, this.#sizeBytes, fill, { isEarly });
+      const chunk = await this.#ports.upload.put(this.#index, this.#sizeBytes, fill, { isEarly: true });
       if (changes === this.#changes) this.#stored = chunk;
     } catch (error) {
       // Closing a draft ends its uploads. That is no failure for the writers of other drafts, who wait for its room.
@@ -165,4 +206,8 @@ export class Block implements Tenant {
     this.#spooled = undefined;
     this.#ports.space.leave(this);
   }
+}
+
+function isWritten({ kind }: Span): boolean {
+  return kind === "written";
 }

@@ -1,21 +1,24 @@
 /**
  * The next version of a file: a stored version, and changes that only this process has. A commit sends only the chunks that have
- * changed. Chunks that were written from beginning to end are uploaded while the writer goes on.
+ * changed, cut as draft-layout.ts says. Chunks that were written from beginning to end are uploaded while the writer goes on.
  *
  * Reads may run at any time. Changes and the commit must take turns.
  */
 import { NO_BYTES } from "../../base/bytes.ts";
-import { assert, QdfsError } from "../../base/errors.ts";
+import { assert, codeOf, QdfsError } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
 import { several } from "../../base/parallel.ts";
 import { CHUNK_BYTES_MAX, CHUNKS_IN_FLIGHT, CHUNKS_MAX, MIB } from "../../limits.ts";
 import type { Clock } from "../../ports.ts";
-import { chunksOf, type NamedChunk } from "../../wire/extents.ts";
+import { extentsBytesMax } from "../../register/history-room.ts";
+import { chunksOf, extentsBytes, type NamedChunk } from "../../wire/extents.ts";
 import type { ClusterMap, Version } from "../../wire/messages.ts";
+import { isZeros } from "../chunks/zeros.ts";
 import type { ObjectPutOptions } from "../objects.ts";
 import type { Content, PutResult } from "../types.ts";
 import type { ChunkUpload } from "./chunk-upload.ts";
 import { Block, type BlockPorts } from "./draft-block.ts";
+import { compactLayout, holeBytesMaxOf, plainLayout, type Span, sliceBytesOf } from "./draft-layout.ts";
 import type { DraftSpace } from "./draft-space.ts";
 import { newVersion } from "./new-version.ts";
 
@@ -52,6 +55,12 @@ export class Draft {
   readonly #blockPorts: BlockPorts;
   readonly #blocks: Block[] = [];
   readonly #uploads = new Set<Promise<void>>();
+  readonly #base: Version | undefined;
+  readonly #chunkSizeBytes: number;
+  /** The chunks of zeros that the file owns, by their size. */
+  readonly #zeros = new Map<number, NamedChunk>();
+  /** What a commit that failed has stored, by the start and size of the range. The next change makes it useless. */
+  readonly #sent = new Map<string, NamedChunk>();
   #isClosed = false;
   /** The content of the base, if it is inline. */
   readonly inline: Uint8Array | undefined;
@@ -62,17 +71,36 @@ export class Draft {
     this.#ports = ports;
     this.#path = path;
     const upload = client.chunkUpload(path, by);
-    this.#blockPorts = { space, upload, readChunk: (chunk, range) => client.readChunk(path, chunk, range) };
+    this.#chunkSizeBytes = client.map.policy.chunkSizeBytes;
+    const sliceBytes = sliceBytesOf(this.#chunkSizeBytes);
+    this.#blockPorts = { space, upload, sliceBytes, readChunk: (chunk, range) => client.readChunk(path, chunk, range) };
+    this.#base = base?.version;
     this.inline = base?.inline;
     if (base === undefined || base.version.sizeBytes === 0) return;
-    for (const stored of base.inline === undefined ? chunksOf(base.version) : [base.inline])
-      this.#blocks.push(this.#newBlock(this.#blocks.length, this.sizeBytes, stored));
+    if (base.inline !== undefined) this.#blocks.push(this.#newBlock(base.inline));
+    else for (const chunk of chunksOf(base.version)) this.#addChunk(chunk);
     assert(this.sizeBytes === base.version.sizeBytes, "a small version comes with its content");
   }
 
+  /** A stored chunk cannot grow: appending to it would store all of it again. Neighbouring chunks of zeros make one hole. */
+  #addChunk(chunk: NamedChunk): void {
+    if (!isZeros(chunk)) {
+      this.#blocks.push(new Block(this.#blockPorts, this.#blocks.length, this.sizeBytes, chunk.sizeBytes, chunk));
+      return;
+    }
+    this.#zeros.set(chunk.sizeBytes, chunk);
+    const end = this.sizeBytes + chunk.sizeBytes;
+    if (this.#blocks.at(-1)?.isHole) this.#blocks.pop();
+    this.#blocks.push(this.#hole(this.sizeBytes, end));
+  }
+
   get sizeBytes(): number {
-    const last = this.#blocks.at(-1);
-    return last === undefined ? 0 : last.start + last.sizeBytes;
+    return this.#blocks.at(-1)?.end ?? 0;
+  }
+
+  /** Whether this range can be read without the cluster. */
+  isLocal(offset: number, sizeBytes: number): boolean {
+    return this.#within(offset, offset + sizeBytes).every(({ isLocal }) => isLocal);
   }
 
   /** A copy of the bytes as they are at the call. There are fewer only at the end. */
@@ -99,21 +127,23 @@ export class Draft {
   /** @throws QdfsError BAD_USAGE: the file would be too large; what the spool, and uploads or downloads of chunks, throw */
   async write(offset: number, bytes: Uint8Array): Promise<void> {
     if (bytes.length === 0) return;
+    this.#sent.clear();
     if (offset > this.sizeBytes) await this.resize(offset);
     for (let done = 0; done < bytes.length; ) {
       const at = offset + done;
-      const block = at < this.sizeBytes ? this.#blockAt(this.#indexAt(at)) : this.#growingBlock();
-      const isLast = block.start + block.sizeBytes === this.sizeBytes;
+      const block = this.#blockToWrite(at);
+      const isLast = block.end === this.sizeBytes;
       const piece = bytes.subarray(done, done + block.start + (isLast ? block.capacityBytes : block.sizeBytes) - at);
       await block.write(at - block.start, piece);
       if (isLast && block !== this.#blocks.at(-1)) this.#blocks.push(block);
       done += piece.length;
-      if (block.isFilled) await this.#uploadEarly(block);
+      if (block.isFilled && block.sizeBytes >= this.#chunkSizeBytes) await this.#uploadEarly(block);
     }
   }
 
   /** What is added is zeros. @throws as `write` */
   async resize(sizeBytes: number): Promise<void> {
+    this.#sent.clear();
     if (sizeBytes <= this.sizeBytes) {
       const kept = sizeBytes === 0 ? 0 : this.#indexAt(sizeBytes - 1) + 1;
       const last = this.#blocks[kept - 1];
@@ -125,34 +155,80 @@ export class Draft {
         throw error;
       }
       for (const block of cut) block.discard();
+      // An emptied file may be stored on top of any version, and the chunks of the base may be gone by then.
+      if (sizeBytes === 0) this.#zeros.clear();
       return;
     }
+    const holeBytes = this.#blocks.reduce((sum, block) => sum + (block.isHole ? block.sizeBytes : 0), 0);
+    const sizeBytesMax = this.sizeBytes + holeBytesMaxOf(this.#chunkSizeBytes) - holeBytes;
+    if (sizeBytes > sizeBytesMax) throw this.#tooLarge(sizeBytesMax);
     const last = this.#blocks.at(-1);
-    const added: Block[] = [];
-    for (let start = last === undefined ? 0 : last.start + last.capacityBytes; start < sizeBytes; ) {
-      const block = this.#newBlock(this.#blocks.length + added.length, start);
-      await block.resize(Math.min(block.capacityBytes, sizeBytes - start));
-      added.push(block);
-      start += block.capacityBytes;
-    }
-    await last?.resize(Math.min(last.capacityBytes, sizeBytes - last.start));
-    for (const block of added) this.#blocks.push(block);
+    // Zeros are added to a block only if that needs no download, and stores no chunk again.
+    if (last !== undefined && last.chunk === undefined)
+      await last.resize(Math.min(last.isHole ? sizeBytes : last.capacityBytes, sizeBytes - last.start));
+    if (sizeBytes > this.sizeBytes) this.#blocks.push(this.#hole(this.sizeBytes, sizeBytes));
   }
 
-  /** Stores the draft as a new version. If a condition fails, it may be called again with another. @throws QdfsError as a put */
+  /** Stores the draft as a new version. After a failure, it may be changed and committed again. @throws QdfsError as a put */
   async commit(options: ObjectPutOptions): Promise<Base> {
     if (this.sizeBytes <= this.#ports.client.map.policy.inlineLimitBytes) return await this.putWhole(this.#path, options);
-    const chunks: NamedChunk[] = [];
-    await several(this.#blocks.entries(), UPLOADS_MAX, async ([index, block]) => {
-      chunks[index] = await block.store();
-    });
     try {
-      return { version: await this.#blockPorts.upload.commit(chunks, options) };
+      return { version: await this.#blockPorts.upload.commit(await this.#storeChunks(), options) };
     } catch (error) {
-      // Very many scattered changes have cut the file into more extents than a version can have.
+      if (codeOf(error) === "CHUNKS_MISSING") {
+        this.#sent.clear();
+        this.#zeros.clear();
+      }
+      // Not even the largest chunks have brought it down to the number of extents that a version can have.
       if (!(error instanceof QdfsError) || error.details.extents === undefined) throw error;
       return await this.putWhole(this.#path, options);
     }
+  }
+
+  /** Stores what has changed, and returns all chunks of the new version. The changes stay in the spool, in case that fails. */
+  async #storeChunks(): Promise<readonly NamedChunk[]> {
+    await Promise.allSettled(this.#blocks.flatMap(({ uploading }) => uploading ?? [])); // what they have not stored is sent again
+    const base = this.#base;
+    const rules = {
+      chunkSizeBytes: this.#chunkSizeBytes,
+      headBytesMax: extentsBytesMax(this.#ports.client.map.policy.keepVersions, base),
+      zerosBytes: Math.max(0, ...this.#zeros.keys()),
+      hasGrown: this.sizeBytes > (base?.sizeBytes ?? 0),
+    };
+    const maySlice = extentsBytes(base?.extents ?? []) <= rules.headBytesMax;
+    const spans = this.#blocks.flatMap((block) => block.spans(maySlice));
+    try {
+      return await this.#store(compactLayout(spans, rules));
+    } catch (error) {
+      // A chunk that was to be merged is gone, as when the base is not kept any more. The commit's condition decides about that.
+      if (codeOf(error) !== "CORRUPT") throw error;
+      return await this.#store(plainLayout(spans, rules));
+    }
+  }
+
+  async #store(layout: readonly Span[]): Promise<readonly NamedChunk[]> {
+    const { upload } = this.#blockPorts;
+    for (const { kind, sizeBytes } of layout)
+      if (kind === "zeros" && !this.#zeros.has(sizeBytes)) this.#zeros.set(sizeBytes, await upload.putZeros(sizeBytes));
+    const stored = ({ kind, start, sizeBytes, chunk }: Span): NamedChunk | undefined =>
+      chunk ?? (kind === "zeros" ? this.#zeros.get(sizeBytes) : this.#sent.get(`${start} ${sizeBytes}`));
+    const unsent = [...layout.entries()].filter(([, span]) => stored(span) === undefined);
+    await several(unsent, UPLOADS_MAX, async ([index, { start, sizeBytes }]) => {
+      const pieces = await this.read(start, sizeBytes);
+      const fill = (buffer: Uint8Array): void => {
+        let at = 0;
+        for (const piece of pieces) {
+          buffer.set(piece, at);
+          at += piece.length;
+        }
+      };
+      this.#sent.set(`${start} ${sizeBytes}`, await upload.put(index, sizeBytes, fill, { isEarly: false }));
+    });
+    return layout.map((span) => {
+      const chunk = stored(span);
+      assert(chunk !== undefined, "a draft does not change during a commit");
+      return chunk;
+    });
   }
 
   /** Sends all its bytes to any file. @throws QdfsError as a put */
@@ -192,17 +268,40 @@ export class Draft {
     if (this.#uploads.size >= UPLOADS_MAX) await Promise.race(this.#uploads);
   }
 
-  /** The block that takes the next byte at the end. A new one is not in the list yet. */
-  #growingBlock(): Block {
-    const last = this.#blocks.at(-1);
-    return last !== undefined && last.sizeBytes < last.capacityBytes ? last : this.#newBlock(this.#blocks.length, this.sizeBytes);
+  /** The block that takes a write at `at`, which is within the file or at its end. A new last one is not in the list yet. */
+  #blockToWrite(at: number): Block {
+    const index = this.#indexAt(at);
+    const block = this.#blocks[index];
+    if (block === undefined) return this.#newBlock(0);
+    if (!block.isHole) return at < block.end || block.sizeBytes < block.capacityBytes ? block : this.#newBlock(0);
+    // One chunk is cut out of the hole. Its id follows from its place, so a hole that is filled in any order becomes one extent.
+    const capacityBytes = this.#capacityAt(index);
+    const start = at - ((at - block.start) % capacityBytes);
+    if (start === block.end) return this.#newBlock(0);
+    const end = Math.min(block.end, start + capacityBytes);
+    const cut = new Block(this.#blockPorts, Math.floor(start / capacityBytes) % CHUNKS_MAX, start, capacityBytes, end - start);
+    const blocks = [this.#hole(block.start, start), cut, this.#hole(end, block.end)];
+    this.#blocks.splice(index, 1, ...blocks.filter(({ sizeBytes }) => sizeBytes > 0));
+    return cut;
   }
 
-  #newBlock(index: number, start: number, stored?: NamedChunk | Uint8Array): Block {
-    if (index >= CHUNKS_MAX)
-      throw new QdfsError("BAD_USAGE", `${this.#path} cannot grow beyond ${start} bytes`, { sizeBytesMax: start });
-    const grown = this.#ports.client.map.policy.chunkSizeBytes * 2 ** Math.floor(index / CHUNKS_OF_ONE_SIZE);
-    return new Block(this.#blockPorts, index, start, Math.min(grown, CHUNK_BYTES_MAX), stored);
+  /** A block that begins at the end of the file. */
+  #newBlock(content: Uint8Array | 0): Block {
+    const index = this.#blocks.length;
+    if (index >= CHUNKS_MAX) throw this.#tooLarge(this.sizeBytes);
+    return new Block(this.#blockPorts, index, this.sizeBytes, this.#capacityAt(index), content);
+  }
+
+  #hole(start: number, end: number): Block {
+    return new Block(this.#blockPorts, 0, start, 0, end - start);
+  }
+
+  #capacityAt(index: number): number {
+    return Math.min(this.#chunkSizeBytes * 2 ** Math.floor(index / CHUNKS_OF_ONE_SIZE), CHUNK_BYTES_MAX);
+  }
+
+  #tooLarge(sizeBytesMax: number): QdfsError {
+    return new QdfsError("BAD_USAGE", `${this.#path} cannot grow beyond ${sizeBytesMax} bytes`, { sizeBytesMax });
   }
 
   #within(from: number, to: number): readonly Block[] {

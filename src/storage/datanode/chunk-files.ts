@@ -19,6 +19,7 @@ import { QdfsError } from "../../base/errors.ts";
 import type { ChunkId } from "../../base/ids.ts";
 import type { ChunkFiles } from "../../datanode-ports.ts";
 import type { SealedBlob } from "../../ports.ts";
+import { hasZerosIndex } from "../../wire/extents.ts";
 import { isShardName } from "../../wire/stripe.ts";
 import { DirectorySync, syncDirectoryNow } from "../files/directory-sync.ts";
 import { diskSpace } from "../files/disk-space.ts";
@@ -81,7 +82,7 @@ export class DiskChunkFiles implements ChunkFiles {
     this.#serial += 1;
     const incoming = join(this.#incoming, `${chunk}.${this.#serial}`);
     try {
-      const file = await NewFile.create(incoming);
+      const file = await NewFile.create(incoming, { isSparse: hasZerosIndex(chunk) });
       try {
         const sizeBytes = await receive(file, body, checksum, sizeBytesMax, this.#key?.sealing(nameOf(chunk)));
         await this.#publish(file, incoming, path, indexed);

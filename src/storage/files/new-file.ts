@@ -3,7 +3,7 @@
  * alignment of the memory allow it. A cached copy would be flushed at once and rarely read soon. It would also cost more CPU time
  * than everything else about a chunk, and evict the pages of the registers.
  */
-import { closeSync, constants, fdatasync, open, openSync, write } from "node:fs";
+import { closeSync, constants, fdatasync, ftruncate, open, openSync, write } from "node:fs";
 import { promisify } from "node:util";
 import { systemCode } from "./file-failure.ts";
 
@@ -11,26 +11,30 @@ import { systemCode } from "./file-failure.ts";
 const BLOCK_BYTES = 4096;
 /** Smaller pieces go through the cache. */
 const DIRECT_BYTES_MIN = 2 ** 18;
+const ZEROS = Buffer.alloc(16 * BLOCK_BYTES);
 
 // Each call in the thread pool costs two switches of threads. So only calls that may wait for the disk go there.
 const openInPool = promisify(open);
 const writeInPool = promisify(write);
+const resizeInPool = promisify(ftruncate);
 const flushInPool = promisify(fdatasync);
 
 export class NewFile {
   readonly #path: string;
   readonly #file: number;
+  readonly #isSparse: boolean;
   /** The same file, opened for direct writes. */
   #direct: number | undefined;
   #sizeBytes = 0;
 
-  /** @throws what `open` throws: EEXIST, ENOSPC … */
-  static async create(path: string): Promise<NewFile> {
-    return new NewFile(path, await openInPool(path, "wx"));
+  /** `isSparse`: pieces that are all zeros become holes, and take no space. @throws what `open` throws: EEXIST, ENOSPC … */
+  static async create(path: string, { isSparse = false } = {}): Promise<NewFile> {
+    return new NewFile(path, await openInPool(path, "wx"), isSparse);
   }
 
-  private constructor(path: string, file: number) {
+  private constructor(path: string, file: number, isSparse: boolean) {
     this.#path = path;
+    this.#isSparse = isSparse;
     this.#file = file;
   }
 
@@ -40,6 +44,11 @@ export class NewFile {
 
   /** One call at a time, and only before the file is renamed. @throws what `write` throws: ENOSPC, EIO … */
   async append(piece: Uint8Array): Promise<void> {
+    if (this.#isSparse && isAllZeros(piece)) {
+      await resizeInPool(this.#file, this.#sizeBytes + piece.length);
+      this.#sizeBytes += piece.length;
+      return;
+    }
     let written = await this.#appendDirectly(piece);
     while (written < piece.length) {
       const { bytesWritten } = await writeInPool(this.#file, piece, written, piece.length - written, this.#sizeBytes + written);
@@ -76,6 +85,14 @@ export class NewFile {
       throw error;
     }
   }
+}
+
+function isAllZeros(bytes: Uint8Array): boolean {
+  for (let at = 0; at < bytes.length; at += ZEROS.length) {
+    const part = bytes.subarray(at, at + ZEROS.length);
+    if (!ZEROS.subarray(0, part.length).equals(part)) return false;
+  }
+  return true;
 }
 
 function wholeBlocks(bytes: number): number {

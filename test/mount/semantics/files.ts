@@ -184,13 +184,14 @@ describe("large files", () => {
     await client.put(`${root}/f`, Buffer.from(content));
     const chunks = async () => Array.from(chunksOf(await client.head(`${root}/f`)), ({ chunk }) => chunk);
     const first = await chunks();
-    expect(await uploadsOf(() => a.withFile("f", "r+", (file) => file.write("XY", 3 * CHUNK - 1)))).toEqual([2, 3]);
-    expect((await chunks()).map((chunk, at) => chunk === first[at])).toEqual([true, true, false, false, true, true, true]);
-    expect(await uploadsOf(() => a.append("f", "end"))).toEqual([6]);
+    expect(await uploadsOf(() => a.withFile("f", "r+", (file) => file.write("XY", 3 * CHUNK - 1)))).toHaveLength(2 * 32);
+    const second = await chunks();
+    expect(first.map((chunk) => second.includes(chunk))).toEqual([true, true, false, false, true, true, true]);
+    expect(await uploadsOf(() => a.append("f", "end"))).toHaveLength(1);
     const changed = `${content.slice(0, 3 * CHUNK - 1)}XY${content.slice(3 * CHUNK + 1)}end`;
     expect(await b.readText("f")).toBe(changed);
     expect(await uploadsOf(() => a.setAttributes("f", { sizeBytes: 5 * CHUNK }))).toEqual([]);
-    expect(await uploadsOf(() => a.setAttributes("f", { sizeBytes: 4 * CHUNK + 9 }))).toEqual([4]);
+    expect(await uploadsOf(() => a.setAttributes("f", { sizeBytes: 4 * CHUNK + 9 }))).toHaveLength(1);
     expect(await b.readText("f")).toBe(changed.slice(0, 4 * CHUNK + 9));
   });
 

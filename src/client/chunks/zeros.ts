@@ -1,0 +1,18 @@
+/**
+ * A hole in a file is stored as chunks of zeros, and a version may name the same one many times. To servers and older clients
+ * they are ordinary chunks. This client recognises them, so it neither downloads them nor stores them twice for one file.
+ */
+import { BoundedCache } from "../../base/bounded-cache.ts";
+import { checksumOf } from "../../base/checksum.ts";
+import { hasZerosIndex, type NamedChunk } from "../../wire/extents.ts";
+
+/** The checksums of zeros, by their number. */
+const zerosBySize = new BoundedCache<number, { readonly checksum: string }>(64);
+
+/** The writer of a chunk says by its id that it holds only zeros, and the checksum must agree. */
+export function isZeros({ chunk, sizeBytes, checksum }: NamedChunk): boolean {
+  if (!hasZerosIndex(chunk)) return false;
+  const zeros = zerosBySize.get(sizeBytes) ?? { checksum: checksumOf(new Uint8Array(sizeBytes)) };
+  zerosBySize.set(sizeBytes, zeros);
+  return checksum === zeros.checksum;
+}
