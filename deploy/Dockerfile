@@ -11,10 +11,11 @@ RUN npm run prepare
 
 FROM ${BASE_IMAGE}
 # curl is for the health checks that compose files have for MinIO. sudo runs one script, claim-volume, and nothing else is setuid.
+# Without secure_path, that script would run programs from the caller's PATH as root.
 # sh is bash, which replaces itself by the last command of `sh -c 'mkdir … && minio server …'`, so that the server gets SIGTERM.
 RUN apt-get update \
  && apt-get install -y --no-install-recommends ca-certificates curl libstdc++6 sudo tini \
- && rm -rf /var/lib/apt/lists/* \
+ && rm -rf /var/lib/apt/lists/* /var/cache/apt/* \
  && find / -xdev -type f -perm /6000 ! -name sudo -exec chmod ug-s {} + \
  && ln -sf bash /bin/sh \
  && useradd --uid 1000 --user-group --create-home qdfs \
@@ -23,7 +24,8 @@ RUN apt-get update \
  && ln -s /usr/local/bin/minio /usr/bin/minio \
  && ln -s /usr/local/bin/minio /usr/bin/docker-entrypoint.sh \
  && ln -s /usr/local/bin/mc /usr/bin/mc \
- && printf '%s\n' 'Defaults !fqdn, !pam_session, !syslog' 'qdfs ALL=(root) NOPASSWD: /usr/local/bin/claim-volume' > /etc/sudoers
+ && printf '%s\n' 'Defaults env_reset, secure_path="/usr/bin", !fqdn, !pam_session, !syslog' \
+      'qdfs ALL=(root) NOPASSWD: /usr/local/bin/claim-volume' > /etc/sudoers
 COPY deploy/image/ /usr/local/bin/
 COPY LICENSE /usr/share/doc/qdfs/
 COPY --from=build /src/dist/THIRD-PARTY-LICENSES.txt /usr/share/doc/qdfs/
