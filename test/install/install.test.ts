@@ -236,6 +236,9 @@ describe.if(LONG)("installation", () => {
         await install(server, 1);
         expect(await server.run("systemd-analyze verify /usr/lib/systemd/system/qdfs*.service 2>&1")).toBe("");
         expect(await server.run("systemctl list-units --no-legend 'qdfs*'")).toBe("");
+        const packed = await server.run(`dpkg-deb -c /release/qdfs_${VERSION}_amd64.deb`);
+        for (const file of ["man1/qdfs.1.gz", "reference/commands.md", "monitoring/alerts.yml"]) expect(packed).toContain(file);
+        expect(await server.run("systemctl show --value -p RestartPreventExitStatus qdfs")).toBe("2\n");
         const complete = 'COMP_LINE="qdfs doc" COMP_POINT=8 COMP_WORDS=(qdfs doc) COMP_CWORD=1; _qdfs; declare -p COMPREPLY';
         expect(await server.run(`set +eu; . /usr/share/bash-completion/completions/qdfs; ${complete}`)).toContain("doctor");
         expect(await server.run("zsh -c 'autoload compinit; compinit; echo $_comps[qdfs]'")).toBe("_qdfs\n");
@@ -391,6 +394,18 @@ describe.if(LONG)("installation", () => {
       writeFileSync(join(volume, ".gitkeep"), "");
       mkdirSync(join(volume, "lost+found"), { mode: 0o700 });
       await expectServes({ command: ["minio", "server", "/export"], volumes: { "/export": volume } });
+    });
+
+    test("does not let its user run a program of its own as root, and has no package cache", async () => {
+      using network = new Network(1);
+      const idle = { entrypoint: ["sleep"], command: ["infinity"], volumes: { "/export": hostDirectory() } };
+      await using container = await start(network, idle);
+      await eventually(() => container.run("true"));
+      const said = await container.run(`cd /home/qdfs
+        for name in realpath mountpoint find chown; do printf '#!/bin/sh\\n: > /home/qdfs/was-run\\n' > $name; chmod +x $name; done
+        PATH=/home/qdfs:$PATH BASH_ENV=/home/qdfs/find sudo -n /usr/local/bin/claim-volume /export
+        stat -c %u /export; ls was-run 2>/dev/null || true; ls -A /var/cache/apt`);
+      expect(said).toBe("1000\n");
     });
 
     test("takes an entry point that makes a bucket with mkdir", async () => {

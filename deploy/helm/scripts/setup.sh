@@ -2,6 +2,8 @@
 # Runs beside the first SuperNode, and does what an administrator would: fills the release's Secrets, and applies the quorum, the
 # S3 key and the buckets. Every step can be interrupted and repeated. No secret is in a command line or in the log. Beside the
 # other SuperNodes it only logs in.
+#
+# It uses no here-strings: bash writes a long one to a temporary file, and the root file system is read-only.
 set -uo pipefail
 shopt -s inherit_errexit
 umask 077
@@ -47,7 +49,7 @@ store() {
     entries+=",\"$1\":\"$(printf %s "$2" | base64 -w0)\""
     shift 2
   done
-  request "$secret" -X PATCH -H 'Content-Type: application/merge-patch+json' -d @- <<<"{\"data\":{${entries#,}}}" >/dev/null
+  printf '{"data":{%s}}' "${entries#,}" | request "$secret" -X PATCH -H 'Content-Type: application/merge-patch+json' -d @- >/dev/null
   echo "filled the Secret $NAME-$secret"
 }
 
@@ -112,7 +114,7 @@ apply_quorum() {
 
 # The account is named after the key, so that its name shows whether it has the wanted one.
 apply_s3_key() {
-  local access secret name accounts status=0
+  local access secret name accounts account formers=() is_same_access=false status=0
   if [ -v ACCESS_KEY_FILE ]; then
     [[ -s $ACCESS_KEY_FILE && -s $SECRET_KEY_FILE ]] ||
       fail "s3.existingSecret must be a Secret with the entries ${ACCESS_KEY_FILE##*/} and ${SECRET_KEY_FILE##*/}"
@@ -133,18 +135,21 @@ apply_s3_key() {
     QDFS_S3_SECRET_KEY=$secret qdfs token create --s3 --role writer --name "$name" --access-key="$access" --timeout 1m >/dev/null
   }
   accounts=$(qdfs token ls --json --timeout 1m)
+  while read -r account; do
+    [[ $account =~ \"name\":\"(chart-s3-[[:alnum:]_]+)\" && ${BASH_REMATCH[1]} != "$name" ]] || continue
+    formers+=("${BASH_REMATCH[1]}")
+    [[ $account != *"\"accessKey\":\"$access\""* ]] || is_same_access=true
+  done < <(printf '%s\n' "$accounts")
   # A key that is refused must not end the former one. But if only the secret is new, the former one has to go first.
   if [[ $accounts != *\"$name\"* ]]; then
-    if grep -F "\"accessKey\":\"$access\"" <<<"$accounts" | grep -q '"name":"chart-s3-'; then
+    if $is_same_access; then
       create 2>/state/refusal || status=$?
       ((status == EXIT_EXISTS)) || fail "$(</state/refusal)"
     else
       create
     fi
   fi
-  for former in $(grep -oP '(?<="name":")chart-s3-\w+' <<<"$accounts"); do
-    [ "$former" = "$name" ] || revoke "$former"
-  done
+  for account in "${formers[@]}"; do revoke "$account"; done
   ((status == 0)) || create
   store s3 AWS_ACCESS_KEY_ID "$access" AWS_SECRET_ACCESS_KEY "$secret"
   note_applied s3-key "$name"
@@ -155,7 +160,7 @@ apply_buckets() {
   wanted=$(</config/buckets)
   if [ -e /given/buckets ]; then wanted+=,$(</given/buckets); fi
   is_applied buckets "$wanted" && return
-  read -ra buckets <<<"${wanted//[,$'\r\n']/ }"
+  read -ra buckets < <(printf '%s\n' "${wanted//[,$'\r\n']/ }")
   for bucket in "${buckets[@]}"; do
     [[ $bucket =~ ^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9](:public|:private)?$ && ! $bucket =~ \.\.|^([0-9]+\.){3}[0-9]+(:|$) ]] ||
       fail "\"$bucket\" is no name for a bucket: use 3 to 63 lower-case letters, digits, hyphens and dots"

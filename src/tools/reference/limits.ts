@@ -50,7 +50,7 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   },
   S3: {
     "parts of a multipart upload": count(PARTS_MAX),
-    "how long a presigned URL is valid": time(S3_PRESIGNED_SEC_MAX * 1000),
+    "how long a presigned URL with signature version 4 is valid; version 2 has no limit": time(S3_PRESIGNED_SEC_MAX * 1000),
     "the difference between the clocks of client and gateway": time(S3_SKEW_MS_MAX),
     "how long an upload may send nothing": time(S3_SILENT_MS),
     "how long a connection may be idle": time(S3_IDLE_MS),

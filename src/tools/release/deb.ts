@@ -5,6 +5,7 @@ import { VERSION } from "../../base/version.ts";
 import { LICENSES_FILE } from "../licenses.ts";
 import { DIST, ROOT } from "../repository.ts";
 import { run } from "../run-command.ts";
+import { manPage } from "./man-page.ts";
 
 const CONFIGURATION = "etc/qdfs/qdfs.toml";
 /** The maintainer scripts name them, too. */
@@ -26,7 +27,7 @@ function completion(shell: string): string {
   return run([process.execPath, "src/main.ts", "completion", shell], ROOT);
 }
 
-export function buildDeb(executable: string, architecture: string, outfile: string, scratch: string): void {
+export async function buildDeb(executable: string, architecture: string, outfile: string, scratch: string): Promise<void> {
   const tree = mkdtempSync(join(scratch, "deb-"));
   chmodSync(tree, 0o755);
   const sums: string[] = [];
@@ -53,8 +54,9 @@ export function buildDeb(executable: string, architecture: string, outfile: stri
   install("usr/share/fish/vendor_completions.d/qdfs.fish", completion("fish"));
   install("usr/share/doc/qdfs/copyright", read("LICENSE"));
   install(`usr/share/doc/qdfs/${LICENSES_FILE}`, readFileSync(join(DIST, LICENSES_FILE)));
-  for (const page of new Bun.Glob("*.md").scanSync(join(ROOT, "docs")))
-    install(`usr/share/doc/qdfs/${page}`, read(`docs/${page}`));
+  for (const file of [...new Bun.Glob("**/*").scanSync(join(ROOT, "docs"))].sort())
+    install(`usr/share/doc/qdfs/${file}`, readFileSync(join(ROOT, "docs", file)));
+  install("usr/share/man/man1/qdfs.1.gz", Buffer.from(Bun.gzipSync(await manPage(), { level: 9 })));
   write(CONFIGURATION, read("deploy/debian/qdfs.toml"));
 
   write("DEBIAN/control", fill("control", { VERSION, ARCHITECTURE: architecture, SIZE: String(sizeKiB) }));

@@ -106,6 +106,7 @@ export function buildImage(executable: string, outfile: string, scratch: string)
   mkdirSync(join(built, "src/dist"), { recursive: true });
   copyFileSync(executable, join(built, "src/dist/qdfs"));
   copyFileSync(join(DIST, LICENSES_FILE), join(built, "src/dist", LICENSES_FILE));
+  process.stderr.write("release:   downloading and unpacking Debian for the base image (a few minutes)\n");
   bootstrapDebian(join(scratch, "debian.tar"), []);
   const store = new ImageStore(scratch);
   try {
@@ -113,6 +114,7 @@ export function buildImage(executable: string, outfile: string, scratch: string)
     const labels = [`version=${VERSION}`, `revision=${currentCommit()}`].map(
       (label) => `--label=org.opencontainers.image.${label}`,
     );
+    process.stderr.write("release:   building deploy/Dockerfile and compressing its layers (a few minutes)\n");
     store.build(ROOT, ["--build-arg=BASE_IMAGE=localhost/debian", `--build-context=build=${built}`, ...labels], outfile);
   } finally {
     store.clear();

@@ -1,0 +1,40 @@
+/** The shell scripts in deploy/, run without containers. install.test.ts and helm.test.ts run them where they belong. */
+import { expect, test } from "bun:test";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { VERBS } from "../../src/cli/entry/verbs.ts";
+import { manPage } from "../../src/tools/release/man-page.ts";
+import { ROOT } from "../../src/tools/repository.ts";
+import { runCommand } from "../../src/tools/run-command.ts";
+import { scratch } from "../e2e/harness.ts";
+
+const isLinux = process.platform === "linux";
+
+test.if(isLinux)("claim-volume runs no program from its caller's PATH", async () => {
+  using dir = scratch();
+  writeFileSync(join(dir.path, "realpath"), `#!/bin/sh\n: > ${dir.path}/was-run\n`, { mode: 0o755 });
+  const env = { PATH: `${dir.path}:/usr/bin:/bin` };
+  const { exit } = await runCommand("/bin/bash", [join(ROOT, "deploy/image/claim-volume"), dir.path], { env });
+  expect([exit, existsSync(join(dir.path, "was-run"))]).toEqual([0, false]);
+});
+
+test.if(isLinux)("the chart revokes a replaced S3 key among 1,000 accounts, although it can write no file", async () => {
+  using dir = scratch();
+  const others = Array.from({ length: 998 }, (_, at) => ({ name: `user-${at}`, accessKey: "K".repeat(150) }));
+  const accounts = [...others, { name: "chart-s3-former", accessKey: "OLD" }, { name: "chart-s3-current", accessKey: "NEW" }];
+  writeFileSync(join(dir.path, "accounts"), accounts.map((account) => `${JSON.stringify(account)}\n`).join(""));
+  const [applyKey] = /^apply_s3_key\(\) {$.*?^}$/ms.exec(readFileSync(join(ROOT, "deploy/helm/scripts/setup.sh"), "utf8"));
+  const script = `set -euo pipefail; ulimit -f 0
+    load() { echo NEW; }; digest() { echo current; }; is_applied() { false; }; note_applied() { :; }; store() { :; }
+    qdfs() { cat ${dir.path}/accounts; }; revoke() { echo "revoked $1"; }
+    ${applyKey}
+    apply_s3_key`;
+  const { exit, stdout, stderr } = await runCommand("/bin/bash", ["-c", script], { env: { PATH: "/usr/bin:/bin" } });
+  expect([exit, stdout.toString(), stderr]).toEqual([0, "revoked chart-s3-former\n", ""]);
+});
+
+test("the man page has every command, and only ASCII", async () => {
+  const page = await manPage();
+  for (const { name } of VERBS) expect(page).toContain(`\\fBqdfs ${name.replaceAll("-", "\\-")}`);
+  expect(page).toMatch(/^[\n -~]+$/);
+});
