@@ -4,6 +4,7 @@ import { join, resolve } from "node:path";
 import { $ } from "bun";
 import { BINARY, scratch } from "../e2e/harness.ts";
 import { releaseOf } from "../e2e/old-release.ts";
+import { recordTypes } from "./released-types.ts";
 import { addToReleased, KINDS } from "./surface.ts";
 import { survey, type Version } from "./survey.ts";
 
@@ -30,4 +31,5 @@ if (commit === undefined) {
   await $`git archive ${commit} src proto package.json | tar -x -C ${dir.path}`.cwd(ROOT);
   symlinkSync(join(ROOT, "node_modules"), join(dir.path, "node_modules"));
   await record({ binary: releaseOf(commit), root: dir.path });
+  recordTypes(dir.path, commit);
 }

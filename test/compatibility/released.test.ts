@@ -2,10 +2,13 @@
 import { beforeAll, expect, test } from "bun:test";
 import { resolve } from "node:path";
 import { BINARY, PATIENCE_MS } from "../e2e/harness.ts";
+import { canMount } from "../mount/harness.ts";
 import { changed, KINDS, lostIn, released, type Surface } from "./surface.ts";
 import { survey } from "./survey.ts";
 
 let today: Surface;
+
+const canBeSurveyed = (line: string) => canMount || !line.startsWith("mount /tree");
 
 beforeAll(async () => {
   today = await survey({ binary: BINARY, root: resolve(import.meta.dir, "../..") });
@@ -13,7 +16,7 @@ beforeAll(async () => {
 
 test.each(KINDS)("every line of released/%s.txt still holds", (kind) => {
   expect(released(kind).length).toBeGreaterThan(20);
-  expect(lostIn(today, kind)).toEqual([]);
+  expect(lostIn(today, kind).filter(canBeSurveyed)).toEqual([]);
 });
 
 test("changed.txt only excuses lines that were released and do not hold", () => {

@@ -131,6 +131,8 @@ async function surveyLibrary({ library }: Surface, root: string, cluster: LocalC
     await call("move", "/library/b", "/library/c");
     await call("remove", "/library/c");
     for (const method of ["list", "trash"]) await call(method, "/library");
+    await call("head", "/library/a");
+    await call("patch", "/library/a", [{ offset: 0, bytes }]);
     await call("watch", "/library/a", { after: "start" });
     // The release that hid these from its types also hid the class.
     if (exported.Client === undefined) return;
@@ -139,6 +141,7 @@ async function surveyLibrary({ library }: Surface, root: string, cluster: LocalC
     await call("explain", "get", "/library/a");
     await call("examine", 1);
     await call("setQuorum", { n: 3, w: 3, r: 1, name: "", dryRun: true });
+    await call("setStorage", { k: 2, m: 1, dryRun: true, acceptRisk: true });
     await call("leave", { node: 1, step: 1, dryRun: true, acceptLoss: false });
     for (const method of ["status", "backup"]) await call(method);
     await call("scrub", 2);
@@ -165,12 +168,21 @@ function noteMetrics({ metrics }: Surface, server: string, text: string): void {
     for (const [, label] of labels.matchAll(/(\w+)="/g)) if (!/alarms$/.test(name)) metrics.add(`${server} ${name}{${label}}`);
 }
 
-const PAGE_CALLS = ["status", "events", "scrubs", "response-times", "history?spanMs=60000", "quorum-times?n=3"];
+const PAGE_CALLS = [
+  "status",
+  "events",
+  "scrubs",
+  "response-times",
+  "history?spanMs=60000",
+  "quorum-times?n=3",
+  "buckets",
+  "keys",
+];
 const PAGE_FILE_CALLS = ["files", "trash", "copies", "versions", "content", "explain"];
 
 async function surveyServers(surface: Surface, cluster: LocalCluster, calls: readonly string[]): Promise<void> {
   const page = [...PAGE_CALLS, ...PAGE_FILE_CALLS.map((name) => `${name}?path=/a`)].map((call) => `GET /api/${call}`);
-  const routes = ["GET /", "GET /healthz", "HEAD /healthz", ...page, ...calls.map((path) => `POST ${path}`)];
+  const routes = ["GET /", "GET /healthz", "HEAD /healthz", "GET /readyz", ...page, ...calls.map((path) => `POST ${path}`)];
   for (const { role, ready } of [cluster.supernode, ...cluster.nodes]) {
     for (const line of fieldsOf(role, ready)) surface.json.add(line);
     noteMetrics(surface, role, await probe(surface, role, `http://${ready.http}`, "GET /metrics"));
@@ -191,6 +203,9 @@ async function surveyGateway(surface: Surface, cluster: LocalCluster, tour: Tour
   for (const line of fieldsOf("s3", gateway.ready)) surface.json.add(line);
   const env = { AWS_ACCESS_KEY_ID: accessKey, AWS_SECRET_ACCESS_KEY: secretKey };
   await tour.run(`import ${endpoint}/tree /imported`, { shown: "import URL /imported", env });
-  await probe(surface, "s3", endpoint, "GET /.healthz");
+  await tour.run(`share /tree/small --endpoint-url ${endpoint}`, { shown: "share /tree/small --endpoint-url URL" });
+  for (const line of ["token create --s3 --name second", "token ls --timeout 1m", "token revoke second"]) await tour.run(line);
+  for (const check of [".healthz", ...["live", "ready", "cluster", "cluster/read"].map((name) => `minio/health/${name}`)])
+    await probe(surface, "s3", endpoint, `GET /${check}`);
   noteMetrics(surface, "s3", await probe(surface, "s3", endpoint, "GET /.metrics"));
 }

@@ -8,6 +8,7 @@ import { Exit } from "../../src/base/errors.ts";
 import { endWithThisProcess } from "../../src/tools/children.ts";
 import type { LocalCluster } from "../../src/tools/local-cluster.ts";
 import { bytesOf, readLines, until } from "../e2e/harness.ts";
+import { canMount, MountPoint } from "../mount/harness.ts";
 import { fieldsOf, type Surface } from "./surface.ts";
 
 /** Gives repairs something to find: dn-2 loses its copies. */
@@ -45,6 +46,9 @@ export class Tour {
       stat /big; stat /a@9; versions /a; restore /a@1; cp /a /b; mv /b /c; rm /c; rm /missing; trash
       put -r ~/tree /gone; rm -r /gone; ls /; ls /missing; du /; du /missing; du --reclaimable; find /tree; tree /tree
       sync ~/tree qdfs:/synced; diff /tree /empty; cp -r /tree /copy; bucket set tree --quota 1GiB; bucket ls`);
+    await this.#all(`
+      bucket create made; bucket set made --trash off; bucket rm made; purge / --dry-run; purge /gone; ls -l /tree
+      storage; storage set 2+1 --accept-risk --dry-run; storage set copies`);
     for (const line of ["unknown", "get /tree ~/got", "stat /a --unknown", "stat /a/../b"])
       await this.run(line, { isWrong: true });
     await this.#first("watch /tree --after start", (row) => "path" in row);
@@ -70,6 +74,13 @@ export class Tour {
       sim --seed 1 --ops 5`);
     await this.run(`cluster add home ${address}`, { shown: "cluster add home ADDRESS" });
     await this.run("cluster ls");
+    await this.run(`health ${this.#cluster.node(0).ready.http}/readyz`, { shown: "health ADDRESS/readyz" });
+    const root = { MINIO_ROOT_USER: "root-user", MINIO_ROOT_PASSWORD: "root-password" };
+    await this.#first("server ~/served --address 127.0.0.1:0 --console-address 127.0.0.1:0", undefined, root);
+    if (canMount) {
+      await using point = new MountPoint();
+      await this.#first(`mount /tree ${point.path} --read-only`, undefined, {}, "mount /tree DIR --read-only");
+    }
     await this.#first("console --port 0");
     await this.#first("up --temp --port 0 --nodes 1 --quorum n=1,w=1,r=1");
   }
@@ -107,14 +118,15 @@ export class Tour {
   }
 
   /** Runs a command that does not end by itself, until it has printed such a row. */
-  async #first(line: string, isWanted = (_row: object) => true): Promise<void> {
-    const { binary, env } = this.#cluster;
-    const child = Bun.spawn([binary, ...line.split(" "), "--json"], { env, stdout: "pipe", stderr: "ignore" });
+  async #first(line: string, isWanted = (_row: object) => true, moreEnv = {}, shown = line): Promise<void> {
+    const { binary, dir } = this.#cluster;
+    const env = { ...this.#cluster.env, ...moreEnv };
+    const child = Bun.spawn([binary, ...line.replace("~", dir).split(" "), "--json"], { env, stdout: "pipe", stderr: "ignore" });
     endWithThisProcess(child);
     await readLines(child.stdout, (text) => {
       const row = JSON.parse(text);
       if (child.killed || !isWanted(row)) return;
-      this.#note(line, row);
+      this.#note(shown, row);
       child.kill("SIGTERM");
     });
     await child.exited;
