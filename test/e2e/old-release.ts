@@ -5,9 +5,11 @@ import { scratch } from "./harness.ts";
 
 const ROOT = resolve(import.meta.dir, "../..");
 
-/** The commit of each release, and the highest format level that it knows. Only the second has secure clusters and S3. */
+/** The commit of each release, and the highest format level that it knows. The first has neither secure clusters nor S3. */
 export const FIRST_RELEASE = { commit: "a6c85b6", level: 1 } as const;
 export const SECOND_RELEASE = { commit: "c9786a70", level: 4 } as const;
+/** It adds several SuperNodes, erasure codes, bucket policies and mounts, and knows store level 1. */
+export const THIRD_RELEASE = { commit: "be21d14c", level: 4 } as const;
 
 /** The executable of this commit. It is built from the git history, with its own packages, and kept in build/. */
 export function releaseOf(commit: string): string {

@@ -3,6 +3,8 @@
  * three SuperNodes.
  */
 import { expect, setDefaultTimeout, test } from "bun:test";
+import { appendFileSync, mkdirSync, readFileSync, readlinkSync, renameSync, statSync, symlinkSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { Exit } from "../../src/base/errors.ts";
 import { connect } from "../../src/client/connect.ts";
 import { FORMAT_LEVEL, levelOf } from "../../src/cluster/format-level.ts";
@@ -12,9 +14,10 @@ import { runCommand } from "../../src/tools/run-command.ts";
 import type { ServerProcess } from "../../src/tools/server-process.ts";
 import type { BenchResult } from "../../src/verify/bench/result.ts";
 import { LONG } from "../long.ts";
+import { canMount, TestMount } from "../mount/harness.ts";
 import { until } from "../patience.ts";
 import { BINARY, bytesOf, startCluster } from "./harness.ts";
-import { FIRST_RELEASE, releaseOf, SECOND_RELEASE } from "./old-release.ts";
+import { FIRST_RELEASE, releaseOf, SECOND_RELEASE, THIRD_RELEASE } from "./old-release.ts";
 import { S3Gateway } from "./s3-gateway.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
@@ -63,11 +66,12 @@ function startLoad(cluster: LocalCluster, binary: string, operations: readonly s
   };
 }
 
-async function upgrade(cluster: LocalCluster, server: ServerProcess): Promise<void> {
+async function upgrade(cluster: LocalCluster, server: ServerProcess, binary = BINARY): Promise<void> {
   await server.stop("SIGTERM");
-  server.binary = BINARY;
+  server.binary = binary;
   await server.start();
   await cluster.waitFor(({ state, nodes }) => state === "ok" && nodes.every((node) => node.state === "up"));
+  await cluster.waitFor(({ supernodes, supernodesMayFail }) => supernodes.length < 3 || supernodesMayFail === 1);
 }
 
 /** Each of the two clients reads what the other has written, inline and in chunks, and finds it in a listing. */
@@ -104,10 +108,10 @@ async function growAndLoseFirst(cluster: LocalCluster, old: string, gateway: S3G
 }
 
 /** A gateway of the cluster's present executable. In a secure cluster, it needs a token and an access key of its own. */
-async function startGateway(cluster: LocalCluster, isSecure: boolean): Promise<S3Gateway> {
+async function startGateway(cluster: LocalCluster, isSecure: boolean, keyFlags: readonly string[] = []): Promise<S3Gateway> {
   if (!isSecure) return await S3Gateway.start(cluster);
   const [{ token }] = await cluster.rows(["token", "create", "--role", "gateway"]);
-  const [key] = await cluster.rows(["token", "create", "--s3", "--role", "writer"]);
+  const [key] = await cluster.rows(["token", "create", "--s3", "--role", "writer", ...keyFlags]);
   return (await S3Gateway.start(cluster, { QDFS_SUPERNODE: token })).as(key);
 }
 
@@ -202,3 +206,80 @@ for (const { commit, level, kind, flags, hasS3 } of STARTS)
     late.binary = old;
     await expect(late.start()).rejects.toThrow("Install a newer version of qdfs");
   });
+
+const LARGE = bytesOf(5 * 2 ** 20, 7);
+const POLICY = {
+  Version: "2012-10-17",
+  Statement: [
+    { Effect: "Allow", Principal: "*", Action: "s3:GetObject", Resource: "arn:aws:s3:::bucket/*" },
+    { Effect: "Deny", Principal: "*", Action: "s3:GetObject", Resource: "arn:aws:s3:::bucket/secret" },
+  ],
+};
+
+/** Uses what only a mount stores: owners and modes, links, a renamed directory, and a file that was changed in place. */
+function writeThroughMount(root: string): void {
+  mkdirSync(join(root, "draft"));
+  writeFileSync(join(root, "draft/large"), LARGE, { mode: 0o640 });
+  appendFileSync(join(root, "draft/large"), "tail");
+  symlinkSync("large", join(root, "draft/link"));
+  renameSync(join(root, "draft"), join(root, "final"));
+}
+
+function expectWrittenThroughMount(root: string): void {
+  expect(readFileSync(join(root, "final/link")).equals(Buffer.concat([LARGE, Buffer.from("tail")]))).toBe(true);
+  expect([readlinkSync(join(root, "final/link")), statSync(join(root, "final/large")).mode & 0o777]).toEqual(["large", 0o640]);
+}
+
+async function expectPolicy({ ready }: S3Gateway): Promise<void> {
+  const statusOf = async (key: string) => (await fetch(`${ready.endpoint}/bucket/${key}`)).status;
+  expect([await statusOf("key"), await statusOf("secret")]).toEqual([200, 403]);
+}
+
+test.if(LONG && canMount).each([
+  ["an open", []],
+  ["a secure", ["--secure"]],
+])(
+  `%s cluster of ${THIRD_RELEASE.commit} with three SuperNodes, a code, a policy and a mount is upgraded, and can go back`,
+  async (_, superFlags) => {
+    const old = releaseOf(THIRD_RELEASE.commit);
+    const isSecure = superFlags.includes("--secure");
+    await using cluster = await startCluster({ binary: old, supernodes: 3, superFlags, env: { QDFS_STRIPES_SPEED: "20" } });
+    await cluster.ok(["storage", "set", "2+1", "--accept-risk", "--drop-copies-after", "0"]);
+    await cluster.ok(["mkdir", "/mounted"]);
+    await using oldMount = await TestMount.start(cluster, "/mounted");
+    writeThroughMount(oldMount.path);
+    await using oldGateway = await startGateway(cluster, isSecure, ["--policies"]);
+    const firstId = await putVersions(oldGateway);
+    await oldGateway.send("PUT", "/bucket/secret", { body: "secret" });
+    expect((await oldGateway.send("PUT", "/bucket?policy", { body: JSON.stringify(POLICY) })).status).toBe(204);
+    await cluster.ok(["storage", "set", "2+1", "--accept-risk", "--until-done"]);
+
+    cluster.binary = BINARY;
+    const servers = [...cluster.supernodes, ...cluster.nodes];
+    using load = startLoad(cluster, old, NEW_LOAD);
+    for (const [step, server] of servers.entries()) {
+      await upgrade(cluster, server);
+      await exchange(cluster, old, `/during/${step}`);
+    }
+    expect((await load.end()).check).toMatchObject({ verdict: "ok", violations: [] });
+    {
+      await using newMount = await TestMount.start(cluster, "/mounted");
+      await using newGateway = await startGateway(cluster, isSecure);
+      for (const { path } of [oldMount, newMount]) expectWrittenThroughMount(path);
+      for (const gateway of [oldGateway, newGateway]) {
+        await expectVersions(gateway, firstId);
+        await expectPolicy(gateway);
+      }
+      await until(async () => (await cluster.run(["doctor"])).exit === Exit.DONE);
+    }
+
+    // Upgrades, starts and reads have raised no store level.
+    cluster.binary = old;
+    for (const server of servers.toReversed()) await upgrade(cluster, server, old);
+    await exchange(cluster, BINARY, "/after");
+    await using lastMount = await TestMount.start(cluster, "/mounted");
+    expectWrittenThroughMount(lastMount.path);
+    await expectVersions(oldGateway, firstId);
+    await expectPolicy(oldGateway);
+  },
+);
