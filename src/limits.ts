@@ -47,6 +47,12 @@ export const DATE_MS_MAX = 8.64e15;
 export const KEEP_VERSIONS_DEFAULT = 10;
 /** Size of a stored head: the current version's extents, the history, and the list of recent operations. */
 export const HEAD_BYTES_MAX = 1.25 * MIB;
+/** Mounts that can lock one file, or wait for its locks, at a time. */
+export const LEASES_MAX = 128;
+/** Byte ranges that can be locked in one file while several mounts use its locks. */
+export const LEASED_LOCKS_MAX = 1024;
+/** The locks of a mount can be taken over when it has not renewed them for this long. */
+export const LEASE_MS = 20_000;
 
 // ----------------------------------------------------------------------------------------------------- protocol
 /** Partitions of the key space. The number never changes in the life of a cluster. */

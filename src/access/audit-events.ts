@@ -38,10 +38,11 @@ export function noteAnswer({ note }: Caller, request: RequestBody, answer: Answe
     note({ what: "read", path: (fetch ?? read)?.path, outcome, isRead: true });
 }
 
-/** Undefined: this is only a step of an upload, or a gateway records how far it has notified a webhook. */
+/** Undefined: this is only a step of an upload or of a file lock, or a gateway records how far it has notified a webhook. */
 function changeOf(mutate: Mutate, { failure, mutated }: AnswerBody): AuditEvent | undefined {
   const { path, copy } = mutate;
   const outcome = failure?.code ?? (mutated?.outcome.refusal || "done");
+  if (mutate.lease && outcome !== "ACCESS_DENIED") return undefined;
   if (outcome === "done" && (isUpload(path) || isWebhook(path))) return undefined;
   const version = outcome === "done" ? mutated?.outcome.version : undefined;
   return { what: changeIn(mutate), path, source: copy?.from, version, outcome };

@@ -73,6 +73,7 @@ const CHANGES = [
   "discard",
   "attributes",
   "claim",
+  "lease",
 ] as const satisfies readonly (keyof Mutate)[];
 export type ChangeKind = (typeof CHANGES)[number] | "unknown";
 

@@ -50,10 +50,12 @@ import { ChunkUpload } from "./files/chunk-upload.ts";
 import { copy } from "./files/copy.ts";
 import { requireEncryption, requireLevel, requireStoreLevel } from "./files/format.ts";
 import { type FoundFile, get, readWhole } from "./files/get.ts";
+import { Leases } from "./files/leases.ts";
 import { isIncomplete, Listing, type ListingOptions } from "./files/listing.ts";
 import { move } from "./files/move.ts";
 import { finishMove, moveDirectory } from "./files/move-directory.ts";
 import { MultipartUploads } from "./files/multipart.ts";
+import type { Fence } from "./files/mutate.ts";
 import { type PastFile, pastFiles, type VersionThen, versionAt, versionThen } from "./files/past.ts";
 import { patch } from "./files/patch.ts";
 import { type PutPorts, put } from "./files/put.ts";
@@ -146,6 +148,15 @@ export class Client implements FileClient {
   speakingFor(owner: string): Client {
     const ports = this.#ports.speakingFor?.(owner);
     return ports === undefined ? this : new Client(ports, this.#defaults);
+  }
+
+  /** A client whose changes depend on the leases that `fence` names (P51). It ends with this client. */
+  fenced(fence: Fence): Client {
+    return new Client({ ...this.#ports, fence }, this.#defaults);
+  }
+
+  get leases(): Leases {
+    return new Leases(this.#ports);
   }
 
   /** Operations do this automatically. This method is for callers that only look at the map. */

@@ -8,12 +8,14 @@ import { nodeName, type Path } from "../base/ids.ts";
 import { checkedName, fileOf, isArchivedName, isMarker, isOwn, isUpload } from "../base/register-name.ts";
 import { GENERATION_MAX } from "../cluster/generation.ts";
 import { isReplica, partitionOf } from "../cluster/map.ts";
-import { FILE_SYSTEM_LEVEL, olderServerError, REPLACING_LEVEL, storeLevelOf } from "../cluster/store-level.ts";
+import { FILE_SYSTEM_LEVEL, LEASE_LEVEL, olderServerError, REPLACING_LEVEL, storeLevelOf } from "../cluster/store-level.ts";
 import {
   CHUNKS_MAX,
   DATE_MS_MAX,
   GENERATION_LEAP_MAX,
   HEADERS_BYTES_MAX,
+  LEASED_LOCKS_MAX,
+  LEASES_MAX,
   METADATA_BYTES_MAX,
   SHARDS_ASKED_MAX,
   TAKE_CHUNKS_MAX,
@@ -36,6 +38,7 @@ import {
   type Release,
   type Request,
   type SetAttributes,
+  type SetLease,
   type Take,
   type Version,
 } from "../wire/messages.ts";
@@ -172,7 +175,10 @@ export function checkMutate(mutate: Mutate, map: ClusterMap): void {
   }
   if (mutate.put?.replaces && storeLevelOf(map) < REPLACING_LEVEL)
     throw new QdfsError("WRONG_STATE", `this change needs store level ${REPLACING_LEVEL}: call RaiseStoreLevel first`);
-  if (mutate.put) checkPut(mutate.put, mutate.path, map.policy);
+  if (mutate.remove?.moved?.to) checkedName(mutate.remove.moved.to);
+  if ((mutate.fence?.length ?? 0) > LEASES_MAX) throw bad(`a change can depend on at most ${LEASES_MAX} leases`);
+  if (mutate.lease) checkLease(mutate.lease, mutate.path, map);
+  else if (mutate.put) checkPut(mutate.put, mutate.path, map.policy);
   else if (mutate.copy) {
     checkedName(mutate.copy.from);
     if (mutate.copy.facts) checkAttributes(mutate.copy.facts);
@@ -183,7 +189,7 @@ export function checkMutate(mutate: Mutate, map: ClusterMap): void {
     if (mutate.discard.version < 1) throw bad("versions begin at 1");
   } else if (mutate.attributes) checkSetAttributes(mutate.attributes);
   else if (!mutate.remove && !mutate.restore && !mutate.claim)
-    throw bad("a mutation must put, remove, restore, copy, amend or discard, or set attributes or a claim");
+    throw bad("a mutation must put, remove, restore, copy, amend or discard, or set attributes, a claim or a lease");
 }
 
 function usesFileSystemLevel({ put, remove, copy, attributes, claim }: Mutate): boolean {
@@ -201,6 +207,19 @@ function checkClaim(claim: Claim | undefined, path: Path): void {
     throw bad("only a directory can name a directory in a claim");
   if (other.startsWith(path) || path.startsWith(other))
     throw bad("a directory cannot be moved into itself, or onto one above it");
+}
+
+function checkLease({ lease, evicted }: SetLease, path: Path, map: ClusterMap): void {
+  if (storeLevelOf(map) < LEASE_LEVEL)
+    throw new QdfsError("WRONG_STATE", `a lease needs store level ${LEASE_LEVEL}: call RaiseStoreLevel first`);
+  if (isOwn(path) || isMarker(path) || fileOf(path) !== path) throw bad("only files have leases");
+  if (!ID.test(lease.id) || !ID.test(lease.fileId)) throw bad("the ids of a lease and of its file must have 16 hex digits");
+  if (lease.serial < 1 || !Number.isSafeInteger(lease.serial)) throw bad("the serial of a lease must be from 1 to 2^53 - 1");
+  if (lease.movedTo) throw bad("only a move gives a lease another path");
+  if (lease.locks.length > LEASED_LOCKS_MAX || evicted.length > LEASES_MAX)
+    throw bad(`a lease can have at most ${LEASED_LOCKS_MAX} locks, and take over at most ${LEASES_MAX} leases`);
+  if (!lease.locks.every(({ first, last }) => first <= last && Number.isSafeInteger(last)))
+    throw bad("a lock must end at or after its first byte, and below 2^53");
 }
 
 function checkSetAttributes({ modified, metadata, removed }: SetAttributes): void {

@@ -25,6 +25,7 @@ import { metadataBytesOf, sameAttributes, sameTexts, withAttributes } from "./at
 import { attributesChecksum } from "./file-attributes.ts";
 import { asNewFile, claimIdOf, fileIdOf, unclaimed } from "./file-id.ts";
 import { bytesOfAll, fitsHistory, HISTORY_BYTES_MAX, historyBytes } from "./history-room.ts";
+import { leaseRefusal, leasesAfterChange, leasesAfterVersion, passesFence } from "./leases.ts";
 
 /** Operation ids that a head remembers (P12). With more concurrent writers of ONE file, some must send their operation again. */
 export const WINDOW_OPERATIONS = 32;
@@ -53,7 +54,7 @@ export type Decision =
   | { readonly kind: "stale" }
   /** A precondition does not hold. On a later attempt, `head` is proposed to record the refusal (P13). */
   | { readonly kind: "refused"; readonly outcome: Outcome; readonly head: Head; readonly content: ContentOrigin }
-  /** The head changes without a new version: attributes or the claim of a version change, or one is discarded. */
+  /** The head changes without a new version: leases, attributes or a claim change, or a version is discarded. */
   | { readonly kind: "revised"; readonly outcome: Outcome; readonly head: Head; readonly content: ContentOrigin }
   | {
       readonly kind: "changed";
@@ -167,6 +168,11 @@ export function decide(base: Head, mutate: Mutate, { keepVersions, keepSinceMs, 
     const outcome: Outcome = { operation: mutate.operation, refusal: "", version: current.version };
     return { kind: "revised", outcome, head: { ...base, current, ...remember(base, outcome) }, content: storedContent(current) };
   }
+  if (mutate.lease) {
+    const outcome: Outcome = { operation: mutate.operation, refusal: "", version: base.current.version };
+    const head = { ...base, leases: leasesAfterChange(base, mutate.lease, nowMs), ...remember(base, outcome) };
+    return { kind: "revised", outcome, head, content: storedContent(base.current) };
+  }
   if (mutate.discard) {
     const { version } = mutate.discard;
     const outcome: Outcome = { operation: mutate.operation, refusal: "", version };
@@ -196,6 +202,7 @@ export function decide(base: Head, mutate: Mutate, { keepVersions, keepSinceMs, 
           ),
     ...remember(base, outcome),
     older: olderWith(version.version, version.version, base.older?.archived ?? [], base.older?.storedBytes ?? 0),
+    leases: leasesAfterVersion(base, mutate),
   };
   return { kind: "changed", outcome, version, head, content };
 }
@@ -276,6 +283,8 @@ function refusalOf(base: Head, mutate: Mutate, nowMs: number, { archived }: Besi
   const live = isLive(base);
   // P37: of two coordinators, the one that has read the newer head decides what is in the archive.
   if (isArchivedName(mutate.path) && !mutate.amend && mutate.operation.stamp <= newestStamp(base)) return "VERSION_DIFFERS";
+  if (!passesFence(base, mutate)) return "WRONG_STATE";
+  if (mutate.lease) return leaseRefusal(base, mutate.lease, nowMs);
   if (mutate.claim && !live) return "NOT_FOUND";
   if (mutate.precondition) {
     const refusal = preconditionRefusal(base, mutate.precondition);

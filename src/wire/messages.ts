@@ -106,6 +106,35 @@ export interface Claim {
   readonly atMs: number;
 }
 
+/** What one mount holds of the `flock` and `fcntl` locks of a file (P50, store level 2). */
+export interface Lease {
+  /** 16 hex digits */
+  readonly id: string;
+  /** the file that is locked. It may have lost this name */
+  readonly fileId: string;
+  /** 1 at first, and higher with every change or renewal */
+  readonly serial: number;
+  /** the coordinator's wall clock at the last of those, Unix epoch */
+  readonly atMs: number;
+  /** The mount manages all locks of the file in memory, and lists none. It watches the head, and gives way to other mounts. */
+  readonly sole: boolean;
+  /** with `sole`: it does not give way, because the file is locked and mapped writable */
+  readonly mapped: boolean;
+  /** a program on the mount waits for a lock */
+  readonly waiting: boolean;
+  readonly locks: readonly LeasedLock[];
+  /** the file was moved, and the lease goes on in that head (P53) */
+  readonly movedTo?: Path;
+}
+
+/** The bytes from `first` to `last`, both included. A lock of `flock` covers all bytes. */
+export interface LeasedLock {
+  readonly flock: boolean;
+  readonly exclusive: boolean;
+  readonly first: number;
+  readonly last: number;
+}
+
 /** The recorded outcome of an operation. Later attempts get it as their answer. */
 export interface Outcome {
   readonly operation: OperationId;
@@ -137,6 +166,8 @@ export interface Head {
   readonly older?: Older | null;
   /** P38: this many of the newest earlier versions were proposed together with the current one. */
   readonly combined?: number;
+  /** (store level 2) */
+  readonly leases?: readonly Lease[];
 }
 
 /**
@@ -315,6 +346,9 @@ export interface Mutate {
   readonly discard?: Discard | null;
   readonly attributes?: SetAttributes | null;
   readonly claim?: SetClaim | null;
+  readonly lease?: SetLease | null;
+  /** The change is refused with WRONG_STATE unless the head has the leases with these ids (P51, store level 2). */
+  readonly fence?: readonly string[];
 }
 
 export interface Put {
@@ -346,6 +380,8 @@ export interface Moved {
   readonly copy: Version;
   /** the id; empty: no claim */
   readonly claim: string;
+  /** the file's new name. The holders of its leases look there (P53) */
+  readonly to?: Path;
 }
 
 export interface Restore {
@@ -373,6 +409,8 @@ export interface MoveStep {
   readonly claim: string;
   /** the claim of the new version */
   readonly arriving?: Claim | null;
+  /** the coordinator fills these in from the head of the source (P53) */
+  readonly leases?: readonly Lease[];
 }
 
 /** Changes headers of version `version`, which operation `random` created, in place (format level 3). */
@@ -420,6 +458,22 @@ export interface SetClaim {
   readonly expected: string;
   /** absent: it has none afterwards */
   readonly claim?: Claim | null;
+}
+
+/**
+ * Creates, changes, renews or releases a lease (P50, store level 2). Refused with CONFLICT if another lease blocks it, and with
+ * WRONG_STATE if it is not in the head any more.
+ */
+export interface SetLease {
+  readonly lease: Lease;
+  readonly release: boolean;
+  /** leases that are taken over, unless their serial has changed (P52) */
+  readonly evicted: readonly Evicted[];
+}
+
+export interface Evicted {
+  readonly id: string;
+  readonly serial: number;
 }
 
 /** Deletes version `version`, which operation `random` created, for good (format level 4). */
@@ -2261,6 +2315,8 @@ export interface Messages {
   readonly Version: Version;
   readonly Owner: Owner;
   readonly Claim: Claim;
+  readonly Lease: Lease;
+  readonly LeasedLock: LeasedLock;
   readonly Outcome: Outcome;
   readonly Older: Older;
   readonly Head: Head;
@@ -2288,6 +2344,8 @@ export interface Messages {
   readonly Mode: Mode;
   readonly Modified: Modified;
   readonly SetClaim: SetClaim;
+  readonly SetLease: SetLease;
+  readonly Evicted: Evicted;
   readonly Discard: Discard;
   readonly Settle: Settle;
   readonly Confirm: Confirm;

@@ -62,7 +62,7 @@ export class EntryMove {
   async remove(): Promise<void> {
     for (let tries = 1; this.#copied !== undefined && tries <= OVERTAKEN_TRIES_MAX; tries += 1) {
       await this.#keepAlive();
-      if (await this.#steps.remove(this.#from, this.#copied)) return;
+      if (await this.#steps.remove(this.#from, this.#copied, this.#to)) return;
       await this.copy();
     }
   }

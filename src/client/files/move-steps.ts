@@ -142,9 +142,9 @@ export class MoveSteps {
     return { source, copy: made, done };
   }
 
-  /** Removes the source if it is still what was copied. False if it is not. */
-  async remove(from: Path, { source, copy }: Pick<Copied, "source" | "copy">): Promise<boolean> {
-    const moved = { claim: claimIdOf(source), copy: { ...copy, extents: [] } };
+  /** Removes the source if it is still what was copied. False if it is not. Its leases then point to `to` (P53). */
+  async remove(from: Path, { source, copy }: Pick<Copied, "source" | "copy">, to?: Path): Promise<boolean> {
+    const moved = { claim: claimIdOf(source), to, copy: { ...copy, extents: [] } };
     const writtenAtMs = this.ports.runtime.clock.wallMs();
     const remove = { writtenAtMs, by: this.by, ...(this.hasClaims && { moved, noTrash: !this.#trash }) };
     return (await unlessOvertaken(this.change(from, { remove }, ifCurrent(source)))) !== undefined;

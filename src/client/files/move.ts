@@ -138,7 +138,7 @@ class FileMove {
   async #remove(first: Copied): Promise<Copied | undefined> {
     const steps = this.#steps;
     let copied = first;
-    for (let tries = 1; !(await steps.remove(this.#from, copied)); tries += 1) {
+    for (let tries = 1; !(await steps.remove(this.#from, copied, this.#to)); tries += 1) {
       const source = await steps.read(this.#from);
       if (source === undefined || !isSameVersion(source, first.source) || claimIdOf(source) !== claimIdOf(first.source))
         return undefined;

@@ -40,7 +40,10 @@ const LAST_ATTEMPT_MS = 2 * QUORUM_PATIENCE_MS;
 
 export interface Mutation {
   readonly path: Path;
-  readonly change: Pick<Mutate, "put" | "remove" | "restore" | "copy" | "amend" | "discard" | "attributes" | "claim">;
+  readonly change: Pick<
+    Mutate,
+    "put" | "remove" | "restore" | "copy" | "amend" | "discard" | "attributes" | "claim" | "lease" | "fence"
+  >;
   readonly precondition?: Precondition;
   /** 0 means the policy's W. */
   readonly ack: number;
@@ -69,14 +72,23 @@ export interface MutatePorts {
   readonly router: Router;
   readonly counter: HeardCounter;
   readonly runtime: Runtime;
+  readonly fence?: Fence | undefined;
 }
+
+/**
+ * Names the leases on which a change of this file depends (P51). Undefined: none.
+ * @throws QdfsError if the change must not be made
+ */
+export type Fence = (path: Path) => Promise<readonly string[]> | undefined;
 
 /**
  * @throws QdfsError ALREADY_EXISTS, VERSION_DIFFERS, NOT_FOUND: refused, never applied; OUTCOME_UNKNOWN. Any other code means
  * that nothing was done and nothing will be.
  */
 export function mutate(ports: MutatePorts, mutation: Mutation): Promise<MutationDone> {
-  return new Mutating(ports, mutation).run();
+  const fence = mutation.change.lease ? undefined : ports.fence?.(mutation.path);
+  if (fence === undefined) return new Mutating(ports, mutation).run();
+  return fence.then((ids) => new Mutating(ports, { ...mutation, change: { ...mutation.change, fence: ids } }).run());
 }
 
 type Ending =
@@ -344,8 +356,18 @@ function isInformative(code: ErrorCode): boolean {
   return code !== "NODE_UNREACHABLE" && code !== "SHUTTING_DOWN" && code !== "CONFIGURATION_STALE" && code !== "WRONG_CLUSTER";
 }
 
+export function leaseGone(path: Path): QdfsError {
+  return new QdfsError("WRONG_STATE", `this mount has lost its locks on ${path}`, { path, lease: "gone" });
+}
+
 function refusalError({ path, precondition, change }: Mutation, { refusal, version }: Outcome): QdfsError {
+  if (change.lease && refusal !== "WRONG_STATE") {
+    const [lease, why] = refusal === "CONFLICT" ? ["blocked", "is locked by another mount"] : ["full", "has too many locks"];
+    return new QdfsError("CONFLICT", `${path} ${why}`, { path, lease });
+  }
   switch (refusal) {
+    case "WRONG_STATE":
+      return leaseGone(path);
     case "ALREADY_EXISTS":
       return alreadyExists(path, version);
     case "VERSION_DIFFERS":

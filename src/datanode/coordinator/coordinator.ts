@@ -16,8 +16,9 @@ import type { BallotCounter } from "../../register/counter.ts";
 import { asNewFile, claimIdOf, fileIdOf } from "../../register/file-id.ts";
 import { isInline, keptVersion, mustStay } from "../../register/head.ts";
 import { versionsOf } from "../../register/holdings.ts";
+import { leasesOfCurrent } from "../../register/leases.ts";
 import type { NextPromise } from "../../register/next-promise.ts";
-import type { Copy, Head, Mutate, Mutated, Precondition, Put, Settled, Version } from "../../wire/messages.ts";
+import type { Copy, Head, Lease, Mutate, Mutated, Precondition, Put, Settled, Version } from "../../wire/messages.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
 import type { Replica } from "../replica/replica.ts";
@@ -99,9 +100,10 @@ export class Coordinator {
     });
   }
 
-  async #copying({ path, operation, attempt, budgetMs, ack, precondition }: Mutate, copy: Copy): Promise<Mutate> {
-    const put = await copiedVersion(this.#parts, this.#settler, copy);
-    return { path, operation, attempt, budgetMs, ack, precondition, put, copy };
+  async #copying({ path, operation, attempt, budgetMs, ack, precondition, fence }: Mutate, asked: Copy): Promise<Mutate> {
+    const { put, leases } = await copiedVersion(this.#parts, this.#settler, asked);
+    const copy = { ...asked, move: asked.move && { ...asked.move, leases } };
+    return { path, operation, attempt, budgetMs, ack, precondition, fence, put, copy };
   }
 
   settle(path: Path, budgetMs: number, trace?: string): Promise<Settled> {
@@ -188,12 +190,16 @@ function isCurrent({ version, operation: { random } }: Version): Precondition {
 }
 
 /**
- * The put that makes the copy. The chunks stay where they are, and get another owner (P21). The coordinator reads the
- * version itself, and never takes a list of chunks from a client.
+ * The put that makes the copy, and the leases that a move takes along. The chunks stay where they are, and get another owner
+ * (P21). The coordinator reads the version itself, and never takes a list of chunks from a client.
  * @throws QdfsError NOT_FOUND if the version is not kept any more or cannot be moved (P47), CONFIGURATION_STALE, and as
  * settledHead
  */
-async function copiedVersion({ maps: { map }, contents }: FileChangeParts, settler: Settler, copy: Copy): Promise<Put> {
+async function copiedVersion(
+  { maps: { map }, contents }: FileChangeParts,
+  settler: Settler,
+  copy: Copy,
+): Promise<{ put: Put; leases: readonly Lease[] }> {
   const { from, version: number, random, writtenAtMs, by, facts, move } = copy;
   if (levelOf(map) < SHARING_LEVEL)
     throw new QdfsError("CONFIGURATION_STALE", "the format level that a copy needs is not known here yet");
@@ -206,7 +212,7 @@ async function copiedVersion({ maps: { map }, contents }: FileChangeParts, settl
   const content = isInline(version) ? await contents.inlineBytes(from, configuration, version) : NO_BYTES;
   const own = facts ? replacedBy(facts) : { headers: unlocked(version.headers) };
   const file = move ? { ...version, fileId: fileIdOf(version), claim: move.arriving } : asNewFile(version);
-  return { version: { ...file, ...own, writtenAtMs, by }, content };
+  return { put: { version: { ...file, ...own, writtenAtMs, by }, content }, leases: leasesOfCurrent(head) };
 }
 
 function replacedBy({ contentType, metadata, headers, modifiedAtMs, modifiedNs }: Version): Partial<Version> {

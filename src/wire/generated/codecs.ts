@@ -137,6 +137,58 @@ function writeClaim(w: DirectWriter, m: Message): void {
   if (m.from != null) w.uint32(26).string(m.from);
   if (m.atMs != null) w.uint32(32).int64(m.atMs);
 }
+function readLease(r: StrictReader, outer: number): Message {
+  const m: Message = { id: "", fileId: "", serial: 0, atMs: 0, sole: false, mapped: false, waiting: false, locks: [], movedTo: "" };
+  while (r.pos < r.len) {
+    const tag = r.uint32();
+    switch (tag) {
+      case 10: m.id = r.string(); break;
+      case 18: m.fileId = r.string(); break;
+      case 24: m.serial = r.uint64(); break;
+      case 32: m.atMs = r.int64(); break;
+      case 40: m.sole = r.bool(); break;
+      case 48: m.mapped = r.bool(); break;
+      case 56: m.waiting = r.bool(); break;
+      case 66: m.locks.push(readLeasedLock(r, r.enter())); break;
+      case 74: m.movedTo = r.string(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeLease(w: DirectWriter, m: Message): void {
+  if (m.id != null) w.uint32(10).string(m.id);
+  if (m.fileId != null) w.uint32(18).string(m.fileId);
+  if (m.serial != null) w.uint32(24).uint64(m.serial);
+  if (m.atMs != null) w.uint32(32).int64(m.atMs);
+  if (m.sole != null) w.uint32(40).bool(m.sole);
+  if (m.mapped != null) w.uint32(48).bool(m.mapped);
+  if (m.waiting != null) w.uint32(56).bool(m.waiting);
+  if (m.locks != null) for (const value of m.locks) { w.uint32(66).fork(); writeLeasedLock(w, value); w.ldelim(); }
+  if (m.movedTo != null) w.uint32(74).string(m.movedTo);
+}
+function readLeasedLock(r: StrictReader, outer: number): Message {
+  const m: Message = { flock: false, exclusive: false, first: 0, last: 0 };
+  while (r.pos < r.len) {
+    const tag = r.uint32();
+    switch (tag) {
+      case 8: m.flock = r.bool(); break;
+      case 16: m.exclusive = r.bool(); break;
+      case 24: m.first = r.uint64(); break;
+      case 32: m.last = r.uint64(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeLeasedLock(w: DirectWriter, m: Message): void {
+  if (m.flock != null) w.uint32(8).bool(m.flock);
+  if (m.exclusive != null) w.uint32(16).bool(m.exclusive);
+  if (m.first != null) w.uint32(24).uint64(m.first);
+  if (m.last != null) w.uint32(32).uint64(m.last);
+}
 function readOutcome(r: StrictReader, outer: number): Message {
   const m: Message = { operation: null, refusal: "", version: 0 };
   while (r.pos < r.len) {
@@ -177,7 +229,7 @@ function writeOlder(w: DirectWriter, m: Message): void {
   if (m.storedBytes != null) w.uint32(24).uint64(m.storedBytes);
 }
 function readHead(r: StrictReader, outer: number): Message {
-  const m: Message = { current: null, history: [], window: [], forgotten: 0, older: null, combined: 0 };
+  const m: Message = { current: null, history: [], window: [], forgotten: 0, older: null, combined: 0, leases: [] };
   while (r.pos < r.len) {
     const tag = r.uint32();
     switch (tag) {
@@ -187,6 +239,7 @@ function readHead(r: StrictReader, outer: number): Message {
       case 32: m.forgotten = r.uint64(); break;
       case 42: m.older = readOlder(r, r.enter()); break;
       case 48: m.combined = r.uint32(); break;
+      case 58: m.leases.push(readLease(r, r.enter())); break;
       default: r.skip(tag);
     }
   }
@@ -201,6 +254,7 @@ function writeHead(w: DirectWriter, m: Message): void {
   if (m.forgotten != null) w.uint32(32).uint64(m.forgotten);
   if (m.older != null) { w.uint32(42).fork(); writeOlder(w, m.older); w.ldelim(); }
   if (m.combined != null) w.uint32(48).uint32(m.combined);
+  if (m.leases != null) for (const value of m.leases) { w.uint32(58).fork(); writeLease(w, value); w.ldelim(); }
 }
 function readBallot(r: StrictReader, outer: number): Message {
   const m: Message = { configuration: 0, counter: 0, node: 0 };
@@ -491,7 +545,7 @@ function writePrecondition(w: DirectWriter, m: Message): void {
   if (m.attributes != null) w.uint32(34).string(m.attributes);
 }
 function readMutate(r: StrictReader, outer: number): Message {
-  const m: Message = { path: "", operation: null, attempt: 0, budgetMs: 0, ack: 0, precondition: null };
+  const m: Message = { path: "", operation: null, attempt: 0, budgetMs: 0, ack: 0, precondition: null, fence: [] };
   let change = 0;
   while (r.pos < r.len) {
     const tag = r.uint32();
@@ -510,6 +564,8 @@ function readMutate(r: StrictReader, outer: number): Message {
       case 98: m.discard = readDiscard(r, r.enter()); change += 1; break;
       case 106: m.attributes = readSetAttributes(r, r.enter()); change += 1; break;
       case 114: m.claim = readSetClaim(r, r.enter()); change += 1; break;
+      case 122: m.lease = readSetLease(r, r.enter()); change += 1; break;
+      case 130: m.fence.push(r.string()); break;
       default: r.skip(tag);
     }
   }
@@ -533,6 +589,8 @@ function writeMutate(w: DirectWriter, m: Message): void {
   if (m.discard != null) { w.uint32(98).fork(); writeDiscard(w, m.discard); w.ldelim(); }
   if (m.attributes != null) { w.uint32(106).fork(); writeSetAttributes(w, m.attributes); w.ldelim(); }
   if (m.claim != null) { w.uint32(114).fork(); writeSetClaim(w, m.claim); w.ldelim(); }
+  if (m.lease != null) { w.uint32(122).fork(); writeSetLease(w, m.lease); w.ldelim(); }
+  if (m.fence != null) for (const value of m.fence) w.uint32(130).string(value);
 }
 function readPut(r: StrictReader, outer: number): Message {
   const m: Message = { version: null, content: NO_BYTES, upload: "", replaces: false };
@@ -580,12 +638,13 @@ function writeRemove(w: DirectWriter, m: Message): void {
   if (m.moved != null) { w.uint32(42).fork(); writeMoved(w, m.moved); w.ldelim(); }
 }
 function readMoved(r: StrictReader, outer: number): Message {
-  const m: Message = { copy: null, claim: "" };
+  const m: Message = { copy: null, claim: "", to: "" };
   while (r.pos < r.len) {
     const tag = r.uint32();
     switch (tag) {
       case 10: m.copy = readVersion(r, r.enter()); break;
       case 18: m.claim = r.string(); break;
+      case 26: m.to = r.string(); break;
       default: r.skip(tag);
     }
   }
@@ -596,6 +655,7 @@ function readMoved(r: StrictReader, outer: number): Message {
 function writeMoved(w: DirectWriter, m: Message): void {
   { w.uint32(10).fork(); writeVersion(w, m.copy); w.ldelim(); }
   if (m.claim != null) w.uint32(18).string(m.claim);
+  if (m.to != null) w.uint32(26).string(m.to);
 }
 function readRestore(r: StrictReader, outer: number): Message {
   const m: Message = { version: 0, writtenAtMs: 0, by: "" };
@@ -644,12 +704,13 @@ function writeCopy(w: DirectWriter, m: Message): void {
   if (m.move != null) { w.uint32(58).fork(); writeMoveStep(w, m.move); w.ldelim(); }
 }
 function readMoveStep(r: StrictReader, outer: number): Message {
-  const m: Message = { claim: "", arriving: null };
+  const m: Message = { claim: "", arriving: null, leases: [] };
   while (r.pos < r.len) {
     const tag = r.uint32();
     switch (tag) {
       case 10: m.claim = r.string(); break;
       case 18: m.arriving = readClaim(r, r.enter()); break;
+      case 26: m.leases.push(readLease(r, r.enter())); break;
       default: r.skip(tag);
     }
   }
@@ -659,6 +720,7 @@ function readMoveStep(r: StrictReader, outer: number): Message {
 function writeMoveStep(w: DirectWriter, m: Message): void {
   if (m.claim != null) w.uint32(10).string(m.claim);
   if (m.arriving != null) { w.uint32(18).fork(); writeClaim(w, m.arriving); w.ldelim(); }
+  if (m.leases != null) for (const value of m.leases) { w.uint32(26).fork(); writeLease(w, value); w.ldelim(); }
 }
 function readAmend(r: StrictReader, outer: number): Message {
   const m: Message = { version: 0, random: "", headers: {}, bypass: false, attributes: null };
@@ -773,6 +835,43 @@ function readSetClaim(r: StrictReader, outer: number): Message {
 function writeSetClaim(w: DirectWriter, m: Message): void {
   if (m.expected != null) w.uint32(10).string(m.expected);
   if (m.claim != null) { w.uint32(18).fork(); writeClaim(w, m.claim); w.ldelim(); }
+}
+function readSetLease(r: StrictReader, outer: number): Message {
+  const m: Message = { lease: null, release: false, evicted: [] };
+  while (r.pos < r.len) {
+    const tag = r.uint32();
+    switch (tag) {
+      case 10: m.lease = readLease(r, r.enter()); break;
+      case 16: m.release = r.bool(); break;
+      case 26: m.evicted.push(readEvicted(r, r.enter())); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  if (m.lease === null) throw new RangeError("missing required 'lease'");
+  return m;
+}
+function writeSetLease(w: DirectWriter, m: Message): void {
+  { w.uint32(10).fork(); writeLease(w, m.lease); w.ldelim(); }
+  if (m.release != null) w.uint32(16).bool(m.release);
+  if (m.evicted != null) for (const value of m.evicted) { w.uint32(26).fork(); writeEvicted(w, value); w.ldelim(); }
+}
+function readEvicted(r: StrictReader, outer: number): Message {
+  const m: Message = { id: "", serial: 0 };
+  while (r.pos < r.len) {
+    const tag = r.uint32();
+    switch (tag) {
+      case 10: m.id = r.string(); break;
+      case 16: m.serial = r.uint64(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeEvicted(w: DirectWriter, m: Message): void {
+  if (m.id != null) w.uint32(10).string(m.id);
+  if (m.serial != null) w.uint32(16).uint64(m.serial);
 }
 function readDiscard(r: StrictReader, outer: number): Message {
   const m: Message = { version: 0, random: "", bypass: false };
@@ -4413,6 +4512,8 @@ export const MESSAGES: { readonly [Name in MessageName]: MessageType<Messages[Na
   Version: { read: readVersion, write: writeVersion },
   Owner: { read: readOwner, write: writeOwner },
   Claim: { read: readClaim, write: writeClaim },
+  Lease: { read: readLease, write: writeLease },
+  LeasedLock: { read: readLeasedLock, write: writeLeasedLock },
   Outcome: { read: readOutcome, write: writeOutcome },
   Older: { read: readOlder, write: writeOlder },
   Head: { read: readHead, write: writeHead },
@@ -4440,6 +4541,8 @@ export const MESSAGES: { readonly [Name in MessageName]: MessageType<Messages[Na
   Mode: { read: readMode, write: writeMode },
   Modified: { read: readModified, write: writeModified },
   SetClaim: { read: readSetClaim, write: writeSetClaim },
+  SetLease: { read: readSetLease, write: writeSetLease },
+  Evicted: { read: readEvicted, write: writeEvicted },
   Discard: { read: readDiscard, write: writeDiscard },
   Settle: { read: readSettle, write: writeSettle },
   Confirm: { read: readConfirm, write: writeConfirm },

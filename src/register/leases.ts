@@ -1,0 +1,93 @@
+/**
+ * Leases (P50 to P53): the entries in a file's head through which mounts hold `flock` and `fcntl` locks. Each mount has at most
+ * one lease for a file. The functions here are pure. Coordinators use them to decide changes, and mounts to see who blocks them.
+ */
+import type { ErrorCode } from "../base/errors.ts";
+import type { Path } from "../base/ids.ts";
+import { LEASE_MS, LEASED_LOCKS_MAX, LEASES_MAX } from "../limits.ts";
+import type { Head, Lease, Mutate, SetLease } from "../wire/messages.ts";
+import { fileIdOf } from "./file-id.ts";
+
+/** A lock as leases and mounts describe it. `last` is the last byte that it covers. */
+export interface LockRange {
+  readonly flock: boolean;
+  readonly exclusive: boolean;
+  readonly first: number | bigint;
+  readonly last: number | bigint;
+}
+
+/** The part of a lease that decides whom it blocks. */
+export type Holding = Pick<Lease, "sole" | "mapped" | "locks">;
+
+/** As in Linux, `flock` locks and `fcntl` locks do not affect each other. */
+export function overlap(a: LockRange, b: LockRange): boolean {
+  return a.flock === b.flock && a.first <= b.last && b.first <= a.last;
+}
+
+export function locksConflict(a: LockRange, b: LockRange): boolean {
+  return (a.exclusive || b.exclusive) && overlap(a, b);
+}
+
+export function holdsAnything({ sole, locks }: Holding): boolean {
+  return sole || locks.length > 0;
+}
+
+export function holdingsConflict(a: Holding, b: Holding): boolean {
+  if (a.sole || b.sole) return holdsAnything(a) && holdsAnything(b);
+  return a.locks.some((lock) => b.locks.some((other) => locksConflict(lock, other)));
+}
+
+/** The leases of other mounts for the same file. A file that has replaced another under its name is a different one. */
+export function rivalsIn(leases: readonly Lease[], { id, fileId }: Pick<Lease, "id" | "fileId">): readonly Lease[] {
+  return leases.filter((lease) => lease.id !== id && lease.fileId === fileId && !lease.movedTo);
+}
+
+/** P51: whether the head still has every lease on which the change depends. */
+export function passesFence({ leases = [] }: Head, { fence = [] }: Mutate): boolean {
+  return fence.every((id) => leases.some((lease) => lease.id === id));
+}
+
+/** WRONG_STATE: the lease is gone. CONFLICT: another lease blocks it. BAD_USAGE: the head has no room. */
+export function leaseRefusal(base: Head, change: SetLease, nowMs: number): ErrorCode | undefined {
+  const { lease, release } = change;
+  const own = base.leases?.find(({ id }) => id === lease.id);
+  if (own?.movedTo) return "WRONG_STATE";
+  if (release) return undefined;
+  // Only the first change creates a lease, so one that was taken over never comes back.
+  if (own === undefined ? lease.serial > 1 : own.serial >= lease.serial) return own === undefined ? "WRONG_STATE" : "CONFLICT";
+  const leases = leasesAfterChange(base, change, nowMs);
+  const rivals = rivalsIn(leases, lease);
+  if (rivals.some((rival) => holdingsConflict(rival, lease))) return "CONFLICT";
+  // While other mounts use the file, only a mapping is a reason to have it alone.
+  if (lease.sole && !lease.mapped && !own?.sole && rivals.length > 0) return "CONFLICT";
+  const locks = leases.reduce((sum, one) => sum + one.locks.length, 0);
+  return leases.length > LEASES_MAX || locks > LEASED_LOCKS_MAX ? "BAD_USAGE" : undefined;
+}
+
+/** Also drops expired leases that nobody would take over: those without locks, and those of files that have lost the name. */
+export function leasesAfterChange({ current, leases = [] }: Head, change: SetLease, nowMs: number): readonly Lease[] {
+  const { lease, release, evicted } = change;
+  const isEvicted = (one: Lease): boolean => evicted.some(({ id, serial }) => id === one.id && serial === one.serial);
+  const matters = (one: Lease): boolean =>
+    holdsAnything(one) && !one.movedTo && (one.fileId === lease.fileId || one.fileId === fileIdOf(current));
+  const others = leases.filter((one) => one.id !== lease.id && !isEvicted(one) && (matters(one) || nowMs - one.atMs < LEASE_MS));
+  return release ? others : [...others, { ...lease, atMs: Math.round(nowMs) }];
+}
+
+/** The leases that go along when the current version is moved (P53). */
+export function leasesOfCurrent({ current, leases = [] }: Head): readonly Lease[] {
+  return rivalsIn(leases, { id: "", fileId: fileIdOf(current) });
+}
+
+/** The leases after a change that makes a version. They stay as they are, unless the change is a step of a move (P53). */
+export function leasesAfterVersion(base: Head, { copy, remove }: Mutate): readonly Lease[] | undefined {
+  const arriving = copy?.move?.leases ?? [];
+  if (arriving.length > 0) {
+    const staying = (base.leases ?? []).filter(({ fileId }) => fileId !== arriving[0]?.fileId);
+    return [...staying.slice(Math.max(0, staying.length + arriving.length - LEASES_MAX)), ...arriving];
+  }
+  const movedTo: Path | undefined = remove?.moved?.to;
+  if (!movedTo) return base.leases;
+  const leaving = leasesOfCurrent(base);
+  return base.leases?.map((lease) => (leaving.includes(lease) ? { ...lease, locks: [], movedTo } : lease));
+}
