@@ -46,7 +46,7 @@ function partsOf(bytes: Uint8Array) {
   const reader = new StrictReader(bytes);
   while (reader.pos < reader.len) {
     const end = reader.pos;
-    const tag = reader.uint32();
+    const tag = reader.exact32();
     reader.skip(tag);
     if (tag !== SIGNATURE_TAG) continue;
     return { known: bytes.subarray(0, end), shown: bytes.subarray(0, reader.pos), accounts: bytes.subarray(reader.pos) };

@@ -16,7 +16,7 @@ const IMPORTS = Object.entries({
   "../direct-writer.ts": "type DirectWriter",
   "../interned.ts": "interned, type MessageType",
   "../messages.ts": "type MessageName, type Messages",
-  "../strict-reader.ts": "NO_BYTES, type StrictReader",
+  "../strict-reader.ts": "MayBeInPieces, NO_BYTES, type StrictReader",
 }).map(([file, names]) => `import { ${names} } from ${JSON.stringify(file)};\n`);
 
 /** Types that are read and written in a special way, and the function that does it. */
@@ -108,18 +108,16 @@ function tagOf(field: protobuf.Field, wireType = wireTypeOf(field)): number {
  */
 function readerOf({ name, fieldsArray: fields, oneofsArray: oneofs }: protobuf.Type): string {
   const always = fields.filter(({ partOf }) => partOf === null).map((field) => `${field.name}: ${defaultOf(field)}`);
-  const cases = fields.map(
-    (field) => `      ${casesOf(field)} ${readOf(field)};${field.partOf ? ` ${field.partOf.name} += 1;` : ""} break;\n`,
-  );
+  const cases = fields.map((field) => `      ${casesOf(field)} ${countOf(field)}${readOf(field)}; break;\n`);
   const counts = oneofs.map((oneof) => `  let ${oneof.name} = 0;\n`);
   const alone = oneofs.map((oneof) => `  if (${oneof.name} > 1) throw new RangeError("more than one '${oneof.name}'");\n`);
   const checks = fields
     .filter(({ required }) => required)
-    .map((field) => `  if (m.${field.name} === null) throw new RangeError("missing required '${field.name}'");\n`);
+    .map((field) => `  if (m.${field.name} === null) throw new MayBeInPieces("missing required '${field.name}'");\n`);
   return `function read${name}(r: StrictReader, outer: number): Message {
   const m: Message = { ${always.join(", ")} };
 ${counts.join("")}  while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
 ${cases.join("")}      default: r.skip(tag);
     }
@@ -127,6 +125,11 @@ ${cases.join("")}      default: r.skip(tag);
   r.len = outer;
 ${alone.join("")}${checks.join("")}  return m;
 }`;
+}
+
+/** Counts the different fields of a oneof. */
+function countOf({ name, partOf }: protobuf.Field): string {
+  return partOf ? `if (m.${name} === undefined) ${partOf.name} += 1; ` : "";
 }
 
 /** A list of numbers may come in one field, or with a field for each number. */
@@ -147,7 +150,9 @@ function readOf(field: protobuf.Field): string {
   const closed = closedEnumOf(field);
   if (closed) return `${place} = r.enum("${closed.name}", ${JSON.stringify(Object.values(closed.values))})`;
   const value = isMessage(field) ? `${functionOf("read", field)}(r, r.enter())` : `r.${scalarOf(field)}()`;
-  return field.repeated ? `${place}.push(${value})` : `${place} = ${value}`;
+  if (field.repeated) return `${place}.push(${value})`;
+  if (!isMessage(field)) return `${place} = ${value}`;
+  return `${place} = ${place} == null && !r.merges ? ${value} : r.merged(tag, ${place}, ${functionOf("read", field)})`;
 }
 
 function functionOf(verb: "read" | "write", { type }: protobuf.Field): string {

@@ -4,8 +4,9 @@ import { DirectWriter } from "./direct-writer.ts";
 import { validateExtents } from "./extents.ts";
 import { MESSAGES } from "./generated/codecs.ts";
 import { writeHead } from "./head-writer.ts";
+import type { MessageType } from "./interned.ts";
 import type { Batch, ClusterMap, Head, MessageName, Messages, Version } from "./messages.ts";
-import { StrictReader } from "./strict-reader.ts";
+import { MayBeInPieces, StrictReader } from "./strict-reader.ts";
 
 export interface Codec<T> {
   /** `sizeBytes`: approximate encoded size. Useful for large messages. */
@@ -31,13 +32,21 @@ export function codecOf<Name extends MessageName>(name: Name, partsMax?: number)
     },
     decode: (bytes) => {
       try {
-        const reader = new StrictReader(bytes, partsMax);
-        return type.read(reader, reader.len);
+        return readMessage(type, bytes, partsMax);
       } catch (error) {
         throw new QdfsError("BAD_REQUEST", `not a ${name} message: ${messageOf(error)}`);
       }
     },
   };
+}
+
+function readMessage<T>(type: MessageType<T>, bytes: Uint8Array, partsMax: number | undefined): T {
+  try {
+    return type.read(new StrictReader(bytes, partsMax), bytes.length);
+  } catch (error) {
+    if (!(error instanceof MayBeInPieces)) throw error;
+    return type.read(new StrictReader(bytes, partsMax, true), bytes.length);
+  }
 }
 
 const plainHead = codecOf("Head");

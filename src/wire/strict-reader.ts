@@ -3,6 +3,9 @@
  * values that protobufjs passes on. One is a 64-bit number that a plain number cannot hold exactly: ours are far smaller
  * (limits.ts), and SQLite refuses what exceeds its own 64 bits. The others are a string that is not UTF-8, and an unknown value
  * of an enum.
+ *
+ * A sub-message may come in several pieces, which the format wants merged. Our writers never do that, so a message is first read
+ * as if it had no such pieces. Only if that fails with MayBeInPieces, it is read again by a reader that merges.
  */
 
 /** An undocumented method of Node's Buffer. It is twice as fast as toString for short strings. */
@@ -22,6 +25,11 @@ const SCALE_MAX = 2 ** 49;
 const GROUPS_MAX = 100;
 /** More parts than fit in a message. */
 const ANY_PARTS = 2 ** 30;
+/** The tags of a map's entry, whose key and value are strings. */
+const ENTRY = { KEY: 10, VALUE: 18 } as const;
+
+/** A sub-message has come twice, or lacks a part that may be in a later piece. */
+export class MayBeInPieces extends RangeError {}
 
 export class StrictReader {
   /** Where the next part begins. */
@@ -29,10 +37,13 @@ export class StrictReader {
   /** Where the current message ends. */
   len: number;
   readonly buf: SliceableBuffer;
+  /** Whether sub-messages are read with `merged`. */
+  readonly merges: boolean;
   #partsLeft: number;
 
   /** `partsMax`: how many sub-messages there may be, including those within others. */
-  constructor(bytes: Uint8Array, partsMax = ANY_PARTS) {
+  constructor(bytes: Uint8Array, partsMax = ANY_PARTS, merges = false) {
+    this.merges = merges;
     this.buf = bufferOf(bytes) as SliceableBuffer;
     this.len = bytes.length;
     this.#partsLeft = partsMax;
@@ -44,6 +55,20 @@ export class StrictReader {
     for (let shift = 0; shift < VARINT_BITS_MAX; shift += 7) {
       const byte = this.#byte();
       if (shift < 32) value |= (byte & 127) << shift;
+      if (byte < 128) return value >>> 0;
+    }
+    throw new RangeError("a number has more than ten bytes");
+  }
+
+  /** A tag or a length. Unlike a value, it must fit in 32 bits. */
+  exact32(): number {
+    let byte = this.#byte();
+    if (byte < 128) return byte;
+    let value = byte & 127;
+    for (let shift = 7; shift < VARINT_BITS_MAX; shift += 7) {
+      byte = this.#byte();
+      if (shift < 28 || (shift === 28 && (byte & 127) < 16)) value |= (byte & 127) << shift;
+      else if ((byte & 127) !== 0) throw new RangeError("a tag or a length has more than 32 bits");
       if (byte < 128) return value >>> 0;
     }
     throw new RangeError("a number has more than ten bytes");
@@ -68,7 +93,7 @@ export class StrictReader {
   }
 
   bool(): boolean {
-    return this.uint32() !== 0;
+    return (this.#usual64() ?? Number(BigInt.asUintN(64, this.#any64()))) !== 0;
   }
 
   double(): number {
@@ -76,7 +101,7 @@ export class StrictReader {
   }
 
   string(): string {
-    const start = this.#skipBytes(this.uint32());
+    const start = this.#skipBytes(this.exact32());
     const text = this.buf.utf8Slice(start, this.pos);
     // Invalid UTF-8 becomes U+FFFD. But the text may also contain a real U+FFFD.
     if (text.includes("\ufffd") && !Buffer.from(text).equals(this.buf.subarray(start, this.pos)))
@@ -86,7 +111,7 @@ export class StrictReader {
 
   /** A view into the message. */
   bytes(): Buffer {
-    const start = this.#skipBytes(this.uint32());
+    const start = this.#skipBytes(this.exact32());
     return start === this.pos ? NO_BYTES : this.buf.subarray(start, this.pos);
   }
 
@@ -116,9 +141,9 @@ export class StrictReader {
     const outer = this.enter();
     let [key, value] = ["", ""];
     while (this.pos < this.len) {
-      const tag = this.uint32();
-      if (tag >>> 3 === 1) key = this.string();
-      else if (tag >>> 3 === 2) value = this.string();
+      const tag = this.exact32();
+      if (tag === ENTRY.KEY) key = this.string();
+      else if (tag === ENTRY.VALUE) value = this.string();
       else this.skip(tag);
     }
     this.len = outer;
@@ -129,7 +154,7 @@ export class StrictReader {
 
   /** Begins a sub-message. Returns the end of the enclosing one. Set `len` to it when the sub-message is read. */
   enter(): number {
-    const sizeBytes = this.uint32();
+    const sizeBytes = this.exact32();
     const outer = this.len;
     this.#partsLeft -= 1;
     if (this.#partsLeft < 0) throw new RangeError("too many parts");
@@ -138,21 +163,55 @@ export class StrictReader {
     return outer;
   }
 
+  /**
+   * Reads a sub-message whose tag was just read, together with its later pieces in the current message. `before`: what an earlier
+   * call has returned for this field, if anything. So every byte is copied once per level, however many pieces there are.
+   * @throws MayBeInPieces unless this reader merges
+   */
+  merged<T>(tag: number, before: T | null | undefined, read: (reader: StrictReader, outer: number) => T): T {
+    if (!this.merges) throw new MayBeInPieces("a sub-message has come twice");
+    const pieces = [this.#piece()];
+    if (before !== null && before !== undefined) return before;
+    const next = this.pos;
+    while (this.pos < this.len) {
+      const later = this.exact32();
+      if (later === tag) pieces.push(this.bytes());
+      else this.skip(later);
+      if (pieces.length > this.#partsLeft + 1) throw new RangeError("too many parts");
+    }
+    this.pos = next;
+    const inner = new StrictReader(Buffer.concat(pieces), this.#partsLeft, true);
+    const message = read(inner, inner.len);
+    this.#partsLeft = inner.#partsLeft;
+    return message;
+  }
+
+  #piece(): Buffer {
+    const outer = this.enter();
+    const piece = this.buf.subarray(this.pos, this.len);
+    this.pos = this.len;
+    this.len = outer;
+    return piece;
+  }
+
   /** Skips the value of an unknown field. */
   skip(tag: number, groups = 0): void {
+    if (tag >>> 3 === 0) throw new RangeError(`a field has the number 0 at offset ${this.pos}`);
     switch (tag & 7) {
       case WIRE.VARINT:
-        while (this.#byte() > 127);
+        this.uint32();
         return;
       case WIRE.FIXED64:
         this.#skipBytes(8);
         return;
       case WIRE.DELIMITED:
-        this.#skipBytes(this.uint32());
+        this.#skipBytes(this.exact32());
         return;
       case WIRE.GROUP:
         if (groups > GROUPS_MAX) throw new RangeError("too many nested groups");
-        for (let inner = this.uint32(); (inner & 7) !== WIRE.GROUP_END; inner = this.uint32()) this.skip(inner, groups + 1);
+        // The end of another group is refused, like any end without a beginning.
+        for (let inner = this.exact32(); inner !== tag - WIRE.GROUP + WIRE.GROUP_END; inner = this.exact32())
+          this.skip(inner, groups + 1);
         return;
       case WIRE.FIXED32:
         this.#skipBytes(4);

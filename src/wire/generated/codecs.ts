@@ -3,7 +3,7 @@ import { asReceived } from "../as-received.ts";
 import { type DirectWriter } from "../direct-writer.ts";
 import { interned, type MessageType } from "../interned.ts";
 import { type MessageName, type Messages } from "../messages.ts";
-import { NO_BYTES, type StrictReader } from "../strict-reader.ts";
+import { MayBeInPieces, NO_BYTES, type StrictReader } from "../strict-reader.ts";
 
 // The types of messages.ts come from the same definitions as these functions.
 type Message = any;
@@ -11,7 +11,7 @@ type Message = any;
 function readOperationId(r: StrictReader, outer: number): Message {
   const m: Message = { stamp: 0, random: "" };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.stamp = r.uint64(); break;
       case 18: m.random = r.string(); break;
@@ -28,7 +28,7 @@ function writeOperationId(w: DirectWriter, m: Message): void {
 function readExtent(r: StrictReader, outer: number): Message {
   const m: Message = { upload: "", chunkSizeBytes: 0, checksums: NO_BYTES, first: 0, sizeBytes: 0 };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.upload = r.string(); break;
       case 16: m.chunkSizeBytes = r.uint32(); break;
@@ -51,11 +51,11 @@ function writeExtent(w: DirectWriter, m: Message): void {
 function readVersion(r: StrictReader, outer: number): Message {
   const m: Message = { version: 0, tombstone: false, operation: null, sizeBytes: 0, modifiedAtMs: 0, writtenAtMs: 0, checksum: "", contentType: "", metadata: {}, mode: 0, by: "", extents: [], kind: 0, modifiedNs: 0, headers: {}, fileId: "", owner: null, claim: null, replaced: 0 };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.version = r.uint64(); break;
       case 16: m.tombstone = r.bool(); break;
-      case 26: m.operation = readOperationId(r, r.enter()); break;
+      case 26: m.operation = m.operation == null && !r.merges ? readOperationId(r, r.enter()) : r.merged(tag, m.operation, readOperationId); break;
       case 32: m.sizeBytes = r.uint64(); break;
       case 40: m.modifiedAtMs = r.int64(); break;
       case 48: m.writtenAtMs = r.int64(); break;
@@ -69,8 +69,8 @@ function readVersion(r: StrictReader, outer: number): Message {
       case 120: m.modifiedNs = r.uint32(); break;
       case 130: r.entry(m.headers); break;
       case 138: m.fileId = r.string(); break;
-      case 146: m.owner = readOwner(r, r.enter()); break;
-      case 154: m.claim = readClaim(r, r.enter()); break;
+      case 146: m.owner = m.owner == null && !r.merges ? readOwner(r, r.enter()) : r.merged(tag, m.owner, readOwner); break;
+      case 154: m.claim = m.claim == null && !r.merges ? readClaim(r, r.enter()) : r.merged(tag, m.claim, readClaim); break;
       case 192: m.replaced = r.uint64(); break;
       default: r.skip(tag);
     }
@@ -102,7 +102,7 @@ function writeVersion(w: DirectWriter, m: Message): void {
 function readOwner(r: StrictReader, outer: number): Message {
   const m: Message = { uid: 0, gid: 0 };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.uid = r.uint32(); break;
       case 16: m.gid = r.uint32(); break;
@@ -119,7 +119,7 @@ function writeOwner(w: DirectWriter, m: Message): void {
 function readClaim(r: StrictReader, outer: number): Message {
   const m: Message = { id: "", to: "", from: "", atMs: 0 };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.id = r.string(); break;
       case 18: m.to = r.string(); break;
@@ -140,7 +140,7 @@ function writeClaim(w: DirectWriter, m: Message): void {
 function readLease(r: StrictReader, outer: number): Message {
   const m: Message = { id: "", fileId: "", serial: 0, atMs: 0, sole: false, mapped: false, waiting: false, locks: [], movedTo: "" };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.id = r.string(); break;
       case 18: m.fileId = r.string(); break;
@@ -171,7 +171,7 @@ function writeLease(w: DirectWriter, m: Message): void {
 function readLeasedLock(r: StrictReader, outer: number): Message {
   const m: Message = { flock: false, exclusive: false, first: 0, last: 0 };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.flock = r.bool(); break;
       case 16: m.exclusive = r.bool(); break;
@@ -192,16 +192,16 @@ function writeLeasedLock(w: DirectWriter, m: Message): void {
 function readOutcome(r: StrictReader, outer: number): Message {
   const m: Message = { operation: null, refusal: "", version: 0 };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
-      case 10: m.operation = readOperationId(r, r.enter()); break;
+      case 10: m.operation = m.operation == null && !r.merges ? readOperationId(r, r.enter()) : r.merged(tag, m.operation, readOperationId); break;
       case 18: m.refusal = r.string(); break;
       case 24: m.version = r.uint64(); break;
       default: r.skip(tag);
     }
   }
   r.len = outer;
-  if (m.operation === null) throw new RangeError("missing required 'operation'");
+  if (m.operation === null) throw new MayBeInPieces("missing required 'operation'");
   return m;
 }
 function writeOutcome(w: DirectWriter, m: Message): void {
@@ -212,7 +212,7 @@ function writeOutcome(w: DirectWriter, m: Message): void {
 function readOlder(r: StrictReader, outer: number): Message {
   const m: Message = { last: 0, archived: [], storedBytes: 0 };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.last = r.uint64(); break;
       case 18: case 16: r.uint64s(tag, m.archived); break;
@@ -231,20 +231,20 @@ function writeOlder(w: DirectWriter, m: Message): void {
 function readHead(r: StrictReader, outer: number): Message {
   const m: Message = { current: null, history: [], window: [], forgotten: 0, older: null, combined: 0, leases: [] };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
-      case 10: m.current = readVersion(r, r.enter()); break;
+      case 10: m.current = m.current == null && !r.merges ? readVersion(r, r.enter()) : r.merged(tag, m.current, readVersion); break;
       case 18: m.history.push(readVersion(r, r.enter())); break;
       case 26: m.window.push(readOutcome(r, r.enter())); break;
       case 32: m.forgotten = r.uint64(); break;
-      case 42: m.older = readOlder(r, r.enter()); break;
+      case 42: m.older = m.older == null && !r.merges ? readOlder(r, r.enter()) : r.merged(tag, m.older, readOlder); break;
       case 48: m.combined = r.uint32(); break;
       case 58: m.leases.push(readLease(r, r.enter())); break;
       default: r.skip(tag);
     }
   }
   r.len = outer;
-  if (m.current === null) throw new RangeError("missing required 'current'");
+  if (m.current === null) throw new MayBeInPieces("missing required 'current'");
   return m;
 }
 function writeHead(w: DirectWriter, m: Message): void {
@@ -259,7 +259,7 @@ function writeHead(w: DirectWriter, m: Message): void {
 function readBallot(r: StrictReader, outer: number): Message {
   const m: Message = { configuration: 0, counter: 0, node: 0 };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.configuration = r.uint32(); break;
       case 16: m.counter = r.uint64(); break;
@@ -278,10 +278,10 @@ function writeBallot(w: DirectWriter, m: Message): void {
 function readBatch(r: StrictReader, outer: number): Message {
   const m: Message = { counter: 0, hello: null, requests: [], answers: [], chosen: [], commits: 0, refusal: "", refusalProof: "", signedCommits: "" };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.counter = r.uint64(); break;
-      case 18: m.hello = readHello(r, r.enter()); break;
+      case 18: m.hello = m.hello == null && !r.merges ? readHello(r, r.enter()) : r.merged(tag, m.hello, readHello); break;
       case 26: m.requests.push(readRequest(r, r.enter())); break;
       case 34: m.answers.push(readAnswer(r, r.enter())); break;
       case 42: m.chosen.push(readChosen(r, r.enter())); break;
@@ -309,7 +309,7 @@ function writeBatch(w: DirectWriter, m: Message): void {
 function readHello(r: StrictReader, outer: number): Message {
   const m: Message = { clusterId: "", node: 0, version: "", runs: [], diskId: "", storeLevel: 0 };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.clusterId = r.string(); break;
       case 16: m.node = r.uint32(); break;
@@ -334,7 +334,7 @@ function writeHello(w: DirectWriter, m: Message): void {
 function readRun(r: StrictReader, outer: number): Message {
   const m: Message = { id: "", from: 0, moved: false };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.id = r.string(); break;
       case 16: m.from = r.uint64(); break;
@@ -353,15 +353,15 @@ function writeRun(w: DirectWriter, m: Message): void {
 function readChosen(r: StrictReader, outer: number): Message {
   const m: Message = { path: "", ballot: null };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.path = r.string(); break;
-      case 18: m.ballot = readBallot(r, r.enter()); break;
+      case 18: m.ballot = m.ballot == null && !r.merges ? readBallot(r, r.enter()) : r.merged(tag, m.ballot, readBallot); break;
       default: r.skip(tag);
     }
   }
   r.len = outer;
-  if (m.ballot === null) throw new RangeError("missing required 'ballot'");
+  if (m.ballot === null) throw new MayBeInPieces("missing required 'ballot'");
   return m;
 }
 function writeChosen(w: DirectWriter, m: Message): void {
@@ -372,32 +372,32 @@ function readRequest(r: StrictReader, outer: number): Message {
   const m: Message = { id: 0, configuration: 0, trace: "" };
   let body = 0;
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.id = r.uint32(); break;
       case 16: m.configuration = r.uint32(); break;
-      case 26: m.prepare = readPrepare(r, r.enter()); body += 1; break;
-      case 34: m.accept = readAccept(r, r.enter()); body += 1; break;
-      case 42: m.read = readRead(r, r.enter()); body += 1; break;
-      case 50: m.fetch = readFetch(r, r.enter()); body += 1; break;
-      case 58: m.mutate = readMutate(r, r.enter()); body += 1; break;
-      case 66: m.settle = readSettle(r, r.enter()); body += 1; break;
-      case 74: m.confirm = readConfirm(r, r.enter()); body += 1; break;
-      case 82: m.changes = readChanges(r, r.enter()); body += 1; break;
-      case 90: m.sequence = readSequence(r, r.enter()); body += 1; break;
-      case 98: m.scan = readScan(r, r.enter()); body += 1; break;
-      case 106: m.complete = readComplete(r, r.enter()); body += 1; break;
-      case 114: m.take = readTake(r, r.enter()); body += 1; break;
-      case 122: m.map = readMapAsk(r, r.enter()); body += 1; break;
-      case 130: m.rescan = readRescan(r, r.enter()); body += 1; break;
-      case 138: m.suspect = readSuspect(r, r.enter()); body += 1; break;
-      case 242: m.compare = readCompare(r, r.enter()); body += 1; break;
-      case 250: m.erase = readErase(r, r.enter()); body += 1; break;
-      case 258: m.remember = readRemember(r, r.enter()); body += 1; break;
-      case 322: m.release = readRelease(r, r.enter()); body += 1; break;
-      case 330: m.vouch = readVouch(r, r.enter()); body += 1; break;
-      case 338: m.needs = readNeeds(r, r.enter()); body += 1; break;
-      case 346: m.recheck = readRecheck(r, r.enter()); body += 1; break;
+      case 26: if (m.prepare === undefined) body += 1; m.prepare = m.prepare == null && !r.merges ? readPrepare(r, r.enter()) : r.merged(tag, m.prepare, readPrepare); break;
+      case 34: if (m.accept === undefined) body += 1; m.accept = m.accept == null && !r.merges ? readAccept(r, r.enter()) : r.merged(tag, m.accept, readAccept); break;
+      case 42: if (m.read === undefined) body += 1; m.read = m.read == null && !r.merges ? readRead(r, r.enter()) : r.merged(tag, m.read, readRead); break;
+      case 50: if (m.fetch === undefined) body += 1; m.fetch = m.fetch == null && !r.merges ? readFetch(r, r.enter()) : r.merged(tag, m.fetch, readFetch); break;
+      case 58: if (m.mutate === undefined) body += 1; m.mutate = m.mutate == null && !r.merges ? readMutate(r, r.enter()) : r.merged(tag, m.mutate, readMutate); break;
+      case 66: if (m.settle === undefined) body += 1; m.settle = m.settle == null && !r.merges ? readSettle(r, r.enter()) : r.merged(tag, m.settle, readSettle); break;
+      case 74: if (m.confirm === undefined) body += 1; m.confirm = m.confirm == null && !r.merges ? readConfirm(r, r.enter()) : r.merged(tag, m.confirm, readConfirm); break;
+      case 82: if (m.changes === undefined) body += 1; m.changes = m.changes == null && !r.merges ? readChanges(r, r.enter()) : r.merged(tag, m.changes, readChanges); break;
+      case 90: if (m.sequence === undefined) body += 1; m.sequence = m.sequence == null && !r.merges ? readSequence(r, r.enter()) : r.merged(tag, m.sequence, readSequence); break;
+      case 98: if (m.scan === undefined) body += 1; m.scan = m.scan == null && !r.merges ? readScan(r, r.enter()) : r.merged(tag, m.scan, readScan); break;
+      case 106: if (m.complete === undefined) body += 1; m.complete = m.complete == null && !r.merges ? readComplete(r, r.enter()) : r.merged(tag, m.complete, readComplete); break;
+      case 114: if (m.take === undefined) body += 1; m.take = m.take == null && !r.merges ? readTake(r, r.enter()) : r.merged(tag, m.take, readTake); break;
+      case 122: if (m.map === undefined) body += 1; m.map = m.map == null && !r.merges ? readMapAsk(r, r.enter()) : r.merged(tag, m.map, readMapAsk); break;
+      case 130: if (m.rescan === undefined) body += 1; m.rescan = m.rescan == null && !r.merges ? readRescan(r, r.enter()) : r.merged(tag, m.rescan, readRescan); break;
+      case 138: if (m.suspect === undefined) body += 1; m.suspect = m.suspect == null && !r.merges ? readSuspect(r, r.enter()) : r.merged(tag, m.suspect, readSuspect); break;
+      case 242: if (m.compare === undefined) body += 1; m.compare = m.compare == null && !r.merges ? readCompare(r, r.enter()) : r.merged(tag, m.compare, readCompare); break;
+      case 250: if (m.erase === undefined) body += 1; m.erase = m.erase == null && !r.merges ? readErase(r, r.enter()) : r.merged(tag, m.erase, readErase); break;
+      case 258: if (m.remember === undefined) body += 1; m.remember = m.remember == null && !r.merges ? readRemember(r, r.enter()) : r.merged(tag, m.remember, readRemember); break;
+      case 322: if (m.release === undefined) body += 1; m.release = m.release == null && !r.merges ? readRelease(r, r.enter()) : r.merged(tag, m.release, readRelease); break;
+      case 330: if (m.vouch === undefined) body += 1; m.vouch = m.vouch == null && !r.merges ? readVouch(r, r.enter()) : r.merged(tag, m.vouch, readVouch); break;
+      case 338: if (m.needs === undefined) body += 1; m.needs = m.needs == null && !r.merges ? readNeeds(r, r.enter()) : r.merged(tag, m.needs, readNeeds); break;
+      case 346: if (m.recheck === undefined) body += 1; m.recheck = m.recheck == null && !r.merges ? readRecheck(r, r.enter()) : r.merged(tag, m.recheck, readRecheck); break;
       case 266: m.trace = r.string(); break;
       default: r.skip(tag);
     }
@@ -436,15 +436,15 @@ function writeRequest(w: DirectWriter, m: Message): void {
 function readPrepare(r: StrictReader, outer: number): Message {
   const m: Message = { path: "", ballot: null };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.path = r.string(); break;
-      case 18: m.ballot = readBallot(r, r.enter()); break;
+      case 18: m.ballot = m.ballot == null && !r.merges ? readBallot(r, r.enter()) : r.merged(tag, m.ballot, readBallot); break;
       default: r.skip(tag);
     }
   }
   r.len = outer;
-  if (m.ballot === null) throw new RangeError("missing required 'ballot'");
+  if (m.ballot === null) throw new MayBeInPieces("missing required 'ballot'");
   return m;
 }
 function writePrepare(w: DirectWriter, m: Message): void {
@@ -454,15 +454,15 @@ function writePrepare(w: DirectWriter, m: Message): void {
 function readAccept(r: StrictReader, outer: number): Message {
   const m: Message = { path: "", ballot: null, head: NO_BYTES, content: NO_BYTES, random: "", inline: false, base: null, forgotten: 0, next: 0, combined: [] };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.path = r.string(); break;
-      case 18: m.ballot = readBallot(r, r.enter()); break;
+      case 18: m.ballot = m.ballot == null && !r.merges ? readBallot(r, r.enter()) : r.merged(tag, m.ballot, readBallot); break;
       case 26: m.head = r.bytes(); break;
       case 34: m.content = r.bytes(); break;
       case 42: m.random = r.string(); break;
       case 48: m.inline = r.bool(); break;
-      case 58: m.base = readBallot(r, r.enter()); break;
+      case 58: m.base = m.base == null && !r.merges ? readBallot(r, r.enter()) : r.merged(tag, m.base, readBallot); break;
       case 64: m.forgotten = r.uint64(); break;
       case 72: m.next = r.uint64(); break;
       case 82: m.combined.push(r.bytes()); break;
@@ -470,7 +470,7 @@ function readAccept(r: StrictReader, outer: number): Message {
     }
   }
   r.len = outer;
-  if (m.ballot === null) throw new RangeError("missing required 'ballot'");
+  if (m.ballot === null) throw new MayBeInPieces("missing required 'ballot'");
   return m;
 }
 function writeAccept(w: DirectWriter, m: Message): void {
@@ -488,7 +488,7 @@ function writeAccept(w: DirectWriter, m: Message): void {
 function readRead(r: StrictReader, outer: number): Message {
   const m: Message = { path: "", want: 0, version: 0, age: false };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.path = r.string(); break;
       case 16: m.want = r.enum("Want", [0,1,2]); break;
@@ -509,7 +509,7 @@ function writeRead(w: DirectWriter, m: Message): void {
 function readFetch(r: StrictReader, outer: number): Message {
   const m: Message = { path: "", random: "" };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.path = r.string(); break;
       case 18: m.random = r.string(); break;
@@ -526,7 +526,7 @@ function writeFetch(w: DirectWriter, m: Message): void {
 function readPrecondition(r: StrictReader, outer: number): Message {
   const m: Message = { absent: false, version: 0, random: "", attributes: "" };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.absent = r.bool(); break;
       case 16: m.version = r.uint64(); break;
@@ -548,30 +548,30 @@ function readMutate(r: StrictReader, outer: number): Message {
   const m: Message = { path: "", operation: null, attempt: 0, budgetMs: 0, ack: 0, precondition: null, fence: [] };
   let change = 0;
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.path = r.string(); break;
-      case 18: m.operation = readOperationId(r, r.enter()); break;
+      case 18: m.operation = m.operation == null && !r.merges ? readOperationId(r, r.enter()) : r.merged(tag, m.operation, readOperationId); break;
       case 24: m.attempt = r.uint32(); break;
       case 32: m.budgetMs = r.uint32(); break;
       case 40: m.ack = r.uint32(); break;
-      case 50: m.precondition = readPrecondition(r, r.enter()); break;
-      case 58: m.put = readPut(r, r.enter()); change += 1; break;
-      case 66: m.remove = readRemove(r, r.enter()); change += 1; break;
-      case 74: m.restore = readRestore(r, r.enter()); change += 1; break;
-      case 82: m.copy = readCopy(r, r.enter()); change += 1; break;
-      case 90: m.amend = readAmend(r, r.enter()); change += 1; break;
-      case 98: m.discard = readDiscard(r, r.enter()); change += 1; break;
-      case 106: m.attributes = readSetAttributes(r, r.enter()); change += 1; break;
-      case 114: m.claim = readSetClaim(r, r.enter()); change += 1; break;
-      case 122: m.lease = readSetLease(r, r.enter()); change += 1; break;
+      case 50: m.precondition = m.precondition == null && !r.merges ? readPrecondition(r, r.enter()) : r.merged(tag, m.precondition, readPrecondition); break;
+      case 58: if (m.put === undefined) change += 1; m.put = m.put == null && !r.merges ? readPut(r, r.enter()) : r.merged(tag, m.put, readPut); break;
+      case 66: if (m.remove === undefined) change += 1; m.remove = m.remove == null && !r.merges ? readRemove(r, r.enter()) : r.merged(tag, m.remove, readRemove); break;
+      case 74: if (m.restore === undefined) change += 1; m.restore = m.restore == null && !r.merges ? readRestore(r, r.enter()) : r.merged(tag, m.restore, readRestore); break;
+      case 82: if (m.copy === undefined) change += 1; m.copy = m.copy == null && !r.merges ? readCopy(r, r.enter()) : r.merged(tag, m.copy, readCopy); break;
+      case 90: if (m.amend === undefined) change += 1; m.amend = m.amend == null && !r.merges ? readAmend(r, r.enter()) : r.merged(tag, m.amend, readAmend); break;
+      case 98: if (m.discard === undefined) change += 1; m.discard = m.discard == null && !r.merges ? readDiscard(r, r.enter()) : r.merged(tag, m.discard, readDiscard); break;
+      case 106: if (m.attributes === undefined) change += 1; m.attributes = m.attributes == null && !r.merges ? readSetAttributes(r, r.enter()) : r.merged(tag, m.attributes, readSetAttributes); break;
+      case 114: if (m.claim === undefined) change += 1; m.claim = m.claim == null && !r.merges ? readSetClaim(r, r.enter()) : r.merged(tag, m.claim, readSetClaim); break;
+      case 122: if (m.lease === undefined) change += 1; m.lease = m.lease == null && !r.merges ? readSetLease(r, r.enter()) : r.merged(tag, m.lease, readSetLease); break;
       case 130: m.fence.push(r.string()); break;
       default: r.skip(tag);
     }
   }
   r.len = outer;
   if (change > 1) throw new RangeError("more than one 'change'");
-  if (m.operation === null) throw new RangeError("missing required 'operation'");
+  if (m.operation === null) throw new MayBeInPieces("missing required 'operation'");
   return m;
 }
 function writeMutate(w: DirectWriter, m: Message): void {
@@ -595,9 +595,9 @@ function writeMutate(w: DirectWriter, m: Message): void {
 function readPut(r: StrictReader, outer: number): Message {
   const m: Message = { version: null, content: NO_BYTES, upload: "", replaces: false };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
-      case 10: m.version = readVersion(r, r.enter()); break;
+      case 10: m.version = m.version == null && !r.merges ? readVersion(r, r.enter()) : r.merged(tag, m.version, readVersion); break;
       case 18: m.content = r.bytes(); break;
       case 26: m.upload = r.string(); break;
       case 32: m.replaces = r.bool(); break;
@@ -605,7 +605,7 @@ function readPut(r: StrictReader, outer: number): Message {
     }
   }
   r.len = outer;
-  if (m.version === null) throw new RangeError("missing required 'version'");
+  if (m.version === null) throw new MayBeInPieces("missing required 'version'");
   return m;
 }
 function writePut(w: DirectWriter, m: Message): void {
@@ -617,13 +617,13 @@ function writePut(w: DirectWriter, m: Message): void {
 function readRemove(r: StrictReader, outer: number): Message {
   const m: Message = { writtenAtMs: 0, by: "", always: false, noTrash: false, moved: null };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.writtenAtMs = r.int64(); break;
       case 18: m.by = r.string(); break;
       case 24: m.always = r.bool(); break;
       case 32: m.noTrash = r.bool(); break;
-      case 42: m.moved = readMoved(r, r.enter()); break;
+      case 42: m.moved = m.moved == null && !r.merges ? readMoved(r, r.enter()) : r.merged(tag, m.moved, readMoved); break;
       default: r.skip(tag);
     }
   }
@@ -640,16 +640,16 @@ function writeRemove(w: DirectWriter, m: Message): void {
 function readMoved(r: StrictReader, outer: number): Message {
   const m: Message = { copy: null, claim: "", to: "" };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
-      case 10: m.copy = readVersion(r, r.enter()); break;
+      case 10: m.copy = m.copy == null && !r.merges ? readVersion(r, r.enter()) : r.merged(tag, m.copy, readVersion); break;
       case 18: m.claim = r.string(); break;
       case 26: m.to = r.string(); break;
       default: r.skip(tag);
     }
   }
   r.len = outer;
-  if (m.copy === null) throw new RangeError("missing required 'copy'");
+  if (m.copy === null) throw new MayBeInPieces("missing required 'copy'");
   return m;
 }
 function writeMoved(w: DirectWriter, m: Message): void {
@@ -660,7 +660,7 @@ function writeMoved(w: DirectWriter, m: Message): void {
 function readRestore(r: StrictReader, outer: number): Message {
   const m: Message = { version: 0, writtenAtMs: 0, by: "" };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.version = r.uint64(); break;
       case 16: m.writtenAtMs = r.int64(); break;
@@ -679,15 +679,15 @@ function writeRestore(w: DirectWriter, m: Message): void {
 function readCopy(r: StrictReader, outer: number): Message {
   const m: Message = { from: "", version: 0, random: "", writtenAtMs: 0, by: "", facts: null, move: null };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.from = r.string(); break;
       case 16: m.version = r.uint64(); break;
       case 26: m.random = r.string(); break;
       case 32: m.writtenAtMs = r.int64(); break;
       case 42: m.by = r.string(); break;
-      case 50: m.facts = readVersion(r, r.enter()); break;
-      case 58: m.move = readMoveStep(r, r.enter()); break;
+      case 50: m.facts = m.facts == null && !r.merges ? readVersion(r, r.enter()) : r.merged(tag, m.facts, readVersion); break;
+      case 58: m.move = m.move == null && !r.merges ? readMoveStep(r, r.enter()) : r.merged(tag, m.move, readMoveStep); break;
       default: r.skip(tag);
     }
   }
@@ -706,10 +706,10 @@ function writeCopy(w: DirectWriter, m: Message): void {
 function readMoveStep(r: StrictReader, outer: number): Message {
   const m: Message = { claim: "", arriving: null, leases: [] };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.claim = r.string(); break;
-      case 18: m.arriving = readClaim(r, r.enter()); break;
+      case 18: m.arriving = m.arriving == null && !r.merges ? readClaim(r, r.enter()) : r.merged(tag, m.arriving, readClaim); break;
       case 26: m.leases.push(readLease(r, r.enter())); break;
       default: r.skip(tag);
     }
@@ -725,13 +725,13 @@ function writeMoveStep(w: DirectWriter, m: Message): void {
 function readAmend(r: StrictReader, outer: number): Message {
   const m: Message = { version: 0, random: "", headers: {}, bypass: false, attributes: null };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.version = r.uint64(); break;
       case 18: m.random = r.string(); break;
       case 26: r.entry(m.headers); break;
       case 32: m.bypass = r.bool(); break;
-      case 42: m.attributes = readAttributes(r, r.enter()); break;
+      case 42: m.attributes = m.attributes == null && !r.merges ? readAttributes(r, r.enter()) : r.merged(tag, m.attributes, readAttributes); break;
       default: r.skip(tag);
     }
   }
@@ -748,7 +748,7 @@ function writeAmend(w: DirectWriter, m: Message): void {
 function readAttributes(r: StrictReader, outer: number): Message {
   const m: Message = { modifiedAtMs: 0, modifiedNs: 0, mode: 0 };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.modifiedAtMs = r.int64(); break;
       case 16: m.modifiedNs = r.uint32(); break;
@@ -767,11 +767,11 @@ function writeAttributes(w: DirectWriter, m: Message): void {
 function readSetAttributes(r: StrictReader, outer: number): Message {
   const m: Message = { mode: null, modified: null, owner: null, metadata: {}, removed: [] };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
-      case 10: m.mode = readMode(r, r.enter()); break;
-      case 18: m.modified = readModified(r, r.enter()); break;
-      case 26: m.owner = readOwner(r, r.enter()); break;
+      case 10: m.mode = m.mode == null && !r.merges ? readMode(r, r.enter()) : r.merged(tag, m.mode, readMode); break;
+      case 18: m.modified = m.modified == null && !r.merges ? readModified(r, r.enter()) : r.merged(tag, m.modified, readModified); break;
+      case 26: m.owner = m.owner == null && !r.merges ? readOwner(r, r.enter()) : r.merged(tag, m.owner, readOwner); break;
       case 34: r.entry(m.metadata); break;
       case 42: m.removed.push(r.string()); break;
       default: r.skip(tag);
@@ -790,7 +790,7 @@ function writeSetAttributes(w: DirectWriter, m: Message): void {
 function readMode(r: StrictReader, outer: number): Message {
   const m: Message = { bits: 0 };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.bits = r.uint32(); break;
       default: r.skip(tag);
@@ -805,7 +805,7 @@ function writeMode(w: DirectWriter, m: Message): void {
 function readModified(r: StrictReader, outer: number): Message {
   const m: Message = { ms: 0, ns: 0 };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.ms = r.int64(); break;
       case 16: m.ns = r.uint32(); break;
@@ -822,10 +822,10 @@ function writeModified(w: DirectWriter, m: Message): void {
 function readSetClaim(r: StrictReader, outer: number): Message {
   const m: Message = { expected: "", claim: null };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.expected = r.string(); break;
-      case 18: m.claim = readClaim(r, r.enter()); break;
+      case 18: m.claim = m.claim == null && !r.merges ? readClaim(r, r.enter()) : r.merged(tag, m.claim, readClaim); break;
       default: r.skip(tag);
     }
   }
@@ -839,16 +839,16 @@ function writeSetClaim(w: DirectWriter, m: Message): void {
 function readSetLease(r: StrictReader, outer: number): Message {
   const m: Message = { lease: null, release: false, evicted: [] };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
-      case 10: m.lease = readLease(r, r.enter()); break;
+      case 10: m.lease = m.lease == null && !r.merges ? readLease(r, r.enter()) : r.merged(tag, m.lease, readLease); break;
       case 16: m.release = r.bool(); break;
       case 26: m.evicted.push(readEvicted(r, r.enter())); break;
       default: r.skip(tag);
     }
   }
   r.len = outer;
-  if (m.lease === null) throw new RangeError("missing required 'lease'");
+  if (m.lease === null) throw new MayBeInPieces("missing required 'lease'");
   return m;
 }
 function writeSetLease(w: DirectWriter, m: Message): void {
@@ -859,7 +859,7 @@ function writeSetLease(w: DirectWriter, m: Message): void {
 function readEvicted(r: StrictReader, outer: number): Message {
   const m: Message = { id: "", serial: 0 };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.id = r.string(); break;
       case 16: m.serial = r.uint64(); break;
@@ -876,7 +876,7 @@ function writeEvicted(w: DirectWriter, m: Message): void {
 function readDiscard(r: StrictReader, outer: number): Message {
   const m: Message = { version: 0, random: "", bypass: false };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.version = r.uint64(); break;
       case 18: m.random = r.string(); break;
@@ -895,7 +895,7 @@ function writeDiscard(w: DirectWriter, m: Message): void {
 function readSettle(r: StrictReader, outer: number): Message {
   const m: Message = { path: "", budgetMs: 0, anew: false };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.path = r.string(); break;
       case 16: m.budgetMs = r.uint32(); break;
@@ -914,7 +914,7 @@ function writeSettle(w: DirectWriter, m: Message): void {
 function readConfirm(r: StrictReader, outer: number): Message {
   const m: Message = { path: "", upload: "", indexes: [], configurations: [], from: "", stripes: false };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.path = r.string(); break;
       case 18: m.upload = r.string(); break;
@@ -939,7 +939,7 @@ function writeConfirm(w: DirectWriter, m: Message): void {
 function readChanges(r: StrictReader, outer: number): Message {
   const m: Message = { after: 0, limit: 0, waitMs: 0, heads: false };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.after = r.uint64(); break;
       case 16: m.limit = r.uint32(); break;
@@ -960,7 +960,7 @@ function writeChanges(w: DirectWriter, m: Message): void {
 function readSequence(r: StrictReader, outer: number): Message {
   const m: Message = { about: 0 };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.about = r.uint32(); break;
       default: r.skip(tag);
@@ -975,7 +975,7 @@ function writeSequence(w: DirectWriter, m: Message): void {
 function readSuspect(r: StrictReader, outer: number): Message {
   const m: Message = { path: "" };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.path = r.string(); break;
       default: r.skip(tag);
@@ -990,7 +990,7 @@ function writeSuspect(w: DirectWriter, m: Message): void {
 function readScan(r: StrictReader, outer: number): Message {
   const m: Message = { of: [], chunks: false, after: "", limit: 0 };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.of.push(readMoving(r, r.enter())); break;
       case 16: m.chunks = r.bool(); break;
@@ -1011,15 +1011,15 @@ function writeScan(w: DirectWriter, m: Message): void {
 function readComplete(r: StrictReader, outer: number): Message {
   const m: Message = { path: "", ballot: null };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.path = r.string(); break;
-      case 18: m.ballot = readBallot(r, r.enter()); break;
+      case 18: m.ballot = m.ballot == null && !r.merges ? readBallot(r, r.enter()) : r.merged(tag, m.ballot, readBallot); break;
       default: r.skip(tag);
     }
   }
   r.len = outer;
-  if (m.ballot === null) throw new RangeError("missing required 'ballot'");
+  if (m.ballot === null) throw new MayBeInPieces("missing required 'ballot'");
   return m;
 }
 function writeComplete(w: DirectWriter, m: Message): void {
@@ -1029,15 +1029,15 @@ function writeComplete(w: DirectWriter, m: Message): void {
 function readTake(r: StrictReader, outer: number): Message {
   const m: Message = { of: null, chunks: [] };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
-      case 10: m.of = readMoving(r, r.enter()); break;
+      case 10: m.of = m.of == null && !r.merges ? readMoving(r, r.enter()) : r.merged(tag, m.of, readMoving); break;
       case 18: m.chunks.push(readChunkAt(r, r.enter())); break;
       default: r.skip(tag);
     }
   }
   r.len = outer;
-  if (m.of === null) throw new RangeError("missing required 'of'");
+  if (m.of === null) throw new MayBeInPieces("missing required 'of'");
   return m;
 }
 function writeTake(w: DirectWriter, m: Message): void {
@@ -1047,7 +1047,7 @@ function writeTake(w: DirectWriter, m: Message): void {
 function readMapAsk(r: StrictReader, outer: number): Message {
   const m: Message = { generation: 0, version: 0, map: NO_BYTES };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.generation = r.uint32(); break;
       case 16: m.version = r.uint64(); break;
@@ -1066,7 +1066,7 @@ function writeMapAsk(w: DirectWriter, m: Message): void {
 function readRescan(r: StrictReader, outer: number): Message {
   const m: Message = { of: [] };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.of.push(readMoving(r, r.enter())); break;
       default: r.skip(tag);
@@ -1081,15 +1081,15 @@ function writeRescan(w: DirectWriter, m: Message): void {
 function readRemember(r: StrictReader, outer: number): Message {
   const m: Message = { of: null, forgotten: 0 };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
-      case 10: m.of = readMoving(r, r.enter()); break;
+      case 10: m.of = m.of == null && !r.merges ? readMoving(r, r.enter()) : r.merged(tag, m.of, readMoving); break;
       case 16: m.forgotten = r.uint64(); break;
       default: r.skip(tag);
     }
   }
   r.len = outer;
-  if (m.of === null) throw new RangeError("missing required 'of'");
+  if (m.of === null) throw new MayBeInPieces("missing required 'of'");
   return m;
 }
 function writeRemember(w: DirectWriter, m: Message): void {
@@ -1099,17 +1099,17 @@ function writeRemember(w: DirectWriter, m: Message): void {
 function readErase(r: StrictReader, outer: number): Message {
   const m: Message = { path: "", ballot: null, forgotten: 0, remove: false };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.path = r.string(); break;
-      case 18: m.ballot = readBallot(r, r.enter()); break;
+      case 18: m.ballot = m.ballot == null && !r.merges ? readBallot(r, r.enter()) : r.merged(tag, m.ballot, readBallot); break;
       case 24: m.forgotten = r.uint64(); break;
       case 32: m.remove = r.bool(); break;
       default: r.skip(tag);
     }
   }
   r.len = outer;
-  if (m.ballot === null) throw new RangeError("missing required 'ballot'");
+  if (m.ballot === null) throw new MayBeInPieces("missing required 'ballot'");
   return m;
 }
 function writeErase(w: DirectWriter, m: Message): void {
@@ -1121,7 +1121,7 @@ function writeErase(w: DirectWriter, m: Message): void {
 function readRelease(r: StrictReader, outer: number): Message {
   const m: Message = { path: "", uploads: [], afterMs: 0 };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.path = r.string(); break;
       case 18: m.uploads.push(r.string()); break;
@@ -1140,7 +1140,7 @@ function writeRelease(w: DirectWriter, m: Message): void {
 function readMoving(r: StrictReader, outer: number): Message {
   const m: Message = { partition: 0, number: 0 };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.partition = r.uint32(); break;
       case 16: m.number = r.uint32(); break;
@@ -1157,7 +1157,7 @@ function writeMoving(w: DirectWriter, m: Message): void {
 function readChunkAt(r: StrictReader, outer: number): Message {
   const m: Message = { chunk: "", owner: "", checksum: "" };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.chunk = r.string(); break;
       case 18: m.owner = r.string(); break;
@@ -1176,7 +1176,7 @@ function writeChunkAt(w: DirectWriter, m: Message): void {
 function readStripe(r: StrictReader, outer: number): Message {
   const m: Message = { k: 0, m: 0, sizeBytes: 0, checksum: "", digest: "", checksums: [], holders: [] };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.k = r.uint32(); break;
       case 16: m.m = r.uint32(); break;
@@ -1203,16 +1203,16 @@ function writeStripe(w: DirectWriter, m: Message): void {
 function readRecordedStripe(r: StrictReader, outer: number): Message {
   const m: Message = { index: 0, stripe: null, hasCopy: false };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.index = r.uint32(); break;
-      case 18: m.stripe = readStripe(r, r.enter()); break;
+      case 18: m.stripe = m.stripe == null && !r.merges ? readStripe(r, r.enter()) : r.merged(tag, m.stripe, readStripe); break;
       case 24: m.hasCopy = r.bool(); break;
       default: r.skip(tag);
     }
   }
   r.len = outer;
-  if (m.stripe === null) throw new RangeError("missing required 'stripe'");
+  if (m.stripe === null) throw new MayBeInPieces("missing required 'stripe'");
   return m;
 }
 function writeRecordedStripe(w: DirectWriter, m: Message): void {
@@ -1223,7 +1223,7 @@ function writeRecordedStripe(w: DirectWriter, m: Message): void {
 function readVouch(r: StrictReader, outer: number): Message {
   const m: Message = { shards: [], verify: false };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.shards.push(r.string()); break;
       case 16: m.verify = r.bool(); break;
@@ -1240,7 +1240,7 @@ function writeVouch(w: DirectWriter, m: Message): void {
 function readVouched(r: StrictReader, outer: number): Message {
   const m: Message = { missing: [] };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: case 8: r.uint32s(tag, m.missing); break;
       default: r.skip(tag);
@@ -1255,7 +1255,7 @@ function writeVouched(w: DirectWriter, m: Message): void {
 function readNeeds(r: StrictReader, outer: number): Message {
   const m: Message = { holder: 0, shards: [], configurations: [] };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.holder = r.uint32(); break;
       case 18: m.shards.push(r.string()); break;
@@ -1274,7 +1274,7 @@ function writeNeeds(w: DirectWriter, m: Message): void {
 function readNeeded(r: StrictReader, outer: number): Message {
   const m: Message = { unneeded: [], unsure: false };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: case 8: r.uint32s(tag, m.unneeded); break;
       case 16: m.unsure = r.bool(); break;
@@ -1291,7 +1291,7 @@ function writeNeeded(w: DirectWriter, m: Message): void {
 function readRecheck(r: StrictReader, outer: number): Message {
   const m: Message = { chunks: [], shards: [] };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.chunks.push(r.string()); break;
       case 18: m.shards.push(r.string()); break;
@@ -1308,7 +1308,7 @@ function writeRecheck(w: DirectWriter, m: Message): void {
 function readCompare(r: StrictReader, outer: number): Message {
   const m: Message = { node: 0, generation: 0, version: 0, chunks: false, after: "", through: "", size: 0 };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.node = r.uint32(); break;
       case 16: m.generation = r.uint32(); break;
@@ -1336,31 +1336,31 @@ function readAnswer(r: StrictReader, outer: number): Message {
   const m: Message = { id: 0 };
   let body = 0;
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.id = r.uint32(); break;
-      case 18: m.failure = readFailure(r, r.enter()); body += 1; break;
-      case 26: m.promised = readPromised(r, r.enter()); body += 1; break;
-      case 34: m.accepted = readAccepted(r, r.enter()); body += 1; break;
-      case 42: m.refused = readRefused(r, r.enter()); body += 1; break;
-      case 50: m.held = readHeld(r, r.enter()); body += 1; break;
-      case 58: m.fetched = readFetched(r, r.enter()); body += 1; break;
-      case 66: m.mutated = readMutated(r, r.enter()); body += 1; break;
-      case 74: m.settled = readSettled(r, r.enter()); body += 1; break;
-      case 82: m.confirmed = readConfirmed(r, r.enter()); body += 1; break;
-      case 90: m.changes = readChangeBatch(r, r.enter()); body += 1; break;
-      case 98: m.sequence = readSequenceAt(r, r.enter()); body += 1; break;
-      case 106: m.scanned = readScanned(r, r.enter()); body += 1; break;
-      case 114: m.completed = readCompleted(r, r.enter()); body += 1; break;
-      case 122: m.taken = readTaken(r, r.enter()); body += 1; break;
-      case 130: m.map = readMapAt(r, r.enter()); body += 1; break;
-      case 138: m.rescanned = readRescanned(r, r.enter()); body += 1; break;
-      case 146: m.noted = readNoted(r, r.enter()); body += 1; break;
-      case 242: m.compared = readCompared(r, r.enter()); body += 1; break;
-      case 250: m.erased = readErased(r, r.enter()); body += 1; break;
-      case 258: m.remembered = readRemembered(r, r.enter()); body += 1; break;
-      case 330: m.vouched = readVouched(r, r.enter()); body += 1; break;
-      case 338: m.needed = readNeeded(r, r.enter()); body += 1; break;
+      case 18: if (m.failure === undefined) body += 1; m.failure = m.failure == null && !r.merges ? readFailure(r, r.enter()) : r.merged(tag, m.failure, readFailure); break;
+      case 26: if (m.promised === undefined) body += 1; m.promised = m.promised == null && !r.merges ? readPromised(r, r.enter()) : r.merged(tag, m.promised, readPromised); break;
+      case 34: if (m.accepted === undefined) body += 1; m.accepted = m.accepted == null && !r.merges ? readAccepted(r, r.enter()) : r.merged(tag, m.accepted, readAccepted); break;
+      case 42: if (m.refused === undefined) body += 1; m.refused = m.refused == null && !r.merges ? readRefused(r, r.enter()) : r.merged(tag, m.refused, readRefused); break;
+      case 50: if (m.held === undefined) body += 1; m.held = m.held == null && !r.merges ? readHeld(r, r.enter()) : r.merged(tag, m.held, readHeld); break;
+      case 58: if (m.fetched === undefined) body += 1; m.fetched = m.fetched == null && !r.merges ? readFetched(r, r.enter()) : r.merged(tag, m.fetched, readFetched); break;
+      case 66: if (m.mutated === undefined) body += 1; m.mutated = m.mutated == null && !r.merges ? readMutated(r, r.enter()) : r.merged(tag, m.mutated, readMutated); break;
+      case 74: if (m.settled === undefined) body += 1; m.settled = m.settled == null && !r.merges ? readSettled(r, r.enter()) : r.merged(tag, m.settled, readSettled); break;
+      case 82: if (m.confirmed === undefined) body += 1; m.confirmed = m.confirmed == null && !r.merges ? readConfirmed(r, r.enter()) : r.merged(tag, m.confirmed, readConfirmed); break;
+      case 90: if (m.changes === undefined) body += 1; m.changes = m.changes == null && !r.merges ? readChangeBatch(r, r.enter()) : r.merged(tag, m.changes, readChangeBatch); break;
+      case 98: if (m.sequence === undefined) body += 1; m.sequence = m.sequence == null && !r.merges ? readSequenceAt(r, r.enter()) : r.merged(tag, m.sequence, readSequenceAt); break;
+      case 106: if (m.scanned === undefined) body += 1; m.scanned = m.scanned == null && !r.merges ? readScanned(r, r.enter()) : r.merged(tag, m.scanned, readScanned); break;
+      case 114: if (m.completed === undefined) body += 1; m.completed = m.completed == null && !r.merges ? readCompleted(r, r.enter()) : r.merged(tag, m.completed, readCompleted); break;
+      case 122: if (m.taken === undefined) body += 1; m.taken = m.taken == null && !r.merges ? readTaken(r, r.enter()) : r.merged(tag, m.taken, readTaken); break;
+      case 130: if (m.map === undefined) body += 1; m.map = m.map == null && !r.merges ? readMapAt(r, r.enter()) : r.merged(tag, m.map, readMapAt); break;
+      case 138: if (m.rescanned === undefined) body += 1; m.rescanned = m.rescanned == null && !r.merges ? readRescanned(r, r.enter()) : r.merged(tag, m.rescanned, readRescanned); break;
+      case 146: if (m.noted === undefined) body += 1; m.noted = m.noted == null && !r.merges ? readNoted(r, r.enter()) : r.merged(tag, m.noted, readNoted); break;
+      case 242: if (m.compared === undefined) body += 1; m.compared = m.compared == null && !r.merges ? readCompared(r, r.enter()) : r.merged(tag, m.compared, readCompared); break;
+      case 250: if (m.erased === undefined) body += 1; m.erased = m.erased == null && !r.merges ? readErased(r, r.enter()) : r.merged(tag, m.erased, readErased); break;
+      case 258: if (m.remembered === undefined) body += 1; m.remembered = m.remembered == null && !r.merges ? readRemembered(r, r.enter()) : r.merged(tag, m.remembered, readRemembered); break;
+      case 330: if (m.vouched === undefined) body += 1; m.vouched = m.vouched == null && !r.merges ? readVouched(r, r.enter()) : r.merged(tag, m.vouched, readVouched); break;
+      case 338: if (m.needed === undefined) body += 1; m.needed = m.needed == null && !r.merges ? readNeeded(r, r.enter()) : r.merged(tag, m.needed, readNeeded); break;
       default: r.skip(tag);
     }
   }
@@ -1396,7 +1396,7 @@ function writeAnswer(w: DirectWriter, m: Message): void {
 function readFailure(r: StrictReader, outer: number): Message {
   const m: Message = { code: "", message: "", details: "" };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.code = r.string(); break;
       case 18: m.message = r.string(); break;
@@ -1415,9 +1415,9 @@ function writeFailure(w: DirectWriter, m: Message): void {
 function readPromised(r: StrictReader, outer: number): Message {
   const m: Message = { ballot: null, head: NO_BYTES, chosen: false, forgotten: 0 };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
-      case 10: m.ballot = readBallot(r, r.enter()); break;
+      case 10: m.ballot = m.ballot == null && !r.merges ? readBallot(r, r.enter()) : r.merged(tag, m.ballot, readBallot); break;
       case 18: m.head = r.bytes(); break;
       case 24: m.chosen = r.bool(); break;
       case 32: m.forgotten = r.uint64(); break;
@@ -1425,7 +1425,7 @@ function readPromised(r: StrictReader, outer: number): Message {
     }
   }
   r.len = outer;
-  if (m.ballot === null) throw new RangeError("missing required 'ballot'");
+  if (m.ballot === null) throw new MayBeInPieces("missing required 'ballot'");
   return m;
 }
 function writePromised(w: DirectWriter, m: Message): void {
@@ -1437,7 +1437,7 @@ function writePromised(w: DirectWriter, m: Message): void {
 function readAccepted(r: StrictReader, outer: number): Message {
   const m: Message = {  };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       default: r.skip(tag);
     }
@@ -1449,14 +1449,14 @@ function writeAccepted(_w: DirectWriter, _m: Message): void {}
 function readRefused(r: StrictReader, outer: number): Message {
   const m: Message = { floor: null };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
-      case 10: m.floor = readBallot(r, r.enter()); break;
+      case 10: m.floor = m.floor == null && !r.merges ? readBallot(r, r.enter()) : r.merged(tag, m.floor, readBallot); break;
       default: r.skip(tag);
     }
   }
   r.len = outer;
-  if (m.floor === null) throw new RangeError("missing required 'floor'");
+  if (m.floor === null) throw new MayBeInPieces("missing required 'floor'");
   return m;
 }
 function writeRefused(w: DirectWriter, m: Message): void {
@@ -1465,9 +1465,9 @@ function writeRefused(w: DirectWriter, m: Message): void {
 function readHeld(r: StrictReader, outer: number): Message {
   const m: Message = { ballot: null, head: NO_BYTES, chosen: false, content: NO_BYTES, contentHeld: false, ageKnown: false, ageMs: 0, forgotten: 0 };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
-      case 10: m.ballot = readBallot(r, r.enter()); break;
+      case 10: m.ballot = m.ballot == null && !r.merges ? readBallot(r, r.enter()) : r.merged(tag, m.ballot, readBallot); break;
       case 18: m.head = r.bytes(); break;
       case 24: m.chosen = r.bool(); break;
       case 34: m.content = r.bytes(); break;
@@ -1479,7 +1479,7 @@ function readHeld(r: StrictReader, outer: number): Message {
     }
   }
   r.len = outer;
-  if (m.ballot === null) throw new RangeError("missing required 'ballot'");
+  if (m.ballot === null) throw new MayBeInPieces("missing required 'ballot'");
   return m;
 }
 function writeHeld(w: DirectWriter, m: Message): void {
@@ -1495,7 +1495,7 @@ function writeHeld(w: DirectWriter, m: Message): void {
 function readFetched(r: StrictReader, outer: number): Message {
   const m: Message = { content: NO_BYTES, held: false };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.content = r.bytes(); break;
       case 16: m.held = r.bool(); break;
@@ -1512,17 +1512,17 @@ function writeFetched(w: DirectWriter, m: Message): void {
 function readMutated(r: StrictReader, outer: number): Message {
   const m: Message = { outcome: null, version: null, acks: 0, chosen: false };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
-      case 10: m.outcome = readOutcome(r, r.enter()); break;
-      case 18: m.version = readVersion(r, r.enter()); break;
+      case 10: m.outcome = m.outcome == null && !r.merges ? readOutcome(r, r.enter()) : r.merged(tag, m.outcome, readOutcome); break;
+      case 18: m.version = m.version == null && !r.merges ? readVersion(r, r.enter()) : r.merged(tag, m.version, readVersion); break;
       case 24: m.acks = r.uint32(); break;
       case 32: m.chosen = r.bool(); break;
       default: r.skip(tag);
     }
   }
   r.len = outer;
-  if (m.outcome === null) throw new RangeError("missing required 'outcome'");
+  if (m.outcome === null) throw new MayBeInPieces("missing required 'outcome'");
   return m;
 }
 function writeMutated(w: DirectWriter, m: Message): void {
@@ -1534,15 +1534,15 @@ function writeMutated(w: DirectWriter, m: Message): void {
 function readSettled(r: StrictReader, outer: number): Message {
   const m: Message = { ballot: null, head: NO_BYTES };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
-      case 10: m.ballot = readBallot(r, r.enter()); break;
+      case 10: m.ballot = m.ballot == null && !r.merges ? readBallot(r, r.enter()) : r.merged(tag, m.ballot, readBallot); break;
       case 18: m.head = r.bytes(); break;
       default: r.skip(tag);
     }
   }
   r.len = outer;
-  if (m.ballot === null) throw new RangeError("missing required 'ballot'");
+  if (m.ballot === null) throw new MayBeInPieces("missing required 'ballot'");
   return m;
 }
 function writeSettled(w: DirectWriter, m: Message): void {
@@ -1552,7 +1552,7 @@ function writeSettled(w: DirectWriter, m: Message): void {
 function readConfirmed(r: StrictReader, outer: number): Message {
   const m: Message = { missing: [], stripes: [] };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: case 8: r.uint32s(tag, m.missing); break;
       case 18: m.stripes.push(readRecordedStripe(r, r.enter())); break;
@@ -1569,11 +1569,11 @@ function writeConfirmed(w: DirectWriter, m: Message): void {
 function readChange(r: StrictReader, outer: number): Message {
   const m: Message = { sequence: 0, path: "", ballot: null, chosen: false, head: NO_BYTES, erased: false };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.sequence = r.uint64(); break;
       case 18: m.path = r.string(); break;
-      case 26: m.ballot = readBallot(r, r.enter()); break;
+      case 26: m.ballot = m.ballot == null && !r.merges ? readBallot(r, r.enter()) : r.merged(tag, m.ballot, readBallot); break;
       case 32: m.chosen = r.bool(); break;
       case 42: m.head = r.bytes(); break;
       case 48: m.erased = r.bool(); break;
@@ -1581,7 +1581,7 @@ function readChange(r: StrictReader, outer: number): Message {
     }
   }
   r.len = outer;
-  if (m.ballot === null) throw new RangeError("missing required 'ballot'");
+  if (m.ballot === null) throw new MayBeInPieces("missing required 'ballot'");
   return m;
 }
 function writeChange(w: DirectWriter, m: Message): void {
@@ -1595,7 +1595,7 @@ function writeChange(w: DirectWriter, m: Message): void {
 function readChangeBatch(r: StrictReader, outer: number): Message {
   const m: Message = { changes: [], diskId: "", current: 0, through: 0, generation: 0, life: "", run: "", commits: 0 };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.changes.push(readChange(r, r.enter())); break;
       case 18: m.diskId = r.string(); break;
@@ -1624,7 +1624,7 @@ function writeChangeBatch(w: DirectWriter, m: Message): void {
 function readNoted(r: StrictReader, outer: number): Message {
   const m: Message = {  };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       default: r.skip(tag);
     }
@@ -1636,13 +1636,13 @@ function writeNoted(_w: DirectWriter, _m: Message): void {}
 function readSequenceAt(r: StrictReader, outer: number): Message {
   const m: Message = { diskId: "", current: 0, generation: 0, life: "", heard: null, full: false };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.diskId = r.string(); break;
       case 16: m.current = r.uint64(); break;
       case 24: m.generation = r.uint32(); break;
       case 34: m.life = r.string(); break;
-      case 42: m.heard = readHeardDisk(r, r.enter()); break;
+      case 42: m.heard = m.heard == null && !r.merges ? readHeardDisk(r, r.enter()) : r.merged(tag, m.heard, readHeardDisk); break;
       case 48: m.full = r.bool(); break;
       default: r.skip(tag);
     }
@@ -1661,7 +1661,7 @@ function writeSequenceAt(w: DirectWriter, m: Message): void {
 function readHeardDisk(r: StrictReader, outer: number): Message {
   const m: Message = { node: 0, diskId: "", run: "", commits: 0, signed: "" };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.node = r.uint32(); break;
       case 18: m.diskId = r.string(); break;
@@ -1684,7 +1684,7 @@ function writeHeardDisk(w: DirectWriter, m: Message): void {
 function readScanned(r: StrictReader, outer: number): Message {
   const m: Message = { paths: [], chunks: [], next: "", memories: [] };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.paths.push(r.string()); break;
       case 18: m.chunks.push(readChunkAt(r, r.enter())); break;
@@ -1705,7 +1705,7 @@ function writeScanned(w: DirectWriter, m: Message): void {
 function readMemory(r: StrictReader, outer: number): Message {
   const m: Message = { partition: 0, forgotten: 0 };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.partition = r.uint32(); break;
       case 16: m.forgotten = r.uint64(); break;
@@ -1722,7 +1722,7 @@ function writeMemory(w: DirectWriter, m: Message): void {
 function readCompleted(r: StrictReader, outer: number): Message {
   const m: Message = { sizeBytes: 0, lost: 0 };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.sizeBytes = r.uint64(); break;
       case 16: m.lost = r.uint32(); break;
@@ -1739,7 +1739,7 @@ function writeCompleted(w: DirectWriter, m: Message): void {
 function readTaken(r: StrictReader, outer: number): Message {
   const m: Message = { missing: [], lost: [], sizeBytes: 0 };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.missing.push(r.string()); break;
       case 18: m.lost.push(r.string()); break;
@@ -1758,7 +1758,7 @@ function writeTaken(w: DirectWriter, m: Message): void {
 function readMapAt(r: StrictReader, outer: number): Message {
   const m: Message = { generation: 0, version: 0, map: NO_BYTES };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.generation = r.uint32(); break;
       case 16: m.version = r.uint64(); break;
@@ -1777,9 +1777,9 @@ function writeMapAt(w: DirectWriter, m: Message): void {
 function readCarried(r: StrictReader, outer: number): Message {
   const m: Message = { of: null, done: false, files: 0, chunks: 0, sizeBytes: 0, waitsFor: "" };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
-      case 10: m.of = readMoving(r, r.enter()); break;
+      case 10: m.of = m.of == null && !r.merges ? readMoving(r, r.enter()) : r.merged(tag, m.of, readMoving); break;
       case 16: m.done = r.bool(); break;
       case 24: m.files = r.uint64(); break;
       case 32: m.chunks = r.uint64(); break;
@@ -1789,7 +1789,7 @@ function readCarried(r: StrictReader, outer: number): Message {
     }
   }
   r.len = outer;
-  if (m.of === null) throw new RangeError("missing required 'of'");
+  if (m.of === null) throw new MayBeInPieces("missing required 'of'");
   return m;
 }
 function writeCarried(w: DirectWriter, m: Message): void {
@@ -1803,7 +1803,7 @@ function writeCarried(w: DirectWriter, m: Message): void {
 function readRescanned(r: StrictReader, outer: number): Message {
   const m: Message = { carried: [] };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.carried.push(readCarried(r, r.enter())); break;
       default: r.skip(tag);
@@ -1818,7 +1818,7 @@ function writeRescanned(w: DirectWriter, m: Message): void {
 function readCompared(r: StrictReader, outer: number): Message {
   const m: Message = { ranges: [], end: false };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.ranges.push(readHeldRange(r, r.enter())); break;
       case 16: m.end = r.bool(); break;
@@ -1835,12 +1835,12 @@ function writeCompared(w: DirectWriter, m: Message): void {
 function readHeldRange(r: StrictReader, outer: number): Message {
   const m: Message = { through: "", count: 0, digest: NO_BYTES, ballot: null, chosen: false, sequence: 0, owner: "", checksum: "" };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.through = r.string(); break;
       case 16: m.count = r.uint32(); break;
       case 26: m.digest = r.bytes(); break;
-      case 34: m.ballot = readBallot(r, r.enter()); break;
+      case 34: m.ballot = m.ballot == null && !r.merges ? readBallot(r, r.enter()) : r.merged(tag, m.ballot, readBallot); break;
       case 40: m.chosen = r.bool(); break;
       case 48: m.sequence = r.uint64(); break;
       case 58: m.owner = r.string(); break;
@@ -1864,7 +1864,7 @@ function writeHeldRange(w: DirectWriter, m: Message): void {
 function readErased(r: StrictReader, outer: number): Message {
   const m: Message = { ready: false };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.ready = r.bool(); break;
       default: r.skip(tag);
@@ -1879,7 +1879,7 @@ function writeErased(w: DirectWriter, m: Message): void {
 function readRemembered(r: StrictReader, outer: number): Message {
   const m: Message = {  };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       default: r.skip(tag);
     }
@@ -1891,7 +1891,7 @@ function writeRemembered(_w: DirectWriter, _m: Message): void {}
 function readNode(r: StrictReader, outer: number): Message {
   const m: Message = { number: 0, grpc: "", http: "", zone: "", weight: 0, state: 0, diskId: "", standing: 0, run: null, entering: 0, held: false, full: false, format: 0, storeLevel: 0, refused: false, encrypted: false, hostId: "" };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.number = r.uint32(); break;
       case 18: m.grpc = r.string(); break;
@@ -1901,7 +1901,7 @@ function readNode(r: StrictReader, outer: number): Message {
       case 48: m.state = r.int32(); break;
       case 58: m.diskId = r.string(); break;
       case 64: m.standing = r.int32(); break;
-      case 74: m.run = readRun(r, r.enter()); break;
+      case 74: m.run = m.run == null && !r.merges ? readRun(r, r.enter()) : r.merged(tag, m.run, readRun); break;
       case 80: m.entering = r.uint64(); break;
       case 160: m.held = r.bool(); break;
       case 176: m.full = r.bool(); break;
@@ -1938,7 +1938,7 @@ function writeNode(w: DirectWriter, m: Message): void {
 function readGone(r: StrictReader, outer: number): Message {
   const m: Message = { number: 0, diskId: "" };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.number = r.uint32(); break;
       case 18: m.diskId = r.string(); break;
@@ -1955,7 +1955,7 @@ function writeGone(w: DirectWriter, m: Message): void {
 function readPolicy(r: StrictReader, outer: number): Message {
   const m: Message = { n: 0, w: 0, r: 0, name: "", chunkSizeBytes: 0, inlineLimitBytes: 0, keepVersions: 0, tombstoneGraceMs: 0, orphanAgeMs: 0, keepForMs: 0, sinceMs: 0 };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.n = r.uint32(); break;
       case 16: m.w = r.uint32(); break;
@@ -1990,7 +1990,7 @@ function writePolicy(w: DirectWriter, m: Message): void {
 function readReplicaSet(r: StrictReader, outer: number): Message {
   const m: Message = { nodes: [], w: 0, r: 0, since: [] };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: case 8: r.uint32s(tag, m.nodes); break;
       case 16: m.w = r.uint32(); break;
@@ -2011,7 +2011,7 @@ function writeReplicaSet(w: DirectWriter, m: Message): void {
 function readConfiguration(r: StrictReader, outer: number): Message {
   const m: Message = { number: 0, sets: [], recovered: false };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.number = r.uint32(); break;
       case 18: m.sets.push(readReplicaSet(r, r.enter())); break;
@@ -2030,12 +2030,12 @@ function writeConfiguration(w: DirectWriter, m: Message): void {
 function readClusterMap(r: StrictReader, outer: number): Message {
   const m: Message = { clusterId: "", generation: 0, version: 0, policy: null, nodes: [], partitions: [], supernodes: [], waitingFor: "", nextNode: 0, gone: [], lives: [], restored: 0, format: 0, security: null, restoredBy: "", members: [], leader: null, voters: [], nextMember: 0, storeLevel: 0, encrypted: false, storage: null, signature: null, accounts: [] };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.clusterId = r.string(); break;
       case 16: m.generation = r.uint32(); break;
       case 24: m.version = r.uint64(); break;
-      case 34: m.policy = readPolicy(r, r.enter()); break;
+      case 34: m.policy = m.policy == null && !r.merges ? readPolicy(r, r.enter()) : r.merged(tag, m.policy, readPolicy); break;
       case 42: m.nodes.push(readNode(r, r.enter())); break;
       case 50: m.partitions.push(Configuration.read(r, r.enter())); break;
       case 58: m.supernodes.push(r.string()); break;
@@ -2045,22 +2045,22 @@ function readClusterMap(r: StrictReader, outer: number): Message {
       case 90: m.lives.push(readRun(r, r.enter())); break;
       case 96: m.restored = r.uint32(); break;
       case 104: m.format = r.uint32(); break;
-      case 114: m.security = readSecurity(r, r.enter()); break;
+      case 114: m.security = m.security == null && !r.merges ? readSecurity(r, r.enter()) : r.merged(tag, m.security, readSecurity); break;
       case 122: m.restoredBy = r.string(); break;
       case 130: m.members.push(readSuperNodeMember(r, r.enter())); break;
-      case 138: m.leader = readLeader(r, r.enter()); break;
+      case 138: m.leader = m.leader == null && !r.merges ? readLeader(r, r.enter()) : r.merged(tag, m.leader, readLeader); break;
       case 146: m.voters.push(readVoters(r, r.enter())); break;
       case 168: m.nextMember = r.uint32(); break;
       case 152: m.storeLevel = r.uint32(); break;
       case 160: m.encrypted = r.bool(); break;
-      case 242: m.storage = readStorage(r, r.enter()); break;
-      case 8002: m.signature = readMapSignature(r, r.enter()); break;
+      case 242: m.storage = m.storage == null && !r.merges ? readStorage(r, r.enter()) : r.merged(tag, m.storage, readStorage); break;
+      case 8002: m.signature = m.signature == null && !r.merges ? readMapSignature(r, r.enter()) : r.merged(tag, m.signature, readMapSignature); break;
       case 8010: m.accounts.push(readAccount(r, r.enter())); break;
       default: r.skip(tag);
     }
   }
   r.len = outer;
-  if (m.policy === null) throw new RangeError("missing required 'policy'");
+  if (m.policy === null) throw new MayBeInPieces("missing required 'policy'");
   return m;
 }
 function writeClusterMap(w: DirectWriter, m: Message): void {
@@ -2092,7 +2092,7 @@ function writeClusterMap(w: DirectWriter, m: Message): void {
 function readStorage(r: StrictReader, outer: number): Message {
   const m: Message = { k: 0, m: 0, dropCopiesAfterMs: 0, holders: [] };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.k = r.uint32(); break;
       case 16: m.m = r.uint32(); break;
@@ -2114,11 +2114,11 @@ function readSetStorageRequest(r: StrictReader, outer: number): Message {
   const m: Message = { k: 0, m: 0, dryRun: false, acceptRisk: false, ticket: "" };
   let time = 0;
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.k = r.uint32(); break;
       case 16: m.m = r.uint32(); break;
-      case 24: m.dropCopiesAfterMs = r.uint64(); time += 1; break;
+      case 24: if (m.dropCopiesAfterMs === undefined) time += 1; m.dropCopiesAfterMs = r.uint64(); break;
       case 32: m.dryRun = r.bool(); break;
       case 40: m.acceptRisk = r.bool(); break;
       case 50: m.ticket = r.string(); break;
@@ -2140,18 +2140,18 @@ function writeSetStorageRequest(w: DirectWriter, m: Message): void {
 function readSetStorageReply(r: StrictReader, outer: number): Message {
   const m: Message = { before: null, after: null, risk: "", sizeBytes: 0 };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
-      case 10: m.before = readStorageScheme(r, r.enter()); break;
-      case 18: m.after = readStorageScheme(r, r.enter()); break;
+      case 10: m.before = m.before == null && !r.merges ? readStorageScheme(r, r.enter()) : r.merged(tag, m.before, readStorageScheme); break;
+      case 18: m.after = m.after == null && !r.merges ? readStorageScheme(r, r.enter()) : r.merged(tag, m.after, readStorageScheme); break;
       case 26: m.risk = r.string(); break;
       case 32: m.sizeBytes = r.uint64(); break;
       default: r.skip(tag);
     }
   }
   r.len = outer;
-  if (m.before === null) throw new RangeError("missing required 'before'");
-  if (m.after === null) throw new RangeError("missing required 'after'");
+  if (m.before === null) throw new MayBeInPieces("missing required 'before'");
+  if (m.after === null) throw new MayBeInPieces("missing required 'after'");
   return m;
 }
 function writeSetStorageReply(w: DirectWriter, m: Message): void {
@@ -2163,7 +2163,7 @@ function writeSetStorageReply(w: DirectWriter, m: Message): void {
 function readStorageScheme(r: StrictReader, outer: number): Message {
   const m: Message = { k: 0, m: 0, dropCopiesAfterMs: 0, space: 0, survivesDisks: 0, domain: "", survivesDomains: 0 };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.k = r.uint32(); break;
       case 16: m.m = r.uint32(); break;
@@ -2190,7 +2190,7 @@ function writeStorageScheme(w: DirectWriter, m: Message): void {
 function readStorageReport(r: StrictReader, outer: number): Message {
   const m: Message = { mapVersion: 0, copyBytes: 0, waitingBytes: 0, codedBytes: 0, restoringBytes: 0, spares: [], unreadable: 0, moving: 0, waitsFor: "", shards: 0, shardBytes: 0, rebuiltBytes: 0, collectedBytes: 0, collectingWaitsFor: [], stale: false, collecting: false };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.mapVersion = r.uint64(); break;
       case 16: m.copyBytes = r.uint64(); break;
@@ -2235,7 +2235,7 @@ function writeStorageReport(w: DirectWriter, m: Message): void {
 function readStorageStatus(r: StrictReader, outer: number): Message {
   const m: Message = { k: 0, m: 0, copyBytes: 0, shardBytes: 0, codedBytes: 0, waitingBytes: 0, restoringBytes: 0, spares: [], unreadable: 0, moving: 0, waitingPlaces: 0, waitsFor: [], collectingWaitsFor: [], current: false, settled: false, ageMs: 0 };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.k = r.uint32(); break;
       case 16: m.m = r.uint32(); break;
@@ -2280,7 +2280,7 @@ function writeStorageStatus(w: DirectWriter, m: Message): void {
 function readSuperNodeMember(r: StrictReader, outer: number): Message {
   const m: Message = { number: 0, address: "", diskId: "", format: 0, storeLevel: 0, encrypted: false, leaving: false };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.number = r.uint32(); break;
       case 18: m.address = r.string(); break;
@@ -2307,7 +2307,7 @@ function writeSuperNodeMember(w: DirectWriter, m: Message): void {
 function readLeader(r: StrictReader, outer: number): Message {
   const m: Message = { number: 0, round: 0 };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.number = r.uint32(); break;
       case 16: m.round = r.uint64(); break;
@@ -2324,7 +2324,7 @@ function writeLeader(w: DirectWriter, m: Message): void {
 function readVoters(r: StrictReader, outer: number): Message {
   const m: Message = { numbers: [] };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: case 8: r.uint32s(tag, m.numbers); break;
       default: r.skip(tag);
@@ -2339,7 +2339,7 @@ function writeVoters(w: DirectWriter, m: Message): void {
 function readSecurity(r: StrictReader, outer: number): Message {
   const m: Message = { recovery: NO_BYTES, mode: 0, revoked: [], former: "" };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.recovery = r.bytes(); break;
       case 16: m.mode = r.int32(); break;
@@ -2360,7 +2360,7 @@ function writeSecurity(w: DirectWriter, m: Message): void {
 function readMapSignature(r: StrictReader, outer: number): Message {
   const m: Message = { accounts: NO_BYTES, value: NO_BYTES, former: NO_BYTES };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.accounts = r.bytes(); break;
       case 18: m.value = r.bytes(); break;
@@ -2379,7 +2379,7 @@ function writeMapSignature(w: DirectWriter, m: Message): void {
 function readSetSecurityRequest(r: StrictReader, outer: number): Message {
   const m: Message = { mode: 0, ticket: "" };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.mode = r.enum("SecurityMode", [0,1,2]); break;
       case 18: m.ticket = r.string(); break;
@@ -2396,7 +2396,7 @@ function writeSetSecurityRequest(w: DirectWriter, m: Message): void {
 function readSetSecurityReply(r: StrictReader, outer: number): Message {
   const m: Message = {  };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       default: r.skip(tag);
     }
@@ -2408,7 +2408,7 @@ function writeSetSecurityReply(_w: DirectWriter, _m: Message): void {}
 function readRaiseStoreLevelRequest(r: StrictReader, outer: number): Message {
   const m: Message = { level: 0 };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.level = r.uint32(); break;
       default: r.skip(tag);
@@ -2423,7 +2423,7 @@ function writeRaiseStoreLevelRequest(w: DirectWriter, m: Message): void {
 function readRaiseStoreLevelReply(r: StrictReader, outer: number): Message {
   const m: Message = {  };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       default: r.skip(tag);
     }
@@ -2435,7 +2435,7 @@ function writeRaiseStoreLevelReply(_w: DirectWriter, _m: Message): void {}
 function readRequireEncryptionRequest(r: StrictReader, outer: number): Message {
   const m: Message = {  };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       default: r.skip(tag);
     }
@@ -2447,7 +2447,7 @@ function writeRequireEncryptionRequest(_w: DirectWriter, _m: Message): void {}
 function readRequireEncryptionReply(r: StrictReader, outer: number): Message {
   const m: Message = {  };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       default: r.skip(tag);
     }
@@ -2459,7 +2459,7 @@ function writeRequireEncryptionReply(_w: DirectWriter, _m: Message): void {}
 function readAccount(r: StrictReader, outer: number): Message {
   const m: Message = { name: "", key: NO_BYTES, role: "", prefixes: [], untilMs: 0, madeAtMs: 0, s3: null, former: false, policies: false, signatureV2: false };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.name = r.string(); break;
       case 18: m.key = r.bytes(); break;
@@ -2467,7 +2467,7 @@ function readAccount(r: StrictReader, outer: number): Message {
       case 34: m.prefixes.push(r.string()); break;
       case 40: m.untilMs = r.uint64(); break;
       case 48: m.madeAtMs = r.uint64(); break;
-      case 58: m.s3 = readS3Key(r, r.enter()); break;
+      case 58: m.s3 = m.s3 == null && !r.merges ? readS3Key(r, r.enter()) : r.merged(tag, m.s3, readS3Key); break;
       case 64: m.former = r.bool(); break;
       case 72: m.policies = r.bool(); break;
       case 80: m.signatureV2 = r.bool(); break;
@@ -2492,7 +2492,7 @@ function writeAccount(w: DirectWriter, m: Message): void {
 function readS3Key(r: StrictReader, outer: number): Message {
   const m: Message = { accessKey: "", secret: NO_BYTES };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.accessKey = r.string(); break;
       case 18: m.secret = r.bytes(); break;
@@ -2509,16 +2509,16 @@ function writeS3Key(w: DirectWriter, m: Message): void {
 function readAddAccountRequest(r: StrictReader, outer: number): Message {
   const m: Message = { account: null, secretKey: "", ticket: "" };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
-      case 10: m.account = readAccount(r, r.enter()); break;
+      case 10: m.account = m.account == null && !r.merges ? readAccount(r, r.enter()) : r.merged(tag, m.account, readAccount); break;
       case 18: m.secretKey = r.string(); break;
       case 26: m.ticket = r.string(); break;
       default: r.skip(tag);
     }
   }
   r.len = outer;
-  if (m.account === null) throw new RangeError("missing required 'account'");
+  if (m.account === null) throw new MayBeInPieces("missing required 'account'");
   return m;
 }
 function writeAddAccountRequest(w: DirectWriter, m: Message): void {
@@ -2529,7 +2529,7 @@ function writeAddAccountRequest(w: DirectWriter, m: Message): void {
 function readRemoveAccountRequest(r: StrictReader, outer: number): Message {
   const m: Message = { name: "", ticket: "" };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.name = r.string(); break;
       case 18: m.ticket = r.string(); break;
@@ -2546,14 +2546,14 @@ function writeRemoveAccountRequest(w: DirectWriter, m: Message): void {
 function readAccountReply(r: StrictReader, outer: number): Message {
   const m: Message = { account: null };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
-      case 10: m.account = readAccount(r, r.enter()); break;
+      case 10: m.account = m.account == null && !r.merges ? readAccount(r, r.enter()) : r.merged(tag, m.account, readAccount); break;
       default: r.skip(tag);
     }
   }
   r.len = outer;
-  if (m.account === null) throw new RangeError("missing required 'account'");
+  if (m.account === null) throw new MayBeInPieces("missing required 'account'");
   return m;
 }
 function writeAccountReply(w: DirectWriter, m: Message): void {
@@ -2562,7 +2562,7 @@ function writeAccountReply(w: DirectWriter, m: Message): void {
 function readEnrollRequest(r: StrictReader, outer: number): Message {
   const m: Message = { key: NO_BYTES, tlsKey: NO_BYTES, diskId: "", clusterId: "", proof: NO_BYTES };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.key = r.bytes(); break;
       case 18: m.tlsKey = r.bytes(); break;
@@ -2585,7 +2585,7 @@ function writeEnrollRequest(w: DirectWriter, m: Message): void {
 function readEnrollReply(r: StrictReader, outer: number): Message {
   const m: Message = { server: "", certificate: "" };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.server = r.string(); break;
       case 18: m.certificate = r.string(); break;
@@ -2602,7 +2602,7 @@ function writeEnrollReply(w: DirectWriter, m: Message): void {
 function readSigningKeysRequest(r: StrictReader, outer: number): Message {
   const m: Message = { known: "" };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.known = r.string(); break;
       default: r.skip(tag);
@@ -2617,7 +2617,7 @@ function writeSigningKeysRequest(w: DirectWriter, m: Message): void {
 function readSigningKeysReply(r: StrictReader, outer: number): Message {
   const m: Message = { entries: [], tag: "" };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.entries.push(readSigningKey(r, r.enter())); break;
       case 18: m.tag = r.string(); break;
@@ -2634,7 +2634,7 @@ function writeSigningKeysReply(w: DirectWriter, m: Message): void {
 function readSigningKey(r: StrictReader, outer: number): Message {
   const m: Message = { accessKey: "", owner: "", days: [], role: "", prefixes: [], policies: false, secretKey: "", untilMs: 0 };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.accessKey = r.string(); break;
       case 18: m.owner = r.string(); break;
@@ -2663,7 +2663,7 @@ function writeSigningKey(w: DirectWriter, m: Message): void {
 function readDayKey(r: StrictReader, outer: number): Message {
   const m: Message = { day: "", key: NO_BYTES };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.day = r.string(); break;
       case 18: m.key = r.bytes(); break;
@@ -2680,7 +2680,7 @@ function writeDayKey(w: DirectWriter, m: Message): void {
 function readNodeLoad(r: StrictReader, outer: number): Message {
   const m: Message = { number: 0, opsPerSec: 0, inFlight: 0 };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.number = r.uint32(); break;
       case 17: m.opsPerSec = r.double(); break;
@@ -2699,7 +2699,7 @@ function writeNodeLoad(w: DirectWriter, m: Message): void {
 function readGetMapRequest(r: StrictReader, outer: number): Message {
   const m: Message = {  };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       default: r.skip(tag);
     }
@@ -2711,20 +2711,20 @@ function writeGetMapRequest(_w: DirectWriter, _m: Message): void {}
 function readMapReply(r: StrictReader, outer: number): Message {
   const m: Message = { map: null, loads: [], counter: 0, wallMs: 0, version: "", grant: null, lastSeen: null };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
-      case 10: m.map = ClusterMap.read(r, r.enter()); break;
+      case 10: m.map = m.map == null && !r.merges ? ClusterMap.read(r, r.enter()) : r.merged(tag, m.map, ClusterMap.read); break;
       case 18: m.loads.push(readNodeLoad(r, r.enter())); break;
       case 24: m.counter = r.uint64(); break;
       case 160: m.wallMs = r.int64(); break;
       case 170: m.version = r.string(); break;
-      case 178: m.grant = readGrant(r, r.enter()); break;
-      case 186: m.lastSeen = readLastSeen(r, r.enter()); break;
+      case 178: m.grant = m.grant == null && !r.merges ? readGrant(r, r.enter()) : r.merged(tag, m.grant, readGrant); break;
+      case 186: m.lastSeen = m.lastSeen == null && !r.merges ? readLastSeen(r, r.enter()) : r.merged(tag, m.lastSeen, readLastSeen); break;
       default: r.skip(tag);
     }
   }
   r.len = outer;
-  if (m.map === null) throw new RangeError("missing required 'map'");
+  if (m.map === null) throw new MayBeInPieces("missing required 'map'");
   return m;
 }
 function writeMapReply(w: DirectWriter, m: Message): void {
@@ -2739,7 +2739,7 @@ function writeMapReply(w: DirectWriter, m: Message): void {
 function readLastSeen(r: StrictReader, outer: number): Message {
   const m: Message = { sinceMs: 0, accounts: [] };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.sinceMs = r.uint64(); break;
       case 18: m.accounts.push(readSeen(r, r.enter())); break;
@@ -2756,7 +2756,7 @@ function writeLastSeen(w: DirectWriter, m: Message): void {
 function readSeen(r: StrictReader, outer: number): Message {
   const m: Message = { keyId: "", atMs: 0 };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.keyId = r.string(); break;
       case 16: m.atMs = r.uint64(); break;
@@ -2773,7 +2773,7 @@ function writeSeen(w: DirectWriter, m: Message): void {
 function readGrant(r: StrictReader, outer: number): Message {
   const m: Message = { name: "", role: "", prefixes: [] };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.name = r.string(); break;
       case 18: m.role = r.string(); break;
@@ -2792,7 +2792,7 @@ function writeGrant(w: DirectWriter, m: Message): void {
 function readFollowRequest(r: StrictReader, outer: number): Message {
   const m: Message = { clusterId: "", generation: 0, life: "", supernode: "", lives: [], dryRun: false, storeLevel: 0 };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.clusterId = r.string(); break;
       case 16: m.generation = r.uint32(); break;
@@ -2819,16 +2819,16 @@ function writeFollowRequest(w: DirectWriter, m: Message): void {
 function readFollowReply(r: StrictReader, outer: number): Message {
   const m: Message = { map: null, number: 0, diskId: "" };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
-      case 10: m.map = ClusterMap.read(r, r.enter()); break;
+      case 10: m.map = m.map == null && !r.merges ? ClusterMap.read(r, r.enter()) : r.merged(tag, m.map, ClusterMap.read); break;
       case 16: m.number = r.uint32(); break;
       case 26: m.diskId = r.string(); break;
       default: r.skip(tag);
     }
   }
   r.len = outer;
-  if (m.map === null) throw new RangeError("missing required 'map'");
+  if (m.map === null) throw new MayBeInPieces("missing required 'map'");
   return m;
 }
 function writeFollowReply(w: DirectWriter, m: Message): void {
@@ -2839,7 +2839,7 @@ function writeFollowReply(w: DirectWriter, m: Message): void {
 function readJoinRequest(r: StrictReader, outer: number): Message {
   const m: Message = { clusterId: "", number: 0, diskId: "", grpc: "", http: "", zone: "", weight: 0, capacityBytes: 0, version: "", mapGeneration: 0, mapVersion: 0, replicas: [], runs: [], alone: false, writtenAtMs: 0, life: "", entered: 0, hostId: "", format: 0, tentative: false, storeLevel: 0, encrypted: false };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.clusterId = r.string(); break;
       case 16: m.number = r.uint32(); break;
@@ -2896,15 +2896,15 @@ function writeJoinRequest(w: DirectWriter, m: Message): void {
 function readJoinReply(r: StrictReader, outer: number): Message {
   const m: Message = { number: 0, map: null };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.number = r.uint32(); break;
-      case 18: m.map = ClusterMap.read(r, r.enter()); break;
+      case 18: m.map = m.map == null && !r.merges ? ClusterMap.read(r, r.enter()) : r.merged(tag, m.map, ClusterMap.read); break;
       default: r.skip(tag);
     }
   }
   r.len = outer;
-  if (m.map === null) throw new RangeError("missing required 'map'");
+  if (m.map === null) throw new MayBeInPieces("missing required 'map'");
   return m;
 }
 function writeJoinReply(w: DirectWriter, m: Message): void {
@@ -2914,10 +2914,10 @@ function writeJoinReply(w: DirectWriter, m: Message): void {
 function readHeartbeatRequest(r: StrictReader, outer: number): Message {
   const m: Message = { clusterId: "", load: null, mapVersion: 0, mapGeneration: 0, usedBytes: 0, capacityBytes: 0, freeBytes: 0, leaving: false, catchingUp: 0, reads: 0, writes: 0, peers: [], badCopiesFound: 0, badCopiesRepaired: 0, alarms: [], version: "", run: "", commits: 0, life: "", format: 0, storeLevel: 0, mapStoreLevel: 0, encrypted: false, mapEncrypted: false, audit: null, strangers: [], garbage: null, storage: null, callers: [], readTimes: [], writeTimes: [] };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.clusterId = r.string(); break;
-      case 18: m.load = readNodeLoad(r, r.enter()); break;
+      case 18: m.load = m.load == null && !r.merges ? readNodeLoad(r, r.enter()) : r.merged(tag, m.load, readNodeLoad); break;
       case 24: m.mapVersion = r.uint64(); break;
       case 32: m.mapGeneration = r.uint32(); break;
       case 40: m.usedBytes = r.uint64(); break;
@@ -2940,10 +2940,10 @@ function readHeartbeatRequest(r: StrictReader, outer: number): Message {
       case 408: m.mapStoreLevel = r.uint32(); break;
       case 416: m.encrypted = r.bool(); break;
       case 424: m.mapEncrypted = r.bool(); break;
-      case 226: m.audit = readSeal(r, r.enter()); break;
+      case 226: m.audit = m.audit == null && !r.merges ? readSeal(r, r.enter()) : r.merged(tag, m.audit, readSeal); break;
       case 234: m.strangers.push(r.string()); break;
-      case 242: m.garbage = readGarbage(r, r.enter()); break;
-      case 482: m.storage = readStorageReport(r, r.enter()); break;
+      case 242: m.garbage = m.garbage == null && !r.merges ? readGarbage(r, r.enter()) : r.merged(tag, m.garbage, readGarbage); break;
+      case 482: m.storage = m.storage == null && !r.merges ? readStorageReport(r, r.enter()) : r.merged(tag, m.storage, readStorageReport); break;
       case 250: m.callers.push(r.string()); break;
       case 322: case 320: r.uint64s(tag, m.readTimes); break;
       case 330: case 328: r.uint64s(tag, m.writeTimes); break;
@@ -2951,7 +2951,7 @@ function readHeartbeatRequest(r: StrictReader, outer: number): Message {
     }
   }
   r.len = outer;
-  if (m.load === null) throw new RangeError("missing required 'load'");
+  if (m.load === null) throw new MayBeInPieces("missing required 'load'");
   return m;
 }
 function writeHeartbeatRequest(w: DirectWriter, m: Message): void {
@@ -2990,7 +2990,7 @@ function writeHeartbeatRequest(w: DirectWriter, m: Message): void {
 function readSeal(r: StrictReader, outer: number): Message {
   const m: Message = { batch: 0, hash: "" };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.batch = r.uint64(); break;
       case 18: m.hash = r.string(); break;
@@ -3007,7 +3007,7 @@ function writeSeal(w: DirectWriter, m: Message): void {
 function readAuditRequest(r: StrictReader, outer: number): Message {
   const m: Message = { from: "", sinceMs: 0 };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.from = r.string(); break;
       case 16: m.sinceMs = r.int64(); break;
@@ -3024,11 +3024,11 @@ function writeAuditRequest(w: DirectWriter, m: Message): void {
 function readAuditPage(r: StrictReader, outer: number): Message {
   const m: Message = { lines: NO_BYTES, next: "", written: null };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.lines = r.bytes(); break;
       case 18: m.next = r.string(); break;
-      case 26: m.written = readSeal(r, r.enter()); break;
+      case 26: m.written = m.written == null && !r.merges ? readSeal(r, r.enter()) : r.merged(tag, m.written, readSeal); break;
       default: r.skip(tag);
     }
   }
@@ -3043,7 +3043,7 @@ function writeAuditPage(w: DirectWriter, m: Message): void {
 function readGarbage(r: StrictReader, outer: number): Message {
   const m: Message = { orphanChunks: 0, orphanBytes: 0, doomedChunks: 0, doomedBytes: 0, tombstones: 0, collectedChunks: 0, collectedBytes: 0, erasedTombstones: 0, waitsFor: "", uploadChunks: 0, uploadBytes: 0 };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.orphanChunks = r.uint64(); break;
       case 16: m.orphanBytes = r.uint64(); break;
@@ -3078,7 +3078,7 @@ function writeGarbage(w: DirectWriter, m: Message): void {
 function readAlarm(r: StrictReader, outer: number): Message {
   const m: Message = { kind: "", count: 0, words: [] };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.kind = r.string(); break;
       case 16: m.count = r.uint32(); break;
@@ -3097,7 +3097,7 @@ function writeAlarm(w: DirectWriter, m: Message): void {
 function readPeerTimes(r: StrictReader, outer: number): Message {
   const m: Message = { number: 0, lookUpMs: 0, acceptMs: 0, lookUpDeviationMs: 0, acceptDeviationMs: 0 };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.number = r.uint32(); break;
       case 17: m.lookUpMs = r.double(); break;
@@ -3120,9 +3120,9 @@ function writePeerTimes(w: DirectWriter, m: Message): void {
 function readHeartbeatReply(r: StrictReader, outer: number): Message {
   const m: Message = { map: null, loads: [] };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
-      case 10: m.map = ClusterMap.read(r, r.enter()); break;
+      case 10: m.map = m.map == null && !r.merges ? ClusterMap.read(r, r.enter()) : r.merged(tag, m.map, ClusterMap.read); break;
       case 18: m.loads.push(readNodeLoad(r, r.enter())); break;
       default: r.skip(tag);
     }
@@ -3137,7 +3137,7 @@ function writeHeartbeatReply(w: DirectWriter, m: Message): void {
 function readListRequest(r: StrictReader, outer: number): Message {
   const m: Message = { prefix: "", recursive: false, node: 0, limit: 0, after: "", eventual: false, kind: 0, restorable: false, known: "" };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.prefix = r.string(); break;
       case 16: m.recursive = r.bool(); break;
@@ -3168,7 +3168,7 @@ function writeListRequest(w: DirectWriter, m: Message): void {
 function readListEntry(r: StrictReader, outer: number): Message {
   const m: Message = { path: "", directory: false, sizeBytes: 0, version: 0, modifiedAtMs: 0, writtenAtMs: 0, by: "", checksum: "", link: false };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.path = r.string(); break;
       case 16: m.directory = r.bool(); break;
@@ -3199,7 +3199,7 @@ function writeListEntry(w: DirectWriter, m: Message): void {
 function readListReply(r: StrictReader, outer: number): Message {
   const m: Message = { entries: [], more: false, incomplete: "", ageMs: 0, prefixIsFile: false, tag: "" };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.entries.push(readListEntry(r, r.enter())); break;
       case 16: m.more = r.bool(); break;
@@ -3224,7 +3224,7 @@ function writeListReply(w: DirectWriter, m: Message): void {
 function readNamesRequest(r: StrictReader, outer: number): Message {
   const m: Message = { prefix: "", delimiter: "", after: "", limit: 0, deleted: false, eventual: false, known: "" };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.prefix = r.string(); break;
       case 18: m.delimiter = r.string(); break;
@@ -3251,7 +3251,7 @@ function writeNamesRequest(w: DirectWriter, m: Message): void {
 function readNameEntry(r: StrictReader, outer: number): Message {
   const m: Message = { name: "", group: false, deleted: false, sizeBytes: 0, version: 0, writtenAtMs: 0, modifiedAtMs: 0, checksum: "", etag: "" };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.name = r.string(); break;
       case 16: m.group = r.bool(); break;
@@ -3282,7 +3282,7 @@ function writeNameEntry(w: DirectWriter, m: Message): void {
 function readNamePage(r: StrictReader, outer: number): Message {
   const m: Message = { entries: [], more: false, incomplete: "", tag: "" };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.entries.push(readNameEntry(r, r.enter())); break;
       case 16: m.more = r.bool(); break;
@@ -3303,7 +3303,7 @@ function writeNamePage(w: DirectWriter, m: Message): void {
 function readWatchRequest(r: StrictReader, outer: number): Message {
   const m: Message = { prefix: "", after: "" };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.prefix = r.string(); break;
       case 18: m.after = r.string(); break;
@@ -3320,7 +3320,7 @@ function writeWatchRequest(w: DirectWriter, m: Message): void {
 function readWatchedFile(r: StrictReader, outer: number): Message {
   const m: Message = { path: "", version: 0, first: 0, deleted: false, sizeBytes: 0, modifiedAtMs: 0, writtenAtMs: 0, by: "", checksum: "", link: false, position: "" };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.path = r.string(); break;
       case 16: m.version = r.uint64(); break;
@@ -3355,7 +3355,7 @@ function writeWatchedFile(w: DirectWriter, m: Message): void {
 function readWatchReply(r: StrictReader, outer: number): Message {
   const m: Message = { files: [], position: "", gap: "" };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.files.push(readWatchedFile(r, r.enter())); break;
       case 18: m.position = r.string(); break;
@@ -3374,7 +3374,7 @@ function writeWatchReply(w: DirectWriter, m: Message): void {
 function readUsageRequest(r: StrictReader, outer: number): Message {
   const m: Message = { prefix: "", reclaimable: false };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.prefix = r.string(); break;
       case 240: m.reclaimable = r.bool(); break;
@@ -3391,7 +3391,7 @@ function writeUsageRequest(w: DirectWriter, m: Message): void {
 function readUsageReply(r: StrictReader, outer: number): Message {
   const m: Message = { files: 0, sizeBytes: 0, storedBytes: 0, incomplete: "", reclaimable: [] };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.files = r.uint64(); break;
       case 16: m.sizeBytes = r.uint64(); break;
@@ -3414,7 +3414,7 @@ function writeUsageReply(w: DirectWriter, m: Message): void {
 function readReclaimable(r: StrictReader, outer: number): Message {
   const m: Message = { why: "", count: 0, sizeBytes: 0, when: "" };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.why = r.string(); break;
       case 16: m.count = r.uint64(); break;
@@ -3435,7 +3435,7 @@ function writeReclaimable(w: DirectWriter, m: Message): void {
 function readBackupRequest(r: StrictReader, outer: number): Message {
   const m: Message = {  };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       default: r.skip(tag);
     }
@@ -3447,7 +3447,7 @@ function writeBackupRequest(_w: DirectWriter, _m: Message): void {}
 function readBackupReply(r: StrictReader, outer: number): Message {
   const m: Message = { file: NO_BYTES, clusterId: "", generation: 0, mapVersion: 0, nodes: 0 };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.file = r.bytes(); break;
       case 18: m.clusterId = r.string(); break;
@@ -3470,7 +3470,7 @@ function writeBackupReply(w: DirectWriter, m: Message): void {
 function readStatusRequest(r: StrictReader, outer: number): Message {
   const m: Message = { eventual: false, partitions: false, peers: false };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.eventual = r.bool(); break;
       case 160: m.partitions = r.bool(); break;
@@ -3489,9 +3489,9 @@ function writeStatusRequest(w: DirectWriter, m: Message): void {
 function readNodeStatus(r: StrictReader, outer: number): Message {
   const m: Message = { node: null, files: 0, bytes: 0, capacityBytes: 0, leads: 0, opsPerSec: 0, catchingUp: 0, usedBytes: 0, partitions: 0, badCopiesFound: 0, badCopiesRepaired: 0, suspicion: 0, flaps: 0, heldForMs: 0, freeBytes: 0, version: "", peers: [], shards: 0, shardBytes: 0, rebuiltBytes: 0, mayHoldShards: false };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
-      case 10: m.node = readNode(r, r.enter()); break;
+      case 10: m.node = m.node == null && !r.merges ? readNode(r, r.enter()) : r.merged(tag, m.node, readNode); break;
       case 16: m.files = r.uint64(); break;
       case 24: m.bytes = r.uint64(); break;
       case 32: m.capacityBytes = r.uint64(); break;
@@ -3516,7 +3516,7 @@ function readNodeStatus(r: StrictReader, outer: number): Message {
     }
   }
   r.len = outer;
-  if (m.node === null) throw new RangeError("missing required 'node'");
+  if (m.node === null) throw new MayBeInPieces("missing required 'node'");
   return m;
 }
 function writeNodeStatus(w: DirectWriter, m: Message): void {
@@ -3545,15 +3545,15 @@ function writeNodeStatus(w: DirectWriter, m: Message): void {
 function readNodeAlarm(r: StrictReader, outer: number): Message {
   const m: Message = { node: 0, alarm: null };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.node = r.uint32(); break;
-      case 18: m.alarm = readAlarm(r, r.enter()); break;
+      case 18: m.alarm = m.alarm == null && !r.merges ? readAlarm(r, r.enter()) : r.merged(tag, m.alarm, readAlarm); break;
       default: r.skip(tag);
     }
   }
   r.len = outer;
-  if (m.alarm === null) throw new RangeError("missing required 'alarm'");
+  if (m.alarm === null) throw new MayBeInPieces("missing required 'alarm'");
   return m;
 }
 function writeNodeAlarm(w: DirectWriter, m: Message): void {
@@ -3563,11 +3563,11 @@ function writeNodeAlarm(w: DirectWriter, m: Message): void {
 function readStatusReply(r: StrictReader, outer: number): Message {
   const m: Message = { clusterId: "", mapVersion: 0, policy: null, state: "", files: 0, bytes: 0, nodes: [], alarms: [], waitingFor: "", incomplete: "", rebalance: null, garbage: null, adaptive: null, quorums: [], raised: [], version: "", partitionFiles: [], joint: [], standstillMs: 0, backedUpAtMs: 0, storage: null, insecure: null, supernodes: [], supernodesMayFail: 0 };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.clusterId = r.string(); break;
       case 16: m.mapVersion = r.uint64(); break;
-      case 26: m.policy = readPolicy(r, r.enter()); break;
+      case 26: m.policy = m.policy == null && !r.merges ? readPolicy(r, r.enter()) : r.merged(tag, m.policy, readPolicy); break;
       case 34: m.state = r.string(); break;
       case 40: m.files = r.uint64(); break;
       case 48: m.bytes = r.uint64(); break;
@@ -3575,9 +3575,9 @@ function readStatusReply(r: StrictReader, outer: number): Message {
       case 66: m.alarms.push(r.string()); break;
       case 74: m.waitingFor = r.string(); break;
       case 82: m.incomplete = r.string(); break;
-      case 98: m.rebalance = readRebalance(r, r.enter()); break;
-      case 242: m.garbage = readGarbage(r, r.enter()); break;
-      case 90: m.adaptive = readAdaptiveStatus(r, r.enter()); break;
+      case 98: m.rebalance = m.rebalance == null && !r.merges ? readRebalance(r, r.enter()) : r.merged(tag, m.rebalance, readRebalance); break;
+      case 242: m.garbage = m.garbage == null && !r.merges ? readGarbage(r, r.enter()) : r.merged(tag, m.garbage, readGarbage); break;
+      case 90: m.adaptive = m.adaptive == null && !r.merges ? readAdaptiveStatus(r, r.enter()) : r.merged(tag, m.adaptive, readAdaptiveStatus); break;
       case 106: m.quorums.push(readQuorumShare(r, r.enter())); break;
       case 162: m.raised.push(readNodeAlarm(r, r.enter())); break;
       case 170: m.version = r.string(); break;
@@ -3585,15 +3585,15 @@ function readStatusReply(r: StrictReader, outer: number): Message {
       case 186: m.joint.push(readJoint(r, r.enter())); break;
       case 192: m.standstillMs = r.uint64(); break;
       case 200: m.backedUpAtMs = r.uint64(); break;
-      case 322: m.storage = readStorageStatus(r, r.enter()); break;
-      case 210: m.insecure = readInsecure(r, r.enter()); break;
+      case 322: m.storage = m.storage == null && !r.merges ? readStorageStatus(r, r.enter()) : r.merged(tag, m.storage, readStorageStatus); break;
+      case 210: m.insecure = m.insecure == null && !r.merges ? readInsecure(r, r.enter()) : r.merged(tag, m.insecure, readInsecure); break;
       case 218: m.supernodes.push(readSuperNodeStatus(r, r.enter())); break;
       case 224: m.supernodesMayFail = r.uint32(); break;
       default: r.skip(tag);
     }
   }
   r.len = outer;
-  if (m.policy === null) throw new RangeError("missing required 'policy'");
+  if (m.policy === null) throw new MayBeInPieces("missing required 'policy'");
   return m;
 }
 function writeStatusReply(w: DirectWriter, m: Message): void {
@@ -3625,7 +3625,7 @@ function writeStatusReply(w: DirectWriter, m: Message): void {
 function readSuperNodeStatus(r: StrictReader, outer: number): Message {
   const m: Message = { number: 0, address: "", leads: false, votes: false, up: false, silentMs: 0, version: "", mapVersion: 0, leaving: false };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.number = r.uint32(); break;
       case 18: m.address = r.string(); break;
@@ -3656,7 +3656,7 @@ function writeSuperNodeStatus(w: DirectWriter, m: Message): void {
 function readInsecure(r: StrictReader, outer: number): Message {
   const m: Message = { nodes: [], clients: [], former: false };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: case 8: r.uint32s(tag, m.nodes); break;
       case 18: m.clients.push(r.string()); break;
@@ -3675,7 +3675,7 @@ function writeInsecure(w: DirectWriter, m: Message): void {
 function readJoint(r: StrictReader, outer: number): Message {
   const m: Message = { partition: 0, number: 0, forMs: 0 };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.partition = r.uint32(); break;
       case 16: m.number = r.uint32(); break;
@@ -3694,7 +3694,7 @@ function writeJoint(w: DirectWriter, m: Message): void {
 function readAdaptiveStatus(r: StrictReader, outer: number): Message {
   const m: Message = { wantedW: 0, wantedR: 0, reason: "", readsPerSec: 0, writesPerSec: 0, moves: 0, failed: 0 };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.wantedW = r.uint32(); break;
       case 16: m.wantedR = r.uint32(); break;
@@ -3721,7 +3721,7 @@ function writeAdaptiveStatus(w: DirectWriter, m: Message): void {
 function readHistoryRequest(r: StrictReader, outer: number): Message {
   const m: Message = { spanMs: 0, nodes: false };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.spanMs = r.uint64(); break;
       case 16: m.nodes = r.bool(); break;
@@ -3738,7 +3738,7 @@ function writeHistoryRequest(w: DirectWriter, m: Message): void {
 function readHistoryReply(r: StrictReader, outer: number): Message {
   const m: Message = { stepMs: 0, endMs: 0, series: [] };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.stepMs = r.uint32(); break;
       case 16: m.endMs = r.int64(); break;
@@ -3757,7 +3757,7 @@ function writeHistoryReply(w: DirectWriter, m: Message): void {
 function readSeries(r: StrictReader, outer: number): Message {
   const m: Message = { node: 0, reads: [], writes: [], readP50Us: [], readP99Us: [], writeP50Us: [], writeP99Us: [] };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.node = r.uint32(); break;
       case 18: case 16: r.uint64s(tag, m.reads); break;
@@ -3784,7 +3784,7 @@ function writeSeries(w: DirectWriter, m: Message): void {
 function readEventsRequest(r: StrictReader, outer: number): Message {
   const m: Message = { after: 0, sinceMs: 0, limit: 0 };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.after = r.uint64(); break;
       case 16: m.sinceMs = r.int64(); break;
@@ -3803,7 +3803,7 @@ function writeEventsRequest(w: DirectWriter, m: Message): void {
 function readEventsReply(r: StrictReader, outer: number): Message {
   const m: Message = { events: [] };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.events.push(readEvent(r, r.enter())); break;
       default: r.skip(tag);
@@ -3818,7 +3818,7 @@ function writeEventsReply(w: DirectWriter, m: Message): void {
 function readEvent(r: StrictReader, outer: number): Message {
   const m: Message = { serial: 0, atMs: 0, kind: "", node: 0, words: "", severity: "" };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.serial = r.uint64(); break;
       case 16: m.atMs = r.int64(); break;
@@ -3843,7 +3843,7 @@ function writeEvent(w: DirectWriter, m: Message): void {
 function readLeaveRequest(r: StrictReader, outer: number): Message {
   const m: Message = { node: 0, step: 0, dryRun: false, acceptLoss: false, ticket: "" };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.node = r.uint32(); break;
       case 16: m.step = r.enum("LeaveStep", [0,1,2,3,4]); break;
@@ -3866,7 +3866,7 @@ function writeLeaveRequest(w: DirectWriter, m: Message): void {
 function readLeaveReply(r: StrictReader, outer: number): Message {
   const m: Message = { partitions: 0, files: 0, sizeBytes: 0, expectedMs: 0, losing: 0, remaining: [], shardBytes: 0, shardLoss: "" };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.partitions = r.uint32(); break;
       case 16: m.files = r.uint64(); break;
@@ -3895,7 +3895,7 @@ function writeLeaveReply(w: DirectWriter, m: Message): void {
 function readRebalance(r: StrictReader, outer: number): Message {
   const m: Message = { moving: 0, waiting: 0, moved: 0, files: 0, chunks: 0, sizeBytes: 0, waitsFor: [] };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.moving = r.uint32(); break;
       case 16: m.waiting = r.uint32(); break;
@@ -3922,7 +3922,7 @@ function writeRebalance(w: DirectWriter, m: Message): void {
 function readQuorumShare(r: StrictReader, outer: number): Message {
   const m: Message = { n: 0, w: 0, r: 0, partitions: 0, changing: false };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.n = r.uint32(); break;
       case 16: m.w = r.uint32(); break;
@@ -3945,7 +3945,7 @@ function writeQuorumShare(w: DirectWriter, m: Message): void {
 function readSetQuorumRequest(r: StrictReader, outer: number): Message {
   const m: Message = { n: 0, w: 0, r: 0, name: "", dryRun: false, ticket: "" };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.n = r.uint32(); break;
       case 16: m.w = r.uint32(); break;
@@ -3970,10 +3970,10 @@ function writeSetQuorumRequest(w: DirectWriter, m: Message): void {
 function readSetQuorumReply(r: StrictReader, outer: number): Message {
   const m: Message = { before: null, after: null, partitions: 0, placements: 0, files: 0, sizeBytes: 0, aboutMs: 0 };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
-      case 10: m.before = readPolicy(r, r.enter()); break;
-      case 18: m.after = readPolicy(r, r.enter()); break;
+      case 10: m.before = m.before == null && !r.merges ? readPolicy(r, r.enter()) : r.merged(tag, m.before, readPolicy); break;
+      case 18: m.after = m.after == null && !r.merges ? readPolicy(r, r.enter()) : r.merged(tag, m.after, readPolicy); break;
       case 24: m.partitions = r.uint32(); break;
       case 32: m.placements = r.uint32(); break;
       case 40: m.files = r.uint64(); break;
@@ -3983,8 +3983,8 @@ function readSetQuorumReply(r: StrictReader, outer: number): Message {
     }
   }
   r.len = outer;
-  if (m.before === null) throw new RangeError("missing required 'before'");
-  if (m.after === null) throw new RangeError("missing required 'after'");
+  if (m.before === null) throw new MayBeInPieces("missing required 'before'");
+  if (m.after === null) throw new MayBeInPieces("missing required 'after'");
   return m;
 }
 function writeSetQuorumReply(w: DirectWriter, m: Message): void {
@@ -3999,7 +3999,7 @@ function writeSetQuorumReply(w: DirectWriter, m: Message): void {
 function readTerm(r: StrictReader, outer: number): Message {
   const m: Message = { generation: 0, round: 0, incarnation: "" };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.generation = r.uint32(); break;
       case 16: m.round = r.uint64(); break;
@@ -4018,10 +4018,10 @@ function writeTerm(w: DirectWriter, m: Message): void {
 function readStoredVote(r: StrictReader, outer: number): Message {
   const m: Message = { promised: null, accepted: null };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
-      case 10: m.promised = readTerm(r, r.enter()); break;
-      case 18: m.accepted = ClusterMap.read(r, r.enter()); break;
+      case 10: m.promised = m.promised == null && !r.merges ? readTerm(r, r.enter()) : r.merged(tag, m.promised, readTerm); break;
+      case 18: m.accepted = m.accepted == null && !r.merges ? ClusterMap.read(r, r.enter()) : r.merged(tag, m.accepted, ClusterMap.read); break;
       default: r.skip(tag);
     }
   }
@@ -4035,7 +4035,7 @@ function writeStoredVote(w: DirectWriter, m: Message): void {
 function readSender(r: StrictReader, outer: number): Message {
   const m: Message = { number: 0, diskId: "", address: "", toDiskId: "", mapGeneration: 0, mapVersion: 0 };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.number = r.uint32(); break;
       case 18: m.diskId = r.string(); break;
@@ -4060,15 +4060,15 @@ function writeSender(w: DirectWriter, m: Message): void {
 function readVoteRequest(r: StrictReader, outer: number): Message {
   const m: Message = { sender: null, term: null };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
-      case 10: m.sender = readSender(r, r.enter()); break;
-      case 18: m.term = readTerm(r, r.enter()); break;
+      case 10: m.sender = m.sender == null && !r.merges ? readSender(r, r.enter()) : r.merged(tag, m.sender, readSender); break;
+      case 18: m.term = m.term == null && !r.merges ? readTerm(r, r.enter()) : r.merged(tag, m.term, readTerm); break;
       default: r.skip(tag);
     }
   }
   r.len = outer;
-  if (m.sender === null) throw new RangeError("missing required 'sender'");
+  if (m.sender === null) throw new MayBeInPieces("missing required 'sender'");
   return m;
 }
 function writeVoteRequest(w: DirectWriter, m: Message): void {
@@ -4078,22 +4078,22 @@ function writeVoteRequest(w: DirectWriter, m: Message): void {
 function readLeadRequest(r: StrictReader, outer: number): Message {
   const m: Message = { sender: null, term: null, proposed: null, inForce: null, resigning: false, events: [], lastSeen: null, backedUpAtMs: 0 };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
-      case 10: m.sender = readSender(r, r.enter()); break;
-      case 18: m.term = readTerm(r, r.enter()); break;
-      case 26: m.proposed = ClusterMap.read(r, r.enter()); break;
-      case 34: m.inForce = ClusterMap.read(r, r.enter()); break;
+      case 10: m.sender = m.sender == null && !r.merges ? readSender(r, r.enter()) : r.merged(tag, m.sender, readSender); break;
+      case 18: m.term = m.term == null && !r.merges ? readTerm(r, r.enter()) : r.merged(tag, m.term, readTerm); break;
+      case 26: m.proposed = m.proposed == null && !r.merges ? ClusterMap.read(r, r.enter()) : r.merged(tag, m.proposed, ClusterMap.read); break;
+      case 34: m.inForce = m.inForce == null && !r.merges ? ClusterMap.read(r, r.enter()) : r.merged(tag, m.inForce, ClusterMap.read); break;
       case 40: m.resigning = r.bool(); break;
       case 50: m.events.push(readEvent(r, r.enter())); break;
-      case 58: m.lastSeen = readLastSeen(r, r.enter()); break;
+      case 58: m.lastSeen = m.lastSeen == null && !r.merges ? readLastSeen(r, r.enter()) : r.merged(tag, m.lastSeen, readLastSeen); break;
       case 64: m.backedUpAtMs = r.uint64(); break;
       default: r.skip(tag);
     }
   }
   r.len = outer;
-  if (m.sender === null) throw new RangeError("missing required 'sender'");
-  if (m.term === null) throw new RangeError("missing required 'term'");
+  if (m.sender === null) throw new MayBeInPieces("missing required 'sender'");
+  if (m.term === null) throw new MayBeInPieces("missing required 'term'");
   return m;
 }
 function writeLeadRequest(w: DirectWriter, m: Message): void {
@@ -4109,25 +4109,25 @@ function writeLeadRequest(w: DirectWriter, m: Message): void {
 function readVoteReply(r: StrictReader, outer: number): Message {
   const m: Message = { granted: false, promised: null, accepted: null, inForce: null, mapVersion: 0, version: "", format: 0, storeLevel: 0, lastEvent: 0, audit: null, lastSeen: null, alarms: [] };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.granted = r.bool(); break;
-      case 18: m.promised = readTerm(r, r.enter()); break;
-      case 26: m.accepted = ClusterMap.read(r, r.enter()); break;
-      case 34: m.inForce = ClusterMap.read(r, r.enter()); break;
+      case 18: m.promised = m.promised == null && !r.merges ? readTerm(r, r.enter()) : r.merged(tag, m.promised, readTerm); break;
+      case 26: m.accepted = m.accepted == null && !r.merges ? ClusterMap.read(r, r.enter()) : r.merged(tag, m.accepted, ClusterMap.read); break;
+      case 34: m.inForce = m.inForce == null && !r.merges ? ClusterMap.read(r, r.enter()) : r.merged(tag, m.inForce, ClusterMap.read); break;
       case 40: m.mapVersion = r.uint64(); break;
       case 50: m.version = r.string(); break;
       case 56: m.format = r.uint32(); break;
       case 64: m.storeLevel = r.uint32(); break;
       case 72: m.lastEvent = r.uint64(); break;
-      case 82: m.audit = readSeal(r, r.enter()); break;
-      case 90: m.lastSeen = readLastSeen(r, r.enter()); break;
+      case 82: m.audit = m.audit == null && !r.merges ? readSeal(r, r.enter()) : r.merged(tag, m.audit, readSeal); break;
+      case 90: m.lastSeen = m.lastSeen == null && !r.merges ? readLastSeen(r, r.enter()) : r.merged(tag, m.lastSeen, readLastSeen); break;
       case 98: m.alarms.push(r.string()); break;
       default: r.skip(tag);
     }
   }
   r.len = outer;
-  if (m.promised === null) throw new RangeError("missing required 'promised'");
+  if (m.promised === null) throw new MayBeInPieces("missing required 'promised'");
   return m;
 }
 function writeVoteReply(w: DirectWriter, m: Message): void {
@@ -4147,7 +4147,7 @@ function writeVoteReply(w: DirectWriter, m: Message): void {
 function readConfirmRequest(r: StrictReader, outer: number): Message {
   const m: Message = { mapGeneration: 0, mapVersion: 0 };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.mapGeneration = r.uint32(); break;
       case 16: m.mapVersion = r.uint64(); break;
@@ -4164,9 +4164,9 @@ function writeConfirmRequest(w: DirectWriter, m: Message): void {
 function readConfirmReply(r: StrictReader, outer: number): Message {
   const m: Message = { map: null };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
-      case 10: m.map = ClusterMap.read(r, r.enter()); break;
+      case 10: m.map = m.map == null && !r.merges ? ClusterMap.read(r, r.enter()) : r.merged(tag, m.map, ClusterMap.read); break;
       default: r.skip(tag);
     }
   }
@@ -4179,7 +4179,7 @@ function writeConfirmReply(w: DirectWriter, m: Message): void {
 function readForwardRequest(r: StrictReader, outer: number): Message {
   const m: Message = { method: "", request: NO_BYTES, address: "", keyId: "", owner: "" };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.method = r.string(); break;
       case 18: m.request = r.bytes(); break;
@@ -4202,7 +4202,7 @@ function writeForwardRequest(w: DirectWriter, m: Message): void {
 function readForwardReply(r: StrictReader, outer: number): Message {
   const m: Message = { reply: NO_BYTES };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.reply = r.bytes(); break;
       default: r.skip(tag);
@@ -4217,16 +4217,16 @@ function writeForwardReply(w: DirectWriter, m: Message): void {
 function readJoinSuperNodeRequest(r: StrictReader, outer: number): Message {
   const m: Message = { member: null, dryRun: false, retention: null };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
-      case 10: m.member = readSuperNodeMember(r, r.enter()); break;
+      case 10: m.member = m.member == null && !r.merges ? readSuperNodeMember(r, r.enter()) : r.merged(tag, m.member, readSuperNodeMember); break;
       case 16: m.dryRun = r.bool(); break;
-      case 26: m.retention = readRetentionFlags(r, r.enter()); break;
+      case 26: m.retention = m.retention == null && !r.merges ? readRetentionFlags(r, r.enter()) : r.merged(tag, m.retention, readRetentionFlags); break;
       default: r.skip(tag);
     }
   }
   r.len = outer;
-  if (m.member === null) throw new RangeError("missing required 'member'");
+  if (m.member === null) throw new MayBeInPieces("missing required 'member'");
   return m;
 }
 function writeJoinSuperNodeRequest(w: DirectWriter, m: Message): void {
@@ -4237,7 +4237,7 @@ function writeJoinSuperNodeRequest(w: DirectWriter, m: Message): void {
 function readRetentionFlags(r: StrictReader, outer: number): Message {
   const m: Message = { tombstoneGraceMs: [], orphanAgeMs: [], keepVersions: [], keepForMs: [] };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: case 8: r.uint64s(tag, m.tombstoneGraceMs); break;
       case 18: case 16: r.uint64s(tag, m.orphanAgeMs); break;
@@ -4258,15 +4258,15 @@ function writeRetentionFlags(w: DirectWriter, m: Message): void {
 function readJoinSuperNodeReply(r: StrictReader, outer: number): Message {
   const m: Message = { number: 0, map: null };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.number = r.uint32(); break;
-      case 18: m.map = ClusterMap.read(r, r.enter()); break;
+      case 18: m.map = m.map == null && !r.merges ? ClusterMap.read(r, r.enter()) : r.merged(tag, m.map, ClusterMap.read); break;
       default: r.skip(tag);
     }
   }
   r.len = outer;
-  if (m.map === null) throw new RangeError("missing required 'map'");
+  if (m.map === null) throw new MayBeInPieces("missing required 'map'");
   return m;
 }
 function writeJoinSuperNodeReply(w: DirectWriter, m: Message): void {
@@ -4276,7 +4276,7 @@ function writeJoinSuperNodeReply(w: DirectWriter, m: Message): void {
 function readRemoveSuperNodeRequest(r: StrictReader, outer: number): Message {
   const m: Message = { number: 0, dryRun: false };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.number = r.uint32(); break;
       case 16: m.dryRun = r.bool(); break;
@@ -4293,7 +4293,7 @@ function writeRemoveSuperNodeRequest(w: DirectWriter, m: Message): void {
 function readRemoveSuperNodeReply(r: StrictReader, outer: number): Message {
   const m: Message = { remaining: [], voters: [] };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.remaining.push(readSuperNodeMember(r, r.enter())); break;
       case 18: case 16: r.uint32s(tag, m.voters); break;
@@ -4310,7 +4310,7 @@ function writeRemoveSuperNodeReply(w: DirectWriter, m: Message): void {
 function readFinding(r: StrictReader, outer: number): Message {
   const m: Message = { what: "", path: "", name: "", why: "", repaired: false };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.what = r.string(); break;
       case 18: m.path = r.string(); break;
@@ -4333,7 +4333,7 @@ function writeFinding(w: DirectWriter, m: Message): void {
 function readScrubRequest(r: StrictReader, outer: number): Message {
   const m: Message = { start: false };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.start = r.bool(); break;
       default: r.skip(tag);
@@ -4348,7 +4348,7 @@ function writeScrubRequest(w: DirectWriter, m: Message): void {
 function readScrubReport(r: StrictReader, outer: number): Message {
   const m: Message = { pass: 0, running: false, forced: false, aside: false, startedAtMs: 0, finishedAtMs: 0, periodMs: 0, bytes: 0, bytesTotal: 0, files: 0, contents: 0, chunks: 0, found: 0, repaired: 0, unrepaired: 0, untried: 0, findings: [] };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.pass = r.uint64(); break;
       case 16: m.running = r.bool(); break;
@@ -4395,7 +4395,7 @@ function writeScrubReport(w: DirectWriter, m: Message): void {
 function readRepairRequest(r: StrictReader, outer: number): Message {
   const m: Message = { paths: [], since: 0 };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.paths.push(r.string()); break;
       case 16: m.since = r.uint64(); break;
@@ -4412,7 +4412,7 @@ function writeRepairRequest(w: DirectWriter, m: Message): void {
 function readRepairReply(r: StrictReader, outer: number): Message {
   const m: Message = { findings: [], pending: [], unrepaired: [], since: 0 };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.findings.push(readFinding(r, r.enter())); break;
       case 18: m.pending.push(r.string()); break;
@@ -4433,7 +4433,7 @@ function writeRepairReply(w: DirectWriter, m: Message): void {
 function readPurgeRequest(r: StrictReader, outer: number): Message {
   const m: Message = { id: "", step: 0, prefix: "", beforeMs: 0, trash: false, versions: false, uploads: false, versioned: [], dryRun: false, absent: [] };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 10: m.id = r.string(); break;
       case 16: m.step = r.enum("PurgeStep", [0,1,2,3]); break;
@@ -4466,7 +4466,7 @@ function writePurgeRequest(w: DirectWriter, m: Message): void {
 function readPurgeReply(r: StrictReader, outer: number): Message {
   const m: Message = { done: false, trashFiles: 0, trashBytes: 0, oldVersions: 0, oldVersionBytes: 0, abortedUploads: 0, lockedVersions: 0, freedBytes: 0, unfinishedBytes: 0, waitingTombstones: 0, failures: 0, skipped: [], causes: [] };
   while (r.pos < r.len) {
-    const tag = r.uint32();
+    const tag = r.exact32();
     switch (tag) {
       case 8: m.done = r.bool(); break;
       case 16: m.trashFiles = r.uint64(); break;
