@@ -133,11 +133,13 @@ test(`docs/library.md works for a programmer, on Node.js${LONG ? " and on Bun" :
 test.if(LONG)("docs/grpc.md works for a programmer in Python", async () => {
   await installClients();
   await using guide = await TypedDocument.open("docs/grpc.md");
-  await guide.serve("qdfs up --temp --no-s3 --secure");
+  await guide.serve("qdfs up --temp --no-s3 --secure --supernodes 3");
   await guide.run("qdfs login TOKEN");
   await guide.write("files.py", guide.program("python"));
   expect(await guide.run("QDFS_SUPERNODE=TOKEN uv run --script files.py")).toContain("version 1\n['/from-python']");
   expect(await guide.run("qdfs cat /from-python")).toContain("hello from Python");
+  const firstIsDown = "QDFS_SUPERNODE=$(echo TOKEN | sed 's/@/@127.0.0.1:1,/')";
+  expect(await guide.run(`${firstIsDown} uv run --script files.py`)).toContain("version 2\n['/from-python']");
 });
 
 test.if(LONG && canMount)("docs/mount.md mounts a directory, and reads an earlier version there", async () => {
