@@ -5,7 +5,7 @@ import { parseCount } from "../base/units.ts";
 import { REPLICAS_MAX } from "../limits.ts";
 import { changeBucket, createBucket, listBuckets, oneBucket, removeBucket, validateBucket } from "./buckets.ts";
 import type { Call } from "./call.ts";
-import { copies, download, folder, namesIn, preview, trash, versions } from "./files.ts";
+import { atStake, copies, download, folder, namesIn, preview, remove, trash, versions } from "./files.ts";
 import { events, explain, planQuorum, quorumTimes, responseTimesOf, scrubs } from "./insight.ts";
 import { createKey, createLink, listKeys, revokeKey, sharing } from "./keys.ts";
 import { completeUpload, put, putPart } from "./uploads.ts";
@@ -16,6 +16,7 @@ export const CALLS: ReadonlyMap<string, Call> = new Map<string, Call>([
   ["GET trash", ({ client, query }) => trash(client, path(query), query.get("after") ?? "")],
   ["GET copies", ({ client, query }) => copies(client, query.getAll("path").map(own))],
   ["GET versions", ({ client, query }) => versions(client, path(query))],
+  ["GET at-stake", (asked) => atStake(asked, path(asked.query))],
   ["GET content", ({ client, query }) => download(client, path(query), version(query))],
   ["GET preview", ({ client, query }) => preview(client, path(query), version(query), text(query, "bytes"))],
   ["PUT content", (asked) => put(asked, path(asked.query))],
@@ -29,7 +30,7 @@ export const CALLS: ReadonlyMap<string, Call> = new Map<string, Call>([
   ["GET quorum-times", ({ client, query }) => quorumTimes(client, parseCount(text(query, "n"), "n", 1, REPLICAS_MAX))],
   ["GET response-times", ({ client, query }) => responseTimesOf(client, query.get("node") ?? "")],
   ["POST restore", ({ client, query, by }) => client.restore(path(query), version(query), { by })],
-  ["POST remove", ({ client, query, by }) => client.remove(path(query), { by })],
+  ["POST remove", (asked) => remove(asked, path(asked.query), asked.query.has("toTrash"))],
   ["GET buckets", listBuckets],
   ["GET bucket", (asked) => oneBucket(asked, bucket(asked.query))],
   ["POST create-bucket", (asked) => createBucket(asked, bucket(asked.query))],

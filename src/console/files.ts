@@ -8,7 +8,17 @@ import { shardsIn } from "../client/admin/file-health.ts";
 import type { Client } from "../client/client.ts";
 import type { Listing } from "../client/files/listing.ts";
 import type { Stat } from "../client/files/stat.ts";
-import { type CopiesByPath, type Copy, type FileVersion, type Folder, PREVIEW_BYTES_MAX } from "./model.ts";
+import { isKept } from "../cluster/versioning.ts";
+import type { Asked } from "./call.ts";
+import {
+  type AtStake,
+  type CopiesByPath,
+  type Copy,
+  type FileVersion,
+  type Folder,
+  PREVIEW_BYTES_MAX,
+  type Removed,
+} from "./model.ts";
 
 /** How many directory entries the page gets at a time, and how many files have their copies compared at a time. */
 const ENTRIES_MAX = 100;
@@ -72,8 +82,8 @@ export async function copies(client: Client, paths: readonly string[]): Promise<
   return Object.fromEntries(found.flat());
 }
 
-/** Undefined: the file was deleted meanwhile. */
-async function existing(asked: Promise<Stat>): Promise<Stat | undefined> {
+/** Undefined: the file does not exist, or was deleted meanwhile. */
+async function existing<Found>(asked: Promise<Found>): Promise<Found | undefined> {
   try {
     return await asked;
   } catch (error) {
@@ -97,6 +107,36 @@ export async function versions(client: Client, path: string): Promise<readonly F
   return found.map(({ version, tombstone, sizeBytes, writtenAtMs, by, checksum }) => {
     return { version, isDeletion: tombstone, sizeBytes, writtenAtMs, by, checksum };
   });
+}
+
+/** Nothing is kept in a bucket without a trash. With `--keep-versions 0`, only a bucket with versioning keeps anything. */
+export async function atStake({ client, buckets }: Pick<Asked, "client" | "buckets">, path: string): Promise<AtStake> {
+  const [, bucket] = /^\/([^/]+)\//.exec(path) ?? [];
+  const settings = bucket === undefined ? undefined : await buckets.readSettings(bucket);
+  if (!settings?.hasNoTrash && client.map.policy.keepVersions > 0) return { isLostForGood: false };
+  const stat = await existing(client.stat(path));
+  return { isLostForGood: stat !== undefined && !isKept(settings?.versioned ?? [], stat.version.writtenAtMs) };
+}
+
+/**
+ * Deletes a file, and looks what is left of it. `toTrash`: the user was not warned, so it must not be deleted for good.
+ * @throws QdfsError WRONG_STATE
+ */
+export async function remove(asked: Pick<Asked, "client" | "buckets" | "by">, path: string, toTrash: boolean): Promise<Removed> {
+  const { client, by } = asked;
+  const { isLostForGood } = await atStake(asked, path);
+  if (toTrash && isLostForGood)
+    throw new QdfsError("WRONG_STATE", `${baseName(path)} was not deleted, because there is no trash here`);
+  const removed = await client.remove(path, { by });
+  // A DataNode that has not heard of a new setting yet keeps the content, but only for a moment.
+  if (isLostForGood) return { ...removed, isInTrash: false };
+  try {
+    const left = (await existing(client.versions(path, { limit: 2 }))) ?? [];
+    return { ...removed, isInTrash: left.some(({ tombstone }) => !tombstone) };
+  } catch (error) {
+    if (codeOf(error) === undefined) throw error;
+    return { ...removed, isInTrash: null };
+  }
 }
 
 /**

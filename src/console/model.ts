@@ -125,6 +125,18 @@ export interface FileCopies {
   readonly shards: { readonly chunks: number; readonly k: number; readonly m: number; readonly fewest: number } | null;
 }
 
+/** The answer to `GET /api/at-stake`. */
+export interface AtStake {
+  /** The file exists, and its content would be lost for good if it were deleted or replaced. */
+  readonly isLostForGood: boolean;
+}
+
+/** A part of the answer to `POST /api/remove`. */
+export interface Removed {
+  /** Null: it is deleted, but the cluster has not said whether it can be restored. */
+  readonly isInTrash: boolean | null;
+}
+
 /** The answer to `GET /api/versions`, the newest first. */
 export interface FileVersion {
   readonly version: number;

@@ -1,6 +1,7 @@
 /** What the page says about files. */
 import { expect, test } from "bun:test";
-import { versions } from "../../src/console/files.ts";
+import { Buckets } from "../../src/buckets/buckets.ts";
+import { atStake, remove, versions } from "../../src/console/files.ts";
 import { MemoryCluster } from "../datanode/memory-cluster.ts";
 
 test("a version has the time when it was written, whatever the time of the file that was stored", async () => {
@@ -11,4 +12,21 @@ test("a version has the time when it was written, whatever the time of the file 
   const [version] = await cluster.until(versions(client, "/old.txt"));
   expect(version).toMatchObject({ version: 1 });
   expect(version?.writtenAtMs).toBeGreaterThanOrEqual(beganMs);
+});
+
+test.each([
+  ["a bucket with a trash", 3, undefined, false],
+  ["a bucket without a trash", 3, true, true],
+  ["a cluster that keeps no versions", 0, undefined, true],
+])("in %s, the page knows before and after a deletion whether it is for good", async (_, keepVersions, hasNoTrash, isForGood) => {
+  const cluster = new MemoryCluster({ n: 3, w: 2, r: 2, keepVersions });
+  const client = await cluster.client();
+  const asked = { client, buckets: new Buckets(client, cluster.runtime), by: "anna" };
+  await cluster.until(asked.buckets.create("cache", "anna"));
+  await cluster.until(asked.buckets.changeEverywhere("cache", () => ({ hasNoTrash }), "anna"));
+  expect(await cluster.until(atStake(asked, "/cache/a"))).toEqual({ isLostForGood: false });
+  await cluster.until(client.put("/cache/a", Buffer.from("1")));
+  expect(await cluster.until(atStake(asked, "/cache/a"))).toEqual({ isLostForGood: isForGood });
+  if (isForGood) await expect(cluster.until(remove(asked, "/cache/a", true))).rejects.toThrow("a was not deleted");
+  expect(await cluster.until(remove(asked, "/cache/a", !isForGood))).toMatchObject({ isInTrash: !isForGood });
 });

@@ -111,6 +111,24 @@ describe.if(BROWSER !== undefined)("the page", () => {
     expect(browser.complaints).toEqual([]);
   });
 
+  test.if(LONG)("asks before it deletes or replaces a file in a bucket without a trash, and says that it is gone", async () => {
+    await cluster.ok(["bucket", "create", "scratch", "--trash", "off"]);
+    await putText(cluster, "/scratch/a.txt", "first");
+    const page = await browser.open(cluster.supernode.ready.http, "file/scratch/a.txt");
+    const asked = page.waitForEvent("dialog");
+    const other = { name: "a.txt", mimeType: "text/plain", buffer: Buffer.from("second") };
+    await page.getByRole("complementary", { name: "a.txt" }).getByLabel("Replace").last().setInputFiles(other);
+    expect((await asked).message()).toContain("Replace a.txt for good?");
+    await (await asked).dismiss();
+    await page.getByRole("button", { name: "Delete a.txt" }).click();
+    await page.getByText("cannot be restored").waitFor();
+    expect(await textOf(cluster, "/scratch/a.txt")).toBe("first");
+    await page.getByRole("button", { name: "Delete for good" }).click();
+    await page.getByRole("status").getByText("a.txt is deleted for good").waitFor();
+    await page.context().close();
+    await cluster.ok(["bucket", "rm", "scratch"]);
+  });
+
   test.if(LONG)("shows how much there is to do, which node is slow, and what another quorum would cost", async () => {
     const page = await browser.open(cluster.supernode.ready.http);
     const writes = page.getByRole("img", { name: /^Writes: (?!0\/s|none)/ });

@@ -2,7 +2,8 @@
 import { useEffect, useState } from "preact/hooks";
 import { formatCopies, formatMany, formatSize } from "../../base/units.ts";
 import { formatSafety, formatShards } from "../../views/copies.ts";
-import { type CopiesByPath, type FileCopies, type FileVersion, PREVIEW_BYTES_MAX } from "../model.ts";
+import { type AtStake, type CopiesByPath, type FileCopies, type FileVersion, PREVIEW_BYTES_MAX, type Removed } from "../model.ts";
+import { Confirmed } from "./form.tsx";
 import { Mark } from "./parts.tsx";
 import { nameOf, routeOf } from "./routes.ts";
 import { addressOf, ask, reasonOf, useAnswer } from "./server.ts";
@@ -21,6 +22,8 @@ interface OneFileProps {
 export function OneFile({ path, need, onReplace, onChange }: OneFileProps) {
   const versions = useAnswer(path, () => ask<readonly FileVersion[]>("versions", { path }));
   const copies = useAnswer(path, () => ask<CopiesByPath>("copies", { path }));
+  const atStake = useAnswer(path, () => ask<AtStake>("at-stake", { path }));
+  const [isGone, setGone] = useState(false);
   const [said, say] = useState("");
   const [isSharing, setSharing] = useState(false);
   const [current] = versions.answer ?? [];
@@ -28,11 +31,12 @@ export function OneFile({ path, need, onReplace, onChange }: OneFileProps) {
     say(words);
     versions.again();
     copies.again();
+    atStake.again();
     onChange();
   };
-  const change = async (call: string, version: number, done: string): Promise<void> => {
+  const restore = async (version: number, done: string): Promise<void> => {
     try {
-      await ask(call, { path, version }, { method: "POST" });
+      await ask("restore", { path, version }, { method: "POST" });
       changed(done);
     } catch (error) {
       say(reasonOf(error));
@@ -43,6 +47,18 @@ export function OneFile({ path, need, onReplace, onChange }: OneFileProps) {
     changed("");
   };
   const name = nameOf(path);
+  const remove = async (how: { readonly toTrash?: string }): Promise<void> => {
+    const { isInTrash } = await ask<Removed>("remove", { path, ...how }, { method: "POST" });
+    setGone(isInTrash === false);
+    changed(`${name} ${isInTrash ? "is in the trash" : isInTrash === null ? "is deleted" : "is deleted for good"}.`);
+  };
+  const moveToTrash = (): Promise<void> => remove({ toTrash: "" }).catch((error: unknown) => changed(reasonOf(error)));
+  const banner = said !== "" && (
+    <p class="banner" role="status">
+      {said}
+    </p>
+  );
+  if (isGone) return <aside class="detail">{banner}</aside>;
   if (versions.failure !== undefined) return <aside class="detail">{versions.failure}</aside>;
   if (current === undefined) return <aside class="detail" />;
   const found = copies.answer?.[path];
@@ -51,7 +67,7 @@ export function OneFile({ path, need, onReplace, onChange }: OneFileProps) {
       <header class="row apart">
         <h2>{name}</h2>
         {current.isDeletion ? (
-          <button type="button" onClick={() => change("restore", 0, `${name} is back.`)}>
+          <button type="button" onClick={() => restore(0, `${name} is back.`)}>
             Restore
           </button>
         ) : (
@@ -63,17 +79,22 @@ export function OneFile({ path, need, onReplace, onChange }: OneFileProps) {
               Share
             </button>
             <Chooser label="Replace" kind="bare" onChoose={replace} />
-            <button type="button" class="bare" onClick={() => change("remove", 0, `${name} is in the trash, with its versions.`)}>
-              Delete
-            </button>
+            {atStake.answer?.isLostForGood ? (
+              <Confirmed
+                action="Delete"
+                subject={name}
+                warning="There is no trash here, so the file cannot be restored."
+                onConfirm={() => remove({})}
+              />
+            ) : (
+              <button type="button" class="bare" onClick={moveToTrash}>
+                Delete
+              </button>
+            )}
           </div>
         )}
       </header>
-      {said !== "" && (
-        <p class="banner" role="status">
-          {said}
-        </p>
-      )}
+      {banner}
       {!current.isDeletion && isSharing && <Share path={path} />}
       {!current.isDeletion && <Preview path={path} version={current} key={current.version} />}
       {found !== undefined && <CopyList found={found} need={need} path={path} />}
@@ -93,7 +114,7 @@ export function OneFile({ path, need, onReplace, onChange }: OneFileProps) {
                   type="button"
                   class="bare"
                   aria-label={`Restore version ${version}`}
-                  onClick={() => change("restore", version, `Version ${version} is current again. The others are kept.`)}
+                  onClick={() => restore(version, `Version ${version} is current again, as a new version.`)}
                 >
                   Restore
                 </button>

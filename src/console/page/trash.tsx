@@ -25,14 +25,15 @@ export function Trash() {
           <a href="#/files/">All files</a>
         </nav>
         <h1>Trash</h1>
-        <p class="soft">Deleted files stay here for some days, with their versions.</p>
+        <p class="soft">Deleted files stay here for a while, unless their bucket has no trash.</p>
       </header>
       {(said || failure) && (
         <p class="banner" role="status">
           {said || failure}
         </p>
       )}
-      {answer?.entries.length === 0 && <p>The trash is empty.</p>}
+      {answer?.incomplete ? <p class="banner warning">Something may be missing here: {answer.incomplete}.</p> : null}
+      {answer?.entries.length === 0 && !answer.incomplete && <p>The trash is empty.</p>}
       <ul class="list">
         {answer?.entries.map(({ path, sizeBytes, changedAtMs, by }) => (
           <li key={path}>

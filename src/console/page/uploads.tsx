@@ -2,6 +2,7 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 import { formatSize } from "../../base/units.ts";
 import { CHUNK_BYTES_MAX, PARTS_MAX } from "../../limits.ts";
+import type { AtStake } from "../model.ts";
 import { Gauge } from "./parts.tsx";
 import { nameOf } from "./routes.ts";
 import { ask, Refusal, reasonOf } from "./server.ts";
@@ -26,6 +27,12 @@ async function send(path: string, file: File, signal: AbortSignal, onSent: (byte
     onSent(Math.min(file.size, number * partBytes));
   }
   await ask("upload", { path, parts, ...upload }, { method: "POST", signal });
+}
+
+/** Asks the user before content is replaced for good. @throws Refusal */
+async function mayWrite(path: string): Promise<boolean> {
+  const { isLostForGood } = await ask<AtStake>("at-stake", { path });
+  return !isLostForGood || confirm(`Replace ${nameOf(path)} for good? No old versions are kept here.`);
 }
 
 export interface Upload {
@@ -57,7 +64,7 @@ export function useUploads(onDone: () => void): Uploads {
       remove();
       set((all) => [...all, { path, sizeBytes: file.size, sentBytes: 0, cancel }]);
       try {
-        await send(path, file, abort.signal, (sentBytes) => change({ sentBytes }));
+        if (await mayWrite(path)) await send(path, file, abort.signal, (sentBytes) => change({ sentBytes }));
         remove();
         onDone();
       } catch (error) {
