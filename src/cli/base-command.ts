@@ -10,7 +10,7 @@ import { parseAddresses, parseSeconds } from "../base/units.ts";
 import type { Client, connect } from "../client/connect.ts";
 import type { ConnectOptions } from "../client/types.ts";
 import { RETRY_MAX_MS } from "../limits.ts";
-import { secretOfVariable } from "./config/small-file.ts";
+import { supernodeOfVariable } from "./config/token-file.ts";
 import { adviceIfInterrupted } from "./entry/signals.ts";
 import type { CommandContext } from "./entry/verb.ts";
 import { parseLogFormat } from "./flags/log-format-flag.ts";
@@ -79,7 +79,7 @@ export abstract class ClientCommand extends QdfsCommand {
    * @throws QdfsError BAD_USAGE, LOCAL_FILE
    */
   addresses(cluster = this.cluster): readonly string[] {
-    const typed = this.supernode ?? (cluster === undefined ? secretOfVariable("QDFS_SUPERNODE") : undefined);
+    const typed = this.supernode ?? (cluster === undefined ? supernodeOfVariable() : undefined);
     return typed ? parseAddresses(typed) : (addressesOf(cluster) ?? [DEFAULT_SUPERNODE]);
   }
 

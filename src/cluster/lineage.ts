@@ -87,7 +87,7 @@ export function formatDiskRefusal({ number, grpc }: Pick<Node, "number" | "grpc"
   const at = grpc === NO_ADDRESS ? "" : `, last at ${grpc}`;
   const why =
     problem === "copied"
-      ? `is a copy or an old backup. Another process has been started as ${name} since${at}. Keep that one`
-      : `was put back to an older copy. It lacks changes that ${name} has confirmed. Put the newest directory back`;
-  return `${name} is refused: this data directory ${why}, or start with an empty directory: it then joins as a new DataNode. See \`qdfs help recovery\``;
+      ? `is a copy or an old backup. Another process has been started as ${name} since${at}. If that one is running, keep it`
+      : `was put back to an older copy. It lacks changes that ${name} has confirmed. If there is a newer directory that was not refused, put it back`;
+  return `${name} is refused: this data directory ${why}. Otherwise, also if both are refused, start with an empty directory: it then joins as a new DataNode, and \`qdfs remove --dead ${name}\` gives it the copies. See \`qdfs help recovery\``;
 }

@@ -40,6 +40,7 @@ import { LastSeenAccounts } from "./membership/last-seen.ts";
 import { type OwnAddress, reachableHost } from "./own-address.ts";
 import type { AdaptivePace } from "./rebalancing/quorum-controller.ts";
 import { beginMap } from "./recovery/begin.ts";
+import { refuseIfLeftOut } from "./recovery/generation-guard.ts";
 import { accessOf, clusterKeyHolder, foundedBy, type KeyOptions, keysAtStart, signerOf } from "./secure-start.ts";
 import { type Access, SuperNode } from "./supernode.ts";
 
@@ -176,6 +177,7 @@ async function serveOnce(options: SuperNodeOptions): Promise<ServedSuperNode> {
     if (founded !== undefined) writeAdminToken(dataDir, founded.admin);
     const access = founded ?? accessOf(begun, keysNow);
     know(access);
+    await refuseIfLeftOut(runtime, control, begun, diskId);
     const signing = keys ?? (access.security ? kept : undefined); // DataNodes that still use their keys trust no other signer
     const notice = otherQuorum(begun, options.quorum);
     if (notice !== undefined) runtime.log.warn(notice);

@@ -227,3 +227,20 @@ test.if(LONG).each([
   cluster.supernode.binary = old;
   await expect(cluster.supernode.start()).rejects.toThrow("newer");
 });
+
+test.if(LONG).each([[[]], [["--secure"]]])(
+  "after --restored, another SuperNode does not start, and is told to join (%j)",
+  async (superFlags) => {
+    await using cluster = await startCluster({ nodes: 1, quorum: "n=1,w=1,r=1", superFlags });
+    await using members = new Members(cluster);
+    const { grpc, recoveryKey } = cluster.supernode.ready;
+    const key = recoveryKey === undefined ? [] : ["--recovery-key", recoveryKey];
+    for (const _ of [2, 3]) await members.add("--join", grpc).start(...key);
+    await members.leader(1);
+    await Promise.all([...members.all, cluster.node(0)].map((server) => server.stop("SIGKILL")));
+    await cluster.supernode.start("--restored");
+    await expect(members.all[1].start()).rejects.toThrow("`qdfs supernode --join HOST:PORT --data DIR`, with an empty DIR");
+    await cluster.node(0).start();
+    await members.add("--join", grpc).start(...key);
+  },
+);

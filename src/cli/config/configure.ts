@@ -42,11 +42,15 @@ export function asArguments({ flag, value }: Configured): readonly string[] {
   return value.map((one) => `${flag}=${one}`);
 }
 
-/** Begins the message of a usage error with the places of the settings that it is about. Other errors stay as they are. */
+/**
+ * Begins the message of a usage error with the places of the settings that it is about. Other errors stay as they are,
+ * and so do those that have an `origin` in their details.
+ */
 export function withOrigins(error: unknown, configured: readonly Configured[]): unknown {
-  if (!(error instanceof QdfsError) || error.exit !== Exit.USAGE) return error;
+  if (!(error instanceof QdfsError) || error.exit !== Exit.USAGE || error.details.origin !== undefined) return error;
   const { code, message, details } = error;
-  const named: readonly string[] = message.match(/--[a-z\d-]+/g) ?? [];
+  // A flag within quoted input is not what the message is about.
+  const named: readonly string[] = message.replace(/"(?:[^"\\]|\\.)*"/g, "").match(/--[a-z\d-]+/g) ?? [];
   const isQuoted = (text: string) => message.includes(JSON.stringify(text)) || details.value === text;
   const byName = configured.filter(({ flag, value }) => value !== false && named.includes(flag));
   const byValue = configured.filter(({ value }) => typeof value !== "boolean" && value.some(isQuoted));

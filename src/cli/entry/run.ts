@@ -16,7 +16,7 @@ import { commandHelp } from "./help.ts";
 import { unknownCommand } from "./other-names.ts";
 import { overview } from "./overview.ts";
 import { watchSignals } from "./signals.ts";
-import { refuseEmpty, refuseGarbledFlags, withHome } from "./slips.ts";
+import { refuseEmpty, refuseGarbledFlags, withBareHost, withHome } from "./slips.ts";
 import { asUsageError } from "./usage-error.ts";
 import type { CommandContext, Verb } from "./verb.ts";
 import { findVerb, VERBS } from "./verbs.ts";
@@ -109,7 +109,7 @@ async function parse(verb: Verb, rest: readonly string[]): Promise<{ command: Qd
   const valueFlags = valueFlagsOf(definitions);
   const named = beforeDashes(rest).filter((_, index) => !valueFlags.has(rest[index - 1] ?? ""));
   refuseGarbledFlags(named);
-  const typed = arrange(rest, valueFlags);
+  const typed = withBareHost(arrange(rest, valueFlags));
   const arranged = withHome(
     verb.name === "mount" ? (await import("../mount/fstab.ts")).withoutOptions(typed) : typed,
     definitions,

@@ -32,6 +32,12 @@ export function refuseEmpty(verb: string, locations: readonly string[]): void {
     throw new QdfsError("BAD_PATH", `an argument of ${verb} is empty`, { hint: "is a variable not set?" });
 }
 
+/** In `--host=[::1]`, a resolver would take the brackets for a part of a name. `words` are those from `arrange`. */
+export function withBareHost(words: readonly string[]): readonly string[] {
+  const end = words.includes("--") ? words.indexOf("--") : words.length;
+  return words.map((word, index) => (index < end ? word.replace(/^--host=\[(.*:.*)\]$/, "--host=$1") : word));
+}
+
 /**
  * Shells leave the `~` in `--data=~/qdfs` alone, and so does systemd. Here it becomes the home directory, unless there is a
  * directory called `~`, which may hold a server's data. `words` are those from `arrange`.

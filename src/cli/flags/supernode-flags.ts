@@ -1,6 +1,7 @@
 /** `--supernode-file` of the servers that join a cluster. */
 import { Option } from "clipanion";
-import { secretOfFlag, secretOfVariable } from "../config/small-file.ts";
+import { secretOfFlag } from "../config/small-file.ts";
+import { supernodeIn, supernodeOfVariable } from "../config/token-file.ts";
 
 export function supernodeFileOption() {
   return Option.String("--supernode-file", {
@@ -15,5 +16,7 @@ interface SuperNodeFlags {
 
 /** Addresses or a token; undefined: nothing says where the cluster is. @throws QdfsError BAD_USAGE, LOCAL_FILE */
 export function givenSupernode({ supernode, supernodeFile }: SuperNodeFlags): string | undefined {
-  return secretOfFlag("--supernode", supernode, supernodeFile) ?? secretOfVariable("QDFS_SUPERNODE");
+  const given = secretOfFlag("--supernode", supernode, supernodeFile);
+  if (given === undefined) return supernodeOfVariable();
+  return supernodeFile === undefined ? given : supernodeIn(given, supernodeFile);
 }

@@ -25,10 +25,19 @@ export async function enroll(
   return { server, certificate, tlsKey: pemOf(tls), key: pemOf(own) };
 }
 
-/** The same error. If the cluster does not know the key of this DataNode, a hint says what the operator can do. */
+/** The same error. If the cluster refuses the key of this DataNode, the advice is for an operator, who cannot log it in. */
 export function advised(error: unknown): unknown {
   if (codeOf(error) !== "ACCESS_DENIED") return error;
-  const hint =
-    "this DataNode needs a new token from `qdfs token create --node`. If it was removed from the cluster, it also needs an empty directory";
-  return new QdfsError("ACCESS_DENIED", messageOf(error), { hint });
+  const why = withoutLoginAdvice(messageOf(error));
+  const advice = "This DataNode needs a new token from `qdfs token create --node`";
+  const hint = "give the token with --supernode. If this DataNode was removed from the cluster, it also needs an empty directory";
+  return new QdfsError("ACCESS_DENIED", why.endsWith(advice) ? why : `${why}. ${advice}`, { hint });
+}
+
+/** Servers and connections give people the same advice in several wordings. All of them are last, and name `qdfs login`. */
+function withoutLoginAdvice(message: string): string {
+  const at = message.indexOf("qdfs login");
+  if (at < 0) return message;
+  const sentence = message.lastIndexOf(". ", at);
+  return message.slice(0, sentence < 0 ? at : sentence).replace(/[:\s]+$/, "");
 }

@@ -7,10 +7,16 @@ import type { ClusterMap, SuperNodeMember } from "../../wire/messages.ts";
 
 const HOW = "`qdfs supernode --recover-from HOST:PORT[,…] --data DIR`, with an empty DIR and the addresses of DataNodes";
 
-export function superseded({ clusterId, generation }: ClusterMap, newer: number): QdfsError {
+const JOIN_AGAIN = "`qdfs supernode --join HOST:PORT --data DIR`, with an empty DIR";
+
+export function superseded(map: ClusterMap, newer: number): QdfsError {
+  const { clusterId, generation } = map;
+  const way = hasSeveral(map)
+    ? `The cluster was restored or recovered without it. To join the SuperNode that runs now: ${JOIN_AGAIN}. Only if none is left`
+    : "Use the newer SuperNode. If there is none";
   return new QdfsError(
     "SUPERSEDED",
-    `this SuperNode was replaced: it has generation ${generation}, and DataNodes of cluster ${clusterId} follow generation ${newer}. Use the newer SuperNode. If there is none, create one: ${HOW}`,
+    `this SuperNode was replaced: it has generation ${generation}, and cluster ${clusterId} has generation ${newer}. ${way}, create one: ${HOW}`,
     { clusterId, generation, newerGeneration: newer },
   );
 }
@@ -47,8 +53,6 @@ export function outdated({ clusterId, version }: ClusterMap): QdfsError {
     { clusterId, version },
   );
 }
-
-const JOIN_AGAIN = "`qdfs supernode --join HOST:PORT --data DIR`, with an empty DIR";
 
 export function removed({ clusterId }: ClusterMap, number: number): QdfsError {
   return new QdfsError(

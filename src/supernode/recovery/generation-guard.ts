@@ -151,6 +151,17 @@ export class GenerationGuard {
 }
 
 /**
+ * One of several SuperNodes stands by at its start, and asks nobody. So it would call itself ready, and end a moment later.
+ * @throws QdfsError SUPERSEDED: another member has opened a new generation without this one, as `--restored` does
+ */
+export async function refuseIfLeftOut(runtime: Runtime, control: ControlDialer, own: ClusterMap, diskId: string): Promise<void> {
+  const others = (own.members ?? []).filter((member) => member.diskId !== diskId).map(({ address }) => address);
+  if (others.length === 0) return;
+  for (const [, map] of await mapsAt(runtime, control, { ...own, nodes: [] }, others))
+    if (map.generation > own.generation && memberWith(map, diskId) === undefined) throw superseded(own, map.generation);
+}
+
+/**
  * Checks that a snapshot may be restored, which requires that no DataNode runs.
  * @throws QdfsError WRONG_STATE: a member of the map answers
  */

@@ -1,0 +1,63 @@
+/** Errors name their real cause, and give advice that works. */
+import { expect, test } from "bun:test";
+import { keyRefusalOf } from "../../src/access/proof.ts";
+import { formatToken, otherCluster } from "../../src/access/token.ts";
+import { QdfsError } from "../../src/base/errors.ts";
+import { withOrigins } from "../../src/cli/config/configure.ts";
+import { supernodeIn } from "../../src/cli/config/token-file.ts";
+import { withBareHost } from "../../src/cli/entry/slips.ts";
+import { formatDiskRefusal } from "../../src/cluster/lineage.ts";
+import { advised } from "../../src/datanode/membership/enrollment.ts";
+
+const TOKEN = formatToken({ fingerprint: Buffer.alloc(16, 1), seed: Buffer.alloc(16, 2), addresses: ["[::1]:7000", "db:7000"] });
+const HOST = { flag: "--host", value: ["127.0.0.1"], origin: () => "qdfs.toml:1" };
+
+test.each([
+  TOKEN,
+  `QDFS_SUPERNODE='${TOKEN}' qdfs s3 --host HOST`,
+  `qdfs datanode --data DIR --host HOST --supernode ${TOKEN}`,
+  `qdfs login '${TOKEN}'`,
+])("a token file may hold the whole line that `qdfs token create` prints (%#)", (line) => {
+  expect(supernodeIn(line, "token")).toBe(TOKEN);
+});
+
+test.each(["qdfs s3 --host HOST", TOKEN.slice(0, 30), `${TOKEN.slice(0, 30)}@db:7000`])(
+  "a mistake in a token file is blamed on that file (%#)",
+  (line) => {
+    expect(() => {
+      try {
+        supernodeIn(line, "gateway-token");
+      } catch (error) {
+        throw withOrigins(error, [HOST]);
+      }
+    }).toThrow(/^gateway-token: /);
+  },
+);
+
+test("a setting is not blamed because quoted input mentions its flag", () => {
+  const error = new QdfsError("BAD_USAGE", '"x --host y" is not a size');
+  expect(withOrigins(error, [HOST])).toBe(error);
+});
+
+test("--host takes an IPv6 address in brackets", () => {
+  expect(withBareHost(["--host=[::1]", "--host=[::1]:80", "--", "--host=[::1]"])).toEqual([
+    "--host=::1",
+    "--host=[::1]:80",
+    "--",
+    "--host=[::1]",
+  ]);
+});
+
+test.each([keyRefusalOf("0123"), keyRefusalOf(""), otherCluster("10.0.0.9:7000")])(
+  "a DataNode that is denied access is not told to log in (%#)",
+  (error) => {
+    const { message } = advised(advised(error));
+    expect(message).toBe(`${error.message.split(". ")[0]}. This DataNode needs a new token from \`qdfs token create --node\``);
+  },
+);
+
+test.each(["copied", "older"])("the refusal of a disk (%s) says what to do if the other directory is refused, too", (problem) => {
+  expect(formatDiskRefusal({ number: 2, grpc: "db:7101" }, problem)).toMatch(
+    /both are refused.*empty directory.*remove --dead dn-2/,
+  );
+});
