@@ -1,18 +1,25 @@
+import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import { Command, Option } from "clipanion";
-import { Exit } from "../../base/errors.ts";
+import { codeOf, Exit, QdfsError } from "../../base/errors.ts";
+import { parseDirectoryPath } from "../../base/path.ts";
+import { shellCommand } from "../../base/shell.ts";
 import { formatMany, formatSize } from "../../base/units.ts";
+import type { Client } from "../../client/connect.ts";
 import { ClientCommand } from "../base-command.ts";
 import { isStandardOutput } from "../local/destination.ts";
 import { writeDurably } from "../local/replace-file.ts";
+import { isDirectory } from "../locations/existence.ts";
 import type { Output } from "../output/output.ts";
+
+const NO_FILES = "this backup holds the cluster map and none of your files; `qdfs sync` copies files to another place";
 
 export class BackupCommand extends ClientCommand {
   static override paths = [["backup"]];
   static override usage = Command.Usage({
     details: `
-      Backs up the SuperNode's state, which is the cluster map and the numbers of the DataNodes, to a file. The cluster
-      keeps running. An existing file is replaced whole or not at all. A symbolic link is followed, and a pipe or a
+      Backs up the SuperNode's state, which is the cluster map and the numbers of the DataNodes, to a local file. It
+      does not back up the files in the cluster: copy those with \`qdfs sync\`. The cluster keeps running. An existing file is replaced whole or not at all. A symbolic link is followed, and a pipe or a
       device, such as /dev/stdout, is written into.
 
       One backup serves for all SuperNodes, and is needed only if all are lost.
@@ -31,17 +38,44 @@ export class BackupCommand extends ClientCommand {
 
   override async run(output: Output): Promise<Exit> {
     const file = resolve(this.file);
-    const { file: bytes, clusterId, generation, mapVersion, nodes } = await this.withClient((client) => client.backup());
+    const {
+      file: bytes,
+      clusterId,
+      generation,
+      mapVersion,
+      nodes,
+    } = await this.withClient(async (client) => {
+      const backup = await client.backup();
+      if (!existsSync(file)) await refuseClusterDirectory(client, this.file);
+      return backup;
+    });
     if (isStandardOutput(file)) {
       await output.bytes(bytes);
+      output.notice(NO_FILES);
       return Exit.DONE;
     }
     writeDurably(file, bytes);
     const sizeBytes = bytes.byteLength;
     output.row(
-      { file, clusterId, generation, mapVersion, nodes, sizeBytes },
+      { file, clusterId, generation, mapVersion, nodes, sizeBytes, containsFiles: false },
       `${file}: ${formatSize(sizeBytes)}, map ${generation}.${mapVersion} of cluster ${clusterId}, ${formatMany(nodes, "DataNode")}`,
     );
+    if (!this.json) output.notice(NO_FILES);
     return Exit.DONE;
   }
+}
+
+/** Whoever types `qdfs backup /photos` wants the photos saved. @throws QdfsError BAD_USAGE */
+async function refuseClusterDirectory(client: Client, typed: string): Promise<void> {
+  try {
+    if (!(await isDirectory(client, parseDirectoryPath(typed)))) return;
+  } catch (error) {
+    if (codeOf(error) === undefined) throw error;
+    return; // it is no path of the cluster, or no listing is possible now: neither may prevent a backup
+  }
+  throw new QdfsError(
+    "BAD_USAGE",
+    `${typed} is a directory in the cluster, but backup saves no files: it writes the cluster map to a local file`,
+    { hint: `\`${shellCommand`qdfs get -r ${typed} LOCAL_DIR`}\` copies the files. For the map, choose another file name` },
+  );
 }

@@ -81,6 +81,7 @@ export class BucketCommand extends ClientCommand {
         else if (action === "rm") {
           await buckets.remove(bucket, author());
           output.notice(`the bucket ${bucket} is deleted`);
+          output.row({ name: bucket, removed: true });
         } else {
           if (action === "create") await buckets.create(bucket, author());
           await applyOptions(buckets, bucket, options, author());
@@ -88,7 +89,7 @@ export class BucketCommand extends ClientCommand {
           if (options.quotaBytes === 0)
             output.notice("with a quota of 0, the bucket cannot grow. For no quota, write --quota off");
           if (options.hasTrash === false) await emptyTrash(client, output, bucket);
-          if (!output.options.json) list(output, [rowOf({ ...(await buckets.require(bucket)), name: bucket })]);
+          list(output, [rowOf({ ...(await buckets.require(bucket)), name: bucket })]);
         }
       } catch (error) {
         throw asQdfsError(error, bucket);

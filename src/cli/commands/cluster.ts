@@ -34,10 +34,12 @@ export class ClusterCommand extends QdfsCommand {
       const parsed = parseAddresses(addresses);
       tokenIn(parsed); // refuses a damaged one
       writeClusters(new Map(clusters).set(cluster, parsed.join(",")));
+      output.row(rowOf(cluster, parsed));
     } else if (action === "rm" && cluster !== undefined && addresses === undefined) {
       const others = new Map(clusters);
       if (!others.delete(cluster)) throw new QdfsError("NOT_FOUND", `there is no cluster called ${cluster}`);
       writeClusters(others);
+      output.row({ name: cluster, removed: true });
     } else {
       throw new QdfsError("BAD_USAGE", "cluster takes ls, add NAME HOST:PORT, or rm NAME");
     }
@@ -45,12 +47,13 @@ export class ClusterCommand extends QdfsCommand {
   }
 }
 
+function rowOf(name: string, addresses: readonly string[]) {
+  const token = tokenIn(addresses); // must not be shown
+  return { name, addresses: token?.addresses ?? addresses, secure: token !== undefined };
+}
+
 function list(output: Output, clusters: Clusters): Exit {
-  const rows = [...clusters.keys()].map((name) => {
-    const parsed = addressesOf(name, clusters) ?? [];
-    const token = tokenIn(parsed); // must not be shown
-    return { name, addresses: token?.addresses ?? parsed, secure: token !== undefined };
-  });
+  const rows = [...clusters.keys()].map((name) => rowOf(name, addressesOf(name, clusters) ?? []));
   if (output.options.json) for (const row of rows) output.row(row);
   else if (rows.length === 0) output.notice("no cluster has a name; `qdfs cluster add NAME HOST:PORT` adds one");
   else {

@@ -86,6 +86,7 @@ export class CompletionCommand extends ClientCommand {
     }
     const script = Object.hasOwn(SCRIPTS, this.shell) ? SCRIPTS[this.shell] : undefined;
     if (script === undefined) throw new QdfsError("BAD_USAGE", `completion is for bash, zsh and fish, not ${this.shell}`);
+    output.row({ shell: this.shell, script });
     output.text(script);
     return Exit.DONE;
   }

@@ -23,7 +23,9 @@ export class HelpCommand extends QdfsCommand {
     const verb = verbs.find(({ name }) => name === this.topic);
     const topic = TOPICS.find(({ name }) => name === this.topic);
     if (verb === undefined && topic === undefined) throw unknownCommand(this.topic, verbs);
-    output.text(verb === undefined ? ((await topic?.load()) ?? "") : await commandHelp(verb));
+    const text = verb === undefined ? ((await topic?.load()) ?? "") : await commandHelp(verb);
+    output.row({ topic: this.topic, text });
+    output.text(text);
     return Exit.DONE;
   }
 }

@@ -40,7 +40,7 @@ export class HistoryCommand extends ClientCommand {
       if (series === undefined) throw new QdfsError("NOT_FOUND", `the SuperNode has not heard of ${nodeName(node)} lately`);
       const rows = historyRows(reply, series);
       for (const row of rows) output.row(row);
-      if (!output.options.json && rows.length > 0) output.text(table(rows, HISTORY_COLUMNS));
+      if (rows.length > 0) output.text(table(rows, HISTORY_COLUMNS));
       if (rows.length === 0) output.notice("the SuperNode has just started, and remembers nothing yet");
       return Exit.DONE;
     });

@@ -81,7 +81,10 @@ export class TokenCommand extends ClientCommand {
     } else if (action === "revoke" && revoked !== undefined) {
       const role = await this.withClient((client) => revoke(client, revoked));
       if (role === "datanode") await this.#renew(output, revoked);
-      else output.notice(`the token ${revoked} is worthless now`);
+      else {
+        output.notice(`the token ${revoked} is worthless now`);
+        output.row({ name: revoked, revoked: true });
+      }
     } else if (action === "create") throw new QdfsError("BAD_USAGE", `token create takes the name as a flag: --name ${revoked}`);
     else throw new QdfsError("BAD_USAGE", "token takes create, ls, or revoke NAME");
     return Exit.DONE;

@@ -27,7 +27,6 @@ export class VersionsCommand extends ClientCommand {
         const [modifiedAt, writtenAt] = [isoTime(modifiedAtMs), isoTime(writtenAtMs)];
         output.row({ path, version, sizeBytes, modifiedAt, writtenAt, deleted: tombstone, by });
       }
-      if (output.options.json) return Exit.DONE;
       output.text(table(versions, VERSION_COLUMNS));
       return Exit.DONE;
     });

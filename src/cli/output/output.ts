@@ -43,8 +43,9 @@ export class Output {
     else if (human !== undefined && !this.options.quiet) this.#print(`${human}\n`);
   }
 
-  /** Prints a result that has no JSON form, also with -q. */
+  /** Prints results for people, such as a table of rows. With --json or -q, it prints nothing. */
   text(text: string): void {
+    if (this.options.json || this.options.quiet) return;
     this.#print(text.endsWith("\n") ? text : `${text}\n`);
   }
 
