@@ -255,6 +255,8 @@ export interface NodeStore {
   readonly flushTimes: Histogram;
   /** Number and size of the files (heads) on this disk, for people. */
   usage(): { readonly files: number; readonly bytes: number };
+  /** The size of the chunks that this disk holds as whole copies. */
+  copyBytes(): number;
   /** Space that deleted rows have left inside the database. New rows use it, but chunk files cannot. */
   reusableBytes(): number;
   /** Gives that space back to the disk, which has `freeBytes` left, if that is worth it and can be done quickly. */

@@ -22,6 +22,7 @@ import { GarbageCollector } from "./garbage/garbage-collector.ts";
 import { Alarms } from "./health/alarms.ts";
 import { CopyFaults } from "./health/copy-faults.ts";
 import { LoadMeter } from "./health/load-meter.ts";
+import { OwnHealth } from "./health/own-health.ts";
 import { Housekeeping } from "./housekeeping.ts";
 import { Maintenance } from "./maintenance.ts";
 import { AdoptedMap, type MapDisk } from "./membership/adopted-map.ts";
@@ -144,14 +145,22 @@ function withUpkeep(below: ReturnType<typeof withRegisters>) {
   const base = { ...below, ...health, holders, stripeRecords: new StripeRecords({ ...below, holders }) };
   const chunks = new ChunkStore(base);
   const stripes = new Stripes({ ...base, runtime: below.stripesRuntime ?? below.runtime, chunks, isBusy });
-  const node = { ...base, chunks, stripes };
+  const ownHealth = new OwnHealth(
+    below.runtime.clock,
+    () => alarms.diskFull,
+    () => stripes.lacksShards,
+  );
+  const node = { ...base, chunks, stripes, ownHealth, clientLoad: new LoadMeter(below.runtime.clock) };
+  // A DataNode that is being filled gets few requests itself, so the DataNodes that it copies from count, too.
+  const hasClients = (): boolean =>
+    node.clientLoad.perSec() > QUIET_OPERATIONS_PER_SEC || below.heartbeats.loads.some(({ servesClients }) => servesClients);
   const repairs = new Repairs({ ...node, periodMs: node.scrubPeriodMs, isBusy });
   return {
     ...node,
     repairs,
     garbage: new GarbageCollector({ ...node, chunkRepair: repairs.chunks }, () => repairs.catchUp.all()),
     unownedData: new UnownedDataSweep(node),
-    migration: new PartitionMigration(node),
+    migration: new PartitionMigration({ ...node, hasClients }),
   };
 }
 
@@ -161,7 +170,7 @@ function withServices(node: ReturnType<typeof withUpkeep>) {
   const maintenance = new Maintenance(node);
   const dispatcher = new Dispatcher({
     ...node,
-    changes: new ChangeLog(runtime, store, replica, diskId, maps),
+    changes: new ChangeLog(runtime, store, replica, diskId, maps, node.ownHealth),
     heardOf: (other) => witness.about(other),
     backfill: new Backfill({ ...node, reconciler: repairs.reconciler, chunkRepair: repairs.chunks }),
     inventory: new InventoryService(store, maps, replica, onFatal),

@@ -113,7 +113,15 @@ export class DataNode implements SessionHandler, Handlers<Exclude<DataNodeCall, 
   async getMap(): Promise<MapReply> {
     const { version } = this.#given;
     const wallMs = this.#given.runtime.clock.wallMs();
-    return { map: this.#parts.maps.map, loads: this.#parts.heartbeats.loads, counter: this.counter.current(), wallMs, version };
+    const { maps, heartbeats, ownHealth } = this.#parts;
+    return {
+      map: maps.map,
+      loads: heartbeats.loads,
+      counter: this.counter.current(),
+      wallMs,
+      version,
+      health: ownHealth.report(),
+    };
   }
 
   /** Follows a restarted or rebuilt SuperNode, and uses the address that it gives. */

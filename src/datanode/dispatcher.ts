@@ -75,6 +75,8 @@ export interface DispatcherParts {
   readonly repairs: Repairs;
   readonly garbage: GarbageCollector;
   readonly load: LoadMeter;
+  /** Counts only the reads and changes that do not come from DataNodes. */
+  readonly clientLoad: LoadMeter;
   readonly alarms: Alarms;
   readonly onFatal: (error: unknown) => void;
 }
@@ -132,6 +134,7 @@ export class Dispatcher {
 
   #received(request: Request, reply: Reply, caller: Caller): void {
     const answer = this.operations.timed(request, reply, caller);
+    if (caller.node === 0 && (request.read || request.mutate)) this.#parts.clientLoad.count();
     const problem = validateBallot(request, caller);
     if (problem !== undefined) answer(failureAnswer(problem));
     else if (request.mutate) this.#answer({ ...request, mutate: authored(request.mutate, caller) }, answer, caller, true);

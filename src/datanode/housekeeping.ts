@@ -9,6 +9,7 @@ import { FREE_BYTES_MIN, LOW_SPACE_BYTES, QUIET_OPERATIONS_PER_SEC } from "../li
 import type { Cancel, Runtime, SessionState } from "../ports.ts";
 import type { Alarms } from "./health/alarms.ts";
 import type { LoadMeter } from "./health/load-meter.ts";
+import type { OwnHealth } from "./health/own-health.ts";
 import type { AdoptedMap } from "./membership/adopted-map.ts";
 import type { Peers } from "./membership/peers.ts";
 import type { Repairs } from "./repair/repairs.ts";
@@ -36,6 +37,7 @@ export interface HousekeepingParts {
   readonly stripes: Stripes;
   readonly alarms: Alarms;
   readonly load: LoadMeter;
+  readonly ownHealth: OwnHealth;
   readonly audit?: AuditLog | undefined;
   readonly onFatal: (error: unknown) => void;
 }
@@ -130,5 +132,7 @@ export class Housekeeping {
       if (state === "ready" && (isBack || repairs.catchUp.hasFailed(number))) void repairs.catchUp.with(number);
       this.#peerStates.set(number, state);
     }
+    const others = maps.map.nodes.map(({ number }) => number).filter((number) => number !== maps.self);
+    this.#parts.ownHealth.noteNotReady(others.filter((number) => this.#peerStates.get(number) !== "ready"));
   }
 }

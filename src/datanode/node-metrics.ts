@@ -5,12 +5,14 @@ import type { RecentCallers } from "../access/last-seen.ts";
 import { amounts, durations, metric } from "../base/exposition.ts";
 import type { NodeNumber } from "../base/ids.ts";
 import type { NodeStore } from "../datanode-ports.ts";
+import { QUIET_OPERATIONS_PER_SEC } from "../limits.ts";
 import type { Coordinator } from "./coordinator/coordinator.ts";
 import type { Dispatcher } from "./dispatcher.ts";
 import type { GarbageCollector } from "./garbage/garbage-collector.ts";
 import type { Alarms } from "./health/alarms.ts";
 import type { CopyFaults } from "./health/copy-faults.ts";
 import type { LoadMeter } from "./health/load-meter.ts";
+import type { OwnHealth } from "./health/own-health.ts";
 import type { NodeReport } from "./membership/heartbeats.ts";
 import type { Peers } from "./membership/peers.ts";
 import type { Repairs } from "./repair/repairs.ts";
@@ -28,6 +30,8 @@ export interface NodeMetricsParts {
   readonly copyFaults: CopyFaults;
   readonly version: string;
   readonly load: LoadMeter;
+  readonly clientLoad: LoadMeter;
+  readonly ownHealth: OwnHealth;
   readonly peers: Peers;
   readonly dispatcher: Dispatcher;
   readonly garbage: GarbageCollector;
@@ -105,7 +109,14 @@ export class NodeMetrics {
   /** `wasHeard`: the last report has arrived. */
   report(freeBytes: number, wasHeard: boolean): NodeReport {
     return {
-      load: { number: this.#parts.self, opsPerSec: this.#parts.load.perSec(), inFlight: this.#parts.coordinator.inFlight },
+      load: {
+        number: this.#parts.self,
+        opsPerSec: this.#parts.load.perSec(),
+        inFlight: this.#parts.coordinator.inFlight,
+        servesClients: this.#parts.clientLoad.perSec() > QUIET_OPERATIONS_PER_SEC,
+      },
+      health: this.#parts.ownHealth.report(),
+      copyBytes: this.#parts.store.copyBytes(),
       usedBytes: this.#parts.store.usage().bytes,
       badCopiesFound: this.#parts.copyFaults.foundCount,
       badCopiesRepaired: this.#parts.copyFaults.repairedCount,

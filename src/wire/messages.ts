@@ -779,6 +779,16 @@ export interface Change {
   readonly erased?: boolean;
 }
 
+/** What a DataNode says about its ability to serve. Reports use it, because the cluster map may be out of date. */
+export interface NodeHealth {
+  /** it refuses new data */
+  readonly full: boolean;
+  /** the DataNodes that it has not reached for some seconds */
+  readonly unreached: readonly NodeNumber[];
+  /** one of its chunks has too few shards within reach */
+  readonly lacksShards: boolean;
+}
+
 export interface ChangeBatch {
   readonly changes: readonly Change[];
   readonly diskId: string;
@@ -794,6 +804,7 @@ export interface ChangeBatch {
   readonly run?: string;
   /** the commit count of its disk (P34) */
   readonly commits?: number;
+  readonly health?: NodeHealth | null;
 }
 
 export type Noted = Readonly<Record<never, never>>;
@@ -1080,8 +1091,12 @@ export interface SetStorageReply {
   readonly after: StorageScheme;
   /** why the new code is weaker than it may seem, as text; empty: it is not */
   readonly risk: string;
-  /** of all files */
+  /** of the current versions of all files */
   readonly sizeBytes: number;
+  /** of all chunks, counted once, with those of old versions and the trash; 0: unknown */
+  readonly chunkBytes?: number;
+  /** what these chunks take on all disks now */
+  readonly diskBytes?: number;
 }
 
 /** What copies or a code cost and survive in this cluster, once all chunks are stored that way. */
@@ -1352,6 +1367,8 @@ export interface NodeLoad {
   readonly number: NodeNumber;
   readonly opsPerSec: number;
   readonly inFlight: number;
+  /** clients keep it busy. `opsPerSec` also counts the requests of other DataNodes */
+  readonly servesClients?: boolean;
 }
 
 export type GetMapRequest = Readonly<Record<never, never>>;
@@ -1366,6 +1383,8 @@ export interface MapReply {
   readonly version: string;
   /** what the caller may do; absent: everything, because the cluster is open */
   readonly grant?: Grant | null;
+  /** only from a DataNode */
+  readonly health?: NodeHealth | null;
   /** only for admins, and only from a SuperNode */
   readonly lastSeen?: LastSeen | null;
 }
@@ -1511,6 +1530,9 @@ export interface HeartbeatRequest {
   readonly garbage?: Garbage | null;
   /** absent: its map has no code, and it has no stripe and no shard */
   readonly storage?: StorageReport | null;
+  readonly health?: NodeHealth | null;
+  /** of the chunks that it holds as whole copies */
+  readonly copyBytes?: number;
   /** ids of keys (src/access/keys.ts) that were used here, each about once an hour */
   readonly callers?: readonly string[];
   /**
@@ -1795,6 +1817,8 @@ export interface NodeStatus {
   readonly shardBytes?: number;
   /** shards that it has rebuilt since its process started */
   readonly rebuiltBytes?: number;
+  /** absent: it is not up, or has not said */
+  readonly health?: NodeHealth | null;
   /** it has some, may get some, or has not said. So it cannot be removed (P43) */
   readonly mayHoldShards?: boolean;
 }
@@ -2381,6 +2405,7 @@ export interface Messages {
   readonly Settled: Settled;
   readonly Confirmed: Confirmed;
   readonly Change: Change;
+  readonly NodeHealth: NodeHealth;
   readonly ChangeBatch: ChangeBatch;
   readonly Noted: Noted;
   readonly SequenceAt: SequenceAt;

@@ -4,7 +4,7 @@ import {
   MIGRATION_SHARE_MIN,
   MigrationThrottle,
 } from "../../src/datanode/migration/migration-throttle.ts";
-import { MIGRATION_FILES_PER_SEC } from "../../src/limits.ts";
+import { MIGRATION_BYTES_PER_SEC, MIGRATION_FILES_PER_SEC } from "../../src/limits.ts";
 import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
 
 /** Copies files one after another. Each settle takes `calmMs()`. Returns how many files were copied in `spanMs`. */
@@ -27,7 +27,7 @@ async function copy(runtime: FakeRuntime, throttle: MigrationThrottle, spanMs: n
 
 test("a migration starts slowly, and reaches the allowed rate if the load does not suffer", async () => {
   const runtime = new FakeRuntime();
-  const throttle = new MigrationThrottle(runtime);
+  const throttle = new MigrationThrottle(runtime, () => true);
   expect(await copy(runtime, throttle, 1_000, () => 0.1)).toBeLessThan(3 * MIGRATION_SHARE_FIRST * MIGRATION_FILES_PER_SEC);
   await copy(runtime, throttle, 20_000, () => 0.1);
   expect(throttle.share).toBe(1);
@@ -35,7 +35,7 @@ test("a migration starts slowly, and reaches the allowed rate if the load does n
 
 test("settles that take more than twice as long slow a migration down to the minimum, and it recovers afterwards", async () => {
   const runtime = new FakeRuntime();
-  const throttle = new MigrationThrottle(runtime);
+  const throttle = new MigrationThrottle(runtime, () => true);
   await copy(runtime, throttle, 10_000, () => 2);
   const before = throttle.share;
   await copy(runtime, throttle, 15_000, () => 5);
@@ -46,7 +46,7 @@ test("settles that take more than twice as long slow a migration down to the min
 
 test("one slow settle in sixteen is chance, not load", async () => {
   const runtime = new FakeRuntime();
-  const throttle = new MigrationThrottle(runtime);
+  const throttle = new MigrationThrottle(runtime, () => true);
   let count = 0;
   await copy(runtime, throttle, 20_000, () => (count++ % 16 === 0 ? 50 : 2));
   expect(throttle.share).toBeGreaterThan(MIGRATION_SHARE_FIRST);
@@ -54,10 +54,29 @@ test("one slow settle in sixteen is chance, not load", async () => {
 
 test("a network that stays slower becomes the new normal after a while", async () => {
   const runtime = new FakeRuntime();
-  const throttle = new MigrationThrottle(runtime);
+  const throttle = new MigrationThrottle(runtime, () => true);
   await copy(runtime, throttle, 5_000, () => 2);
   await copy(runtime, throttle, 15_000, () => 20);
   expect(throttle.share).toBe(MIGRATION_SHARE_MIN);
   await copy(runtime, throttle, 600_000, () => 20);
   expect(throttle.share).toBeGreaterThan(10 * MIGRATION_SHARE_MIN);
+});
+
+test("without clients, slow settles do not slow a migration down, but they do as soon as clients are back", async () => {
+  const runtime = new FakeRuntime();
+  let hasClients = false;
+  const throttle = new MigrationThrottle(runtime, () => hasClients);
+  await copy(runtime, throttle, 1_000, () => 0.5);
+  expect(await copy(runtime, throttle, 10_000, () => 2)).toBeGreaterThan(4_900);
+  hasClients = true;
+  await copy(runtime, throttle, 15_000, () => 2);
+  expect(throttle.share).toBe(MIGRATION_SHARE_MIN);
+  hasClients = false;
+  expect(throttle.share).toBe(1);
+});
+
+test("without clients, the chunks of a single large file are copied at the full rate", async () => {
+  const runtime = new FakeRuntime();
+  await runtime.until(new MigrationThrottle(runtime, () => false).bytes(MIGRATION_BYTES_PER_SEC));
+  expect(runtime.clock.monotonicMs()).toBeLessThanOrEqual(1_000);
 });

@@ -6,6 +6,9 @@
  * shortest median of a window of settles. A median ignores single outliers. If many settles in a window take twice the baseline,
  * the migration slows down at once. Otherwise it speeds up gradually. Several migrations share the capacity in this way without
  * communicating. The baseline rises slowly, so a network that has become slower for good is accepted after a while.
+ *
+ * While no client keeps a DataNode busy, slow settles are caused by the migration itself, and nobody gains from slowing it down. It
+ * then runs at the configured limits, as soon as the first window has measured the baseline.
  */
 import { MIGRATION_BYTES_PER_SEC, MIGRATION_FILES_PER_SEC } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
@@ -34,12 +37,14 @@ export class MigrationThrottle {
   readonly #runtime: Runtime;
   readonly #files: Pace;
   readonly #bytes: Pace;
-  /** The share of the limits that is used now. */
+  readonly #hasClients: () => boolean;
+  /** The share of the limits that is used while clients are busy. */
   #share = MIGRATION_SHARE_FIRST;
   #shortestMs = Number.POSITIVE_INFINITY;
   #tookMs: number[] = [];
 
-  constructor(runtime: Runtime) {
+  constructor(runtime: Runtime, hasClients: () => boolean) {
+    this.#hasClients = hasClients;
     this.#runtime = runtime;
     this.#files = new Pace(runtime.clock, runtime.timers, MIGRATION_FILES_PER_SEC);
     this.#bytes = new Pace(runtime.clock, runtime.timers, MIGRATION_BYTES_PER_SEC);
@@ -47,17 +52,17 @@ export class MigrationThrottle {
 
   /** The share of the limits that is used now, between MIGRATION_SHARE_MIN and 1. */
   get share(): number {
-    return this.#share;
+    return Number.isFinite(this.#shortestMs) && !this.#hasClients() ? 1 : this.#share;
   }
 
   /** Resolves when one more file may be migrated. */
   file(): Promise<void> {
-    return this.#files.spend(1 / this.#share);
+    return this.#files.spend(1 / this.share);
   }
 
   /** Resolves when this many more bytes may be fetched. */
   bytes(count: number): Promise<void> {
-    return this.#bytes.spend(count / Math.max(this.#share, BYTES_SHARE_MIN));
+    return this.#bytes.spend(this.#hasClients() ? count / Math.max(this.#share, BYTES_SHARE_MIN) : count);
   }
 
   /** Runs a settle and measures how long it takes. */
@@ -74,7 +79,10 @@ export class MigrationThrottle {
     const sorted = this.#tookMs.sort((a, b) => a - b);
     const [median = 0, calm = 0] = [sorted[WINDOW / 2], sorted[WINDOW * CALM]];
     this.#tookMs = [];
-    this.#shortestMs = Math.min(this.#shortestMs * FORGET, median);
+    const hasClients = this.#hasClients();
+    // At full speed, the migration's own queues would raise the baseline.
+    this.#shortestMs = Math.min(this.#shortestMs * (hasClients ? FORGET : 1), median);
+    if (!hasClients) return;
     const factor = calm > STRETCH_MAX * this.#shortestMs ? SLOWER : FASTER;
     this.#share = Math.min(1, Math.max(MIGRATION_SHARE_MIN, this.#share * factor));
   }

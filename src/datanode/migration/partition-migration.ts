@@ -59,6 +59,8 @@ export interface PartitionMigrationParts {
   readonly maps: AdoptedMap;
   readonly peers: Peers;
   readonly coordinator: Coordinator;
+  /** Whether clients keep a DataNode busy. */
+  readonly hasClients: () => boolean;
   readonly onFatal: (error: unknown) => void;
 }
 
@@ -73,13 +75,13 @@ export class PartitionMigration {
   #running: Promise<void> | undefined;
   #stopped = false;
 
-  constructor({ runtime, maps, peers, coordinator, onFatal }: PartitionMigrationParts) {
+  constructor({ runtime, maps, peers, coordinator, hasClients, onFatal }: PartitionMigrationParts) {
     this.#runtime = runtime;
     this.#maps = maps;
     this.#peers = peers;
     this.#coordinator = coordinator;
     this.#onFatal = onFatal;
-    this.#throttle = new MigrationThrottle(runtime);
+    this.#throttle = new MigrationThrottle(runtime, hasClients);
   }
 
   /**

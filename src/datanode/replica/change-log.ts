@@ -10,6 +10,7 @@ import { BATCH_BYTES_MAX, CHANGES_MAX, CHANGES_WAIT_MS } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import { failureAnswer } from "../../wire/failure.ts";
 import type { AnswerBody, Change, Changes, HeardDisk } from "../../wire/messages.ts";
+import type { OwnHealth } from "../health/own-health.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Reply } from "./commit-batch.ts";
 import type { Replica } from "./replica.ts";
@@ -23,13 +24,15 @@ export class ChangeLog {
   readonly #replica: Replica;
   readonly #diskId: string;
   readonly #maps: AdoptedMap;
+  readonly #health: OwnHealth;
 
-  constructor(runtime: Runtime, store: NodeStore, replica: Replica, diskId: string, maps: AdoptedMap) {
+  constructor(runtime: Runtime, store: NodeStore, replica: Replica, diskId: string, maps: AdoptedMap, health: OwnHealth) {
     this.#runtime = runtime;
     this.#store = store;
     this.#replica = replica;
     this.#diskId = diskId;
     this.#maps = maps;
+    this.#health = health;
   }
 
   /** `heard`: what was heard of another disk, if the caller asks for it. */
@@ -79,8 +82,9 @@ export class ChangeLog {
     const { generation, incarnation } = this.#maps;
     const { commits, diskState } = this.#store;
     const ownIncarnation = diskState.incarnations.at(-1)?.id ?? "";
+    const about = { diskId: this.#diskId, run: ownIncarnation, commits, health: this.#health.report() };
     return {
-      changes: { changes, diskId: this.#diskId, current, through, generation, life: incarnation, run: ownIncarnation, commits },
+      changes: { changes, current, through, generation, life: incarnation, ...about },
     };
   }
 

@@ -124,6 +124,11 @@ export class Stripes {
     await Promise.all([this.#keeper.stop(), this.audit.work.stop(), this.#collector.work.stop()]);
   }
 
+  /** Whether the last survey has found a chunk with too few shards within reach. */
+  get lacksShards(): boolean {
+    return (this.#keeper.survey?.unreadable ?? 0) > 0;
+  }
+
   /** Undefined: the map has no code, and this node has no stripe and no shard. */
   report(): StorageReport | undefined {
     const { maps, store, stripeRecords } = this.#parts;

@@ -419,6 +419,10 @@ export class SqliteNodeStore implements NodeStore {
     return { files, bytes: this.#database.usedBytes() + chunkBytes + shardBytes };
   }
 
+  copyBytes(): number {
+    return this.#totals.chunkBytes;
+  }
+
   reusableBytes(): number {
     return this.#database.freePagesBytes();
   }

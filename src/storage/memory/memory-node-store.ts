@@ -286,9 +286,14 @@ export class MemoryNodeStore implements NodeStore {
 
   usage(): { readonly files: number; readonly bytes: number } {
     const paths = this.rows.paths();
-    let bytes = paths.reduce((sum, path) => sum + bytesOf(this.rows.of(path)), 0);
+    const bytes = paths.reduce((sum, path) => sum + bytesOf(this.rows.of(path)), 0);
+    return { files: paths.length, bytes: bytes + this.copyBytes() + this.shardUsage().sizeBytes };
+  }
+
+  copyBytes(): number {
+    let bytes = 0;
     for (const [chunk, [row]] of this.#chunks.now) if (this.stripeOf(chunk)?.hasCopy !== false) bytes += row?.sizeBytes ?? 0;
-    return { files: paths.length, bytes: bytes + this.shardUsage().sizeBytes };
+    return bytes;
   }
 
   reusableBytes(): number {

@@ -117,6 +117,7 @@ export function storeOf({ store }: Disk, proc: SimProcess): NodeStore {
     chunksAfter: (after, limit) => store.chunksAfter(after, limit),
     flushTimes: store.flushTimes,
     usage: () => store.usage(),
+    copyBytes: () => store.copyBytes(),
     reusableBytes: () => store.reusableBytes(),
     shrink: () => store.shrink(),
     maintain: () => {

@@ -1592,8 +1592,27 @@ function writeChange(w: DirectWriter, m: Message): void {
   if (m.head != null) w.uint32(42).bytes(m.head);
   if (m.erased != null) w.uint32(48).bool(m.erased);
 }
+function readNodeHealth(r: StrictReader, outer: number): Message {
+  const m: Message = { full: false, unreached: [], lacksShards: false };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 8: m.full = r.bool(); break;
+      case 18: case 16: r.uint32s(tag, m.unreached); break;
+      case 24: m.lacksShards = r.bool(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeNodeHealth(w: DirectWriter, m: Message): void {
+  if (m.full != null) w.uint32(8).bool(m.full);
+  if (m.unreached?.length > 0) { w.uint32(18).fork(); for (const value of m.unreached) w.uint32(value); w.ldelim(); }
+  if (m.lacksShards != null) w.uint32(24).bool(m.lacksShards);
+}
 function readChangeBatch(r: StrictReader, outer: number): Message {
-  const m: Message = { changes: [], diskId: "", current: 0, through: 0, generation: 0, life: "", run: "", commits: 0 };
+  const m: Message = { changes: [], diskId: "", current: 0, through: 0, generation: 0, life: "", run: "", commits: 0, health: null };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -1605,6 +1624,7 @@ function readChangeBatch(r: StrictReader, outer: number): Message {
       case 50: m.life = r.string(); break;
       case 58: m.run = r.string(); break;
       case 64: m.commits = r.uint64(); break;
+      case 74: m.health = m.health == null && !r.merges ? readNodeHealth(r, r.enter()) : r.merged(tag, m.health, readNodeHealth); break;
       default: r.skip(tag);
     }
   }
@@ -1620,6 +1640,7 @@ function writeChangeBatch(w: DirectWriter, m: Message): void {
   if (m.life != null) w.uint32(50).string(m.life);
   if (m.run != null) w.uint32(58).string(m.run);
   if (m.commits != null) w.uint32(64).uint64(m.commits);
+  if (m.health != null) { w.uint32(74).fork(); writeNodeHealth(w, m.health); w.ldelim(); }
 }
 function readNoted(r: StrictReader, outer: number): Message {
   const m: Message = {  };
@@ -2138,7 +2159,7 @@ function writeSetStorageRequest(w: DirectWriter, m: Message): void {
   if (m.ticket != null) w.uint32(50).string(m.ticket);
 }
 function readSetStorageReply(r: StrictReader, outer: number): Message {
-  const m: Message = { before: null, after: null, risk: "", sizeBytes: 0 };
+  const m: Message = { before: null, after: null, risk: "", sizeBytes: 0, chunkBytes: 0, diskBytes: 0 };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -2146,6 +2167,8 @@ function readSetStorageReply(r: StrictReader, outer: number): Message {
       case 18: m.after = m.after == null && !r.merges ? readStorageScheme(r, r.enter()) : r.merged(tag, m.after, readStorageScheme); break;
       case 26: m.risk = r.string(); break;
       case 32: m.sizeBytes = r.uint64(); break;
+      case 40: m.chunkBytes = r.uint64(); break;
+      case 48: m.diskBytes = r.uint64(); break;
       default: r.skip(tag);
     }
   }
@@ -2159,6 +2182,8 @@ function writeSetStorageReply(w: DirectWriter, m: Message): void {
   { w.uint32(18).fork(); writeStorageScheme(w, m.after); w.ldelim(); }
   if (m.risk != null) w.uint32(26).string(m.risk);
   if (m.sizeBytes != null) w.uint32(32).uint64(m.sizeBytes);
+  if (m.chunkBytes != null) w.uint32(40).uint64(m.chunkBytes);
+  if (m.diskBytes != null) w.uint32(48).uint64(m.diskBytes);
 }
 function readStorageScheme(r: StrictReader, outer: number): Message {
   const m: Message = { k: 0, m: 0, dropCopiesAfterMs: 0, space: 0, survivesDisks: 0, domain: "", survivesDomains: 0 };
@@ -2678,13 +2703,14 @@ function writeDayKey(w: DirectWriter, m: Message): void {
   if (m.key != null) w.uint32(18).bytes(m.key);
 }
 function readNodeLoad(r: StrictReader, outer: number): Message {
-  const m: Message = { number: 0, opsPerSec: 0, inFlight: 0 };
+  const m: Message = { number: 0, opsPerSec: 0, inFlight: 0, servesClients: false };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
       case 8: m.number = r.uint32(); break;
       case 17: m.opsPerSec = r.double(); break;
       case 24: m.inFlight = r.uint32(); break;
+      case 32: m.servesClients = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -2695,6 +2721,7 @@ function writeNodeLoad(w: DirectWriter, m: Message): void {
   if (m.number != null) w.uint32(8).uint32(m.number);
   if (m.opsPerSec != null) w.uint32(17).double(m.opsPerSec);
   if (m.inFlight != null) w.uint32(24).uint32(m.inFlight);
+  if (m.servesClients != null) w.uint32(32).bool(m.servesClients);
 }
 function readGetMapRequest(r: StrictReader, outer: number): Message {
   const m: Message = {  };
@@ -2709,7 +2736,7 @@ function readGetMapRequest(r: StrictReader, outer: number): Message {
 }
 function writeGetMapRequest(_w: DirectWriter, _m: Message): void {}
 function readMapReply(r: StrictReader, outer: number): Message {
-  const m: Message = { map: null, loads: [], counter: 0, wallMs: 0, version: "", grant: null, lastSeen: null };
+  const m: Message = { map: null, loads: [], counter: 0, wallMs: 0, version: "", grant: null, health: null, lastSeen: null };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -2719,6 +2746,7 @@ function readMapReply(r: StrictReader, outer: number): Message {
       case 160: m.wallMs = r.int64(); break;
       case 170: m.version = r.string(); break;
       case 178: m.grant = m.grant == null && !r.merges ? readGrant(r, r.enter()) : r.merged(tag, m.grant, readGrant); break;
+      case 194: m.health = m.health == null && !r.merges ? readNodeHealth(r, r.enter()) : r.merged(tag, m.health, readNodeHealth); break;
       case 186: m.lastSeen = m.lastSeen == null && !r.merges ? readLastSeen(r, r.enter()) : r.merged(tag, m.lastSeen, readLastSeen); break;
       default: r.skip(tag);
     }
@@ -2735,6 +2763,7 @@ function writeMapReply(w: DirectWriter, m: Message): void {
   if (m.version != null) w.uint32(170).string(m.version);
   if (m.grant != null) { w.uint32(178).fork(); writeGrant(w, m.grant); w.ldelim(); }
   if (m.lastSeen != null) { w.uint32(186).fork(); writeLastSeen(w, m.lastSeen); w.ldelim(); }
+  if (m.health != null) { w.uint32(194).fork(); writeNodeHealth(w, m.health); w.ldelim(); }
 }
 function readLastSeen(r: StrictReader, outer: number): Message {
   const m: Message = { sinceMs: 0, accounts: [] };
@@ -2912,7 +2941,7 @@ function writeJoinReply(w: DirectWriter, m: Message): void {
   { w.uint32(18).fork(); ClusterMap.write(w, m.map); w.ldelim(); }
 }
 function readHeartbeatRequest(r: StrictReader, outer: number): Message {
-  const m: Message = { clusterId: "", load: null, mapVersion: 0, mapGeneration: 0, usedBytes: 0, capacityBytes: 0, freeBytes: 0, leaving: false, catchingUp: 0, reads: 0, writes: 0, peers: [], badCopiesFound: 0, badCopiesRepaired: 0, alarms: [], version: "", run: "", commits: 0, life: "", format: 0, storeLevel: 0, mapStoreLevel: 0, encrypted: false, mapEncrypted: false, audit: null, strangers: [], garbage: null, storage: null, callers: [], readTimes: [], writeTimes: [] };
+  const m: Message = { clusterId: "", load: null, mapVersion: 0, mapGeneration: 0, usedBytes: 0, capacityBytes: 0, freeBytes: 0, leaving: false, catchingUp: 0, reads: 0, writes: 0, peers: [], badCopiesFound: 0, badCopiesRepaired: 0, alarms: [], version: "", run: "", commits: 0, life: "", format: 0, storeLevel: 0, mapStoreLevel: 0, encrypted: false, mapEncrypted: false, audit: null, strangers: [], garbage: null, storage: null, health: null, copyBytes: 0, callers: [], readTimes: [], writeTimes: [] };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -2944,6 +2973,8 @@ function readHeartbeatRequest(r: StrictReader, outer: number): Message {
       case 234: m.strangers.push(r.string()); break;
       case 242: m.garbage = m.garbage == null && !r.merges ? readGarbage(r, r.enter()) : r.merged(tag, m.garbage, readGarbage); break;
       case 482: m.storage = m.storage == null && !r.merges ? readStorageReport(r, r.enter()) : r.merged(tag, m.storage, readStorageReport); break;
+      case 562: m.health = m.health == null && !r.merges ? readNodeHealth(r, r.enter()) : r.merged(tag, m.health, readNodeHealth); break;
+      case 568: m.copyBytes = r.uint64(); break;
       case 250: m.callers.push(r.string()); break;
       case 322: case 320: r.uint64s(tag, m.readTimes); break;
       case 330: case 328: r.uint64s(tag, m.writeTimes); break;
@@ -2986,6 +3017,8 @@ function writeHeartbeatRequest(w: DirectWriter, m: Message): void {
   if (m.encrypted != null) w.uint32(416).bool(m.encrypted);
   if (m.mapEncrypted != null) w.uint32(424).bool(m.mapEncrypted);
   if (m.storage != null) { w.uint32(482).fork(); writeStorageReport(w, m.storage); w.ldelim(); }
+  if (m.health != null) { w.uint32(562).fork(); writeNodeHealth(w, m.health); w.ldelim(); }
+  if (m.copyBytes != null) w.uint32(568).uint64(m.copyBytes);
 }
 function readSeal(r: StrictReader, outer: number): Message {
   const m: Message = { batch: 0, hash: "" };
@@ -3487,7 +3520,7 @@ function writeStatusRequest(w: DirectWriter, m: Message): void {
   if (m.peers != null) w.uint32(168).bool(m.peers);
 }
 function readNodeStatus(r: StrictReader, outer: number): Message {
-  const m: Message = { node: null, files: 0, bytes: 0, capacityBytes: 0, leads: 0, opsPerSec: 0, catchingUp: 0, usedBytes: 0, partitions: 0, badCopiesFound: 0, badCopiesRepaired: 0, suspicion: 0, flaps: 0, heldForMs: 0, freeBytes: 0, version: "", peers: [], shards: 0, shardBytes: 0, rebuiltBytes: 0, mayHoldShards: false };
+  const m: Message = { node: null, files: 0, bytes: 0, capacityBytes: 0, leads: 0, opsPerSec: 0, catchingUp: 0, usedBytes: 0, partitions: 0, badCopiesFound: 0, badCopiesRepaired: 0, suspicion: 0, flaps: 0, heldForMs: 0, freeBytes: 0, version: "", peers: [], shards: 0, shardBytes: 0, rebuiltBytes: 0, health: null, mayHoldShards: false };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -3511,6 +3544,7 @@ function readNodeStatus(r: StrictReader, outer: number): Message {
       case 320: m.shards = r.uint64(); break;
       case 328: m.shardBytes = r.uint64(); break;
       case 336: m.rebuiltBytes = r.uint64(); break;
+      case 402: m.health = m.health == null && !r.merges ? readNodeHealth(r, r.enter()) : r.merged(tag, m.health, readNodeHealth); break;
       case 344: m.mayHoldShards = r.bool(); break;
       default: r.skip(tag);
     }
@@ -3541,6 +3575,7 @@ function writeNodeStatus(w: DirectWriter, m: Message): void {
   if (m.shardBytes != null) w.uint32(328).uint64(m.shardBytes);
   if (m.rebuiltBytes != null) w.uint32(336).uint64(m.rebuiltBytes);
   if (m.mayHoldShards != null) w.uint32(344).bool(m.mayHoldShards);
+  if (m.health != null) { w.uint32(402).fork(); writeNodeHealth(w, m.health); w.ldelim(); }
 }
 function readNodeAlarm(r: StrictReader, outer: number): Message {
   const m: Message = { node: 0, alarm: null };
@@ -4578,6 +4613,7 @@ export const MESSAGES: { readonly [Name in MessageName]: MessageType<Messages[Na
   Settled: { read: readSettled, write: writeSettled },
   Confirmed: { read: readConfirmed, write: writeConfirmed },
   Change: { read: readChange, write: writeChange },
+  NodeHealth: { read: readNodeHealth, write: writeNodeHealth },
   ChangeBatch: { read: readChangeBatch, write: writeChangeBatch },
   Noted: { read: readNoted, write: writeNoted },
   SequenceAt: { read: readSequenceAt, write: writeSequenceAt },

@@ -1,0 +1,33 @@
+/** What this DataNode tells SuperNodes, gateways and `qdfs doctor` about its ability to serve (cluster/health.ts). */
+import type { NodeNumber } from "../../base/ids.ts";
+import type { Clock } from "../../ports.ts";
+import type { NodeHealth } from "../../wire/messages.ts";
+
+/** A peer counts as unreachable once its session has not been ready for this long. A reconnect takes less time. */
+const UNREACHED_MS = 3_000;
+
+export class OwnHealth {
+  readonly #clock: Clock;
+  readonly #isFull: () => boolean;
+  readonly #lacksShards: () => boolean;
+  /** For each peer whose session is not ready, the monotonic time at which that was first seen. */
+  #notReadySinceMs: ReadonlyMap<NodeNumber, number> = new Map();
+
+  constructor(clock: Clock, isFull: () => boolean, lacksShards: () => boolean) {
+    this.#clock = clock;
+    this.#isFull = isFull;
+    this.#lacksShards = lacksShards;
+  }
+
+  /** Records the peers whose sessions are not ready now. The sessions to all other peers are. */
+  noteNotReady(peers: readonly NodeNumber[]): void {
+    const nowMs = this.#clock.monotonicMs();
+    this.#notReadySinceMs = new Map(peers.map((peer) => [peer, this.#notReadySinceMs.get(peer) ?? nowMs]));
+  }
+
+  report(): NodeHealth {
+    const nowMs = this.#clock.monotonicMs();
+    const unreached = [...this.#notReadySinceMs].flatMap(([peer, sinceMs]) => (nowMs - sinceMs >= UNREACHED_MS ? [peer] : []));
+    return { full: this.#isFull(), unreached, lacksShards: this.#lacksShards() };
+  }
+}
