@@ -1,19 +1,11 @@
-/** Shared by `drain` and `remove`: prints the plan, and waits until a DataNode holds nothing. */
-import { QdfsError } from "../base/errors.ts";
+/** Shared by `drain` and `remove`: the plan of a DataNode that leaves, and its progress. */
 import { type NodeNumber, nodeName } from "../base/ids.ts";
 import { formatDuration, formatFiles, formatMany, formatSize } from "../base/units.ts";
-import type { Client } from "../client/client.ts";
-import { standingOf } from "../cluster/standing.ts";
 import { formatRebalance } from "../views/cluster.ts";
 import { formatStorageStatus } from "../views/storage.ts";
 import type { LeaveReply, NodeStatus, StatusReply } from "../wire/messages.ts";
-import { NodeState, Standing } from "../wire/messages.ts";
-import { adviseIfInterrupted } from "./entry/signals.ts";
-import { renewed } from "./output/live.ts";
-import type { Output } from "./output/output.ts";
-
-const UNREADABLE_ADVICE =
-  "  the shards of such chunks do not move, so the drain may not end; `qdfs doctor` names their files, and what to do";
+import { NodeState } from "../wire/messages.ts";
+import type { Progress } from "./wait.ts";
 
 export interface LeaveRow {
   readonly node: string;
@@ -51,46 +43,26 @@ export function formatLeavePlan({ partitions, files, sizeBytes, shardBytes, expe
   return `${what}, about ${formatDuration(expectedMs)} at the present rate${shardBytes > 0 ? `, and ${shards}` : ""}; then the files are ${on}`;
 }
 
-/**
- * Waits until the node has no partition and no shard, or has left the cluster, also while no SuperNode answers. Reports
- * the progress on stderr. Resolves with the last status.
- * @throws QdfsError WRONG_STATE: somebody cancelled or replaced the operation meanwhile
- */
-export async function untilEmpty(
-  client: Pick<Client, "status">,
-  output: Output,
-  node: NodeNumber,
-  wanted: Standing,
-): Promise<StatusReply> {
-  const look = () => client.status({ eventual: true });
-  const looks = renewed({ look }, ({ message }) => output.notice(`waiting: ${message}`));
-  adviseIfInterrupted("the cluster continues; `qdfs nodes` shows how much is left");
-  let said = "";
-  try {
-    for (;;) {
-      const { value: status } = await looks.next();
-      const row = status.nodes.find(({ node: { number } }) => number === node);
-      if (row === undefined) return status;
-      if (standingOf(row.node) !== wanted)
-        throw new QdfsError("WRONG_STATE", `${nodeName(node)} stays in the cluster: the operation was cancelled`);
-      if (row.partitions === 0 && !row.mayHoldShards && wanted === Standing.DRAINING) return status;
-      const left = `${nodeName(node)}: ${formatMany(row.partitions, "partition")}${formatShardsLeft(row)} left`;
-      const isStuck = wanted === Standing.DRAINING && row.mayHoldShards && (status.storage?.unreadable ?? 0) > 0;
-      const words = [left, ...formatMoveProgress(status), ...(isStuck ? [UNREADABLE_ADVICE] : [])].join("\n");
-      if (words !== said) output.notice(words);
-      said = words;
-    }
-  } finally {
-    adviseIfInterrupted(undefined);
-  }
+/** What is left on a DataNode that is being drained. */
+export function drainProgress(number: NodeNumber): Progress {
+  const lines = (status: StatusReply): readonly string[] => {
+    const row = status.nodes.find(({ node }) => node.number === number);
+    if (row === undefined) return [];
+    const left = `${nodeName(number)}: ${formatMany(row.partitions, "partition")}${formatShardsLeft(row)} left`;
+    const moves = status.rebalance === null ? [] : formatRebalance(status.rebalance).slice(1);
+    return [left, ...moves, ...formatStorageStatus(status.storage).slice(1)];
+  };
+  return { lines, shownBy: "qdfs nodes" };
 }
+
+/** What is left to copy and rebuild after a DataNode was declared dead. */
+export const REPLACEMENT_PROGRESS: Progress = {
+  lines: ({ rebalance, storage }) => [...(rebalance === null ? [] : formatRebalance(rebalance)), ...formatStorageStatus(storage)],
+  shownBy: "qdfs status",
+};
 
 function formatShardsLeft({ node, shards = 0, shardBytes = 0, mayHoldShards }: NodeStatus): string {
-  if (!mayHoldShards || standingOf(node) === Standing.DEAD) return "";
+  if (!mayHoldShards) return "";
   if (node.state === NodeState.DOWN) return ", and perhaps shards (only it can say, and it is down),";
   return shards === 0 ? "" : ` and ${formatMany(shards, "shard")} (${formatSize(shardBytes)})`;
-}
-
-function formatMoveProgress({ rebalance, storage }: StatusReply): readonly string[] {
-  return [...(rebalance === null ? [] : formatRebalance(rebalance).slice(1)), ...formatStorageStatus(storage).slice(1)];
 }

@@ -1,8 +1,11 @@
-/** How `drain` and `remove --dead` wait for the cluster. */
+/** What `drain`, `remove --dead`, `quorum set` and `storage set` wait for. */
 import { expect, spyOn, test } from "bun:test";
 import { QdfsError } from "../../src/base/errors.ts";
-import { untilEmpty } from "../../src/cli/leave.ts";
+import { drainProgress } from "../../src/cli/leave.ts";
 import { Output } from "../../src/cli/output/output.ts";
+import { waitFor } from "../../src/cli/wait.ts";
+import { drained, quorumInForce, replaced, stored, untilReached } from "../../src/client/admin/goals.ts";
+import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
 import type { StatusReply } from "../../src/wire/messages.ts";
 import { Standing } from "../../src/wire/messages.ts";
 import { observationsOf } from "../doctor/fakes.ts";
@@ -17,28 +20,59 @@ function draining(partitions: number): StatusReply {
   return { ...status, nodes };
 }
 
-test("a drain has begun, so its command goes on waiting while the SuperNode restarts", async () => {
-  const answers = [draining(5), new QdfsError("CLUSTER_UNREACHABLE", "no SuperNode answers"), draining(0)];
+/** Answers with each of these in turn, and then with the last one. Resolves with the answer that ended the wait. */
+async function endOf(goal, answers: (StatusReply | QdfsError)[]) {
+  const runtime = new FakeRuntime();
   const status = async () => {
-    const next = answers.shift();
-    if (next === undefined || next instanceof QdfsError) throw next ?? new Error("over");
+    const next = answers.length > 1 ? answers.shift() : answers[0];
+    if (next instanceof QdfsError) throw next;
     return next;
   };
-  const output = new Output({ json: false, quiet: true, verbose: false });
-  expect((await untilEmpty({ status }, output, 4, Standing.DRAINING)).nodes[3]?.partitions).toBe(0);
+  return await runtime.until(untilReached(goal, { status, runtime, onProgress: () => {}, onTrouble: () => {} }));
+}
+
+const LEADERLESS = { supernodes: [{ number: 2, leads: false }] };
+const CODED = { k: 2, m: 2, copyBytes: 0, shardBytes: 9, waitingBytes: 0, restoringBytes: 0, moving: 0, unreadable: 0 };
+const REPORTED = { ...CODED, spares: [], waitsFor: [], collectingWaitsFor: [], current: true, ageMs: 0 };
+
+test("a drain has begun, so its command goes on waiting while the SuperNode restarts", async () => {
+  const done = draining(0);
+  expect(await endOf(drained(4), [draining(5), new QdfsError("CLUSTER_UNREACHABLE", "no SuperNode answers"), done])).toBe(done);
 });
 
-test("a drain that waits for the last shard of a lost chunk says so, and where to look", async () => {
+test("the old map of a SuperNode that does not lead neither cancels nor completes a change", async () => {
+  const old = { ...observationsOf().status, ...LEADERLESS };
+  const done = draining(0);
+  expect(await endOf(drained(4), [old, done])).toBe(done);
+  const inForce = { ...done, policy: { ...done.policy, w: 3, sinceMs: 1 } };
+  expect(await endOf(quorumInForce(inForce.policy), [old, inForce])).toBe(inForce);
+  expect(await endOf(stored({ k: 0, m: 0 }), [old, old, old, done])).toBe(done);
+});
+
+test("a dead DataNode is replaced when the copies and shards exist, not when it has left the map", async () => {
+  const done = { ...observationsOf({ nodes: 3 }).status, quorums: [{ n: 3 }], storage: REPORTED };
+  const unfinished = [
+    { quorums: [{ n: 3 }, { n: 2 }] },
+    { storage: { ...REPORTED, moving: 27 } },
+    { storage: { ...REPORTED, current: false } },
+    { storage: null, nodes: done.nodes.map((row) => ({ ...row, mayHoldShards: true })) },
+  ];
+  for (const part of unfinished) expect(await endOf(replaced(4), [...Array(4).fill({ ...done, ...part }), done])).toBe(done);
+});
+
+test("a command that waits for a chunk with too few shards names its file", async () => {
   const output = new Output({ json: false, quiet: true, verbose: false });
   const notice = spyOn(output, "notice");
   const empty = draining(0);
-  const counts = { k: 2, m: 2, copyBytes: 0, shardBytes: 9, waitingBytes: 0, restoringBytes: 0, moving: 1, unreadable: 1 };
   const stuck = {
     ...empty,
     nodes: empty.nodes.map((row) => ({ ...row, mayHoldShards: true, shards: 1, shardBytes: 9 })),
-    storage: { ...counts, spares: [], waitsFor: [], collectingWaitsFor: [] },
+    storage: { ...REPORTED, moving: 1, unreadable: 1 },
   };
   const answers = [stuck, empty];
-  await untilEmpty({ status: async () => answers.shift() }, output, 4, Standing.DRAINING);
-  expect(notice.mock.calls.join()).toMatch(/1 shard .* left\n {2}cannot be read: 1 chunk.*\n.*may not end; `qdfs doctor`/);
+  const client = { status: async () => answers.shift(), examine: async () => ({ files: { fewShards: ["/films/a b"] } }) };
+  await waitFor(client, output, drained(4), drainProgress(4));
+  expect(notice.mock.calls.join()).toMatch(
+    /1 shard .* left\n {2}cannot be read: 1 chunk.*\n {2}\/films\/a b\n.*qdfs rm '\/films\/a b'/,
+  );
 });

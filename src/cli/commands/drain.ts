@@ -2,10 +2,12 @@ import { Command, Option } from "clipanion";
 import { Exit, QdfsError } from "../../base/errors.ts";
 import { nodeName, nodeNamed } from "../../base/ids.ts";
 import { shellCommand } from "../../base/shell.ts";
-import { LeaveStep, Standing } from "../../wire/messages.ts";
+import { drained } from "../../client/admin/goals.ts";
+import { LeaveStep } from "../../wire/messages.ts";
 import { ClientCommand } from "../base-command.ts";
-import { formatLeavePlan, leaveRow, untilEmpty } from "../leave.ts";
+import { drainProgress, formatLeavePlan, leaveRow } from "../leave.ts";
 import type { Output } from "../output/output.ts";
+import { waitFor } from "../wait.ts";
 
 export class DrainCommand extends ClientCommand {
   static override paths = [["drain"]];
@@ -45,14 +47,14 @@ export class DrainCommand extends ClientCommand {
       const row = leaveRow(number, this.dryRun, reply);
       const plan = `${name}: ${formatLeavePlan(row)}`;
       if (this.dryRun || this.cancel || this.noWait) {
-        const isEmpty = async (): Promise<boolean> =>
-          !(await client.status({ eventual: true })).nodes.find(({ node }) => node.number === number)?.mayHoldShards;
-        const drained = !this.cancel && !this.dryRun && row.partitions === 0 && (await isEmpty());
-        output.row({ ...row, state: this.cancel ? "staying" : drained ? "drained" : "draining" }, plan);
+        // The plan does not count the partitions that are moving already, so only the status can say that none is left.
+        const mayBeEmpty = !this.cancel && !this.dryRun && row.partitions === 0;
+        const isEmpty = mayBeEmpty && drained(number).isReached(await client.status({ eventual: true }));
+        output.row({ ...row, state: this.cancel ? "staying" : isEmpty ? "drained" : "draining" }, plan);
         return Exit.DONE;
       }
       output.notice(plan);
-      const { mapVersion } = await untilEmpty(client, output, number, Standing.DRAINING);
+      const { mapVersion } = await waitFor(client, output, drained(number), drainProgress(number));
       output.row(
         { ...row, state: "drained", mapVersion },
         `${name} holds nothing any more; remove it with "${shellCommand`qdfs remove ${name}`}"`,

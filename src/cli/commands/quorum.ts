@@ -1,17 +1,21 @@
 import { Command, Option } from "clipanion";
-import { codeOf, Exit, QdfsError } from "../../base/errors.ts";
+import { Exit, QdfsError } from "../../base/errors.ts";
 import { formatCopies, formatDuration, formatFiles, formatMany, formatSize } from "../../base/units.ts";
+import { quorumInForce } from "../../client/admin/goals.ts";
 import type { Client } from "../../client/connect.ts";
 import { formatQuorum, parseQuorumSpec, type QuorumSpec } from "../../cluster/quorum-spec.ts";
 import { formatQuorumStatus, formatRebalance, quorumRow } from "../../views/cluster.ts";
 import { type QuorumTimes, timesWith } from "../../views/response-times.ts";
-import type { SetQuorumReply, StatusReply } from "../../wire/messages.ts";
+import type { SetQuorumReply } from "../../wire/messages.ts";
 import { ClientCommand } from "../base-command.ts";
-import { adviseIfInterrupted } from "../entry/signals.ts";
 import { newestMap } from "../newest-map.ts";
 import type { Output } from "../output/output.ts";
+import { type Progress, waitFor } from "../wait.ts";
 
-const POLL_MS = 300;
+const PROGRESS: Progress = {
+  lines: ({ rebalance }) => (rebalance === null ? [] : formatRebalance(rebalance)),
+  shownBy: "qdfs quorum",
+};
 
 export class QuorumCommand extends ClientCommand {
   static override paths = [["quorum"]];
@@ -84,8 +88,7 @@ export class QuorumCommand extends ClientCommand {
       return;
     }
     if (partitions > 0) output.notice(formatQuorumPlan(reply, false));
-    adviseIfInterrupted("the change continues; `qdfs quorum` shows its progress");
-    const { policy } = await inForce(output, client, after);
+    const { policy } = await waitFor(client, output, quorumInForce(after), PROGRESS);
     const elapsedMs = Math.round(performance.now() - startedMs);
     const words = `the quorum ${formatQuorum(policy)} is ${partitions > 0 ? `in force after ${formatDuration(elapsedMs)}` : "already in force"}`;
     output.row({ ...fields, dryRun: false, inForce: true, elapsedMs }, words);
@@ -105,30 +108,6 @@ function timesLine(when: "now" | "then", { readMs, writeMs }: QuorumTimes): stri
   if (readMs === null && writeMs === null) return "";
   const words = (ms: number | null) => (ms === null ? "an unknown time" : `about ${formatDuration(ms)}`);
   return `${when}, a read takes ${words(readMs)}, and a write ${words(writeMs)}`;
-}
-
-/** Waits until every partition has the quorum. @throws QdfsError CONFLICT: somebody set another one meanwhile */
-async function inForce(output: Output, client: Client, wanted: QuorumSpec): Promise<StatusReply> {
-  let said = "";
-  const say = (words: string): void => {
-    if (words !== "" && words !== said) output.notice(words);
-    said = words;
-  };
-  for (; ; await Bun.sleep(POLL_MS)) {
-    let status: StatusReply;
-    try {
-      status = await client.status({ eventual: true });
-    } catch (error) {
-      if (codeOf(error) !== "CLUSTER_UNREACHABLE") throw error;
-      say("the SuperNode does not answer; the change continues when it is back");
-      continue;
-    }
-    const { policy, rebalance } = status;
-    if (policy.n !== wanted.n || policy.w !== wanted.w || policy.r !== wanted.r)
-      throw new QdfsError("CONFLICT", `somebody else set another quorum meanwhile: ${formatQuorum(policy)}`, numbersOf(policy));
-    if (policy.sinceMs) return status;
-    if (rebalance !== null) say(formatRebalance(rebalance).join("\n"));
-  }
 }
 
 function numbersOf({ n, w, r, name }: QuorumSpec) {

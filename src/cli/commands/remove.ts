@@ -3,14 +3,14 @@ import { Exit, QdfsError } from "../../base/errors.ts";
 import { nodeName, nodeNamed } from "../../base/ids.ts";
 import { andList } from "../../base/text.ts";
 import { formatMany } from "../../base/units.ts";
-import type { Client } from "../../client/connect.ts";
+import { replaced } from "../../client/admin/goals.ts";
+import { thinStripes } from "../../cluster/storage.ts";
 import { parseSuperNodeName, superNodeName } from "../../cluster/supernodes.ts";
-import { formatStorageStatus } from "../../views/storage.ts";
-import { LeaveStep, Standing } from "../../wire/messages.ts";
+import { LeaveStep, type StorageStatus } from "../../wire/messages.ts";
 import { ClientCommand } from "../base-command.ts";
-import { formatLeavePlan, leaveRow, untilEmpty } from "../leave.ts";
+import { formatLeavePlan, leaveRow, REPLACEMENT_PROGRESS } from "../leave.ts";
 import type { Output } from "../output/output.ts";
-import { untilStored } from "../storage.ts";
+import { waitFor } from "../wait.ts";
 
 export class RemoveCommand extends ClientCommand {
   static override paths = [["remove"]];
@@ -21,7 +21,8 @@ export class RemoveCommand extends ClientCommand {
 
       Use --dead for a DataNode that will never come back. You confirm that it does not run anywhere, and never will again
       with that disk, because the cluster goes on as if it could not answer. Other DataNodes get its share from the copies
-      that are left, and the command waits for that. This cannot be cancelled.
+      that are left. The command waits until every file has all its copies again, and the shards are rebuilt. If some shards
+      cannot be rebuilt, for example for lack of a spare DataNode, its last line says so. This cannot be cancelled.
 
       If as many replicas are dead as a write waits for (w=1: one), there may be acknowledged writes that no other replica
       has. The command then says how many partitions are affected, and requires --accept-loss. So it does if chunks
@@ -73,8 +74,9 @@ export class RemoveCommand extends ClientCommand {
         return Exit.DONE;
       }
       if (this.dead) output.notice(plan);
-      if (this.dead && (await untilEmpty(client, output, number, Standing.DEAD)).storage) await untilRebuilt(client, output);
-      output.row({ ...row, state: "removed" }, `${name} was removed`);
+      const { storage } = this.dead ? await waitFor(client, output, replaced(number), REPLACEMENT_PROGRESS) : {};
+      const chunksShortOfShards = storage ? thinStripes(storage) + storage.unreadable : 0;
+      output.row({ ...row, state: "removed", chunksShortOfShards }, `${name} was removed${formatShardsLacking(storage)}`);
       return Exit.DONE;
     });
   }
@@ -96,12 +98,15 @@ export class RemoveCommand extends ClientCommand {
   }
 }
 
-/** Stripes that cannot be read cannot be rebuilt either. */
-async function untilRebuilt(client: Client, output: Output): Promise<void> {
-  const { storage } = await untilStored(
-    client,
-    output,
-    ({ storage }) => !storage || (storage.current && storage.moving <= storage.unreadable),
-  );
-  if (storage && storage.waitingPlaces + storage.unreadable > 0) output.notice(formatStorageStatus(storage).join("\n"));
+/** What could not be restored, as the end of a sentence. Empty if everything was. */
+function formatShardsLacking(storage: StorageStatus | null | undefined): string {
+  if (!storage) return "";
+  const { unreadable, waitingPlaces } = storage;
+  const thin = thinStripes(storage);
+  const until = waitingPlaces > 0 ? "another DataNode joins" : "all DataNodes are up";
+  const lacking = [
+    ...(unreadable > 0 ? [`${formatMany(unreadable, "chunk")} cannot be read (see \`qdfs doctor\`)`] : []),
+    ...(thin > 0 ? [`the shards of ${formatMany(thin, "chunk")} cannot be completed until ${until}`] : []),
+  ];
+  return lacking.length === 0 ? "" : `, but ${andList(lacking)}`;
 }

@@ -2,6 +2,7 @@ import { Command, Option } from "clipanion";
 import { Exit, QdfsError } from "../../base/errors.ts";
 import { shellCommand } from "../../base/shell.ts";
 import { formatDuration } from "../../base/units.ts";
+import { isSettled, stored } from "../../client/admin/goals.ts";
 import type { Client } from "../../client/connect.ts";
 import { formatCode } from "../../cluster/storage.ts";
 import { fittingCode, schemeOf } from "../../cluster/storage-plan.ts";
@@ -11,7 +12,8 @@ import { ClientCommand } from "../base-command.ts";
 import { storageOf, storageOptions } from "../flags/storage-flags.ts";
 import { newestMap } from "../newest-map.ts";
 import type { Output } from "../output/output.ts";
-import { isSettled, requireSameCode, setStorage, untilStored } from "../storage.ts";
+import { STORAGE_PROGRESS, setStorage } from "../storage.ts";
+import { waitFor } from "../wait.ts";
 
 export class StorageCommand extends ClientCommand {
   static override paths = [["storage"]];
@@ -68,7 +70,9 @@ export class StorageCommand extends ClientCommand {
   }
 
   async #show(output: Output, client: Client): Promise<void> {
-    const status = this.untilDone ? await untilStored(client, output, isSettled) : await client.status({ eventual: true });
+    const status = this.untilDone
+      ? await waitFor(client, output, stored(), STORAGE_PROGRESS)
+      : await client.status({ eventual: true });
     const map = await newestMap(client, status);
     const [scheme, fitting] = [schemeOf(map), fittingCode(map)];
     const words = [
@@ -98,15 +102,12 @@ export class StorageCommand extends ClientCommand {
     const code = formatCode(wanted);
     if (!this.untilDone)
       return output.row({ ...fields, settled: false }, `the storage is set to ${code}; \`qdfs storage\` shows the progress`);
-    await untilStored(client, output, (status) => {
-      requireSameCode(status, wanted);
-      return isSettled(status);
-    });
+    await waitFor(client, output, stored(wanted), STORAGE_PROGRESS);
     const elapsedMs = Math.round(performance.now() - startedMs);
     output.row({ ...fields, settled: true, elapsedMs }, `everything is stored as ${code} after ${formatDuration(elapsedMs)}`);
   }
 }
 
-function rowOf({ before, after, risk, sizeBytes }: SetStorageReply): object {
-  return { from: schemeRow(before), to: schemeRow(after), risk, sizeBytes };
+function rowOf({ before, after, risk, sizeBytes, chunkBytes = 0, diskBytes = 0 }: SetStorageReply): object {
+  return { from: schemeRow(before), to: schemeRow(after), risk, sizeBytes, chunkBytes, diskBytes };
 }

@@ -1,0 +1,74 @@
+/** Waits for a change of the cluster (client/admin/goals.ts), and reports the progress on stderr. */
+import { codeOf } from "../base/errors.ts";
+import { typedName } from "../base/path.ts";
+import { shellCommand } from "../base/shell.ts";
+import { formatCount } from "../base/units.ts";
+import { type Goal, untilReached } from "../client/admin/goals.ts";
+import type { Client } from "../client/client.ts";
+import { DOCTOR_EXAMPLES_MAX } from "../doctor/finding.ts";
+import { realRuntime } from "../runtime/runtime.ts";
+import type { StatusReply } from "../wire/messages.ts";
+import { adviseIfInterrupted } from "./entry/signals.ts";
+import type { Output } from "./output/output.ts";
+
+/** How many files are searched for those that cannot be read. */
+const SEARCHED_FILES_MAX = 10_000;
+
+export type WaitingClient = Pick<Client, "status" | "examine">;
+
+export interface Progress {
+  /** The lines that describe what is left to do. They are printed whenever they change. */
+  readonly lines: (status: StatusReply) => readonly string[];
+  /** The command that shows the progress after this one was interrupted. */
+  readonly shownBy: string;
+}
+
+/** Resolves with the status that proves the goal. @throws QdfsError as untilReached */
+export async function waitFor(client: WaitingClient, output: Output, goal: Goal, progress: Progress): Promise<StatusReply> {
+  let said = "";
+  const say = (text: string): void => {
+    if (text !== "" && text !== said) output.notice(text);
+    said = text;
+  };
+  let hasSearched = false;
+  const onProgress = async (status: StatusReply): Promise<void> => {
+    say(progress.lines(status).join("\n"));
+    const isBlocked = (status.storage?.unreadable ?? 0) > 0;
+    if (isBlocked && !hasSearched) output.notice((await unreadableFiles(client)).join("\n"));
+    hasSearched = isBlocked;
+  };
+  adviseIfInterrupted(`the cluster continues; \`${progress.shownBy}\` shows how much is left`);
+  try {
+    const status = () => client.status({ eventual: true });
+    return await untilReached(goal, {
+      status,
+      runtime: realRuntime("quiet"),
+      onProgress,
+      onTrouble: (why) => say(`waiting: ${why}`),
+    });
+  } finally {
+    adviseIfInterrupted(undefined);
+  }
+}
+
+/** Names the files with too few shards, because their chunks can be neither moved nor turned into copies. */
+async function unreadableFiles(client: WaitingClient): Promise<readonly string[]> {
+  const observations = await client.examine(SEARCHED_FILES_MAX).catch((error: unknown) => {
+    if (codeOf(error) === undefined) throw error;
+    return undefined;
+  });
+  const { fewShards = [], isAll = false } = observations?.files ?? {};
+  const advice = "Chunks with too few shards stay as they are. Start the DataNodes that are down";
+  const [first] = fewShards;
+  if (first === undefined)
+    return isAll
+      ? [`${advice}. No current file has such a chunk, so it belongs to an old version or the trash: see \`qdfs help purge\``]
+      : [`${advice}. \`qdfs doctor --limit K\` names their files, if K covers all files`];
+  const more = fewShards.length - DOCTOR_EXAMPLES_MAX;
+  return [
+    `${advice}. These files cannot be read:`,
+    ...fewShards.slice(0, DOCTOR_EXAMPLES_MAX).map((path) => `  ${typedName(path)}`),
+    ...(more > 0 ? [`  and ${formatCount(more)} more`] : []),
+    `If the shards are lost for good, delete each file permanently: ${shellCommand`qdfs rm ${typedName(first)}`}, then ${shellCommand`qdfs purge --trash ${typedName(first)}`}`,
+  ];
+}

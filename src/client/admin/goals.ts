@@ -1,0 +1,121 @@
+/**
+ * What `drain`, `remove --dead`, `quorum set` and `storage set` wait for, and the loop that waits. The cluster does the work by
+ * itself, so waiting only reads its status.
+ */
+import { QdfsError } from "../../base/errors.ts";
+import { type NodeNumber, nodeName } from "../../base/ids.ts";
+import { sleep } from "../../base/sleep.ts";
+import { formatQuorum, type QuorumSpec } from "../../cluster/quorum-spec.ts";
+import { standingOf } from "../../cluster/standing.ts";
+import { type Code, formatCode } from "../../cluster/storage.ts";
+import { isLeaderless } from "../../cluster/supernodes.ts";
+import type { Runtime } from "../../ports.ts";
+import { Standing, type StatusReply } from "../../wire/messages.ts";
+
+const POLL_MS = 500;
+
+export interface Goal {
+  /** @throws QdfsError if the goal cannot be reached any more, because somebody has cancelled or replaced the operation */
+  isReached(status: StatusReply): boolean;
+  /** Whether `isReached` relies on what the DataNodes report about shards. */
+  readonly usesReports: boolean;
+}
+
+export interface Waiting {
+  readonly status: () => Promise<StatusReply>;
+  readonly runtime: Pick<Runtime, "clock" | "timers">;
+  /** Called with each status in which the goal is not reached. */
+  readonly onProgress: (status: StatusReply) => void | Promise<void>;
+  /** Called with the reason whenever there is no status from a leader. */
+  readonly onTrouble: (why: string) => void;
+}
+
+/**
+ * Resolves with the first status that proves the goal. It goes on waiting while no SuperNode answers or leads: the others may have
+ * an old map, and they hear no reports. A goal that relies on reports must hold until every DataNode has reported again, because
+ * one of them may have been given work just after its last report.
+ * @throws QdfsError as `isReached`; errors of `status` that waiting does not fix
+ */
+export async function untilReached(goal: Goal, waiting: Waiting): Promise<StatusReply> {
+  const { clock, timers } = waiting.runtime;
+  let reachedMs: number | undefined;
+  for (; ; await sleep(timers, POLL_MS)) {
+    const askedMs = clock.monotonicMs();
+    const status = await leaderStatus(waiting);
+    if (status === undefined || !goal.isReached(status)) {
+      reachedMs = undefined;
+      if (status !== undefined) await waiting.onProgress(status);
+      continue;
+    }
+    reachedMs ??= clock.monotonicMs();
+    if (!goal.usesReports || askedMs - (status.storage?.ageMs ?? 0) > reachedMs) return status;
+  }
+}
+
+async function leaderStatus({ status, onTrouble }: Waiting): Promise<StatusReply | undefined> {
+  try {
+    const reply = await status();
+    if (!isLeaderless(reply)) return reply;
+    onTrouble("no SuperNode leads");
+  } catch (error) {
+    if (!(error instanceof QdfsError) || error.retry === "never") throw error;
+    onTrouble(error.message);
+  }
+  return undefined;
+}
+
+/** The DataNode has no partition and no shard, or it has been removed. `isReached` throws WRONG_STATE if the drain is cancelled. */
+export function drained(number: NodeNumber): Goal {
+  const isReached = ({ nodes }: StatusReply): boolean => {
+    const row = nodes.find(({ node }) => node.number === number);
+    if (row === undefined) return true;
+    if (standingOf(row.node) !== Standing.DRAINING)
+      throw new QdfsError("WRONG_STATE", `${nodeName(number)} stays in the cluster: the operation was cancelled`);
+    return row.partitions === 0 && !row.mayHoldShards;
+  };
+  return { isReached, usesReports: false };
+}
+
+/**
+ * A dead DataNode has left the cluster, every partition has N complete replicas again, and all shards that can be rebuilt are. The
+ * DataNode leaves the map when the last copying begins, so its absence alone proves nothing.
+ */
+export function replaced(number: NodeNumber): Goal {
+  const isReached = ({ nodes, quorums, policy, storage, rebalance }: StatusReply): boolean => {
+    const row = nodes.find(({ node }) => node.number === number);
+    if (row !== undefined && standingOf(row.node) !== Standing.DEAD)
+      throw new QdfsError("WRONG_STATE", `${nodeName(number)} is no longer declared dead: run the command again`);
+    if (row !== undefined || quorums.some(({ n }) => n < policy.n)) return false;
+    if (!storage) return !nodes.some(({ mayHoldShards }) => mayHoldShards);
+    // Stripes that cannot be read cannot be rebuilt either.
+    return storage.current && !rebalance?.moving && storage.moving <= storage.unreadable;
+  };
+  return { isReached, usesReports: true };
+}
+
+/** Every partition has this quorum. `isReached` throws CONFLICT if somebody sets another one. */
+export function quorumInForce(wanted: QuorumSpec): Goal {
+  const isReached = ({ policy }: StatusReply): boolean => {
+    const { n, w, r, name } = policy;
+    if (n !== wanted.n || w !== wanted.w || r !== wanted.r)
+      throw new QdfsError("CONFLICT", `somebody else set another quorum meanwhile: ${formatQuorum(policy)}`, { n, w, r, name });
+    return Boolean(policy.sinceMs);
+  };
+  return { isReached, usesReports: false };
+}
+
+/** All chunks are stored as the map says. With `wanted`, `isReached` throws CONFLICT if somebody sets another code. */
+export function stored(wanted?: Code): Goal {
+  const isReached = (status: StatusReply): boolean => {
+    const now = { k: status.storage?.k ?? 0, m: status.storage?.m ?? 0 };
+    if (wanted !== undefined && (now.k !== wanted.k || now.m !== wanted.m))
+      throw new QdfsError("CONFLICT", `somebody else set ${formatCode(now)} meanwhile`, now);
+    return isSettled(status);
+  };
+  return { isReached, usesReports: true };
+}
+
+/** Whether all chunks are stored as the map says. Without a leader, or before the first heartbeats, that is not known. */
+export function isSettled({ storage, nodes, rebalance }: StatusReply): boolean {
+  return storage ? storage.settled && rebalance === null : !nodes.some(({ mayHoldShards }) => mayHoldShards);
+}
