@@ -10,6 +10,14 @@ groups:
         annotations:
           summary: "{{ $value }} of 1,024 partitions are {{ $labels.state }}"
           description: "Run: qdfs doctor"
+      - alert: QdfsFilesUnavailableWithoutLeader
+        # One SuperNode may be cut off from the DataNodes, so all that report must agree.
+        expr: max(qdfs_standby_cluster_available) == 0 and max(qdfs_supernode_leads) == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "Some or all files cannot be read or written, and no SuperNode leads"
+          description: "Run: qdfs doctor"
       - alert: QdfsNoDataNode
         # The alerts that count partitions and DataNodes need a SuperNode, which may be gone, too.
         expr: absent(qdfs_stored_files)

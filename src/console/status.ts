@@ -4,6 +4,7 @@ import { type NodeNumber, nodeName } from "../base/ids.ts";
 import { formatCount, formatMany, formatSize } from "../base/units.ts";
 import { VERSION } from "../base/version.ts";
 import { alarmAbout } from "../cluster/alarm.ts";
+import { lacksReplicas } from "../cluster/health.ts";
 import { isReplica } from "../cluster/map.ts";
 import { formatCode, formatStorageWork, thinStripes } from "../cluster/storage.ts";
 import { isLeaderless } from "../cluster/supernodes.ts";
@@ -24,6 +25,7 @@ export function statusOf(observations: Observations): Status {
   const { map, status } = observations;
   const live = answering(observations);
   const { n, w, r, name, sinceMs } = map.policy;
+  const incomplete = map.partitions.flatMap((configuration, partition) => (lacksReplicas(map, configuration) ? [partition] : []));
   const findings = byCause(diagnose(observations));
   const died = new Map(exposures(map, live).map((exposure) => [exposure.node, formatDeath(exposure)]));
   return {
@@ -33,7 +35,7 @@ export function statusOf(observations: Observations): Status {
     headline: shownHeadline(headline(map, live, status), findings),
     quorum: { n, w, r, name, sinceMs: sinceMs || null },
     spare: spareCopies(observations, live),
-    partitions: { all: map.partitions.length, short: shortOf(map, live).length },
+    partitions: { all: map.partitions.length, short: new Set([...shortOf(map, live), ...incomplete]).size },
     storage: shownStorage(observations),
     stored: status === undefined ? null : { files: status.files, sizeBytes: status.bytes },
     backedUpAtMs: status?.backedUpAtMs ?? null,

@@ -4,6 +4,7 @@ import { type NodeNumber, nodeName } from "../base/ids.ts";
 import { typedName } from "../base/path.ts";
 import { shellCommand } from "../base/shell.ts";
 import { formatCopies, formatCount, formatFiles, formatMany, isLoopback, parseAddress } from "../base/units.ts";
+import { brokenLinks, lacksReplicas } from "../cluster/health.ts";
 import { isReplica } from "../cluster/map.ts";
 import { placeable } from "../cluster/standing.ts";
 import { awayIn, exposures, hostExposures, type Outcome, outcomeOf, shortOf } from "./exposure.ts";
@@ -24,6 +25,8 @@ export function copyFindings(observations: Observations): readonly DoctorFinding
   return [
     ...unavailable(observations, live, away),
     ...awayCopies(observations, live, away),
+    ...cutOff(observations, live),
+    ...copiesToCome(observations),
     ...lostFiles(observations),
     ...thinFiles(observations),
     ...sameNames(observations),
@@ -54,8 +57,9 @@ function unavailable(
     const examples = partitions.map((partition) => formatReplicaSet(observations, partition, live));
     found.push(finding(kind, "critical", `${formatPartition(observations, partitions)} ${words}`, { examples, fix: hints }));
   };
+  const answer = brokenLinks(observations.map, live).size === 0 ? "answer" : "answer each other";
   const writing =
-    full.length === 0 ? "answer" : `answer and have room (${nodeList(full)} ${full.length === 1 ? "is" : "are"} full)`;
+    full.length === 0 ? answer : `${answer} and have room (${nodeList(full)} ${full.length === 1 ? "is" : "are"} full)`;
   below("unwritable", unwritable, `cannot be written: fewer replicas ${writing} than a write needs`, [
     ...fix,
     ...(full.length === 0 ? [] : roomHints(observations)),
@@ -108,6 +112,23 @@ function awayCopies(
       ],
     }),
   ];
+}
+
+/** Broken links are reported only while files cannot be written, because each restart of a DataNode breaks some for a moment. */
+function cutOff({ map }: Observations, live: ReadonlySet<NodeNumber>): readonly DoctorFinding[] {
+  const links = [...brokenLinks(map, live)];
+  if (links.length === 0 || outcomeOf(map, live).unwritable.length === 0) return [];
+  const what = "some DataNodes cannot reach each other; check the network and the firewalls between them";
+  const examples = links.map(([node, others]) => `${nodeName(node)} cannot reach ${nodeList(others)}`);
+  return [finding("nodes-cut-off", "critical", what, { examples, fix: ["qdfs nodes   # shows their addresses"] })];
+}
+
+function copiesToCome(observations: Observations): readonly DoctorFinding[] {
+  const { map } = observations;
+  const short = map.partitions.flatMap((configuration, partition) => (lacksReplicas(map, configuration) ? [partition] : []));
+  if (short.length === 0) return [];
+  const what = `fewer than ${formatCopies(map.policy.n)} of ${formatPartition(observations, short)} are complete until the rebalancing ends`;
+  return [finding("copies-to-come", "warning", what, { count: short.length, fix: ["qdfs status   # shows the progress"] })];
 }
 
 function formatThin({ path, copies, n, lacking }: ThinFile): string {

@@ -7,9 +7,10 @@
  */
 
 import type { NodeNumber } from "../base/ids.ts";
+import { type ObservedMap, writableWith } from "../cluster/health.ts";
 import { configurationOf, replicasOf } from "../cluster/map.ts";
 import { shardHoldersOf, spareShardsOf } from "../cluster/storage.ts";
-import { reaches, readNeed, writeNeed } from "../register/quorum.ts";
+import { reaches, readNeed } from "../register/quorum.ts";
 import type { ClusterMap, Configuration } from "../wire/messages.ts";
 
 /** Partitions, grouped by what happens to their files. */
@@ -41,13 +42,13 @@ function isLost({ sets: [from] }: Configuration, live: ReadonlySet<NodeNumber>, 
 }
 
 /** The outcome with only these nodes alive. `among`: the partitions that are looked at; undefined: all. */
-export function outcomeOf(map: ClusterMap, live: ReadonlySet<NodeNumber>, among = [...map.partitions.keys()]): Outcome {
-  const writable = new Set(map.nodes.flatMap(({ number, full }) => (full || !live.has(number) ? [] : [number])));
+export function outcomeOf(map: ObservedMap, live: ReadonlySet<NodeNumber>, among = [...map.partitions.keys()]): Outcome {
+  const isWritable = writableWith(map, live);
   const where = (is: (configuration: Configuration) => boolean): number[] =>
     among.filter((partition) => is(configurationOf(map, partition)));
   return {
     unreadable: where((configuration) => !reaches(configuration, readNeed, live)),
-    unwritable: where((configuration) => !reaches(configuration, readNeed, live) || !reaches(configuration, writeNeed, writable)),
+    unwritable: where((configuration) => !isWritable(configuration)),
     mayLose: where((configuration) => isLost(configuration, live, configuration.sets[0]?.w ?? 1)),
     lost: where((configuration) => isLost(configuration, live, configuration.sets[0]?.nodes.length ?? 1)),
     fewShards: among.filter((partition) => spareShardsOf(map, partition, live) < 0),

@@ -2,11 +2,13 @@
 
 import type { NodeNumber } from "../base/ids.ts";
 import { andList } from "../base/text.ts";
-import { formatCount, formatFiles, formatMany } from "../base/units.ts";
+import { formatCopies, formatCount, formatFiles, formatMany } from "../base/units.ts";
 import { alarmAbout } from "../cluster/alarm.ts";
+import { asReported, brokenLinks, lacksReplicas, lacksShards, type ObservedMap } from "../cluster/health.ts";
 import { deadOf } from "../cluster/standing.ts";
 import { thinStripes } from "../cluster/storage.ts";
 import { isLeaderless, superNodeName } from "../cluster/supernodes.ts";
+import { upIn } from "../cluster/up-nodes.ts";
 import type { ClusterMap, StatusReply } from "../wire/messages.ts";
 import { awayIn, outcomeOf } from "./exposure.ts";
 import { nodeList, type Severity } from "./finding.ts";
@@ -19,9 +21,15 @@ export interface Headline {
   readonly sentence: string;
 }
 
+/** The headline for a view that has only the status of a SuperNode, and has not asked the DataNodes. */
+export function statusHeadline(map: ClusterMap, status: StatusReply): Headline {
+  const reported = asReported(map, status);
+  return headline(reported, upIn(reported), status);
+}
+
 /** `up`: the DataNodes that seem to answer. `status`: undefined if no SuperNode answers. `files`: if they were compared. */
 export function headline(
-  map: ClusterMap,
+  map: ObservedMap,
   up: ReadonlySet<NodeNumber>,
   status: StatusReply | undefined,
   files?: FileObservations,
@@ -43,14 +51,16 @@ export function headline(
   if (unwritable.length > 0) {
     // As long as nothing has stopped, it is no news that a DataNode was declared dead.
     const unreplaced = dead.length > 0 ? [`${nodeList(dead)} ${dead.length === 1 ? "is" : "are"} dead and not replaced yet`] : [];
+    const cutOff = [...brokenLinks(map, live).keys()];
+    const links = cutOff.length > 0 ? [`${nodeList(cutOff)} cannot reach other DataNodes`] : [];
     const cannot = unreadable.length === unwritable.length ? "read or written" : "written";
     return {
       severity: "critical",
       short: "Part stopped",
-      sentence: `${shareOf(map, unwritable, status)} cannot be ${cannot}: ${[...causes, ...unreplaced].join(", and ")}.`,
+      sentence: `${shareOf(map, unwritable, status)} cannot be ${cannot}: ${[...causes, ...unreplaced, ...links].join(", and ")}.`,
     };
   }
-  if (status?.storage?.unreadable || files?.fewShards?.length) {
+  if (status?.storage?.unreadable || lacksShards(map, live) || files?.fewShards?.length) {
     const sentence = `Some large files cannot be read: too few of their shards are within reach${why === "" ? "" : `; ${why}`}.`;
     return { severity: "critical", short: "Shards missing", sentence };
   }
@@ -74,6 +84,10 @@ export function headline(
   if (isLeaderless(status))
     return { severity: "warning", short: "No leader", sentence: `${well}, but the cluster cannot change: no SuperNode leads.` };
   if (full.length > 0) return { severity: "warning", short: "Disk full", sentence: `${well}, but ${why}.` };
+  if (dead.length > 0 || map.partitions.some((configuration) => lacksReplicas(map, configuration))) {
+    const sentence = `${well}, but some have fewer than ${formatCopies(map.policy.n)} until they are copied.`;
+    return { severity: "warning", short: "Copies missing", sentence };
+  }
   const down = (status.supernodes ?? []).flatMap(({ number, up }) => (up ? [] : [superNodeName(number)]));
   if (down.length > 0) {
     const sentence = `${well}, but ${andList(down)} ${down.length === 1 ? "does" : "do"} not answer.`;

@@ -5,8 +5,9 @@
 
 import type { NodeNumber, Path } from "../base/ids.ts";
 import { alarmAbout } from "../cluster/alarm.ts";
+import type { ObservedMap } from "../cluster/health.ts";
 import { isLeaderless } from "../cluster/supernodes.ts";
-import type { Account, ClusterMap, StatusReply } from "../wire/messages.ts";
+import type { Account, StatusReply } from "../wire/messages.ts";
 
 /** The answer of one server that was asked directly. */
 export interface ServerAnswer {
@@ -62,8 +63,8 @@ export interface KnownAccount extends Account {
 export interface Observations {
   /** When the observations were collected, by our own clock, Unix epoch. */
   readonly wallMs: number;
-  /** The newest map that any server has. */
-  readonly map: ClusterMap;
+  /** The newest map that any server has, with what the DataNodes say about themselves. */
+  readonly map: ObservedMap;
   readonly superNodes: readonly ServerObservation[];
   readonly nodes: ReadonlyMap<NodeNumber, ServerObservation>;
   /** Undefined if no SuperNode answers. */

@@ -4,6 +4,7 @@ import { typedName } from "../base/path.ts";
 import { shellCommand } from "../base/shell.ts";
 import { formatMany, formatSize } from "../base/units.ts";
 import { whyCodeDoesNotFit } from "../cluster/domains.ts";
+import { lacksShards } from "../cluster/health.ts";
 import { isGone, standingOf } from "../cluster/standing.ts";
 import { DOWN_NODE_LIMIT, formatCode, formatStorageWork, thinStripes, waitingPlaces } from "../cluster/storage.ts";
 import { fittingCode } from "../cluster/storage-plan.ts";
@@ -28,11 +29,11 @@ function hintsToStart(observations: Observations): readonly string[] {
 function unreadable(observations: Observations): readonly DoctorFinding[] {
   const files = observations.files?.fewShards ?? [];
   const count = observations.status?.storage?.unreadable ?? 0;
-  if (count + files.length === 0) return [];
+  if (count + files.length === 0 && !lacksShards(observations.map, answering(observations))) return [];
   const chunks = count === 0 ? "some chunks" : formatMany(count, "chunk");
   return [
     finding("unreadable-stripes", "critical", `large files cannot be read: too few shards of ${chunks} are within reach`, {
-      count: count || files.length,
+      count: count || files.length || 1,
       examples: files.map(typedName),
       fix: [...hintsToStart(observations), "qdfs repair   # looks for shards and copies on all DataNodes"],
     }),

@@ -58,7 +58,8 @@ function noneLeads(map: ClusterMap, members: readonly ObservedSuperNode[]): Doct
   const [left] = members.filter(({ silence }) => silence === undefined);
   const examples = away.map(({ name, silence }) => `${name}: ${silence}`);
   const starts = away.map(({ name, address }) => `${superNodeStart(address)}   # starts ${name} again`);
-  const stands = "Files and listings work, but the cluster cannot change, and DataNodes that are down are not replaced";
+  const stands =
+    "Reads, writes and listings do not need a leader, but the cluster cannot change, and DataNodes that are down are not replaced";
   if (left === undefined || isMajority(map, (number) => away.every((member) => member.number !== number))) {
     const what = `no SuperNode leads, although a majority answers: one is about to take over, or they cannot reach each other. ${stands}`;
     return finding("no-leader", "warning", what, {

@@ -1,6 +1,7 @@
 /** How much the cluster can still lose, from the map and the counts of shards. Pure. */
 
 import type { NodeNumber } from "../base/ids.ts";
+import { lacksReplicas, type ObservedMap, writableWith } from "../cluster/health.ts";
 import { replicasOf } from "../cluster/map.ts";
 import { distinctSets } from "../cluster/replica-sets.ts";
 import { fewestSpareShards } from "../cluster/storage.ts";
@@ -8,31 +9,22 @@ import { upIn, writableIn } from "../cluster/up-nodes.ts";
 import type { ClusterMap, Configuration, ReplicaSet, StorageStatus } from "../wire/messages.ts";
 import { reaches, readNeed, writeNeed } from "./quorum.ts";
 
-/** From the best to the worst. `short`: readable and writable, but a replica is away or full. */
+/** From the best to the worst. `short`: readable and writable, but a replica is away, full or not complete yet. */
 export const PARTITION_STATES = ["whole", "short", "unwritable", "unreadable"] as const;
 export type PartitionState = (typeof PARTITION_STATES)[number];
 
-interface Living {
-  readonly up: ReadonlySet<NodeNumber>;
-  /** Up, and not full. */
-  readonly writable: ReadonlySet<NodeNumber>;
-}
-
-function livingIn(map: ClusterMap): Living {
-  return { up: upIn(map), writable: writableIn(map) };
-}
-
-function stateOf(configuration: Configuration, { up, writable }: Living): PartitionState {
-  if (!reaches(configuration, readNeed, up)) return "unreadable";
-  if (!reaches(configuration, writeNeed, writable)) return "unwritable";
-  return replicasOf(configuration).every((node) => writable.has(node)) ? "whole" : "short";
-}
-
 /** The number of partitions in each state. */
-export function partitionStates(map: ClusterMap): Readonly<Record<PartitionState, number>> {
+export function partitionStates(map: ObservedMap): Readonly<Record<PartitionState, number>> {
+  const [up, withRoom] = [upIn(map), writableIn(map)];
+  const isWritable = writableWith(map, up);
+  const stateOf = (configuration: Configuration): PartitionState => {
+    if (!reaches(configuration, readNeed, up)) return "unreadable";
+    if (!isWritable(configuration)) return "unwritable";
+    const isWhole = !lacksReplicas(map, configuration) && replicasOf(configuration).every((node) => withRoom.has(node));
+    return isWhole ? "whole" : "short";
+  };
   const counts = { whole: 0, short: 0, unwritable: 0, unreadable: 0 };
-  const living = livingIn(map);
-  for (const configuration of map.partitions) counts[stateOf(configuration, living)] += 1;
+  for (const configuration of map.partitions) counts[stateOf(configuration)] += 1;
   return counts;
 }
 
@@ -62,5 +54,5 @@ export function spareOf(map: ClusterMap, up: ReadonlySet<NodeNumber>, storage?: 
 
 /** The same by the states in the map. */
 export function failuresTolerated(map: ClusterMap, storage?: StorageStatus | null): number {
-  return spareOf(map, livingIn(map).up, storage).nodes;
+  return spareOf(map, upIn(map), storage).nodes;
 }

@@ -2,27 +2,28 @@
 
 import type { NodeNumber } from "../base/ids.ts";
 import type { Client } from "../client/client.ts";
+import { lacksShards, type ObservedMap, writableWith } from "../cluster/health.ts";
 import type { Clock } from "../ports.ts";
-import type { ClusterMap, ReplicaSet } from "../wire/messages.ts";
 
 /** Anybody may ask, so the DataNodes are not asked again at once. */
 const KNOWN_MS = 250;
 
-type Condition = (map: ClusterMap, answering: ReadonlySet<NodeNumber>) => boolean;
+type Condition = (map: ObservedMap, answering: ReadonlySet<NodeNumber>) => boolean;
 
-function hasQuorum(needed: (set: ReplicaSet) => number): Condition {
-  return ({ partitions }, answering) =>
-    partitions.length > 0 &&
-    partitions.every(({ sets }) => sets.every((set) => set.nodes.filter((node) => answering.has(node)).length >= needed(set)));
-}
+const canReadAll: Condition = (map, answering) =>
+  map.partitions.length > 0 &&
+  map.partitions.every(({ sets }) => sets.every(({ nodes, r }) => nodes.filter((node) => answering.has(node)).length >= r)) &&
+  !lacksShards(map, answering);
+
+const canWriteAll: Condition = (map, answering) =>
+  canReadAll(map, answering) && map.partitions.every(writableWith(map, answering));
 
 const LIVE: readonly string[] = ["/.healthz", "/minio/health/live"];
 const CLUSTER = "/minio/health/cluster";
 const CONDITIONS: ReadonlyMap<string, { readonly holds: Condition; readonly otherwise: string }> = new Map([
   ["/minio/health/ready", { holds: (_, answering) => answering.size > 0, otherwise: "no DataNode answers" }],
-  // A change may have to read first.
-  [CLUSTER, { holds: hasQuorum(({ w, r }) => Math.max(w, r)), otherwise: "too few DataNodes answer to write every file" }],
-  [`${CLUSTER}/read`, { holds: hasQuorum(({ r }) => r), otherwise: "too few DataNodes answer to read every file" }],
+  [CLUSTER, { holds: canWriteAll, otherwise: "too few DataNodes answer and have room to write every file" }],
+  [`${CLUSTER}/read`, { holds: canReadAll, otherwise: "too few DataNodes answer to read every file" }],
 ]);
 
 export interface HealthAnswer {

@@ -2,13 +2,17 @@
 
 import { metric } from "../base/exposition.ts";
 import { nodeName } from "../base/ids.ts";
+import { asReported } from "../cluster/health.ts";
 import { isLeaderless, superNodeName } from "../cluster/supernodes.ts";
 import { failuresTolerated, PARTITION_STATES, partitionStates } from "../register/redundancy.ts";
 import type { AdaptiveStatus, NodeStatus, StatusReply } from "../wire/messages.ts";
 import { type ClusterMap, NodeState } from "../wire/messages.ts";
 import { storageGauges } from "./monitoring/storage-metrics.ts";
 
-/** Only the leader reports on the cluster. The others hear no heartbeats, and would raise each alert again. */
+/**
+ * Only the leader reports on the cluster, because the others would raise each alert again. They report under other names whether
+ * files are available, so that an outage is noticed while none leads.
+ */
 export function gauges(status: StatusReply, map: ClusterMap, pendingFiles: number): string {
   const { mapVersion, files, bytes } = status;
   const leads = !isLeaderless(status);
@@ -17,11 +21,19 @@ export function gauges(status: StatusReply, map: ClusterMap, pendingFiles: numbe
     metric("qdfs_bytes", "Bytes of the files' current versions, counting one copy.", [["", bytes]]),
     metric("qdfs_map_version", "Version of the cluster map.", [["", mapVersion]]),
     metric("qdfs_catalogue_pending_files", "Files with changes that are not listed yet.", [["", pendingFiles]]),
-    metric("qdfs_supernode_leads", "1 when this SuperNode leads. Only then does it report the metrics that follow.", [
+    metric("qdfs_supernode_leads", "1 when this SuperNode leads. Only then does it report on the DataNodes.", [
       ["", leads ? 1 : 0],
     ]),
-    leads ? leaderGauges(status, map) : "",
+    leads ? leaderGauges(status, asReported(map, status)) : standbyGauges(status),
   ].join("");
+}
+
+function standbyGauges({ state }: StatusReply): string {
+  return metric(
+    "qdfs_standby_cluster_available",
+    "As qdfs_cluster_available, from a SuperNode that does not lead. Use it while none leads.",
+    [["", state === "unavailable" ? 0 : 1]],
+  );
 }
 
 function leaderGauges(status: StatusReply, map: ClusterMap): string {

@@ -5,24 +5,26 @@ import { formatDuration, formatPhi, formatSize } from "../base/units.ts";
 import { VERSION } from "../base/version.ts";
 import { formatInsecure } from "../cluster/accounts.ts";
 import { type AlarmKind, formatAlarm } from "../cluster/alarm.ts";
+import { asReported, lacksShards, type ObservedMap, withHealth } from "../cluster/health.ts";
 import { hostOf, isLocalOnly } from "../cluster/hosts.ts";
 import { replicasOf } from "../cluster/map.ts";
 import { FULL_RANK, mapRank, writeRank } from "../cluster/map-rank.ts";
 import { quorumShares } from "../cluster/quorum-in-force.ts";
 import { thinStripes } from "../cluster/storage.ts";
 import { storeLevelOf } from "../cluster/store-level.ts";
+import { upIn } from "../cluster/up-nodes.ts";
 import { LOW_SPACE_BYTES } from "../limits.ts";
 import { partitionStates } from "../register/redundancy.ts";
 import type { CatalogueTotals } from "../supernode-ports.ts";
 import type { AdaptiveStatus, Alarm, Insecure, NodeStatus, Rebalance, StatusReply, StatusRequest } from "../wire/messages.ts";
-import { type ClusterMap, type Node, NodeState } from "../wire/messages.ts";
-import type { Unreached } from "./catalogue/log-follower.ts";
+import { type Node, NodeState } from "../wire/messages.ts";
+import type { Contact, Unreached } from "./catalogue/log-follower.ts";
 import { sumOfGarbage } from "./catalogue/reclaimable.ts";
 import type { NodeLiveness } from "./membership/node-liveness.ts";
 import { storageStatus } from "./monitoring/storage-status.ts";
 
 export interface StatusInput {
-  readonly map: ClusterMap;
+  readonly map: ObservedMap;
   readonly totals: ReadonlyMap<number, CatalogueTotals>;
   readonly liveness: (number: NodeNumber) => NodeLiveness | undefined;
   readonly nowMs: number;
@@ -34,6 +36,8 @@ export interface StatusInput {
   /** Set if the node follows another SuperNode, as text. */
   readonly elsewhere: (number: NodeNumber) => string;
   readonly unreached: (number: NodeNumber) => Unreached | undefined;
+  /** Set if this SuperNode does not lead a majority. Then neither heartbeats nor the map say which DataNodes are up. */
+  readonly contact?: ((number: NodeNumber) => Contact | undefined) | undefined;
   readonly formatWaiting: (number: NodeNumber) => string;
   readonly formatRefusal: (number: NodeNumber) => string;
   readonly adaptive: AdaptiveStatus | null;
@@ -77,7 +81,8 @@ export const STANDING_BY: LeaderStatus = {
 /** The largest parts of a status are built only on request. */
 type Wanted = Pick<StatusRequest, "partitions" | "peers">;
 
-export function statusReply(input: StatusInput, { partitions, peers }: Wanted = {}): StatusReply {
+export function statusReply(given: StatusInput, { partitions, peers }: Wanted = {}): StatusReply {
+  const input = { ...given, map: observedMap(given) };
   const { map, incomplete } = input;
   const nodes = nodeStatuses(input).map((status) => (peers ? { ...status, peers: timesSeenBy(status.node, input) } : status));
   const sum = { files: 0, sizeBytes: 0 };
@@ -100,7 +105,7 @@ export function statusReply(input: StatusInput, { partitions, peers }: Wanted = 
     clusterId: map.clusterId,
     mapVersion: map.version,
     policy: map.policy,
-    state: stateOf(map, new Set(raised.flatMap(({ node, alarm }) => (alarm.kind === "unreachable" ? [node] : []))), storage),
+    state: stateOf(asReported(map, { nodes, raised }), { raised, storage }, input.contact === undefined),
     storage,
     files: sum.files,
     bytes: sum.sizeBytes,
@@ -137,17 +142,36 @@ function timesSeenBy({ number, state }: Node, { liveness }: StatusInput): NodeSt
   return (state === NodeState.UP && liveness(number)?.heartbeat?.peers) || [];
 }
 
-/** Unavailable: some files cannot be read or written. Degraded: some replicas or shards are away, out of reach or full. */
+/** The map with what this SuperNode knows at first hand about the DataNodes. */
+function observedMap({ map, liveness, contact }: StatusInput): ObservedMap {
+  const nodes = map.nodes.map((node): Node => {
+    const asked = contact?.(node.number);
+    if (asked !== undefined) return { ...node, state: asked.answers ? NodeState.UP : NodeState.DOWN };
+    // Good news counts only once it is in the map, because clients do not act on it before.
+    const { state = node.state, isFull = false } = liveness(node.number) ?? {};
+    return { ...node, state: node.state === NodeState.UP ? state : node.state, full: node.full || isFull };
+  });
+  const health = nodes.flatMap(({ number, state }) => {
+    const said = contact === undefined ? liveness(number)?.heartbeat?.health : contact(number)?.health;
+    return said && state === NodeState.UP ? [[number, said] as const] : [];
+  });
+  return withHealth({ ...map, nodes }, new Map(health));
+}
+
+/**
+ * Unavailable: some files cannot be read or written. Degraded: some copies or shards are missing, damaged or out of reach, or a
+ * disk is full. Only a leader hears of damaged copies and lost shards, so without one the state is never ok.
+ */
 function stateOf(
-  map: ClusterMap,
-  unreachable: ReadonlySet<NodeNumber>,
-  storage: StatusReply["storage"],
+  map: ObservedMap,
+  { raised, storage }: Pick<StatusReply, "raised" | "storage">,
+  hasLeader: boolean,
 ): "ok" | "degraded" | "unavailable" {
-  const nodes = map.nodes.map((node) => (unreachable.has(node.number) ? { ...node, state: NodeState.DOWN } : node));
-  const { short, unwritable, unreadable } = partitionStates(unreachable.size === 0 ? map : { ...map, nodes });
-  if (map.partitions.length === 0 || unwritable + unreadable > 0 || storage?.unreadable) return "unavailable";
-  if (storage && thinStripes(storage) > 0) return "degraded";
-  return short > 0 || unreachable.size > 0 ? "degraded" : "ok";
+  const { short, unwritable, unreadable } = partitionStates(map);
+  if (map.partitions.length === 0 || unwritable + unreadable > 0) return "unavailable";
+  if (storage?.unreadable || lacksShards(map, upIn(map))) return "unavailable";
+  const hasAlarm = raised.some(({ alarm }) => alarm.kind === "unreachable" || alarm.kind === "corrupt");
+  return !hasLeader || short > 0 || hasAlarm || (storage && thinStripes(storage) > 0) ? "degraded" : "ok";
 }
 
 /**
@@ -193,6 +217,7 @@ function nodeStatuses({ map, totals, liveness, possibleHolders }: StatusInput): 
       shards: heartbeat?.storage?.shards ?? 0,
       shardBytes: heartbeat?.storage?.shardBytes ?? 0,
       rebuiltBytes: heartbeat?.storage?.rebuiltBytes ?? 0,
+      health: map.health?.get(node.number),
       mayHoldShards: possibleHolders?.has(node.number) ?? storeLevelOf(map) > 0,
     };
   });

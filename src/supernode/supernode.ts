@@ -10,7 +10,7 @@ import { isOpen } from "../cluster/accounts.ts";
 import { withEncryption } from "../cluster/encryption.ts";
 import { withRetention } from "../cluster/retention.ts";
 import { withStoreLevel } from "../cluster/store-level.ts";
-import { memberWith, superNodeName, withMembers } from "../cluster/supernodes.ts";
+import { isMajority, memberWith, superNodeName, withMembers } from "../cluster/supernodes.ts";
 import type { Caller } from "../ports.ts";
 import type {
   AccountReply,
@@ -287,6 +287,7 @@ export class SuperNode implements SuperNodeCalls {
         logAlarm: (number) => followers.alarm(number),
         elsewhere: (number) => followers.elsewhere(number),
         unreached: (number) => followers.unreached(number),
+        contact: this.leads && isMajority(map, peers.isUp) ? undefined : (number) => followers.contact(number),
         backedUpAtMs: backups?.backedUpAtMs ?? 0,
         isExposed: isExposed === true && isOpen(map),
         own: [...(alarms?.() ?? []), ...formatMissingNodes(map)],

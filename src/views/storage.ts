@@ -28,13 +28,17 @@ export function formatDropTime({ dropCopiesAfterMs }: StorageScheme): string {
 }
 
 /** What an operator should know before the change. `n`: the number of replicas. */
-export function formatStoragePlan({ before, after, sizeBytes }: SetStorageReply, n: number): readonly string[] {
+export function formatStoragePlan(
+  { before, after, chunkBytes = 0, diskBytes = 0 }: SetStorageReply,
+  n: number,
+): readonly string[] {
   const isSame = before.k === after.k && before.m === after.m;
-  const [now, then] = [before, after].map(({ space }) => formatSize(Math.round(space * sizeBytes)));
+  const [now, then] = [diskBytes, Math.round(after.space * chunkBytes)].map((bytes) => formatSize(bytes));
+  const estimate = `large files of ${formatSize(chunkBytes)}, with old versions and the trash, take ${after.k === 0 ? "about" : "at least"} ${then} instead of ${now}`;
   const change = [
     `now   ${formatScheme(before)}`,
     `then  ${formatScheme(after)}`,
-    ...(sizeBytes === 0 ? [] : [`files of ${formatSize(sizeBytes)} take about ${then} instead of ${now}, if they are large`]),
+    ...(chunkBytes === 0 ? [] : [estimate]),
     ...(before.k > 0 && after.k > 0
       ? ["each chunk becomes copies first, and needs their space until they are dropped again"]
       : []),

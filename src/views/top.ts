@@ -1,11 +1,12 @@
 /** `qdfs top`: the cluster on one screen. Pure. */
 import { type Column, tableLines } from "../base/table.ts";
 import { formatCount, formatFiles, formatMany, formatSize } from "../base/units.ts";
+import { asReported } from "../cluster/health.ts";
+import { upIn } from "../cluster/up-nodes.ts";
 import { exposures, stoppedBy } from "../doctor/exposure.ts";
-import { type Headline, headline } from "../doctor/headline.ts";
+import { type Headline, statusHeadline } from "../doctor/headline.ts";
 import { canHoldBytes } from "../doctor/storage.ts";
-import type { ClusterEvent, HistoryReply, Rebalance, StatusReply } from "../wire/messages.ts";
-import { type ClusterMap, NodeState } from "../wire/messages.ts";
+import type { ClusterEvent, ClusterMap, HistoryReply, Rebalance, StatusReply } from "../wire/messages.ts";
 import { nodeRow } from "./cluster.ts";
 import { type EventRow, eventLine, eventRow } from "./events.ts";
 import { formatRate, formatResponseTime, type HistoryRow, historyRows } from "./history.ts";
@@ -55,15 +56,15 @@ export interface Top {
 }
 
 export function topOf({ map, failuresTolerated, status, history, events, wallMs }: TopInput): Top {
-  const live = new Set(status.nodes.flatMap(({ node }) => (node.state === NodeState.UP ? [node.number] : [])));
+  const reported = asReported(map, status);
   const { n, w, r } = status.policy;
   const [all] = history.series;
   const times = new Map(responseTimes(status.nodes).map(({ node, storeMs }) => [node, storeMs]));
-  const stops = new Map(exposures(map, live).map((exposure) => [exposure.node, stoppedBy(exposure)]));
+  const stops = new Map(exposures(reported, upIn(reported)).map((exposure) => [exposure.node, stoppedBy(exposure)]));
   return {
     time: new Date(wallMs).toISOString(),
     clusterId: status.clusterId,
-    headline: headline(map, live, status),
+    headline: statusHeadline(map, status),
     failuresTolerated,
     quorum: { n, w, r },
     files: status.files,

@@ -56,7 +56,7 @@ describe("the sentence about a cluster", () => {
       return headline({ ...map, nodes }, answering({ map, ...observations }), observations.status).sentence;
     };
     expect(declared({ w: 3, r: 1 })).toBe("30 of 40 files cannot be written: dn-3 is dead and not replaced yet.");
-    expect(declared({})).toBe("All files can be read and written.");
+    expect(declared({})).toBe("All files can be read and written, but some have fewer than 3 copies until they are copied.");
   });
 
   test("says what a new cluster waits for", () => {

@@ -184,6 +184,23 @@ tests:
               summary: "No SuperNode leads: the cluster cannot change, and no alert says which DataNodes are down"
               description: "Run: qdfs doctor"
 
+  - interval: 1m
+    input_series:
+      - { series: 'qdfs_supernode_leads{instance="a"}', values: "0x20" }
+      - { series: 'qdfs_standby_cluster_available{instance="a"}', values: "0x20" }
+      - { series: 'qdfs_supernode_leads{instance="b"}', values: "1x9 stale" }
+    alert_rule_test:
+      - alertname: QdfsFilesUnavailableWithoutLeader
+        eval_time: 9m
+        exp_alerts: []
+      - alertname: QdfsFilesUnavailableWithoutLeader
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: "Some or all files cannot be read or written, and no SuperNode leads"
+              description: "Run: qdfs doctor"
+
   - interval: 1h
     input_series:
       - { series: 'qdfs_free_bytes{instance="a"}', values: "1000-10x60" }

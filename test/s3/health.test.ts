@@ -1,11 +1,14 @@
 import { expect, test } from "bun:test";
 import type { IsEnough } from "../../src/client/admin/answering.ts";
+import { withHealth } from "../../src/cluster/health.ts";
 import { Health } from "../../src/s3/health.ts";
 
 const clock = { monotonicMs: () => 0, wallMs: () => 0 };
 
-function healthWith(sets: readonly object[], answering: readonly number[], asked = () => {}): Health {
-  const map = { partitions: sets.length === 0 ? [] : [{ sets }] };
+function healthWith(sets: readonly object[], answering: readonly number[], asked = () => {}, said = {}): Health {
+  const health = new Map(answering.map((node) => [node, { full: false, unreached: [], lacksShards: false, ...said[node] }]));
+  const nodes = answering.map((number) => ({ number }));
+  const map = withHealth({ nodes, partitions: sets.length === 0 ? [] : [{ sets }] }, health);
   const untilAnswering = async (isEnough: IsEnough) => {
     asked();
     return isEnough(map, new Set(answering));
@@ -28,6 +31,18 @@ test.each([
     health.answer("GET", `/minio/health/${route}`, undefined),
   );
   expect((await Promise.all(answers)).map((answer) => answer?.status)).toEqual([200, ...statuses]);
+});
+
+test.each([
+  ["one disk is full", { 1: { full: true } }, [200, 200]],
+  ["two disks are full", { 1: { full: true }, 2: { full: true } }, [503, 200]],
+  ["one DataNode is cut off", { 1: { unreached: [2, 3] }, 2: { unreached: [1] }, 3: { unreached: [1] } }, [200, 200]],
+  ["no DataNode reaches another", { 1: { unreached: [2, 3] }, 2: { unreached: [1, 3] }, 3: { unreached: [1, 2] } }, [503, 200]],
+  ["a chunk has too few shards", { 2: { lacksShards: true } }, [503, 503]],
+])("cluster and cluster/read are true when all DataNodes answer, but %s", async (_, said, statuses) => {
+  const health = healthWith([majority], [1, 2, 3], undefined, said);
+  const answers = ["cluster", "cluster/read"].map((route) => health.answer("GET", `/minio/health/${route}`, undefined));
+  expect((await Promise.all(answers)).map((answer) => answer?.status)).toEqual(statuses);
 });
 
 test("many checks at once ask the DataNodes once", async () => {

@@ -4,7 +4,7 @@ import { oneLine } from "../../base/text.ts";
 import { formatFiles, formatSize } from "../../base/units.ts";
 import { withOldNames } from "../../client/old-names.ts";
 import { storeLevelOf } from "../../cluster/store-level.ts";
-import { headline } from "../../doctor/headline.ts";
+import { statusHeadline } from "../../doctor/headline.ts";
 import {
   clusterNews,
   formatAdaptive,
@@ -18,8 +18,7 @@ import {
 } from "../../views/cluster.ts";
 import { formatStorageStatus } from "../../views/storage.ts";
 import { formatSuperNodes, SUPERNODE_COLUMNS, superNodeNews, superNodeRows } from "../../views/supernodes.ts";
-import type { StatusReply } from "../../wire/messages.ts";
-import { type ClusterMap, NodeState } from "../../wire/messages.ts";
+import type { ClusterMap, StatusReply } from "../../wire/messages.ts";
 import { ClientCommand } from "../base-command.ts";
 import { watchFlag } from "../flags/options.ts";
 import { newestMap } from "../newest-map.ts";
@@ -31,9 +30,11 @@ export class StatusCommand extends ClientCommand {
   static override usage = Command.Usage({
     details: `
       Shows the state of the cluster. ok: every file can be read and written, and no copy is missing. degraded: copies or
-      shards are missing, or a disk is full. unavailable: some files cannot be read or written. A store level is shown once a feature
-      is in use that older servers do not know. From then on, no server can go back to an older release. With several SuperNodes,
-      it says which of them leads, and how many more may fail while the cluster can still change.
+      shards are missing or damaged, a disk is full, or no SuperNode leads. unavailable: some files cannot be read or written. The
+      exit code is 0 in all three states, so scripts should use --json or \`qdfs doctor\`.
+
+      A store level is shown once a feature is in use that older servers do not know. From then on, no server can go back to an
+      older release. With several SuperNodes, it says which of them leads, and how many more may fail while the cluster can still change.
 
       Without a terminal, --watch prints the state again when a server comes or goes, an alarm rises or falls, or the quorum
       changes. It does not do so for the load or the number of files, which change all the time.
@@ -63,12 +64,11 @@ export class StatusCommand extends ClientCommand {
 
 function rowOf(map: ClusterMap, status: StatusReply): Row {
   const { clusterId, mapVersion, policy, state, files, bytes, alarms, waitingFor, rebalance, garbage, adaptive } = status;
-  const up = new Set(status.nodes.flatMap(({ node }) => (node.state === NodeState.UP ? [node.number] : [])));
   const nodes = status.nodes.map(nodeRow);
   const supernodes = superNodeRows(status);
   const storeLevel = storeLevelOf(map);
   const words = [
-    headline(map, up, status).sentence,
+    statusHeadline(map, status).sentence,
     `cluster ${clusterId}: ${state}, map version ${mapVersion}${storeLevel === 0 ? "" : `, store level ${storeLevel}`}`,
     ...formatSuperNodes(status),
     formatQuorumStatus(status),

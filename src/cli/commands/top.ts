@@ -1,6 +1,8 @@
 import { Command } from "clipanion";
 import { Exit } from "../../base/errors.ts";
 import type { Client } from "../../client/connect.ts";
+import { asReported } from "../../cluster/health.ts";
+import { isLeaderless } from "../../cluster/supernodes.ts";
 import { failuresTolerated } from "../../register/redundancy.ts";
 import { type Order, orderAfter, type Top, topLines, topOf } from "../../views/top.ts";
 import { ClientCommand } from "../base-command.ts";
@@ -45,13 +47,14 @@ export class TopCommand extends ClientCommand {
 }
 
 async function look(client: Client): Promise<Top> {
-  const [status, history, events] = await Promise.all([
-    client.status({ eventual: true, partitions: true, peers: true }),
-    client.history({ spanMs: SPAN_MS, nodes: false }),
-    client.events({ limit: EVENTS_MAX }),
-  ]);
+  const status = await client.status({ eventual: true, partitions: true, peers: true });
+  // Only a leader has the history and the events. The rest of the screen is needed most when there is none.
+  const [history, events] = isLeaderless(status)
+    ? [{ stepMs: 0, endMs: 0, series: [] }, []]
+    : await Promise.all([client.history({ spanMs: SPAN_MS, nodes: false }), client.events({ limit: EVENTS_MAX })]);
   const map = await newestMap(client, status);
-  return topOf({ map, failuresTolerated: failuresTolerated(map, status.storage), status, history, events, wallMs: Date.now() });
+  const tolerated = failuresTolerated(asReported(map, status), status.storage);
+  return topOf({ map, failuresTolerated: tolerated, status, history, events, wallMs: Date.now() });
 }
 
 /** Resolves when the user ends it. */

@@ -1,19 +1,21 @@
 /** Which DataNodes serve right now. It asks them directly, so it needs no SuperNode. */
 import { codeOf } from "../../base/errors.ts";
 import type { NodeNumber } from "../../base/ids.ts";
+import { type ObservedMap, withHealth } from "../../cluster/health.ts";
 import { isNewerMap } from "../../cluster/map.ts";
 import { DOCTOR_ANSWER_MS } from "../../limits.ts";
 import { EventQueue } from "../../routing/event-queue.ts";
-import type { ClusterMap } from "../../wire/messages.ts";
+import type { NodeHealth } from "../../wire/messages.ts";
 import type { ReadPorts } from "../files/read.ts";
 
-export type IsEnough = (map: ClusterMap, answering: ReadonlySet<NodeNumber>) => boolean;
+export type IsEnough = (map: ObservedMap, answering: ReadonlySet<NodeNumber>) => boolean;
 
 /** True as soon as enough DataNodes have answered, so one that hangs costs no time. False after DOCTOR_ANSWER_MS at most. */
 export async function untilAnswering({ holder, runtime: { clock, timers } }: ReadPorts, isEnough: IsEnough): Promise<boolean> {
   const { map } = holder;
   const voters = map.nodes.filter(({ entering }) => !entering);
   const events = new EventQueue<NodeNumber | "failed">(timers);
+  const health = new Map<NodeNumber, NodeHealth>();
   for (const { number, grpc } of voters) {
     holder
       .server(grpc)
@@ -22,6 +24,7 @@ export async function untilAnswering({ holder, runtime: { clock, timers } }: Rea
         (reply) => {
           if (reply.map.clusterId !== map.clusterId) return events.push("failed");
           if (isNewerMap(reply.map, holder.map)) void holder.refresh(grpc);
+          if (reply.health) health.set(number, reply.health);
           events.push(number);
         },
         (error: unknown) => {
@@ -35,7 +38,7 @@ export async function untilAnswering({ holder, runtime: { clock, timers } }: Rea
   for (let left = voters.length; left > 0; left--) {
     const event = await events.next(Math.max(0, deadlineMs - clock.monotonicMs()));
     if (event === undefined) break;
-    if (event !== "failed" && isEnough(map, answering.add(event))) return true;
+    if (event !== "failed" && isEnough(withHealth(map, health), answering.add(event))) return true;
   }
   void holder.refresh(); // the DataNodes may have moved
   return false;

@@ -4,6 +4,7 @@
  */
 import { codeOf, messageOf } from "../../base/errors.ts";
 import { type NodeNumber, nodeName } from "../../base/ids.ts";
+import { withHealth } from "../../cluster/health.ts";
 import { isNewerMap } from "../../cluster/map.ts";
 import { hasSeveral, superNodeName, superNodesOf } from "../../cluster/supernodes.ts";
 import {
@@ -17,7 +18,7 @@ import { DOCTOR_ANSWER_MS } from "../../limits.ts";
 import type { Clock, SuperNodeApi } from "../../ports.ts";
 import { EventQueue } from "../../routing/event-queue.ts";
 import type { StatusReply } from "../../wire/messages.ts";
-import { type ClusterMap, ListKind, type MapReply } from "../../wire/messages.ts";
+import { type ClusterMap, ListKind, type MapReply, type NodeHealth } from "../../wire/messages.ts";
 import type { SuperNodes } from "../cluster/super-node.ts";
 import { Listing } from "../files/listing.ts";
 import type { ReadPorts } from "../files/read.ts";
@@ -27,6 +28,13 @@ import { fileHealth } from "./file-health.ts";
 /** How often a server is asked for its clock. The fastest answer gives the best bound. */
 const DOCTOR_CLOCK_QUESTIONS = 3;
 
+/** What a server has said when it was asked directly. */
+interface Told {
+  readonly answer: ServerAnswer;
+  readonly map: ClusterMap;
+  readonly health: NodeHealth | undefined;
+}
+
 export interface ExaminePorts extends ReadPorts {
   readonly superNodes: SuperNodes;
 }
@@ -34,7 +42,7 @@ export interface ExaminePorts extends ReadPorts {
 /** Compares the replicas of at most `filesMax` files. `questions`: how often each server is asked for its clock. */
 export async function examine(ports: ExaminePorts, filesMax: number, questions = DOCTOR_CLOCK_QUESTIONS): Promise<Observations> {
   const { holder, superNodes } = ports;
-  const asked = new Map<string, Promise<{ readonly answer: ServerAnswer; readonly map: ClusterMap } | string>>();
+  const asked = new Map<string, Promise<Told | string>>();
   const ask = (address: string) => {
     const known = asked.get(address) ?? question(ports, address, questions);
     asked.set(address, known);
@@ -67,7 +75,17 @@ export async function examine(ports: ExaminePorts, filesMax: number, questions =
     ),
   );
   const wallMs = ports.runtime.clock.wallMs();
-  const known = { map, superNodes: supers, nodes: new Map<NodeNumber, ServerObservation>(nodes), status };
+  const health = new Map<NodeNumber, NodeHealth>();
+  for (const { number, grpc } of map.nodes) {
+    const told = await ask(grpc);
+    if (typeof told !== "string" && told.health !== undefined) health.set(number, told.health);
+  }
+  const known = {
+    map: withHealth(map, health),
+    superNodes: supers,
+    nodes: new Map<NodeNumber, ServerObservation>(nodes),
+    status,
+  };
   const observations = {
     wallMs,
     ...known,
@@ -119,8 +137,8 @@ async function question(
   { holder, runtime }: ReadPorts,
   address: string,
   questions = DOCTOR_CLOCK_QUESTIONS,
-): Promise<{ readonly answer: ServerAnswer; readonly map: ClusterMap } | string> {
-  let best: { readonly answer: ServerAnswer; readonly map: ClusterMap } | undefined;
+): Promise<Told | string> {
+  let best: Told | undefined;
   for (let asked = 0; asked < questions; asked++) {
     const events = new EventQueue<MapReply | string>(runtime.timers);
     const [askedWallMs, askedMs] = [runtime.clock.wallMs(), runtime.clock.monotonicMs()];
@@ -130,7 +148,8 @@ async function question(
     if (typeof reply === "string") return best ?? reply;
     if (reply.map.clusterId !== holder.clusterId) return `the server belongs to another cluster (${reply.map.clusterId})`;
     const answer = answerOf(reply, askedWallMs, askedMs, runtime.clock);
-    if (best === undefined || answer.clockErrorMs < best.answer.clockErrorMs) best = { answer, map: reply.map };
+    if (best === undefined || answer.clockErrorMs < best.answer.clockErrorMs)
+      best = { answer, map: reply.map, health: reply.health ?? undefined };
   }
   return best ?? "it was not asked";
 }

@@ -10,7 +10,8 @@ import type { ChunkId, NodeNumber, Path } from "../../base/ids.ts";
 import { several } from "../../base/parallel.ts";
 import { isMarker, markerOf } from "../../base/register-name.ts";
 import { sleep } from "../../base/sleep.ts";
-import { replicasOf } from "../../cluster/map.ts";
+import { chunkPartitionOf, configurationOf, replicasOf } from "../../cluster/map.ts";
+import { isJoining } from "../../cluster/moves.ts";
 import { STORAGE_LEVEL } from "../../cluster/storage-plan.ts";
 import { storeLevelOf } from "../../cluster/store-level.ts";
 import { upIn } from "../../cluster/up-nodes.ts";
@@ -110,11 +111,11 @@ async function look(ports: ReadPorts, path: Path, live: ReadonlySet<NodeNumber>)
   return isLost ? { ...thin, lostVersion: current.version } : thin;
 }
 
-/** What the replicas that answer hold. */
+/** What the replicas that answer hold. Joining replicas are left out, because they are not expected to be complete yet. */
 async function headsOf(ports: ReadPorts, path: Path, live: ReadonlySet<NodeNumber>) {
   return await withNewestMap(ports, async (answerOf) => {
     const configuration = await ports.holder.configurationOf(path);
-    const replicas = replicasOf(configuration);
+    const replicas = replicasOf(configuration).filter((node) => !isJoining(configuration, node));
     const request = { read: { path, want: Want.HEAD, version: 0 } };
     const held = new Map<NodeNumber, Held>();
     const ask = async (node: NodeNumber): Promise<void> => {
@@ -164,7 +165,9 @@ async function storesOf(ports: ReadPorts, path: Path, version: Version, live?: R
         const chunk = chunkId(confirm.upload, index);
         const stores: Stores = chunks.get(chunk) ?? { chunk, stripes: new Map(), holding: [], lacking: [], silent: [] };
         chunks.set(chunk, stores);
-        stores[missing === undefined ? "silent" : missing.has(index) ? "lacking" : "holding"].push(node);
+        const said = missing === undefined ? "silent" : missing.has(index) ? "lacking" : "holding";
+        const isFilling = isJoining(configurationOf(map, chunkPartitionOf(map, chunk)), node);
+        if (said !== "lacking" || !isFilling) stores[said].push(node);
       }
       for (const { index, stripe, hasCopy } of answer?.confirmed?.stripes ?? [])
         if (!hasCopy && isValidStripe(stripe)) chunks.get(chunkId(confirm.upload, index))?.stripes.set(node, stripe);

@@ -10,7 +10,7 @@ import { Pauses } from "../../base/sleep.ts";
 import { isAnotherIncarnation } from "../../cluster/lineage.ts";
 import { CHANGES_MAX, CHANGES_WAIT_MS, QUORUM_PATIENCE_MS, RECONNECT_BASE_MS, RECONNECT_MAX_MS } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
-import type { Node } from "../../wire/messages.ts";
+import type { Node, NodeHealth } from "../../wire/messages.ts";
 import type { Nodes } from "../membership/nodes.ts";
 import type { Catalogue } from "./catalogue.ts";
 
@@ -23,6 +23,16 @@ const NOT_REACHED: ReadonlySet<string> = new Set(["NODE_UNREACHABLE", "NODE_SILE
 export interface Unreached {
   readonly sinceMs: number;
   readonly why: string;
+}
+
+/** A DataNode that is running answers at least this often, even if one request is lost. */
+const ANSWERS_MS = 2 * (CHANGES_WAIT_MS + QUORUM_PATIENCE_MS);
+
+/** What the requests for its change log show about a DataNode. Every SuperNode knows this, whether it leads or not. */
+export interface Contact {
+  readonly answers: boolean;
+  /** From its last answer. */
+  readonly health: NodeHealth | undefined;
 }
 
 export class LogFollower {
@@ -46,6 +56,9 @@ export class LogFollower {
   /** Since when requests fail although the node is up (monotonic), and why the last one did. */
   unreached: Unreached | undefined;
   readonly #pauses: Pauses;
+  /** When the node last answered, monotonic. Negative infinity if a later request did not reach it. */
+  #answeredMs: number;
+  #health: NodeHealth | undefined;
 
   /** `heard` is called with the generation and incarnation that the node follows. */
   constructor(
@@ -63,6 +76,11 @@ export class LogFollower {
     this.#catalogue = catalogue;
     this.#hurried = hurried;
     this.#heard = heard;
+    this.#answeredMs = runtime.clock.monotonicMs();
+  }
+
+  get contact(): Contact {
+    return { answers: this.#runtime.clock.monotonicMs() - this.#answeredMs < ANSWERS_MS, health: this.#health };
   }
 
   /** A problem with this log that an operator should know about; empty: none. */
@@ -114,6 +132,8 @@ export class LogFollower {
     if (!changes)
       throw new QdfsError("BAD_REQUEST", `${nodeName(this.#number)} sent an unexpected answer to a request for changes`);
     this.#checkDisk(node, changes.diskId);
+    this.#answeredMs = this.#runtime.clock.monotonicMs();
+    this.#health = changes.health ?? undefined;
     this.#noteGeneration(changes.generation, changes.life ?? "");
     if (this.#stopped) return "later";
     if (log !== this.#catalogue.log(node.diskId)) return "now"; // the catalogue has begun anew
@@ -157,6 +177,7 @@ export class LogFollower {
     const code = codeOf(error);
     if (code === "STORAGE_FULL" || code === "DATA_DIR_UNUSABLE")
       this.#untaken = `its changes could not be listed: ${messageOf(error)}`;
+    if (NOT_REACHED.has(code ?? "")) this.#answeredMs = Number.NEGATIVE_INFINITY;
     const isUnreached = this.#nodes.isUp(this.#number) && NOT_REACHED.has(code ?? "");
     const sinceMs = this.unreached?.sinceMs ?? this.#runtime.clock.monotonicMs();
     this.unreached = isUnreached ? { sinceMs, why: messageOf(error) } : undefined;

@@ -6,7 +6,7 @@ import type { Nodes } from "../membership/nodes.ts";
 import type { GenerationGuard } from "../recovery/generation-guard.ts";
 import type { Catalogue } from "./catalogue.ts";
 import type { ListingWait } from "./listing-wait.ts";
-import { LogFollower, type Unreached } from "./log-follower.ts";
+import { type Contact, LogFollower, type Unreached } from "./log-follower.ts";
 
 export interface LogFollowersParts {
   readonly runtime: Runtime;
@@ -74,6 +74,10 @@ export class LogFollowers {
 
   unreached(number: NodeNumber): Unreached | undefined {
     return this.#followers.get(number)?.unreached;
+  }
+
+  contact(number: NodeNumber): Contact | undefined {
+    return this.#followers.get(number)?.contact;
   }
 
   stop(): void {

@@ -13,6 +13,9 @@ export interface NodeLiveness {
   readonly suspicion: number;
   readonly flaps: number;
   readonly heldForMs: number;
+  /** The map has the same, unless the SuperNode cannot store a new map. */
+  readonly state: NodeState;
+  readonly isFull: boolean;
 }
 
 export class LivenessWatch {
@@ -122,6 +125,8 @@ export class LivenessWatch {
       suspicion: this.#detector.phi(nowMs),
       flaps: this.#damping.flaps(nowMs),
       heldForMs: this.#damping.heldForMs(nowMs),
+      state: this.#state,
+      isFull: this.#isFull,
     };
   }
 }

@@ -34,7 +34,7 @@ export function storageStatus(map: ClusterMap, heard: Heard, nowMs: number): Sto
   const counts = {
     k: map.storage?.k ?? 0,
     m: map.storage?.m ?? 0,
-    copyBytes: onDisks("copyBytes"),
+    copyBytes: present.reduce((sum, node) => sum + copyBytesOf(heard(node.number)?.heartbeat), 0),
     shardBytes: onDisks("shardBytes"),
     codedBytes: once(({ codedBytes }) => codedBytes),
     waitingBytes: once(({ waitingBytes }) => waitingBytes),
@@ -50,7 +50,8 @@ export function storageStatus(map: ClusterMap, heard: Heard, nowMs: number): Sto
     if (heard(node.number)?.heartbeat?.mapVersion !== map.version) return false;
     return report === undefined || report.mapVersion === map.version || (!map.storage && report.mapVersion === 0);
   };
-  const current = up.length > 0 && up.every(isCurrent);
+  // A new leader has not heard every DataNode yet.
+  const current = up.length > 0 && present.every((node) => node.state === NodeState.DOWN || isCurrent(node));
   const away = present.filter((node) => !up.includes(node));
   const reasons = [
     ...away.map(({ number }) => nodeName(number)),
@@ -71,6 +72,11 @@ export function storageStatus(map: ClusterMap, heard: Heard, nowMs: number): Sto
     settled: current && isAsWished && isCollected && !isMoving && away.length + counts.waitingPlaces === 0,
     ageMs: Math.ceil(Math.max(0, ...up.map(({ number }) => nowMs - (heard(number)?.heardMs ?? nowMs)))),
   };
+}
+
+/** A DataNode without stripes sends no storage report. A DataNode of an older release has the figure only in that report. */
+export function copyBytesOf(heartbeat: HeartbeatRequest | undefined): number {
+  return heartbeat?.health ? (heartbeat.copyBytes ?? 0) : (heartbeat?.storage?.copyBytes ?? 0);
 }
 
 /** How many of a partition's replicas are among these nodes, on average; at least 1. */

@@ -6,6 +6,7 @@ import { QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName } from "../../base/ids.ts";
 import { sleep } from "../../base/sleep.ts";
 import { formatMany, formatSize } from "../../base/units.ts";
+import { isGone } from "../../cluster/standing.ts";
 import { formatCode, isSameCode, roomToKeepBytes, shardHoldersOf } from "../../cluster/storage.ts";
 import { riskOf, STORAGE_LEVEL, schemeOf, withStorage } from "../../cluster/storage-plan.ts";
 import { storeLevelOf } from "../../cluster/store-level.ts";
@@ -17,7 +18,7 @@ import { NodeState } from "../../wire/messages.ts";
 import { NO_HOLDER } from "../../wire/stripe.ts";
 import type { MapInForce } from "../membership/map-in-force.ts";
 import type { EventLog } from "../monitoring/event-log.ts";
-import { type Heard, storageStatus } from "../monitoring/storage-status.ts";
+import { copyBytesOf, type Heard, storageStatus } from "../monitoring/storage-status.ts";
 
 /** How often the reports are summed up for events. */
 const EVENTS_LOOK_MS = 1_000;
@@ -62,10 +63,26 @@ export class LiveStorage {
       const sizeBytes = totals()
         .values()
         .reduce((sum, held) => sum + held.sizeBytes, 0);
-      return { map: request.dryRun ? map : next, reply: { before: schemeOf(map), after: schemeOf(next), risk, sizeBytes } };
+      const reply = { before: schemeOf(map), after: schemeOf(next), risk, sizeBytes, ...this.#chunkSizes(map) };
+      return { map: request.dryRun ? map : next, reply };
     });
     if (!request.dryRun) await tellAll();
     return reply;
+  }
+
+  /**
+   * What the DataNodes hold of chunks. The catalogue cannot say that: it lacks old versions and the trash, and it counts small
+   * files, and shared chunks once for each file. Empty if a DataNode has not reported.
+   */
+  #chunkSizes({ nodes, policy }: ClusterMap): Pick<SetStorageReply, "chunkBytes" | "diskBytes"> {
+    let [replicatedBytes, diskBytes] = [0, 0];
+    for (const { number } of nodes.filter((node) => !isGone(node))) {
+      const heartbeat = this.#parts.heard(number)?.heartbeat;
+      if (!heartbeat?.health) return {};
+      replicatedBytes += copyBytesOf(heartbeat) + (heartbeat.storage?.codedBytes ?? 0);
+      diskBytes += copyBytesOf(heartbeat) + (heartbeat.storage?.shardBytes ?? 0);
+    }
+    return { chunkBytes: Math.round(replicatedBytes / policy.n), diskBytes };
   }
 
   /** Each replica gets a copy of what it has only as stripes, and loses its shards. */

@@ -221,11 +221,13 @@ export class Rebalancer {
     if (known?.basis === basis && known.partitions === map.partitions && known.nodes === map.nodes) return;
     const sinceMs = known?.basis === basis ? known.sinceMs : this.#runtime.clock.monotonicMs();
     this.#plannedFor = { basis, sinceMs, partitions: map.partitions, nodes: map.nodes };
+    const wasIdle = this.#moves.length === 0 && known?.partitions.every(({ sets }) => sets.length === 1) !== false;
+    // The idle time before a rebalance says nothing about its speed.
+    if (wasIdle) this.#movingSinceMs = this.#runtime.clock.monotonicMs();
     this.#moves = movesOf(map);
     this.#redirects = redirectsOf(map);
     if (this.#moves.length + changingIn(map).length > 0) return;
     this.#moved = NOTHING_MOVED;
-    this.#movingSinceMs = this.#runtime.clock.monotonicMs();
   }
 
   #begins(map: ClusterMap): readonly Redirect[] {

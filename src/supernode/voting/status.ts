@@ -33,5 +33,5 @@ export function withSuperNodes(status: StatusReply, map: ClusterMap, peers: Peer
 function formatLeaderless(supernodes: readonly SuperNodeStatus[], hasMajority: boolean): string {
   if (hasMajority) return "no SuperNode leads: one is about to take over";
   const away = andList(supernodes.flatMap(({ number, votes, up }) => (votes && !up ? [superNodeName(number)] : [])));
-  return `no SuperNode leads: without ${away} there is no majority. Files and listings work, but the cluster cannot change (\`qdfs help recovery\`)`;
+  return `no SuperNode leads: without ${away} there is no majority. Reads, writes and listings do not need one, but the cluster cannot change (\`qdfs help recovery\`)`;
 }
