@@ -48,7 +48,7 @@ const sources = find("src/**/*.{ts,tsx}")
 
 const ROLES = ["supernode", "datanode", "client"];
 /** Parts that test and measure qdfs. A running cluster does not use them. */
-const VERIFY = ["verify/bench", "verify/chaos", "verify/check", "verify/sim"];
+const VERIFY = ["verify/bench", "verify/chaos", "verify/check", "verify/reports", "verify/sim"];
 const ADAPTERS = ["transport", "telemetry", "storage", "runtime"];
 const PORTS = ["ports.ts", "supernode-ports.ts", "datanode-ports.ts"];
 const PURE = ["base", "limits.ts", ...PORTS, "wire", "cluster", "routing", "register", "erasure", "access"];
@@ -88,8 +88,9 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   // It runs in browsers.
   "console/page": ["base", "limits.ts", "wire", "views", "console"],
   "verify/bench": [...PURE, "views", "verify/check"],
-  "verify/chaos": [...PURE, "client", "verify/bench", "verify/check"],
-  "verify/sim": [...PURE, "verify/check", "mount", "supernode", "datanode", "client", ...ADAPTERS],
+  "verify/reports": [...PURE, "client", "doctor", "s3", "console"],
+  "verify/chaos": [...PURE, "client", "verify/bench", "verify/check", "verify/reports"],
+  "verify/sim": [...PURE, "verify/check", "verify/reports", "mount", "supernode", "datanode", "client", ...ADAPTERS],
   cli: [...BUCKETS, ...PURE, "doctor", "views", "s3", "console", "mount", "mount/fuse", ...VERIFY, ...ROLES, ...ADAPTERS],
   "main.ts": ["base", "cli"],
   tools: ["base", "limits.ts", "s3", "cluster", "views", "cli", "client", "console", "runtime"],

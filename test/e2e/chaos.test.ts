@@ -222,3 +222,10 @@ function withAStaleRead(history: string): string {
   ];
   return `${history}${added.map((operation) => `${JSON.stringify(operation)}\n`).join("")}`;
 }
+
+test.if(LONG)("reports are true during long outages, and commands that wait keep their promises", async () => {
+  using dir = scratch();
+  const { reports } = await endsWell(dir.path, 5, "--supernodes", "3", "--nodes", "4", "--outages", "8");
+  expect(reports?.outages).toHaveLength(8);
+  expect(reports?.commands).toEqual(["quorum", "storage", "drain", "remove-dead"]);
+});

@@ -42,7 +42,7 @@ export class ChaosRun {
       supernodes,
       nodes,
       quorum,
-      wantsSmallDisk: faults.includes("disk-full"),
+      wantsSmallDisk: faults.includes("disk-full") || plan.outages > 0,
       log: (line) => this.#servers.write(`${this.#elapsed()}  ${line}`),
     });
   }

@@ -3,7 +3,9 @@
  * of network namespaces, or of proxies in this process (network.ts).
  */
 
+import { Agent, get } from "node:http";
 import { join } from "node:path";
+import { text } from "node:stream/consumers";
 import { assert, QdfsError } from "../../base/errors.ts";
 import { superNodeName } from "../../cluster/supernodes.ts";
 import type { Random, Runtime } from "../../ports.ts";
@@ -23,6 +25,8 @@ import { mountSmallDisk, type SmallDisk } from "./small-disk.ts";
 
 /** Enough for more than an hour of chunks. The disk uses memory only as it fills. */
 const SMALL_DISK_BYTES = 6 * 2 ** 30;
+
+const METRICS_MS = 3_000;
 
 export interface ProcessClusterOptions {
   /** An existing directory, used by this cluster alone. */
@@ -173,6 +177,17 @@ export class ProcessCluster implements ClusterUnderTest {
       this.#fillings--;
       if (this.#fillings === 0) disk.empty();
     };
+  }
+
+  /** The request has its own agent, so that it ignores the proxies in the environment. */
+  metrics(supernode: ServerName): Promise<string | undefined> {
+    const { pid, serving } = this.#member(supernode).child;
+    if (pid === undefined || serving === undefined) return Promise.resolve(undefined);
+    return new Promise((resolve) => {
+      const options = { agent: new Agent(), signal: AbortSignal.timeout(METRICS_MS) };
+      const fail = (): void => resolve(undefined);
+      get(`http://${serving.http}/metrics`, options, (response) => text(response).then(resolve, fail)).on("error", fail);
+    });
   }
 
   damageChunk(server: ServerName, random: Random): string | undefined {

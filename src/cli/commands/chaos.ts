@@ -32,6 +32,11 @@ export class ChaosCommand extends QdfsCommand {
       bytes are damaged on at most N - W nodes, on fewer than W, and on at most m with a code k+m. The seed decides which
       faults occur, and when. The timing of the processes still differs from run to run.
 
+      With --outages, the run ends with outages that last longer than detection takes: a lost majority of SuperNodes, full disks,
+      DataNodes that are down, and cut links. It is a violation if status, doctor, the web console, a health check or a metric
+      then says that files can be read or written while they cannot. It is also one if \`quorum set\`, \`storage set\`, \`drain\` or
+      \`remove --dead\` returns before its work is done. The last two need a spare DataNode.
+
       After a violation the data, the servers' logs and the history are kept, in the directory named at the end.`,
     examples: [
       ["One minute", "$0 chaos --duration 60s"],
@@ -42,6 +47,7 @@ export class ChaosCommand extends QdfsCommand {
       ],
       ["Three SuperNodes, which take over from each other", "$0 chaos --duration 60s --supernodes 3"],
       ["An erasure code that changes every few seconds", "$0 chaos --duration 60s --nodes 6 --storage 4+2"],
+      ["Also check that the reports are true", "$0 chaos --duration 10s --supernodes 3 --nodes 4 --outages 4"],
       ["Keep the history, to read it or to check it with `qdfs check`", "$0 chaos --duration 10s --keep"],
     ],
   });
@@ -68,6 +74,9 @@ export class ChaosCommand extends QdfsCommand {
   });
   readonly rate = Option.String("--rate", {
     description: `R operations per second over all clients (default: ${PLAN_DEFAULTS.rate})`,
+  });
+  readonly outages = Option.String("--outages", {
+    description: `K afterwards, check the reports in this many long outages, and the commands that wait (default: ${PLAN_DEFAULTS.outages})`,
   });
   readonly network = Option.String("--network", {
     description:

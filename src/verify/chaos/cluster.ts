@@ -27,6 +27,8 @@ export interface ClusterUnderTest {
   /** Breaks all connections to and from the server. */
   reset(server: ServerName): void;
   fillDisk(server: ServerName): Undo;
+  /** The text of a SuperNode's /metrics. Undefined if it does not answer. */
+  metrics(supernode: ServerName): Promise<string | undefined>;
   /** Damages one chunk file. Returns a description, or undefined if there is no chunk. */
   damageChunk(server: ServerName, random: Random): string | undefined;
   /** Damages the database of a stopped server. `undo` restores it. */

@@ -20,6 +20,8 @@ export interface ChaosPlan {
   readonly clients: number;
   /** Operations per second over all clients. */
   readonly ratePerSec: number;
+  /** How many long outages follow the run, to check the reports (verify/reports). */
+  readonly outages: number;
 }
 
 export interface PlanFlags {
@@ -31,14 +33,16 @@ export interface PlanFlags {
   readonly faults?: string | undefined;
   readonly clients?: string | undefined;
   readonly rate?: string | undefined;
+  readonly outages?: string | undefined;
 }
 
-export const PLAN_DEFAULTS = { duration: "60s", supernodes: "1", nodes: "3", clients: "8", rate: "80" } as const;
+export const PLAN_DEFAULTS = { duration: "60s", supernodes: "1", nodes: "3", clients: "8", rate: "80", outages: "0" } as const;
 
 const SEED_MAX = 2 ** 32 - 1;
 const NODES_MAX = 16;
 const CLIENTS_MAX = 256;
 const RATE_MAX = 2_000;
+const OUTAGES_MAX = 1_000;
 const DURATION_MS_MAX = 7 * 86_400_000;
 
 /**
@@ -58,6 +62,7 @@ export function chaosPlanOf(flags: PlanFlags, drawnSeed: number): ChaosPlan {
     faults: faultsOf(flags.faults),
     clients: parseCount(flags.clients ?? PLAN_DEFAULTS.clients, "--clients", 1, CLIENTS_MAX),
     ratePerSec: parseCount(flags.rate ?? PLAN_DEFAULTS.rate, "--rate", 1, RATE_MAX),
+    outages: parseCount(flags.outages ?? PLAN_DEFAULTS.outages, "--outages", 0, OUTAGES_MAX),
   };
 }
 

@@ -5,6 +5,7 @@ import type { ChaosResult } from "./run.ts";
 /** Lines without line ends. */
 export function reportOf(result: ChaosResult): readonly string[] {
   const { seed, durationSec, nodes, quorum, storage, faults, faultsTotal, skipped, operations, recoverySec, check } = result;
+  const { reports } = result;
   const made = Object.entries(faults).map(([kind, count]) => `${kind} ${count}`);
   const several = result.supernodes > 1 ? `${result.supernodes} SuperNodes and ` : "";
   return [
@@ -21,6 +22,9 @@ export function reportOf(result: ChaosResult): readonly string[] {
         `${kind.padEnd(3)}  ${formatCount(ok)} done, ${formatCount(failed)} failed, ${formatCount(unknown)} with unknown outcome${codes(errorCodes)}`,
     ),
     `healthy again ${recoverySec.toFixed(1)} s after the last fault`,
+    ...(reports
+      ? [`reports checked in ${formatMany(reports.outages.length, "outage")}; commands checked: ${reports.commands.join(", ")}`]
+      : []),
     "",
     `verdict: ${check.verdict}: ${formatCount(check.operationsChecked)} operations on ${formatCount(check.files)} files in ${check.rounds} rounds, ${formatCount(check.operationsOpen)} with unknown outcome; ${formatCount(check.listingsChecked)} listings`,
     ...(check.filesGivenUp === 0 ? [] : [`the checker gave up on ${check.filesGivenUp} files`]),

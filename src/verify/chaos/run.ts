@@ -1,8 +1,12 @@
 /** A complete chaos run: load with faults, recovery, checks. */
 
 import { QdfsError } from "../../base/errors.ts";
+import type { Client } from "../../client/client.ts";
 import type { Random, Runtime } from "../../ports.ts";
 import { drive } from "../bench/drive.ts";
+import { COMMANDS } from "../reports/commands.ts";
+import { OUTAGES } from "../reports/outages.ts";
+import { checkReports, type ReportChecks } from "../reports/run.ts";
 import type { KindCounts } from "./chaos-counts.ts";
 import type { ClusterUnderTest } from "./cluster.ts";
 import { codedContents } from "./contents.ts";
@@ -13,7 +17,7 @@ import { Nemesis } from "./nemesis.ts";
 import type { ChaosPlan } from "./plan.ts";
 import { Recoding, type RecodingResult } from "./recoding.ts";
 import type { Recorded } from "./round.ts";
-import { type ChaosClient, Workload } from "./workload.ts";
+import { Workload } from "./workload.ts";
 
 /** How long the cluster may take to recover after the last fault. */
 const RECOVERY_MS = 60_000;
@@ -34,12 +38,14 @@ export interface ChaosResult {
   readonly operations: Readonly<Record<string, KindCounts>>;
   /** From the end of the last fault until the cluster was healthy. */
   readonly recoverySec: number;
+  /** Only with --outages: the outages and the commands whose reports were checked. */
+  readonly reports?: ReportChecks;
   readonly check: CheckResult;
 }
 
 export interface ChaosPorts {
   readonly cluster: ClusterUnderTest;
-  readonly clients: readonly [ChaosClient, ...ChaosClient[]];
+  readonly clients: readonly [Client, ...Client[]];
   readonly runtime: Runtime;
   /** Returns a separate random sequence for each seed. */
   readonly seeded: (seed: number) => Random;
@@ -122,6 +128,9 @@ export async function runChaos(plan: ChaosPlan, ports: ChaosPorts): Promise<Chao
     say("reading and verifying all stored bytes, twice");
     for (const bad of await badCopies(client, runtime, RECOVERY_MS)) blame(bad);
   }
+  const checks = { outages: outagesOf(plan), commands: COMMANDS };
+  const checksReports = plan.outages > 0 && wrong === undefined && !stopped();
+  const reports = checksReports && (await checkReports(checks, { cluster, client, runtime, random: random(6), say, blame }));
   for (const incident of [...ports.incidents(), ...workload.bugs]) blame(incident);
 
   const faults = nemesis.counts();
@@ -137,8 +146,14 @@ export async function runChaos(plan: ChaosPlan, ports: ChaosPorts): Promise<Chao
     skipped,
     operations: workload.counts.result(),
     recoverySec,
+    ...(reports && { reports }),
     check: judge.result(),
   };
+}
+
+/** The kinds take turns, beginning with one that the seed chooses. */
+function outagesOf({ seed, outages }: ChaosPlan): ReportChecks["outages"] {
+  return Array.from({ length: outages }, (_, index) => OUTAGES[(seed + index) % OUTAGES.length] ?? OUTAGES[0]);
 }
 
 /**

@@ -41,6 +41,8 @@ export interface ClusterShape {
   readonly isOpen?: boolean;
   /** The clients are programs on mounts. */
   readonly mounts?: MountShape;
+  /** The run ends with the check of reports. */
+  readonly reports?: boolean;
 }
 
 export interface MountShape {

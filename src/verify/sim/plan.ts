@@ -242,6 +242,7 @@ function shapeOf({ seed, nodes: wanted }: PlanOptions, recipe: Recipe): ClusterS
     purges: recipe.purges,
     coding,
     ...(recipe.superNodes && { superNodes: pick([1, 3, 3, 3, 3, 3, 5, 5], random.unit()), isOpen: random.unit() < 0.4 }),
+    ...(recipe.reports && { reports: true, superNodes: pick([1, 3, 3, 3], random.unit()) }),
     replaceAfterMs: recipe.weights.away === undefined ? null : between(stream(seed, "replace"), 100, 3_000),
     ...(recipe.mounts && mountsOf(stream(seed, "mounts"))),
   };

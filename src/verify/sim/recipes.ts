@@ -119,6 +119,8 @@ export interface Recipe {
   readonly superNodes?: boolean;
   /** The clients are programs on mounts. */
   readonly mounts?: boolean;
+  /** After the operations, reports and commands that wait are compared with reality. The cluster has one or three SuperNodes. */
+  readonly reports?: boolean;
 }
 
 export const GOOD_LINKS: LinkQuality = { dropShare: 0, duplicateShare: 0, slowShare: 0, slowMs: 0 };
@@ -570,6 +572,18 @@ export const RECIPES: readonly Recipe[] = [
     spare: [0, 1],
     quorum: { n: 3, w: 2, r: 2 },
     mounts: true,
+  },
+  {
+    ...BASE,
+    name: "reports",
+    summary: "status, doctor, health checks and metrics are compared with reality in long outages, and so are commands that wait",
+    weights: {},
+    faults: [0, 0],
+    links: GOOD_LINKS,
+    operations: 12,
+    spare: [1, 1],
+    quorum: { n: 3, w: 2, r: 2 },
+    reports: true,
   },
 ];
 

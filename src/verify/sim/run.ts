@@ -32,6 +32,7 @@ import { DIRECTORY, listAll, type OperationContext, read, start } from "./operat
 import { type Plan, type PlannedOperation, stream, TAKE_OVERS_MS } from "./plan.ts";
 import { type FaultKind, GOOD_LINKS } from "./recipes.ts";
 import { Recorder } from "./recorder.ts";
+import { checkSimulatedReports } from "./reports.ts";
 import { SeveralSuperNodes } from "./supernodes/several.ts";
 import { Trace } from "./trace.ts";
 import { type Violation, Violations } from "./violation.ts";
@@ -217,6 +218,12 @@ class Run {
     const workload = mounts === undefined ? new Workload(parts) : new MountWorkload(parts, mounts);
     if (this.#plan.shape.versioned) this.#enableVersioning();
     workload.begin();
+    if (this.#plan.shape.reports) {
+      this.#several?.operator.retire();
+      runtime.advanceUntil(() => workload.done, WORK_MS_MAX);
+      checkSimulatedReports(this.#cluster, this.#plan.options.seed, this.#violations, this.#trace);
+      return;
+    }
     if (this.#plan.shape.purges) this.#purgeDuring(workload);
     this.#faults.begin();
     if (this.#several === undefined) runtime.advanceUntil(() => workload.done, WORK_MS_MAX);

@@ -10,6 +10,7 @@ import { MEMBERSHIP_BUGS } from "./planted-membership-bugs.ts";
 import { MOUNT_BUGS } from "./planted-mount-bugs.ts";
 import { REGISTER_BUGS } from "./planted-register-bugs.ts";
 import { REPAIR_BUGS } from "./planted-repair-bugs.ts";
+import { REPORT_BUGS } from "./planted-report-bugs.ts";
 import { ROUND_BUGS } from "./planted-round-bugs.ts";
 import { STRIPE_BUGS } from "./planted-stripe-bugs.ts";
 import { VERSION_BUGS } from "./planted-version-bugs.ts";
@@ -46,6 +47,7 @@ const BUGS_BY_PART = [
   VERSION_BUGS,
   VOTING_BUGS,
   STRIPE_BUGS,
+  REPORT_BUGS,
   MOUNT_BUGS,
 ];
 export const PLANTED_BUGS: readonly PlantedBug[] = BUGS_BY_PART.flat();

@@ -47,6 +47,7 @@ export class Operator {
   #count = 0;
   #client: Client | undefined;
   #stopped = false;
+  #isRetired = false;
 
   constructor(cluster: SimCluster, maps: ChosenMaps, violations: Violations, trace: Trace) {
     this.#cluster = cluster;
@@ -80,6 +81,12 @@ export class Operator {
 
   stop(): void {
     this.#stopped = true;
+  }
+
+  /** Stops, and no longer expects the quorum to keep its name, because somebody else gives the commands from now on. */
+  retire(): void {
+    this.stop();
+    this.#isRetired = true;
   }
 
   /** A connection to each SuperNode that the operator runs. */
@@ -169,7 +176,10 @@ export class Operator {
     const check = (holds: boolean, what: string): void =>
       this.#violations.check(holds, "I13", () => `map ${map.version} ${what}`);
     const { name } = map.policy;
-    check(name === this.#answeredName || this.#unansweredNames.includes(name), `names the quorum ${name} again`);
+    check(
+      this.#isRetired || name === this.#answeredName || this.#unansweredNames.includes(name),
+      `names the quorum ${name} again`,
+    );
     for (const token of this.#tokens) check(hasToken(map, token), `lacks ${token}`);
     for (const token of this.#revoked) check(!hasToken(map, token), `has ${token} again`);
   }
