@@ -6,7 +6,6 @@ import { formatCount } from "../base/units.ts";
 import { type Goal, untilReached } from "../client/admin/goals.ts";
 import type { Client } from "../client/client.ts";
 import { DOCTOR_EXAMPLES_MAX } from "../doctor/finding.ts";
-import { realRuntime } from "../runtime/runtime.ts";
 import type { StatusReply } from "../wire/messages.ts";
 import { adviseIfInterrupted } from "./entry/signals.ts";
 import type { Output } from "./output/output.ts";
@@ -25,6 +24,7 @@ export interface Progress {
 
 /** Resolves with the status that proves the goal. @throws QdfsError as untilReached */
 export async function waitFor(client: WaitingClient, output: Output, goal: Goal, progress: Progress): Promise<StatusReply> {
+  const { realRuntime } = await import("../runtime/runtime.ts");
   let said = "";
   const say = (text: string): void => {
     if (text !== "" && text !== said) output.notice(text);

@@ -170,7 +170,7 @@ function withServices(node: ReturnType<typeof withUpkeep>) {
   const maintenance = new Maintenance(node);
   const dispatcher = new Dispatcher({
     ...node,
-    changes: new ChangeLog(runtime, store, replica, diskId, maps, node.ownHealth),
+    changes: new ChangeLog(runtime, store, replica, diskId, maps, () => node.ownHealth.report()),
     heardOf: (other) => witness.about(other),
     backfill: new Backfill({ ...node, reconciler: repairs.reconciler, chunkRepair: repairs.chunks }),
     inventory: new InventoryService(store, maps, replica, onFatal),

@@ -31,9 +31,9 @@ export interface Waiting {
 }
 
 /**
- * Resolves with the first status that proves the goal. It goes on waiting while no SuperNode answers or leads: the others may have
- * an old map, and they hear no reports. A goal that relies on reports must hold until every DataNode has reported again, because
- * one of them may have been given work just after its last report.
+ * Resolves with the first status that proves the goal. It goes on waiting while no SuperNode answers or leads: the others may
+ * have an old map, and they hear no reports. A goal that relies on reports must hold until every DataNode has reported again,
+ * because one of them may have been given work just after its last report.
  * @throws QdfsError as `isReached`; errors of `status` that waiting does not fix
  */
 export async function untilReached(goal: Goal, waiting: Waiting): Promise<StatusReply> {
@@ -64,7 +64,9 @@ async function leaderStatus({ status, onTrouble }: Waiting): Promise<StatusReply
   return undefined;
 }
 
-/** The DataNode has no partition and no shard, or it has been removed. `isReached` throws WRONG_STATE if the drain is cancelled. */
+/**
+ * The DataNode has no partition and no shard, or it has been removed. `isReached` throws WRONG_STATE if the drain is cancelled.
+ */
 export function drained(number: NodeNumber): Goal {
   const isReached = ({ nodes }: StatusReply): boolean => {
     const row = nodes.find(({ node }) => node.number === number);
@@ -77,8 +79,8 @@ export function drained(number: NodeNumber): Goal {
 }
 
 /**
- * A dead DataNode has left the cluster, every partition has N complete replicas again, and all shards that can be rebuilt are. The
- * DataNode leaves the map when the last copying begins, so its absence alone proves nothing.
+ * A dead DataNode has left the cluster, every partition has N complete replicas again, and all shards that can be rebuilt are.
+ * The DataNode leaves the map when the last copying begins, so its absence alone proves nothing.
  */
 export function replaced(number: NodeNumber): Goal {
   const isReached = ({ nodes, quorums, policy, storage, rebalance }: StatusReply): boolean => {

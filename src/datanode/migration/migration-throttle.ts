@@ -7,8 +7,8 @@
  * the migration slows down at once. Otherwise it speeds up gradually. Several migrations share the capacity in this way without
  * communicating. The baseline rises slowly, so a network that has become slower for good is accepted after a while.
  *
- * While no client keeps a DataNode busy, slow settles are caused by the migration itself, and nobody gains from slowing it down. It
- * then runs at the configured limits, as soon as the first window has measured the baseline.
+ * While no client keeps a DataNode busy, slow settles are caused by the migration itself, and nobody gains from slowing it down.
+ * It then runs at the configured limits, as soon as the first window has measured the baseline.
  */
 import { MIGRATION_BYTES_PER_SEC, MIGRATION_FILES_PER_SEC } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";

@@ -9,8 +9,7 @@ import type { NodeStore, StoredChange } from "../../datanode-ports.ts";
 import { BATCH_BYTES_MAX, CHANGES_MAX, CHANGES_WAIT_MS } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import { failureAnswer } from "../../wire/failure.ts";
-import type { AnswerBody, Change, Changes, HeardDisk } from "../../wire/messages.ts";
-import type { OwnHealth } from "../health/own-health.ts";
+import type { AnswerBody, Change, Changes, HeardDisk, NodeHealth } from "../../wire/messages.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Reply } from "./commit-batch.ts";
 import type { Replica } from "./replica.ts";
@@ -24,9 +23,9 @@ export class ChangeLog {
   readonly #replica: Replica;
   readonly #diskId: string;
   readonly #maps: AdoptedMap;
-  readonly #health: OwnHealth;
+  readonly #health: () => NodeHealth;
 
-  constructor(runtime: Runtime, store: NodeStore, replica: Replica, diskId: string, maps: AdoptedMap, health: OwnHealth) {
+  constructor(runtime: Runtime, store: NodeStore, replica: Replica, diskId: string, maps: AdoptedMap, health: () => NodeHealth) {
     this.#runtime = runtime;
     this.#store = store;
     this.#replica = replica;
@@ -82,7 +81,7 @@ export class ChangeLog {
     const { generation, incarnation } = this.#maps;
     const { commits, diskState } = this.#store;
     const ownIncarnation = diskState.incarnations.at(-1)?.id ?? "";
-    const about = { diskId: this.#diskId, run: ownIncarnation, commits, health: this.#health.report() };
+    const about = { diskId: this.#diskId, run: ownIncarnation, commits, health: this.#health() };
     return {
       changes: { changes, current, through, generation, life: incarnation, ...about },
     };

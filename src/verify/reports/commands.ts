@@ -1,13 +1,13 @@
 /**
- * Runs the commands that promise to wait, and checks each promise at the moment the wait ends. The commands wait by looking at the
- * status, so the check does not use it: it reads the cluster map, and asks the replicas what they hold.
+ * Runs the commands that promise to wait, and checks each promise at the moment the wait ends. The commands wait by looking at
+ * the status, so the check does not use it: it reads the cluster map, and asks the replicas what they hold.
  */
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName, nodeNamed } from "../../base/ids.ts";
 import { sleep } from "../../base/sleep.ts";
 import { drained, type Goal, isSettled, quorumInForce, replaced, stored, untilReached } from "../../client/admin/goals.ts";
 import { isReplica } from "../../cluster/map.ts";
-import { checkedQuorum } from "../../cluster/quorum-spec.ts";
+import type { QuorumSpec } from "../../cluster/quorum-spec.ts";
 import { type Code, formatCode } from "../../cluster/storage.ts";
 import { type ClusterMap, LeaveStep, NodeState, type StatusReply } from "../../wire/messages.ts";
 import type { ReportPorts } from "./ports.ts";
@@ -36,10 +36,10 @@ export class Commands {
   async check(command: Command): Promise<boolean> {
     const { nodes, policy, storage } = this.#ports.client.map;
     const hasSpare = nodes.length > Math.max(policy.n, storage ? storage.k + storage.m : 0);
-    const canCode = nodes.length >= SMALLEST_CODE.k + SMALLEST_CODE.m && policy.n > SMALLEST_CODE.m;
+    const canCode = nodes.length >= SMALLEST_CODE.k + SMALLEST_CODE.m && policy.n > 1 && policy.w <= SMALLEST_CODE.m + 1;
     if (!{ quorum: true, storage: canCode, drain: hasSpare, "remove-dead": hasSpare }[command]) return false;
     const run = {
-      quorum: () => this.#quorum(),
+      quorum: () => this.#quorums(),
       storage: () => this.#storage(storage ? COPIES : SMALLEST_CODE),
       drain: () => this.#drain(),
       "remove-dead": () => this.#removeDead(),
@@ -53,12 +53,14 @@ export class Commands {
     return true;
   }
 
-  /** Changes to the majority quorum, or away from it. */
-  async #quorum(): Promise<void> {
+  /** Sets the largest read quorum, and then the smallest, for which all files must be scanned. */
+  async #quorums(): Promise<void> {
+    const { n, w } = this.#ports.client.map.policy;
+    for (const r of [n, n - w + 1]) await this.#quorum({ n, w, r, name: "custom" });
+  }
+
+  async #quorum(wanted: QuorumSpec): Promise<void> {
     const { client } = this.#ports;
-    const { n, w } = client.map.policy;
-    const majority = Math.floor(n / 2) + 1;
-    const wanted = checkedQuorum({ n, w: w === majority ? n : majority, r: majority, name: "custom" });
     await client.setQuorum({ ...wanted, dryRun: false });
     await this.#await("quorum set", quorumInForce(wanted), async ({ partitions }) => {
       const other = partitions.findIndex(({ sets }) => sets.some((set) => set.w !== wanted.w || set.r !== wanted.r));

@@ -1,7 +1,7 @@
 /**
- * Compares reports with reality. An outage lasts longer than detection takes. Then all reports are collected, and files are really
- * read and written. A report may say that it does not know, but it must not promise what does not work. After the outage, all
- * reports must say that the cluster works again, so that a report which never promises anything does not pass.
+ * Compares reports with reality. An outage lasts longer than detection takes. Then all reports are collected, and files are
+ * really read and written. A report may say that it does not know, but it must not promise what does not work. After the outage,
+ * all reports must say that the cluster works again, so that a report which never promises anything does not pass.
  */
 import { sleep } from "../../base/sleep.ts";
 import type { Random } from "../../ports.ts";

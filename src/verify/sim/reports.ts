@@ -21,7 +21,9 @@ const CHECKS: readonly ReportChecks[] = [
   ...OUTAGES.map((outage) => ({ outages: [outage], commands: [] })),
   ...SESSIONS.map((commands) => ({ outages: [], commands })),
 ];
-/** Copying must take longer than a command's pause between two looks. Otherwise a command that returns early would not be caught. */
+/**
+ * Copying must take longer than a command's pause between two looks. Otherwise a command that returns early would not be caught.
+ */
 const SLOW_DISKS = 300;
 const CHECK_MS_MAX = 600_000;
 
