@@ -68,6 +68,14 @@ describe("a form", () => {
     expect(request.headers.get("x-amz-tagging")).toBe("a+b=1&c=d%26e");
   });
 
+  test("that is limited to images must have only images in a list of types", async () => {
+    const send = (type: string) =>
+      parse(bodyOf(signed({ key: "a", "Content-Type": type }, [{ key: "a" }, ["starts-with", "$Content-Type", "image/"]]), "x"));
+    expect((await send("image/png, image/gif")).signed).toMatchObject({ signedAtMs: NOW_MS });
+    for (const type of ["image/png,text/html", "image/png;a=b, text/html", "text/html,image/png"])
+      await expect(send(type)).rejects.toEqual(error("AccessDenied", "Policy Condition failed"));
+  });
+
   test("cannot become another request by its URL, which is not signed", async () => {
     const url = parseRequest("POST", "/photos?tagging&uploadId=1", ["Content-Type", "multipart/form-data; boundary=qaqa"]);
     const { request } = await parsePostForm(url, cut(Buffer.from(bodyOf(fields, "hello")), []), secrets, NOW_MS);

@@ -253,4 +253,9 @@ describe("a signature that follows the specification to the letter", () => {
   ])("is accepted with %s", (_, request) => {
     expect(verify(request)?.accessKey).toBe("AKEY");
   });
+
+  test("that lost a signed header on its way is told which one, and not to check its secret key", () => {
+    const request = byHand({ ...dated, "x-amz-meta-a_b": "1" }, "", "x-amz-meta-a_b");
+    expect(() => verify(request)).toThrow(/^The signature covers headers that did not arrive: x-amz-meta-a_b\.(?!.*secret)/);
+  });
 });

@@ -5,6 +5,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect } from "node:tls";
+import { sign } from "aws4";
 import { makeCaCertificate, makeServerCertificate } from "../../src/access/certificates.ts";
 import { newTlsKey, pemOf } from "../../src/access/keys.ts";
 import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
@@ -133,4 +134,29 @@ test("S3 clients use HTTPS, and new connections get a renewed certificate", asyn
   expect(await served(endpoint)).toBe(serialOf(first[0]));
   write(second);
   while ((await served(endpoint)) !== serialOf(second[0])) await Bun.sleep(100);
+});
+
+test("policies see the TLS version of the connection", async () => {
+  write(await made("0077"));
+  await using s3 = await ServedS3.start({ tls: files });
+  const { endpoint, accessKey, secretKey } = s3.gateway;
+  const { host, hostname, port } = new URL(endpoint);
+  const status = (maxVersion, method, path, body = "") => {
+    const options = { service: "s3", region: "us-east-1", method, host, path, body };
+    const { headers } = sign(options, { accessKeyId: accessKey, secretAccessKey: secretKey });
+    const head = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`);
+    return new Promise((resolve, reject) => {
+      const socket = connect({ host: hostname, port: Number(port), ca, servername: "dn-1.qdfs.internal", maxVersion });
+      socket.on("error", reject).write(`${method} ${path} HTTP/1.1\r\n${head.join("")}\r\n${body}`);
+      socket.once("data", (answer) => {
+        resolve(String(answer).split(" ")[1]);
+        socket.destroy();
+      });
+    });
+  };
+  const Condition = { NumericLessThan: { "s3:TlsVersion": 1.3 } };
+  const Statement = { Effect: "Deny", Principal: "*", Action: "s3:ListBucket", Resource: "arn:aws:s3:::modern", Condition };
+  await status("TLSv1.3", "PUT", "/modern");
+  await status("TLSv1.3", "PUT", "/modern?policy", JSON.stringify({ Statement }));
+  expect([await status("TLSv1.2", "GET", "/modern"), await status("TLSv1.3", "GET", "/modern")]).toEqual(["403", "200"]);
 });

@@ -1,0 +1,187 @@
+/** A secure cluster with a gateway that is called directly, and whose one-second waits for other gateways take no time. */
+import { sign } from "aws4";
+import { bucketName } from "../../../src/base/register-name.ts";
+import { S3Keys } from "../../../src/buckets/s3-keys.ts";
+import { newToken } from "../../../src/cli/locations/new-token.ts";
+import { serveUpS3 } from "../../../src/cli/serve/up-s3.ts";
+import { connect } from "../../../src/client/connect.ts";
+import { SETTINGS_KNOWN_MS } from "../../../src/limits.ts";
+import { realRuntime } from "../../../src/runtime/runtime.ts";
+import { keysOfAccounts } from "../../../src/s3/gateway/access-keys.ts";
+import { Gateway } from "../../../src/s3/gateway/gateway.ts";
+import { parseXml } from "../../../src/s3/parse-xml.ts";
+import { xml } from "../../../src/s3/xml.ts";
+import { ServedS3 } from "../served.ts";
+import { ETAG, FAR, STORED_TEAM } from "./aws-rules.ts";
+
+const TAGGING = xml("Tagging", { TagSet: { Tag: { Key: "team", Value: "new" } } });
+const PRIVATE = { headers: { "x-amz-acl": "private" } };
+
+/** What an operation needs besides its route to be a valid request. */
+export const SAMPLES = {
+  CompleteMultipartUpload: { body: xml("CompleteMultipartUpload", { Part: { PartNumber: 1, ETag: ETAG } }) },
+  DeleteObjects: { body: xml("Delete", { Object: { Key: "KEY" } }) },
+  GetObjectAttributes: { headers: { "x-amz-object-attributes": "ETag" } },
+  ListObjectsV2: { query: { "list-type": "2" } },
+  PutBucketAcl: PRIVATE,
+  PutBucketCors: { body: xml("CORSConfiguration", { CORSRule: { AllowedOrigin: "*", AllowedMethod: "GET" } }) },
+  PutBucketEncryption: {
+    body: xml("ServerSideEncryptionConfiguration", { Rule: { ApplyServerSideEncryptionByDefault: { SSEAlgorithm: "AES256" } } }),
+  },
+  PutBucketLifecycleConfiguration: {
+    body: xml("LifecycleConfiguration", { Rule: { Status: "Enabled", Filter: { Prefix: "none/" }, Expiration: { Days: 9 } } }),
+  },
+  PutBucketNotificationConfiguration: { body: xml("NotificationConfiguration", {}) },
+  PutBucketOwnershipControls: { body: xml("OwnershipControls", { Rule: { ObjectOwnership: "ObjectWriter" } }) },
+  PutBucketTagging: { body: TAGGING },
+  PutBucketVersioning: { body: xml("VersioningConfiguration", { Status: "Enabled" }) },
+  PutBucketWebsite: { body: xml("WebsiteConfiguration", { IndexDocument: { Suffix: "index.html" } }) },
+  PutObjectAcl: PRIVATE,
+  PutObjectLegalHold: { body: xml("LegalHold", { Status: "OFF" }) },
+  PutObjectLockConfiguration: { body: xml("ObjectLockConfiguration", { ObjectLockEnabled: "Enabled" }) },
+  PutObjectRetention: { body: xml("Retention", { Mode: "GOVERNANCE", RetainUntilDate: FAR }) },
+  PutObjectTagging: { body: TAGGING },
+  UploadPart: { query: { partNumber: "1" } },
+  UploadPartCopy: { query: { partNumber: "1" } },
+};
+
+export class World {
+  /** `root` may change policies, `writer` may write all buckets, and `guest` has no rights in the buckets of the tests. */
+  keys = {};
+  served;
+  #gateway;
+  #client;
+  #skippedMs = 0;
+  #objects = 0;
+
+  static async start() {
+    const [world, real] = [new World(), realRuntime("quiet")];
+    let admin = "";
+    const serve = (token) => {
+      admin = token;
+      return serveUpS3(real, token, 0);
+    };
+    world.served = await ServedS3.start({}, serve, { isEncrypted: true });
+    const { client, gateway } = world.served;
+    world.keys.root = gateway;
+    for (const [name, prefixes] of Object.entries({ writer: ["/"], guest: ["/elsewhere"] }))
+      world.keys[name] = await new S3Keys(client, real).create({ name, role: "writer", prefixes, untilMs: 0 });
+    const { token } = await newToken(client, [admin], { name: "direct", role: "gateway", prefixes: ["/"], untilMs: 0 });
+    world.#client = await connect({ addresses: [token], cacheDir: null });
+    const clock = { wallMs: () => real.clock.wallMs(), monotonicMs: () => real.clock.monotonicMs() + world.#skippedMs };
+    const after = (ms, work) => {
+      if (ms === SETTINGS_KNOWN_MS) world.#expireCaches();
+      return real.timers.after(ms === SETTINGS_KNOWN_MS ? 0 : ms, work);
+    };
+    const runtime = { ...real, clock, timers: Object.assign(Object.create(real.timers), { after }) };
+    const keys = await keysOfAccounts(world.#client, real.clock);
+    world.#gateway = new Gateway({ client: world.#client, runtime, keys, region: "us-east-1", webhooks: new Set() });
+    return world;
+  }
+
+  #expireCaches() {
+    this.#skippedMs += SETTINGS_KNOWN_MS + 1;
+  }
+
+  /** `key`: undefined sends the request without a signature. `peer`: further fields of the connection. */
+  async send(key, { method, path, query = {}, headers = {}, body = "", service = "s3", presignedAt, peer }) {
+    const signing = presignedAt && { "X-Amz-Date": presignedAt.toISOString().replace(/[-:]|\.\d+/g, "") };
+    const search = String(new URLSearchParams({ ...query, ...signing }));
+    const plain = { path: search === "" ? path : `${path}?${search}`, headers: { Host: "s3.test", ...headers } };
+    const credentials = key && { accessKeyId: key.accessKey, secretAccessKey: key.secretKey, sessionToken: key.token };
+    const options = { ...plain, service, region: "us-east-1", method, body, signQuery: presignedAt !== undefined };
+    const sent = key === undefined ? plain : sign(options, credentials);
+    const answer = await this.#gateway.answer({
+      method,
+      target: sent.path,
+      address: "127.0.0.1",
+      rawHeaders: Object.entries(sent.headers).flat().map(String),
+      body: (async function* () {
+        yield Buffer.from(body);
+      })(),
+      ...peer,
+    });
+    const text = await textOf(answer);
+    return { status: answer.status, headers: answer.headers, text, code: /<Code>(\w+)/.exec(text)?.[1] };
+  }
+
+  async must(key, request) {
+    const answer = await this.send(key, request);
+    if (answer.status >= 300) throw new Error(`${request.method} ${request.path} failed: ${answer.text}`);
+    return answer;
+  }
+
+  async makeBucket(bucket) {
+    await this.must(this.keys.root, {
+      method: "PUT",
+      path: `/${bucket}`,
+      headers: { "x-amz-bucket-object-lock-enabled": "true" },
+    });
+  }
+
+  async putPolicy(bucket, statements) {
+    const body = JSON.stringify({ Version: "2012-10-17", Statement: statements.map((one) => ({ ...one, Principal: "*" })) });
+    await this.must(this.keys.root, { method: "PUT", path: `/${bucket}`, query: { policy: "" }, body });
+  }
+
+  /** Returns a function that undoes all later changes of the bucket's settings. */
+  async saveSettings(bucket) {
+    const { client } = this.served;
+    const { bytes } = await client.read(bucketName(`/${bucket}`));
+    return async () => {
+      await client.put(bucketName(`/${bucket}`), bytes);
+      this.#expireCaches();
+    };
+  }
+
+  /** A new object, stored past the gateway. Its bytes, metadata and tags contain its `marker`. Its retention has ended. */
+  async putObject(bucket, folder) {
+    this.#objects += 1;
+    const [key, marker] = [`${folder}/${this.#objects}`, `no${this.#objects}x`];
+    const headers = {
+      etag: ETAG,
+      "x-amz-tagging": `team=${STORED_TEAM}&note=tag-${marker}`,
+      "x-amz-object-lock-mode": "GOVERNANCE",
+      "x-amz-object-lock-retain-until-date": "2001-01-01T00:00:00.000Z",
+      "x-amz-object-lock-legal-hold": "OFF",
+    };
+    const [{ client }, path] = [this.served, `/${bucket}/${key}`];
+    await client.put(path, Buffer.from(`bytes-${marker}`), { headers: () => headers, metadata: { note: `metadata-${marker}` } });
+    const [{ version, operation }] = await client.versions(path);
+    return { key, marker, versionId: `${version}-${operation.random}` };
+  }
+
+  async beginUpload(bucket, key) {
+    return (await this.served.client.uploads.begin(`/${bucket}/${key}`, { contentType: "", metadata: {}, headers: {} }, "")).id;
+  }
+
+  sts(key, parameters) {
+    const headers = { "content-type": "application/x-www-form-urlencoded" };
+    return this.must(key, { method: "POST", path: "/", service: "sts", headers, body: String(new URLSearchParams(parameters)) });
+  }
+
+  async session(key, Statement, RoleSessionName = "test") {
+    const Policy = JSON.stringify({ Version: "2012-10-17", Statement });
+    const { text } = await this.sts(key, { Action: "AssumeRole", RoleSessionName, Policy });
+    const made = parseXml(text).first("AssumeRoleResult").first("Credentials");
+    return {
+      accessKey: made.textOf("AccessKeyId"),
+      secretKey: made.textOf("SecretAccessKey"),
+      token: made.textOf("SessionToken"),
+    };
+  }
+
+  async close() {
+    await this.#client.close();
+    await this.served[Symbol.asyncDispose]();
+  }
+}
+
+/** A stream without a length, such as one of events, may never end. It is closed unread. */
+async function textOf({ body = "", headers }) {
+  if (typeof body === "string") return body;
+  let text = "";
+  if (headers["content-length"] === undefined) await body[Symbol.asyncIterator]().return?.();
+  else for await (const piece of body) text += Buffer.from(piece).toString();
+  return text;
+}
