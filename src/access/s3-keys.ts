@@ -16,12 +16,13 @@ const PAST_DAYS = 7;
 /** So gateways can go on for a day without a SuperNode. */
 const FUTURE_DAYS = 1;
 
-const ACCESS_KEY = /^[\w.+@-]{3,128}$/;
+/** Visible ASCII, except the characters that delimit the key in a signature. */
+const ACCESS_KEY = /^(?!.*[/,=])[!-~]{3,128}$/;
 const SECRET = /^(?!\s)\P{C}{8,128}(?<!\s)$/u;
 
 /** Why the access key or its secret is invalid. Undefined if both are valid. */
 export function validateS3Key(accessKey: string, secretKey: string): string | undefined {
-  if (!ACCESS_KEY.test(accessKey)) return "an access key has 3 to 128 letters, digits and - _ . + @";
+  if (!ACCESS_KEY.test(accessKey)) return "an access key has 3 to 128 ASCII characters, without spaces, slashes, commas and =";
   return SECRET.test(secretKey) ? undefined : "a secret key has 8 to 128 characters, and no space at either end";
 }
 

@@ -5,12 +5,13 @@ import { changeFindings } from "./changes.ts";
 import { copyFindings } from "./copies.ts";
 import { type DoctorFinding, SEVERITIES } from "./finding.ts";
 import type { Observations } from "./observations.ts";
+import { policyFindings } from "./policies.ts";
 import { serverFindings } from "./servers.ts";
 import { shardFindings } from "./shards.ts";
 import { storageFindings } from "./storage.ts";
 
 export function diagnose(observations: Observations): readonly DoctorFinding[] {
-  const looks = [copyFindings, shardFindings, serverFindings, storageFindings, changeFindings, accessFindings];
+  const looks = [copyFindings, shardFindings, serverFindings, storageFindings, changeFindings, accessFindings, policyFindings];
   return looks
     .flatMap((look) => look(observations))
     .toSorted((a, b) => SEVERITIES.indexOf(a.severity) - SEVERITIES.indexOf(b.severity));

@@ -73,6 +73,8 @@ export interface Observations {
   readonly files: FileObservations | undefined;
   /** Undefined: the cluster is open, no SuperNode answers, or we are not an admin. */
   readonly accounts?: readonly KnownAccount[] | undefined;
+  /** Bucket policies whose author is gone (buckets/policy/authors.ts). Undefined: they were not checked. */
+  readonly lapsedPolicies?: readonly { readonly what: string; readonly fix: string }[] | undefined;
 }
 
 /** The status, if a leader has made it. Only that one hears the DataNodes. */

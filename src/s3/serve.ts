@@ -17,7 +17,7 @@ import { EventLoopWatch, processMetrics } from "../telemetry/process-metrics.ts"
 import { type Certificate, type CertificateFiles, readCertificate, watchCertificate } from "../transport/certificate-files.ts";
 import { ConnectionGuard } from "../transport/connection-guard.ts";
 import { GatewayCache } from "./cache.ts";
-import { keysOfAccounts } from "./gateway/access-keys.ts";
+import { type KeyAlias, keysOfAccounts } from "./gateway/access-keys.ts";
 import { Gateway } from "./gateway/gateway.ts";
 import { type KeyUse, openKeys } from "./gateway/open-keys.ts";
 import { Health } from "./health.ts";
@@ -72,6 +72,8 @@ export interface S3Server extends AccessKey {
   /** `http://HOST:PORT`, or with https */
   readonly endpoint: string;
   readonly region: string;
+  /** Makes this gateway accept one more key. False: a stored key has the same access key. */
+  addAlias(alias: KeyAlias): boolean;
   /** Refuses new connections, and waits for the requests in progress, but no longer than DRAIN_MS. */
   drain(): Promise<void>;
 }
@@ -164,7 +166,8 @@ export async function serveS3(options: S3Options): Promise<S3Server> {
       server.closeAllConnections();
       await close();
     };
-    return { endpoint: `${secure ? "https" : "http"}://${formatAddress(host, own)}`, region, ...newest, drain };
+    const addAlias = (alias: KeyAlias) => keys.addAlias(alias);
+    return { endpoint: `${secure ? "https" : "http"}://${formatAddress(host, own)}`, region, ...newest, addAlias, drain };
   } catch (error) {
     await close();
     throw asListenFailure(error, host, port);

@@ -2,9 +2,12 @@ import { expect, test } from "bun:test";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { verbFirst } from "../../src/cli/entry/arguments.ts";
 import { parseBucket } from "../../src/cli/flags/bucket-flag.ts";
 import { minioSettingsOf, onlyDirectory, parseListenAddress } from "../../src/cli/serve/minio-settings.ts";
 import { minioKey } from "../../src/cli/serve/s3-access.ts";
+import { frontOf } from "../../src/cli/serve/up-front.ts";
+import { parseRequest } from "../../src/s3/request.ts";
 
 test.each([
   "MINIO_KMS_SECRET_KEY",
@@ -74,4 +77,50 @@ test("the variables that MinIO's image sets count only if their files exist", ()
     process.chdir(before);
     rmSync(dir, { recursive: true });
   }
+});
+
+test("MINIO_API_ROOT_ACCESS=off is refused wherever MinIO's root key would be valid", () => {
+  const root = { MINIO_ROOT_USER: "someone", MINIO_ROOT_PASSWORD: "some-secret" };
+  for (const off of ["off", '"OFF"', "disabled"])
+    for (const read of [minioKey, minioSettingsOf])
+      expect(() => read({ ...root, MINIO_API_ROOT_ACCESS: off })).toThrow("MINIO_API_ROOT_ACCESS=off cannot be honoured");
+  expect(minioSettingsOf({ ...root, MINIO_API_ROOT_ACCESS: "on" }).notices).toEqual([]);
+});
+
+test("a user may have any character that does not delimit it in a signature", () => {
+  const read = (MINIO_ROOT_USER) => minioKey({ MINIO_ROOT_USER, MINIO_ROOT_PASSWORD: "some-secret" })?.accessKey;
+  expect(read("team:admin!")).toBe("team:admin!");
+  for (const user of ["a/b", "a,b", "a=b", "a b"]) expect(() => read(user)).toThrow("an access key has");
+});
+
+test("MINIO_DOMAIN may be a list, and in Kubernetes minio.DOMAIN is not a bucket", () => {
+  const buckets = (env) => {
+    const { domain } = minioSettingsOf({ MINIO_DOMAIN: "one.test, s3.one.test", ...env });
+    const hosts = ["a.one.test", "b.s3.one.test:9000", "s3.one.test", "minio.one.test", "someone.test"];
+    return hosts.map((host) => parseRequest("GET", "/path/k", ["host", host], domain).bucket);
+  };
+  expect(buckets({})).toEqual(["a", "b", "path", "minio", "path"]);
+  expect(buckets({ KUBERNETES_SERVICE_HOST: "127.0.0.1" })).toEqual(["a", "b", "path", "path", "path"]);
+});
+
+test("MinIO's flags may come before `server`", () => {
+  const flags = ["--certs-dir", "server", "--compat", "-C", "/etc/minio", "--config-dir=/c", "--anonymous"];
+  expect(verbFirst([...flags, "server", "/data"])).toEqual(["server", ...flags, "/data"]);
+});
+
+test("without --host, the key in MinIO's variables replaces nothing, and half a key does not stop the start", () => {
+  const wanted = (env, host?) => {
+    Object.assign(process.env, env);
+    try {
+      const { s3, extraKey } = frontOf({ bucket: [], webhook: [], host }, 0);
+      return [s3.key?.accessKey, extraKey?.accessKey ?? extraKey];
+    } finally {
+      for (const name of Object.keys(env)) delete process.env[name];
+    }
+  };
+  const root = { MINIO_ROOT_USER: "someone", MINIO_ROOT_PASSWORD: "some-secret" };
+  expect(wanted(root)).toEqual([undefined, "someone"]);
+  expect(wanted(root, "127.0.0.1")).toEqual(["someone", undefined]);
+  expect(wanted({ MINIO_ACCESS_KEY: "half" })).toEqual([undefined, expect.stringContaining("MINIO_SECRET_KEY is not set")]);
+  expect(wanted({ ...root, MINIO_API_ROOT_ACCESS: "off" })).toEqual([undefined, expect.stringContaining("cannot be honoured")]);
 });

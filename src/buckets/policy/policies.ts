@@ -25,7 +25,7 @@ import { storedId } from "../versions.ts";
 import { allowsAnonymous, type Caller, isPublic } from "./decide.ts";
 import { formatPolicy, needsExistingTags, type Policy, parsePolicy, type Statement } from "./parse.ts";
 
-const POLICY_LEVEL = 1;
+export const POLICY_LEVEL = 1;
 /** How often a change is tried while others change the same policy. */
 const TRIES_MAX = 10;
 /** Parsed policies that are kept. Each has up to 20 KiB of text. */
@@ -42,6 +42,15 @@ export interface StoredPolicy extends Policy {
   /** Whether a decision needs the tags of the stored object. */
   readonly needsTags: boolean;
   readonly stored: FileVersion;
+}
+
+/**
+ * Whether this key stored the policy. In an open cluster, the name of a key is its access key. When the cluster becomes secure,
+ * the key is added again under the name of an account. It is then still the author, if it has the right to change policies.
+ */
+export function isAuthor(author: Caller, key: Caller, mayChangePolicies: boolean): boolean {
+  if (key.accessKey !== author.accessKey) return false;
+  return key.name === author.name || (author.name === author.accessKey && mayChangePolicies);
 }
 
 /** A Deny outlives the key of its author. An Allow ends with it. */
@@ -143,6 +152,13 @@ export class Policies {
     };
     this.#parsed.set(bucket, parsed);
     return parsed;
+  }
+
+  /** Stores the same policy under another author. @throws QdfsError VERSION_DIFFERS: it has been replaced meanwhile */
+  async setAuthor(bucket: string, { text, stored }: StoredPolicy, { name, accessKey }: Caller): Promise<void> {
+    const options = { ...unchanged(stored), metadata: { ...stored.metadata, accessKey }, by: name };
+    await this.#client.put(policyName(`/${bucket}`), Buffer.from(text), options);
+    this.#known.forget(bucket);
   }
 
   /**

@@ -8,6 +8,7 @@ import type { ShownOptions } from "../../buckets/bucket-options.ts";
 import type { Bucket } from "../../buckets/buckets.ts";
 import type { Client } from "../../client/connect.ts";
 import { author, ClientCommand } from "../base-command.ts";
+import { warnOfLapsedPolicies } from "../output/lapsed-policies.ts";
 import { type Output, table } from "../output/output.ts";
 import { formatPurged } from "../output/purged.ts";
 
@@ -77,8 +78,12 @@ export class BucketCommand extends ClientCommand {
     return await this.withClient(async (client) => {
       const buckets = new Buckets(client, realRuntime("quiet"));
       try {
-        if (bucket === undefined) list(output, (await buckets.list()).map(rowOf));
-        else if (action === "rm") {
+        if (bucket === undefined) {
+          const rows = (await buckets.list()).map(rowOf);
+          list(output, rows);
+          // A bucket still shows as `custom` when its policy no longer allows anything.
+          if (rows.some((row) => row.public === "custom")) await warnOfLapsedPolicies(client, output);
+        } else if (action === "rm") {
           await buckets.remove(bucket, author());
           output.notice(`the bucket ${bucket} is deleted`);
           output.row({ name: bucket, removed: true });

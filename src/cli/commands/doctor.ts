@@ -3,6 +3,7 @@ import { Exit } from "../../base/errors.ts";
 import { shellCommand } from "../../base/shell.ts";
 import { oneLine } from "../../base/text.ts";
 import { formatCount, formatFiles, formatMany, parseCount } from "../../base/units.ts";
+import type { Client } from "../../client/connect.ts";
 import { withOldNames } from "../../client/old-names.ts";
 import { type BackupAge, backupAge } from "../../doctor/backup.ts";
 import { byCause } from "../../doctor/causes.ts";
@@ -10,7 +11,7 @@ import { diagnose, isHealthy } from "../../doctor/diagnose.ts";
 import type { DoctorFinding } from "../../doctor/finding.ts";
 import { headline } from "../../doctor/headline.ts";
 import { type HealthRow, type HostRow, healthRows, hostRows } from "../../doctor/health-rows.ts";
-import { answering, type Observations } from "../../doctor/observations.ts";
+import { answering, ledStatus, type Observations } from "../../doctor/observations.ts";
 
 import { MACHINE_COLUMNS, SERVER_COLUMNS } from "../../views/servers.ts";
 import { formatSuperNodes, superNodeRows } from "../../views/supernodes.ts";
@@ -51,7 +52,7 @@ export class DoctorCommand extends ClientCommand {
     const filesMax = this.limit === undefined ? DOCTOR_FILES_DEFAULT : parseCount(this.limit, "--limit", 0);
     return await this.withClient(async (client) => {
       const observations = await client.examine(filesMax);
-      const findings = diagnose(observations);
+      const findings = diagnose({ ...observations, lapsedPolicies: await lapsedPoliciesOf(client, observations) });
       const healthy = isHealthy(findings);
       const nodes = healthRows(observations);
       const hosts = hostRows(observations);
@@ -84,6 +85,16 @@ export class DoctorCommand extends ClientCommand {
       return healthy ? Exit.DONE : Exit.VIOLATION;
     });
   }
+}
+
+/** Skipped during an outage, when listing the buckets would only wait for a timeout. */
+async function lapsedPoliciesOf(client: Client, observations: Observations): Promise<Observations["lapsedPolicies"]> {
+  if (ledStatus(observations) === undefined || answering(observations).size < observations.nodes.size) return undefined;
+  const [{ lapsedPolicies }, { realRuntime }] = await Promise.all([
+    import("../../buckets/policy/authors.ts"),
+    import("../../runtime/runtime.ts"),
+  ]);
+  return await lapsedPolicies(client, realRuntime("quiet"));
 }
 
 /** Without its name, a command that mends one cluster would change the default one. Servers have addresses instead. */

@@ -1,10 +1,12 @@
 import { Command, Option } from "clipanion";
 import { Exit, QdfsError } from "../../base/errors.ts";
 import { andList } from "../../base/text.ts";
+import { OPEN_KEYS_ENDED } from "../../buckets/open-keys.ts";
 import type { Client } from "../../client/connect.ts";
 import { SECURITY_MODES } from "../../cluster/accounts.ts";
 import { SecurityMode } from "../../wire/messages.ts";
 import { ClientCommand } from "../base-command.ts";
+import { warnOfLapsedPolicies } from "../output/lapsed-policies.ts";
 import type { Output } from "../output/output.ts";
 
 const MODE_DESCRIPTIONS: Readonly<Record<SecurityMode, string>> = {
@@ -46,8 +48,12 @@ export class SecurityCommand extends ClientCommand {
     if (mode === undefined)
       throw new QdfsError("BAD_USAGE", `security takes secure, mixed or open, not ${JSON.stringify(this.mode)}`);
     await this.withClient(async (client) => {
+      const before = client.map.security?.mode;
       if (mode === SecurityMode.SECURE && !this.lockOut) await requireLogins(client);
       await client.setSecurity(mode);
+      if (mode !== SecurityMode.SECURE || before === mode) return;
+      output.notice(OPEN_KEYS_ENDED);
+      await warnOfLapsedPolicies(client, output);
     });
     output.row({ mode: this.mode }, MODE_DESCRIPTIONS[mode]);
     return Exit.DONE;

@@ -1,3 +1,4 @@
+import { join } from "node:path";
 import { Command, Option } from "clipanion";
 import { type Exit, QdfsError } from "../../base/errors.ts";
 import { habitualFlag } from "../flags/options.ts";
@@ -31,6 +32,9 @@ export class MinioServerCommand extends UpCommand {
   readonly certsDir = Option.String("-S,--certs-dir", {
     description: "DIR speak HTTPS if public.crt and private.key are there (default: ~/.minio/certs)",
   });
+  readonly configDir = Option.String("-C,--config-dir", { description: "DIR the same as --certs-dir DIR/certs" });
+  /** ETags are always those of S3. */
+  readonly compat = habitualFlag("--compat");
   /** A key that was given is never printed. */
   readonly anonymous = habitualFlag("--anonymous");
   override readonly nodes = Option.String("--nodes", {
@@ -44,9 +48,10 @@ export class MinioServerCommand extends UpCommand {
     const data = onlyDirectory(this.directories) ?? this.data ?? onlyDirectory(minio.data?.split(/\s+/) ?? []);
     if (data === undefined && !this.temp) throw new QdfsError("BAD_USAGE", "a directory is required, as in: qdfs server /data");
     const { empty = [], filled = [] } = data === undefined ? {} : bucketDirectories(data);
+    const certsDir = this.certsDir ?? (this.configDir === undefined ? undefined : join(this.configDir, "certs"));
     const flags = {
       ...this,
-      ...(this.tlsCert === undefined && this.tlsKey === undefined && certificateIn(this.certsDir)),
+      ...(this.tlsCert === undefined && this.tlsKey === undefined && certificateIn(certsDir)),
       data,
       nodesDefault: 1,
       host: s3.host ?? this.host ?? (await everyAddress()),

@@ -87,8 +87,11 @@ function apartWithDigits(flag: string): readonly string[] {
   return name === undefined || value === undefined ? [flag] : [name, value];
 }
 
-const FLAGS_BEFORE_VERB = new Set(["--json", "-q", "--quiet", "-v", "--verbose"]);
-const VALUES_BEFORE_VERB = new Set(["--supernode", "--timeout", "--wait", "-c", "--cluster"]);
+/** MinIO takes these before `server`. */
+const MINIO_FLAGS = ["--anonymous", "--compat", "--no-compat"];
+const MINIO_VALUES = ["-S", "--certs-dir", "-C", "--config-dir"];
+const FLAGS_BEFORE_VERB = new Set(["--json", "-q", "--quiet", "-v", "--verbose", ...MINIO_FLAGS]);
+const VALUES_BEFORE_VERB = new Set(["--supernode", "--timeout", "--wait", "-c", "--cluster", ...MINIO_VALUES]);
 
 /** Moves common flags from before the command to after it. */
 export function verbFirst(argv: readonly string[]): readonly string[] {

@@ -10,7 +10,9 @@ import { ServiceCommand } from "./service-command.ts";
 
 export abstract class GatewayCommand extends ServiceCommand {
   readonly region = Option.String("--region", { description: "NAME region that clients must use (default: any)" });
-  readonly domain = Option.String("--domain", { description: "NAME also accept requests to the host BUCKET.NAME" });
+  readonly domain = Option.String("--domain", {
+    description: "NAME also accept requests to the host BUCKET.NAME; separate several names with commas",
+  });
   readonly tlsCert = Option.String("--tls-cert", {
     description: "FILE speak HTTPS with this certificate, in PEM; it is read again when it changes",
   });

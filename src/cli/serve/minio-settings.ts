@@ -9,7 +9,7 @@ import type { Environment } from "../config/small-file.ts";
 import { parseBucket } from "../flags/bucket-flag.ts";
 import { PORT_MAX } from "../flags/options.ts";
 import { isMissing, localFailure } from "../local/local-failure.ts";
-import { MINIO_KEY_VARIABLES, withoutImageDefaults } from "./s3-access.ts";
+import { isOff, MINIO_KEY_VARIABLES, requireRootAccess, withoutImageDefaults } from "./s3-access.ts";
 import { asDataDirFailure, isServerDirectory } from "./up-directory.ts";
 
 /** To start without these would leave data unprotected, or programs waiting. */
@@ -20,6 +20,7 @@ const REFUSED: readonly (readonly [RegExp, string])[] = [
     "qdfs has access keys and bucket policies, but no identity providers or plugins (see docs/policies.md)",
   ],
   [/^MINIO_NOTIFY_/, "qdfs notifies only webhooks, which QDFS_WEBHOOK names (see docs/s3.md)"],
+  [/^MINIO_WORM$/, "qdfs protects objects from changes with object lock, for each bucket (see docs/s3.md)"],
   [/^MINIO_AUDIT_/, "qdfs keeps an audit log of its own, in a secure cluster (see docs/audit.md)"],
   [/^MINIO_(DISTRIBUTED|ETCD)_/, "this command runs one machine. docs/one-machine.md says how it becomes three"],
   [/^MINIO_(CONFIG_ENV_FILE|CONFIG)$/, "qdfs does not read MinIO's files. Set the variables themselves, or use QDFS_CONFIG"],
@@ -60,13 +61,12 @@ export function minioSettingsOf(all: Environment): MinioSettings {
     const why = isOff(env[name]) ? undefined : REFUSED.find(([names]) => names.test(name))?.[1];
     if (why !== undefined) throw new QdfsError("BAD_USAGE", `${name} cannot be honoured: ${why}. Unset it to start without`);
   }
-  read(...MINIO_KEY_VARIABLES.flat().flatMap((name) => [name, `${name}_FILE`]));
+  requireRootAccess(env);
+  read("MINIO_API_ROOT_ACCESS", ...MINIO_KEY_VARIABLES.flat().flatMap((name) => [name, `${name}_FILE`]));
   const address = (name: string, portName: string) => {
     const port = read(portName);
     return read(name) ?? (port && `:${port}`);
   };
-  const domain = read("MINIO_DOMAIN");
-  if (domain?.includes(",")) throw new QdfsError("BAD_USAGE", "MINIO_DOMAIN cannot be honoured: qdfs takes only one domain");
   const buckets = (read("MINIO_DEFAULT_BUCKETS") ?? "").split(/[\s,;]+/).filter(Boolean);
   const settings = {
     data: read("MINIO_VOLUMES", "MINIO_DATA_DIR"),
@@ -74,7 +74,7 @@ export function minioSettingsOf(all: Environment): MinioSettings {
     consoleAddress: address("MINIO_CONSOLE_ADDRESS", "MINIO_CONSOLE_PORT_NUMBER"),
     noConsole: isOff(read("MINIO_BROWSER")),
     region: read("MINIO_SITE_REGION", "MINIO_REGION", "MINIO_REGION_NAME"),
-    domain,
+    domain: domainsOf(read("MINIO_DOMAIN"), env),
     corsOrigin: read("MINIO_API_CORS_ALLOW_ORIGIN") ?? "*",
     buckets: buckets.map(asBucketFlag),
   };
@@ -87,8 +87,13 @@ export function minioSettingsOf(all: Environment): MinioSettings {
   return { ...settings, notices };
 }
 
-function isOff(text: string | undefined): boolean {
-  return /^(off|false|no|0)$/i.test(text ?? "");
+/** In Kubernetes, `minio.DOMAIN` is the name of the Service. As a domain of its own, it is not taken for a bucket. */
+function domainsOf(list: string | undefined, env: Environment): string | undefined {
+  if (list === undefined || !env.KUBERNETES_SERVICE_HOST) return list;
+  return list
+    .split(",")
+    .flatMap((domain) => [domain.trim(), `minio.${domain.trim()}`])
+    .join(",");
 }
 
 /** @throws QdfsError BAD_USAGE */

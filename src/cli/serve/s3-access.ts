@@ -4,6 +4,7 @@ import { resolve } from "node:path";
 import { validateS3Key } from "../../access/s3-keys.ts";
 import { QdfsError } from "../../base/errors.ts";
 import { shellCommand } from "../../base/shell.ts";
+import { unquoted } from "../../base/text.ts";
 import { type AccessKey, isDrawnKey } from "../../buckets/open-keys.ts";
 import { type Environment, readSecretFile, secretOfVariable } from "../config/small-file.ts";
 import { localUrl } from "./service-command.ts";
@@ -60,9 +61,23 @@ export function minioKey(all: Environment = process.env): AccessKey | undefined 
   };
   for (const names of MINIO_KEY_VARIABLES) {
     const key = validKey(names, read(names[0]), read(names[1]));
-    if (key !== undefined) return key;
+    if (key === undefined) continue;
+    requireRootAccess(env);
+    return key;
   }
   return undefined;
+}
+
+/** The ways in which MinIO and Bitnami spell a switch that is off. */
+export function isOff(text = ""): boolean {
+  return /^(off|false|f|no|0|disabled)$/i.test(unquoted(text));
+}
+
+/** MinIO can turn off its root key, and leave only its other users. @throws QdfsError BAD_USAGE */
+export function requireRootAccess(env: Environment): void {
+  if (!isOff(env.MINIO_API_ROOT_ACCESS)) return;
+  const why = "the access key that qdfs starts with always has all rights";
+  throw new QdfsError("BAD_USAGE", `MINIO_API_ROOT_ACCESS=off cannot be honoured: ${why}. Unset it, and keep that key secret`);
 }
 
 function validKey(names: readonly [string, string], accessKey = "", secretKey = ""): AccessKey | undefined {

@@ -1,6 +1,7 @@
 /** What `qdfs up` puts in front of its cluster: the S3 gateway and, for other machines, the page. */
-import { codeOf, QdfsError } from "../../base/errors.ts";
+import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import { parseCount } from "../../base/units.ts";
+import type { AccessKey } from "../../buckets/open-keys.ts";
 import type { Runtime } from "../../ports.ts";
 import type { S3Server } from "../../s3/serve.ts";
 import { parseBucket } from "../flags/bucket-flag.ts";
@@ -33,6 +34,8 @@ interface Port {
 
 export interface WantedFront {
   readonly s3: UpS3Options;
+  /** Without --host: the key in MinIO's variables, which is valid in addition. A string says why it cannot be used. */
+  readonly extraKey: AccessKey | string | undefined;
   readonly s3Port: Port;
   readonly page: { readonly host: string; readonly port: Port } | undefined;
 }
@@ -62,14 +65,33 @@ export function frontOf(flags: FrontFlags, port: number): WantedFront | undefine
   const hasPage = host !== undefined && !flags.noConsole;
   if (hasPage && pagePort === s3Port && s3Port !== 0)
     throw new QdfsError("BAD_USAGE", `S3 and the page cannot both have port ${s3Port}`);
-  const key = givenKey(flags) ?? minioKey();
+  const key = givenKey(flags) ?? (host === undefined ? undefined : minioKey());
   return {
+    extraKey: key === undefined && host === undefined ? minioKeyOrProblem() : undefined,
     s3: { ...settings, host: host ?? "127.0.0.1", buckets, key, keyUse: host === undefined ? "own" : "replacing" },
     s3Port: { number: s3Port, isRequired: flags.s3Port !== undefined || host !== undefined || buckets.length > 0 },
     page: hasPage
       ? { host: flags.consoleHost ?? host, port: { number: pagePort, isRequired: consolePort !== undefined } }
       : undefined,
   };
+}
+
+/** People who move from MinIO have its variables set for other purposes, so these must not stop a local cluster. */
+function minioKeyOrProblem(): AccessKey | string | undefined {
+  try {
+    return minioKey();
+  } catch (error) {
+    if (codeOf(error) === undefined) throw error;
+    return messageOf(error);
+  }
+}
+
+function acceptExtraKey(gateway: S3Server, key: AccessKey | string, output: Output): void {
+  const ignore = (why: string) => output.warning(`MinIO's variables are ignored: ${why}`, { minioVariablesIgnored: why });
+  if (typeof key === "string") ignore(key);
+  else if (gateway.addAlias({ ...key, of: gateway.accessKey }))
+    output.notice(`the access key ${key.accessKey} from MinIO's variables is valid too, until this command ends`);
+  else ignore(`the access key ${key.accessKey} already exists with another secret`);
 }
 
 /**
@@ -94,9 +116,10 @@ export async function serveFront(
     }
   };
   const { s3, s3Port, page } = wanted;
-  const serveGateway = () => serveUpS3(runtime, address, s3Port.number, s3);
+  const serveGateway = () => serveUpS3(runtime, address, s3Port.number, { ...s3, notice: (text) => output.notice(text) });
   const gateway = await onPort<S3Server>(s3Port, "--s3-port", "S3 clients cannot use this cluster", serveGateway);
   if (gateway === undefined) return undefined;
+  if (wanted.extraKey !== undefined) acceptExtraKey(gateway, wanted.extraKey, output);
   try {
     const served =
       page &&

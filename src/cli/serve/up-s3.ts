@@ -1,7 +1,10 @@
 /** The S3 endpoint of `qdfs up`. In a secure cluster, it needs a token for the gateway and an access key for everything. */
 
 import { tokenIn } from "../../access/token.ts";
+import { andList } from "../../base/text.ts";
 import { BucketError } from "../../buckets/bucket-error.ts";
+import { type AccessKey, OPEN_KEYS_ENDED, readOpenKeys } from "../../buckets/open-keys.ts";
+import type { Caller } from "../../buckets/policy/decide.ts";
 import type { Client } from "../../client/connect.ts";
 import type { Runtime } from "../../ports.ts";
 import type { S3Options, S3Server } from "../../s3/serve.ts";
@@ -11,9 +14,13 @@ import { drawnPair, newToken } from "../locations/new-token.ts";
 import { REGION_DEFAULT } from "./s3-access.ts";
 
 const ALL = { prefixes: ["/"], untilMs: 0 } as const;
+/** In a secure cluster, the account of the access key. */
+const ACCOUNT = "s3-of-up";
 
 export interface UpS3Options extends Partial<Omit<S3Options, "port" | "addresses" | "runtime">> {
   readonly buckets?: readonly WantedBucket[];
+  /** Tells the operator what the start has changed about keys and policies. */
+  readonly notice?: (text: string) => void;
 }
 
 /**
@@ -23,22 +30,68 @@ export interface UpS3Options extends Partial<Omit<S3Options, "port" | "addresses
  */
 export async function serveUpS3(runtime: Runtime, address: string, port: number, options: UpS3Options = {}): Promise<S3Server> {
   const [{ serveS3 }, { connect }] = await Promise.all([import("../../s3/serve.ts"), import("../../client/connect.ts")]);
-  const { buckets = [], key, ...rest } = options;
+  const { buckets = [], key, notice = () => {}, ...rest } = options;
   const common = { host: "127.0.0.1", region: REGION_DEFAULT, ...rest, port, isWholeCluster: true, runtime };
   const admin = tokenIn([address]);
   const client = await connect({ addresses: [address], runtime });
   try {
-    await makeBuckets(client, runtime, buckets);
-    if (admin === undefined) return await serveS3({ ...common, addresses: [address], key });
-    // Clients can keep using their access key after the next start, because the same seed yields the same one.
-    const wanted = { ...ALL, name: "s3-of-up", role: "writer", policies: true } as const;
-    const { S3Keys } = await import("../../buckets/s3-keys.ts");
-    const { accessKey, secretKey } = await new S3Keys(client, runtime).put(wanted, key ?? drawnPair(admin.seed));
+    if (admin === undefined) {
+      await makeBuckets(client, runtime, buckets);
+      if (key !== undefined && rest.keyUse === "replacing") await inheritOpenPolicies(client, runtime, key, notice);
+      return await serveS3({ ...common, addresses: [address], key });
+    }
     const { token } = await newToken(client, [address], { ...ALL, name: "gateway-of-up", role: "gateway" });
+    // Clients can keep using their access key after the next start, because the same seed yields the same one.
+    const { accessKey, secretKey } = await putAccount(client, runtime, token, key ?? drawnPair(admin.seed), notice);
+    await makeBuckets(client, runtime, buckets);
     return { ...(await serveS3({ ...common, addresses: [token] })), accessKey, secretKey };
   } finally {
     await client.close();
   }
+}
+
+type Notice = NonNullable<UpS3Options["notice"]>;
+
+/** Runs before the new key revokes the former ones, so that a start which fails in between can be repeated. */
+async function inheritOpenPolicies(client: Client, runtime: Runtime, { accessKey }: AccessKey, notice: Notice): Promise<void> {
+  const former = ((await readOpenKeys(client)) ?? []).filter((key) => !key.isAdded && key.accessKey !== accessKey);
+  if (former.length === 0) return;
+  const { handOverPolicies } = await import("../../buckets/policy/authors.ts");
+  const isFormer = (author: Caller) => former.some((key) => key.accessKey === author.name);
+  noteInherited(await handOverPolicies(client, runtime, isFormer, { name: accessKey, accessKey }), notice);
+}
+
+/** Stores the access key of a secure cluster. It takes over the policies of the key that it replaces. */
+async function putAccount(client: Client, runtime: Runtime, gatewayToken: string, key: AccessKey, notice: Notice) {
+  const [{ S3Keys }, { formatLapsed, handOverPolicies, lapsedPolicies }, { isAuthor }, { connect }] = await Promise.all([
+    import("../../buckets/s3-keys.ts"),
+    import("../../buckets/policy/authors.ts"),
+    import("../../buckets/policy/policies.ts"),
+    import("../../client/connect.ts"),
+  ]);
+  const keys = new S3Keys(client, runtime);
+  const former = (await keys.list()).find(({ name }) => name === ACCOUNT);
+  if (former?.policies && former.accessKey !== key.accessKey) {
+    const gateway = await connect({ addresses: [gatewayToken], runtime });
+    const asAccount = gateway.speakingFor(ACCOUNT);
+    try {
+      const isFormer = (author: Caller) => isAuthor(author, former, true);
+      noteInherited(await handOverPolicies(asAccount, runtime, isFormer, { name: ACCOUNT, accessKey: key.accessKey }), notice);
+    } finally {
+      await Promise.all([asAccount.close(), gateway.close()]);
+    }
+  }
+  const stored = await keys.put({ ...ALL, name: ACCOUNT, role: "writer", policies: true }, key);
+  // A cluster that has files before its first secure start has been open.
+  if (former === undefined && (await client.names("/", { limit: 1 })).entries.length > 0) {
+    notice(OPEN_KEYS_ENDED);
+    for (const lapsed of (await lapsedPolicies(client, runtime)) ?? []) notice(formatLapsed(lapsed));
+  }
+  return stored;
+}
+
+function noteInherited(buckets: readonly string[], notice: Notice): void {
+  if (buckets.length > 0) notice(`the new access key takes over the bucket policies of ${andList(buckets)}; they stay in force`);
 }
 
 async function makeBuckets(client: Client, runtime: Runtime, wanted: readonly WantedBucket[]): Promise<void> {

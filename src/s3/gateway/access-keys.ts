@@ -6,7 +6,9 @@
  * * An open cluster has keys that allow everything (open-keys.ts).
  */
 
+import { dayKeyOf } from "../../access/s3-keys.ts";
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
+import type { AccessKey } from "../../buckets/open-keys.ts";
 import type { Caller } from "../../buckets/policy/decide.ts";
 import type { Client } from "../../client/client.ts";
 import type { Cancel, Clock, Timers } from "../../ports.ts";
@@ -19,6 +21,14 @@ export interface KnownKey extends Caller {
   readonly owner?: string;
   /** Undefined: the cluster is open, or its SuperNode is too old to tell. */
   readonly rights?: Pick<SigningKey, "role" | "prefixes" | "policies" | "untilMs"> | undefined;
+  /** Set for an alias. Policies are stored under this key instead, so that they outlast the alias. */
+  readonly aliasOf?: Caller;
+}
+
+/** A key that one gateway accepts while it runs, and that is stored nowhere. */
+export interface KeyAlias extends AccessKey {
+  /** The stored access key whose rights it has. */
+  readonly of: string;
 }
 
 /** The DataNodes refuse such a key. But they do not see it when it uses what a policy grants. */
@@ -38,6 +48,7 @@ export class AccessKeys {
   readonly #read: (timeoutMs: number) => Promise<Keys>;
   readonly #clock: Clock;
   #keys: Keys;
+  #alias: KeyAlias | undefined;
   #untilMs = 0;
   #refreshing: Promise<void> | undefined;
 
@@ -49,7 +60,19 @@ export class AccessKeys {
   }
 
   get(accessKey: string): KnownKey | undefined {
-    return this.#keys.get(accessKey);
+    const alias = this.#alias;
+    const stored = this.#keys.get(accessKey);
+    if (stored !== undefined || accessKey !== alias?.accessKey) return stored;
+    const original = this.#keys.get(alias.of);
+    return original && { ...original, accessKey, secret: alias.secretKey, aliasOf: original };
+  }
+
+  /** False: a stored key has this access key with another secret, so the alias has no effect. */
+  addAlias(alias: KeyAlias): boolean {
+    this.#alias = alias;
+    const secret = this.get(alias.accessKey)?.secret;
+    if (typeof secret !== "object") return secret === alias.secretKey;
+    return [...secret].every(([day, dayKey]) => dayKeyOf(alias.secretKey, day).equals(dayKey));
   }
 
   /** The accounts that have a key. */

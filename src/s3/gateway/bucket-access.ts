@@ -36,7 +36,7 @@ export async function putBucketPolicy({ policies, owners, signer, request: { buc
   const principals = policy.statements.flatMap((statement) => [...statement.principals]);
   const unknown = principals.find((name) => name !== EVERYBODY && name !== EVERY_KEY && !owners.hasKeyNamed(name));
   if (unknown !== undefined) throw new S3Error("MalformedPolicy", `Invalid principal in policy: there is no key ${unknown}.`);
-  await policies.replace(bucket, { ...policy, text }, signer.key);
+  await policies.replace(bucket, { ...policy, text }, signer.key.aliasOf ?? signer.key);
   return { status: 204 };
 }
 

@@ -7,7 +7,7 @@
  */
 
 import { Buckets } from "../../buckets/buckets.ts";
-import { Policies, type StoredPolicy } from "../../buckets/policy/policies.ts";
+import { isAuthor, Policies, type StoredPolicy } from "../../buckets/policy/policies.ts";
 import type { Client } from "../../client/client.ts";
 import type { Runtime } from "../../ports.ts";
 import { noSuchKey } from "../secrets.ts";
@@ -51,7 +51,8 @@ export class Owners {
   /** The key that stored a policy. Undefined: it has been revoked, or has expired. */
   authorOf({ author }: StoredPolicy): KnownKey | undefined {
     const key = this.#keys.get(author.accessKey);
-    return key?.name === author.name && !hasExpired(key, this.#runtime.clock.wallMs()) ? key : undefined;
+    if (key === undefined || hasExpired(key, this.#runtime.clock.wallMs())) return undefined;
+    return isAuthor(author, key, key.rights?.policies === true) ? key : undefined;
   }
 
   /** `name`: an access key, or the name of its account. */

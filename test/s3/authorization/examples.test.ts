@@ -55,12 +55,15 @@ test.each([
   [{ ArnNotLike: { "aws:PrincipalArn": "arn:aws:iam::*:user/g*" } }, 403, 200],
   [{ ArnLike: { "aws:PrincipalArn": "arn:*:s3:*:*:*" } }, 403, 403],
   [{ Bool: { "aws:PrincipalIsAWSService": false } }, 200, 403],
-])("an Allow on condition of %j answers %d to a key and its sessions, and %d without a key", async (condition, signed, unsigned) => {
-  await setPolicy(statement("Allow", "s3:ListBucket", condition));
-  const session = await world.session(world.keys.guest, [statement("Allow", "s3:*")]);
-  const statuses = await Promise.all([world.keys.guest, session, undefined].map((key) => status(key, "GET", "/data")));
-  expect(statuses).toEqual([signed, signed, unsigned]);
-});
+])(
+  "an Allow on condition of %j answers %d to a key and its sessions, and %d without a key",
+  async (condition, signed, unsigned) => {
+    await setPolicy(statement("Allow", "s3:ListBucket", condition));
+    const session = await world.session(world.keys.guest, [statement("Allow", "s3:*")]);
+    const statuses = await Promise.all([world.keys.guest, session, undefined].map((key) => status(key, "GET", "/data")));
+    expect(statuses).toEqual([signed, signed, unsigned]);
+  },
+);
 
 test.each([{ StringEquals: { "aws:userid": "anonymous" } }, { Null: { "aws:userid": true } }])(
   "a Deny on condition of %j stops callers without a key",
