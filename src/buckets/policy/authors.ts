@@ -1,6 +1,6 @@
 /**
- * A policy grants with the rights of its author, the S3 key that stored it. This file finds the policies whose author is gone, and
- * gives policies a new author when the key of `qdfs up` is replaced.
+ * A policy grants with the rights of its author, the S3 key that stored it. This file finds the policies whose author is gone,
+ * and gives policies a new author when the key of `qdfs up` is replaced.
  */
 import { codeOf } from "../../base/errors.ts";
 import { inParallel } from "../../base/parallel.ts";

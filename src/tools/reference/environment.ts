@@ -34,6 +34,9 @@ const GROUPS: Readonly<Record<string, Variables>> = {
     MINIO_DEFAULT_BUCKETS: "buckets to create",
     "MINIO_SITE_REGION MINIO_REGION MINIO_REGION_NAME": "the region",
     MINIO_DOMAIN: "as `--domain`",
+    KUBERNETES_SERVICE_HOST: "set by Kubernetes. The host `minio.DOMAIN` is then the Service, not a bucket",
+    MINIO_API_ROOT_ACCESS: "`off` is refused, because the key that qdfs starts with always has all rights",
+    MINIO_WORM: "`on` is refused. Use object lock instead",
     MINIO_API_CORS_ALLOW_ORIGIN: "the web pages that may use S3 (default: all)",
   },
   "Importing from another service": {

@@ -31,6 +31,8 @@ const RIGHTS = {
   HeadBucket: ["ListBucket"],
   HeadObject: ["GetObject"],
   ListBuckets: ["ListAllMyBuckets"],
+  // qdfs: this operation is MinIO's. Its events reveal the names of objects.
+  ListenBucketNotification: ["ListenBucketNotification", "ListBucket"],
   ListMultipartUploads: ["ListBucketMultipartUploads"],
   ListObjects: ["ListBucket"],
   ListObjectsV2: ["ListBucket"],

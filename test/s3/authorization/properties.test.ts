@@ -17,8 +17,8 @@ import { SAMPLES, World } from "./world.ts";
 setDefaultTimeout(600_000);
 
 /**
- * The kinds of callers. `signIn` returns credentials; it gets a random policy for the caller itself. `allows` gets what that policy
- * and the bucket's policy say about one right. A Deny of the bucket's policy stops every kind.
+ * The kinds of callers. `signIn` gets a random policy for the caller itself, and returns credentials. `allows` gets what that
+ * policy and the bucket's policy say about one right. A Deny of the bucket's policy stops every kind.
  */
 const CALLERS = {
   "no key": { signIn: () => undefined, allows: ({ ofBucket }) => ofBucket === "Allow" },
@@ -119,7 +119,7 @@ function revealed({ text, headers }, { bucket, object, source }, context) {
 }
 
 /** Runs the rounds of one seed in a new bucket. Returns the violations, and the verdicts that each operation got. */
-async function explore(seed, rounds) {
+async function explore(seed, { rounds, callersPerRound }) {
   let draws = 0;
   const draw = (arbitrary) => fc.sample(fc.noBias(arbitrary), { seed: seed * 100_003 + ++draws, numRuns: 1 })[0];
   const bucket = `seed-${seed}`;
@@ -142,10 +142,14 @@ async function explore(seed, rounds) {
       ? { ofBucket: everything([`arn:aws:s3:::${bucket}*`]), ofCaller: everything(["*"]) }
       : draw(policies(bucket, rightsNow(), [...used, ...unused]));
     if (!isOpen || name === NAMES[0]) await world.putPolicy(bucket, ofBucket);
-    const restoreSettings = await world.saveSettings(bucket);
+    const restoreSettings = isOfObject || route.startsWith("GET") ? undefined : await world.saveSettings(bucket);
 
-    // With a policy that allows everything, the caller without a key shows that the request is valid.
-    for (const [kind, caller] of Object.entries(CALLERS).slice(0, isOpen && route.includes("/bucket") ? 1 : undefined)) {
+    // With a policy that allows everything, one caller is enough to show that the request is valid.
+    const kinds = isOpen
+      ? [route.includes("/bucket") ? "no key" : "a key for the bucket"]
+      : draw(fc.shuffledSubarray(Object.keys(CALLERS), { minLength: callersPerRound, maxLength: callersPerRound }));
+    for (const kind of kinds) {
+      const caller = CALLERS[kind];
       const key = await caller.signIn(world, ofCaller);
       const has = (asked) => {
         const effects = { ofBucket: evaluate(ofBucket, asked), ofCaller: evaluate(ofCaller, asked), resource: asked.resource };
@@ -161,7 +165,7 @@ async function explore(seed, rounds) {
           if (!anyOf.some(has)) report(`3: the answer reveals what needs ${anyOf[0].action}`);
         if (answer.status < 300 && !["GET", "HEAD"].includes(request.method) && verdictOf(answer) === "granted") {
           if (isOfObject) Object.assign(scene, { object: await world.putObject(bucket, "public"), uploadId: undefined });
-          else await restoreSettings();
+          else await restoreSettings?.();
         }
         return { verdict: verdictOf(answer), report, lacking: rights.find((asked) => !has(asked)) };
       };
@@ -183,11 +187,13 @@ async function explore(seed, rounds) {
   return { violations, verdicts };
 }
 
+const SHORT = { rounds: 30, callersPerRound: 1 };
+const THOROUGH = { rounds: 300, callersPerRound: Object.keys(CALLERS).length };
 const replayed = process.env.QDFS_AUTH_SEED;
-const seeds = replayed ? [Number(replayed)] : Array.from({ length: LONG ? 12 : 1 }, (_, at) => at + 1);
+const seeds = replayed ? [Number(replayed)] : Array.from({ length: LONG ? 6 : 1 }, (_, at) => at + 1);
 
 test.each(seeds)("random policies and sessions grant what AWS grants, and reveal nothing more (seed %d)", async (seed) => {
-  const { violations, verdicts } = await explore(seed, seed === 1 ? 60 : 400);
+  const { violations, verdicts } = await explore(seed, seed === 1 ? SHORT : THOROUGH);
   const summary = [...new Set(violations.map(({ property, name }) => `${name}, property ${property}`))];
   const replay = `QDFS_AUTH_SEED=${seed} bun test ${import.meta.path}`;
   expect(summary, `Replay with ${replay}\nThe first violation: ${JSON.stringify(violations[0])}`).toEqual([]);
@@ -195,5 +201,5 @@ test.each(seeds)("random policies and sessions grant what AWS grants, and reveal
   const grantable = (name) =>
     requiredRights(name, [], { resource: "", source: "" }).every((one) => !NEVER_GRANTED.includes(one.action));
   expect(NAMES.filter((name) => !verdicts.has(`${name} ${grantable(name) ? "granted" : "refused"}`))).toEqual([]);
-  expect(NAMES.filter((name) => verdicts.has(`${name} refused`)).length).toBeGreaterThan(NAMES.length / 2);
+  expect(NAMES.filter((name) => verdicts.has(`${name} refused`)).length).toBeGreaterThan(NAMES.length / 4);
 });

@@ -22,6 +22,7 @@ export const SAMPLES = {
   CompleteMultipartUpload: { body: xml("CompleteMultipartUpload", { Part: { PartNumber: 1, ETag: ETAG } }) },
   DeleteObjects: { body: xml("Delete", { Object: { Key: "KEY" } }) },
   GetObjectAttributes: { headers: { "x-amz-object-attributes": "ETag" } },
+  ListenBucketNotification: { query: { events: "s3:ObjectCreated:*" } },
   ListObjectsV2: { query: { "list-type": "2" } },
   PutBucketAcl: PRIVATE,
   PutBucketCors: { body: xml("CORSConfiguration", { CORSRule: { AllowedOrigin: "*", AllowedMethod: "GET" } }) },
