@@ -59,6 +59,13 @@ export class OpenFiles {
   lookedUp(node: Node, { pid }: Caller): void {
     if (pid === UNKNOWN_PID) this.#tree.mayCacheNames = false;
     if (!this.#tree.mayCacheNames) this.#uncached.add(node);
+    // The look-ups of a second try may have waited long for the cluster. It is still the second try.
+    if (this.#isRetrying(pid, node.checkedMs)) this.#retrying.set(pid, this.#tree.ports.clock.monotonicMs());
+  }
+
+  /** A second try is not expected for ever, because it may have ended in the kernel, as for lack of permission. */
+  #isRetrying(pid: number, atMs: number): boolean {
+    return atMs - (this.#retrying.get(pid) ?? Number.NEGATIVE_INFINITY) <= this.#tree.ports.options.timeoutMs;
   }
 
   /** The thread's second try to open a file has ended without an open. */
@@ -68,13 +75,9 @@ export class OpenFiles {
 
   async open(node: Node, flags: OpenFlags, caller: Caller): Promise<Opened> {
     const tree = this.#tree;
-    const { clock, kernel, options } = tree.ports;
+    const { clock, kernel } = tree.ports;
     const calledMs = clock.monotonicMs();
-    // The second try may have ended in the kernel, as for lack of permission.
-    const isRetry =
-      caller.pid === UNKNOWN_PID
-        ? this.#uncached.has(node)
-        : calledMs - (this.#retrying.get(caller.pid) ?? Number.NEGATIVE_INFINITY) <= options.timeoutMs;
+    const isRetry = caller.pid === UNKNOWN_PID ? this.#uncached.has(node) : this.#isRetrying(caller.pid, calledMs);
     this.endRetry(caller);
     if (flags.writes || flags.truncates) tree.writable(node);
     return await tree.locked(node, async () => {

@@ -58,6 +58,10 @@ export interface MountShape {
   readonly tableBytes: number;
   /** Share of the kernel's requests and answers that wait for a processor. */
   readonly delayedShare: number;
+  /** How long appended bytes wait for their write-back. */
+  readonly writeBackMs: number;
+  /** The mounts run in PID namespaces of their own. */
+  readonly hidesPids: boolean;
 }
 
 export interface Coding {

@@ -261,7 +261,8 @@ function mountsOf(random: Random): Pick<ClusterShape, "keepVersions"> & { readon
     tableBytes: between(random, 16, 3 * CHUNK_SIZE_BYTES),
     delayedShare: pick([0, 0.1, 0.5], random.unit()),
   };
-  return { keepVersions: pick([0, 0, 1, 4], random.unit()), mounts };
+  const keepVersions = pick([0, 0, 1, 4], random.unit());
+  return { keepVersions, mounts: { ...mounts, writeBackMs: pick([1, 10, 500], random.unit()), hidesPids: random.unit() < 0.2 } };
 }
 
 function outageOf(seed: number): PlannedFault {

@@ -193,6 +193,11 @@ export class RegisterInvariants {
       this.#violations.check(sameOperation(from.operation, to.operation), "I3", words);
     } else if (to.version === last + 1 + combined) {
       const parent = newer.head.history[combined];
+      if ([to, ...newer.head.history][combined]?.replaced) {
+        const wrong = (): string => `${path}: more than a part of one save was replaced at ${formatBallot(newer.ballot)} (P49)`;
+        this.#violations.check(combined > 0 || replacesOwn(newer.head, older.head), "I3", wrong);
+        return;
+      }
       const follows =
         from.version === 0 ||
         this.#keepVersions <= combined ||
@@ -304,6 +309,13 @@ export class RegisterInvariants {
     }
     return remembers(head, operation);
   }
+}
+
+/** Whether the current version has taken the place of one of the same file and author, and the history has stayed as it was. */
+function replacesOwn({ current, history }: Head, older: Head): boolean {
+  const isOwn = current.by === older.current.by && fileIdOf(current) === fileIdOf(older.current);
+  const numbers = (versions: readonly Version[]): string => versions.map(({ version }) => version).join();
+  return isOwn && numbers(history) === numbers(older.history);
 }
 
 /** Whether a removal without the trash may have dropped this version. Then no version of its file is left. */

@@ -63,7 +63,8 @@ export class Machine {
     const { proc } = this.host;
     if (proc === undefined) throw new Error("a process that has just started is alive");
     this.proc = proc;
-    this.kernel = isMounted ? new ModelKernel(proc.clock, { pageBytes: PAGE_BYTES, pause: () => this.#schedule() }) : undefined;
+    const options = { pageBytes: PAGE_BYTES, pause: () => this.#schedule(), hidesPids: shape.hidesPids };
+    this.kernel = isMounted ? new ModelKernel(proc.clock, options) : undefined;
   }
 
   async #mount(client: Client): Promise<void> {
@@ -76,7 +77,7 @@ export class Machine {
         return kernel.invalidate(node, withPages);
       },
     };
-    const { timeoutMs } = this.#shape;
+    const { timeoutMs, writeBackMs } = this.#shape;
     const options = {
       root: DIRECTORY,
       isReadOnly: false,
@@ -85,6 +86,7 @@ export class Machine {
       by: host,
       host,
       timeoutMs,
+      writeBackMs,
     };
     await kernel.attach(await mount({ client, runtime: proc, spool: this.#spool, kernel: counting }, options));
   }

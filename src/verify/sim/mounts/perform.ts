@@ -1,5 +1,5 @@
 /** Performs one step on a machine, and writes into the ledger what was asked and answered. */
-import { codeOf } from "../../../base/errors.ts";
+import { assert, codeOf } from "../../../base/errors.ts";
 import { sleep } from "../../../base/sleep.ts";
 import type { Client } from "../../../client/client.ts";
 import { CLAIM_WATCHED_MS } from "../../../client/files/move-steps.ts";
@@ -10,7 +10,7 @@ import { Program } from "../kernel/program.ts";
 import { DIRECTORY } from "../operations.ts";
 import type { Change, Ledger } from "./ledger.ts";
 import type { Machine } from "./machine.ts";
-import { lineOf, type Step, textOf } from "./steps.ts";
+import { childOf, lineOf, type Step, textOf } from "./steps.ts";
 
 type Ending = Exclude<Change["outcome"], "unknown">;
 
@@ -41,7 +41,7 @@ abstract class Performance {
 
   protected begin(
     kind: Change["kind"],
-    more: Partial<Pick<Change, "name" | "text" | "precondition" | "base" | "callNs">> = {},
+    more: Partial<Pick<Change, "step" | "name" | "text" | "precondition" | "base" | "callNs">> = {},
   ): Change {
     const { step, machine, ledger } = this;
     return ledger.begin({ step, host: machine.host.name, kind, name: step.name, text: undefined, ...more });
@@ -131,7 +131,7 @@ export class MountedPerformance extends Performance {
   constructor(step: Step, machine: Machine, ledger: Ledger, kernel: ModelKernel) {
     super(step, machine, ledger);
     this.#kernel = kernel;
-    this.#program = new Program(kernel, { pid: step.client + 1 });
+    this.#program = new Program(kernel, { pid: step.client });
   }
 
   async run(): Promise<string> {
@@ -207,16 +207,50 @@ export class MountedPerformance extends Performance {
     if (failure !== undefined) throw failure;
   }
 
-  /** In two pieces, which may come in the wrong order. Sometimes it begins as a shell does for `> file`. */
+  /**
+   * Opens the file, and lets a child process write to it and exit. Its close makes a version, which the parent's own replaces.
+   * Undefined: the child has lost a conflict, and the file is closed.
+   */
+  async #openWithChild(how: "w" | "a", content: (writer: number, sizeBytes: number) => string): Promise<Descriptor | undefined> {
+    const step = childOf(this.step);
+    const text = content(step.index, step.sizeBytes);
+    const change = this.begin("put", { step, text });
+    const file = await this.#program.open(step.name, how);
+    const inherited = file.fork(step.client);
+    let ending: Ending | undefined;
+    try {
+      ending = await this.settle(
+        change,
+        this.#finish(inherited, () => inherited.write(text)),
+        how === "w" ? { ESTALE: "conflict" } : {},
+      );
+    } catch (error) {
+      if (!(error instanceof BrokenOff)) await file.close().catch(rethrowBug);
+      throw error;
+    }
+    if (ending === "ok") return file;
+    await file.close().catch(rethrowBug);
+    return undefined;
+  }
+
+  /** In two pieces, which may come in the wrong order. Sometimes it begins as a shell does for `> file`, or with a child. */
   async #write(): Promise<Ending> {
     const { name, index, sizeBytes, choice } = this.step;
     const text = textOf(index, sizeBytes);
     const change = this.begin("put", { text });
-    const file = await this.#program.open(name, "w");
+    const hasChild = index % 7 < 2;
+    const file = await (hasChild ? this.#openWithChild("w", textOf) : this.#program.open(name, "w"));
+    if (file === undefined) {
+      this.ledger.end(change, "failed");
+      return "conflict";
+    }
     const cut = Math.floor(choice * sizeBytes);
     const pieces = [() => file.write(text.slice(0, cut), 0), () => file.write(text.slice(cut), cut)];
     const write = async (): Promise<void> => {
+      if (hasChild) await file.truncate(0);
       if (index % 3 === 0) await file.dup().close();
+      // A program that is started meanwhile closes the descriptor, and has written nothing.
+      if (index % 3 === 1) await file.fork(childOf(this.step).client).close();
       for (const piece of index % 4 === 0 ? pieces.toReversed() : pieces) await piece();
     };
     return await this.settle(change, this.#finish(file, write), { ESTALE: "conflict" });
@@ -226,7 +260,8 @@ export class MountedPerformance extends Performance {
     const { name, index, sizeBytes } = this.step;
     const text = lineOf(index, sizeBytes);
     const change = this.begin("put", { text });
-    const file = await this.#program.open(name, "a");
+    const file = await (index % 7 < 2 ? this.#openWithChild("a", lineOf) : this.#program.open(name, "a"));
+    assert(file !== undefined, "an append has no conflicts");
     return await this.settle(
       change,
       this.#finish(file, () => file.write(text)),

@@ -49,6 +49,8 @@ const RIVAL_SHARES: Partial<Readonly<Record<StepKind, number>>> = {
 };
 /** Added to the index of a step, it gives the index and the program of its rival. */
 const RIVAL_FROM = 100_000;
+/** The same for a child process. */
+const CHILD_FROM = 200_000;
 
 /** The machine of each program. 0 has the library, and no mount. */
 const MACHINES = [1, 2, 1, 0, 2, 3, 1];
@@ -88,6 +90,10 @@ export function stepsOf({ options: { seed }, operations }: Plan): readonly Step[
 
 export function rivalOf(step: Step, machine: number): Step {
   return { ...step, index: RIVAL_FROM + step.index, client: RIVAL_FROM + step.index, machine, hasRival: false };
+}
+
+export function childOf(step: Step): Step {
+  return { ...step, index: CHILD_FROM + step.index, client: CHILD_FROM + step.index };
 }
 
 function nameOf(kind: StepKind, index: number, file: string, any: string): string {
