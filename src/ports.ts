@@ -462,6 +462,10 @@ export interface Spool {
   readonly sizeBytesMax: number;
   /** An empty file that will never have more than `capacityBytes`. */
   create(capacityBytes: number): SpoolFile;
+  /** An empty file that outlives the process unless it is removed. */
+  createJournal(): JournalFile;
+  /** `name` may be any text. @throws QdfsError LOCAL_FILE, STORAGE_FULL */
+  createRescue(name: string): RescueFile;
 }
 
 /** All methods but `remove` throw QdfsError LOCAL_FILE if the local disk fails, and STORAGE_FULL if it is full. */
@@ -472,9 +476,22 @@ export interface SpoolFile {
   truncate(sizeBytes: number): void;
   /** Ends the file. */
   remove(): void;
-  /**
-   * Writes the first `sizeBytes` at `offset` into a local file that outlives the process, and returns its path. Calls with the
-   * same `name`, which may be any text, fill the same file.
-   */
-  keep(name: string, offset: number, sizeBytes: number): string;
+}
+
+export interface JournalFile {
+  /** False: the journals are full, or the local disk has failed. Some of the bytes may be written. */
+  write(offset: number, parts: readonly Uint8Array[]): boolean;
+  /** Fewer bytes only at the end. @throws QdfsError LOCAL_FILE */
+  read(offset: number, sizeBytes: number): Uint8Array;
+  remove(): void;
+}
+
+/** A local file for people, with changes that the cluster does not have. It fails as a SpoolFile does. */
+export interface RescueFile {
+  write(offset: number, bytes: Uint8Array): void;
+  resize(sizeBytes: number): void;
+  /** Makes it durable, with the note beside it. Returns its path. */
+  finish(note: string | undefined): string;
+  /** Ends one that is not finished. */
+  remove(): void;
 }

@@ -18,6 +18,7 @@ import type { Version } from "../wire/messages.ts";
 import { MountError, mountErrorOf } from "./errors.ts";
 import type { Node } from "./node.ts";
 import type { CommitReason, OpenFile } from "./open-file.ts";
+import { rescue } from "./rescue.ts";
 import { attributesOf, metadataOf, modeOf, ownerOf } from "./stat.ts";
 import type { Tree } from "./tree.ts";
 import { appliedWriteBack } from "./unconfirmed.ts";
@@ -43,7 +44,8 @@ export async function commit(tree: Tree, node: Node, reason: CommitReason = "syn
   try {
     file.committed(await store(tree, node, file), reason);
   } catch (error) {
-    if (reason !== "write-back") throw giveUp(tree, node, file, error);
+    const isFinal = reason !== "write-back" || (error instanceof QdfsError && error.details.lease === "gone");
+    if (isFinal) throw await giveUp(tree, node, file, error);
     const operation = error instanceof QdfsError && error.code === "OUTCOME_UNKNOWN" ? error.details.operation : undefined;
     if (typeof operation === "string") file.doubt(operation);
     if (cache.generation !== generation) void kernel.invalidate(node.id, true);
@@ -190,16 +192,10 @@ function conflictName({ name, path }: Node, host: string, atMs: number): string 
   return name.slice(0, read) + suffix;
 }
 
-/** Sending the changes later could apply them twice, or over a newer version. So they only go into a local file. */
-function giveUp(tree: Tree, node: Node, file: OpenFile, error: unknown): MountError {
-  const { path } = node;
-  let kept: Readonly<Record<string, string | undefined>>;
-  try {
-    kept = { kept: file.draft.keep(path) };
-  } catch (failure) {
-    kept = { notKept: messageOf(failure) };
-  }
-  tree.ports.runtime.log.warn("a file could not be stored", { path, why: messageOf(error), ...kept });
+/** Sending the changes later could apply them twice, or over a newer version. So they only go into a rescue file. */
+export async function giveUp(tree: Tree, node: Node, file: OpenFile, error: unknown): Promise<MountError> {
+  const kept = await rescue(tree.ports, file);
+  tree.ports.runtime.log.warn("a file could not be stored", { path: node.path, why: messageOf(error), ...kept });
   tree.detach(node, "displaced");
   node.pending = undefined;
   let failure = new MountError("EIO");

@@ -34,7 +34,7 @@ export async function mount({ client, runtime, spool, kernel }: MountPorts, opti
   const { clock, log } = runtime;
   const catalogue = new Catalogue(client, runtime, options.timeoutMs);
   const root = await findRoot(new FilesView(client, catalogue, options, log), options);
-  const tree = new Tree({ client, runtime, clock, kernel, options, space: new DraftSpace(spool), by: options.by }, root);
+  const tree = new Tree({ client, runtime, clock, kernel, options, spool, space: new DraftSpace(spool), by: options.by }, root);
   const files = new OpenFiles(tree);
   const entries = new Entries(tree, catalogue, files);
   const listings = new Listings(tree);

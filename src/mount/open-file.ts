@@ -10,6 +10,8 @@
  */
 import type { Path } from "../base/ids.ts";
 import { type Base, Draft, type DraftPorts } from "../client/files/draft.ts";
+import type { Spool } from "../ports.ts";
+import { Journal } from "../storage/journal.ts";
 import type { Version } from "../wire/messages.ts";
 import type { MountError } from "./errors.ts";
 import { type OpenFlags, UNKNOWN_PID } from "./types.ts";
@@ -41,14 +43,22 @@ interface Provisional {
   readonly isClosed: boolean;
 }
 
+type Ports = DraftPorts & { readonly spool: Spool };
+
 const NO_EDIT: Edit = { kind: "none" };
 const WRITERS_MAX = 64;
 const UNCONFIRMED_MAX = 64;
 
 export class OpenFile {
   readonly handles = new Set<OpenFlags>();
-  readonly #ports: DraftPorts;
+  readonly #ports: Ports;
+  #path: Path;
   #draft: Draft;
+  /** The version that the draft began with. Undefined: there was none, or nothing of it is left. */
+  #base: Base | undefined;
+  /** Undefined: nothing was written since the draft began. */
+  #journal: Journal | undefined;
+  #isUnlinked = false;
   #edit = NO_EDIT;
   /** The handles through which the uncommitted changes were made. */
   readonly #changers = new Set<OpenFlags>();
@@ -62,13 +72,28 @@ export class OpenFile {
   #hasConflict = false;
   #failure: MountError | undefined;
 
-  constructor(ports: DraftPorts, path: Path, base: Base | undefined) {
+  constructor(ports: Ports, path: Path, base: Base | undefined) {
     this.#ports = ports;
+    this.#path = path;
+    this.#base = base;
     this.#draft = new Draft(ports, path, base);
   }
 
   get draft(): Draft {
     return this.#draft;
+  }
+
+  /** The uncommitted changes, as they would be rescued. */
+  get journal(): Journal {
+    this.#journal ??= this.#newJournal(this.#path, this.#base);
+    return this.#journal;
+  }
+
+  #newJournal(path: Path, base: Base | undefined): Journal {
+    const { version = 0, sizeBytes = 0 } = base?.version ?? {};
+    const journal = new Journal(this.#ports.spool, this.#ports.clock, { path, version, sizeBytes });
+    if (base?.inline?.length) journal.write(0, base.inline);
+    return journal;
   }
 
   get edit(): Edit {
@@ -125,7 +150,17 @@ export class OpenFile {
     this.#note(handle, offset === "end" ? { kind: "appended", from: at } : { kind: "in place" }, stored);
     this.#writers.add(this.#writers.size < WRITERS_MAX ? writer : UNKNOWN_PID);
     this.#hasAppends ||= offset === "end";
-    await this.#draft.write(at, bytes);
+    const { sizeBytes } = this.#draft;
+    try {
+      await this.#draft.write(at, bytes);
+    } catch (error) {
+      // What has made the file longer stays in it, although the write fails.
+      const keptBytes = this.#draft.sizeBytes - at;
+      if (this.#draft.sizeBytes > sizeBytes && !this.#isUnlinked)
+        this.journal.write(at, bytes.subarray(0, Math.max(0, keptBytes)));
+      throw error;
+    }
+    if (!this.#isUnlinked) this.journal.write(at, bytes);
   }
 
   /** False: nothing has changed. @throws as Draft.resize */
@@ -135,10 +170,14 @@ export class OpenFile {
     if (sizeBytes === this.#draft.sizeBytes && this.#edit.kind === "none") return false;
     await this.#draft.resize(sizeBytes);
     this.#note(handle, { kind: sizeBytes === 0 ? "replaced" : "in place" }, stored);
-    if (sizeBytes > 0) this.#writers.add(UNKNOWN_PID);
-    else {
+    if (sizeBytes > 0) {
+      this.#writers.add(UNKNOWN_PID);
+      if (!this.#isUnlinked) this.journal.resize(sizeBytes);
+    } else {
       this.#writers.clear();
       this.#hasAppends = false;
+      this.#base = undefined;
+      this.#removeJournal();
     }
     return true;
   }
@@ -154,21 +193,44 @@ export class OpenFile {
 
   /** Begins a new draft from a stored version. */
   rebase(path: Path, base: Base): void {
+    this.#begin(path, base, new Draft(this.#ports, path, base));
+  }
+
+  #begin(path: Path, base: Base | undefined, draft: Draft): void {
     this.#draft.close();
-    this.#draft = new Draft(this.#ports, path, base);
+    this.#removeJournal();
+    this.#path = path;
+    this.#base = base;
+    this.#draft = draft;
+  }
+
+  /** A program has removed the file, so nothing of it is to be rescued. */
+  unlinked(): void {
+    this.#isUnlinked = true;
+    this.#removeJournal();
+  }
+
+  #removeJournal(): void {
+    this.#journal?.remove();
+    this.#journal = undefined;
   }
 
   /** Begins the draft anew: `base`, or nothing if the file is gone, and then the bytes from `from` on. */
   async moveAppends(path: Path, from: number, base: Base | undefined): Promise<void> {
     const draft = new Draft(this.#ports, path, base);
+    const journal = this.#newJournal(path, base);
     try {
-      for await (const piece of this.#draft.stream(from)) await draft.write(draft.sizeBytes, piece);
+      for await (const piece of this.#draft.stream(from)) {
+        journal.write(draft.sizeBytes, piece);
+        await draft.write(draft.sizeBytes, piece);
+      }
     } catch (error) {
       draft.close();
+      journal.remove();
       throw error;
     }
-    this.#draft.close();
-    this.#draft = draft;
+    this.#begin(path, base, draft);
+    this.#journal = journal;
     this.#edit = { kind: "appended", from: base?.version.sizeBytes ?? 0 };
   }
 
@@ -222,6 +284,7 @@ export class OpenFile {
   fail(failure: MountError): void {
     this.#failure = failure;
     this.#draft.close();
+    this.#removeJournal();
     this.#forgetChanges();
   }
 
@@ -240,6 +303,7 @@ export class OpenFile {
     if (handle.writes && this.#provisional !== undefined) this.#provisional = { ...this.#provisional, isClosed: true };
     if (this.handles.size > 0) return false;
     this.#draft.close();
+    this.#removeJournal();
     return true;
   }
 }

@@ -11,7 +11,7 @@ import { isAtOrBelow, markerOf } from "../base/register-name.ts";
 import type { Client } from "../client/client.ts";
 import { type Base, type DraftPorts, putInline } from "../client/files/draft.ts";
 import type { ObjectPutOptions } from "../client/objects.ts";
-import type { Runtime } from "../ports.ts";
+import type { Runtime, Spool } from "../ports.ts";
 import { fileIdOf } from "../register/file-id.ts";
 import type { Version } from "../wire/messages.ts";
 import { MountError } from "./errors.ts";
@@ -28,6 +28,7 @@ export const FRESH_MS = 1_000;
 export interface TreePorts extends DraftPorts {
   readonly client: Client;
   readonly runtime: Runtime;
+  readonly spool: Spool;
   readonly kernel: Kernel;
   readonly options: MountOptions;
 }
@@ -232,6 +233,7 @@ export class Tree {
   detach(node: Node, standing: Standing): void {
     if (node.parent?.children?.get(node.name) === node) node.parent.children.delete(node.name);
     node.standing = standing;
+    if (standing === "unlinked") node.file?.unlinked();
   }
 
   release(node: Node, references = 1): void {

@@ -50,7 +50,8 @@ export class WriteBacks {
     } catch (error) {
       if (codeOf(error) === undefined && !(error instanceof MountError)) throw error;
       const why = error instanceof MountError ? error.message || error.errno : messageOf(error);
-      if (!this.#failing.has(file)) log.warn("appended data is not stored yet; the mount keeps trying", { path: node.path, why });
+      if (!this.#failing.has(file) && file.failure === undefined)
+        log.warn("appended data is not stored yet; the mount keeps trying", { path: node.path, why });
       this.#failing.add(file);
     }
     this.#timers.delete(file);

@@ -4,42 +4,28 @@
  *   qdfs-spool-N/         of one running mount (private-directory.ts)
  *     lock.db
  *     <16 hex digits>.spool   removed by the next mount that starts, once this one has ended
- *     kept/               what could not be stored in the cluster. Only people remove it
+ *     <16 hex digits>.journal the unsaved changes of one file (journal.ts). The next mount makes a rescue file of it
+ *     kept/                   rescue files: what could not be stored in the cluster. Only people remove it
  */
 import { randomBytes } from "node:crypto";
-import {
-  closeSync,
-  constants,
-  fstatSync,
-  fsyncSync,
-  ftruncateSync,
-  lstatSync,
-  mkdirSync,
-  openSync,
-  readSync,
-  writeSync,
-} from "node:fs";
+import { constants, fstatSync, ftruncateSync } from "node:fs";
 import { join } from "node:path";
 import { BufferPool } from "../base/buffer-pool.ts";
-import { sha256 } from "../base/checksum.ts";
-import { assert, messageOf, QdfsError } from "../base/errors.ts";
-import { formatSize } from "../base/units.ts";
+import { assert } from "../base/errors.ts";
 import { CHUNK_BYTES_DEFAULT, KIB, MIB } from "../limits.ts";
 import type { Log, Spool, SpoolFile } from "../ports.ts";
-import { syncDirectoryNow } from "./files/directory-sync.ts";
-import { isOutOfSpace, systemCode } from "./files/file-failure.ts";
-import { namesIn, PRIVATE_DIRECTORY, PRIVATE_FILE, PrivateDirectory, removeFile } from "./private-directory.ts";
+import { namesIn, PrivateDirectory, removeFile } from "./private-directory.ts";
+import { createRescue, Journals, rescueAbandoned } from "./rescue-files.ts";
+import { readAll, shortened, withFile, writeAll } from "./spool-io.ts";
 
 const PREFIX = "qdfs-spool";
 const SPOOL_FILE = /^[0-9a-f]{16}\.spool$/;
-const KEPT = "kept";
 const MEMORY_BYTES = 64 * MIB;
 /** A file that outgrows the last of these gets a whole chunk. */
 const SMALL_BUFFERS = [4 * KIB, 32 * KIB, 256 * KIB];
-const KEPT_FILES_MAX = 1_000;
 
 export interface OpenSpool extends Spool {
-  /** Removes all files but the kept ones. */
+  /** Removes all files but journals and rescue files. */
   close(): void;
 }
 
@@ -47,17 +33,21 @@ export interface OpenSpool extends Spool {
 export function openSpool(parent: string, sizeBytesMax: number, log: Log, memoryBytes = MEMORY_BYTES): OpenSpool {
   const directory = new PrivateDirectory(parent, PREFIX);
   const cleanUp = (left: string): void => {
-    const files = removeSpoolFiles(left);
-    if (files > 0) log.info("removed what a killed mount had not stored", { directory: left, files });
-    const kept = namesIn(join(left, KEPT), /./).length;
-    if (kept > 0) log.warn("files that could not be stored are still kept", { directory: join(left, KEPT), files: kept });
+    removeSpoolFiles(left);
+    rescueAbandoned(left, sizeBytesMax, log);
   };
   cleanUp(directory.path);
   directory.forEachAbandoned(cleanUp);
-  const shared = { directory, memory: new SpoolMemory(memoryBytes), kept: new KeptFiles(directory, sizeBytesMax) };
+  const shared = { directory, memory: new SpoolMemory(memoryBytes) };
+  const journals = new Journals(directory, sizeBytesMax, log);
   return {
     sizeBytesMax,
     create: (capacityBytes) => new SpillingFile(shared, capacityBytes),
+    createJournal: () => journals.create(),
+    createRescue: (name) => {
+      directory.renew();
+      return createRescue(directory.path, name, sizeBytesMax);
+    },
     close: () => {
       removeSpoolFiles(directory.path);
       directory.release();
@@ -65,8 +55,8 @@ export function openSpool(parent: string, sizeBytesMax: number, log: Log, memory
   };
 }
 
-function removeSpoolFiles(directory: string): number {
-  return namesIn(directory, SPOOL_FILE).filter((name) => removeFile(join(directory, name))).length;
+function removeSpoolFiles(directory: string): void {
+  for (const name of namesIn(directory, SPOOL_FILE)) removeFile(join(directory, name));
 }
 
 interface Spillable {
@@ -112,7 +102,6 @@ class SpoolMemory {
 interface Shared {
   readonly directory: PrivateDirectory;
   readonly memory: SpoolMemory;
-  readonly kept: KeptFiles;
 }
 
 const NO_BYTES = new Uint8Array(0);
@@ -171,12 +160,6 @@ class SpillingFile implements SpoolFile, Spillable {
     if (this.#path !== undefined) removeFile(this.#path);
   }
 
-  keep(name: string, offset: number, sizeBytes: number): string {
-    const bytes = new Uint8Array(sizeBytes);
-    this.read(0, bytes);
-    return this.#shared.kept.write(name, offset, bytes);
-  }
-
   spill(): void {
     const { directory } = this.#shared;
     directory.renew();
@@ -214,87 +197,4 @@ class SpillingFile implements SpoolFile, Spillable {
     this.#shared.memory.give(this.#buffer, this);
     this.#buffer = buffer;
   }
-}
-
-/** Nothing here is ever removed to make room. When it is full, nothing more is kept. */
-class KeptFiles {
-  readonly #parent: PrivateDirectory;
-  readonly #bytesMax: number;
-  /** Makes the names differ from those of earlier mounts. */
-  readonly #salt = randomBytes(8).toString("hex");
-
-  constructor(parent: PrivateDirectory, bytesMax: number) {
-    this.#parent = parent;
-    this.#bytesMax = bytesMax;
-  }
-
-  get #directory(): string {
-    return join(this.#parent.path, KEPT);
-  }
-
-  write(name: string, offset: number, bytes: Uint8Array): string {
-    this.#parent.renew();
-    // It ends as the name does, so that programs recognise the type of the file.
-    const readable = name.replace(/[^\p{L}\p{N}._-]+/gu, "_").replace(/^.*(.{50})$/u, "$1");
-    const fileName = `${sha256(Buffer.from(this.#salt + name)).slice(0, 12)}-${readable}`;
-    const path = join(this.#directory, fileName);
-    try {
-      mkdirSync(this.#directory, { recursive: true, mode: PRIVATE_DIRECTORY });
-      this.#requireRoom(fileName, bytes.length);
-      withFile(path, constants.O_WRONLY | constants.O_CREAT, (file) => {
-        writeAll(file, bytes, offset);
-        fsyncSync(file);
-      });
-      syncDirectoryNow(this.#directory);
-    } catch (error) {
-      throw spoolFailure(error, path);
-    }
-    return path;
-  }
-
-  /** Looks each time, because people take files away. Holes do not count. */
-  #requireRoom(fileName: string, sizeBytes: number): void {
-    const names = namesIn(this.#directory, /./);
-    const sizes = names.map((name) => lstatSync(join(this.#directory, name), { throwIfNoEntry: false }));
-    const usedBytes = sizes.reduce((sum, stats) => sum + Math.min(stats?.size ?? 0, 512 * (stats?.blocks ?? 0)), 0);
-    if (usedBytes + sizeBytes <= this.#bytesMax && (names.length < KEPT_FILES_MAX || names.includes(fileName))) return;
-    const bounds = `at most ${KEPT_FILES_MAX} files and ${formatSize(this.#bytesMax)}`;
-    throw new QdfsError("STORAGE_FULL", `${this.#directory} holds ${bounds}; move its files elsewhere`, {
-      path: this.#directory,
-    });
-  }
-}
-
-function withFile(path: string, flags: number | string, use: (file: number) => void): void {
-  try {
-    const file = openSync(path, flags, PRIVATE_FILE);
-    try {
-      use(file);
-    } finally {
-      closeSync(file);
-    }
-  } catch (error) {
-    throw spoolFailure(error, path);
-  }
-}
-
-function spoolFailure(error: unknown, path: string): unknown {
-  if (error instanceof QdfsError || systemCode(error) === "") return error;
-  return new QdfsError(isOutOfSpace(error) ? "STORAGE_FULL" : "LOCAL_FILE", `the spool failed: ${messageOf(error)}`, { path });
-}
-
-function writeAll(file: number, bytes: Uint8Array, offset: number): void {
-  for (let done = 0; done < bytes.length; ) done += writeSync(file, bytes, done, bytes.length - done, offset + done);
-}
-
-function readAll(file: number, target: Uint8Array, offset: number): void {
-  for (let done = 0; done < target.length; ) {
-    const count = readSync(file, target, done, target.length - done, offset + done);
-    if (count === 0) throw shortened();
-    done += count;
-  }
-}
-
-function shortened(): QdfsError {
-  return new QdfsError("LOCAL_FILE", "the spool failed: another program has shortened one of its files");
 }

@@ -1,7 +1,4 @@
-/**
- * What programs see when a mount is killed, or the quorum is gone. No process is started while a file has changes that must stay
- * unstored: it would inherit the descriptor and close it, and every close commits.
- */
+/** What programs see when a mount is killed, or the quorum is gone. */
 import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { closeSync, fsyncSync, openSync, readdirSync, readFileSync, statSync, writeFileSync, writeSync } from "node:fs";
 import { readFile } from "node:fs/promises";
@@ -30,7 +27,7 @@ describe.if(LONG && canMount)("a real mount", () => {
   });
   afterAll(() => mounts?.[Symbol.asyncDispose]());
 
-  test("that is killed keeps what was closed or synced, and the next start cleans up", async () => {
+  test("that is killed keeps what was closed or synced, and the next start rescues the rest", async () => {
     const { cluster, a, b } = mounts;
     const spooled = () =>
       readdirSync(join(cluster.dir, "cache-a"), { recursive: true }).filter((name) => name.endsWith(".spool"));
@@ -59,6 +56,10 @@ describe.if(LONG && canMount)("a real mount", () => {
       expect(readFileSync(join(path, "open-0")).equals(medium)).toBe(true);
       expect(readFileSync(join(path, "emptied"), "utf8")).toBe("as it was");
     }
+    const kept = (name) => readFileSync(new RegExp(`kept=(\\S+-${name}) `).exec(a.log)[1]);
+    expect([kept("emptied").equals(medium), kept("open-23").equals(medium)]).toEqual([true, true]);
+    expect(kept("open-0").subarray(medium.length).equals(large)).toBe(true);
+    expect(a.log).toContain(`bytes 0-${medium.length - 1}`);
     // The dead mount is not below the new one.
     await a.point.unmount();
     expect([await a.ended(), a.point.isMounted]).toEqual(["exit code 0", false]);

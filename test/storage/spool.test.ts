@@ -25,6 +25,13 @@ function written(spool, sizeBytes, value) {
   return file;
 }
 
+/** Returns the path of a new rescue file. */
+function rescued(spool, name, bytes = filled(10, 1)) {
+  const file = spool.createRescue(name);
+  file.write(0, bytes);
+  return file.finish(undefined);
+}
+
 describe.each([
   ["in memory", () => new MemorySpool(MIB)],
   ["with enough memory", () => openSpool(newDir(), MIB, quiet)],
@@ -93,7 +100,7 @@ describe("the spool of a mount", () => {
     const directory = newDir();
     const spool = openSpool(directory, MIB, quiet, 0);
     const [first] = [written(spool, 10, 1), written(spool, 10, 2)];
-    for (const path of [...spilled(directory), first.keep("a", 0, 10)])
+    for (const path of [...spilled(directory), rescued(spool, "a")])
       expect([statSync(path).mode & 0o777, statSync(dirname(path)).mode & 0o777]).toEqual([0o600, 0o700]);
     first.remove();
     expect(spilled(directory)).toHaveLength(1);
@@ -110,7 +117,9 @@ describe("the spool of a mount", () => {
       globalThis.spools = [1, 2].map(() => openSpool(${JSON.stringify(directory)}, 1000, { info() {}, warn() {} }, 0));
       const files = spools.map((spool) => spool.create(10));
       for (const file of files) file.write(0, Buffer.from("unsaved"));
-      console.log(files[0].keep("/a/b.txt", 0, 7));
+      const rescue = spools[0].createRescue("/a/b.txt");
+      rescue.write(0, Buffer.from("unsaved"));
+      console.log(rescue.finish(undefined));
       setInterval(() => {}, 1000);`;
     const child = Bun.spawn([process.execPath, "-e", program], { stdout: "pipe" });
     let kept = "";
@@ -129,7 +138,7 @@ describe("the spool of a mount", () => {
     expect(spilled(directory)).toHaveLength(1);
     expect(contentOf(own, 10)).toEqual(filled(10, 1));
     expect(warnings).toEqual([{ directory: dirname(kept), files: 1 }]);
-    expect(written(next, 10, 2).keep("/a/b.txt", 0, 10)).not.toBe(kept);
+    expect(rescued(next, "/a/b.txt")).not.toBe(kept);
     expect(readFileSync(kept, "utf8")).toBe("unsaved");
     expect(readFileSync(join(directory, "qdfs-spool-2", "notes.txt"), "utf8")).toBe("mine");
     next.close();
@@ -142,32 +151,29 @@ describe("the spool of a mount", () => {
     writeFileSync(join(directory, "qdfs-spool-2"), "");
     mkdirSync(join(directory, "qdfs-spool-3"), { mode: 0o755 });
     const spool = openSpool(directory, MIB, quiet, 0);
-    expect(written(spool, 1, 1).keep("a", 0, 1)).toStartWith(join(directory, "qdfs-spool-4"));
+    expect(rescued(spool, "a")).toStartWith(join(directory, "qdfs-spool-4"));
     expect(readdirSync(elsewhere)).toEqual([]);
     spool.close();
     expect(() => openSpool(join(directory, "qdfs-spool-2"), MIB, quiet)).toThrow(code("LOCAL_FILE"));
   });
 
-  test("keeps the chunks of one name in one file, whatever the name is", () => {
+  test("gives each rescue file a name of its own in one directory, whatever its path is", () => {
     const directory = newDir();
     const spool = openSpool(directory, MIB, quiet);
     const names = ["../../x", "", "..", "a\nb\0", `/${"語".repeat(400)}.txt`, `/${"𠀀".repeat(400)}.txt`, "/a/b", "/a_b"];
-    const paths = names.map((name) => written(spool, 2, 1).keep(name, 4, 3));
-    expect(names.map((name) => written(spool, 2, 2).keep(name, 0, 1))).toEqual(paths);
+    const paths = names.map((name) => rescued(spool, name));
     expect(readdirSync(join(directory, "qdfs-spool-1", "kept")).sort()).toEqual(paths.map((path) => basename(path)).sort());
-    for (const path of paths) expect([...readFileSync(path)]).toEqual([2, 0, 0, 0, 1, 1, 0]);
     expect(paths[4]).toEndWith("語.txt");
     spool.close();
   });
 
   test("keeps no more than its size, until somebody takes files away", () => {
     const spool = openSpool(newDir(), 100 * KIB, quiet);
-    const file = spool.create(60 * KIB);
-    file.write(0, crypto.getRandomValues(new Uint8Array(60 * KIB)));
-    const first = file.keep("first", 0, 60 * KIB);
-    expect(() => file.keep("second", 0, 60 * KIB)).toThrow(code("STORAGE_FULL"));
+    const bytes = crypto.getRandomValues(new Uint8Array(60 * KIB));
+    const first = rescued(spool, "first", bytes);
+    expect(() => rescued(spool, "second", bytes)).toThrow(code("STORAGE_FULL"));
     rmSync(first);
-    expect(statSync(file.keep("second", 0, 60 * KIB)).size).toBe(60 * KIB);
+    expect(statSync(rescued(spool, "second", bytes)).size).toBe(60 * KIB);
     spool.close();
   });
 

@@ -189,11 +189,6 @@ export class Block implements Tenant {
     }
   }
 
-  /** Writes what is in the spool into a local file that stays. Returns its path, or undefined if there is nothing. */
-  keep(name: string): string | undefined {
-    return this.#spooled?.keep(name, this.start, this.#sizeBytes);
-  }
-
   /** Its bytes are not needed any more. */
   discard(): void {
     this.#isDiscarded = true;

@@ -247,11 +247,6 @@ export class Draft {
     return { version: await putInline(client, clock, path, inline, options), inline };
   }
 
-  /** Writes the changed chunks that are still in the spool into a local file, each at its place. Undefined: there are none. */
-  keep(name: string): string | undefined {
-    return this.#blocks.map((block) => block.keep(name)).find((path) => path !== undefined);
-  }
-
   /** Forgets its bytes, but not its size. Reads in progress still end. */
   close(): void {
     this.#isClosed = true;

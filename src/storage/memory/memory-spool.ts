@@ -1,13 +1,15 @@
 /** A spool that has no disk, for tests, the simulator and small changes. */
 import { assert } from "../../base/errors.ts";
-import type { Spool, SpoolFile } from "../../ports.ts";
+import type { JournalFile, RescueFile, Spool, SpoolFile } from "../../ports.ts";
 
 export class MemorySpool implements Spool {
   readonly sizeBytesMax: number;
-  /** What `keep` has kept, by name. */
+  /** The rescue files, by name. */
   readonly kept = new Map<string, Uint8Array>();
   /** Files that were not removed yet. */
   files = 0;
+  /** The same for journals. */
+  journals = 0;
 
   constructor(sizeBytesMax: number) {
     this.sizeBytesMax = sizeBytesMax;
@@ -34,12 +36,46 @@ export class MemorySpool implements Spool {
         if (content !== undefined) this.files -= 1;
         content = undefined;
       },
-      keep: (name, offset, sizeBytes) => {
-        const kept = grown(this.kept.get(name) ?? new Uint8Array(0), offset + sizeBytes, offset + sizeBytes);
-        read(0, kept.subarray(offset, offset + sizeBytes));
-        this.kept.set(name, kept);
+    };
+  }
+
+  createJournal(): JournalFile {
+    let content: Uint8Array = new Uint8Array(0);
+    let [sizeBytes, isRemoved] = [0, false];
+    this.journals += 1;
+    return {
+      write: (offset, parts) => {
+        const bytes = Buffer.concat(parts);
+        const end = offset + bytes.length;
+        if (offset > 0 && end > this.sizeBytesMax) return false;
+        content = grown(content, end, 2 * end);
+        content.set(bytes, offset);
+        sizeBytes = Math.max(sizeBytes, end);
+        return true;
+      },
+      read: (offset, length) => content.slice(offset, Math.min(sizeBytes, offset + length)),
+      remove: () => {
+        if (!isRemoved) this.journals -= 1;
+        isRemoved = true;
+      },
+    };
+  }
+
+  createRescue(name: string): RescueFile {
+    let content: Uint8Array = new Uint8Array(0);
+    return {
+      write: (offset, bytes) => {
+        content = grown(content, offset + bytes.length, offset + bytes.length);
+        content.set(bytes, offset);
+      },
+      resize: (sizeBytes) => {
+        content = grown(content, sizeBytes, sizeBytes).slice(0, sizeBytes);
+      },
+      finish: () => {
+        this.kept.set(name, content);
         return name;
       },
+      remove: () => {},
     };
   }
 }

@@ -60,6 +60,25 @@ describe("DataNodes", () => {
     expect([closed, Buffer.from(a.spool.kept.get(`${root}/f`)).toString()]).toEqual(["EIO", textOf(CHUNK - 1)]);
   });
 
+  for (const isReadable of [true, false])
+    it(`a rescue file gets chunks that were sent early, or names their ranges (readable: ${isReadable})`, async (scene) => {
+      const a = await scene.mount({ spoolBytes: CHUNK });
+      const content = textOf(3 * CHUNK + 5);
+      const chunkUpload = a.client.chunkUpload.bind(a.client);
+      a.client.chunkUpload = (...inputs) => Object.assign(chunkUpload(...inputs), { commit: refuse("QUORUM_UNAVAILABLE") });
+      const file = await a.open("f", "w");
+      await file.write(content.slice(0, 2 * CHUNK));
+      await file.write(content.slice(2 * CHUNK));
+      a.spool.sizeBytesMax = 4 * CHUNK;
+      if (!isReadable) a.client.readChunk = refuse("QUORUM_UNAVAILABLE");
+      const closed = await errnoOf(file.close());
+      delete a.client.chunkUpload;
+      delete a.client.readChunk;
+      const kept = Buffer.from(a.spool.kept.get(`${scene.root}/f`)).toString();
+      expect([closed, kept.length, kept === content]).toEqual(["EIO", content.length, isReadable]);
+      expect(scene.log()).toMatch(isReadable ? /complete/ : /missing="bytes 8192-12292"/);
+    });
+
   it("after an unknown outcome, the head decides", async ({ a, client, text }) => {
     const unknown = (operation) => Promise.reject(new QdfsError("OUTCOME_UNKNOWN", "no answer", { operation }));
     await a.writeFile("f", "1");

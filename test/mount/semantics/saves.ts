@@ -127,6 +127,23 @@ describe("one save is one version", () => {
   );
 });
 
+it("a journal lasts only while a named file has unsaved changes", async ({ a }) => {
+  const file = await a.open("f", "w");
+  const counts = [];
+  for (const step of [
+    () => file.write("1"),
+    () => file.sync(),
+    () => file.write("2"),
+    () => a.unlink("f"),
+    () => file.write("3"),
+  ]) {
+    await step();
+    counts.push(a.spool.journals);
+  }
+  await file.close();
+  expect(counts).toEqual([1, 0, 1, 0, 0]);
+});
+
 describe("write-back", () => {
   const unknown = (operation) => Promise.reject(new QdfsError("OUTCOME_UNKNOWN", "no answer", { operation }));
 

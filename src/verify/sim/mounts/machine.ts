@@ -125,6 +125,7 @@ export class Machine {
     kernel.dropCaches();
     if (kernel.nodeCount > 0) throw new Error("the kernel forgets all that is not in use");
     if (this.#spool.files > 0) return `${this.#spool.files} files of its spool`;
+    if (this.#spool.journals > 0) return `${this.#spool.journals} journals`;
     for (let node = ROOT_NODE + 1; node <= last; node += 1) {
       const errno = await kernel.files.stat(node).catch((error) => rethrowBug(error).errno);
       if (errno !== "ESTALE") return `node ${node}`;

@@ -1,0 +1,88 @@
+/** Keeps a file that could not be stored in a local rescue file. */
+import { codeOf, messageOf } from "../base/errors.ts";
+import type { Draft } from "../client/files/draft.ts";
+import { MIB } from "../limits.ts";
+import type { Timers } from "../ports.ts";
+import { finishRescue, type Range, type Rescue, type RescueReport } from "../storage/journal.ts";
+import type { OpenFile } from "./open-file.ts";
+import type { TreePorts } from "./tree.ts";
+
+/** A rescue file gets the unchanged parts of its version only if they are at most this large. */
+const UNCHANGED_BYTES_MAX = 64 * MIB;
+/** The cluster has just failed a commit, and a program is waiting. So a read gets only this long. */
+const READ_PATIENCE_MS = 5_000;
+
+/** What the journal lacks is read from the draft: from the spool, and from the cluster as long as that answers. */
+export async function rescue({ runtime, options, spool }: TreePorts, file: OpenFile): Promise<RescueReport> {
+  const patienceMs = Math.min(READ_PATIENCE_MS, options.timeoutMs / 2);
+  try {
+    const begun = file.journal.rescue();
+    const filler = new Filler(begun, file.draft, runtime.timers, patienceMs, spool.sizeBytesMax);
+    const lost = await filler.fill(begun.lost);
+    const unchangedBytes = begun.unchanged.reduce((sum, { from, to }) => sum + to - from, 0);
+    const unchanged = unchangedBytes > UNCHANGED_BYTES_MAX ? begun.unchanged : await filler.fill(begun.unchanged);
+    return finishRescue({ ...begun, lost, unchanged });
+  } catch (error) {
+    if (codeOf(error) === undefined) throw error;
+    return { notKept: messageOf(error) };
+  }
+}
+
+class Filler {
+  readonly #rescue: Rescue;
+  readonly #draft: Draft;
+  readonly #timers: Timers;
+  readonly #patienceMs: number;
+  /** How much more may be read from the cluster. A failed read ends that. */
+  #remoteBytes: number;
+  #hasRoom = true;
+
+  constructor(rescue: Rescue, draft: Draft, timers: Timers, patienceMs: number, remoteBytes: number) {
+    this.#rescue = rescue;
+    this.#draft = draft;
+    this.#timers = timers;
+    this.#patienceMs = patienceMs;
+    this.#remoteBytes = remoteBytes;
+  }
+
+  /** Returns the ranges that are still missing. */
+  async fill(ranges: readonly Range[]): Promise<readonly Range[]> {
+    const missing: Range[] = [];
+    for (const range of ranges) {
+      for (let from = range.from; from < range.to; ) {
+        const to = Math.min(range.to, (Math.floor(from / MIB) + 1) * MIB);
+        if (!(await this.#copy(from, to)))
+          missing.push({ from: missing.at(-1)?.to === from ? (missing.pop()?.from ?? from) : from, to });
+        from = to;
+      }
+    }
+    return missing;
+  }
+
+  async #copy(from: number, to: number): Promise<boolean> {
+    const isLocal = this.#draft.isLocal(from, to - from);
+    if (!this.#hasRoom || (!isLocal && this.#remoteBytes <= 0)) return false;
+    const pieces = await this.#read(from, to);
+    if (!isLocal) this.#remoteBytes = pieces === undefined ? 0 : this.#remoteBytes - (to - from);
+    if (pieces === undefined) return false;
+    try {
+      this.#rescue.file.write(from, Buffer.concat(pieces));
+    } catch (error) {
+      if (codeOf(error) === undefined) throw error;
+      this.#hasRoom = false;
+    }
+    return this.#hasRoom;
+  }
+
+  /** Undefined: the read has failed, or takes too long. */
+  #read(from: number, to: number): Promise<readonly Uint8Array[] | undefined> {
+    return new Promise((resolve, reject) => {
+      const cancel = this.#timers.after(this.#patienceMs, () => resolve(undefined));
+      const failed = (error: unknown): void => (codeOf(error) === undefined ? reject(error) : resolve(undefined));
+      void this.#draft
+        .read(from, to - from)
+        .then(resolve, failed)
+        .finally(cancel);
+    });
+  }
+}
