@@ -7,6 +7,7 @@
 import type { BufferPool } from "./base/buffer-pool.ts";
 import type { QdfsError } from "./base/errors.ts";
 import type { ChunkId, NodeNumber, Path } from "./base/ids.ts";
+import type { JournalStore } from "./base/journal.ts";
 import type { AnswerOf, Api, CallName, RequestOf, SuperNodeCall } from "./wire/calls.ts";
 import type {
   AnswerBody,
@@ -457,15 +458,11 @@ export interface OpenedChunk {
 // ------------------------------------------------------------------------------------------------------- spool
 
 /** Holds what was written and is not in the cluster yet. */
-export interface Spool {
+export interface Spool extends JournalStore {
   /** Its user keeps the sizes of all its files within this. */
   readonly sizeBytesMax: number;
   /** An empty file that will never have more than `capacityBytes`. */
   create(capacityBytes: number): SpoolFile;
-  /** An empty file that outlives the process unless it is removed. */
-  createJournal(): JournalFile;
-  /** `name` may be any text. @throws QdfsError LOCAL_FILE, STORAGE_FULL */
-  createRescue(name: string): RescueFile;
 }
 
 /** All methods but `remove` throw QdfsError LOCAL_FILE if the local disk fails, and STORAGE_FULL if it is full. */
@@ -475,23 +472,5 @@ export interface SpoolFile {
   read(offset: number, target: Uint8Array): void;
   truncate(sizeBytes: number): void;
   /** Ends the file. */
-  remove(): void;
-}
-
-export interface JournalFile {
-  /** False: the journals are full, or the local disk has failed. Some of the bytes may be written. */
-  write(offset: number, parts: readonly Uint8Array[]): boolean;
-  /** Fewer bytes only at the end. @throws QdfsError LOCAL_FILE */
-  read(offset: number, sizeBytes: number): Uint8Array;
-  remove(): void;
-}
-
-/** A local file for people, with changes that the cluster does not have. It fails as a SpoolFile does. */
-export interface RescueFile {
-  write(offset: number, bytes: Uint8Array): void;
-  resize(sizeBytes: number): void;
-  /** Makes it durable, with the note beside it. Returns its path. */
-  finish(note: string | undefined): string;
-  /** Ends one that is not finished. */
   remove(): void;
 }

@@ -9,9 +9,9 @@
  * The caller of every method that changes it must hold the lock on the file's path.
  */
 import type { Path } from "../base/ids.ts";
+import { Journal } from "../base/journal.ts";
 import { type Base, Draft, type DraftPorts } from "../client/files/draft.ts";
 import type { Spool } from "../ports.ts";
-import { Journal } from "../storage/journal.ts";
 import type { Version } from "../wire/messages.ts";
 import type { MountError } from "./errors.ts";
 import { type OpenFlags, UNKNOWN_PID } from "./types.ts";

@@ -1,9 +1,9 @@
 /** Keeps a file that could not be stored in a local rescue file. */
 import { codeOf, messageOf } from "../base/errors.ts";
+import { finishRescue, type Range, type Rescue, type RescueReport } from "../base/journal.ts";
 import type { Draft } from "../client/files/draft.ts";
 import { MIB } from "../limits.ts";
 import type { Timers } from "../ports.ts";
-import { finishRescue, type Range, type Rescue, type RescueReport } from "../storage/journal.ts";
 import type { OpenFile } from "./open-file.ts";
 import type { TreePorts } from "./tree.ts";
 

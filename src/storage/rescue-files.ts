@@ -1,4 +1,4 @@
-/** The files of a spool that outlive their process: journals (journal.ts), and the rescue files that are made from them. */
+/** The files of a spool that outlive their process: journals (base/journal.ts), and the rescue files that are made from them. */
 import { randomBytes } from "node:crypto";
 import {
   closeSync,
@@ -14,11 +14,11 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { codeOf, messageOf, QdfsError } from "../base/errors.ts";
+import { finishRescue, type JournalFile, NOTE_SUFFIX, type RescueFile, rescueOf } from "../base/journal.ts";
 import { formatSize } from "../base/units.ts";
 import { MIB } from "../limits.ts";
-import type { JournalFile, Log, RescueFile } from "../ports.ts";
+import type { Log } from "../ports.ts";
 import { syncDirectoryNow } from "./files/directory-sync.ts";
-import { finishRescue, NOTE_SUFFIX, rescueOf } from "./journal.ts";
 import { namesIn, PRIVATE_DIRECTORY, PRIVATE_FILE, type PrivateDirectory, removeFile } from "./private-directory.ts";
 import { readAll, spoolFailure, withFile, writeAll } from "./spool-io.ts";
 

@@ -4,7 +4,7 @@
  *   qdfs-spool-N/         of one running mount (private-directory.ts)
  *     lock.db
  *     <16 hex digits>.spool   removed by the next mount that starts, once this one has ended
- *     <16 hex digits>.journal the unsaved changes of one file (journal.ts). The next mount makes a rescue file of it
+ *     <16 hex digits>.journal the unsaved changes of one file (base/journal.ts). The next mount makes a rescue file of it
  *     kept/                   rescue files: what could not be stored in the cluster. Only people remove it
  */
 import { randomBytes } from "node:crypto";

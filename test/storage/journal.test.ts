@@ -1,7 +1,7 @@
 import { describe, expect, test } from "bun:test";
 import { readFileSync, rmSync, statSync, truncateSync } from "node:fs";
+import { Journal } from "../../src/base/journal.ts";
 import { KIB, MIB } from "../../src/limits.ts";
-import { Journal } from "../../src/storage/journal.ts";
 import { openSpool } from "../../src/storage/spool.ts";
 import { temporaryDirs } from "../temporary-dirs.ts";
 

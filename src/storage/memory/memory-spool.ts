@@ -1,6 +1,7 @@
 /** A spool that has no disk, for tests, the simulator and small changes. */
 import { assert } from "../../base/errors.ts";
-import type { JournalFile, RescueFile, Spool, SpoolFile } from "../../ports.ts";
+import type { JournalFile, RescueFile } from "../../base/journal.ts";
+import type { Spool, SpoolFile } from "../../ports.ts";
 
 export class MemorySpool implements Spool {
   readonly sizeBytesMax: number;

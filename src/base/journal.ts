@@ -7,9 +7,9 @@
  *   subject   JSON: the file's path, and the number and size of the version that was changed
  *   records   3 doubles: WRITE, offset, length, and then the bytes; or RESIZE, size, 0
  */
-import { codeOf } from "../base/errors.ts";
+
 import { MIB } from "../limits.ts";
-import type { Clock, JournalFile, RescueFile, Spool } from "../ports.ts";
+import { codeOf } from "./errors.ts";
 
 /** A large, fast copy would be slowed down by a second copy of all its bytes. So a journal may grow only this fast. */
 const FREE_BYTES = 32 * MIB;
@@ -19,6 +19,36 @@ const [HEADER_BYTES, RECORD_BYTES] = [32, 24];
 const [WRITE, RESIZE] = [1, 2];
 /** The log names no more missing ranges. The note beside the rescue file has all. */
 const LOGGED_RANGES_MAX = 8;
+
+/** The local files that journals need. */
+export interface JournalStore {
+  /** An empty file that outlives the process unless it is removed. */
+  createJournal(): JournalFile;
+  /** `name` may be any text. @throws QdfsError LOCAL_FILE, STORAGE_FULL */
+  createRescue(name: string): RescueFile;
+}
+
+export interface JournalFile {
+  /** False: the journals are full, or the local disk has failed. Some of the bytes may be written. */
+  write(offset: number, parts: readonly Uint8Array[]): boolean;
+  /** Fewer bytes only at the end. @throws QdfsError LOCAL_FILE */
+  read(offset: number, sizeBytes: number): Uint8Array;
+  remove(): void;
+}
+
+/** A local file for people, with changes that the cluster does not have. It fails as a SpoolFile does. */
+export interface RescueFile {
+  write(offset: number, bytes: Uint8Array): void;
+  resize(sizeBytes: number): void;
+  /** Makes it durable, with the note beside it. Returns its path. */
+  finish(note: string | undefined): string;
+  /** Ends one that is not finished. */
+  remove(): void;
+}
+
+interface Clock {
+  monotonicMs(): number;
+}
 
 export interface Subject {
   readonly path: string;
@@ -46,7 +76,7 @@ export interface Rescue {
 
 /** No call fails for a fault of the local disk. The journal then only notes which range it lacks. */
 export class Journal {
-  readonly #spool: Spool;
+  readonly #spool: JournalStore;
   readonly #clock: Clock;
   readonly #subject: Subject;
   readonly #beganMs: number;
@@ -56,7 +86,7 @@ export class Journal {
   /** Once a change was not recorded, no later one is. This covers all of them. */
   #lost: Range | undefined;
 
-  constructor(spool: Spool, clock: Clock, subject: Subject) {
+  constructor(spool: JournalStore, clock: Clock, subject: Subject) {
     this.#spool = spool;
     this.#clock = clock;
     this.#subject = subject;
@@ -131,7 +161,7 @@ interface Header {
 }
 
 /** Of the journal of a killed mount. Undefined: it has no header. @throws QdfsError LOCAL_FILE, STORAGE_FULL */
-export function rescueOf(journal: Readable, createRescue: Spool["createRescue"]): Rescue | undefined {
+export function rescueOf(journal: Readable, createRescue: JournalStore["createRescue"]): Rescue | undefined {
   const [subjectBytes = 0, from = -1, to = -1, sizeBytes = 0] = readDoubles(journal, 0, HEADER_BYTES);
   if (!isCount(subjectBytes) || subjectBytes > MIB || !isCount(sizeBytes)) return undefined;
   const subject = parseSubject(journal.read(HEADER_BYTES, subjectBytes));
