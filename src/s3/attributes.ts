@@ -176,12 +176,12 @@ export function headersOf(
   version: FileVersion,
   checksums: FileVersion["headers"] = {},
 ): Record<string, string> {
-  const { headers, metadata, contentType, writtenAtMs } = version;
+  const { headers, metadata, writtenAtMs } = version;
   const shown: Record<string, string> = {
     etag: `"${etagOf(version)}"`,
     "last-modified": new Date(writtenAtMs).toUTCString(),
     "accept-ranges": "bytes",
-    "content-type": contentType === "" ? typeOfName(request.key) : contentType,
+    "content-type": contentTypeOf(request.key, version),
   };
   for (const [name, value] of Object.entries(headers)) {
     if (!HIDDEN.includes(name) && !name.startsWith(CHECKSUM)) shown[name] = value;
@@ -208,7 +208,8 @@ export function validatorsOf(request: S3Request, version: FileVersion): Record<s
 }
 
 /** `qdfs put` stores no content type, and a browser shows no page without one. Bun knows the types, and opens no file for it. */
-function typeOfName(key: string): string {
+export function contentTypeOf(key: string, { contentType }: Pick<FileVersion, "contentType">): string {
+  if (contentType !== "") return contentType;
   const type = Bun.file(`name${/\.\w{1,16}$/.exec(key)?.[0].toLowerCase() ?? ""}`).type;
   return type === "application/octet-stream" ? TYPE_DEFAULT : type;
 }

@@ -4,6 +4,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, setDefaultTimeout, t
 import { createHmac } from "node:crypto";
 import { serveUpS3 } from "../../src/cli/serve/up-s3.ts";
 import { realRuntime } from "../../src/runtime/runtime.ts";
+import { webhookFindings } from "../../src/s3/webhooks/findings.ts";
 import { LONG } from "../long.ts";
 import { until } from "../patience.ts";
 import { Receiver } from "./receiver.ts";
@@ -70,6 +71,7 @@ const BUCKETS: Readonly<Record<string, readonly Rule[]>> = {
   kept: [{}],
   away: [{}, { arn: "arn:minio:sqs::other:webhook" }],
   refused: [{}],
+  picky: [{}],
 };
 
 /** It takes some seconds until a gateway has seen new rules, so all are made at once. */
@@ -89,7 +91,10 @@ const seen = async (count: number, from = receiver) => await until(() => from.to
 
 test("a webhook learns how objects are made and deleted, in the words of S3", async () => {
   await s3.send("PUT", "/all/folder/"); // of such objects it learns nothing
-  const { headers } = await s3.send("PUT", "/all/summer/a%20b%2B%C3%BC.txt", "hello");
+  const { headers } = await s3.send("PUT", "/all/summer/a%20b%2B%C3%BC.txt", "hello", {
+    "content-type": "video/mp4",
+    "x-amz-meta-meeting-room": "blue",
+  });
   await s3.send("PUT", "/all/copy", "", { "x-amz-copy-source": "/all/summer/a%20b%2B%C3%BC.txt" });
   const upload = (await s3.send("POST", "/all/parts?uploads")).xml?.textOf("UploadId");
   const { headers: part } = await s3.send("PUT", `/all/parts?uploadId=${upload}&partNumber=1`, "text");
@@ -121,6 +126,10 @@ test("a webhook learns how objects are made and deleted, in the words of S3", as
       },
     },
   ]);
+  expect(Records[0].s3.object).toMatchObject({
+    contentType: "video/mp4",
+    userMetadata: { "X-Amz-Meta-Meeting-Room": "blue", "content-type": "video/mp4" },
+  });
   expect(Math.abs(Date.parse(Records?.[0]?.eventTime ?? "") - Date.now())).toBeLessThan(600_000);
   expect(receiver.headers[0]?.get("authorization")).toBe("Bearer a secret");
   expect(receiver.records.find(({ s3 }) => s3.object.key === "from-qdfs")?.userIdentity).toEqual({ principalId: "anna" });
@@ -185,6 +194,30 @@ test("what a webhook refuses is sent again, and a redirection is a refusal", asy
   receiver.status = 200;
   await seen(1);
   expect(receiver.events).toEqual(["Put a"]);
+});
+
+test("an object that the webhook refuses holds up no others, survives a restart, and arrives in order", async () => {
+  receiver.refusedKeys.add("picky/unwanted");
+  await s3.send("PUT", "/picky/unwanted", "1");
+  await s3.send("PUT", "/picky/unwanted", "22");
+  for (let count = 0; count < 70; count += 1) await s3.send("PUT", `/picky/file-${count}`, "x");
+  await seen(70);
+  await s3.gateway.drain();
+  expect(await webhookFindings(s3.client, realRuntime())).toMatchObject([
+    { kind: "webhook-refuses", severity: "warning", count: 1, examples: ["picky/unwanted: HTTP status 400"] },
+  ]);
+
+  await s3.client.remove("/picky/unwanted");
+  s3.gateway = await s3.serve();
+  await s3.send("PUT", "/picky/later", "x");
+  await until(() => receiver.events.includes("Put later"));
+  const metrics = async () => await (await fetch(`${s3.gateway.endpoint}/.metrics`)).text();
+  expect(await metrics()).toContain('qdfs_webhook_refused_objects{webhook="index"} 1\n');
+  receiver.refusedKeys.clear();
+  await until(async () => (await metrics()).includes('qdfs_webhook_refused_objects{webhook="index"} 0\n'));
+  const own = receiver.records.filter(({ s3 }) => s3.object.key === "unwanted");
+  expect(own.map(({ s3 }) => s3.object.size)).toEqual([1, 2, undefined]);
+  expect(receiver.told.length).toBe(74);
 });
 
 describe("the configuration of a bucket", () => {

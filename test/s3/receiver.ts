@@ -30,6 +30,8 @@ export class Receiver implements Disposable {
   readonly headers: Headers[] = [];
   /** What it answers. */
   status = 200;
+  /** It answers 400 for these, as in `bucket/key`. */
+  readonly refusedKeys = new Set<string>();
   /** Requests that it has refused. */
   refused = 0;
   #server = this.#serve(0);
@@ -58,11 +60,12 @@ export class Receiver implements Disposable {
     const answer = async (request: Request): Promise<Response> => {
       if (request.method === "GET") return Response.json(this.told);
       const told: Told = JSON.parse(await request.text());
-      if (this.status === 200) {
+      const status = this.refusedKeys.has(told.Key) ? 400 : this.status;
+      if (status === 200) {
         this.told.push(told);
         this.headers.push(request.headers);
       } else this.refused += 1;
-      return new Response("thank you", { status: this.status, headers: { location: "/elsewhere" } });
+      return new Response("thank you", { status, headers: { location: "/elsewhere" } });
     };
     return Bun.serve({ hostname: "127.0.0.1", port, fetch: answer });
   }

@@ -77,3 +77,13 @@ test("the positions of very many buckets give up as few bookmarks as they must t
   expect(without(8)).toEqual(["a-1", "a-3_b-4", "a-1", "a-3_b-4"]);
   expect(without(9)).toEqual(["a-1", "a-3", "a-1", "a-3_b-4"]);
 });
+
+test("refused objects that do not fit are left out, and the position before them stays", () => {
+  const mark = { writtenAtMs: 1, version: 1 };
+  const objects = Array.from({ length: 100 }, (_, at) => ({ key: `key-${at}`, status: 400, first: mark, last: mark }));
+  const cursors = { one: { since: "a-1", position: "a-3", refused: { position: "a-9", count: 100, objects } } };
+  const within = (bytes) => JSON.parse(Buffer.from(encodeTurn("g", cursors, bytes)).toString()).places.one;
+  expect(within(65_536)).toEqual(cursors.one);
+  expect(within(1_000)).toEqual({ ...cursors.one, refused: { position: "a-9", count: 100, objects: objects.slice(0, 3) } });
+  expect(within(100)).toEqual({ since: "a-1", position: "a-3" });
+});

@@ -9,7 +9,7 @@ import { SUPERNODE_HEDGE_MS } from "../../routing/inquiry.ts";
 import type { WatchedFile } from "../../wire/messages.ts";
 import { Kind } from "../../wire/messages.ts";
 import type { SuperNodes } from "../cluster/super-node.ts";
-import type { WatchEvent, WatchOptions } from "../types.ts";
+import type { FileVersion, WatchEvent, WatchedVersion, WatchOptions } from "../types.ts";
 import type { ReadPorts } from "./read.ts";
 import { versionsOf } from "./versions.ts";
 
@@ -75,12 +75,16 @@ async function olderVersions(ports: ReadPorts, file: WatchedFile, position: stri
     if (version.version < next || version.writtenAtMs > writtenAtMs) continue;
     if (version.version > next && first > 0) events.push(lost(path, next, version.version - 1, position));
     next = version.version + 1;
-    const { version: number, tombstone, sizeBytes, modifiedAtMs, by, checksum, kind } = version;
-    const fields = { path, version: number, deleted: tombstone, sizeBytes, modifiedAtMs, by, checksum };
-    events.push({ kind: "version", ...fields, writtenAtMs: version.writtenAtMs, link: kind === Kind.LINK, position });
+    events.push({ kind: "version", ...watchedVersionOf(path, version), position });
   }
   if (next < newest && first > 0) events.push(lost(path, next, newest - 1, position));
   return events;
+}
+
+/** A stored version in the form that a watch reports. */
+export function watchedVersionOf(path: Path, stored: FileVersion & { readonly kind?: Kind }): WatchedVersion {
+  const { version, tombstone, sizeBytes, modifiedAtMs, writtenAtMs, by, checksum, kind } = stored;
+  return { path, version, deleted: tombstone, sizeBytes, modifiedAtMs, by, checksum, writtenAtMs, link: kind === Kind.LINK };
 }
 
 function lost(path: Path, first: number, last: number, position: string): WatchEvent {

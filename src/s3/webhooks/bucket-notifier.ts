@@ -1,19 +1,22 @@
 /**
  * Notifies one webhook of what happens in one bucket, until it is ended. The cluster has the list of changes, so nothing is kept
  * here: if the receiver is away for a day, the gateway waits, and then resumes at the same position. Each change is sent at least
- * once, and the changes of one object are sent in order.
+ * once, and the changes of one object are sent in order. An object whose notification is refused is set aside (refused.ts).
  */
 import { backoffMs } from "../../base/backoff.ts";
 import { LineLimit } from "../../base/line-limit.ts";
 import { pause, sleep } from "../../base/sleep.ts";
 import type { Buckets } from "../../buckets/buckets.ts";
-import { keptVersions } from "../../buckets/versions.ts";
+import { storedVersions } from "../../buckets/versions.ts";
 import type { Client } from "../../client/client.ts";
-import type { FileVersion, WatchEvent } from "../../client/types.ts";
+import { watchedVersionOf } from "../../client/files/watch.ts";
+import type { FileVersion, WatchEvent, WatchedVersion } from "../../client/types.ts";
 import type { Runtime } from "../../ports.ts";
 import { InOrder } from "./in-order.ts";
-import { eventNameOf, notificationOf } from "./notification.ts";
+import { eventNameOf, notificationOf, storedVersionOf } from "./notification.ts";
+import { RefusedObjects, type RetryPorts } from "./refused.ts";
 import { isAboutEvent, isAboutKey, rulesFor } from "./rules.ts";
+import type { Progress } from "./turn.ts";
 import type { Webhook } from "./webhook.ts";
 
 export interface NotifierParts {
@@ -27,13 +30,15 @@ export interface NotifierParts {
 /** The pause before the next try grows from RETRY_MS to RETRY_MS_MAX. */
 const RETRY_MS = 250;
 const RETRY_MS_MAX = 30_000;
+/** An object is set aside when its notification has been refused this often. */
+const REFUSALS_MAX = 3;
+/** The pause between two rounds of retries for such objects grows from this to RETRY_MS_MAX. */
+const FIRST_ROUND_MS = 2_000;
 /** When the notifier ends, notifications in flight have this long to be answered. Otherwise they are sent again. */
 const ENDING_MS = 1_000;
 
 /** The same warning is logged only once in this period, because retries continue indefinitely. */
 export const WARNED_MS = 600_000;
-
-type Change = WatchEvent & { readonly kind: "version" };
 
 export class BucketNotifier {
   readonly #parts: NotifierParts;
@@ -42,23 +47,40 @@ export class BucketNotifier {
   readonly #events: InOrder;
   readonly #waits = new LineLimit(1, WARNED_MS);
   readonly #gaps = new LineLimit(1, WARNED_MS);
+  readonly #refusals = new LineLimit(10, WARNED_MS);
+  readonly #refused: RefusedObjects;
+  /** While objects are set aside: a position before the oldest of their changes. */
+  #beforeRefused: string;
 
-  /** `position`: all changes after it are sent. */
-  constructor(parts: NotifierParts, bucket: string, position: string) {
+  /** Sends all changes that `progress` does not cover. */
+  constructor(parts: NotifierParts, bucket: string, { position, refused }: Omit<Progress, "since">) {
     this.#parts = parts;
     this.#bucket = bucket;
-    this.#events = new InOrder(position, this.#ended.signal);
+    // If the list of refused objects did not fit into the register, the changes are sent again from before the first refusal.
+    const isListed = refused !== undefined && refused.objects.length === refused.count;
+    this.#events = new InOrder(isListed ? refused.position : position, this.#ended.signal);
+    this.#refused = new RefusedObjects(isListed ? refused.objects : []);
+    this.#beforeRefused = position;
     void this.#run();
+    void this.#retryRefused();
   }
 
-  /** The webhook knows everything before this position. */
-  get position(): string {
-    return this.#events.position;
+  get progress(): Omit<Progress, "since"> {
+    const { position } = this.#events;
+    const count = this.#refused.size;
+    return count === 0
+      ? { position }
+      : { position: this.#beforeRefused, refused: { position, count, objects: this.#refused.list() } };
   }
 
-  /** The time of the oldest change that the webhook does not know yet. */
+  get refusedCount(): number {
+    return this.#refused.size;
+  }
+
+  /** The time of the oldest change that the webhook has not accepted yet. */
   get oldestMs(): number | undefined {
-    return this.#events.oldestMs;
+    const times = [this.#events.oldestMs, this.#refused.oldestMs].filter((ms) => ms !== undefined);
+    return times.length === 0 ? undefined : Math.min(...times);
   }
 
   async end(): Promise<void> {
@@ -71,7 +93,7 @@ export class BucketNotifier {
     const { signal } = this.#ended;
     for (let tries = 0; !signal.aborted; tries += 1) {
       try {
-        for await (const event of client.watch(`/${this.#bucket}`, { after: this.position, signal })) {
+        for await (const event of client.watch(`/${this.#bucket}`, { after: this.#events.position, signal })) {
           tries = 0;
           await this.#take(event);
         }
@@ -87,49 +109,80 @@ export class BucketNotifier {
   async #take(event: WatchEvent): Promise<void> {
     if (event.kind === "version")
       return await this.#events.add(event.position, event.path, event.writtenAtMs, () => this.#notify(event));
-    if (event.kind === "gap") {
-      this.#parts.webhook.gaps += 1;
-      this.#warn(this.#gaps, "a webhook may have missed changes", { why: event.gap });
-    }
+    if (event.kind === "gap") this.#noteGap(event.gap);
     await this.#events.add(event.position);
   }
 
-  /** Tries until the webhook has accepted the notification, if it wants one. Returns false if the notifier ended first. */
-  async #notify(change: Change): Promise<boolean> {
-    const { webhook, runtime } = this.#parts;
+  #noteGap(why: string): void {
+    this.#parts.webhook.gaps += 1;
+    this.#warn(this.#gaps, "a webhook may have missed changes", { why });
+  }
+
+  /** Retries until the webhook has accepted the change, or its object is set aside. Returns false if the notifier ended first. */
+  async #notify(change: WatchedVersion): Promise<boolean> {
+    const { random, timers } = this.#parts.runtime;
     const { signal } = this.#ended;
-    for (let tries = 0; !signal.aborted; tries += 1) {
+    const key = change.path.slice(this.#bucket.length + 2);
+    if (this.#refused.holdsBack(key, change)) return true;
+    for (let tries = 0, refusals = 0; !signal.aborted; tries += 1) {
       try {
-        const notification = await this.#notificationOf(change);
-        if (notification !== undefined) await webhook.notify(notification);
-        return true;
+        const status = await this.#send(key, change, () => storedVersionOf(this.#parts, change));
+        if (status === undefined) return true;
+        refusals += 1;
+        if (refusals >= REFUSALS_MAX && this.#setAside(key, change, status)) return true;
       } catch (error) {
         // Retry after any error, even a bug: nothing may be lost.
-        this.#warn(this.#waits, "notifications are waiting", { error });
+        this.#warn(this.#waits, "notifications are waiting", { key, error });
       }
-      await pause(runtime.timers, backoffMs(runtime.random, RETRY_MS, tries, RETRY_MS_MAX), signal);
+      await pause(timers, backoffMs(random, RETRY_MS, tries, RETRY_MS_MAX), signal);
     }
     return false;
   }
 
-  /** Undefined: no rule asks for a notification. */
-  async #notificationOf(change: Change): Promise<string | undefined> {
+  /** Returns false if too many objects are set aside already. */
+  #setAside(key: string, change: WatchedVersion, status: number): boolean {
+    if (this.#refused.size === 0) this.#beforeRefused = this.#events.position;
+    const hasRoom = this.#refused.add(key, change, status);
+    if (hasRoom)
+      this.#warn(this.#refusals, "a webhook refuses a notification; it is retried, and other objects go on", { key, status });
+    else this.#warn(this.#waits, "notifications are waiting, because a webhook refuses too many objects", { key, status });
+    return hasRoom;
+  }
+
+  async #retryRefused(): Promise<void> {
+    const { random, timers } = this.#parts.runtime;
+    const { signal } = this.#ended;
+    const pathOf = (key: string): string => `/${this.#bucket}/${key}`;
+    const ports: RetryPorts = {
+      versions: (key, below) => storedVersions(this.#parts, pathOf(key), below),
+      send: async (key, stored) => {
+        signal.throwIfAborted();
+        return await this.#send(key, watchedVersionOf(pathOf(key), stored), () => Promise.resolve(stored));
+      },
+      missed: (key) => this.#noteGap(`a version of ${pathOf(key)} was discarded while the webhook refused the object`),
+    };
+    for (let rounds = 0; !signal.aborted; rounds = this.#refused.size === 0 ? 0 : rounds + 1) {
+      await pause(timers, backoffMs(random, FIRST_ROUND_MS, rounds, RETRY_MS_MAX), signal);
+      for (const { key } of this.#refused.list()) {
+        if (signal.aborted) return;
+        await this.#refused
+          .retry(key, ports)
+          .catch((error: unknown) => this.#warn(this.#waits, "notifications are waiting", { key, error }));
+      }
+    }
+  }
+
+  /** Resolves with the HTTP status of a refusal. Undefined: the webhook has accepted the change, or no rule asks for it. */
+  async #send(key: string, watched: WatchedVersion, stored: () => Promise<FileVersion | undefined>): Promise<number | undefined> {
     const { buckets, webhook, region } = this.#parts;
     const bucket = this.#bucket;
     const { notifications, versioned = [] } = (await buckets.settings(bucket)) ?? {};
-    const key = change.path.slice(bucket.length + 2);
     const rules = rulesFor(webhook.name, notifications).filter((rule) => isAboutKey(rule, key));
     if (rules.length === 0) return undefined;
-    const about = { bucket, key, watched: change, stored: await this.#stored(change), versioned };
-    const eventName = eventNameOf(about);
+    const change = { bucket, key, watched, stored: await stored(), versioned };
+    const eventName = eventNameOf(change);
     const rule = rules.find((one) => isAboutEvent(one, eventName));
-    return rule && notificationOf(about, eventName, rule.id, region);
-  }
-
-  /** Undefined: the version is no longer kept. */
-  async #stored({ path, version, writtenAtMs }: Change): Promise<FileVersion | undefined> {
-    const [found] = await keptVersions(this.#parts, path, { below: version + 1, limit: 1 });
-    return found?.version === version && found.writtenAtMs === writtenAtMs ? found : undefined;
+    return rule && (await webhook.notify(notificationOf(change, eventName, rule.id, region)));
   }
 
   #warn(limit: LineLimit, message: string, why: Readonly<Record<string, unknown>>): void {

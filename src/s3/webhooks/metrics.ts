@@ -3,7 +3,10 @@ import { durations, metric } from "../../base/exposition.ts";
 import type { Notifier } from "./notifier.ts";
 
 /** `wallMs`: the current time. */
-export function webhookMetrics(notifiers: readonly Pick<Notifier, "webhook" | "oldestMs">[], wallMs: number): string {
+export function webhookMetrics(
+  notifiers: readonly Pick<Notifier, "webhook" | "oldestMs" | "refusedCount">[],
+  wallMs: number,
+): string {
   if (notifiers.length === 0) return "";
   const times = notifiers.flatMap(({ webhook: { name, times } }) =>
     Object.entries(times).map(([outcome, one]) => [`webhook="${name}",outcome="${outcome}"`, one] as const),
@@ -15,6 +18,11 @@ export function webhookMetrics(notifiers: readonly Pick<Notifier, "webhook" | "o
       "qdfs_webhook_delay_seconds",
       "Age of the oldest change of which the webhook was not notified yet; 0: there is none, or another gateway notifies it.",
       notifiers.map((one) => [label(one), one.oldestMs === undefined ? 0 : Math.max(0, wallMs - one.oldestMs) / 1_000]),
+    ),
+    metric(
+      "qdfs_webhook_refused_objects",
+      "Objects whose notifications the webhook refuses. They are retried, and `qdfs doctor` names them.",
+      notifiers.map((one) => [label(one), one.refusedCount]),
     ),
     metric(
       "qdfs_webhook_gaps_total",

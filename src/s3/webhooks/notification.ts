@@ -1,10 +1,10 @@
 /** What a webhook is told. The records are those of Amazon S3. `EventName` and `Key` around them follow MinIO. */
 
 import { uriEncoded } from "../../base/uri.ts";
-import { hasBegun, idOf } from "../../buckets/versions.ts";
+import { hasBegun, idOf, keptVersions, type Store } from "../../buckets/versions.ts";
 import type { FileVersion, WatchedVersion } from "../../client/types.ts";
 import type { Periods } from "../../cluster/versioning.ts";
-import { etagOf, MADE_BY, OWNER, PARTS } from "../attributes.ts";
+import { contentTypeOf, etagOf, MADE_BY, OWNER, PARTS } from "../attributes.ts";
 
 export interface ObjectChange {
   readonly bucket: string;
@@ -14,6 +14,17 @@ export interface ObjectChange {
   readonly stored: FileVersion | undefined;
   /** When the bucket had versioning. */
   readonly versioned: Periods;
+  /** The receiver may not read the object, so it does not get its content type and metadata. */
+  readonly hidesMetadata?: boolean;
+}
+
+/** The version that a watch has reported. Undefined: it is no longer kept. */
+export async function storedVersionOf(
+  store: Store,
+  { path, version, writtenAtMs }: WatchedVersion,
+): Promise<FileVersion | undefined> {
+  const [found] = await keptVersions(store, path, { below: version + 1, limit: 1 });
+  return found?.version === version && found.writtenAtMs === writtenAtMs ? found : undefined;
 }
 
 /** As in `ObjectCreated:Put`. */
@@ -25,9 +36,15 @@ export function eventNameOf({ watched, stored, versioned }: ObjectChange): strin
 
 /** `rule`: the id of the rule that asks for it. */
 export function notificationOf(change: ObjectChange, eventName: string, rule: string, region: string): string {
+  const Records = [recordOf(change, eventName, rule, region)];
+  return JSON.stringify({ EventName: `s3:${eventName}`, Key: `${change.bucket}/${change.key}`, Records });
+}
+
+/** One element of `Records`. */
+export function recordOf(change: ObjectChange, eventName: string, rule: string, region: string): object {
   const { bucket, key, watched, stored, versioned } = change;
   const { deleted, sizeBytes, writtenAtMs, by } = watched;
-  const record = {
+  return {
     eventVersion: "2.1",
     eventSource: "aws:s3",
     awsRegion: region,
@@ -44,12 +61,20 @@ export function notificationOf(change: ObjectChange, eventName: string, rule: st
       object: {
         key: uriEncoded(key, "/").replaceAll("%20", "+"),
         ...(!deleted && { size: sizeBytes, eTag: stored && etagOf(stored) }),
+        ...(!deleted && stored && !change.hidesMetadata && metadataOf(key, stored)),
         ...(versioned.length > 0 && { versionId: stored && idOf(versioned, stored) }),
         sequencer: sequencerOf(watched),
       },
     },
   };
-  return JSON.stringify({ EventName: `s3:${eventName}`, Key: `${bucket}/${key}`, Records: [record] });
+}
+
+/** The fields that MinIO adds to Amazon's record. Its receivers expect the names of user metadata as in `X-Amz-Meta-Room`. */
+function metadataOf(key: string, stored: FileVersion): { contentType: string; userMetadata: Record<string, string> } {
+  const contentType = contentTypeOf(key, stored);
+  const capitalized = (name: string): string => name.toLowerCase().replace(/(?<=^|-)[a-z]/g, (letter) => letter.toUpperCase());
+  const own = Object.entries(stored.metadata).map(([name, value]) => [`X-Amz-Meta-${capitalized(name)}`, value]);
+  return { contentType, userMetadata: { ...Object.fromEntries(own), "content-type": contentType } };
 }
 
 /**

@@ -37,6 +37,11 @@ export class Notifier {
     return this.#buckets?.oldestMs;
   }
 
+  /** The number of objects whose notifications the webhook refuses. 0 also if another gateway notifies it. */
+  get refusedCount(): number {
+    return this.#buckets?.refusedCount ?? 0;
+  }
+
   /** Another gateway takes over. */
   async stop(): Promise<void> {
     this.#stopped.abort();
@@ -94,9 +99,13 @@ class BucketNotifiers {
   }
 
   get cursors(): ProgressByBucket {
-    const present = ([bucket, { since, position }]: [string, Progress]) =>
-      [bucket, { since, position: this.#notifiers.get(bucket)?.position ?? position }] as const;
+    const present = ([bucket, { since, ...stored }]: [string, Progress]) =>
+      [bucket, { since, ...(this.#notifiers.get(bucket)?.progress ?? stored) }] as const;
     return Object.fromEntries([...this.#cursors].map(present));
+  }
+
+  get refusedCount(): number {
+    return [...this.#notifiers.values()].reduce((sum, { refusedCount }) => sum + refusedCount, 0);
   }
 
   get oldestMs(): number | undefined {
@@ -163,8 +172,8 @@ class BucketNotifiers {
       if (more !== undefined) runtime.log.warn(message, { webhook: webhook.name, bucket, ...more });
       return;
     }
-    const { position } = goesOn ? cursor : { position: since };
-    this.#cursors.set(bucket, { since, position });
-    this.#notifiers.set(bucket, new BucketNotifier(this.#parts, bucket, position));
+    const progress = goesOn ? { ...cursor, since } : { since, position: since };
+    this.#cursors.set(bucket, progress);
+    this.#notifiers.set(bucket, new BucketNotifier(this.#parts, bucket, progress));
   }
 }

@@ -26,11 +26,11 @@ export function rulesFor(webhook: string, rules: readonly NotificationRule[] = [
   return rules.filter(({ arn }) => webhookIn(arn) === webhook);
 }
 
-export function isAboutKey({ prefix, suffix }: NotificationRule, key: string): boolean {
+export function isAboutKey({ prefix, suffix }: Pick<NotificationRule, "prefix" | "suffix">, key: string): boolean {
   return key.startsWith(prefix) && key.endsWith(suffix);
 }
 
 /** `name`: as in `ObjectCreated:Put`. */
-export function isAboutEvent({ events }: NotificationRule, name: string): boolean {
+export function isAboutEvent({ events }: Pick<NotificationRule, "events">, name: string): boolean {
   return events.includes(`s3:${name}`) || events.includes(`s3:${name.replace(/:.*/, ":*")}`);
 }

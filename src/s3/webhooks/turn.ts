@@ -7,6 +7,7 @@
  * misses none: a gateway replaces only positions that it has read, so they never go back, and none is skipped.
  */
 
+import * as v from "valibot";
 import { codeOf, QdfsError } from "../../base/errors.ts";
 import { webhookName } from "../../base/register-name.ts";
 import { pause } from "../../base/sleep.ts";
@@ -16,19 +17,34 @@ import type { Client } from "../../client/client.ts";
 import type { ExpectedVersion } from "../../client/types.ts";
 import { withoutBookmarks } from "../../cluster/position.ts";
 import type { Runtime } from "../../ports.ts";
+import { RefusedObject } from "./refused.ts";
 
 /** How often the register is written, and how often others read it. */
 export const BEAT_MS = 5_000;
 /** If nobody has written it for this long, another gateway takes over. */
 const SILENT_MS = 15_000;
 const GATEWAY_DIGITS = 16;
+/** If the register has no room for all refused objects, it keeps this many of each bucket, for `qdfs doctor`. */
+const EXAMPLES_MAX = 3;
 
 /** How far a webhook has been notified of the changes in a bucket. */
-export interface Progress {
+const Progress = v.object({
   /** Where it began, as in the rules. After a change of the rules, it may begin anew. */
-  readonly since: string;
-  readonly position: string;
-}
+  since: v.string(),
+  /** The webhook has accepted every change before this position. A gateway that does not know `refused` resumes here. */
+  position: v.string(),
+  /** It has also accepted the changes before this later position, except those of `count` objects. `objects` may list fewer. */
+  refused: v.optional(v.object({ position: v.string(), count: v.number(), objects: v.array(RefusedObject) })),
+});
+export type Progress = v.InferOutput<typeof Progress>;
+
+/** `places` is not a `v.record`, which would drop a bucket called "constructor". */
+const StoredTurn = v.object({
+  gateway: v.string(),
+  places: v.custom<ProgressByBucket>(
+    (value) => value instanceof Object && Object.values(value).every((one) => v.is(Progress, one)),
+  ),
+});
 
 /** By bucket. */
 export type ProgressByBucket = Readonly<Record<string, Progress>>;
@@ -43,6 +59,7 @@ interface Stored {
 export class Turn {
   readonly #client: Client;
   readonly #runtime: Runtime;
+  readonly #webhook: string;
   readonly #register: string;
   readonly #gateway: string;
   /** What this gateway last wrote. */
@@ -51,6 +68,7 @@ export class Turn {
   constructor(client: Client, runtime: Runtime, webhook: string) {
     this.#client = client;
     this.#runtime = runtime;
+    this.#webhook = webhook;
     this.#register = webhookName(webhook);
     this.#gateway = runtime.random.hex(GATEWAY_DIGITS);
   }
@@ -63,7 +81,7 @@ export class Turn {
     let hasFailed = false;
     while (!signal.aborted) {
       try {
-        const stored = await this.#read();
+        const stored = await readTurn(this.#client, this.#webhook);
         const operationId = stored?.version.random;
         if (operationId !== seen) [seen, seenMs] = [operationId, clock.monotonicMs()];
         const isFree = stored === undefined || ["", this.#gateway].includes(stored.gateway);
@@ -105,23 +123,13 @@ export class Turn {
   /** Whether the register has changed only because an earlier write succeeded, although there was no answer. */
   async #hasWritten(): Promise<boolean> {
     try {
-      const stored = await this.#read();
+      const stored = await readTurn(this.#client, this.#webhook);
       if (stored?.gateway !== this.#gateway) return false;
       this.#written = stored.version;
     } catch (error) {
       if (codeOf(error) === undefined) throw error;
     }
     return true;
-  }
-
-  async #read(): Promise<Stored | undefined> {
-    try {
-      const { bytes, version } = await this.#client.read(this.#register, { timeoutMs: BEAT_MS });
-      return { ...parse(bytes), version: storedId(version) };
-    } catch (error) {
-      if (codeOf(error) === "NOT_FOUND") return undefined;
-      throw error;
-    }
   }
 
   async #write(gateway: string, cursors: ProgressByBucket, before: ExpectedVersion | undefined): Promise<void> {
@@ -132,38 +140,44 @@ export class Turn {
   }
 }
 
-/**
- * Gateways may not store chunks. If the bookmarks (P31) of very many buckets do not fit, those in `since` go first, because it is
- * only compared. Then those of positions go, as many as necessary. Only their own SuperNode can continue these.
- */
+/** Undefined: no gateway has notified this webhook yet. @throws QdfsError CORRUPT, and as a read does */
+export async function readTurn(client: Client, webhook: string): Promise<Stored | undefined> {
+  try {
+    const { bytes, version } = await client.read(webhookName(webhook), { timeoutMs: BEAT_MS });
+    const parsed = v.safeParse(v.pipe(v.string(), v.parseJson(), StoredTurn), new TextDecoder().decode(bytes));
+    if (!parsed.success) throw new QdfsError("CORRUPT", "the state of a webhook cannot be read");
+    return { ...parsed.output, version: storedId(version) };
+  } catch (error) {
+    if (codeOf(error) === "NOT_FOUND") return undefined;
+    throw error;
+  }
+}
+
+/** Ways to make the register smaller, in the order in which they are tried. None loses a notification, but some repeat them. */
+const SHORTENINGS: readonly ((progress: Progress) => Progress)[] = [
+  // The bookmarks (P31) of `since` are not needed, because it is only compared.
+  (progress) => ({ ...progress, since: withoutBookmarks(progress.since) }),
+  ({ refused, ...rest }) => ({
+    ...rest,
+    ...(refused && { refused: { ...refused, objects: refused.objects.slice(0, EXAMPLES_MAX) } }),
+  }),
+  ({ since, position }) => ({ since, position }),
+  // Without bookmarks, only the SuperNode that issued a position can continue it.
+  ({ since, position }) => ({ since, position: withoutBookmarks(position) }),
+];
+
+/** Gateways may not store chunks, so the register is shortened as far as necessary to have at most `bytesMax`. */
 export function encodeTurn(gateway: string, cursors: ProgressByBucket, bytesMax: number): Uint8Array {
-  const places = Object.fromEntries(
-    Object.entries(cursors).map(([bucket, { since, position }]) => [bucket, { since, position }]),
-  );
-  const encode = (): Uint8Array => new TextEncoder().encode(JSON.stringify({ gateway, places }));
-  let excessBytes = encode().length - bytesMax;
-  for (const field of ["since", "position"] as const) {
-    for (const progress of Object.values(places)) {
-      if (excessBytes <= 0) return encode();
-      const shorter = withoutBookmarks(progress[field]);
-      excessBytes -= progress[field].length - shorter.length;
-      progress[field] = shorter;
+  const places = { ...cursors };
+  const encode = (value: object): Uint8Array => new TextEncoder().encode(JSON.stringify(value));
+  let excessBytes = encode({ gateway, places }).length - bytesMax;
+  for (const shorten of SHORTENINGS) {
+    for (const [bucket, progress] of Object.entries(places)) {
+      if (excessBytes <= 0) break;
+      const shorter = shorten(progress);
+      places[bucket] = shorter;
+      excessBytes -= encode(progress).length - encode(shorter).length;
     }
   }
-  return encode();
-}
-
-/** @throws QdfsError CORRUPT */
-function parse(bytes: Uint8Array): Pick<Stored, "gateway" | "places"> {
-  const stored: unknown = JSON.parse(new TextDecoder().decode(bytes));
-  if (typeof stored === "object" && stored !== null && "gateway" in stored && "places" in stored) {
-    const { gateway, places } = stored;
-    if (typeof gateway === "string" && areCursors(places)) return { gateway, places };
-  }
-  throw new QdfsError("CORRUPT", "the state of a webhook cannot be read");
-}
-
-function areCursors(value: unknown): value is ProgressByBucket {
-  if (typeof value !== "object" || value === null) return false;
-  return Object.values(value).every(({ since, position }) => typeof since === "string" && typeof position === "string");
+  return encode({ gateway, places });
 }

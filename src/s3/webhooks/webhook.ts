@@ -17,6 +17,8 @@ const ANSWER_MS = 15_000;
 const IN_FLIGHT_MAX = 16;
 /** At most this much of an answer is read. Its content does not matter, but reading it lets the connection be reused. */
 const ANSWER_BYTES_MAX = 64 * 1024;
+/** These statuses describe the receiver or a proxy in front of it. Any other failure may concern only one notification. */
+const UNAVAILABLE: readonly number[] = [408, 429, 502, 503, 504];
 
 export class Webhook {
   readonly name: string;
@@ -34,22 +36,26 @@ export class Webhook {
     this.#runtime = runtime;
   }
 
-  /** Resolves when the receiver has accepted it. @throws QdfsError NODE_UNREACHABLE */
-  async notify(notification: string): Promise<void> {
+  /**
+   * Resolves with undefined when the receiver has accepted the notification, and with the HTTP status if it has refused it.
+   * @throws QdfsError NODE_UNREACHABLE: the receiver is down or overloaded
+   */
+  async notify(notification: string): Promise<number | undefined> {
     await this.#slots.wait();
     const { clock } = this.#runtime;
     const beganMs = clock.monotonicMs();
     let outcome: keyof Webhook["times"] = "failed";
     try {
-      await this.#post(notification);
-      outcome = "done";
+      const refusal = await this.#post(notification);
+      if (refusal === undefined) outcome = "done";
+      return refusal;
     } finally {
       this.times[outcome].observe(clock.monotonicMs() - beganMs);
       this.#slots.give();
     }
   }
 
-  async #post(body: string): Promise<void> {
+  async #post(body: string): Promise<number | undefined> {
     const { url, token } = this.#options;
     const headers = { "content-type": "application/json", ...(token !== undefined && { authorization: `Bearer ${token}` }) };
     const late = new AbortController();
@@ -62,7 +68,9 @@ export class Webhook {
         readBytes += piece.length;
         if (readBytes > ANSWER_BYTES_MAX) break;
       }
-      if (!answer.ok) throw new QdfsError("NODE_UNREACHABLE", `the webhook answered with status ${answer.status}`);
+      if (UNAVAILABLE.includes(answer.status))
+        throw new QdfsError("NODE_UNREACHABLE", `the webhook answered with status ${answer.status}`);
+      return answer.ok ? undefined : answer.status;
     } catch (error) {
       if (error instanceof QdfsError) throw error;
       const why = late.signal.aborted ? `there was no answer within ${ANSWER_MS / 1_000} s` : messageOf(error);
