@@ -101,6 +101,7 @@ const ASSEMBLIES = [
   "client/connect",
   "s3/serve",
   "s3/respond",
+  "s3/connections",
   "console/serve",
   "supernode/serve",
   "supernode/secure-start",

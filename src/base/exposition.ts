@@ -54,3 +54,26 @@ function family(name: string, help: string, type: string, samples: readonly Samp
   const lines = samples.map(([labels, value]) => `${name}${labels} ${value}\n`).join("");
   return `# HELP ${name} ${help}\n# TYPE ${name} ${type}\n${lines}`;
 }
+
+/**
+ * Joins the metrics of several processes. Each sample gets the label of its process, as in `server="dn-1"`. The samples of one
+ * metric stay together under one HELP and one TYPE line, as the format demands.
+ */
+export function mergeExpositions(processes: readonly (readonly [label: string, text: string])[]): string {
+  const families = new Map<string, { readonly comments: Map<string, string>; readonly samples: string[] }>();
+  for (const [label, text] of processes) {
+    let samples: string[] = [];
+    for (const line of text.split("\n")) {
+      const [, kind, name] = /^# (HELP|TYPE) (\w+)/.exec(line) ?? [];
+      if (kind !== undefined && name !== undefined) {
+        const family = families.get(name) ?? { comments: new Map(), samples: [] };
+        families.set(name, family);
+        family.comments.set(kind, line);
+        samples = family.samples;
+      } else if (/^\w/.test(line)) {
+        samples.push(line.replace(/[{ ]/, (next) => (next === "{" ? `{${label},` : `{${label}} `)));
+      }
+    }
+  }
+  return [...families.values()].map(({ comments, samples }) => `${[...comments.values(), ...samples].join("\n")}\n`).join("");
+}

@@ -39,6 +39,7 @@ import { type Explanation, explain } from "./admin/explain.ts";
 import { type ChunkHealth, chunkHealth } from "./admin/file-health.ts";
 import { type NodeRepair, type NodeScrub, repairAt, repairFile, scrubNode } from "./admin/maintenance.ts";
 import { type Purged, type PurgeOptions, purge } from "./admin/purge.ts";
+import { serverMetrics } from "./admin/server-metrics.ts";
 import type { SuperNodeRemoval } from "./admin-types.ts";
 import { checkedOptions } from "./check-options.ts";
 import { type ByteRange, readChunk } from "./chunks/download.ts";
@@ -503,6 +504,11 @@ export class Client implements FileClient {
   /** Collects facts about the cluster's health. Compares the replicas of at most `filesMax` files. Changes nothing. */
   async examine(filesMax: number, questions?: number): Promise<Observations> {
     return await examine(this.#ports, filesMax, questions);
+  }
+
+  /** The Prometheus metrics of each server, by its name. The text is undefined if the server does not answer. */
+  async serverMetrics(): Promise<ReadonlyMap<string, string | undefined>> {
+    return await serverMetrics(this.#ports);
   }
 
   /** What a get or put of the path would do, and why. A get is also performed. */

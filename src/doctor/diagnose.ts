@@ -9,9 +9,19 @@ import { policyFindings } from "./policies.ts";
 import { serverFindings } from "./servers.ts";
 import { shardFindings } from "./shards.ts";
 import { storageFindings } from "./storage.ts";
+import { webhookFindings } from "./webhooks.ts";
 
 export function diagnose(observations: Observations): readonly DoctorFinding[] {
-  const looks = [copyFindings, shardFindings, serverFindings, storageFindings, changeFindings, accessFindings, policyFindings];
+  const looks = [
+    copyFindings,
+    shardFindings,
+    serverFindings,
+    storageFindings,
+    changeFindings,
+    accessFindings,
+    policyFindings,
+    webhookFindings,
+  ];
   return looks
     .flatMap((look) => look(observations))
     .toSorted((a, b) => SEVERITIES.indexOf(a.severity) - SEVERITIES.indexOf(b.severity));

@@ -60,6 +60,14 @@ export interface KnownAccount extends Account {
   readonly leftMs: number | undefined;
 }
 
+/** A webhook refuses the notifications of `count` objects in a bucket. `objects` may list fewer. */
+export interface WebhookRefusals {
+  readonly webhook: string;
+  readonly bucket: string;
+  readonly count: number;
+  readonly objects: readonly { readonly key: string; readonly status: number }[];
+}
+
 export interface Observations {
   /** When the observations were collected, by our own clock, Unix epoch. */
   readonly wallMs: number;
@@ -75,6 +83,8 @@ export interface Observations {
   readonly accounts?: readonly KnownAccount[] | undefined;
   /** Bucket policies whose author is gone (buckets/policy/authors.ts). Undefined: they were not checked. */
   readonly lapsedPolicies?: readonly { readonly what: string; readonly fix: string }[] | undefined;
+  /** The notifications that webhooks refuse. Undefined: unknown. */
+  readonly refusals?: readonly WebhookRefusals[] | undefined;
 }
 
 /** The status, if a leader has made it. Only that one hears the DataNodes. */

@@ -11,12 +11,14 @@ import { formatAddress, isLoopback } from "../base/units.ts";
 import { Buckets } from "../buckets/buckets.ts";
 import type { AccessKey } from "../buckets/open-keys.ts";
 import { connect } from "../client/connect.ts";
-import { DRAIN_MS, HTTP_HEAD_BYTES_MAX, S3_IDLE_MS } from "../limits.ts";
+import { DRAIN_MS } from "../limits.ts";
 import type { Runtime } from "../ports.ts";
 import { EventLoopWatch, processMetrics } from "../telemetry/process-metrics.ts";
 import { type Certificate, type CertificateFiles, readCertificate, watchCertificate } from "../transport/certificate-files.ts";
 import { ConnectionGuard } from "../transport/connection-guard.ts";
 import { GatewayCache } from "./cache.ts";
+import { ClusterMetrics, type MetricsAccess } from "./cluster-metrics.ts";
+import { connectionLimits, OpenResponses, superviseConnections } from "./connections.ts";
 import { type KeyAlias, keysOfAccounts } from "./gateway/access-keys.ts";
 import { Gateway } from "./gateway/gateway.ts";
 import { type KeyUse, openKeys } from "./gateway/open-keys.ts";
@@ -27,9 +29,6 @@ import { currentTraceparent } from "./tracing.ts";
 import { webhookMetrics } from "./webhooks/metrics.ts";
 import { Notifier } from "./webhooks/notifier.ts";
 import { Webhook, type WebhookOptions } from "./webhooks/webhook.ts";
-
-/** A connection is closed if nothing moves on it for this long. The client has gone, or it reads less than 7 KiB a second. */
-const S3_STALLED_MS = 10 * 60_000;
 
 interface CacheOptions {
   readonly directory: string;
@@ -62,6 +61,8 @@ export interface S3Options {
   readonly tls?: CertificateFiles | undefined;
   /** The webhooks that buckets may notify. All gateways of a cluster need the same ones. */
   readonly webhooks?: readonly WebhookOptions[];
+  /** Who may read the metrics of the whole cluster through this gateway. */
+  readonly metricsAccess?: MetricsAccess;
   /** Where chunks are kept that were read. */
   readonly cache?: CacheOptions | undefined;
   readonly runtime: Runtime;
@@ -74,7 +75,7 @@ export interface S3Server extends AccessKey {
   readonly region: string;
   /** Makes this gateway accept one more key. False: a stored key has the same access key. */
   addAlias(alias: KeyAlias): boolean;
-  /** Refuses new connections, and waits for the requests in progress, but no longer than DRAIN_MS. */
+  /** Refuses new connections, and closes each open one after its request in progress. Waits for that at most DRAIN_MS. */
   drain(): Promise<void>;
 }
 
@@ -108,12 +109,20 @@ export async function serveS3(options: S3Options): Promise<S3Server> {
     const gateway = new Gateway({ ...common, ...web, keys, requiredRegion, webhooks: names });
     const health = new Health(client, runtime.clock, options.isWholeCluster ?? false);
     const meter = new RequestMeter();
+    const ownMetrics = (): string => {
+      const ofWebhooks = webhookMetrics(notifiers, runtime.clock.wallMs());
+      return meter.metrics() + (cache?.metrics() ?? "") + ofWebhooks + loop.metrics() + processMetrics(runtime.tracer);
+    };
+    const clusterMetrics = new ClusterMetrics({ ...options.metricsAccess, client, keys, clock: runtime.clock, own: ownMetrics });
+    const responses = new OpenResponses();
     const answer = (request: IncomingMessage, response: ServerResponse, begin: () => void) => {
-      const { url, headers, socket } = request;
-      const checked = health.answer(request.method ?? "", url ?? "", headers.authorization);
+      const { method = "", url = "", headers, socket } = request;
+      responses.add(response);
+      const checked =
+        health.answer(method, url, headers.authorization) ?? clusterMetrics.answer(method, url, headers.authorization);
       if (checked !== undefined) {
         void checked.then(({ status, text }) => {
-          const length = text.length + 1;
+          const length = Buffer.byteLength(text) + 1;
           response.writeHead(status, { "content-type": "text/plain", "content-length": length, "cache-control": "no-store" });
           response.end(`${text}\n`);
         });
@@ -122,8 +131,7 @@ export async function serveS3(options: S3Options): Promise<S3Server> {
       const isOwn = isLoopback(socket.remoteAddress ?? "") || socket.remoteAddress === host;
       if (url === METRICS_TARGET && isOwn && headers.authorization === undefined) {
         response.setHeader("content-type", "text/plain; charset=utf-8");
-        const ofWebhooks = webhookMetrics(notifiers, runtime.clock.wallMs());
-        response.end(meter.metrics() + (cache?.metrics() ?? "") + ofWebhooks + loop.metrics() + processMetrics(runtime.tracer));
+        response.end(ownMetrics());
         return;
       }
       const { remoteAddress = "", remotePort = 0 } = socket;
@@ -136,12 +144,11 @@ export async function serveS3(options: S3Options): Promise<S3Server> {
         request.socket.destroy();
       });
     };
-    // An upload may take hours, but by default Node ends each request after five minutes.
-    const limits = { maxHeaderSize: HTTP_HEAD_BYTES_MAX, requestTimeout: 0, keepAliveTimeout: S3_IDLE_MS };
+    const limits = connectionLimits();
     const onRequest = (request: IncomingMessage, response: ServerResponse) => answer(request, response, () => {});
     const secure = certificate && createSecureServer({ ...limits, ...certificate }, onRequest);
     const server = secure ?? createServer(limits, onRequest);
-    server.setTimeout(S3_STALLED_MS);
+    superviseConnections(server);
     server.on("checkContinue", (request, response) => answer(request, response, () => response.writeContinue()));
     await new Promise<void>((resolve, reject) => {
       server.once("error", reject).listen(port, host, resolve);
@@ -156,6 +163,8 @@ export async function serveS3(options: S3Options): Promise<S3Server> {
     const stopWatching = tls && certificate && watchCertificate(runtime, tls, certificate, renew);
     const stopReading = keys.keepFresh(runtime.timers);
     const drain = async () => {
+      responses.drain();
+      gateway.drain();
       loop.stop();
       guard.stop();
       stopReading();

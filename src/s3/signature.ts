@@ -229,32 +229,39 @@ function* canonicalRequests(
   signedHeaders: readonly string[],
   bodyHash: string,
 ): Generator<string, undefined> {
-  // Most sign the path in its canonical encoding, a few as they send it. Some sign only the first value of a parameter.
+  // Most sign the path in its canonical encoding, a few as they send it.
   for (const path of new Set([uriEncoded(uriDecoded(request.path), "/"), request.path])) {
     for (const spaces of [SPACES, UNICODE_SPACES]) {
-      yield canonicalRequest(request, path, signedHeaders, spaces, bodyHash);
-      if (request.repeated.length > 0)
-        yield canonicalRequest({ ...request, repeated: [] }, path, signedHeaders, spaces, bodyHash);
+      for (const query of canonicalQueries(request))
+        yield canonicalRequest(request, path, query, signedHeaders, spaces, bodyHash);
     }
   }
+}
+
+/** The standard sorts the values of a repeated parameter. Go's clients keep their order, and some others sign only the first. */
+function* canonicalQueries({ query, repeated }: S3Request): Generator<string, undefined> {
+  type Pair = readonly [name: string, value: string];
+  const encode = (pairs: Iterable<Pair>): Pair[] =>
+    [...pairs].filter(([name]) => name !== "X-Amz-Signature").map(([name, value]) => [uriEncoded(name), uriEncoded(value)]);
+  const compare = (a: string, b: string): number => Number(a > b) - Number(a < b);
+  const join = (pairs: readonly Pair[]): string => pairs.map((pair) => pair.join("=")).join("&");
+  const all = encode([...query, ...repeated]);
+  yield join(all.toSorted((a, b) => compare(a[0], b[0]) || compare(a[1], b[1])));
+  if (repeated.length === 0) return;
+  for (const pairs of [all, encode(query)]) yield join(pairs.toSorted((a, b) => compare(a[0], b[0])));
 }
 
 function canonicalRequest(
   request: S3Request,
   path: string,
+  query: string,
   signedHeaders: readonly string[],
   spaces: RegExp,
   bodyHash: string,
 ): string {
-  // This sorts by name, then by value, because a space sorts before every character of an encoded name.
-  const query = [...request.query, ...request.repeated]
-    .filter(([name]) => name !== "X-Amz-Signature")
-    .map(([name, value]) => `${uriEncoded(name)} ${uriEncoded(value)}`)
-    .sort()
-    .map((pair) => pair.replace(" ", "="));
   const headers = signedHeaders.map((name) => {
     const value = request.headers.get(name) ?? REMOVED_BY_PROXIES.get(name) ?? "";
     return `${name}:${value.replace(spaces, " ").replace(/^ | $/g, "")}`;
   });
-  return [request.method, path, query.join("&"), ...headers, "", signedHeaders.join(";"), bodyHash].join("\n");
+  return [request.method, path, query, ...headers, "", signedHeaders.join(";"), bodyHash].join("\n");
 }

@@ -3,8 +3,9 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { createHmac } from "node:crypto";
 import { serveUpS3 } from "../../src/cli/serve/up-s3.ts";
+import { webhookFindings } from "../../src/doctor/webhooks.ts";
 import { realRuntime } from "../../src/runtime/runtime.ts";
-import { webhookFindings } from "../../src/s3/webhooks/findings.ts";
+import { webhookRefusals } from "../../src/s3/webhooks/refusals.ts";
 import { LONG } from "../long.ts";
 import { until } from "../patience.ts";
 import { Receiver } from "./receiver.ts";
@@ -203,7 +204,7 @@ test("an object that the webhook refuses holds up no others, survives a restart,
   for (let count = 0; count < 70; count += 1) await s3.send("PUT", `/picky/file-${count}`, "x");
   await seen(70);
   await s3.gateway.drain();
-  expect(await webhookFindings(s3.client, realRuntime())).toMatchObject([
+  expect(webhookFindings({ refusals: await webhookRefusals(s3.client, realRuntime()) })).toMatchObject([
     { kind: "webhook-refuses", severity: "warning", count: 1, examples: ["picky/unwanted: HTTP status 400"] },
   ]);
 

@@ -250,6 +250,7 @@ describe("a signature that follows the specification to the letter", () => {
     ["a Date as in HTTP", byHand({ date: new Date(NOW_MS).toUTCString() })],
     ["an Expect that a proxy has removed", byHand({ ...dated, expect: "100-continue" }, "", "expect")],
     ["a repeated parameter", byHand(dated, "a=1&a=2")],
+    ["the values of a repeated parameter signed in the order sent", byHand(dated, "a=2&a=1&b=0")],
   ])("is accepted with %s", (_, request) => {
     expect(verify(request)?.accessKey).toBe("AKEY");
   });

@@ -58,6 +58,7 @@ const OF_BUCKETS = [
   "ListBucket",
   "ListBucketMultipartUploads",
   "ListBucketVersions",
+  "ListenBucketNotification",
   "PutBucketAcl",
   "PutBucketCORS",
   "PutBucketNotification",
@@ -72,7 +73,7 @@ const OF_BUCKETS = [
 ] as const;
 
 /** A release accepted these with any resource, because it did not serve them. The policies that it stored must stay valid. */
-export const SERVED_LATER: readonly Action[] = ["TagResource"];
+export const SERVED_LATER: readonly Action[] = ["ListenBucketNotification", "TagResource"];
 
 export type Action = (typeof OF_OBJECTS)[number] | (typeof OF_BUCKETS)[number];
 
@@ -105,6 +106,6 @@ export const UNSERVED_ACTIONS: readonly string[] = `
   PutAccelerateConfiguration PutBucketLogging PutBucketRequestPayment PutReplicationConfiguration
   GetObjectTorrent GetObjectVersionTorrent GetObjectVersionForReplication
   ObjectOwnerOverrideToBucketOwner ReplicateDelete ReplicateObject ReplicateTags RestoreObject
-  ListTagsForResource UntagResource ForceDeleteBucket HeadBucket ListenBucketNotification ListenNotification`
+  ListTagsForResource UntagResource ForceDeleteBucket HeadBucket ListenNotification`
   .trim()
   .split(/\s+/);

@@ -52,7 +52,7 @@ export class DoctorCommand extends ClientCommand {
     const filesMax = this.limit === undefined ? DOCTOR_FILES_DEFAULT : parseCount(this.limit, "--limit", 0);
     return await this.withClient(async (client) => {
       const observations = await client.examine(filesMax);
-      const findings = diagnose({ ...observations, lapsedPolicies: await lapsedPoliciesOf(client, observations) });
+      const findings = diagnose({ ...observations, ...(await examineBuckets(client, observations)) });
       const healthy = isHealthy(findings);
       const nodes = healthRows(observations);
       const hosts = hostRows(observations);
@@ -88,13 +88,15 @@ export class DoctorCommand extends ClientCommand {
 }
 
 /** Skipped during an outage, when listing the buckets would only wait for a timeout. */
-async function lapsedPoliciesOf(client: Client, observations: Observations): Promise<Observations["lapsedPolicies"]> {
-  if (ledStatus(observations) === undefined || answering(observations).size < observations.nodes.size) return undefined;
-  const [{ lapsedPolicies }, { realRuntime }] = await Promise.all([
+async function examineBuckets(client: Client, observations: Observations): Promise<Partial<Observations>> {
+  if (ledStatus(observations) === undefined || answering(observations).size < observations.nodes.size) return {};
+  const [{ lapsedPolicies }, { webhookRefusals }, { realRuntime }] = await Promise.all([
     import("../../buckets/policy/authors.ts"),
+    import("../../s3/webhooks/refusals.ts"),
     import("../../runtime/runtime.ts"),
   ]);
-  return await lapsedPolicies(client, realRuntime("quiet"));
+  const runtime = realRuntime("quiet");
+  return { lapsedPolicies: await lapsedPolicies(client, runtime), refusals: await webhookRefusals(client, runtime) };
 }
 
 /** Without its name, a command that mends one cluster would change the default one. Servers have addresses instead. */

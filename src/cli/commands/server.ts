@@ -61,6 +61,7 @@ export class MinioServerCommand extends UpCommand {
       noConsole: this.noConsole || minio.noConsole,
       region: this.region ?? minio.region,
       domain: this.domain ?? minio.domain,
+      publicMetrics: this.publicMetrics || minio.publicMetrics,
       corsOrigin: this.corsOrigin ?? [minio.corsOrigin],
       bucket: [...empty, ...minio.buckets, ...this.bucket],
     };

@@ -4,6 +4,7 @@ import { Option } from "clipanion";
 import { parseAddressRange } from "../../base/address-range.ts";
 import { QdfsError } from "../../base/errors.ts";
 import type { S3Options } from "../../s3/serve.ts";
+import { secretOfVariable } from "../config/small-file.ts";
 import { webhookOption, webhooksOf } from "../flags/webhook-flag.ts";
 import { REGION_DEFAULT } from "./s3-access.ts";
 import { ServiceCommand } from "./service-command.ts";
@@ -30,13 +31,16 @@ export abstract class GatewayCommand extends ServiceCommand {
   readonly s3SecretKeyFile = Option.String("--s3-secret-key-file", {
     description: "FILE read its secret from this file, instead of QDFS_S3_SECRET_KEY",
   });
+  readonly publicMetrics = Option.Boolean("--public-metrics", false, {
+    description: "let everybody read /minio/v2/metrics/cluster (default: it needs a bearer token, such as QDFS_METRICS_TOKEN)",
+  });
   readonly webhook = webhookOption();
 }
 
 export type GatewayFlags = Omit<GatewayCommand, keyof ServiceCommand>;
 export type GatewaySettings = Pick<
   S3Options,
-  "region" | "requiredRegion" | "domain" | "tls" | "corsOrigins" | "isTrustedProxy" | "webhooks"
+  "region" | "requiredRegion" | "domain" | "tls" | "corsOrigins" | "isTrustedProxy" | "webhooks" | "metricsAccess"
 >;
 
 /** @throws QdfsError BAD_USAGE */
@@ -48,6 +52,7 @@ export function gatewaySettingsOf({
   corsOrigin = [],
   trustedProxy = [],
   webhook,
+  publicMetrics,
 }: GatewayFlags): GatewaySettings {
   if ((tlsCert === undefined) !== (tlsKey === undefined))
     throw new QdfsError("BAD_USAGE", "--tls-cert and --tls-key must be used together");
@@ -60,7 +65,15 @@ export function gatewaySettingsOf({
     corsOrigins: corsOrigin.flatMap((text) => text.split(",")).map(parseOrigin),
     isTrustedProxy: (address) => proxies.some((isInside) => isInside(address)),
     webhooks: webhooksOf(webhook),
+    metricsAccess: { isPublic: publicMetrics, token: metricsToken() },
   };
+}
+
+/** @throws QdfsError BAD_USAGE, LOCAL_FILE */
+function metricsToken(): string | undefined {
+  const token = secretOfVariable("QDFS_METRICS_TOKEN")?.trim();
+  if (token === undefined || /^[!-~]{8,}$/.test(token)) return token;
+  throw new QdfsError("BAD_USAGE", "QDFS_METRICS_TOKEN must have at least 8 ASCII characters, and no spaces");
 }
 
 /** @throws QdfsError BAD_USAGE */

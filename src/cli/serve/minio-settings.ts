@@ -43,6 +43,7 @@ export interface MinioSettings {
   readonly noConsole: boolean;
   readonly region: string | undefined;
   readonly domain: string | undefined;
+  readonly publicMetrics: boolean;
   readonly corsOrigin: string;
   readonly buckets: readonly string[];
   /** What has another effect here, or none. */
@@ -75,6 +76,7 @@ export function minioSettingsOf(all: Environment): MinioSettings {
     noConsole: isOff(read("MINIO_BROWSER")),
     region: read("MINIO_SITE_REGION", "MINIO_REGION", "MINIO_REGION_NAME"),
     domain: domainsOf(read("MINIO_DOMAIN"), env),
+    publicMetrics: read("MINIO_PROMETHEUS_AUTH_TYPE")?.toLowerCase() === "public",
     corsOrigin: read("MINIO_API_CORS_ALLOW_ORIGIN") ?? "*",
     buckets: buckets.map(asBucketFlag),
   };

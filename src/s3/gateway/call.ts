@@ -10,6 +10,7 @@ import type { S3Request } from "../request.ts";
 import { invalidValue } from "../s3-error.ts";
 import { isTrue } from "../values.ts";
 import type { Authorizer } from "./authorize.ts";
+import type { Listeners } from "./listeners.ts";
 import type { Owners, Store } from "./owners.ts";
 import type { Signer } from "./sessions.ts";
 import { header } from "./target.ts";
@@ -20,6 +21,9 @@ export interface Call extends Store {
   /** Undefined: the request is not signed. */
   readonly signer: Signer | undefined;
   readonly authorizer: Authorizer;
+  /** For an answer that lasts: an authorizer with the present time and keys. @throws S3Error: the key or session has ended */
+  currentAuthorizer(): Promise<Authorizer>;
+  readonly listeners: Listeners;
   readonly owners: Owners;
   readonly runtime: Pick<Runtime, "clock" | "timers">;
   readonly random: Random;

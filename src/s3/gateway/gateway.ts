@@ -24,6 +24,7 @@ import type { Call, S3Response } from "./call.ts";
 import type { Arrival } from "./condition-values.ts";
 import { corsHeaders, preflight } from "./cors.ts";
 import { ENCRYPTION, encryptionHeaders, honourEncryption } from "./encryption.ts";
+import { Listeners } from "./listeners.ts";
 import { operationOf } from "./operations.ts";
 import { Owners, type Store } from "./owners.ts";
 import { isPageRead, servePage } from "./pages.ts";
@@ -77,12 +78,19 @@ export class Gateway {
   readonly #parts: GatewayParts;
   readonly #owners: Owners;
   readonly #sessions: Sessions;
+  readonly #listeners: Listeners;
   readonly #limit = new LineLimit(10, 1_000);
 
   constructor(parts: GatewayParts) {
     this.#parts = parts;
     this.#owners = new Owners(parts.client, parts.runtime, parts.keys);
     this.#sessions = new Sessions(parts.keys);
+    this.#listeners = new Listeners(parts.runtime.timers);
+  }
+
+  /** Ends the answers that would otherwise last for ever. */
+  drain(): void {
+    this.#listeners.close();
   }
 
   /** Never rejects: failures become answers. */
@@ -138,7 +146,22 @@ export class Gateway {
     const secrets = this.#secrets(nowMs);
     const signed = verifySignature(request, secrets, nowMs, requiredRegion);
     const arrival = { ...originOf(request, { ...peer, isSecure }, isTrustedProxy), httpHeaders: request.headers };
-    const common = { nowMs, region, webhooks, owners, runtime, random: runtime.random, origin: endpointOf(request, isSecure) };
+    const identifyAgain = async (): Promise<Identified> => {
+      await keys.refresh();
+      const laterMs = runtime.clock.wallMs();
+      return { nowMs: laterMs, signer: this.#signerOf(signed, laterMs) };
+    };
+    const common = {
+      nowMs,
+      region,
+      webhooks,
+      owners,
+      listeners: this.#listeners,
+      identifyAgain,
+      runtime,
+      random: runtime.random,
+      origin: endpointOf(request, isSecure),
+    };
     if (signed !== undefined || !isForm(request)) {
       const signer = this.#signerOf(signed, nowMs);
       const whole = withHeadersOfUrl(request);
@@ -204,7 +227,11 @@ function isForm({ method, key, headers }: S3Request): boolean {
   return method === "POST" && key === "" && (headers.get("content-type") ?? "").startsWith("multipart/form-data");
 }
 
-type Received = Omit<Call, keyof Store | "authorizer" | "document" | "by">;
+type Identified = Pick<Call, "signer" | "nowMs">;
+type Received = Omit<Call, keyof Store | "authorizer" | "currentAuthorizer" | "document" | "by"> & {
+  /** Looks the key or session of the request up again. */
+  identifyAgain(): Promise<Identified>;
+};
 
 /** Conditions of policies can be about what the bodies of these say. */
 const JUDGED_BY_BODY = ["PutObjectTagging", "PutObjectRetention", "PutObjectLegalHold", "PutObjectAcl", "PutBucketAcl"];
@@ -230,7 +257,16 @@ async function carryOut(received: Received, arrival: Arrival): Promise<S3Respons
   const own = (): Store => (signer === undefined ? owners.nobody : owners.storeFor(signer.key.accessKey));
   const store = name === "DeleteObjects" ? own() : await authorizer.permit();
   if (headers.has(ENCRYPTION)) await honourEncryption({ ...store, request });
-  const answer = await handler({ ...received, ...store, authorizer, document, by: signer?.key.accessKey ?? "anybody" });
+  const currentAuthorizer = async () =>
+    new Authorizer(owners, { ...arrival, request, operation, document: judged, ...(await received.identifyAgain()) });
+  const answer = await handler({
+    ...received,
+    ...store,
+    authorizer,
+    currentAuthorizer,
+    document,
+    by: signer?.key.accessKey ?? "anybody",
+  });
   const visible = await authorizer.visibleHeaders(answer.headers);
   const encryption = showsEncryption || headers.has(ENCRYPTION) ? encryptionHeaders(store) : undefined;
   return { ...answer, headers: { "x-qdfs-guarantee": isCached ? "eventual" : "linearizable", ...encryption, ...visible } };

@@ -36,6 +36,7 @@ import { checkDemands, type Understood } from "./demands.ts";
 import { deleteBucketEncryption, ENCRYPTION, getBucketEncryption, putBucketEncryption } from "./encryption.ts";
 import { deleteLifecycle, getLifecycle, LIFECYCLE, putLifecycle } from "./lifecycle.ts";
 import { listObjectVersions } from "./list-versions.ts";
+import { listenBucketNotification } from "./listen.ts";
 import { listObjects } from "./listing.ts";
 import {
   abortMultipartUpload,
@@ -198,6 +199,14 @@ export const OPERATIONS: Readonly<Record<string, Row>> = {
     action: "PutBucketNotification",
     handler: putNotification,
     xml: xmlShape("NotificationConfiguration(QueueConfiguration*(Id Queue Event* Filter(S3Key(FilterRule*(Name Value)))))"),
+  },
+  // An extension of MinIO.
+  ListenBucketNotification: {
+    route: "GET /bucket?events",
+    action: "ListBucket",
+    handler: listenBucketNotification,
+    query: ["prefix", "suffix", "ping"],
+    isCached: true,
   },
   GetBucketCors: { ...setting("cors", getCors), action: "GetBucketCORS" },
   PutBucketCors: {

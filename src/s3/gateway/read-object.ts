@@ -41,7 +41,17 @@ export async function getObject(call: Call): Promise<S3Response> {
     const answer = part === undefined ? await ranged(call, found, range, wanted) : await onePart(call, found, part);
     const expiration = target.versionId === undefined ? await expirationHeaders(call, found.version) : undefined;
     const headers = { ...answer.headers, ...expiration, ...versionHeaders(periods, found.version) };
-    return { ...answer, headers, ...(typeof answer.body === "object" && { body: await begun(answer.body) }) };
+    const body = typeof answer.body === "object" ? { body: await begun(answer.body) } : undefined;
+    const how = call.request.method === "HEAD" ? "Head" : "Get";
+    call.listeners.noteRead(target.bucket, {
+      kind: "read",
+      how,
+      path: nameOf(target),
+      stored: found.version,
+      by: call.by,
+      atMs: call.nowMs,
+    });
+    return { ...answer, headers, ...body };
   } catch (error) {
     if (codeOf(error) === "NOT_FOUND") throw await missing(call, target);
     throw error;

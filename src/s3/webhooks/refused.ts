@@ -14,7 +14,7 @@ export const REFUSED_MAX = 1_000;
 /** The number of versions of one object that a retry holds in memory. */
 const VERSIONS_MAX = 1_000;
 
-/** A change of an object. The time comes first in comparisons, because version numbers begin at 1 again after a file was erased. */
+/** A change of an object. Times are compared first, because version numbers begin at 1 again after a file was erased. */
 const Mark = v.object({ writtenAtMs: v.number(), version: v.number() });
 export type Mark = v.InferOutput<typeof Mark>;
 

@@ -19,6 +19,8 @@ const GROUPS: Readonly<Record<string, Variables>> = {
   S3: {
     "QDFS_S3_ACCESS_KEY QDFS_S3_SECRET_KEY":
       "the key that S3 clients use. `qdfs token create --s3 --access-key` reads the secret, too",
+    "QDFS_METRICS_TOKEN QDFS_METRICS_TOKEN_FILE":
+      "the bearer token with which Prometheus reads the metrics of the cluster from a gateway, or a file with it",
     "QDFS_WEBHOOK_TOKEN_NAME QDFS_WEBHOOK_TOKEN_NAME_FILE":
       "the token that a gateway sends to the webhook `NAME`, or a file with it",
   },
@@ -37,6 +39,7 @@ const GROUPS: Readonly<Record<string, Variables>> = {
     KUBERNETES_SERVICE_HOST: "set by Kubernetes. The host `minio.DOMAIN` is then the Service, not a bucket",
     MINIO_API_ROOT_ACCESS: "`off` is refused, because the key that qdfs starts with always has all rights",
     MINIO_WORM: "`on` is refused. Use object lock instead",
+    MINIO_PROMETHEUS_AUTH_TYPE: "`public` is `--public-metrics`",
     MINIO_API_CORS_ALLOW_ORIGIN: "the web pages that may use S3 (default: all)",
   },
   "Importing from another service": {

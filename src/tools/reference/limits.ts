@@ -32,6 +32,7 @@ import {
   UPLOAD_RESERVE_BYTES_MAX,
   ZONE_CHARS_MAX,
 } from "../../limits.ts";
+import { S3_HEADERS_MAX } from "../../s3/connections.ts";
 import { type Block, markdownTable, wrap } from "../markdown.ts";
 
 const [count, size] = [formatCount, formatRoundSize];
@@ -53,6 +54,7 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     "how long a presigned URL with signature version 4 is valid; version 2 has no limit": time(S3_PRESIGNED_SEC_MAX * 1000),
     "the difference between the clocks of client and gateway": time(S3_SKEW_MS_MAX),
     "how long an upload may send nothing": time(S3_SILENT_MS),
+    "headers of a request; each metadata entry is one": count(S3_HEADERS_MAX),
     "how long a connection may be idle": time(S3_IDLE_MS),
     "the memory that all uploads of a gateway share; more wait": size(UPLOAD_BYTES_MAX),
     "the memory that its slow uploads share besides": size(UPLOAD_RESERVE_BYTES_MAX),

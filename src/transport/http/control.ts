@@ -17,6 +17,9 @@ import { errorIn } from "./errors.ts";
 /** Size of the request of a control call over HTTP: a repair call with the longest paths takes 110 KB. */
 const CONTROL_REQUEST_BYTES_MAX = 1 * MIB;
 
+/** Well below the ten seconds after which Prometheus gives up a scrape. */
+const METRICS_MS = 3_000;
+
 /** The paths of all control calls begin like this. */
 export const CONTROL_PREFIX = "/qdfs.v1.";
 const SUPERNODE_PREFIX = `${CONTROL_PREFIX}SuperNode/`;
@@ -92,6 +95,16 @@ class Connection {
     }
   }
 
+  async metrics(): Promise<string | undefined> {
+    const fetchText = async (signal: AbortSignal): Promise<string | undefined> => {
+      const link = await findLink(this.#address, signal, this.#credentials);
+      const response = link && (await ask(link, "/metrics", { method: "GET", signal }));
+      const text = await response?.text();
+      return response?.ok ? text : undefined;
+    };
+    return await this.#requests.run(METRICS_MS, fetchText).catch(() => undefined);
+  }
+
   async #find(): Promise<Exchange> {
     const link = await this.#requests.run(CONNECT_MS, (signal) => findLink(this.#address, signal, this.#credentials));
     if (link !== undefined) return (path, request) => this.#post(link, path, request);
@@ -139,6 +152,7 @@ export class HttpControlDialer implements ControlDialer {
       get server() {
         return connection.server;
       },
+      metrics: () => connection.metrics(),
       close: () => connection.close(),
     };
   }

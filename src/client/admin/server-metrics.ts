@@ -1,0 +1,26 @@
+/** Fetches the Prometheus metrics of every server. */
+import { nodeName } from "../../base/ids.ts";
+import { several } from "../../base/parallel.ts";
+import { NO_ADDRESS } from "../../cluster/map.ts";
+import { standingOf } from "../../cluster/standing.ts";
+import { superNodeName, superNodesOf } from "../../cluster/supernodes.ts";
+import { Standing } from "../../wire/messages.ts";
+import type { ReadPorts } from "../files/read.ts";
+
+const SERVERS_AT_A_TIME = 128;
+
+/** By the names of the servers, such as sn-1 and dn-2. The text is undefined if the server does not answer. */
+export async function serverMetrics({ holder }: ReadPorts): Promise<ReadonlyMap<string, string | undefined>> {
+  const { map } = holder;
+  const servers = [
+    ...superNodesOf(map).map(({ number, address }) => [superNodeName(number), address] as const),
+    ...map.nodes
+      .filter((node) => standingOf(node) !== Standing.DEAD)
+      .map(({ number, grpc }) => [nodeName(number), grpc] as const),
+  ];
+  const texts = new Map<string, string | undefined>(servers.map(([name]) => [name, undefined]));
+  await several(servers, SERVERS_AT_A_TIME, async ([name, address]) => {
+    if (address !== NO_ADDRESS) texts.set(name, await holder.server(address).metrics?.());
+  });
+  return texts;
+}

@@ -1,0 +1,106 @@
+/**
+ * The metrics of all servers at MinIO's URLs, so that Prometheus can scrape a container or a whole cluster through one port.
+ * docs/operating.md says who may read them.
+ */
+import { createHmac } from "node:crypto";
+import * as v from "valibot";
+import { mergeExpositions, metric } from "../base/exposition.ts";
+import { isSameSecret } from "../base/same-secret.ts";
+import type { Client } from "../client/client.ts";
+import type { Clock } from "../ports.ts";
+import { type AccessKeys, hasExpired } from "./gateway/access-keys.ts";
+
+/** With public metrics anybody may ask, so the servers are asked at most once in this time. */
+const CACHED_MS = 1_000;
+
+const OF_CLUSTER: readonly string[] = ["/minio/v2/metrics/cluster", "/minio/prometheus/metrics"];
+const OF_GATEWAY = "/minio/v2/metrics/node";
+
+export interface MetricsAccess {
+  /** Everybody may read the metrics. */
+  readonly isPublic?: boolean | undefined;
+  /** The bearer token that Prometheus sends. */
+  readonly token?: string | undefined;
+}
+
+interface Parts extends MetricsAccess {
+  readonly client: Pick<Client, "serverMetrics">;
+  readonly keys: AccessKeys;
+  readonly clock: Clock;
+  /** The metrics of this gateway. */
+  readonly own: () => string;
+}
+
+interface TextAnswer {
+  readonly status: number;
+  readonly text: string;
+}
+
+const REFUSED: TextAnswer = {
+  status: 403,
+  text: "The metrics need a bearer token: the gateway's QDFS_METRICS_TOKEN, or one from `mc admin prometheus generate`.",
+};
+
+const Claims = v.object({ sub: v.string(), iss: v.literal("prometheus"), exp: v.number() });
+
+export class ClusterMetrics {
+  readonly #parts: Parts;
+  #cached: { readonly text: Promise<string>; untilMs: number } | undefined;
+
+  constructor(parts: Parts) {
+    this.#parts = parts;
+  }
+
+  /** Undefined: the request is not for metrics. A signed request never is, so S3 clients can use a bucket called minio. */
+  answer(method: string, target: string, authorization = ""): Promise<TextAnswer> | undefined {
+    if (!target.startsWith("/minio/") || !["GET", "HEAD"].includes(method) || authorization.startsWith("AWS")) return undefined;
+    const [typed = "", query = ""] = target.split("?", 2);
+    const path = typed.replace(/\/$/, "");
+    if ((path !== OF_GATEWAY && !OF_CLUSTER.includes(path)) || query.includes("Signature=")) return undefined;
+    return this.#answer(path, /^Bearer +(\S+)$/i.exec(authorization.trim())?.[1]);
+  }
+
+  async #answer(path: string, bearer: string | undefined): Promise<TextAnswer> {
+    const { isPublic, own } = this.#parts;
+    if (!isPublic && (bearer === undefined || !(await this.#accepts(bearer)))) return REFUSED;
+    return { status: 200, text: (path === OF_GATEWAY ? own() : await this.#ofCluster()).trimEnd() };
+  }
+
+  async #accepts(bearer: string): Promise<boolean> {
+    const { token, keys, clock } = this.#parts;
+    if (token !== undefined && isSameSecret(bearer, token)) return true;
+    // MinIO's client makes a JSON Web Token, and signs it with the secret key (HS512).
+    const [header, claims = "", signature = "", ...more] = bearer.split(".");
+    const parsed = v.safeParse(v.pipe(v.string(), v.parseJson(), Claims), Buffer.from(claims, "base64url").toString());
+    if (!parsed.success || more.length > 0 || parsed.output.exp * 1_000 < clock.wallMs()) return false;
+    await keys.refresh();
+    const key = keys.get(parsed.output.sub);
+    if (typeof key?.secret !== "string" || hasExpired(key, clock.wallMs())) return false;
+    // The metrics describe the whole cluster, so a key that is limited to some directories does not open them.
+    if (key.owner !== undefined && !key.rights?.prefixes.includes("/")) return false;
+    return isSameSecret(signature, createHmac("sha512", key.secret).update(`${header}.${claims}`).digest("base64url"));
+  }
+
+  async #ofCluster(): Promise<string> {
+    const { clock } = this.#parts;
+    if (this.#cached !== undefined && clock.monotonicMs() < this.#cached.untilMs) return await this.#cached.text;
+    const cached = { text: this.#collect(), untilMs: Number.POSITIVE_INFINITY };
+    this.#cached = cached;
+    return await cached.text.finally(() => {
+      cached.untilMs = clock.monotonicMs() + CACHED_MS;
+    });
+  }
+
+  async #collect(): Promise<string> {
+    const servers = await this.#parts.client.serverMetrics();
+    const answered = [...servers].flatMap(([name, text]) => (text === undefined ? [] : [[name, text] as const]));
+    const all = [...answered, ["gateway", this.#parts.own()] as const];
+    return (
+      metric(
+        "qdfs_server_scraped",
+        "In the metrics of the whole cluster: 1 if the server gave the gateway its metrics, 0 if it did not answer.",
+        [...servers].map(([name, text]) => [`{server="${name}"}`, text === undefined ? 0 : 1]),
+      ) + mergeExpositions(all.map(([name, text]) => [`server="${name}"`, text]))
+    );
+  }
+}

@@ -1,0 +1,125 @@
+/**
+ * ListenBucketNotification, MinIO's extension behind `mc watch`: an answer that does not end, with one line of JSON for each
+ * event. Writes and deletes come from the cluster's change log, so they include those of other gateways and of other clients.
+ * Reads are not recorded anywhere, so a listener hears only of those that its own gateway serves.
+ */
+import { watchedVersionOf } from "../../client/files/watch.ts";
+import type { FileVersion, WatchEvent } from "../../client/types.ts";
+import { asS3Error, invalidValue, refused, S3Error } from "../s3-error.ts";
+import { eventNameOf, type ObjectChange, recordOf, storedVersionOf } from "../webhooks/notification.ts";
+import { EVENTS, isAboutEvent, isAboutKey } from "../webhooks/rules.ts";
+import type { Call, S3Response } from "./call.ts";
+import type { Listener, Read } from "./listeners.ts";
+
+const READ_EVENTS = ["Get", "Head", "*"].map((how) => `s3:ObjectAccessed:${how}`);
+/** `mc` asks for these, too. None is ever sent: qdfs has no replication or tiers, and the answer ends with its bucket. */
+const IDLE_EVENTS = ["BucketCreated", "BucketRemoved", "Replication", "ObjectRestore", "ObjectTransition"].map(
+  (name) => `s3:${name}:*`,
+);
+const PING_SEC_DEFAULT = 10;
+const PING_SEC_MAX = 60;
+
+interface Filter {
+  readonly events: readonly string[];
+  readonly prefix: string;
+  readonly suffix: string;
+}
+
+export async function listenBucketNotification(call: Call): Promise<S3Response> {
+  const { request, client, buckets, listeners } = call;
+  const filter = filterOf(call);
+  const ping = request.query.get("ping");
+  if (ping !== undefined && !/^[1-9]\d{0,5}$/.test(ping)) throw invalidValue("ping", ping);
+  await requireRights(call);
+  await buckets.require(request.bucket);
+  // A listing waits until the change log has every acknowledged write. So the watch does not begin with older ones.
+  await client.names(`/${request.bucket}/`, { limit: 1 });
+  const listener = listeners.add(
+    request.bucket,
+    filter.events.some((name) => READ_EVENTS.includes(name)),
+  );
+  try {
+    const changes = client.watch(`/${request.bucket}`, { signal: listener.signal })[Symbol.asyncIterator]();
+    // A watch begins with its position. So every change after the client has received the status is reported.
+    await changes.next();
+    const pingMs = 1_000 * Math.min(Number(ping ?? PING_SEC_DEFAULT), PING_SEC_MAX);
+    // Clients that ask for pings expect an empty list of records. The others expect spaces.
+    const keepAlive = { afterMs: pingMs, text: ping === undefined ? " " : '{"Records":null}\n' };
+    const headers = { "content-type": "text/event-stream", "cache-control": "no-cache", "x-accel-buffering": "no" };
+    return { headers, body: lines(call, filter, listener, changes, keepAlive) };
+  } catch (error) {
+    listener.close();
+    throw error;
+  }
+}
+
+/** @throws S3Error NotImplemented, InvalidArgument */
+function filterOf({ request: { query, repeated } }: Call): Filter {
+  const events = [...query, ...repeated].filter(([name]) => name === "events").map(([, value]) => value);
+  const unknown = events.find((name) => ![...EVENTS, ...READ_EVENTS, ...IDLE_EVENTS].includes(name));
+  if (unknown !== undefined)
+    throw refused(`the event ${unknown}`, " Use s3:ObjectCreated:*, s3:ObjectRemoved:* or s3:ObjectAccessed:*.");
+  const several = repeated.find(([name, value]) => name !== "events" && query.get(name) !== value);
+  if (several !== undefined) throw new S3Error("InvalidArgument", `The parameter ${several[0]} has several values.`);
+  return { events, prefix: query.get("prefix") ?? "", suffix: query.get("suffix") ?? "" };
+}
+
+/**
+ * Events reveal what a listing reveals, so a listener needs both rights, and for as long as it listens.
+ * @throws S3Error AccessDenied, InvalidAccessKeyId, ExpiredToken
+ */
+async function requireRights({ request: { bucket }, currentAuthorizer }: Call): Promise<void> {
+  const authorizer = await currentAuthorizer();
+  for (const action of ["ListBucket", "ListenBucketNotification"] as const)
+    if (!(await authorizer.allows({ action, bucket, key: "" })))
+      throw new S3Error("AccessDenied", `To listen to a bucket, you need s3:${action}.`);
+}
+
+async function* lines(
+  call: Call,
+  filter: Filter,
+  listener: Listener,
+  changes: AsyncIterator<WatchEvent>,
+  keepAlive: { readonly afterMs: number; readonly text: string },
+): AsyncGenerator<Uint8Array, undefined> {
+  try {
+    yield Buffer.from(keepAlive.text);
+    for await (const happened of listener.merged(changes, keepAlive.afterMs)) {
+      await requireRights(call);
+      if (happened === undefined) await call.buckets.require(call.request.bucket);
+      if (happened?.kind === "gap") throw new S3Error("ServiceUnavailable", `Events may be missing: ${happened.gap}.`);
+      const line = happened === undefined ? keepAlive.text : await lineOf(call, filter, happened);
+      if (line !== undefined) yield Buffer.from(line);
+    }
+  } catch (error) {
+    // The status has been sent. MinIO's Go library reports a line with this field as an error.
+    const { message, cause } = asS3Error(error);
+    if (cause !== undefined) throw error;
+    yield Buffer.from(`${JSON.stringify({ Records: null, Err: message })}\n`);
+  } finally {
+    listener.close();
+  }
+}
+
+/** Undefined: the listener has not asked for this event, or may not know of it. */
+async function lineOf(call: Call, filter: Filter, happened: WatchEvent | Read): Promise<string | undefined> {
+  if (happened.kind !== "version" && happened.kind !== "read") return undefined;
+  const { bucket } = call.request;
+  const key = happened.path.slice(bucket.length + 2);
+  if (!isAboutKey(filter, key)) return undefined;
+  const mayRead = await (await call.currentAuthorizer()).allows({ action: "GetObject", bucket, key });
+  if (happened.kind === "read" && !mayRead) return undefined;
+  const stored: FileVersion | undefined = happened.kind === "read" ? happened.stored : await storedVersionOf(call, happened);
+  const watched = happened.kind === "read" ? watchedVersionOf(happened.path, happened.stored) : happened;
+  const change: ObjectChange = { bucket, key, watched, stored, versioned: await call.buckets.versioned(bucket) };
+  const eventName = happened.kind === "read" ? `ObjectAccessed:${happened.how}` : eventNameOf(change);
+  if (!isAboutEvent(filter, eventName)) return undefined;
+  const record = {
+    ...recordOf({ ...change, hidesMetadata: !mayRead }, `s3:${eventName}`, "Config", call.region),
+    ...(happened.kind === "read" && {
+      eventTime: new Date(happened.atMs).toISOString(),
+      userIdentity: { principalId: happened.by },
+    }),
+  };
+  return `${JSON.stringify({ Records: [record] })}\n`;
+}
