@@ -51,6 +51,7 @@ const TOKEN = new RegExp(
   ].join("|"),
   "uy",
 );
+const ENTITY = /&(?:#x([0-9a-f]{1,6})|#(\d{1,7})|(\w{1,12}));|&/gi;
 const ENTITIES = new Map(Object.entries({ amp: "&", lt: "<", gt: ">", quot: '"', apos: "'" }));
 
 /** The root element of a request's body, or `ifEmpty`. @throws S3Error MalformedXML, or an error of the payload */
@@ -95,13 +96,18 @@ export function parseXml(text: string): XmlNode {
   return root;
 }
 
+/** Stops at the first mistake. `replace` with a function would first collect all matches, which may be millions. */
 function unescaped(text: string): string {
-  return text.replace(/&(?:#x([0-9a-f]{1,6})|#(\d{1,7})|(\w{1,12}));|&/gi, (found, hex, decimal, name) => {
+  if (!text.includes("&")) return text;
+  let [result, end] = ["", 0];
+  for (const { 0: found, 1: hex, 2: decimal, 3: name, index } of text.matchAll(ENTITY)) {
     const code = hex === undefined ? Number(decimal) : Number.parseInt(hex, 16);
     const character = name === undefined ? characterOf(code) : ENTITIES.get(name);
     if (!character) throw malformed(`${found} is not a known character or entity`);
-    return character;
-  });
+    result += text.slice(end, index) + character;
+    end = index + found.length;
+  }
+  return result + text.slice(end);
 }
 
 /** "": there is no such character. Half of a surrogate pair does not count: in UTF-8, it would become another character. */

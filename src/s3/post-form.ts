@@ -46,7 +46,7 @@ export async function parsePostForm(
   const reader = new PieceReader(afterLine(source));
   const mark = Buffer.from(`\r\n--${boundary}`);
   const { fields, fileName } = await readFields(reader, mark);
-  for (const [name, value] of fields) fields.set(name, value.split(FILE_NAME).join(fileName));
+  insertFileName(fields, fileName);
 
   const key = fields.get("key") ?? "";
   if (key === "") throw new S3Error("InvalidArgument", "The form needs a field named key, before the file.");
@@ -62,6 +62,18 @@ export async function parsePostForm(
   if (acl !== undefined) fields.set("x-amz-acl", acl);
   if (fields.has("x-amz-copy-source")) throw refused("x-amz-copy-source in a form");
   return { request: put, signed, payload: payloadOf(put, undefined, fileOf(reader, mark, range)) };
+}
+
+/** The result is bounded, because many placeholders and a long name would multiply. @throws S3Error EntityTooLarge */
+function insertFileName(fields: Map<string, string>, fileName: string): void {
+  let insertedBytes = 0;
+  for (const [name, value] of fields) {
+    const pieces = value.split(FILE_NAME);
+    insertedBytes += (pieces.length - 1) * Buffer.byteLength(fileName);
+    if (insertedBytes > FORM_BYTES_MAX)
+      throw new S3Error("EntityTooLarge", `The name of the file may add at most ${FORM_BYTES_MAX} bytes to the fields.`);
+    fields.set(name, pieces.join(fileName));
+  }
 }
 
 export interface FormAnswer {

@@ -64,6 +64,8 @@ function conditionsOf(condition: unknown): readonly Condition[] {
   const rows: readonly unknown[][] = Array.isArray(condition)
     ? [condition]
     : Object.entries(isRecord(condition) ? condition : {}).map(([name, value]) => ["eq", `$${name}`, value]);
+  // Converting deeply nested lists to a text or a number would overflow the stack.
+  if (rows.some((row) => row.some(isRecord))) throw invalid("a condition may contain only strings and numbers");
   return rows.map(([kind, first, second]) => {
     const name = String(kind).toLowerCase();
     if (name === "content-length-range" && Number(first) >= 0 && Number(second) >= 0) {

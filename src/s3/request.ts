@@ -16,7 +16,7 @@ export interface S3Request {
   readonly repeated: readonly (readonly [name: string, value: string])[];
   /** The text after "?", exactly as received. */
   readonly rawQuery: string;
-  /** Some parameter could not be decoded, and is kept as it was sent. Only a web page is served with such a query. */
+  /** Some parameter could not be decoded. It and the later ones are kept as sent. Only a web page may have such a query. */
   readonly hasInvalidQuery: boolean;
   /** Names in lower case. Repeated values are joined with ",". */
   readonly headers: ReadonlyMap<string, string>;
@@ -64,7 +64,7 @@ function queryOf(rawQuery: string): Pick<S3Request, "query" | "repeated" | "rawQ
   let hasInvalidQuery = false;
   const decoded = (text: string): string => {
     try {
-      return decodeURIComponent(text);
+      return hasInvalidQuery ? text : decodeURIComponent(text); // each exception is expensive
     } catch {
       hasInvalidQuery = true;
       return text;

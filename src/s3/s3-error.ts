@@ -169,8 +169,13 @@ export function asS3Error(error: unknown): S3Error {
   return new S3Error("InternalError", "This is a bug in qdfs. The log of the gateway has the details.", {}, { cause: error });
 }
 
+const MESSAGE_CHARS_MAX = 4_000;
+
 /** The body of the answer. `resource`: the path of the request. */
 export function errorXml(error: S3Error, resource: string, requestId: string): string {
-  const { code, message, details } = error;
+  const { code, details } = error;
+  // A message may quote the client's input, such as the name of an XML element, which can have megabytes.
+  const isLong = error.message.length > MESSAGE_CHARS_MAX;
+  const message = isLong ? `${error.message.slice(0, MESSAGE_CHARS_MAX).toWellFormed()}…` : error.message;
   return xml("Error", { Code: code, Message: message, ...details, Resource: resource, RequestId: requestId });
 }

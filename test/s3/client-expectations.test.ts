@@ -6,6 +6,7 @@ import { Buckets } from "../../src/buckets/buckets.ts";
 import { DAY_MS } from "../../src/cluster/lifecycle.ts";
 import { realRuntime } from "../../src/runtime/runtime.ts";
 import { withinLimit } from "../../src/s3/part-checksums.ts";
+import { checkPolicy } from "../../src/s3/post-policy.ts";
 import { xml } from "../../src/s3/xml.ts";
 import { ServedS3 } from "./served.ts";
 
@@ -173,6 +174,87 @@ test("a boolean in XML may be 1 or 0", async () => {
       ({ name }) => name,
     );
   expect([await listed(1), await listed(0)]).toEqual([[], ["Deleted"]]);
+});
+
+describe("a listing", () => {
+  beforeAll(async () => {
+    await buckets.create("listed", "test");
+    const headers = {
+      "content-type": "text/plain",
+      "x-amz-meta-room-name": "blue",
+      "x-amz-meta-a*b": "1",
+      "x-amz-tagging": "a=%C3%A9",
+    };
+    for (const key of ["open", "secret", "tags-secret"]) await s3.send("PUT", `/listed/meta/${key}`, "x", headers);
+    for (const key of ["dir/a", "dir/b", "dir2/a"]) {
+      await s3.send("PUT", `/listed/${key}`, "x");
+      await s3.send("POST", `/listed/${key}?uploads`);
+    }
+    const deny = (Action, key) => ({ Effect: "Deny", Principal: "*", Action, Resource: `arn:aws:s3:::listed/meta/${key}` });
+    const Statement = [deny("s3:GetObject", "secret"), deny("s3:GetObjectTagging", "tags-secret")];
+    expect(await outcome("PUT", "/listed?policy", JSON.stringify({ Statement }))).toBe("done");
+  });
+
+  test.each(["list-type=2&", "versions&", ""])(
+    "with %smetadata=true has what the caller may read of each object",
+    async (kind) => {
+      const listed = async (more) => {
+        const { xml } = await s3.send("GET", `/listed?${kind}prefix=meta/${more}`);
+        return [...xml.all("Contents"), ...xml.all("Version")].map((object) => [
+          object.first("UserMetadata")?.children.map(({ name, text }) => `${name}: ${text}`),
+          object.textOf("UserTags"),
+        ]);
+      };
+      const [metadata, nothing] = [
+        ["content-type: text/plain", "X-Amz-Meta-Room-Name: blue"],
+        [undefined, undefined],
+      ];
+      expect(await listed("&metadata=true")).toEqual([[metadata, "a=%C3%A9"], nothing, [metadata, undefined]]);
+      expect(await listed("")).toEqual([nothing, nothing, nothing]);
+    },
+  );
+
+  test.each(["marker", "list-type=2&start-after", "versions&key-marker", "uploads&key-marker"])(
+    "leaves out a common prefix that sorts before its %s",
+    async (marker) => {
+      const { xml } = await s3.send("GET", `/listed?prefix=d&delimiter=/&${marker}=dir/a`);
+      expect(xml.all("CommonPrefixes").map((common) => common.textOf("Prefix"))).toEqual(["dir2/"]);
+    },
+  );
+});
+
+test("a read names the number of parts, and refuses a part that the object does not have", async () => {
+  await (await upload("/data/one-part", "x"))();
+  expect((await s3.send("HEAD", "/data/one-part?partNumber=1")).headers.get("x-amz-mp-parts-count")).toBe("1");
+  expect(await outcome("GET", "/data/one-part?partNumber=2")).toBe("InvalidPartNumber");
+});
+
+test("a 304 names its version", async () => {
+  await buckets.create("versioned", "test", false, { versioned: [{ fromMs: 0 }] });
+  const id = (await s3.send("PUT", "/versioned/a", "x")).headers.get("x-amz-version-id");
+  const unchanged = await s3.send("GET", "/versioned/a", "", { "if-none-match": "*" });
+  expect([unchanged.status, unchanged.headers.get("x-amz-version-id")]).toEqual([304, id ?? "an id"]);
+});
+
+describe("large wrong input", () => {
+  test("is not sent back in the message of the error", async () => {
+    const { status, text } = await s3.send("POST", "/data?delete", `<Delete></${"a".repeat(100_000)}>`);
+    expect([status, text.length < 5_000]).toEqual([400, true]);
+  });
+
+  test("in a form cannot multiply the name of the file", async () => {
+    const body = new FormData();
+    body.set("key", "a");
+    body.set("x-ignore-a", "$".concat("{filename}").repeat(800));
+    body.set("file", new Blob(["x"]), "a".repeat(9_000));
+    const answer = await fetch(`${s3.gateway.endpoint}/data`, { method: "POST", body });
+    expect(await answer.text()).toContain("<Code>EntityTooLarge</Code>");
+  });
+
+  test("in the policy of a form cannot overflow the stack", () => {
+    const policy = btoa(`{"expiration":"2999-01-01T00:00:00Z","conditions":[${"[".repeat(7_000)}${"]".repeat(7_000)}]}`);
+    expect(() => checkPolicy(policy, new Map(), "data", 0)).toThrow(expect.objectContaining({ code: "InvalidPolicyDocument" }));
+  });
 });
 
 describe("an upload above a limit", () => {

@@ -29,10 +29,15 @@ function seconds(date: string): number {
 }
 
 /**
- * Checks a read against the conditions in headers that begin with `prefix`.
+ * Checks a read against the conditions in headers that begin with `prefix`. `described`: more headers for a 304.
  * @throws S3Error PreconditionFailed, NotModified
  */
-export function checkConditions(call: Call, version: FileVersion, prefix: "" | "x-amz-copy-source-" = ""): void {
+export function checkConditions(
+  call: Call,
+  version: FileVersion,
+  prefix: "" | "x-amz-copy-source-" = "",
+  described: Readonly<Record<string, string>> = {},
+): void {
   const of = (name: string) => header(call, `${prefix}${name}`);
   const etag = etagOf(version);
   const writtenAt = Math.floor(version.writtenAtMs / 1_000);
@@ -49,7 +54,8 @@ export function checkConditions(call: Call, version: FileVersion, prefix: "" | "
     throw preconditionFailed(`${prefix}${match === undefined ? "If-Unmodified-Since" : "If-Match"}`);
   if (!(noneMatch !== undefined ? names(noneMatch, etag) : writtenAt <= modified)) return;
   if (prefix !== "") throw preconditionFailed(`${prefix}${noneMatch === undefined ? "If-Modified-Since" : "If-None-Match"}`);
-  throw new S3Error("NotModified", "The object has not changed.", {}, { headers: validatorsOf(call.request, version) });
+  const headers = { ...validatorsOf(call.request, version), ...described };
+  throw new S3Error("NotModified", "The object has not changed.", {}, { headers });
 }
 
 /** If-Range: a client that resumes a download needs the whole object if it has changed since. */

@@ -48,7 +48,7 @@ export async function sourceVersion(call: Call, source: Target): Promise<Source>
   });
   checkConditions(call, version, "x-amz-copy-source-");
   const id = idOf(await call.buckets.versioned(source.bucket), version);
-  return { version, headers: id === NULL ? {} : { "x-amz-copy-source-version-id": id } };
+  return { version, headers: id === NULL && source.versionId === undefined ? {} : { "x-amz-copy-source-version-id": id } };
 }
 
 export async function copyObject(call: Call): Promise<S3Response> {

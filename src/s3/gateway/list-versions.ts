@@ -9,7 +9,8 @@ import { invalidValue } from "../s3-error.ts";
 import { type XmlElements, xml } from "../xml.ts";
 import type { Call, S3Response } from "./call.ts";
 import { parseId, type ShownVersion, shownVersions, storedAs } from "./find-version.ts";
-import { encoder, etagIn, limitIn, NAMES_MAX, pageOf } from "./listing.ts";
+import { type ListedObject, listedMetadata } from "./listed-metadata.ts";
+import { commonPrefixOf, encoder, etagIn, limitIn, NAMES_MAX, pageOf } from "./listing.ts";
 import { nameOf } from "./target.ts";
 
 /** A version, a delete marker or a common prefix. */
@@ -17,7 +18,10 @@ interface Item {
   readonly name: string;
   /** If set, the next page begins after this version. Otherwise it begins after the name. */
   readonly marker?: string;
-  readonly element: XmlElements;
+  readonly kind: "Version" | "DeleteMarker" | "CommonPrefixes";
+  readonly elements: XmlElements;
+  /** Set for a version. */
+  readonly object?: ListedObject;
 }
 
 export async function listObjectVersions(call: Call): Promise<S3Response> {
@@ -44,14 +48,20 @@ export async function listObjectVersions(call: Call): Promise<S3Response> {
     EncodingType: query.get("encoding-type"),
     IsTruncated: next !== undefined,
   };
-  return { body: xml("ListVersionsResult", page, ...items.slice(0, limit).map(({ element }) => element)) };
+  const shown = items.slice(0, limit);
+  const metadata = await listedMetadata(
+    call,
+    shown.map(({ object }) => object),
+  );
+  const listed = shown.map(({ kind, elements }, at) => ({ [kind]: { ...elements, ...metadata[at] } }));
+  return { body: xml("ListVersionsResult", page, ...listed) };
 }
 
 /** Everything after the markers, in order. Looks up some objects ahead, but not many more than `limit`. */
 async function* itemsAfter(call: Call, keyMarker: string, idMarker: string, limit: number): AsyncGenerator<Item, undefined> {
   const { bucket, query } = call.request;
   const { versioned } = await call.buckets.require(bucket);
-  if (idMarker !== "" && keyMarker.startsWith(query.get("prefix") ?? "")) {
+  if (idMarker !== "" && keyMarker.startsWith(query.get("prefix") ?? "") && commonPrefixOf(call, keyMarker) === undefined) {
     const path = nameOf({ bucket, key: keyMarker });
     const named = parseId(idMarker, "version-id-marker");
     const below = named?.version ?? (await storedAs(call, path, versioned, NULL).next()).value?.version;
@@ -77,22 +87,25 @@ async function* itemsOf(call: Call, entry: NameEntry, periods: Periods): AsyncGe
   const { name, group, deleted, writtenAtMs, sizeBytes } = entry;
   if (group) {
     const isShown = periods.length === 0 || (await call.buckets.hasVersions(periods, nameOf({ ...call.request, key: name })));
-    if (isShown) yield { name, element: { CommonPrefixes: { Prefix: encoder(call)(name) } } };
+    if (isShown) yield { name, kind: "CommonPrefixes", elements: { Prefix: encoder(call)(name) } };
   } else if (hasBegun(periods, writtenAtMs)) yield* versionsOf(call, name, periods);
   else if (!deleted) {
     const attributes = { id: NULL, isLatest: true, writtenAtMs };
-    yield { name, element: { Version: { ...elementsOf(call, name, attributes), ...contentOf(etagIn(entry), sizeBytes) } } };
+    const elements = { ...elementsOf(call, name, attributes), ...contentOf(etagIn(entry), sizeBytes) };
+    yield { name, kind: "Version", elements, object: { key: name, version: entry.version } };
   }
 }
 
 async function* versionsOf(call: Call, key: string, periods: Periods, below?: number): AsyncGenerator<Item, undefined> {
   for await (const { id, version, isLatest } of shownVersions(call, nameOf({ ...call.request, key }), periods, below)) {
     const elements = elementsOf(call, key, { id, isLatest, writtenAtMs: version.writtenAtMs });
-    const element = version.tombstone
-      ? { DeleteMarker: elements }
-      : { Version: { ...elements, ...contentOf(etagOf(version), version.sizeBytes) } };
     // The null version may be replaced before the next page, so its number counts.
-    yield { name: key, marker: ownId(storedId(version)), element };
+    const item = { name: key, marker: ownId(storedId(version)) };
+    if (version.tombstone) yield { ...item, kind: "DeleteMarker", elements };
+    else {
+      const object = { key, versionId: id, version: version.version };
+      yield { ...item, kind: "Version", elements: { ...elements, ...contentOf(etagOf(version), version.sizeBytes) }, object };
+    }
   }
 }
 

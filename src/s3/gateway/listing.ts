@@ -7,6 +7,7 @@ import { invalidValue } from "../s3-error.ts";
 import { isTrue, oneOf } from "../values.ts";
 import { xml } from "../xml.ts";
 import type { Call, S3Response } from "./call.ts";
+import { listedMetadata } from "./listed-metadata.ts";
 
 /** The largest number of names on a page. */
 export const NAMES_MAX = 1_000;
@@ -26,11 +27,26 @@ export async function pageOf(call: Call, after: string, limit: number, deleted =
   if (limit === 0) return { entries: [], next: undefined };
   const delimiter = request.query.get("delimiter") ?? "";
   // This also skips the bucket's own marker, which is not an object.
-  const from = { after: `${bucket}${after}`, limit, deleted, ...(delimiter !== "" && { delimiter }) };
+  const from = {
+    after: `${bucket}${commonPrefixOf(call, after) ?? after}`,
+    limit,
+    deleted,
+    ...(delimiter !== "" && { delimiter }),
+  };
   const { entries, more, incomplete } = await client.names(`${bucket}${request.query.get("prefix") ?? ""}`, from);
   requireComplete(incomplete);
   const own = entries.map((entry) => ({ ...entry, name: entry.name.slice(bucket.length) }));
   return { entries: own, next: more ? own.at(-1)?.name : undefined };
+}
+
+/**
+ * The common prefix that stands for a key in this listing, if any. S3 lists only entries that sort after the marker, so a marker
+ * skips its whole common prefix.
+ */
+export function commonPrefixOf({ request: { query } }: Call, key: string): string | undefined {
+  const [prefix = "", delimiter = ""] = [query.get("prefix"), query.get("delimiter")];
+  const at = delimiter === "" || !key.startsWith(prefix) ? -1 : key.indexOf(delimiter, prefix.length);
+  return at === -1 ? undefined : key.slice(0, at + delimiter.length);
 }
 
 export function limitIn(call: Call, name: string, most: number = NAMES_MAX): number {
@@ -73,16 +89,20 @@ export async function listObjects(call: Call): Promise<S3Response> {
   const { entries, next } = await pageOf(call, after, limit);
   const delimiter = query.get("delimiter");
   const withOwner = !isNew || isTrue("fetch-owner", query.get("fetch-owner"));
-  const contents = entries
-    .filter(({ group }) => !group)
-    .map((entry) => ({
-      Key: encoded(entry.name),
-      LastModified: new Date(entry.writtenAtMs).toISOString(),
-      ETag: `"${etagIn(entry)}"`,
-      Size: entry.sizeBytes,
-      ...(withOwner && { Owner: OWNER }),
-      StorageClass: "STANDARD",
-    }));
+  const objects = entries.filter(({ group }) => !group);
+  const metadata = await listedMetadata(
+    call,
+    objects.map(({ name, version }) => ({ key: name, version })),
+  );
+  const contents = objects.map((entry, at) => ({
+    Key: encoded(entry.name),
+    LastModified: new Date(entry.writtenAtMs).toISOString(),
+    ETag: `"${etagIn(entry)}"`,
+    Size: entry.sizeBytes,
+    ...(withOwner && { Owner: OWNER }),
+    StorageClass: "STANDARD",
+    ...metadata[at],
+  }));
   const page = isNew
     ? {
         KeyCount: entries.length,

@@ -25,7 +25,7 @@ import { type Call, partNumber, type S3Response } from "./call.ts";
 import { writeConditions } from "./conditions.ts";
 import { sourceVersion } from "./copies.ts";
 import { abortHeaders } from "./expiration.ts";
-import { encoder, limitIn, NAMES_MAX } from "./listing.ts";
+import { commonPrefixOf, encoder, limitIn, NAMES_MAX } from "./listing.ts";
 import { lockOf } from "./locks.ts";
 import { requireRoom, withinQuota } from "./quota.ts";
 import { ANY_MD5, checkAttributeSizes, checkSize } from "./size-limits.ts";
@@ -209,20 +209,20 @@ interface Listed {
 }
 
 /** The uploads after the markers, in order. Those that have the delimiter after the prefix become one entry. */
-async function* uploadsAfter({ client, request }: Call, keyMarker: string, id: string): AsyncGenerator<Listed, undefined> {
+async function* uploadsAfter(call: Call, keyMarker: string, id: string): AsyncGenerator<Listed, undefined> {
+  const { client, request } = call;
   const bucket = `/${request.bucket}/`;
-  const [prefix = "", delimiter = ""] = ["prefix", "delimiter"].map((name) => request.query.get(name));
-  let shown = keyMarker;
+  const prefix = request.query.get("prefix") ?? "";
+  let shown = commonPrefixOf(call, keyMarker);
   for (let after = { path: keyMarker === "" ? "" : `${bucket}${keyMarker}`, id }, more = true; more; ) {
     const page = await client.uploads.open(`${bucket}${prefix}`, after, NAMES_MAX);
     requireComplete(page.incomplete);
     for (const upload of page.uploads) {
       const key = upload.path.slice(bucket.length);
-      const at = delimiter === "" ? -1 : key.indexOf(delimiter, prefix.length);
-      const common = key.slice(0, at + delimiter.length);
-      if (at === -1) yield { key, upload };
+      const common = commonPrefixOf(call, key);
+      if (common === undefined) yield { key, upload };
       else if (common !== shown) yield { key: common };
-      if (at !== -1) shown = common;
+      shown = common ?? shown;
       after = upload;
     }
     more = page.more;

@@ -79,6 +79,7 @@ interface Row {
 
 const VERSION = ["versionId"];
 const LISTING = ["prefix", "delimiter", "encoding-type"];
+const OBJECT_LISTING = [...LISTING, "max-keys", "metadata"];
 const CONTENT = ["cache-control", "content-disposition", "content-encoding", "content-language", "content-type", "expires"];
 const NEW_OBJECT = [
   ...CONTENT,
@@ -126,18 +127,18 @@ export const OPERATIONS: Readonly<Record<string, Row>> = {
   HeadBucket: { route: "HEAD /bucket", action: "ListBucket", handler: headBucket, isCached: true },
   // MinIO's client sends its header after it has emptied the bucket. One that is not empty is refused.
   DeleteBucket: { route: "DELETE /bucket", handler: deleteBucket, headers: ["x-minio-force-delete"] },
-  ListObjects: { route: "GET /bucket", action: "ListBucket", handler: listObjects, query: [...LISTING, "max-keys", "marker"] },
+  ListObjects: { route: "GET /bucket", action: "ListBucket", handler: listObjects, query: [...OBJECT_LISTING, "marker"] },
   ListObjectsV2: {
     route: "GET /bucket?list-type",
     action: "ListBucket",
     handler: listObjects,
-    query: [...LISTING, "max-keys", "continuation-token", "start-after", "fetch-owner", "metadata"],
+    query: [...OBJECT_LISTING, "continuation-token", "start-after", "fetch-owner"],
   },
   ListObjectVersions: {
     route: "GET /bucket?versions",
     action: "ListBucketVersions",
     handler: listObjectVersions,
-    query: [...LISTING, "max-keys", "key-marker", "version-id-marker", "metadata"],
+    query: [...OBJECT_LISTING, "key-marker", "version-id-marker"],
   },
   ListMultipartUploads: {
     route: "GET /bucket?uploads",

@@ -37,7 +37,7 @@ export async function getObject(call: Call): Promise<S3Response> {
     const options = { ...consistency(call), version: named?.version };
     const [periods, { found, range }] = await Promise.all([call.buckets.versioned(target.bucket), find(call, options, early)]);
     call.authorizer.requireJudged(target, found.version);
-    checkConditions(call, found.version);
+    checkConditions(call, found.version, "", versionHeaders(periods, found.version));
     const answer = part === undefined ? await ranged(call, found, range, wanted) : await onePart(call, found, part);
     const expiration = target.versionId === undefined ? await expirationHeaders(call, found.version) : undefined;
     const headers = { ...answer.headers, ...expiration, ...versionHeaders(periods, found.version) };
@@ -137,9 +137,12 @@ async function again(call: Call, { version }: GetResult, range: ByteRange): Prom
 async function onePart(call: Call, found: GetResult, part: number): Promise<S3Response> {
   const sizes = partSizes(found.version);
   const sizeBytes = sizes[part - 1];
-  if (sizeBytes === undefined) throw new S3Error("InvalidRange", "The object has no such part.", { PartNumberRequested: part });
+  if (sizeBytes === undefined) {
+    const details = { PartNumberRequested: part, ActualPartCount: sizes.length };
+    throw new S3Error("InvalidPartNumber", "The object has no such part.", details);
+  }
   const start = sizes.slice(0, part - 1).reduce((sum, size) => sum + size, 0);
-  const count: Record<string, string> = sizes.length > 1 ? { "x-amz-mp-parts-count": String(sizes.length) } : {};
+  const count: Record<string, string> = PARTS in found.version.headers ? { "x-amz-mp-parts-count": String(sizes.length) } : {};
   const checksums = checksumsOfPart(found.version, part);
   if (sizeBytes === 0) return { headers: { ...whole(call, found, checksums).headers, ...count, "content-length": "0" } };
   const range = { start, end: start + sizeBytes - 1 };
