@@ -11,6 +11,7 @@ import type { Cancel, Runtime } from "../../ports.ts";
 import { SUPERNODE_HEDGE_MS } from "../../routing/inquiry.ts";
 import type { HeartbeatRequest, JoinRequest, NodeLoad } from "../../wire/messages.ts";
 import type { AdoptedMap } from "./adopted-map.ts";
+import { advised } from "./enrollment.ts";
 import { isForeignServer, type SuperNodes } from "./supernodes.ts";
 
 /** The report that a node sends with every heartbeat. */
@@ -105,7 +106,7 @@ export class Heartbeats {
       if (isExpelled(error)) this.#onRefused(error);
       if (error.code === "NOT_ALLOWED" && !leaving) void this.announceIncarnation();
       if (this.#lost && !leaving) void this.#askPeer();
-      if (!this.#lost) this.#runtime.log.warn("the heartbeat to the SuperNode failed", { why: messageOf(error) });
+      if (!this.#lost) this.#runtime.log.warn("the heartbeat to the SuperNode failed", { why: messageOf(advised(error)) });
       this.#lost = true;
     }
   }
