@@ -3,6 +3,7 @@
  * test/limits.test.ts says how limits depend on each other.
  */
 
+export const US_PER_MS = 1000;
 export const KIB = 1024;
 export const MIB = 1024 * KIB;
 

@@ -119,6 +119,8 @@ export interface ListedFile extends CatalogueFile {
   readonly last?: number;
   /** The versions in the head, the current one included. Default: only that one. */
   readonly kept?: readonly Pick<CatalogueFile, "version" | "writtenAtMs">[];
+  /** The version with which the current file took the name over from another file or a deletion, if the head shows that. */
+  readonly replacing?: Pick<CatalogueFile, "version" | "writtenAtMs"> | undefined;
 }
 
 export interface ErasedFile {
@@ -126,6 +128,8 @@ export interface ErasedFile {
   readonly ballot: Ballot;
   /** The file was deleted before. Otherwise its only version was discarded. */
   readonly wasDeleted?: boolean;
+  /** When the SuperNode learned of the erasure. */
+  readonly atMs?: number;
 }
 
 /** How far the catalogue's own change log reaches. */
@@ -187,7 +191,7 @@ export interface CataloguePage {
 }
 
 /** `limit` is at least 1. */
-export type NamesQuery = Omit<NamesRequest, "eventual" | "known">;
+export type NamesQuery = Omit<NamesRequest, "eventual" | "known" | "times" | "subdirectories">;
 export type FoundNames = Omit<NamePage, "incomplete" | "tag">;
 
 /** Totals of files that are not tombstones. Directory markers do not count as files. */
@@ -215,6 +219,10 @@ export interface CatalogueStore {
   entry(path: Path): CatalogueFile | undefined;
   list(query: CatalogueQuery): CataloguePage;
   names(query: NamesQuery): FoundNames;
+  /** At most `limit` directories that exist directly in the directory of this marker, as common prefixes, in any order. */
+  subdirectories(marker: Path, limit: number): FoundNames["entries"];
+  /** When the entries of the directory of this marker last changed (storage/directory-times.ts); 0: unknown. */
+  changedAtUs(marker: Path): number;
   /** Totals of the files below a directory, including a file with exactly this name. */
   usage(prefix: Path): CatalogueUsage;
   /**

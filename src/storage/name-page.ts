@@ -43,7 +43,7 @@ export function namePage(query: NamesQuery, names: NameEntry[]): FoundNames {
   return { entries, more: false };
 }
 
-function groupEntry(name: string): NameEntry {
+export function groupEntry(name: string): NameEntry {
   const empty = { deleted: false, sizeBytes: 0, version: 0, writtenAtMs: 0, modifiedAtMs: 0, checksum: "", etag: "" };
   return { name, group: true, ...empty };
 }

@@ -33,6 +33,8 @@ export interface HeadSummary {
   readonly last: number;
   /** The versions in the head, the current one first. */
   readonly kept: readonly Pick<VersionSummary, "version" | "writtenAtMs">[];
+  /** The version with which the current file took the name over from another file or a deletion, if the head still shows that. */
+  readonly replacing: Pick<VersionSummary, "version" | "writtenAtMs"> | undefined;
 }
 
 /** Field numbers of head.proto. */
@@ -49,6 +51,7 @@ const VERSION = {
   BY: 11,
   KIND: 14,
   HEADERS: 16,
+  FILE_ID: 17,
 } as const;
 const OPERATION = { RANDOM: 2 } as const;
 /** An entry of a map. */
@@ -132,13 +135,35 @@ function readOperation(reader: StrictReader, end: number): string {
   throw new RangeError("a version without its operation");
 }
 
+/** The id of the file to which the version that ends at `end` belongs, as `fileIdOf` has it. The reader stays where it is. */
+function peekFileId(reader: StrictReader, end: number): string {
+  const begin = reader.pos;
+  let id = "";
+  while (reader.pos < end) {
+    const tag = reader.uint32();
+    if (tag >>> 3 === VERSION.FILE_ID) id = reader.string();
+    else reader.skip(tag);
+  }
+  reader.pos = begin;
+  id ||= readOperation(reader, end);
+  reader.pos = begin;
+  return id;
+}
+
 function readHead(reader: StrictReader): HeadSummary {
   let current: VersionSummary | undefined;
   let previous: VersionSummary | undefined;
   let storedBytes = 0;
   let oldVersions = 0;
   const kept: Pick<VersionSummary, "version" | "writtenAtMs">[] = [];
+  let replacing: HeadSummary["replacing"];
+  let fileId: string | undefined;
   for (let end = nextVersion(reader); end !== undefined; end = nextVersion(reader)) {
+    if (replacing === undefined) {
+      const id = peekFileId(reader, end);
+      fileId ??= id;
+      if (id !== fileId) replacing = kept.at(-1);
+    }
     const version = readVersion(reader, end);
     kept.push({ version: version.version, writtenAtMs: version.writtenAtMs });
     storedBytes += version.sizeBytes;
@@ -156,6 +181,7 @@ function readHead(reader: StrictReader): HeadSummary {
     oldVersions: asCount(oldVersions + archive.count),
     last: Math.max(current?.version ?? 0, archive.last),
     kept,
+    replacing,
   };
 }
 

@@ -1685,6 +1685,13 @@ export interface NamesRequest {
   readonly deleted: boolean;
   /** do not wait for the change logs */
   readonly eventual: boolean;
+  /** Also say when the entries of directories last changed: of the prefix, and of entries that end with "/". */
+  readonly times?: boolean;
+  /**
+   * The prefix ends with "/", and only its subdirectories are wanted: one page, in any order, whatever `delimiter`, `after` and
+   * `deleted` say. Servers before 0.3.0 ignore this field.
+   */
+  readonly subdirectories?: boolean;
   /** as in ListRequest */
   readonly known?: string;
 }
@@ -1700,6 +1707,8 @@ export interface NameEntry {
   readonly modifiedAtMs: number;
   readonly checksum: string;
   readonly etag: string;
+  /** of a name that ends with "/", as in NamePage */
+  readonly changedAtUs?: number;
 }
 
 export interface NamePage {
@@ -1709,6 +1718,11 @@ export interface NamePage {
   readonly more: boolean;
   /** What may be missing, as text. Empty: every acknowledged put is included, or the request was `eventual`. */
   readonly incomplete: string;
+  /**
+   * With `times`: when a name in the directory last appeared, disappeared or was given to another file. Microseconds since the
+   * Unix epoch; 0: unknown.
+   */
+  readonly changedAtUs?: number;
   /** as in ListReply */
   readonly tag?: string;
 }

@@ -144,6 +144,30 @@ export function catalogueStoreConformance(name: string, open: () => Opened<Catal
         expect(store.entry("/b")).toBeUndefined();
       }));
 
+    test("a directory's time follows its own names, and goes up even for a change that is read late", () =>
+      using(open, ({ store }) => {
+        const changed = (writes) => {
+          const before = ["/", "/d/", "/d/sub/"].map((marker) => [marker, store.changedAtUs(marker)]);
+          store.apply({ files: [], ...writes });
+          return before.flatMap(([marker, atUs]) => (store.changedAtUs(marker) > atUs ? [marker] : []));
+        };
+        expect(changed({ files: [fileOf("/d/f", 5)] })).toEqual(["/", "/d/"]);
+        expect(store.changedAtUs("/d/")).toBe(1000 * fileOf("/d/f", 5).writtenAtMs);
+        expect(changed({ files: [fileOf("/d/f", 6), fileOf("/d/", 7), fileOf("multipart /d/g 0123456789abcdef", 8)] })).toEqual(
+          [],
+        );
+        expect(changed({ files: [fileOf("/d/late", 1)] })).toEqual(["/d/"]);
+        expect(changed({ files: [fileOf("/d/f", 9, { replacing: fileOf("/d/f", 8) })] })).toEqual(["/d/"]);
+        expect(changed({ files: [fileOf("/d/f", 10, { replacing: fileOf("/d/f", 8) })] })).toEqual([]);
+        expect(changed({ files: [fileOf("/d/sub/1", 11)] })).toEqual(["/d/", "/d/sub/"]);
+        expect(changed({ files: [fileOf("/d/sub/1", 12, { tombstone: true }), fileOf("/d/sub/2", 12)] })).toEqual(["/d/sub/"]);
+        expect(store.subdirectories("/d/", 9).map(({ name }) => name)).toEqual(["/d/sub/"]);
+        expect(changed({ erased: [fileOf("/d/sub/1", 12)] })).toEqual([]);
+        expect(changed({ erased: [fileOf("/d/late", 2)] })).toEqual(["/d/"]);
+        expect(changed({ files: [fileOf("/d/sub/2", 13, { tombstone: true })] })).toEqual(["/d/", "/d/sub/"]);
+        expect([store.subdirectories("/d/", 9), store.subdirectories("/", 9).length]).toEqual([[], 1]);
+      }));
+
     test("a file moves to the end of the log with each new version, and only then", () =>
       using(open, ({ store }) => {
         const logged = (after: number, base = after, limit = 9) =>

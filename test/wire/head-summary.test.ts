@@ -2,6 +2,7 @@ import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { codeOf } from "../../src/base/errors.ts";
 import { archivedBelow } from "../../src/register/archived.ts";
+import { fileIdOf } from "../../src/register/file-id.ts";
 import { headCodec } from "../../src/wire/codec.ts";
 import { operationsNamed, summarizeHead, versionsNamed } from "../../src/wire/head-summary.ts";
 import { Kind, type Version } from "../../src/wire/messages.ts";
@@ -32,6 +33,7 @@ const facts = fc.record({
   mode: fc.nat(0o777),
   by: fc.string(),
   kind: fc.constantFrom(Kind.FILE, Kind.LINK),
+  fileId: fc.constantFrom(undefined, "00112233445566aa", "00112233445566cc"),
   modifiedNs: fc.nat(999_999),
   headers: fc.dictionary(fc.constantFrom("etag", "expires"), fc.string(), { noNullPrototype: true }),
 });
@@ -76,6 +78,8 @@ describe("the summary of a head", () => {
         const versions = [decoded.current, ...decoded.history];
         expect(summary.last).toBe(Math.max(decoded.current.version, decoded.older?.last ?? 0));
         expect(summary.kept).toEqual(versions.map(({ version, writtenAtMs }) => ({ version, writtenAtMs })));
+        const other = versions.findIndex((one) => fileIdOf(one) !== fileIdOf(decoded.current));
+        expect(summary.replacing).toEqual(summary.kept[other - 1]);
         expect(summary.storedBytes).toBe(versions.reduce((sum, v) => sum + v.sizeBytes, decoded.older?.storedBytes ?? 0));
       }),
     );

@@ -26,7 +26,8 @@ import type {
 import type { ClusterEvent, EventsRequest, NameEntry, StoredVote } from "../../wire/messages.ts";
 import { type ClusterMap, Kind, type ListEntry, ListKind } from "../../wire/messages.ts";
 import { firstAfter, type LogDraft, type Logged, noteErased, noteListed, type Steps, sequenceOf } from "../catalogue-log.ts";
-import { namePage, nameRange } from "../name-page.ts";
+import { DirectoryChanges } from "../directory-times.ts";
+import { groupEntry, namePage, nameRange } from "../name-page.ts";
 
 export class MemoryMapStore implements MapStore {
   /** The content of the simulated disk. */
@@ -83,6 +84,9 @@ export class MemoryCatalogueStore implements CatalogueStore {
   readonly #steps = new Map<Path, Steps>();
   readonly #cursors = new Map<string, number>();
   readonly #heard = new Map<string, Heard>();
+  readonly #changedAtUs = new Map<Path, number>();
+  /** The markers of the directories that exist. */
+  readonly #directories = new Set<Path>();
   #log: LogDraft;
 
   /** `logId`: hex digits. The catalogues of one cluster need different ones, as real ones have. */
@@ -91,11 +95,13 @@ export class MemoryCatalogueStore implements CatalogueStore {
   }
 
   apply({ files, erased, cursors, heard }: CatalogueWrites): void {
+    const changes = new DirectoryChanges();
     for (const listed of files) {
-      const { last: _last, kept: _kept, ...file } = listed;
+      const { last: _last, kept: _kept, replacing: _replacing, ...file } = listed;
       const before = this.#logged(file.path);
       if (before !== undefined && compareBallots(file.ballot, before.file.ballot) <= 0) continue;
       const steps = noteListed(this.#log, before, listed);
+      changes.listed(before?.file, listed);
       this.#files.set(file.path, file);
       if (steps !== undefined) this.#steps.set(file.path, steps);
     }
@@ -103,11 +109,32 @@ export class MemoryCatalogueStore implements CatalogueStore {
       const before = this.#logged(gone.path);
       if (before === undefined || compareBallots(before.file.ballot, gone.ballot) > 0) continue;
       noteErased(this.#log, before, gone);
+      changes.erased(before.file, gone);
       this.#files.delete(gone.path);
       this.#steps.delete(gone.path);
     }
+    this.#followDirectories(changes);
     for (const { diskId, sequence } of cursors ?? []) this.#cursors.set(diskId, sequence);
     for (const [diskId, said] of heard ?? []) this.#heard.set(diskId, said);
+  }
+
+  #followDirectories(changes: DirectoryChanges): void {
+    for (const marker of changes.affected) {
+      const exists = this.#files.values().some(({ path, tombstone }) => !tombstone && path.startsWith(marker));
+      if (exists !== this.#directories.has(marker)) changes.appearedOrVanished(marker);
+      if (exists) this.#directories.add(marker);
+      else this.#directories.delete(marker);
+    }
+    for (const [marker, atUs] of changes.times((one) => this.changedAtUs(one))) this.#changedAtUs.set(marker, atUs);
+  }
+
+  subdirectories(marker: Path, limit: number): readonly NameEntry[] {
+    const isIn = (one: Path): boolean => one.startsWith(marker) && one.indexOf("/", marker.length) === one.length - 1;
+    return [...this.#directories].filter(isIn).slice(0, limit).map(groupEntry);
+  }
+
+  changedAtUs(marker: Path): number {
+    return this.#changedAtUs.get(marker) ?? 0;
   }
 
   #logged(path: Path): Logged | undefined {
@@ -176,6 +203,8 @@ export class MemoryCatalogueStore implements CatalogueStore {
     this.#files.clear();
     this.#steps.clear();
     this.#cursors.clear();
+    this.#changedAtUs.clear();
+    this.#directories.clear();
     this.#log = { id: sha256(Buffer.from(this.#log.id)).slice(-16), sequence: 1, erased: 0 };
   }
 

@@ -24,6 +24,7 @@
  *   cursors           disk TEXT PRIMARY KEY, sequence INTEGER
  *   heard             disk TEXT PRIMARY KEY, run TEXT, commits INTEGER: what the disk has last reported about itself (P34)
  *   log               one row: id TEXT, sequence, erased, as CatalogueLog in supernode-ports.ts
+ *   directory_times   marker TEXT PRIMARY KEY, changed INTEGER: when the directory's entries last changed (directory-times.ts)
  *
  * The counters of directories and partitions change in the same transaction as the files. So `du` and `status` are look-ups, and
  * a listing finds subdirectories without scanning them.
@@ -93,6 +94,10 @@ export const CATALOGUE_MIGRATIONS = [
   `,
   "CREATE TABLE heard (disk TEXT PRIMARY KEY, run TEXT NOT NULL, commits INTEGER NOT NULL) STRICT, WITHOUT ROWID;",
 ];
+
+/** Releases before 0.3.0 ignore this table, so they can still open the catalogue. */
+export const CATALOGUE_ADDITIONS =
+  "CREATE TABLE IF NOT EXISTS directory_times (marker TEXT PRIMARY KEY, changed INTEGER NOT NULL) STRICT, WITHOUT ROWID;";
 
 /** A row of `files` with all columns. */
 export type FileRow = readonly [
@@ -222,6 +227,9 @@ export function catalogueStatements(database: Database) {
     ),
     flagDirectory: database.prepare<[]>("UPDATE directories SET listed = ?, trashed = ? WHERE id = ?"),
     dropDirectory: database.prepare<[]>("DELETE FROM directories WHERE id = ?"),
+    changedAt: database.prepare<[changed: number]>("SELECT changed FROM directory_times WHERE marker = ?"),
+    putChangedAt: database.prepare<[]>("INSERT OR REPLACE INTO directory_times VALUES (?, ?)"),
+    dropChangedAt: database.prepare<[]>("DELETE FROM directory_times WHERE marker = ?"),
     trashBelow: database.prepare<[files: number, size: number, stored: number]>(
       "SELECT count(*), coalesce(sum(size), 0), coalesce(sum(stored), 0) FROM files WHERE deleted = 1 AND path > ? AND path < ?",
     ),
@@ -233,6 +241,8 @@ export function catalogueStatements(database: Database) {
     putHeard: database.prepare<[]>("INSERT OR REPLACE INTO heard VALUES (?, ?, ?)"),
     log: database.prepare<[id: string, sequence: number, erased: number]>("SELECT * FROM log"),
     putLog: database.prepare<[]>("INSERT OR REPLACE INTO log VALUES (?, ?, ?)"),
-    clear: ["files", "directories", "totals", "cursors", "log"].map((table) => database.prepare<[]>(`DELETE FROM ${table}`)),
+    clear: ["files", "directories", "directory_times", "totals", "cursors", "log"].map((table) =>
+      database.prepare<[]>(`DELETE FROM ${table}`),
+    ),
   };
 }

@@ -36,14 +36,16 @@ import {
   sequenceOf,
   stepsText,
 } from "../catalogue-log.ts";
+import { DirectoryChanges } from "../directory-times.ts";
 import type { SealingKey } from "../files/sealing-key.ts";
-import { namePage, nameRange } from "../name-page.ts";
+import { groupEntry, namePage, nameRange } from "../name-page.ts";
 import { openReplaceable } from "../sqlite/replaceable.ts";
 import { Database, damaged, SMALL_PAGE_BYTES } from "../sqlite/sqlite.ts";
 import { storedBallot, storedCount } from "../stored-values.ts";
 import { type Count, Counts, type DirectoryPath, directoryOf, sumOf } from "./catalogue-count.ts";
 import { listPage } from "./catalogue-list.ts";
 import {
+  CATALOGUE_ADDITIONS,
   CATALOGUE_MIGRATIONS,
   catalogueStatements,
   checkedFileRow,
@@ -85,6 +87,7 @@ export class SqliteCatalogueStore implements CatalogueStore {
       synchronous: "NORMAL",
       pageBytes: SMALL_PAGE_BYTES,
       migrations: CATALOGUE_MIGRATIONS,
+      additions: CATALOGUE_ADDITIONS,
       key,
     });
     try {
@@ -105,13 +108,15 @@ export class SqliteCatalogueStore implements CatalogueStore {
   #apply(writes: CatalogueWrites): void {
     this.#forgetPages();
     const counts = new Counts();
+    const changes = new DirectoryChanges();
     const log = { ...this.#log };
     const logBytes = (2 + 3 * writes.files.length + 3 * (writes.erased?.length ?? 0)) * this.#database.pageBytes;
     try {
       this.#database.transaction(() => {
-        for (const file of writes.files) this.#list(file, counts, log);
-        for (const gone of writes.erased ?? []) this.#erase(gone, counts, log);
-        this.#writeCounts(counts);
+        for (const file of writes.files) this.#list(file, counts, log, changes);
+        for (const gone of writes.erased ?? []) this.#erase(gone, counts, log, changes);
+        this.#writeCounts(counts, changes);
+        this.#writeTimes(changes);
         if (log.sequence > this.#log.sequence || log.erased > this.#log.erased)
           this.#sql.putLog.run(log.id, log.sequence, log.erased);
         for (const { diskId, sequence } of writes.cursors ?? []) this.#sql.putCursor.run(diskId, sequence);
@@ -165,6 +170,21 @@ export class SqliteCatalogueStore implements CatalogueStore {
     };
     const found = this.#database.reading(() => (query.deleted ? [...rows(0), ...rows(1)] : rows(0)));
     return namePage(query, found.map(nameEntry));
+  }
+
+  subdirectories(marker: Path, limit: number): readonly NameEntry[] {
+    return this.#database.reading(() => {
+      const id = this.#sql.directory.row(directoryOf(marker))?.[0];
+      return id === undefined ? [] : this.#sql.listed.rows(id, "", null, null, limit).map(([path]) => groupEntry(`${path}/`));
+    });
+  }
+
+  changedAtUs(marker: Path): number {
+    return this.#database.reading(() => this.#changedAtUs(marker));
+  }
+
+  #changedAtUs(marker: Path): number {
+    return storedCount(this.#sql.changedAt.row(marker)?.[0] ?? 0, "time of a directory", this.#database.path);
   }
 
   usage(prefix: Path): CatalogueUsage {
@@ -262,7 +282,7 @@ export class SqliteCatalogueStore implements CatalogueStore {
     return isMarker(path) ? undefined : this.#entry(path);
   }
 
-  #list(file: ListedFile, counts: Counts, log: LogDraft): void {
+  #list(file: ListedFile, counts: Counts, log: LogDraft, changes: DirectoryChanges): void {
     const logged = this.#logged(file.path);
     const before = logged?.file;
     if (before !== undefined) {
@@ -271,6 +291,7 @@ export class SqliteCatalogueStore implements CatalogueStore {
       if (before.tombstone !== file.tombstone) this.#sql.remove.run(before.tombstone ? 1 : 0, file.path);
     }
     counts.add(file, 1);
+    changes.listed(before, file);
     const steps = noteListed(log, logged, file);
     const { ballot, partition, version, sizeBytes, storedBytes, modifiedAtMs, writtenAtMs, by, checksum, kind } = file;
     const directory = isOwn(file.path) ? 0 : this.#directoryId(directoryOf(file.path));
@@ -294,10 +315,11 @@ export class SqliteCatalogueStore implements CatalogueStore {
     );
   }
 
-  #erase(gone: ErasedFile, counts: Counts, log: LogDraft): void {
+  #erase(gone: ErasedFile, counts: Counts, log: LogDraft, changes: DirectoryChanges): void {
     const logged = this.#logged(gone.path);
     if (logged === undefined || compareBallots(logged.file.ballot, gone.ballot) > 0) return;
     counts.add(logged.file, -1);
+    changes.erased(logged.file, gone);
     noteErased(log, logged, gone);
     this.#sql.remove.run(logged.file.tombstone ? 1 : 0, gone.path);
   }
@@ -315,12 +337,15 @@ export class SqliteCatalogueStore implements CatalogueStore {
     return id;
   }
 
-  #countDirectory(path: DirectoryPath, { files, markers, deleted, sizeBytes, storedBytes, oldVersions }: Count): void {
+  #countDirectory(path: DirectoryPath, count: Count, changes: DirectoryChanges): void {
+    const { files, markers, deleted, sizeBytes, storedBytes, oldVersions } = count;
     const counted = this.#sql.countDirectory.row(files, markers, deleted, sizeBytes, storedBytes, oldVersions, path);
     assert(counted !== undefined, "a listed file's directory has a row");
     const [id, presentNow, deletedNow, listed, trashed] = counted;
     const flags = [presentNow > 0 ? 1 : 0, deletedNow > 0 ? 1 : 0] as const;
+    if (flags[0] !== listed) changes.appearedOrVanished(`${path}/`);
     if (presentNow === 0 && deletedNow === 0) {
+      this.#sql.dropChangedAt.run(`${path}/`);
       this.#sql.dropDirectory.run(id);
       this.#ids.delete(path);
     } else if (flags[0] !== listed || flags[1] !== trashed) {
@@ -328,8 +353,14 @@ export class SqliteCatalogueStore implements CatalogueStore {
     }
   }
 
-  #writeCounts({ directories, partitions }: Counts): void {
-    for (const [path, count] of directories) this.#countDirectory(path, count);
+  /** A directory's time is kept only as long as its row. */
+  #writeTimes(changes: DirectoryChanges): void {
+    for (const [marker, atUs] of changes.times((one) => this.#changedAtUs(one)))
+      if (this.#sql.directory.row(directoryOf(marker)) !== undefined) this.#sql.putChangedAt.run(marker, atUs);
+  }
+
+  #writeCounts({ directories, partitions }: Counts, changes: DirectoryChanges): void {
+    for (const [path, count] of directories) this.#countDirectory(path, count, changes);
     for (const [partition, count] of partitions) {
       const { files, sizeBytes, storedBytes } = sumOf(this.#totals.get(partition), count);
       this.#sql.putTotals.run(partition, files, sizeBytes, storedBytes);

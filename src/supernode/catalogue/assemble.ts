@@ -38,7 +38,7 @@ export function assembleCatalogue(parts: CatalogueParts) {
   const settler = new CatalogueSettler(runtime, catalogue, nodes);
   const listingWait = new ListingWait(runtime, catalogue, nodes, parts.learn);
   const garbage = () => map().nodes.flatMap(({ number }) => heartbeat(number)?.garbage ?? []);
-  const listing = new Listing(store, listingWait, map, freshness, garbage);
+  const listing = new Listing(store, catalogue, listingWait, map, freshness, garbage);
   const bookmarks = new Bookmarks({ runtime, control, others, freshness, listingWait });
   const watching = new Watching({ runtime, catalogue, store, freshness, bookmarks });
   const isHeard = (node: NodeNumber): boolean => heartbeat(node) !== undefined;

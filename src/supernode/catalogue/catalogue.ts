@@ -209,7 +209,8 @@ export class Catalogue {
         ...listed.filter((file) => file.version === 0),
         ...[...this.#erased].map(([path, ballot]) => ({ path, ballot, wasDeleted: true })),
       ];
-      this.#apply({ files, erased });
+      const atMs = Math.round(this.#runtime.clock.wallMs());
+      this.#apply({ files, erased: erased.map((one) => ({ ...one, atMs })) });
       this.#ready.clear();
       for (const { path, ballot } of [...listed, ...erased]) this.#settledThrough(path, ballot);
       this.#erased.clear();
@@ -283,7 +284,7 @@ export class Catalogue {
 
 /** The entry of a file. For a tombstone, it shows the deleted content, and who deleted it and when. */
 function listedFile(path: Path, partition: number, ballot: Ballot, head: HeadSummary): ListedFile {
-  const { current, previous, storedBytes, oldVersions, last, kept } = head;
+  const { current, previous, storedBytes, oldVersions, last, kept, replacing } = head;
   const content = current.tombstone && previous !== undefined ? previous : current;
   return {
     path,
@@ -302,5 +303,6 @@ function listedFile(path: Path, partition: number, ballot: Ballot, head: HeadSum
     etag: content.etag,
     last,
     kept,
+    replacing,
   };
 }

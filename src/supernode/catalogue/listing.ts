@@ -5,7 +5,7 @@ import { checkedDirectory, isMarker } from "../../base/register-name.ts";
 import { partitionsOf, requireMember } from "../../cluster/leave.ts";
 import { hasSeveral } from "../../cluster/supernodes.ts";
 import { LIST_PAGE_MAX } from "../../limits.ts";
-import type { CatalogueFile, CatalogueStore } from "../../supernode-ports.ts";
+import type { CatalogueFile, CatalogueStore, FoundNames } from "../../supernode-ports.ts";
 import type { Garbage, NamePage, NamesRequest } from "../../wire/messages.ts";
 import {
   type ClusterMap,
@@ -17,12 +17,14 @@ import {
   type UsageReply,
   type UsageRequest,
 } from "../../wire/messages.ts";
+import type { Catalogue } from "./catalogue.ts";
 import type { Freshness } from "./freshness.ts";
 import type { ListingWait } from "./listing-wait.ts";
 import { reclaimable } from "./reclaimable.ts";
 
 export class Listing {
   readonly #store: CatalogueStore;
+  readonly #catalogue: Catalogue;
   readonly #listingWait: ListingWait;
   readonly #map: () => ClusterMap;
   readonly #freshness: Freshness;
@@ -31,12 +33,14 @@ export class Listing {
   /** `garbage`: as reported by the DataNodes. */
   constructor(
     store: CatalogueStore,
+    catalogue: Catalogue,
     listingWait: ListingWait,
     map: () => ClusterMap,
     freshness: Freshness,
     garbage: () => readonly Garbage[] = () => [],
   ) {
     this.#store = store;
+    this.#catalogue = catalogue;
     this.#listingWait = listingWait;
     this.#map = map;
     this.#freshness = freshness;
@@ -60,9 +64,28 @@ export class Listing {
 
   async names(request: NamesRequest): Promise<NamePage> {
     const incomplete = await this.#complete(request.eventual);
-    const { prefix, delimiter, after, deleted } = request;
+    const { prefix, delimiter, after, deleted, times, subdirectories } = request;
     const limit = Math.min(request.limit || LIST_PAGE_MAX, LIST_PAGE_MAX);
-    return { ...this.#store.names({ prefix, delimiter, after, deleted, limit }), incomplete };
+    // What mounts ask about directories should not also wait for the next regular commit.
+    if ((times || subdirectories) && request.eventual) this.#catalogue.commit();
+    const page =
+      subdirectories && isMarker(prefix)
+        ? this.#subdirectories(prefix, limit)
+        : this.#store.names({ prefix, delimiter, after, deleted, limit });
+    return { ...(times ? this.#withTimes(prefix, page) : page), incomplete };
+  }
+
+  #subdirectories(marker: Path, limit: number): FoundNames {
+    const found = this.#store.subdirectories(marker, limit + 1);
+    return { entries: found.slice(0, limit), more: found.length > limit };
+  }
+
+  #withTimes(prefix: Path, { entries, more }: FoundNames): FoundNames {
+    const store = this.#store;
+    const timed = entries.map((entry) =>
+      isMarker(entry.name) ? { ...entry, changedAtUs: store.changedAtUs(entry.name) } : entry,
+    );
+    return { entries: timed, more, changedAtUs: store.changedAtUs(prefix) };
   }
 
   /** Waits for all entries that the listing must have. Resolves with what it will lack; "": nothing. */

@@ -157,6 +157,8 @@ function catalogueOf(store: CatalogueStore, proc: SimProcess): CatalogueStore {
     entry: (path) => store.entry(path),
     list: (query) => store.list(query),
     names: (query) => store.names(query),
+    subdirectories: (marker, limit) => store.subdirectories(marker, limit),
+    changedAtUs: (marker) => store.changedAtUs(marker),
     usage: (prefix) => store.usage(prefix),
     trashUsage: (prefix) => store.trashUsage(prefix),
     totals: () => store.totals(),

@@ -3255,7 +3255,7 @@ function writeListReply(w: DirectWriter, m: Message): void {
   if (m.tag != null) w.uint32(162).string(m.tag);
 }
 function readNamesRequest(r: StrictReader, outer: number): Message {
-  const m: Message = { prefix: "", delimiter: "", after: "", limit: 0, deleted: false, eventual: false, known: "" };
+  const m: Message = { prefix: "", delimiter: "", after: "", limit: 0, deleted: false, eventual: false, times: false, subdirectories: false, known: "" };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -3265,6 +3265,8 @@ function readNamesRequest(r: StrictReader, outer: number): Message {
       case 32: m.limit = r.uint32(); break;
       case 40: m.deleted = r.bool(); break;
       case 48: m.eventual = r.bool(); break;
+      case 80: m.times = r.bool(); break;
+      case 88: m.subdirectories = r.bool(); break;
       case 162: m.known = r.string(); break;
       default: r.skip(tag);
     }
@@ -3279,10 +3281,12 @@ function writeNamesRequest(w: DirectWriter, m: Message): void {
   if (m.limit != null) w.uint32(32).uint32(m.limit);
   if (m.deleted != null) w.uint32(40).bool(m.deleted);
   if (m.eventual != null) w.uint32(48).bool(m.eventual);
+  if (m.times != null) w.uint32(80).bool(m.times);
+  if (m.subdirectories != null) w.uint32(88).bool(m.subdirectories);
   if (m.known != null) w.uint32(162).string(m.known);
 }
 function readNameEntry(r: StrictReader, outer: number): Message {
-  const m: Message = { name: "", group: false, deleted: false, sizeBytes: 0, version: 0, writtenAtMs: 0, modifiedAtMs: 0, checksum: "", etag: "" };
+  const m: Message = { name: "", group: false, deleted: false, sizeBytes: 0, version: 0, writtenAtMs: 0, modifiedAtMs: 0, checksum: "", etag: "", changedAtUs: 0 };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -3295,6 +3299,7 @@ function readNameEntry(r: StrictReader, outer: number): Message {
       case 56: m.modifiedAtMs = r.int64(); break;
       case 66: m.checksum = r.string(); break;
       case 74: m.etag = r.string(); break;
+      case 120: m.changedAtUs = r.int64(); break;
       default: r.skip(tag);
     }
   }
@@ -3311,15 +3316,17 @@ function writeNameEntry(w: DirectWriter, m: Message): void {
   if (m.modifiedAtMs != null) w.uint32(56).int64(m.modifiedAtMs);
   if (m.checksum != null) w.uint32(66).string(m.checksum);
   if (m.etag != null) w.uint32(74).string(m.etag);
+  if (m.changedAtUs != null) w.uint32(120).int64(m.changedAtUs);
 }
 function readNamePage(r: StrictReader, outer: number): Message {
-  const m: Message = { entries: [], more: false, incomplete: "", tag: "" };
+  const m: Message = { entries: [], more: false, incomplete: "", changedAtUs: 0, tag: "" };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
       case 10: m.entries.push(readNameEntry(r, r.enter())); break;
       case 16: m.more = r.bool(); break;
       case 26: m.incomplete = r.string(); break;
+      case 80: m.changedAtUs = r.int64(); break;
       case 162: m.tag = r.string(); break;
       default: r.skip(tag);
     }
@@ -3331,6 +3338,7 @@ function writeNamePage(w: DirectWriter, m: Message): void {
   if (m.entries != null) for (const value of m.entries) { w.uint32(10).fork(); writeNameEntry(w, value); w.ldelim(); }
   if (m.more != null) w.uint32(16).bool(m.more);
   if (m.incomplete != null) w.uint32(26).string(m.incomplete);
+  if (m.changedAtUs != null) w.uint32(80).int64(m.changedAtUs);
   if (m.tag != null) w.uint32(162).string(m.tag);
 }
 function readWatchRequest(r: StrictReader, outer: number): Message {
