@@ -81,7 +81,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   "buckets/settings": PURE,
   buckets: [...PURE, "buckets/settings", "client"],
   client: [...PURE, "doctor"],
-  mount: ["base", "limits.ts", "ports.ts", "wire", "cluster", "register", "doctor", "client"],
+  mount: ["base", "limits.ts", "ports.ts", "wire", "cluster", "register", "doctor", "client", ...BUCKETS],
   "mount/fuse": ["base", "limits.ts", "ports.ts", "mount", "runtime"],
   s3: [...BUCKETS, "base", "limits.ts", "ports.ts", "wire", "cluster", "access", "client"],
   console: [...BUCKETS, "base", "limits.ts", "ports.ts", "wire", "cluster", "register", "doctor", "views", "client"],

@@ -3,13 +3,18 @@ import { codeOf } from "../base/errors.ts";
 import { sleep } from "../base/sleep.ts";
 import type { Client } from "../client/client.ts";
 import type { Runtime } from "../ports.ts";
-import type { UsageReply } from "../wire/messages.ts";
+import type { ClusterMap, UsageReply } from "../wire/messages.ts";
 import { Recent } from "./recent.ts";
 
 /** Counting is work for all servers, so it is not done for each write. */
-const KNOWN_MS = 5_000;
+export const SIZE_KNOWN_MS = 5_000;
 /** A write does not wait longer than this. */
-const PATIENCE_MS = 1_000;
+export const SIZE_PATIENCE_MS = 1_000;
+
+/** What counts against a quota: the bytes of the objects, and those of their versions if the bucket keeps them. */
+export function countedBytes({ sizeBytes, storedBytes }: UsageReply, keepsVersions: boolean, { policy }: ClusterMap): number {
+  return keepsVersions ? storedBytes / policy.n : sizeBytes;
+}
 
 export class BucketSizes {
   readonly #client: Client;
@@ -19,7 +24,7 @@ export class BucketSizes {
   constructor(client: Client, { clock, timers }: Pick<Runtime, "clock" | "timers">) {
     this.#client = client;
     this.#timers = timers;
-    this.#known = new Recent(clock, KNOWN_MS);
+    this.#known = new Recent(clock, SIZE_KNOWN_MS);
   }
 
   /**
@@ -28,11 +33,11 @@ export class BucketSizes {
    */
   async of(bucket: string, keepsVersions: boolean): Promise<number | undefined> {
     const usage = await this.#known.get(bucket, () => this.#count(bucket));
-    return keepsVersions && usage !== undefined ? usage.storedBytes / this.#client.map.policy.n : usage?.sizeBytes;
+    return usage && countedBytes(usage, keepsVersions, this.#client.map);
   }
 
   async #count(bucket: string): Promise<UsageReply | undefined> {
-    const tooLate = sleep(this.#timers, PATIENCE_MS).then(() => undefined);
+    const tooLate = sleep(this.#timers, SIZE_PATIENCE_MS).then(() => undefined);
     try {
       return await Promise.race([this.#client.usage(`/${bucket}`), tooLate]);
     } catch (error) {

@@ -5,7 +5,8 @@
 import { deflateRawSync, inflateRawSync } from "node:zlib";
 import * as v from "valibot";
 import { QdfsError } from "../base/errors.ts";
-import type { LifecycleRule } from "../cluster/lifecycle.ts";
+import { DAY_MS, type LifecycleRule } from "../cluster/lifecycle.ts";
+import { LOCK } from "../cluster/locks.ts";
 import type { Periods } from "../cluster/versioning.ts";
 import { INLINE_BYTES_MAX } from "../limits.ts";
 import { BucketError } from "./bucket-error.ts";
@@ -209,6 +210,14 @@ const Stored = v.looseObject({
 
 export function defaultSettings(createdAtMs: number): BucketSettings {
   return { createdAtMs, publicRead: false, cors: [], versioned: [], lifecycle: [], notifications: [] };
+}
+
+/** The headers that lock a version which is written now. Empty: the bucket has no default retention. */
+export function defaultRetention({ mode, days = 0, years = 0 }: ObjectLock, nowMs: number): Record<string, string> {
+  if (mode === undefined) return {};
+  const until = new Date(nowMs + days * DAY_MS);
+  until.setUTCFullYear(until.getUTCFullYear() + years);
+  return { [LOCK.MODE]: mode, [LOCK.UNTIL]: until.toISOString() };
 }
 
 /** @throws QdfsError CORRUPT */

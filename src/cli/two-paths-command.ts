@@ -41,6 +41,9 @@ export abstract class TwoPathsCommand extends ClientCommand {
     return false;
   }
 
+  /** Called before a directory is carried. It may refuse that, or warn. */
+  protected async checkTree(_client: Client, _output: Output, _from: Path): Promise<void> {}
+
   /** Copies or moves one file, or the marker of a directory. Resolves with the new version of B. */
   protected abstract carry(client: Client, from: TypedFile, to: Path, by: string): Promise<{ path: string; version: number }>;
 
@@ -91,6 +94,7 @@ export abstract class TwoPathsCommand extends ClientCommand {
   async #carryTree(client: Client, output: Output, from: Path, to: Path): Promise<void> {
     if (markerOf(to).startsWith(markerOf(from)))
       throw new QdfsError("BAD_USAGE", `${from} cannot go into itself (${to})`, { from, to });
+    await this.checkTree(client, output, from);
     const report = new BatchReport(output);
     const by = author();
     const failed: OnFailure = (location, failure) => report.fail(location, failure);

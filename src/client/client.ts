@@ -64,7 +64,15 @@ import { restore } from "./files/restore.ts";
 import { type Stat, stat } from "./files/stat.ts";
 import { findVersion, removeVersion, versionsOf } from "./files/versions.ts";
 import { watch } from "./files/watch.ts";
-import type { LockOptions, NamesOptions, ObjectCopyOptions, ObjectMoveOptions, ObjectPutOptions, VersionId } from "./objects.ts";
+import type {
+  LockOptions,
+  NamesOptions,
+  ObjectCopyOptions,
+  ObjectMoveDirectoryOptions,
+  ObjectMoveOptions,
+  ObjectPutOptions,
+  VersionId,
+} from "./objects.ts";
 import { callersContext, traced, within } from "./traced.ts";
 import type {
   AttributeChanges,
@@ -77,11 +85,9 @@ import type {
   FileChunk,
   FileClient,
   FileVersion,
-  FinishMoveOptions,
   GetOptions,
   HeadOptions,
   ListOptions,
-  MoveDirectoryOptions,
   OperationOptions,
   PatchOptions,
   PutResult,
@@ -287,13 +293,13 @@ export class Client implements FileClient {
     return await traced(this.#ports, "move", to, (ports) => move(ports, checkedName(from), checkedName(to), this.#with(options)));
   }
 
-  async moveDirectory(from: string, to: string, options: MoveDirectoryOptions = {}): Promise<void> {
+  async moveDirectory(from: string, to: string, options: ObjectMoveDirectoryOptions = {}): Promise<void> {
     await traced(this.#ports, "move directory", to, (ports) =>
       moveDirectory(ports, checkedDirectory(from), checkedDirectory(to), this.#with(options)),
     );
   }
 
-  async finishMove(directory: string, options: FinishMoveOptions = {}): Promise<void> {
+  async finishMove(directory: string, options: ObjectMoveDirectoryOptions = {}): Promise<void> {
     await traced(this.#ports, "finish move", directory, (ports) =>
       finishMove(ports, checkedDirectory(directory), this.#with(options)),
     );
@@ -308,8 +314,8 @@ export class Client implements FileClient {
    * `multipart /b/`. Needs the SuperNode.
    */
   async names(prefix: string, options: NamesOptions = {}): Promise<NamePage> {
-    const { delimiter = "", after = "", limit = 0, deleted = false, eventual = false, reachMs } = options;
-    const request = { prefix, delimiter, after, limit, deleted, eventual };
+    const { delimiter = "", after = "", limit = 0, deleted = false, eventual = false, reachMs, times, subdirectories } = options;
+    const request = { prefix, delimiter, after, limit, deleted, eventual, times, subdirectories };
     return await this.#ports.superNodes.call((server) => server.names(request), { reachMs, isIncomplete });
   }
 

@@ -1,6 +1,6 @@
 /** What the S3 gateway needs of a client besides types.ts. These types are not part of the npm package. */
 import type { Version } from "../wire/messages.ts";
-import type { ChangeOptions, CopyOptions, MoveOptions, PutOptions } from "./types.ts";
+import type { ChangeOptions, CopyOptions, MoveDirectoryOptions, MoveOptions, PutOptions } from "./types.ts";
 
 /** Everything that a caller may say about a version besides its content. */
 export interface ObjectAttributes {
@@ -31,6 +31,16 @@ export interface ObjectCopyOptions extends CopyOptions, Pick<PutOptions, "ifAbse
 export interface ObjectMoveOptions extends MoveOptions {
   /** The version to move, which spares a read. If it is not current, nothing is changed: VERSION_DIFFERS or NOT_FOUND. */
   readonly source?: Version;
+  /** Like `ifAbsent`, but the move also fails with ALREADY_EXISTS if a directory of that name has a marker (P55). */
+  readonly isNewName?: boolean;
+}
+
+export interface ObjectMoveDirectoryOptions extends MoveDirectoryOptions {
+  /**
+   * Behave like rename(2). The parent of the target must exist (NOT_FOUND). The old name of a file only goes to the trash if it
+   * has earlier versions, which would otherwise be lost.
+   */
+  readonly isRename?: boolean;
 }
 
 export interface NamesOptions {
@@ -43,6 +53,10 @@ export interface NamesOptions {
   readonly deleted?: boolean;
   /** Do not wait for the DataNodes' change logs. The answer may be outdated. */
   readonly eventual?: boolean;
+  /** Also ask when the entries of the directory and of its subdirectories last changed. */
+  readonly times?: boolean;
+  /** Only the subdirectories, in any order. An older SuperNode ignores this. */
+  readonly subdirectories?: boolean;
   /** How long to look for a SuperNode that answers. */
   readonly reachMs?: number;
 }

@@ -2,10 +2,13 @@
 import { textBytes } from "../base/bytes.ts";
 import { codeOf } from "../base/errors.ts";
 import { ROOT } from "../base/path.ts";
+import { endOfMs, TIME_SET_AFTER } from "../client/files/directory-time.ts";
+import type { VersionId } from "../client/objects.ts";
 import { DATE_MS_MAX, METADATA_BYTES_MAX, OVERTAKEN_TRIES_MAX } from "../limits.ts";
+import type { Version } from "../wire/messages.ts";
 import { MountError } from "./errors.ts";
 import type { Changes, Node } from "./node.ts";
-import { attributesOf, metadataOf, ownerOf, storedMode } from "./stat.ts";
+import { attributesOf, metadataOf, NUMBERED_BY_PATH, ownerOf, storedMode } from "./stat.ts";
 import type { Tree } from "./tree.ts";
 import type { AttributeChanges, Time } from "./types.ts";
 
@@ -92,9 +95,10 @@ async function change(tree: Tree, node: Node, changes: Changes): Promise<void> {
 
 /** Changes the current version. If that is a newer one of the same file, the node follows it first. */
 async function store(tree: Tree, node: Node, changes: Changes): Promise<void> {
-  const { client, by } = tree.ports;
+  const { client, catalogue, by } = tree.ports;
   if (node.path === ROOT) {
     // The root of the cluster has no marker. `rsync -a` and `cp -a` into it must work, so this lasts as long as the mount.
+    if (changes.modified !== undefined) node.entriesChangedAtUs = (await catalogue.changedUntilNowUs(ROOT)) ?? 0;
     node.pending = merged(node.pending, changes);
     return;
   }
@@ -104,6 +108,7 @@ async function store(tree: Tree, node: Node, changes: Changes): Promise<void> {
     try {
       if (stored === undefined) return await putMarker(tree, node, changes);
       const version = { version: stored.version, random: stored.operation.random };
+      const headers = node.type === "directory" && modified !== undefined ? await outdateEntries(tree, node, version) : {};
       await client.setAttributes(
         register,
         version,
@@ -116,6 +121,7 @@ async function store(tree: Tree, node: Node, changes: Changes): Promise<void> {
         ...(owner && { owner }),
         ...(modified && { modifiedAtMs: modified.ms, modifiedNs: modified.ns }),
         metadata: metadataOf({ stored, pending: changes }),
+        headers: { ...stored.headers, ...headers },
       };
       return;
     } catch (error) {
@@ -128,11 +134,23 @@ async function store(tree: Tree, node: Node, changes: Changes): Promise<void> {
   }
 }
 
+/**
+ * Records in a marker that its mtime is newer than all changes of its entries so far, and returns that header. The DataNodes'
+ * clocks may be ahead of ours, so this asks a SuperNode for the latest change.
+ */
+async function outdateEntries({ ports }: Tree, node: Node, marker: VersionId): Promise<Version["headers"]> {
+  const changedAtUs = (await ports.catalogue.changedUntilNowUs(node.path)) ?? node.entriesChangedAtUs;
+  const headers = { [TIME_SET_AFTER]: String(Math.max(changedAtUs, endOfMs(ports.clock.wallMs() - 1))) };
+  await ports.client.amend(node.register, marker, headers, { by: ports.by });
+  return headers;
+}
+
 /** Gives a directory that has none a marker. Programs notice only the changes. @throws QdfsError ALREADY_EXISTS */
 export async function putMarker(tree: Tree, node: Node, changes?: Changes): Promise<void> {
   if (node.standing !== "named") throw new MountError("ESTALE");
   node.pending = changes;
   const attributes = attributesOf(node);
   node.pending = undefined;
-  node.stored = await tree.putSmall(node.register, attributes);
+  const fileId = NUMBERED_BY_PATH + tree.ports.runtime.random.hex(16 - NUMBERED_BY_PATH.length);
+  node.stored = await tree.putSmall(node.register, { ...attributes, fileId });
 }

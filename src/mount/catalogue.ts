@@ -1,4 +1,4 @@
-/** What a mount asks the SuperNodes: the names in a directory. */
+/** What a mount asks the SuperNodes: the names in a directory, and when they last changed. */
 
 import { backoffMs } from "../base/backoff.ts";
 import { codeOf, messageOf } from "../base/errors.ts";
@@ -11,17 +11,33 @@ import { RETRY_BASE_MS, RETRY_MAX_MS } from "../limits.ts";
 import type { Runtime } from "../ports.ts";
 import type { NamePage } from "../wire/messages.ts";
 import { MountError } from "./errors.ts";
-import type { ListedName, NamesPage } from "./view.ts";
+import { Patience } from "./patience.ts";
+import type { ListedName, NamesPage, Place } from "./view.ts";
 
 /** How long a look-up waits for a SuperNode. A take-over is not needed for an answer. */
 const LOOK_UP_REACH_MS = 3_000;
 /** After a look-up has found no SuperNode, look-ups do without one for this long, or until one is back. */
 const ABSENT_MS = 30_000;
+/** For this long after a complete list of subdirectories, a SuperNode is only asked for what it has read by itself since. */
+const COMPLETE_FOR_MS = 1_000;
+/** For this long after any list of subdirectories, no SuperNode is asked at all. */
+const SHARED_FOR_MS = 100;
+/** How long a look-up waits for the mtime of a directory. After that, it shows the last one that it knows. */
+const TIME_PATIENCE_MS = 1_000;
+
+interface Subdirectories {
+  /** When these names were asked for, and when a complete list last was, by the monotonic clock. */
+  readonly askedMs: number;
+  readonly completeMs: number;
+  readonly names: Promise<ReadonlySet<string> | undefined>;
+}
 
 export class Catalogue {
   readonly #client: Client;
   readonly #runtime: Runtime;
   readonly #timeoutMs: number;
+  readonly #patience: Patience;
+  readonly #subdirectories = new WeakMap<Place, Subdirectories>();
   #absentUntilMs = Number.NEGATIVE_INFINITY;
   #probe: Promise<void> | undefined;
 
@@ -29,16 +45,18 @@ export class Catalogue {
     this.#client = client;
     this.#runtime = runtime;
     this.#timeoutMs = timeoutMs;
+    this.#patience = new Patience(runtime.timers, TIME_PATIENCE_MS);
   }
 
   /** A page of a directory. `deleted`: also with the names in the trash. @throws MountError EIO, QdfsError */
   async list(directory: Path, after: string, limit: number, deleted = false): Promise<NamesPage> {
     const prefix = markerOf(directory);
-    const { entries, more } = await this.#complete(prefix, { delimiter: "/", after: after && prefix + after, limit, deleted });
-    const names = entries.flatMap(({ name: path, group }): ListedName[] => {
+    const options = { delimiter: "/", after: after && prefix + after, limit, deleted, times: !deleted };
+    const { entries, more } = await this.#complete(prefix, options);
+    const names = entries.flatMap(({ name: path, group, changedAtUs = 0 }): ListedName[] => {
       if (path === prefix) return [];
       const name = path.slice(prefix.length, group ? -1 : undefined);
-      if (name !== "" && name !== "." && name !== "..") return [{ name, listedAs: group ? "directory" : "file" }];
+      if (name !== "" && name !== "." && name !== "..") return [{ name, listedAs: group ? "directory" : "file", changedAtUs }];
       this.#runtime.log.warn("a name that no directory can have is left out", { path });
       return [];
     });
@@ -68,22 +86,82 @@ export class Catalogue {
 
   /** The number of names directly in the directory, its marker included, up to `limit`. Undefined: no SuperNode can tell. */
   async count(directory: Path, limit: number): Promise<number | undefined> {
-    if (this.#runtime.clock.monotonicMs() >= this.#absentUntilMs) return await this.#count(directory, limit);
+    const page = await this.#ask(directory, { limit });
+    return page !== undefined && (page.incomplete === "" || page.entries.length === limit) ? page.entries.length : undefined;
+  }
+
+  /**
+   * False if `name` was no directory in `place` a second ago, or if no SuperNode can tell. True must be confirmed with `count`.
+   * Programs look up many names that do not exist, so only one request per directory and second waits for the DataNodes (P20).
+   */
+  async mayBeDirectory(place: Place, name: string): Promise<boolean> {
+    const nowMs = this.#runtime.clock.monotonicMs();
+    let known = this.#subdirectories.get(place);
+    if (known === undefined || nowMs - known.askedMs >= SHARED_FOR_MS || nowMs - known.completeMs >= COMPLETE_FOR_MS) {
+      const recent = known !== undefined && nowMs - known.completeMs < COMPLETE_FOR_MS ? known : undefined;
+      known = { askedMs: nowMs, completeMs: recent?.completeMs ?? nowMs, names: this.#subdirectoriesOf(place.path, recent) };
+      this.#subdirectories.set(place, known);
+    }
+    return (await known.names)?.has(name) ?? true;
+  }
+
+  /** This mount has just made the directory, so it has no subdirectories. */
+  made(place: Place): void {
+    const nowMs = this.#runtime.clock.monotonicMs();
+    this.#subdirectories.set(place, { askedMs: nowMs, completeMs: nowMs, names: Promise.resolve(new Set()) });
+  }
+
+  /** Makes the next missing name in this directory ask a SuperNode. */
+  forget(place: Place): void {
+    this.#subdirectories.delete(place);
+  }
+
+  /**
+   * `recent`: an earlier answer, which this one only adds to. Undefined: each name must be asked for, because there are too many,
+   * or because the request has failed.
+   */
+  async #subdirectoriesOf(directory: Path, recent?: Subdirectories): Promise<ReadonlySet<string> | undefined> {
+    try {
+      const before = recent === undefined ? [] : await recent.names;
+      if (before === undefined) return undefined;
+      const page = await this.#ask(directory, { subdirectories: true, eventual: recent !== undefined });
+      if (page?.more) return undefined;
+      const groups = page?.entries.filter(({ group }) => group) ?? [];
+      return new Set([...before, ...groups.map(({ name }) => name.slice(markerOf(directory).length, -1))]);
+    } catch (error) {
+      if (codeOf(error) === undefined) throw error;
+      return undefined;
+    }
+  }
+
+  /** When the entries of a directory last changed, as of a moment ago, in microseconds. Undefined: no SuperNode can tell now. */
+  async changedAtUs(directory: Path): Promise<number | undefined> {
+    const page = await this.#patience.ask(() => this.#ask(directory, { limit: 1, times: true, eventual: true }));
+    return page?.changedAtUs;
+  }
+
+  /** Like `changedAtUs`, but with every change that has returned. */
+  async changedUntilNowUs(directory: Path): Promise<number | undefined> {
+    return (await this.#ask(directory, { limit: 1, times: true }))?.changedAtUs;
+  }
+
+  /** A request on behalf of a call that also works without a SuperNode. Undefined: none answers. */
+  async #ask(directory: Path, options: NamesOptions): Promise<NamePage | undefined> {
+    if (this.#runtime.clock.monotonicMs() >= this.#absentUntilMs) return await this.#reach(directory, options);
     // Nobody waits for this. It finds out whether a SuperNode is back.
     const ended = (): void => {
       this.#probe = undefined;
     };
-    this.#probe ??= this.#count(directory, limit).then(ended, ended);
+    this.#probe ??= this.#reach(directory, options).then(ended, ended);
     return undefined;
   }
 
-  async #count(directory: Path, limit: number): Promise<number | undefined> {
+  async #reach(directory: Path, options: NamesOptions): Promise<NamePage | undefined> {
     const { clock, log } = this.#runtime;
     try {
-      const options = { delimiter: "/", limit, reachMs: LOOK_UP_REACH_MS };
-      const { entries, incomplete } = await this.#client.names(markerOf(directory), options);
+      const page = await this.#client.names(markerOf(directory), { ...options, delimiter: "/", reachMs: LOOK_UP_REACH_MS });
       this.#absentUntilMs = Number.NEGATIVE_INFINITY;
-      return incomplete === "" || entries.length === limit ? entries.length : undefined;
+      return page;
     } catch (error) {
       if (codeOf(error) !== "CLUSTER_UNREACHABLE") throw error;
       if (clock.monotonicMs() >= this.#absentUntilMs)

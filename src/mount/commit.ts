@@ -11,6 +11,7 @@ import { backoffMs } from "../base/backoff.ts";
 import { assert, codeOf, messageOf, QdfsError } from "../base/errors.ts";
 import { sleep } from "../base/sleep.ts";
 import type { Base } from "../client/files/draft.ts";
+import { createAlone, isLostToRival } from "../client/files/one-winner.ts";
 import { ifUnchanged } from "../client/files/preconditions.ts";
 import { OVERTAKEN_TRIES_MAX, PATH_BYTES_MAX, QUORUM_PATIENCE_MS } from "../limits.ts";
 import { fileIdOf } from "../register/file-id.ts";
@@ -66,7 +67,9 @@ async function store(tree: Tree, node: Node, file: OpenFile): Promise<string | u
   let contendedSinceMs: number | undefined;
   for (let tries = 0; ; tries += 1) {
     const stored = await storeOver(tree, node, file, expected);
+    if (stored === "directory") return await storeAside(tree, node, file);
     if (stored !== undefined) {
+      noteStored(tree, node, stored.version);
       if (node.cache.generation === generation) tree.rebase(node, stored);
       else tree.adopt(node, stored);
       return stored.version.operation.random;
@@ -114,14 +117,29 @@ async function store(tree: Tree, node: Node, file: OpenFile): Promise<string | u
   }
 }
 
-/** Undefined: `expected` is not the current version. */
-async function storeOver(tree: Tree, node: Node, file: OpenFile, expected: Version | undefined): Promise<Base | undefined> {
+/** To be called with each new version, before the node gets it. */
+function noteStored(tree: Tree, node: Node, version: Version): void {
+  tree.quotas.stored(node, version.sizeBytes);
+  tree.retention.made(node, version);
+  if (node.stored === undefined && node.parent !== undefined) tree.touched(node.parent);
+}
+
+/** Undefined: `expected` is not the current version. "directory": the file is new, and a directory has got its name (P55). */
+async function storeOver(
+  tree: Tree,
+  node: Node,
+  file: OpenFile,
+  expected: Version | undefined,
+): Promise<Base | "directory" | undefined> {
+  const { client, runtime } = tree.ports;
   const condition = expected === undefined ? { ifAbsent: true } : ifUnchanged(expected);
   const replaces = expected !== undefined && file.mayReplace(expected) && (await tree.replacing.isPossible());
   try {
-    return await file.draft.commit({ ...attributesOf(node), ...condition, by: tree.ports.by, replaces });
+    const put = () => file.draft.commit({ ...attributesOf(node), ...condition, by: tree.ports.by, replaces });
+    return await (expected === undefined ? createAlone(client, runtime, node.path, put, (made) => made.version) : put());
   } catch (error) {
     const code = codeOf(error);
+    if (isLostToRival(error)) return "directory";
     if (code === "ALREADY_EXISTS" || code === "VERSION_DIFFERS") return undefined;
     const stored = code === "OUTCOME_UNKNOWN" ? await madeBy(tree, node, error) : undefined;
     if (stored === undefined) throw error;
@@ -173,6 +191,7 @@ async function storeAside(tree: Tree, node: Node, file: OpenFile): Promise<undef
       const stored = await file.draft.putWhole(parent.pathOf(name), attributes);
       tree.detach(node, "displaced");
       node.name = name;
+      noteStored(tree, node, stored.version);
       tree.rebase(node, stored);
       file.lostConflict();
       runtime.log.warn("another writer was faster, so the changes are in a conflict file", { path, conflict: node.path });

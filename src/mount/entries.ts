@@ -2,6 +2,7 @@
 import { codeOf } from "../base/errors.ts";
 import { joinPath, ROOT } from "../base/path.ts";
 import { checkedName, markerOf } from "../base/register-name.ts";
+import { createAlone } from "../client/files/one-winner.ts";
 import { putMarker } from "./attributes.ts";
 import type { Catalogue } from "./catalogue.ts";
 import { MountError } from "./errors.ts";
@@ -50,7 +51,11 @@ export class Entries {
 
   makeLink(parent: Node, name: string, target: Uint8Array, caller: Caller): Promise<Stat> {
     const copy = Uint8Array.from(target);
-    return this.#adding(parent, name, async () => this.#told(await this.#put(parent, name, "link", 0o777, caller, copy)));
+    return this.#adding(parent, name, async () => {
+      const node = await this.#put(parent, name, "link", 0o777, caller, copy);
+      await this.#tree.retention.closed(node);
+      return this.#told(node);
+    });
   }
 
   async unlink(parent: Node, name: string): Promise<void> {
@@ -74,6 +79,7 @@ export class Entries {
       if (node !== undefined) this.#tree.writable(node);
       if (this.#tree.dirtyWithin(path).length > 0 || !(await this.#catalogue.isEmpty(path))) throw new MountError("ENOTEMPTY");
       await client.remove(markerOf(path), { by });
+      this.#catalogue.forget(parent);
       if (node !== undefined) this.unlinked(node);
     });
   }
@@ -96,12 +102,6 @@ export class Entries {
     node.changedAtMs = this.#tree.ports.clock.wallMs();
   }
 
-  touched(directory: Node): void {
-    directory.changedAtMs = this.#tree.ports.clock.wallMs();
-    directory.touchedAtMs = directory.changedAtMs;
-    directory.touches += 1;
-  }
-
   #adding<T>(parent: Node, name: string, work: () => Promise<T>): Promise<T> {
     return this.#changing(parent, name, () => {
       // Somebody elsewhere has removed or renamed the directory. An entry would bring it back.
@@ -114,21 +114,25 @@ export class Entries {
     const { locks } = this.#tree;
     this.#tree.writable(parent);
     const done = await locks.run(() => [joinPath(parent.path, name)], work);
-    this.touched(parent);
+    this.#tree.touched(parent);
     return done;
   }
 
-  /** @throws QdfsError ALREADY_EXISTS */
+  /** @throws QdfsError ALREADY_EXISTS, also if the name goes to a file instead of a directory, or the other way round */
   async #put(parent: Node, name: string, type: FileType, mode: number, caller: Caller, target?: Uint8Array): Promise<Node> {
     const path = parent.pathOf(name);
     const register = checkedName(type === "directory" ? markerOf(path) : path);
     const kind = type === "link" ? type : "file";
     const attributes = { kind, mode: storedMode(mode), owner: this.#ownerIn(parent, caller) } as const;
     const beganMs = this.#tree.ports.clock.monotonicMs();
-    const version = await this.#tree.putSmall(register, attributes, target);
+    const { client, runtime } = this.#tree.ports;
+    const put = () => this.#tree.putSmall(register, attributes, target);
+    const version = await createAlone(client, runtime, register, put, (made) => made);
     const node = this.#tree.add(parent, name, { type, version, view: parent.view });
     node.checkedMs = beganMs;
     node.target = target;
+    if (type !== "directory") this.#tree.retention.made(node, version);
+    if (type === "directory") this.#catalogue.made(node);
     return node;
   }
 

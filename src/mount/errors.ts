@@ -5,6 +5,7 @@ export type Errno =
   | "EACCES"
   | "EBADF"
   | "EBUSY"
+  | "EDQUOT"
   | "EEXIST"
   | "EFBIG"
   | "EILSEQ"

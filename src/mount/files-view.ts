@@ -2,7 +2,7 @@
 import { NO_BYTES } from "../base/bytes.ts";
 import { codeOf, messageOf } from "../base/errors.ts";
 import type { Path } from "../base/ids.ts";
-import { joinPath } from "../base/path.ts";
+import { baseName, joinPath } from "../base/path.ts";
 import { isRegisterName, markerOf } from "../base/register-name.ts";
 import type { Client } from "../client/client.ts";
 import type { Log } from "../ports.ts";
@@ -30,7 +30,7 @@ export class FilesView implements View {
   }
 
   async find(place: Place, name: string, options: FindOptions): Promise<Found | undefined> {
-    const found = await this.findPath(joinPath(place.path, name), options);
+    const found = await this.findPath(joinPath(place.path, name), options, place);
     if (found !== undefined || name !== VERSIONS_NAME || !this.#options.hasVersions) return found;
     return { type: "directory", version: place.stored, view: new VersionsView(this.#client, this.#catalogue) };
   }
@@ -39,7 +39,20 @@ export class FilesView implements View {
     return this.#catalogue.list(path, after, limit, this.#options.atMs !== undefined);
   }
 
-  async findPath(path: Path, { was, listedAs, withContent = false }: FindOptions): Promise<Found | undefined> {
+  /** `parent`: the directory in which the path is, if the mount knows it. */
+  async findPath(path: Path, options: FindOptions, parent?: Place): Promise<Found | undefined> {
+    if (this.#options.atMs !== undefined) return await this.#find(path, options);
+    const askTime = async () => options.changedAtUs ?? (await this.#catalogue.changedAtUs(path));
+    const isDirectoryLikely = options.was === "directory" || options.listedAs === "directory";
+    const [found, changedAtUs] = await Promise.all([
+      this.#find(path, options, parent),
+      isDirectoryLikely ? askTime() : undefined,
+    ]);
+    if (found?.type !== "directory") return found;
+    return { ...found, changedAtUs: isDirectoryLikely ? changedAtUs : await askTime() };
+  }
+
+  async #find(path: Path, { was, listedAs, withContent = false }: FindOptions, parent?: Place): Promise<Found | undefined> {
     if (listedAs === "directory") {
       const marker = await this.#marker(path);
       // After a rename, what the listing has shown is outdated.
@@ -50,7 +63,10 @@ export class FilesView implements View {
     const [file, marker] = await Promise.all([this.#file(path, withContent), isFileLikely ? undefined : this.#marker(path)]);
     if (file !== undefined) return file;
     const atRest = await this.#atRest(path, isFileLikely ? await this.#marker(path) : marker);
-    return await this.#directory(path, atRest, was === "directory" ? undefined : false);
+    if (was === "directory") return await this.#directory(path, atRest, undefined);
+    const isMissing =
+      atRest === undefined && parent !== undefined && !(await this.#catalogue.mayBeDirectory(parent, baseName(path)));
+    return isMissing ? undefined : await this.#directory(path, atRest, false);
   }
 
   async #file(path: Path, withContent: boolean): Promise<Found | undefined> {
@@ -84,7 +100,7 @@ export class FilesView implements View {
   async #atRest(directory: Path, marker: Version | undefined): Promise<Version | undefined> {
     if (marker === undefined || !this.isWritable || !isMoving(marker)) return marker;
     try {
-      await this.#client.finishMove(directory, { by: this.#options.by });
+      await this.#client.finishMove(directory, { by: this.#options.by, isRename: true });
     } catch (error) {
       if (codeOf(error) === undefined) throw error;
       this.#log.warn("an interrupted rename could not be finished", { directory, why: messageOf(error) });

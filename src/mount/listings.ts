@@ -17,6 +17,8 @@ interface Listed extends Partial<ListedName> {
   readonly name: string;
   /** Those of the directory when it was listed. */
   readonly touches?: number;
+  /** When it was listed, by the monotonic clock. */
+  readonly listedMs?: number;
 }
 
 class Listing {
@@ -121,14 +123,15 @@ class Listing {
   }
 
   /** The listing spares reads, unless the mount knows the name as something else, or may have removed the directory since. */
-  #lookUp({ name, listedAs, touches }: Listed): Promise<Node | undefined> {
+  #lookUp({ name, listedAs, touches, changedAtUs, listedMs = 0 }: Listed): Promise<Node | undefined> {
     const directory = this.#directory;
     const type = directory.children?.get(name)?.type;
     const isRight =
       listedAs === "directory"
         ? type === "directory" || (type === undefined && touches === directory.touches)
         : type !== "directory";
-    return this.#tree.lookUp(directory, name, isRight ? { listedAs } : {});
+    const isFresh = this.#tree.ports.clock.monotonicMs() - listedMs < FRESH_MS;
+    return this.#tree.lookUp(directory, name, isRight ? { listedAs, ...(isFresh && { changedAtUs }) } : {});
   }
 
   async #fetchPage(after: string): Promise<void> {
@@ -148,7 +151,8 @@ class Listing {
       for (const { name } of forgotten) this.#seen.delete(name);
       this.#first += forgotten.length;
     }
-    for (const name of names) this.#remember({ ...name, touches });
+    const listedMs = tree.ports.clock.monotonicMs();
+    for (const name of names) this.#remember({ ...name, touches, listedMs });
     this.#next = next;
   }
 

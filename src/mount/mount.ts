@@ -13,9 +13,9 @@ import { Listings } from "./listings.ts";
 import type { Node } from "./node.ts";
 import { OpenFiles } from "./open-files.ts";
 import { rename } from "./rename.ts";
-import { SpaceMeter } from "./space.ts";
+import { SpaceMeter, withinQuota } from "./space.ts";
 import { Tree } from "./tree.ts";
-import type { FileSystem, Kernel, MountOptions } from "./types.ts";
+import { type FileSystem, type Kernel, type MountOptions, ROOT_NODE } from "./types.ts";
 import { contentOf, type Found } from "./view.ts";
 
 /** Of a symbolic link, as Linux has it. */
@@ -34,7 +34,10 @@ export async function mount({ client, runtime, spool, kernel }: MountPorts, opti
   const { clock, log } = runtime;
   const catalogue = new Catalogue(client, runtime, options.timeoutMs);
   const root = await findRoot(new FilesView(client, catalogue, options, log), options);
-  const tree = new Tree({ client, runtime, clock, kernel, options, spool, space: new DraftSpace(spool), by: options.by }, root);
+  const tree = new Tree(
+    { client, runtime, clock, kernel, catalogue, options, spool, space: new DraftSpace(spool), by: options.by },
+    root,
+  );
   const files = new OpenFiles(tree);
   const entries = new Entries(tree, catalogue, files);
   const listings = new Listings(tree);
@@ -95,7 +98,10 @@ export async function mount({ client, runtime, spool, kernel }: MountPorts, opti
     setXattr: told((id, name, value, only) => setXattr(tree, tree.node(id), name, value, only)),
     removeXattr: told((id, name) => setXattr(tree, tree.node(id), name, null, "replace")),
 
-    space: told(() => meter.read()),
+    space: told(async (id = ROOT_NODE) => {
+      const [space, quota] = await Promise.all([meter.read(), tree.quotas.of(tree.node(id).register)]);
+      return withinQuota(space, quota);
+    }),
     stop: () => files.stop(),
   };
 }

@@ -54,6 +54,8 @@ export class Node implements Place {
   checkedMs = 0;
   /** When it was last changed, also by a call that makes no version. */
   changedAtMs: number;
+  /** Of a directory: when its entries last changed, in microseconds, as far as a SuperNode has said. 0: unknown. */
+  entriesChangedAtUs: number;
   /** When this mount last added or removed an entry of a directory. That is not stored. */
   touchedAtMs: number | undefined;
   /** How often it has done that. */
@@ -70,6 +72,7 @@ export class Node implements Place {
     this.#register = found.register;
     this.children = found.type === "directory" ? new Map() : undefined;
     this.stored = found.version;
+    this.entriesChangedAtUs = found.changedAtUs ?? 0;
     this.changedAtMs = found.version?.writtenAtMs ?? nowMs;
   }
 

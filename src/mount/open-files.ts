@@ -177,6 +177,8 @@ export class OpenFiles {
       // No program learns that the kernel could not write a mapped page.
       if (writer === "mapping" && this.#tree.isStopped && node.standing !== "unlinked") this.#tooLate.add(handle.file);
       const file = this.#changeable(node);
+      const endBytes = (offset === "end" ? file.draft.sizeBytes : offset) + bytes.length;
+      if (writer !== "mapping") await this.#tree.quotas.requireRoom(node, Math.max(file.draft.sizeBytes, endBytes));
       try {
         await tooLargeAsErrno(file.write(handle, writer === "mapping" ? UNKNOWN_PID : writer, offset, bytes, node.stored));
       } finally {
@@ -207,10 +209,12 @@ export class OpenFiles {
     } finally {
       this.#detach(handle);
     }
+    await tree.retention.closed(node);
   }
 
   async #resize(handle: Handle, sizeBytes: number): Promise<void> {
-    const { node } = handle;
+    const { node, file } = handle;
+    if (sizeBytes > file.draft.sizeBytes) await this.#tree.quotas.requireRoom(this.#tree.writable(node), sizeBytes);
     if (await tooLargeAsErrno(this.#changeable(node).resize(handle, sizeBytes, node.stored))) this.#touch(node);
   }
 
@@ -279,6 +283,7 @@ export class OpenFiles {
       } finally {
         this.#detach(id);
       }
+      await this.#tree.retention.closed(node);
     });
   }
 
@@ -295,7 +300,7 @@ export class OpenFiles {
     for (const { file, path } of tree.open)
       if (file !== undefined && this.#tooLate.has(file))
         tree.ports.runtime.log.warn("a mapped file was changed while the mount stopped, and those changes are lost", { path });
-    return new Set([...files.filter(hasFailed), ...this.#tooLate]).size;
+    return new Set([...files.filter(hasFailed), ...this.#tooLate]).size + (await tree.retention.stop());
   }
 
   /** Makes the kernel write the pages that programs have changed through mappings. */

@@ -3,24 +3,25 @@ import { assert, codeOf, messageOf, QdfsError } from "../base/errors.ts";
 import type { Path } from "../base/ids.ts";
 import { several } from "../base/parallel.ts";
 import { joinPath } from "../base/path.ts";
+import { markerOf } from "../base/register-name.ts";
+import { checkBucketRename } from "../buckets/bucket-rename.ts";
+import { isLostToRival } from "../client/files/one-winner.ts";
+import type { ObjectMoveOptions } from "../client/objects.ts";
+import type { ChangeResult } from "../client/types.ts";
 import { FILES_IN_FLIGHT, OVERTAKEN_TRIES_MAX } from "../limits.ts";
 import { fileIdOf } from "../register/file-id.ts";
 import { chunksOf } from "../wire/extents.ts";
 import type { Version } from "../wire/messages.ts";
+import { bucketOf } from "./bucket-rules.ts";
 import { commit } from "./commit.ts";
 import type { Entries } from "./entries.ts";
 import { MountError } from "./errors.ts";
 import type { Node } from "./node.ts";
+import { discardTemporary, isTemporary } from "./temporary-names.ts";
 import type { Tree } from "./tree.ts";
 
 /** A directory with more gets EXDEV. `mv` then copies it file by file. */
 const MOVED_ENTRIES_MAX = 10_000;
-
-/**
- * rsync and git create a file with O_EXCL, write it once, and rename it within this time. Such a temporary name stays out of the
- * trash. Every other name keeps its versions: an editor saves by renaming the old file away.
- */
-const TEMPORARY_MS = 1_000;
 
 export interface Name {
   readonly parent: Node;
@@ -35,8 +36,8 @@ export async function rename(tree: Tree, entries: Entries, from: Name, to: Name,
   const known = from.parent.children?.get(from.name);
   const isDirectory = known === undefined || known.type === "directory";
   await tree.locks.run(paths, () => new Renaming(tree, entries, from, to, mayReplace).run(isDirectory), isDirectory);
-  entries.touched(from.parent);
-  entries.touched(to.parent);
+  tree.touched(from.parent);
+  tree.touched(to.parent);
 }
 
 /** It has the turns of both names. */
@@ -78,12 +79,47 @@ class Renaming {
       try {
         tree.writable(node);
         if (node.type === "directory" && !hasAllBelow) throw new MountError("ESTALE");
+        await this.#requireBucketsAllow(node);
         if (node.type === "directory") return await this.#moveDirectory(node);
-        if (await this.#moveFile(node)) return;
+        if (await this.#moveFile(node)) return await this.#retain(node);
         if (tries === OVERTAKEN_TRIES_MAX) throw new MountError("EBUSY", `${this.#fromPath} keeps changing while it is renamed`);
       } finally {
         tree.release(node);
       }
+    }
+  }
+
+  /**
+   * With EXDEV, `mv` copies the files instead, and then the quota and the default retention of the target apply to each.
+   * @throws MountError EXDEV; QdfsError NOT_ALLOWED
+   */
+  async #requireBucketsAllow({ type }: Node): Promise<void> {
+    const { buckets, ports } = this.#tree;
+    const isDirectory = type === "directory";
+    const warning = isDirectory ? await checkBucketRename(ports.client, this.#fromPath) : undefined;
+    const [from, to] = isDirectory ? [markerOf(this.#fromPath), markerOf(this.#toPath)] : [this.#fromPath, this.#toPath];
+    const isEntering = bucketOf(from) !== bucketOf(to);
+    const { quotaBytes, objectLock } = ((isEntering || isDirectory) && (await buckets.of(to))) || {};
+    if ((isEntering && quotaBytes !== undefined) || (isDirectory && objectLock?.mode !== undefined))
+      throw new MountError("EXDEV");
+    if (warning !== undefined) ports.runtime.log.warn(warning);
+  }
+
+  /** The copy under the new name has no lock yet. */
+  async #retain(node: Node): Promise<void> {
+    if (node.stored !== undefined) this.#tree.retention.made(node, node.stored);
+    await this.#tree.retention.closed(node);
+  }
+
+  /** A bucket with versioning keeps even what was to stay out of the trash. The rename has happened, so this must not fail. */
+  async #discardTemporary(node: Node, moved: Version): Promise<void> {
+    const { buckets, retention, ports } = this.#tree;
+    retention.forget(node);
+    try {
+      if ((await buckets.of(this.#fromPath))?.versioned.length) await discardTemporary(ports.client, this.#fromPath, moved);
+    } catch (error) {
+      if (codeOf(error) === undefined) throw error;
+      ports.runtime.log.warn("the versions of a temporary name may stay", { path: this.#fromPath, why: messageOf(error) });
     }
   }
 
@@ -93,13 +129,12 @@ class Renaming {
     const source = node.stored;
     assert(source !== undefined, "a file is committed before it is moved");
     try {
-      const isWrittenOnce = node.isExclusive && node.commits <= 1 && node.cache.generation === 0;
-      const isTemporary = isWrittenOnce && clock.monotonicMs() - node.committedMs < TEMPORARY_MS;
-      const options = { source, by, ifAbsent: !this.#mayReplace, trash: !isTemporary };
-      const { version, random } = await client.move(this.#fromPath, this.#toPath, options);
+      const options = { source, by, trash: !isTemporary(node, clock) };
+      const { version, random } = await this.#move(options);
       this.#moved(node);
       const moved = { ...source, version, operation: { stamp: 0, random }, fileId: fileIdOf(source) };
       this.#tree.rebase(node, { version: moved, inline: node.file?.draft.inline });
+      if (!options.trash) await this.#discardTemporary(node, source);
       return true;
     } catch (error) {
       const code = codeOf(error);
@@ -115,11 +150,24 @@ class Renaming {
     }
   }
 
+  /** A name that is new may go to a directory at the same time (P55). */
+  async #move(options: ObjectMoveOptions): Promise<ChangeResult> {
+    const { client } = this.#tree.ports;
+    const isNewName = !this.#mayReplace || this.#to.parent.children?.get(this.#to.name)?.stored === undefined;
+    try {
+      return await client.move(this.#fromPath, this.#toPath, { ...options, isNewName });
+    } catch (error) {
+      if (codeOf(error) !== "ALREADY_EXISTS" || !this.#mayReplace) throw error;
+      if (isLostToRival(error)) throw new MountError("EISDIR");
+      return await client.move(this.#fromPath, this.#toPath, options);
+    }
+  }
+
   async #moveDirectory(node: Node): Promise<void> {
     const { client, by } = this.#tree.ports;
     if (this.#tree.dirtyWithin(this.#toPath).length > 0) throw new MountError("ENOTEMPTY");
     try {
-      await client.moveDirectory(this.#fromPath, this.#toPath, { by, entriesMax: MOVED_ENTRIES_MAX });
+      await client.moveDirectory(this.#fromPath, this.#toPath, { by, entriesMax: MOVED_ENTRIES_MAX, isRename: true });
     } catch (error) {
       if (codeOf(error) === "ALREADY_EXISTS") throw new MountError(this.#mayReplace ? "ENOTEMPTY" : "EEXIST");
       // Not ESTALE. The kernel would try again, and report a target that is not empty.

@@ -4,10 +4,18 @@ import type { Client } from "../client/client.ts";
 import { canHoldBytes } from "../doctor/storage.ts";
 import type { Clock } from "../ports.ts";
 import { NodeState, type StatusReply } from "../wire/messages.ts";
+import type { Quota } from "./quotas.ts";
 import type { Space } from "./types.ts";
 
 /** Many programs ask often. */
 const KEPT_MS = 5_000;
+
+/** The space of the cluster, as it looks inside a bucket that may have a quota. */
+export function withinQuota(space: Space, quota: Quota | undefined): Space {
+  if (quota === undefined) return space;
+  const freeBytes = Math.floor(Math.max(0, Math.min(space.freeBytes, quota.quotaBytes - quota.usedBytes)));
+  return { ...space, totalBytes: quota.quotaBytes, freeBytes };
+}
 
 export class SpaceMeter {
   readonly #client: Client;

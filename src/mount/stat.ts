@@ -2,6 +2,7 @@
 
 import { xxHash3 } from "../base/xxhash.ts";
 import { NO_PERMISSIONS } from "../client/check-options.ts";
+import { hasNewerEntries, timeOfUs } from "../client/files/directory-time.ts";
 import type { ObjectPutOptions } from "../client/objects.ts";
 import { lastingHeaders } from "../register/file-attributes.ts";
 import { fileIdOf } from "../register/file-id.ts";
@@ -11,6 +12,13 @@ import { VERSIONS_NAME } from "./versions-view.ts";
 
 /** For versions that were stored without a mode. */
 const MODES: Readonly<Record<FileType, number>> = { file: 0o644, directory: 0o755, link: 0o777 };
+
+/**
+ * The id of a marker that a mount has given to an existing directory begins with this. Such a directory keeps the inode number
+ * that comes from its path. If the marker stored that number, a rename would take it along, and a new directory under the old
+ * name would have the same one.
+ */
+export const NUMBERED_BY_PATH = "ffffd1d1";
 
 /** `owner`: of a file that has none. */
 export function statOf(node: Node, owner: Owner, validMs: number): Stat {
@@ -25,7 +33,7 @@ export function statOf(node: Node, owner: Owner, validMs: number): Stat {
     gid,
     sizeBytes: node.type === "directory" ? 0 : (node.file?.draft.sizeBytes ?? node.stored?.sizeBytes ?? 0),
     modified: modifiedOf(node),
-    changedAtMs: node.changedAtMs,
+    changedAtMs: Math.max(node.changedAtMs, timeOfUs(node.entriesChangedAtUs).ms),
     validMs,
   };
 }
@@ -37,7 +45,8 @@ export function inodeOf(node: Node): bigint {
 /** The id of its file, 16 hex digits. Old versions must differ from their file, or `cp` would refuse to copy one over it. */
 export function idOf(node: Node): string {
   const { stored, newFileId } = node;
-  if (stored !== undefined && !isInVersions(node)) return fileIdOf(stored);
+  const id = stored && fileIdOf(stored);
+  if (id !== undefined && !isInVersions(node) && !(node.type === "directory" && id.startsWith(NUMBERED_BY_PATH))) return id;
   return newFileId ?? xxHash3(Buffer.from(node.path)).toString(16).padStart(16, "0");
 }
 
@@ -58,8 +67,10 @@ export function ownerOf({ pending, stored }: Node): Owner | undefined {
   return pending?.owner ?? stored?.owner ?? undefined;
 }
 
-function modifiedOf({ pending, stored, touchedAtMs, changedAtMs }: Node): Time {
+function modifiedOf({ pending, stored, touchedAtMs, changedAtMs, entriesChangedAtUs }: Node): Time {
   if (pending?.modified !== undefined) return pending.modified;
+  const entriesChanged = hasNewerEntries(stored, entriesChangedAtUs) ? timeOfUs(entriesChangedAtUs) : undefined;
+  if (entriesChanged !== undefined && entriesChanged.ms > (touchedAtMs ?? 0)) return entriesChanged;
   if (touchedAtMs !== undefined || stored === undefined) return { ms: touchedAtMs ?? changedAtMs, ns: 0 };
   return { ms: stored.modifiedAtMs, ns: stored.modifiedNs };
 }

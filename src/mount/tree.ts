@@ -9,15 +9,20 @@ import type { Path } from "../base/ids.ts";
 import { ROOT } from "../base/path.ts";
 import { isAtOrBelow, markerOf } from "../base/register-name.ts";
 import type { Client } from "../client/client.ts";
+import { TIME_SET_AFTER } from "../client/files/directory-time.ts";
 import { type Base, type DraftPorts, putInline } from "../client/files/draft.ts";
 import type { ObjectPutOptions } from "../client/objects.ts";
 import type { Runtime, Spool } from "../ports.ts";
 import { fileIdOf } from "../register/file-id.ts";
 import type { Version } from "../wire/messages.ts";
+import { BucketRules } from "./bucket-rules.ts";
+import type { Catalogue } from "./catalogue.ts";
 import { MountError } from "./errors.ts";
 import { Node, type Standing } from "./node.ts";
 import { PathLocks } from "./path-locks.ts";
+import { Quotas } from "./quotas.ts";
 import { Replacing } from "./replacing.ts";
+import { Retention } from "./retention.ts";
 import { statOf } from "./stat.ts";
 import { type Kernel, type MountOptions, type NodeId, ROOT_NODE, type Stat } from "./types.ts";
 import type { FindOptions, Found } from "./view.ts";
@@ -30,6 +35,7 @@ export interface TreePorts extends DraftPorts {
   readonly runtime: Runtime;
   readonly spool: Spool;
   readonly kernel: Kernel;
+  readonly catalogue: Catalogue;
   readonly options: MountOptions;
 }
 
@@ -37,6 +43,9 @@ export class Tree {
   readonly ports: TreePorts;
   readonly locks = new PathLocks();
   readonly replacing: Replacing;
+  readonly buckets: BucketRules;
+  readonly quotas: Quotas;
+  readonly retention: Retention;
   /** The nodes that have a `file`. */
   readonly open = new Set<Node>();
   /** No more changes are taken. */
@@ -52,6 +61,9 @@ export class Tree {
   constructor(ports: TreePorts, root: Found) {
     this.ports = ports;
     this.replacing = new Replacing(ports.client, ports.clock);
+    this.buckets = new BucketRules(ports.client, ports.runtime);
+    this.quotas = new Quotas(ports.client, ports.runtime, this.buckets, this.open);
+    this.retention = new Retention(ports.client, ports.runtime, this.buckets);
     this.#startedAtMs = ports.clock.wallMs();
     const node = new Node(ROOT_NODE, undefined, ports.options.root, root, this.#startedAtMs);
     node.references = Number.POSITIVE_INFINITY;
@@ -107,14 +119,16 @@ export class Tree {
    * `withContent`: the caller needs the content of a small file, which is returned if the node is still named.
    */
   async refresh(node: Node, calledMs?: number, withContent = node.file !== undefined): Promise<Uint8Array | undefined> {
-    const { client, clock } = this.ports;
+    const { client, catalogue, clock } = this.ports;
     const { parent, name, was } = node;
     if (node.standing !== "named") return undefined;
     const askedMs = clock.monotonicMs();
     if (parent === undefined) {
       // The root stays, whatever happens to its marker. The past does not change.
-      const isRead = name !== ROOT && this.ports.options.atMs === undefined;
-      if (isRead) this.#followMarker(node, await this.#ask(calledMs, () => client.head(markerOf(name))));
+      if (this.ports.options.atMs === undefined) {
+        const marker = name === ROOT ? undefined : this.#ask(calledMs, () => client.head(markerOf(name)));
+        this.#followDirectory(node, ...(await Promise.all([marker, catalogue.changedAtUs(name)])));
+      }
       node.checkedMs = askedMs;
       return undefined;
     }
@@ -163,7 +177,7 @@ export class Tree {
     if (node.type !== "directory" && stored === undefined) return found === undefined;
     if (found === undefined || found.type !== node.type) return false;
     if (node.type === "directory") {
-      this.#followMarker(node, found.version);
+      this.#followDirectory(node, found.version, found.changedAtUs);
       return found.view.isWritable === node.view.isWritable;
     }
     const { version, inline } = found;
@@ -181,13 +195,27 @@ export class Tree {
     return true;
   }
 
-  #followMarker(node: Node, marker: Version | undefined): void {
-    const { stored } = node;
-    if (marker !== undefined && (stored === undefined || !hasSameAttributes(marker, stored))) {
-      node.changedAtMs = this.ports.clock.wallMs();
-      if (marker.modifiedAtMs !== stored?.modifiedAtMs) node.touchedAtMs = undefined;
+  #followDirectory(node: Node, marker: Version | undefined, changedAtUs = node.entriesChangedAtUs): void {
+    const { stored, touchedAtMs = 0 } = node;
+    if (marker !== undefined) {
+      if (stored === undefined || !hasSameAttributes(marker, stored)) node.changedAtMs = this.ports.clock.wallMs();
+      const isSet =
+        marker.modifiedAtMs !== stored?.modifiedAtMs || marker.headers[TIME_SET_AFTER] !== stored.headers[TIME_SET_AFTER];
+      // A rename stores the time that the cluster has for our own last change. That is no reason to show another one.
+      const isOurs = marker.modifiedAtMs <= touchedAtMs && touchedAtMs - marker.modifiedAtMs < FRESH_MS;
+      if (isSet && !isOurs) node.touchedAtMs = undefined;
     }
+    if (changedAtUs > node.entriesChangedAtUs) dropPendingTime(node);
     node.stored = marker;
+    node.entriesChangedAtUs = changedAtUs;
+  }
+
+  /** Notes that this mount has added, removed or replaced an entry of the directory. */
+  touched(directory: Node): void {
+    directory.changedAtMs = this.ports.clock.wallMs();
+    directory.touchedAtMs = directory.changedAtMs;
+    directory.touches += 1;
+    dropPendingTime(directory);
   }
 
   /** Gives a file content of which the kernel knows nothing. */
@@ -278,6 +306,13 @@ export class Tree {
   dirtyWithin(path: Path): readonly Node[] {
     return this.openWithin(path).filter((node) => node.isDirty);
   }
+}
+
+/** The root of the cluster has no marker, so an mtime that was set for it is only pending. A change of its entries ends that. */
+function dropPendingTime(directory: Node): void {
+  if (directory.pending === undefined) return;
+  const { modified: _, ...others } = directory.pending;
+  directory.pending = others;
 }
 
 function hasSameAttributes(a: Version, b: Version): boolean {

@@ -148,7 +148,8 @@ export interface FileSystem {
   setXattr(node: NodeId, name: string, value: Uint8Array, only?: "create" | "replace"): Promise<void>;
   removeXattr(node: NodeId, name: string): Promise<void>;
 
-  space(): Promise<Space>;
+  /** For the file system of this node. In a bucket with a quota, that is the bucket. */
+  space(node?: NodeId): Promise<Space>;
   /**
    * Commits all open files with their mapped pages, and refuses further changes with EROFS. Resolves with the number of files
    * that could not be stored.

@@ -16,6 +16,8 @@ export interface Found {
   readonly inline?: Uint8Array | undefined;
   /** The file that has the version, if that is not the one of this name. */
   readonly register?: Path;
+  /** Of a directory: when its entries last changed, in microseconds. Undefined: no SuperNode has said so. */
+  readonly changedAtUs?: number | undefined;
   /** The view of what is below it. It also says whether the entry itself can be changed. */
   readonly view: View;
 }
@@ -31,12 +33,15 @@ export interface FindOptions {
   readonly was?: FileType | undefined;
   /** A listing has just shown this, and nothing else of that name. */
   readonly listedAs?: "file" | "directory" | undefined;
+  /** What that listing has said about the entries of a directory, as in Found. */
+  readonly changedAtUs?: number | undefined;
   readonly withContent?: boolean;
 }
 
 export interface ListedName {
   readonly name: string;
   readonly listedAs: "file" | "directory";
+  readonly changedAtUs?: number | undefined;
 }
 
 export interface NamesPage {

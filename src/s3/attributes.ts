@@ -2,6 +2,7 @@
  * Translates between the headers of S3 and the fields of a version (head.proto). `metadata` holds the user metadata, and
  * `headers` the other headers.
  */
+import { TIME_SET_AFTER } from "../client/files/directory-time.ts";
 import type { ObjectAttributes } from "../client/objects.ts";
 import type { FileVersion } from "../client/types.ts";
 import { DATE_MS_MAX, HEADERS_BYTES_MAX, PARTS_MAX } from "../limits.ts";
@@ -45,7 +46,7 @@ export const MADE_BY = "x-qdfs-made-by";
 /** The object has the ACL public-read, while the public grants of its bucket have this id. */
 export const PUBLIC_ACL = "x-qdfs-public";
 /** Stored headers that are not sent as they are. */
-const HIDDEN: readonly string[] = ["etag", TAGGING, PARTS, UPLOAD, MADE_BY, PUBLIC_ACL];
+const HIDDEN: readonly string[] = ["etag", TAGGING, PARTS, UPLOAD, MADE_BY, PUBLIC_ACL, TIME_SET_AFTER];
 
 /** Without quotes. A file that was not written through S3 has no MD5, so its ETag must not look like one. */
 export function etagOf({ headers, checksum, version }: Pick<FileVersion, "headers" | "checksum" | "version">): string {

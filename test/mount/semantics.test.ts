@@ -3,4 +3,6 @@ import "./semantics/files.ts";
 import "./semantics/saves.ts";
 import "./semantics/conflicts.ts";
 import "./semantics/directories.ts";
+import "./semantics/names.ts";
+import "./semantics/buckets.ts";
 import "./semantics/failures.ts";

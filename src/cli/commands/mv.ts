@@ -1,8 +1,10 @@
 import { Command } from "clipanion";
 import type { Path } from "../../base/ids.ts";
+import { checkBucketRename } from "../../buckets/bucket-rename.ts";
 import type { Client } from "../../client/connect.ts";
 import { habitualFlag } from "../flags/options.ts";
 import type { TypedFile } from "../locations/typed-files.ts";
+import type { Output } from "../output/output.ts";
 import { TwoPathsCommand } from "../two-paths-command.ts";
 
 export class MvCommand extends TwoPathsCommand {
@@ -15,6 +17,8 @@ export class MvCommand extends TwoPathsCommand {
 
       A directory is moved with everything below, one file after the other. After an interruption, use -T and the whole new
       name to move the rest, as in \`mv -T /photos /archive/photos\`.
+
+      The settings of a bucket stay with its old name. So a bucket with versioning, object lock or a policy cannot be moved.
     `,
     examples: [
       ["To another name", "$0 mv /draft.txt /final.txt"],
@@ -27,6 +31,11 @@ export class MvCommand extends TwoPathsCommand {
   readonly habitual = habitualFlag("-r,-R,--recursive");
 
   protected override readonly refusesDirectory = undefined;
+
+  protected override async checkTree(client: Client, output: Output, from: Path): Promise<void> {
+    const warning = await checkBucketRename(client, from);
+    if (warning !== undefined) output.warning(warning, { path: from, settings: warning });
+  }
 
   protected override async carry(client: Client, { path: from }: TypedFile, to: Path, by: string) {
     return await client.move(from, to, { by });

@@ -2,6 +2,8 @@
  * Moves a directory (P48). The plan is a claim on its marker, which names the target. The marker is copied first, and the copy
  * has a claim that names the source. Then all entries are copied, then removed (move-entry.ts), and the marker goes last. So one
  * of the two directories is whole at any time, and whoever finds either marker can finish the move.
+ *
+ * A directory is not moved while one above its source or its target is (P56).
  */
 import { backoffMs } from "../../base/backoff.ts";
 import { NO_BYTES } from "../../base/bytes.ts";
@@ -10,18 +12,20 @@ import { codeOf, QdfsError } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
 import { several } from "../../base/parallel.ts";
 import { ROOT } from "../../base/path.ts";
-import { checkedName, isRegisterName, markerOf, unmarked } from "../../base/register-name.ts";
+import { checkedName, directoriesAbove, isMarker, isRegisterName, markerOf, unmarked } from "../../base/register-name.ts";
 import { sleep } from "../../base/sleep.ts";
 import { OBJECTS_LEVEL } from "../../cluster/format-level.ts";
 import { FILES_IN_FLIGHT, LIST_PAGE_MAX, OVERTAKEN_TRIES_MAX, RETRY_BASE_MS, RETRY_MAX_MS } from "../../limits.ts";
-import { claimIdOf, fileIdOf, isMoving } from "../../register/file-id.ts";
+import { asNewFile, claimIdOf, fileIdOf, isMoving } from "../../register/file-id.ts";
 import type { NamePage, NamesRequest, Version } from "../../wire/messages.ts";
-import type { FinishMoveOptions, MoveDirectoryOptions } from "../types.ts";
+import type { ObjectMoveDirectoryOptions } from "../objects.ts";
+import { endOfMs, hasNewerEntries, TIME_SET_AFTER, timeOfUs } from "./directory-time.ts";
 import { requireFileSystemLevel, requireLevel } from "./format.ts";
 import { isIncomplete } from "./listing.ts";
 import { EntryMove } from "./move-entry.ts";
 import {
   CLAIM_WATCHED_MS,
+  type Copied,
   IF_ABSENT,
   ifCurrent,
   isSameVersion,
@@ -31,6 +35,7 @@ import {
   unlessOvertaken,
 } from "./move-steps.ts";
 import { newVersion } from "./new-version.ts";
+import { hasRival, pauseForRival, takeBack } from "./one-winner.ts";
 
 /** A mover keeps two versions of each entry in memory. */
 const ENTRIES_MAX = 100_000;
@@ -42,7 +47,7 @@ const ROUNDS_MAX = 3;
 type Ending = "moved" | "split" | "overtaken";
 
 /** See FileClient.moveDirectory. */
-export async function moveDirectory(ports: MovePorts, from: Path, to: Path, options: MoveDirectoryOptions): Promise<void> {
+export async function moveDirectory(ports: MovePorts, from: Path, to: Path, options: ObjectMoveDirectoryOptions): Promise<void> {
   const { entriesMax = ENTRIES_MAX } = options;
   if (!(Number.isInteger(entriesMax) && entriesMax >= 0 && entriesMax <= ENTRIES_MAX))
     throw new QdfsError("BAD_USAGE", `entriesMax must be 0 … ${ENTRIES_MAX}, not ${entriesMax}`);
@@ -54,7 +59,7 @@ export async function moveDirectory(ports: MovePorts, from: Path, to: Path, opti
   await requireFileSystemLevel(ports, "directories can be moved");
   const steps = new MoveSteps(ports, options);
   for (let tries = 1; tries <= OVERTAKEN_TRIES_MAX; tries += 1) {
-    const ending = await new DirectoryMove(steps, source, target).begin(entriesMax);
+    const ending = await new DirectoryMove(steps, source, target).begin(entriesMax, tries);
     if (ending === undefined) continue;
     if (ending === "moved") return;
     if (ending === "overtaken" && (await wasFinished(steps, source, target))) return;
@@ -65,7 +70,7 @@ export async function moveDirectory(ports: MovePorts, from: Path, to: Path, opti
 }
 
 /** See FileClient.finishMove. */
-export async function finishMove(ports: MovePorts, directory: Path, options: FinishMoveOptions): Promise<void> {
+export async function finishMove(ports: MovePorts, directory: Path, options: ObjectMoveDirectoryOptions): Promise<void> {
   if (directory === ROOT) return;
   const steps = new MoveSteps(ports, options);
   const marker = await steps.read(markerOf(directory));
@@ -98,15 +103,17 @@ async function markerAtRest(steps: MoveSteps, path: Path): Promise<Version | und
 }
 
 /**
- * The names below a marker. It stops soon after it has more than `most`.
+ * The names below a marker. It stops soon after it has more than `most`. `times` gets when the entries of each marker changed.
  * @throws QdfsError QUORUM_UNAVAILABLE: the listing is incomplete; CLUSTER_UNREACHABLE
  */
-async function namesBelow(steps: MoveSteps, marker: Path, most: number): Promise<readonly Path[]> {
+async function namesBelow(steps: MoveSteps, marker: Path, most: number, times?: Map<Path, number>): Promise<readonly Path[]> {
   const names: Path[] = [];
   for (let more = true; more && names.length <= most; ) {
     const limit = Math.min(LIST_PAGE_MAX, most + 1);
     const request = { prefix: marker, delimiter: "", after: names.at(-1) ?? marker, limit, deleted: false, eventual: false };
-    const page = await completePage(steps, request);
+    const page = await completePage(steps, { ...request, ...(times && { times: true }) });
+    for (const { name, changedAtUs } of [{ ...page, name: marker }, ...page.entries])
+      if (changedAtUs) times?.set(name, changedAtUs);
     names.push(...page.entries.map(({ name }) => name));
     more = page.more && page.entries.length > 0;
   }
@@ -132,6 +139,15 @@ function occupied(marker: Path): QdfsError {
   return new QdfsError("ALREADY_EXISTS", `${path} exists, and is not an empty directory`, { path });
 }
 
+async function unlessDenied<T>(read: Promise<T>, otherwise: T): Promise<T> {
+  try {
+    return await read;
+  } catch (error) {
+    if (codeOf(error) !== "ACCESS_DENIED") throw error;
+    return otherwise;
+  }
+}
+
 /** Ends the work on the entries when the plan is no longer ours. */
 class Overtaken extends Error {}
 
@@ -140,6 +156,12 @@ class DirectoryMove {
   /** Both are markers. */
   readonly #from: Path;
   readonly #to: Path;
+  /** When the entries of each directory had last changed before the move, by its marker at the source. */
+  readonly #changedAtUs = new Map<Path, number>();
+  /** The markers that were copied, by their names at the source. */
+  readonly #markers = new Map<Path, Pick<Copied, "source" | "copy">>();
+  /** When the last copy was written. */
+  #copiedAtMs = 0;
 
   constructor(steps: MoveSteps, from: Path, to: Path) {
     this.#steps = steps;
@@ -148,7 +170,7 @@ class DirectoryMove {
   }
 
   /** Undefined: another mover was quicker, and nothing was changed. */
-  async begin(entriesMax: number): Promise<Ending | undefined> {
+  async begin(entriesMax: number, tries: number): Promise<Ending | undefined> {
     const steps = this.#steps;
     const marker = await markerAtRest(steps, this.#from);
     const target = await markerAtRest(steps, this.#to);
@@ -160,20 +182,71 @@ class DirectoryMove {
     }
     const plan = await this.#claim(marker);
     if (plan === undefined) return undefined;
-    let copy: Version | undefined;
+    const dropPlan = (): Promise<void> => (marker === undefined ? plan.removeUnused() : plan.release());
+    let copy: Version | "overtaken" | "blocked";
     try {
       // Without a marker, nothing has shown whether another mover has come and gone since the listing.
       if (marker === undefined) names = await this.#checkedNames(undefined, entriesMax);
-      copy = await this.#copyMarker(plan, target);
+      copy = await this.#takeTarget(plan, target);
     } catch (error) {
       if (codeOf(error) === "OUTCOME_UNKNOWN") throw this.#stopped(error);
-      if (codeOf(error) !== undefined) await (marker === undefined ? plan.removeUnused() : plan.release());
+      if (codeOf(error) !== undefined) await dropPlan();
       throw error;
     }
-    return copy === undefined ? "overtaken" : await this.#run(plan, copy, names);
+    if (copy !== "blocked") return copy === "overtaken" ? copy : await this.#run(plan, copy, names);
+    // The other mover may be waiting for us, so we wait without a claim.
+    await dropPlan();
+    for (const above of await this.#movingAbove()) await markerAtRest(steps, above);
+    await pauseForRival(steps.ports.runtime, tries);
+    return undefined;
   }
 
-  /** `marker` has an abandoned plan. If nothing was copied yet and the target is in use by now, the plan is dropped. */
+  /**
+   * Copies the marker, unless a directory above the source or the target is being moved (P56), or a file takes the target's name
+   * at the same time (P55). Both give "blocked", and leave the target as it was.
+   * @throws QdfsError ALREADY_EXISTS; NOT_FOUND: a rename needs the parent of the target
+   */
+  async #takeTarget(plan: Plan, target: Version | undefined): Promise<Version | "overtaken" | "blocked"> {
+    const { registers, isRename } = this.#steps;
+    if ((await this.#movingAbove()).length > 0) return "blocked";
+    if (isRename && target === undefined) await this.#requireParent();
+    const copy = await this.#copyMarker(plan, target);
+    if (copy === undefined || target !== undefined) return copy ?? "overtaken";
+    try {
+      // Only now can the creator of a file, or the mover of a directory above the target, find the new marker.
+      const [isTaken, moving] = await Promise.all([hasRival(registers, this.#to), this.#movingAbove()]);
+      if (!isTaken && moving.length === 0) return copy;
+      await plan.renew();
+      await takeBack(registers, this.#to, copy);
+      return "blocked";
+    } catch (error) {
+      if (error instanceof Overtaken) return "overtaken";
+      throw this.#stopped(error);
+    }
+  }
+
+  /** The markers above the source and the target that are being moved. Those that the token does not cover are left out. */
+  async #movingAbove(): Promise<readonly Path[]> {
+    const above = new Set([this.#from, this.#to].flatMap((marker) => directoriesAbove(marker).slice(0, -1).map(markerOf)));
+    const moving = await Promise.all(
+      [...above].map(async (path) => {
+        const marker = await unlessDenied(this.#steps.read(path), undefined);
+        return marker !== undefined && isMoving(marker) ? [path] : [];
+      }),
+    );
+    return moving.flat();
+  }
+
+  /** @throws QdfsError NOT_FOUND */
+  async #requireParent(): Promise<void> {
+    const path = directoriesAbove(this.#to).at(-2);
+    if (path === undefined || this.#from.startsWith(markerOf(path))) return;
+    const exists = async (): Promise<boolean> =>
+      (await this.#steps.read(markerOf(path))) !== undefined || (await namesBelow(this.#steps, markerOf(path), 0)).length > 0;
+    if (!(await unlessDenied(exists(), true))) throw new QdfsError("NOT_FOUND", `there is no directory ${path}`, { path });
+  }
+
+  /** `marker` has an abandoned plan. If nothing was copied yet, and the move is not possible now, the plan is dropped. */
   async takeOver(marker: Version): Promise<void> {
     const plan = await this.#claim(marker);
     if (plan === undefined) return;
@@ -181,10 +254,11 @@ class DirectoryMove {
     if (target !== undefined && fileIdOf(target) === fileIdOf(marker)) return void (await this.#run(plan, target));
     try {
       if (target?.claim || !(await this.#isVacant())) throw occupied(this.#to);
-      const copy = await this.#copyMarker(plan, target);
-      if (copy !== undefined) await this.#run(plan, copy);
+      const copy = await this.#takeTarget(plan, target);
+      if (copy === "blocked") await plan.release();
+      else if (copy !== "overtaken") await this.#run(plan, copy);
     } catch (error) {
-      if (codeOf(error) !== "ALREADY_EXISTS") throw error;
+      if (codeOf(error) !== "ALREADY_EXISTS" && codeOf(error) !== "NOT_FOUND") throw error;
       await plan.release();
     }
   }
@@ -192,7 +266,7 @@ class DirectoryMove {
   /** @throws QdfsError NOT_FOUND, BAD_USAGE, BAD_PATH */
   async #checkedNames(marker: Version | undefined, entriesMax: number): Promise<readonly Path[]> {
     const path = unmarked(this.#from);
-    const names = await namesBelow(this.#steps, this.#from, entriesMax);
+    const names = await namesBelow(this.#steps, this.#from, entriesMax, this.#changedAtUs);
     if (marker === undefined && names.length === 0) throw new QdfsError("NOT_FOUND", `there is no directory ${path}`, { path });
     if (names.length > entriesMax)
       throw new QdfsError("BAD_USAGE", `${path} has more than ${entriesMax} entries`, { path, entries: names.length });
@@ -240,7 +314,8 @@ class DirectoryMove {
   async #run(plan: Plan, copy: Version, listed?: readonly Path[]): Promise<Ending> {
     try {
       const isMoved = (await this.#moveEntries(plan, listed)) && (await this.#removeMarker(plan, copy));
-      if (!isMoved) await plan.release();
+      this.#markers.set(this.#from, { source: plan.marker, copy });
+      await (isMoved ? this.#keepTimes() : plan.leaveBehind());
       await this.#releaseTarget();
       return isMoved ? "moved" : "split";
     } catch (error) {
@@ -259,13 +334,48 @@ class DirectoryMove {
     const keepAlive = () => plan.keepAlive();
     let names = listed ?? (await list());
     for (let round = 1; round <= ROUNDS_MAX && (round === 1 || names.length > 0); round += 1) {
+      if (await this.#waitForMovesBelow(names, keepAlive)) names = await list();
       const movable = names.filter((name) => isRegisterName(this.#targetOf(name)));
       const entries = movable.map((name) => new EntryMove(this.#steps, name, this.#targetOf(name), keepAlive));
       await several(entries, FILES_IN_FLIGHT, (entry) => entry.copy());
       await several(entries, FILES_IN_FLIGHT, (entry) => entry.remove());
+      for (const copied of entries.flatMap((entry) => entry.copied ?? [])) {
+        this.#copiedAtMs = Math.max(this.#copiedAtMs, copied.copy.writtenAtMs);
+        if (isMarker(copied.from)) this.#markers.set(copied.from, copied);
+      }
       names = await list();
     }
     return names.length === 0;
+  }
+
+  /** The copies are new entries, which would give each directory the time of the move as its mtime. This prevents that. */
+  async #keepTimes(): Promise<void> {
+    const steps = this.#steps;
+    if (this.#copiedAtMs === 0) return;
+    const headers = { [TIME_SET_AFTER]: String(endOfMs(this.#copiedAtMs)) };
+    await several([...this.#markers], FILES_IN_FLIGHT, async ([name, { source, copy }]) => {
+      const [path, changedAtUs] = [this.#targetOf(name), this.#changedAtUs.get(name) ?? 0];
+      const amend = { version: copy.version, random: copy.operation.random, headers, bypass: false };
+      const attributes = { modified: timeOfUs(changedAtUs), metadata: {}, removed: [] };
+      await Promise.all([
+        unlessOvertaken(steps.change(path, { amend })),
+        hasNewerEntries(source, changedAtUs) && unlessOvertaken(steps.change(path, { attributes }, ifCurrent(copy))),
+      ]);
+    });
+  }
+
+  /** Lets moves of subdirectories end that began before ours. Returns whether there were any. */
+  async #waitForMovesBelow(names: readonly Path[], keepAlive: () => Promise<void>): Promise<boolean> {
+    const steps = this.#steps;
+    let hasWaited = false;
+    await several(names.filter(isMarker), FILES_IN_FLIGHT, async (name) => {
+      await keepAlive();
+      const marker = await steps.read(name);
+      if (marker === undefined || !isMoving(marker)) return;
+      hasWaited = true;
+      await unlessDenied(steps.readWhenFree(marker.claim?.from || name, keepAlive), undefined);
+    });
+    return hasWaited;
   }
 
   /** Attributes that the marker has got since it was claimed are copied first. False: it keeps changing. */
@@ -273,7 +383,7 @@ class DirectoryMove {
     const steps = this.#steps;
     let [copy, seen] = [first, plan.marker];
     for (let tries = 1; tries <= OVERTAKEN_TRIES_MAX; tries += 1) {
-      if (await steps.remove(this.#from, { source: plan.marker, copy: seen })) return true;
+      if (await steps.remove(this.#from, { source: plan.marker, copy: seen }, { trash: !steps.isRename })) return true;
       const now = await steps.read(this.#from);
       if (now === undefined || claimIdOf(now) !== claimIdOf(plan.marker)) throw new Overtaken();
       seen = now;
@@ -309,12 +419,13 @@ class Plan {
   keepAlive(): Promise<void> {
     if (this.#steps.ports.runtime.clock.monotonicMs() - this.#renewedMs >= RENEW_MS) {
       this.#renewedMs = Number.POSITIVE_INFINITY;
-      this.#renewal = this.#renew();
+      this.#renewal = this.renew();
     }
     return this.#renewal;
   }
 
-  async #renew(): Promise<void> {
+  /** @throws Overtaken */
+  async renew(): Promise<void> {
     const steps = this.#steps;
     const renewed = await unlessOvertaken(steps.setClaim(this.#path, this.marker, steps.newClaim({ to: this.marker.claim?.to })));
     if (renewed === undefined) throw new Overtaken();
@@ -326,8 +437,17 @@ class Plan {
     return this.#steps.release(this.#path, this.marker);
   }
 
+  /** Ends the plan of a directory that stays beside its copy. It gets a new id, because no two directories may share one. */
+  async leaveBehind(): Promise<void> {
+    const marker = await this.#steps.read(this.#path);
+    if (marker === undefined || claimIdOf(marker) !== claimIdOf(this.marker)) return;
+    if (marker.sizeBytes > 0) return await this.release();
+    const put = { version: asNewFile(marker), content: NO_BYTES };
+    await unlessOvertaken(this.#steps.change(this.#path, { put }, ifCurrent(marker)));
+  }
+
   /** For a marker that was only made to hold the plan. */
   async removeUnused(): Promise<void> {
-    await this.#steps.remove(this.#path, { source: this.marker, copy: this.marker });
+    await this.#steps.remove(this.#path, { source: this.marker, copy: this.marker }, { trash: false });
   }
 }

@@ -14,6 +14,8 @@ import { versionsOf } from "./versions.ts";
 
 /** How far back the source is searched for the version that a stopped mover has copied. */
 const EARLIER_VERSIONS_MAX = 100;
+/** A file with this many versions has a history, whatever they hold. */
+const HISTORY_VERSIONS = 4;
 
 export class EntryMove {
   readonly #steps: MoveSteps;
@@ -24,6 +26,8 @@ export class EntryMove {
   #copied: { readonly source: Version; readonly copy: Version } | undefined;
   /** The current version of the target, if all its versions since it was absent are ours. */
   #ownTarget: Version | undefined;
+  /** False if the old name has nothing that the target lacks, so that a rename keeps it out of the trash. */
+  #needsTrash = true;
 
   /** `keepAlive` is called before each step, and throws if the mover must stop. */
   constructor(steps: MoveSteps, from: Path, to: Path, keepAlive: () => Promise<void>) {
@@ -31,6 +35,12 @@ export class EntryMove {
     this.#from = from;
     this.#to = to;
     this.#keepAlive = keepAlive;
+  }
+
+  /** What the target has got. Undefined: nothing was copied. */
+  get copied(): { readonly from: Path; readonly source: Version; readonly copy: Version } | undefined {
+    const copied = this.#copied;
+    return copied && copied.copy !== copied.source ? { ...copied, from: this.#from } : undefined;
   }
 
   /** Copies the current version, unless somebody else's file is at the target. */
@@ -62,15 +72,31 @@ export class EntryMove {
   async remove(): Promise<void> {
     for (let tries = 1; this.#copied !== undefined && tries <= OVERTAKEN_TRIES_MAX; tries += 1) {
       await this.#keepAlive();
-      if (await this.#steps.remove(this.#from, this.#copied, this.#to)) return;
+      if (await this.#steps.remove(this.#from, this.#copied, { to: this.#to, trash: this.#needsTrash })) return;
       await this.copy();
     }
   }
 
   /** Waits for whoever moves the file alone. It does not wait for the movers of directories, which might wait for us. */
   async #source(): Promise<Version | undefined> {
+    const steps = this.#steps;
     await this.#keepAlive();
-    return await (isMarker(this.#from) ? this.#steps.read(this.#from) : this.#steps.readWhenFree(this.#from, this.#keepAlive));
+    this.#needsTrash = true;
+    if (steps.isRename) {
+      const [current, ...earlier] = await this.#versions(HISTORY_VERSIONS);
+      if (current === undefined || current.tombstone) return undefined;
+      if (!current.claim) {
+        this.#needsTrash = earlier.length === HISTORY_VERSIONS - 1 || earlier.some(({ sizeBytes }) => sizeBytes > 0);
+        return current;
+      }
+    }
+    return await (isMarker(this.#from) ? steps.read(this.#from) : steps.readWhenFree(this.#from, this.#keepAlive));
+  }
+
+  /** The newest versions of the source. */
+  async #versions(limit: number): Promise<readonly Version[]> {
+    const { ports, budgetMs: timeoutMs } = this.#steps;
+    return (await unlessOvertaken(versionsOf(ports, this.#from, { limit, timeoutMs }))) ?? [];
   }
 
   /** Somebody has removed the source, or moved it elsewhere. */
@@ -84,9 +110,8 @@ export class EntryMove {
   /** Whether the target holds nothing but what the source has, or has replaced. */
   async #isCopyOf(source: Version, target: Version): Promise<boolean> {
     if (holdsTheSame(source, target)) return true;
-    const { ports, budgetMs: timeoutMs } = this.#steps;
-    const earlier = await unlessOvertaken(versionsOf(ports, this.#from, { limit: EARLIER_VERSIONS_MAX, timeoutMs }));
-    return (earlier ?? []).some((one) => holdsTheSame(one, target) && one.modifiedAtMs === target.modifiedAtMs);
+    const earlier = await this.#versions(EARLIER_VERSIONS_MAX);
+    return earlier.some((one) => holdsTheSame(one, target) && one.modifiedAtMs === target.modifiedAtMs);
   }
 }
 

@@ -7,11 +7,11 @@ import { formatDuration } from "../../base/units.ts";
 import { FILE_SYSTEM_LEVEL, storeLevelOf } from "../../cluster/store-level.ts";
 import { claimIdOf } from "../../register/file-id.ts";
 import type { Claim, Precondition, Version } from "../../wire/messages.ts";
-import type { MoveOptions } from "../types.ts";
+import type { ObjectMoveDirectoryOptions, VersionId } from "../objects.ts";
 import type { LevelPorts } from "./format.ts";
 import { type MutatePorts, type Mutation, type MutationDone, mutate } from "./mutate.ts";
 import type { ReadPorts } from "./read.ts";
-import { findVersion } from "./versions.ts";
+import { findVersion, removeVersion } from "./versions.ts";
 
 export type MovePorts = MutatePorts & ReadPorts & LevelPorts;
 
@@ -71,9 +71,13 @@ export class MoveSteps {
   readonly by: string;
   /** The limit of each step, and of each wait for another mover. */
   readonly budgetMs: number;
+  /** See ObjectMoveDirectoryOptions. */
+  readonly isRename: boolean;
   readonly #trash: boolean;
 
-  constructor(ports: MovePorts, { by = "", timeoutMs = ports.holder.budgetMs, trash = true }: MoveOptions) {
+  constructor(ports: MovePorts, options: ObjectMoveDirectoryOptions) {
+    const { by = "", timeoutMs = ports.holder.budgetMs, trash = true, isRename = false } = options;
+    this.isRename = isRename;
     this.ports = ports;
     this.by = by;
     this.budgetMs = timeoutMs;
@@ -87,6 +91,14 @@ export class MoveSteps {
 
   read(path: Path): Promise<Version | undefined> {
     return findVersion(this.ports, path, { timeoutMs: this.budgetMs });
+  }
+
+  /** For one-winner.ts. */
+  get registers() {
+    return {
+      head: (path: Path) => this.read(path),
+      removeVersion: (path: Path, version: VersionId) => removeVersion(this.ports, path, version, { timeoutMs: this.budgetMs }),
+    };
   }
 
   newClaim(plan: Pick<Claim, "to" | "from"> = {}): Claim {
@@ -142,11 +154,18 @@ export class MoveSteps {
     return { source, copy: made, done };
   }
 
-  /** Removes the source if it is still what was copied. False if it is not. Its leases then point to `to` (P53). */
-  async remove(from: Path, { source, copy }: Pick<Copied, "source" | "copy">, to?: Path): Promise<boolean> {
+  /**
+   * Removes the source if it is still what was copied. False if it is not. Its leases then point to `to` (P53). With `trash`
+   * false, it stays out of the trash.
+   */
+  async remove(
+    from: Path,
+    { source, copy }: Pick<Copied, "source" | "copy">,
+    { to, trash = true }: { to?: Path; trash?: boolean } = {},
+  ): Promise<boolean> {
     const moved = { claim: claimIdOf(source), to, copy: { ...copy, extents: [] } };
     const writtenAtMs = this.ports.runtime.clock.wallMs();
-    const remove = { writtenAtMs, by: this.by, ...(this.hasClaims && { moved, noTrash: !this.#trash }) };
+    const remove = { writtenAtMs, by: this.by, ...(this.hasClaims && { moved, noTrash: !(trash && this.#trash) }) };
     return (await unlessOvertaken(this.change(from, { remove }, ifCurrent(source)))) !== undefined;
   }
 

@@ -22,6 +22,7 @@ import {
   stoppedHalfway,
   unlessOvertaken,
 } from "./move-steps.ts";
+import { createAlone } from "./one-winner.ts";
 import { versionDiffers } from "./preconditions.ts";
 import { readStrong, versionIn } from "./read.ts";
 
@@ -124,6 +125,7 @@ class FileMove {
   /** Undefined: the source has changed, or its claim was taken over. */
   async #copy(source: Version): Promise<Copied | undefined> {
     try {
+      if (this.#options.isNewName) return await this.#copyToNewName(source);
       return await this.#steps.copy(this.#from, source, this.#to, this.#options.ifAbsent ? IF_ABSENT : undefined);
     } catch (error) {
       const code = codeOf(error);
@@ -134,11 +136,17 @@ class FileMove {
     }
   }
 
+  #copyToNewName(source: Version): Promise<Copied> {
+    const steps = this.#steps;
+    const copy = () => steps.copy(this.#from, source, this.#to, IF_ABSENT);
+    return createAlone(steps.registers, steps.ports.runtime, this.#to, copy, (copied) => copied.copy);
+  }
+
   /** Attributes that were set since the copy are copied, too. Undefined: the source stays. */
   async #remove(first: Copied): Promise<Copied | undefined> {
     const steps = this.#steps;
     let copied = first;
-    for (let tries = 1; !(await steps.remove(this.#from, copied, this.#to)); tries += 1) {
+    for (let tries = 1; !(await steps.remove(this.#from, copied, { to: this.#to })); tries += 1) {
       const source = await steps.read(this.#from);
       if (source === undefined || !isSameVersion(source, first.source) || claimIdOf(source) !== claimIdOf(first.source))
         return undefined;

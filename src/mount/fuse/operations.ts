@@ -56,7 +56,7 @@ export class Operations {
       case Op.INIT:
         return { body: [encodeInit(request)] };
       case Op.STATFS:
-        return { body: [encodeSpace(await files.space())] };
+        return { body: [encodeSpace(await files.space(node))] };
       case Op.LOOKUP:
         // A missing name is an error, and not an entry without a node, so the kernel does not remember it.
         return this.#entry(await files.lookUp(node, request.name(0), request.caller));

@@ -1,8 +1,7 @@
 /** The locks that requests give to versions. The DataNodes enforce them (cluster/locks.ts). */
 
-import type { BucketSettings, ObjectLock } from "../../buckets/settings.ts";
+import { type BucketSettings, defaultRetention } from "../../buckets/settings.ts";
 import type { FileVersion } from "../../client/types.ts";
-import { DAY_MS } from "../../cluster/lifecycle.ts";
 import { LOCK } from "../../cluster/locks.ts";
 import { invalidValue, S3Error } from "../s3-error.ts";
 import { parseTime } from "../values.ts";
@@ -32,13 +31,6 @@ export function retentionOf(mode = "", until = "", nowMs: number): Headers {
   const untilMs = parseTime(LOCK.UNTIL, until);
   if (untilMs > nowMs) return { [LOCK.MODE]: mode, [LOCK.UNTIL]: new Date(untilMs).toISOString() };
   throw new S3Error("InvalidArgument", "A version can only be retained until a time in the future.", { ArgumentValue: until });
-}
-
-function defaultRetention({ mode, days = 0, years = 0 }: ObjectLock, nowMs: number): Headers {
-  if (mode === undefined) return {};
-  const until = new Date(nowMs + days * DAY_MS);
-  until.setUTCFullYear(until.getUTCFullYear() + years);
-  return { [LOCK.MODE]: mode, [LOCK.UNTIL]: until.toISOString() };
 }
 
 /** @throws S3Error InvalidArgument */

@@ -37,6 +37,7 @@ describe("directories", () => {
     await a.mkdir("marked", 0o700);
     await putAll(client, root, ["implied/deep/f"]);
     expect(await names()).toEqual(["implied/deep/f", "marked/"]);
+    await wait(FRESH_MS);
     expect(await b.stat("marked")).toMatchObject({ type: "directory", mode: 0o700 });
     expect(await b.stat("implied/deep")).toMatchObject({
       type: "directory",
@@ -246,9 +247,10 @@ describe("renaming a file", () => {
 describe("renaming a directory", () => {
   const TREE = ["d/1", "d/sub/2", "d/sub/3"];
 
-  it("everything below it moves, and keeps its inode number", async ({ a, b, client, root, names }) => {
+  it("everything below it moves, and keeps its inode number", async ({ a, b, client, root, names, wait }) => {
     await a.mkdir("d", 0o750);
     await putAll(client, root, TREE);
+    await wait(FRESH_MS);
     const inodes = (one, top) => Promise.all(["", "/1", "/sub/2"].map(async (name) => (await one.stat(top + name)).inode));
     const first = await inodes(a, "d");
     await a.mkdir("e");

@@ -416,6 +416,18 @@ export const PART_BUGS: readonly PartBug[] = [
     test: "test/datanode/move.test.ts",
   },
   {
+    name: "moved-into-a-moving-directory",
+    wrong: "a directory is moved although one above its target is being moved (P56)",
+    edits: [
+      {
+        file: "src/client/files/move-directory.ts",
+        find: "return marker !== undefined && isMoving(marker) ? [path] : [];",
+        replace: "return marker ? [] : [];",
+      },
+    ],
+    test: "test/mount/semantics.test.ts",
+  },
+  {
     name: "found-copy-not-written",
     wrong: "the mover of a directory relies on a copy that another mover may take back (P48)",
     edits: [

@@ -89,7 +89,21 @@ export function stepsOf({ options: { seed }, operations }: Plan): readonly Step[
 }
 
 export function rivalOf(step: Step, machine: number): Step {
-  return { ...step, index: RIVAL_FROM + step.index, client: RIVAL_FROM + step.index, machine, hasRival: false };
+  return {
+    ...step,
+    index: RIVAL_FROM + step.index,
+    client: RIVAL_FROM + step.index,
+    machine,
+    hasRival: false,
+    kind: rivalKindOf(step),
+  };
+}
+
+/** For a name of its own, a mount also races against a call that creates the other kind of entry (P55). */
+function rivalKindOf({ kind, name, index, machine }: Step): StepKind {
+  if (machine === 0 || index % 3 === 0 || !name.endsWith(`-${index}`)) return kind;
+  if (kind === "mkdir") return index % 2 === 0 ? "lock" : "lock-by-rename";
+  return kind === "lock" || kind === "lock-by-rename" ? "mkdir" : kind;
 }
 
 export function childOf(step: Step): Step {

@@ -1,0 +1,48 @@
+/** A bucket's settings belong to its name. They stay behind when its directory is renamed. */
+import { QdfsError } from "../base/errors.ts";
+import type { Path } from "../base/ids.ts";
+import { bucketName, policyName } from "../base/register-name.ts";
+import { andList } from "../base/text.ts";
+import type { Client } from "../client/client.ts";
+import { type BucketSettings, decodeSettings } from "./settings.ts";
+
+/**
+ * To be called before a directory is renamed. Returns a warning if it is a bucket whose settings stay behind.
+ * @throws QdfsError NOT_ALLOWED: the bucket has versioning, object lock or a policy, which would stop protecting its files
+ */
+export async function checkBucketRename(client: Client, directory: Path): Promise<string | undefined> {
+  if (!/^\/[^/]+$/.test(directory)) return undefined;
+  const [stored, policy] = await Promise.all([client.head(bucketName(directory)), client.head(policyName(directory))]);
+  const settings = stored && decodeSettings((await client.read(bucketName(directory))).bytes);
+  const protection = named({
+    "object lock": settings?.objectLock,
+    versioning: settings?.versioned.length,
+    "a policy": policy,
+  });
+  if (protection.length > 0) {
+    const message = `${directory} is a bucket with ${andList(protection)}, so it cannot be renamed. Create a new bucket, and copy the files there`;
+    throw new QdfsError("NOT_ALLOWED", message, { path: directory });
+  }
+  const left = settings === undefined ? [] : chosenIn(settings);
+  return left.length === 0 ? undefined : `these settings of the bucket stay with the name ${directory}: ${left.join(", ")}`;
+}
+
+/** The settings that differ from the defaults. */
+function chosenIn(settings: BucketSettings): readonly string[] {
+  return named({
+    quota: settings.quotaBytes !== undefined,
+    "public access": settings.publicRead || settings.publicGrants || settings.publicAccessBlock || settings.ownership,
+    website: settings.website,
+    "CORS rules": settings.cors.length,
+    "lifecycle rules": settings.lifecycle.length,
+    notifications: settings.notifications.length,
+    "no trash": settings.hasNoTrash,
+    encryption: settings.encryption,
+    tags: settings.tags?.length,
+  });
+}
+
+/** The names whose values are set. */
+function named(values: Readonly<Record<string, unknown>>): readonly string[] {
+  return Object.keys(values).filter((name) => Boolean(values[name]));
+}

@@ -1,0 +1,84 @@
+/**
+ * Gives a name one winner when a file and a directory are created under it at the same time (P55). They are two registers, so no
+ * precondition can decide between them. Instead, each creator writes its own register first, and then reads the other one.
+ */
+import { backoffMs } from "../../base/backoff.ts";
+import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
+import type { Path } from "../../base/ids.ts";
+import { isMarker, isRegisterName, markerOf, unmarked } from "../../base/register-name.ts";
+import { sleep } from "../../base/sleep.ts";
+import type { Runtime } from "../../ports.ts";
+import type { Version } from "../../wire/messages.ts";
+import type { VersionId } from "../objects.ts";
+import { unlessOvertaken } from "./move-steps.ts";
+
+/** The random pauses after which two rivals that have both backed off try again. */
+const PAUSE_BASE_MS = 20;
+const PAUSE_MAX_MS = 1_000;
+const TRIES_MAX = 12;
+
+/** The part of a client that this file uses. */
+export interface Registers {
+  head(path: Path): Promise<Version | undefined>;
+  removeVersion(path: Path, version: VersionId): Promise<unknown>;
+}
+
+type Pausing = Pick<Runtime, "random" | "timers">;
+
+/**
+ * Creates the file or marker `name`, unless a directory or file of the same name exists. `create` must write on condition that
+ * `name` is absent. It is called again if both rivals have backed off.
+ * @throws QdfsError ALREADY_EXISTS, with `details.rival` if the other kind has won; CONFLICT, OUTCOME_UNKNOWN; and what
+ * `create` throws
+ */
+export async function createAlone<Made>(
+  registers: Registers,
+  runtime: Pausing,
+  name: Path,
+  create: () => Promise<Made>,
+  versionOf: (made: Made) => Version,
+): Promise<Made> {
+  for (let tries = 0; tries < TRIES_MAX; tries += 1) {
+    const made = await create();
+    if (await staysAlone(registers, name, versionOf(made))) return made;
+    // The rival may have seen us, too. Of two that back off, at least one finds the other gone by now.
+    if (await hasRival(registers, name))
+      throw new QdfsError("ALREADY_EXISTS", `${unmarked(name)} exists`, { path: unmarked(name), rival: true });
+    await pauseForRival(runtime, tries);
+  }
+  throw new QdfsError("CONFLICT", `others keep creating and removing ${unmarked(name)}`, { path: unmarked(name) });
+}
+
+/** False: the version has met a rival, and was taken back. @throws QdfsError OUTCOME_UNKNOWN: the version may still be there */
+async function staysAlone(registers: Registers, name: Path, version: Version): Promise<boolean> {
+  try {
+    if (!(await hasRival(registers, name))) return true;
+    await takeBack(registers, name, version);
+    return false;
+  } catch (error) {
+    const cause = codeOf(error);
+    if (cause === undefined) throw error;
+    const message = `${name} was written, but it is unknown whether it has won the name: ${messageOf(error)}`;
+    throw new QdfsError("OUTCOME_UNKNOWN", message, { path: name, operation: version.operation.random, cause });
+  }
+}
+
+/** Whether the error says that the name went to a directory instead of a file, or the other way round. */
+export function isLostToRival(error: unknown): boolean {
+  return error instanceof QdfsError && error.details.rival === true;
+}
+
+/** For a file, whether there is a marker of that name. For a marker, whether there is a file. */
+export async function hasRival(registers: Registers, name: Path): Promise<boolean> {
+  const rival = isMarker(name) ? unmarked(name) : markerOf(name);
+  return rival !== name && isRegisterName(rival) && (await registers.head(rival)) !== undefined;
+}
+
+/** Discards exactly this version, so that nothing of it stays in the trash or in a bucket with versioning. */
+export async function takeBack(registers: Registers, name: Path, { version, operation }: Version): Promise<void> {
+  await unlessOvertaken(registers.removeVersion(name, { version, random: operation.random }));
+}
+
+export function pauseForRival({ random, timers }: Pausing, tries: number): Promise<void> {
+  return sleep(timers, backoffMs(random, PAUSE_BASE_MS, tries, PAUSE_MAX_MS));
+}

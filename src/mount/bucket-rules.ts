@@ -1,0 +1,66 @@
+/** The settings of buckets, as far as they bind a mount. Every top-level directory of the cluster is a bucket. */
+import { BoundedCache } from "../base/bounded-cache.ts";
+import { codeOf } from "../base/errors.ts";
+import type { Path } from "../base/ids.ts";
+import { Buckets } from "../buckets/buckets.ts";
+import { Recent } from "../buckets/recent.ts";
+import type { BucketSettings } from "../buckets/settings.ts";
+import type { Client } from "../client/client.ts";
+import { SETTINGS_KNOWN_MS } from "../limits.ts";
+import type { Runtime } from "../ports.ts";
+import { Patience } from "./patience.ts";
+
+const BUCKETS_MAX = 10_000;
+/** A write does not wait longer than this for the settings. */
+const PATIENCE_MS = 1_000;
+
+/** The name of the bucket that a file or marker is in. Undefined: it is directly in the root of the cluster. */
+export function bucketOf(path: Path): string | undefined {
+  return /^\/([^/]+)\//.exec(path)?.[1];
+}
+
+export class BucketRules {
+  readonly #buckets: Buckets;
+  readonly #log: Runtime["log"];
+  readonly #patience: Patience;
+  readonly #recent: Recent<BucketSettings | undefined>;
+  /** What the last successful read has found. */
+  readonly #last = new BoundedCache<string, { readonly settings?: BucketSettings | undefined; readonly isDenied?: true }>(
+    BUCKETS_MAX,
+  );
+
+  constructor(client: Client, runtime: Runtime) {
+    this.#buckets = new Buckets(client, runtime);
+    this.#log = runtime.log;
+    this.#patience = new Patience(runtime.timers, PATIENCE_MS);
+    this.#recent = new Recent(runtime.clock, SETTINGS_KNOWN_MS);
+  }
+
+  /** The settings for a file or marker, at most a second old. Undefined: there are none. @throws QdfsError as a read */
+  async of(path: Path): Promise<BucketSettings | undefined> {
+    const bucket = bucketOf(path);
+    return bucket === undefined ? undefined : await this.#recent.get(bucket, () => this.#read(bucket));
+  }
+
+  /** Like `of`, but while the cluster does not answer, it returns the last known settings. Writes to the spool go on then. */
+  async lastKnown(path: Path): Promise<BucketSettings | undefined> {
+    await this.#patience.ask(() => this.of(path));
+    return this.#last.get(bucketOf(path) ?? "")?.settings;
+  }
+
+  async #read(bucket: string): Promise<BucketSettings | undefined> {
+    try {
+      const settings = await this.#buckets.readSettings(bucket);
+      this.#last.set(bucket, { settings });
+      return settings;
+    } catch (error) {
+      if (codeOf(error) !== "ACCESS_DENIED") throw error;
+      if (!this.#last.get(bucket)?.isDenied)
+        this.#log.warn("the token does not cover the whole bucket, so its quota and default retention are not applied", {
+          bucket,
+        });
+      this.#last.set(bucket, { isDenied: true });
+      return undefined;
+    }
+  }
+}

@@ -1,0 +1,112 @@
+/**
+ * Holds a mount to the quotas of buckets. The write that does not fit fails, as on a local disk, so everything that was accepted
+ * before it can still be stored.
+ */
+import { BoundedCache } from "../base/bounded-cache.ts";
+import type { Path } from "../base/ids.ts";
+import { countedBytes, SIZE_KNOWN_MS, SIZE_PATIENCE_MS } from "../buckets/bucket-sizes.ts";
+import type { BucketSettings } from "../buckets/settings.ts";
+import type { Client } from "../client/client.ts";
+import type { Runtime } from "../ports.ts";
+import { type BucketRules, bucketOf } from "./bucket-rules.ts";
+import { MountError } from "./errors.ts";
+import type { Node } from "./node.ts";
+import { Patience } from "./patience.ts";
+
+const BUCKETS_MAX = 10_000;
+
+interface Size {
+  /** What a SuperNode has counted, plus what this mount has stored since that count began. */
+  usedBytes: number;
+  /** All that this mount has added to the bucket. */
+  addedBytes: number;
+  /** When the last count began, by the monotonic clock. */
+  countedMs: number;
+  keepsVersions: boolean;
+}
+
+export interface Quota {
+  readonly quotaBytes: number;
+  /** Including the changes of open files. */
+  readonly usedBytes: number;
+}
+
+export class Quotas {
+  readonly #client: Client;
+  readonly #clock: Runtime["clock"];
+  readonly #rules: BucketRules;
+  readonly #open: ReadonlySet<Node>;
+  readonly #patience: Patience;
+  readonly #sizes = new BoundedCache<string, Size>(BUCKETS_MAX);
+
+  /** `open`: the open files of the mount. */
+  constructor(client: Client, runtime: Runtime, rules: BucketRules, open: ReadonlySet<Node>) {
+    this.#client = client;
+    this.#clock = runtime.clock;
+    this.#rules = rules;
+    this.#open = open;
+    this.#patience = new Patience(runtime.timers, SIZE_PATIENCE_MS);
+  }
+
+  /** The quota of the bucket that a file or marker is in. Undefined: there is none. */
+  async of(path: Path): Promise<Quota | undefined> {
+    const settings = await this.#rules.lastKnown(path);
+    if (settings?.quotaBytes === undefined) return undefined;
+    return { quotaBytes: settings.quotaBytes, usedBytes: await this.#usedBytes(path, settings, SIZE_KNOWN_MS) };
+  }
+
+  /** To be called before a change that leaves an open file with this size. @throws MountError EDQUOT */
+  async requireRoom(node: Node, sizeBytes: number): Promise<void> {
+    const { path } = node;
+    const settings = await this.#rules.lastKnown(path);
+    if (settings?.quotaBytes === undefined || node.standing === "unlinked") return;
+    const keepsVersions = settings.versioned.length > 0;
+    const moreBytes = growthOf(node, sizeBytes, keepsVersions) - pendingBytes(node, keepsVersions);
+    if (moreBytes <= 0) return;
+    // Before a write is refused, the bucket is counted again, because somebody may just have made room.
+    for (const ageMs of [SIZE_KNOWN_MS, 0])
+      if ((await this.#usedBytes(path, settings, ageMs)) + moreBytes <= settings.quotaBytes) return;
+    throw new MountError("EDQUOT", `the bucket ${bucketOf(path)} has no room for more of ${path}`);
+  }
+
+  /** To be called when a commit has stored this size, before the node gets the new version. */
+  stored(node: Node, sizeBytes: number): void {
+    const size = this.#sizes.get(bucketOf(node.path) ?? "");
+    if (size === undefined) return;
+    const addedBytes = growthOf(node, sizeBytes, size.keepsVersions);
+    size.usedBytes += addedBytes;
+    size.addedBytes += addedBytes;
+  }
+
+  /** `ageMs`: the bucket is counted again if the last count is this old. While no SuperNode answers, the last one stays. */
+  async #usedBytes(path: Path, { versioned }: BucketSettings, ageMs: number): Promise<number> {
+    const bucket = bucketOf(path) ?? "";
+    const size = this.#sizes.get(bucket) ?? { usedBytes: 0, addedBytes: 0, countedMs: -Infinity, keepsVersions: false };
+    this.#sizes.set(bucket, size);
+    size.keepsVersions = versioned.length > 0;
+    if (this.#clock.monotonicMs() - size.countedMs >= ageMs) await this.#patience.ask(() => this.#count(bucket, size));
+    const open = this.#open.values().filter((node) => bucketOf(node.path) === bucket);
+    return open.reduce((sum, node) => sum + pendingBytes(node, size.keepsVersions), size.usedBytes);
+  }
+
+  async #count(bucket: string, size: Size): Promise<void> {
+    const [beganMs, { addedBytes }] = [this.#clock.monotonicMs(), size];
+    try {
+      const usage = await this.#client.usage(`/${bucket}`);
+      size.usedBytes = countedBytes(usage, size.keepsVersions, this.#client.map) + size.addedBytes - addedBytes;
+    } finally {
+      size.countedMs = beganMs;
+    }
+  }
+}
+
+/** What the bucket grows by if the file is stored with this size. The version that it replaces makes room, unless it is kept. */
+function growthOf({ stored }: Node, sizeBytes: number, keepsVersions: boolean): number {
+  return Math.max(0, sizeBytes - (keepsVersions ? 0 : (stored?.sizeBytes ?? 0)));
+}
+
+/** What the next commit of an open file will add. */
+function pendingBytes(node: Node, keepsVersions: boolean): number {
+  const isPending = node.isDirty && node.standing !== "unlinked";
+  return isPending ? growthOf(node, node.file?.draft.sizeBytes ?? 0, keepsVersions) : 0;
+}
