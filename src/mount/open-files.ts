@@ -253,7 +253,7 @@ export class OpenFiles {
 
   /** Whether this close leaves the changes to a later one. Every child process closes the descriptors that it has inherited. */
   async #isStillSaving(handle: Handle, closer: Closer): Promise<boolean> {
-    const { node, file, opener } = handle;
+    const { node, file, appends, opener } = handle;
     if (file.draft.sizeBytes > 0) {
       const { writers } = file;
       if (writers.length === 0 || [closer.pid, UNKNOWN_PID].some((pid) => writers.includes(pid))) return false;
@@ -263,7 +263,7 @@ export class OpenFiles {
     // The last close of an unknown process is noticed only by the release that follows it.
     if (closer.pid === UNKNOWN_PID) return !this.#touched.has(handle);
     for (const inode of new Set([node.cache.inode, inodeOf(node)]))
-      if (inode !== undefined && (await closer.isOpenElsewhere(inode, opener))) return true;
+      if (inode !== undefined && (await closer.isOpenElsewhere({ inode, appends, opener }))) return true;
     return false;
   }
 
@@ -292,6 +292,7 @@ export class OpenFiles {
     const tree = this.#tree;
     await this.#fetchMappedPages();
     tree.isStopped = true;
+    this.#writeBacks.stop();
     // A change may be in progress, and so may the commit of a release. Both get the lock first.
     const nodes = [...tree.open];
     const files = nodes.flatMap(({ file, isDirty }) => (file !== undefined && (isDirty || !hasFailed(file)) ? [file] : []));

@@ -25,14 +25,22 @@ export interface Caller extends Owner {
   readonly pid: number;
 }
 
+/** A descriptor for writing that is being closed. */
+export interface Closed {
+  readonly inode: bigint;
+  readonly appends: boolean;
+  /** The id of the thread that opened it. */
+  readonly opener: number;
+}
+
 /** The process that closes a descriptor. The kernel does not say whether that is the last one, so the mount has to ask. */
 export interface Closer {
   /** The id of its thread, or UNKNOWN_PID. */
   readonly pid: number;
   /** Whether this thread is running in another process. False if that cannot be found out. */
   isOtherProcess(thread: number): Promise<boolean>;
-  /** Whether it, the thread that opened the file, or a relative of theirs still has the file open for writing. */
-  isOpenElsewhere(inode: bigint, opener: number): Promise<boolean>;
+  /** Whether it, the thread that opened the file, or a relative of theirs still has a descriptor like the one that is closed. */
+  isOpenElsewhere(closed: Closed): Promise<boolean>;
 }
 
 /** A time as versions have it: ms since the Unix epoch, and ns to be added. */

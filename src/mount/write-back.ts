@@ -1,8 +1,7 @@
 /** Stores what was appended to files that stay open, such as logs. No program waits for that, so a failure is only retried. */
-import { codeOf, messageOf } from "../base/errors.ts";
 import type { Cancel } from "../ports.ts";
 import { commit } from "./commit.ts";
-import { MountError } from "./errors.ts";
+import { mountErrorOf } from "./errors.ts";
 import type { Node } from "./node.ts";
 import type { OpenFile } from "./open-file.ts";
 import type { Tree } from "./tree.ts";
@@ -37,42 +36,46 @@ export class WriteBacks {
     this.#timers.delete(file);
   }
 
+  stop(): void {
+    for (const file of [...this.#timers.keys()]) this.cancel(file);
+  }
+
   #isDue(node: Node, file: OpenFile): boolean {
     return node.file === file && file.hasAppends && node.standing !== "unlinked" && !this.#tree.isStopped;
   }
 
   async #run(node: Node, file: OpenFile): Promise<void> {
     const { log } = this.#tree.ports.runtime;
-    let isStored = false;
-    try {
-      isStored = await this.#store(node, file);
-      if (isStored && this.#failing.delete(file)) log.info("appended data is stored again", { path: node.path });
-    } catch (error) {
-      if (codeOf(error) === undefined && !(error instanceof MountError)) throw error;
-      const why = error instanceof MountError ? error.message || error.errno : messageOf(error);
-      if (!this.#failing.has(file) && file.failure === undefined)
-        log.warn("appended data is not stored yet; the mount keeps trying", { path: node.path, why });
+    const why = await this.#store(node, file).catch((error: unknown) => {
+      const { message, errno } = mountErrorOf(error);
+      return message || errno;
+    });
+    const isStored = why === undefined;
+    if (isStored && this.#failing.delete(file)) log.info("appended data is stored again", { path: node.path });
+    if (!isStored && file.failure === undefined && !this.#failing.has(file)) {
       this.#failing.add(file);
+      log.warn("appended data is not stored yet; the mount keeps trying", { path: node.path, why });
     }
     this.#timers.delete(file);
     this.schedule(node, file, isStored ? this.#delayMs : this.#delayMs / RETRIES_PER_PERIOD);
   }
 
-  /** False: a write-back would push a closed version out of the history, so the data waits. */
-  async #store(node: Node, file: OpenFile): Promise<boolean> {
+  /** Returns why the data has to wait, if a write-back would push a closed version out of the history. */
+  async #store(node: Node, file: OpenFile): Promise<string | undefined> {
     const tree = this.#tree;
     const { client } = tree.ports;
-    if (!this.#isDue(node, file)) return true;
-    if (!(await tree.replacing.isPossible())) return false;
+    if (!this.#isDue(node, file)) return undefined;
+    if (!(await tree.replacing.isPossible())) return "the store level cannot rise: a server is too old, or no SuperNode answers";
     // Writers wait for a commit. So if the cluster is away, this read waits in its place, without the lock.
     await client.head(node.path);
     return await tree.locked(node, async () => {
-      if (!this.#isDue(node, file)) return true;
+      if (!this.#isDue(node, file)) return undefined;
       const { stored } = node;
       const losesBytes = file.edit.kind !== "appended" && stored !== undefined && stored.sizeBytes > 0;
-      if (losesBytes && client.map.policy.keepVersions === 0 && !file.mayReplace(stored)) return false;
+      if (losesBytes && client.map.policy.keepVersions === 0 && !file.mayReplace(stored))
+        return "the file was emptied or changed, and the cluster keeps no earlier versions";
       await commit(tree, node, "write-back");
-      return true;
+      return undefined;
     });
   }
 }

@@ -44,6 +44,38 @@ describe.if(canMount)("a mount", () => {
     expect(await cluster.rows(["versions", "/shared/once"])).toHaveLength(1);
   });
 
+  test("shows at once that a log was emptied while a child appends to it", async () => {
+    const script = `echo old >$A/held; coproc { exec 3>>$A/held; echo; read -r line; }; read -r line <&\${COPROC[0]}
+      : >$A/held; read -r line <$B/held || echo empty; echo >&\${COPROC[1]}; wait`;
+    expect(await shell(script)).toBe("empty\n");
+  });
+
+  test("makes one version of a loop of commands, and of a copy", async () => {
+    const script = `echo old >$A/loop; { /bin/true; cat $B/loop >&3; for n in 1 2 3; do /bin/echo $n; cat $B/loop >&3; done; } 3>&1 >$A/loop
+      cp $A/loop $A/copy; ls $B/.versions/loop | wc -l; ls $B/.versions/copy | wc -l`;
+    expect((await shell(script)).split("\n").join(" ")).toBe("old 1 1 2 1 2 3 2 1 ");
+  });
+
+  test("shows no empty file when a parent closes before its child writes", async () => {
+    const script = `echo old >$A/handed; exec 3>$A/handed; coproc { read -r line; echo $line >&3; }; child=$!
+      exec 3>&-; cat $B/handed; echo new >&\${COPROC[1]}; wait $child; cat $B/handed`;
+    expect(await shell(script)).toBe("old\nnew\n");
+  });
+
+  test(
+    "stores the pages of a mapping when it gets SIGTERM",
+    async () => {
+      await using own = await TestMount.start(cluster, "/shared");
+      const path = join(own.path, "mapped");
+      fs.writeFileSync(path, "....");
+      const program = `globalThis.pages = Bun.mmap(${JSON.stringify(path)}).fill(65); console.log(); setInterval(() => {}, 1000);`;
+      await using writer = Bun.spawn([process.execPath, "-e", program], { stdout: "pipe" });
+      await writer.stdout.getReader().read();
+      expect([await own.stop("SIGTERM"), fs.readFileSync(join(b.path, "mapped"), "utf8")]).toEqual(["exit code 0", "AAAA"]);
+    },
+    PATIENCE_MS,
+  );
+
   test("keeps a file of several chunks, and a change in its middle", () => {
     const bytes = bytesOf(9 * 2 ** 20 + 5);
     fs.writeFileSync(join(a.path, "large"), bytes);

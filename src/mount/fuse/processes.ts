@@ -5,7 +5,7 @@
 import { readlinkSync } from "node:fs";
 import { access, readdir, readFile } from "node:fs/promises";
 import { constants } from "node:os";
-import { UNKNOWN_PID } from "../types.ts";
+import { type Closed, UNKNOWN_PID } from "../types.ts";
 import { type MountEntry, parseMountTable } from "./mount-table.ts";
 import type { Processes } from "./operations.ts";
 import { O } from "./requests.ts";
@@ -32,7 +32,7 @@ export function processesOf(mount: Mount): Processes {
       pid: known(pid),
       isOtherProcess: async (thread) => known(pid) !== UNKNOWN_PID && (await orElse(false, isOtherProcess(pid, thread))),
       // If /proc is too slow, the release of the file stores it.
-      isOpenElsewhere: (inode, opener) => orElse(true, hasRelativeOpen(pid, opener, inode, mount)),
+      isOpenElsewhere: (closed) => orElse(true, hasRelativeOpen(pid, closed, mount)),
     }),
     isInterrupted: async (pid) => known(pid) !== UNKNOWN_PID && (await orElse(false, read(pid, "status").then(hasEndingSignal))),
   };
@@ -74,29 +74,31 @@ async function isOtherProcess(pid: number, thread: number): Promise<boolean> {
 }
 
 /** Looks at the opener, the closer, their descendants and the closer's parent. A parent may close before its child writes. */
-async function hasRelativeOpen(closer: number, opener: number, inode: bigint, mount: Mount): Promise<boolean> {
+async function hasRelativeOpen(closer: number, closed: Closed, mount: Mount): Promise<boolean> {
+  const { opener } = closed;
   const relatives = new Set([opener, closer]);
   for (const pid of relatives) {
-    if (await hasOpen(pid, inode, mount)) return true;
+    if (await hasOpen(pid, closed, mount)) return true;
     const threads = (await numbersIn(pid, "task")).slice(0, RELATIVES_MAX);
     const children = await Promise.all(threads.map((thread) => read(pid, `task/${thread}/children`)));
     for (const child of children.join(" ").match(/\d+/g) ?? []) if (relatives.size < RELATIVES_MAX) relatives.add(Number(child));
   }
   // The thread that opened the file may have ended.
-  return closer !== opener && (await hasOpen(Number(fieldOf(await read(closer, "status"), "PPid")), inode, mount));
+  return closer !== opener && (await hasOpen(Number(fieldOf(await read(closer, "status"), "PPid")), closed, mount));
 }
 
 function fieldOf(text: string, name: string): string | undefined {
   return new RegExp(`^${name}:\\s*(\\w+)`, "m").exec(text)?.[1];
 }
 
-async function hasOpen(pid: number, inode: bigint, mount: Mount): Promise<boolean> {
+async function hasOpen(pid: number, { inode, appends }: Closed, mount: Mount): Promise<boolean> {
   const descriptors = (await numbersIn(pid, "fdinfo")).sort((a, b) => a - b).slice(0, DESCRIPTORS_MAX);
   const describe = (descriptor: number) => read(pid, `fdinfo/${descriptor}`);
   for (let at = 0; at < descriptors.length; at += DESCRIPTORS_AT_ONCE) {
     for (const text of await Promise.all(descriptors.slice(at, at + DESCRIPTORS_AT_ONCE).map(describe))) {
-      // Linux names the inode since 5.14.
-      if (fieldOf(text, "ino") !== String(inode) || !(Number.parseInt(fieldOf(text, "flags") ?? "0", 8) & O.ACCMODE)) continue;
+      const flags = Number.parseInt(fieldOf(text, "flags") ?? "0", 8);
+      // Linux names the inode since 5.14. A server that appends to its log must not hold up `: > log`.
+      if (fieldOf(text, "ino") !== String(inode) || !(flags & O.ACCMODE) || Boolean(flags & O.APPEND) !== appends) continue;
       // Another mount of the cluster has the same inodes. A container sees this one under another id.
       const id = Number(fieldOf(text, "mnt_id"));
       if (id === mount.id) return true;

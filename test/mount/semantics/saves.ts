@@ -1,5 +1,6 @@
 import { describe, expect, test } from "bun:test";
 import { QdfsError } from "../../../src/base/errors.ts";
+import { ROOT_NODE } from "../../../src/mount/types.ts";
 import { before, CHUNK, errnoOf, it, Stage, textOf } from "../mounted.ts";
 
 const WRITE_BACK_MS = 300;
@@ -125,6 +126,15 @@ describe("one save is one version", () => {
       expect(await history(scene, "f")).toEqual(["1", "12", "123"]);
     }),
   );
+});
+
+it("a mount that stops counts a mapped page that arrives too late as not stored", async ({ a, log, text }) => {
+  const flags = { writes: true, appends: false, truncates: false };
+  const { handle } = await a.files.create(ROOT_NODE, "f", 0o644, flags, { pid: 99, uid: 0, gid: 0 });
+  const pages = ["in time", "too late"];
+  a.kernel.invalidate = () => errnoOf(a.files.write(handle, 0, Buffer.from(pages.shift()), "mapping"));
+  expect([await a.files.stop(), await text("f")]).toEqual([1, "in time"]);
+  expect(log()).toMatch(/mapped file was changed/);
 });
 
 it("a journal lasts only while a named file has unsaved changes", async ({ a }) => {

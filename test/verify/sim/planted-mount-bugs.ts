@@ -41,11 +41,29 @@ export const MOUNT_BUGS: readonly PlantedBug[] = [
   bug(
     "empty-version-of-a-shell",
     "the first close of `> file` commits it, while it is empty",
-    6,
+    9,
     "mount/open-files.ts",
     "(await this.#isStillSaving(handle, closer))",
     "false",
   ),
+  bug(
+    "replacing-drops-history",
+    "a commit that replaces its own version also drops the one before it (P49)",
+    3,
+    "register/head.ts",
+    "? base.history :",
+    "? base.history.slice(1) :",
+  ),
+  {
+    name: "foreign-version-replaced",
+    wrong: "a commit replaces the version that another mount has written (P49)",
+    edits: [
+      { file: "src/mount/commit.ts", find: "file.mayReplace(expected) && ", replace: "" },
+      { file: "src/register/head.ts", find: "put.version.by === current.by && ", replace: "" },
+    ],
+    recipe: "mounts",
+    seed: 1,
+  },
   bug(
     "commit-without-condition",
     "a commit overwrites what another writer has stored meanwhile",

@@ -201,7 +201,10 @@ export class Descriptor {
     const closer: Closer = {
       pid,
       isOtherProcess: async (thread) => thread !== pid,
-      isOpenElsewhere: async (number) => [...descriptors, ...description.descriptors].some(isWriterOf(number)),
+      isOpenElsewhere: async ({ inode, appends }) =>
+        [...descriptors, ...description.descriptors]
+          .filter(isWriterOf(inode))
+          .some((one) => one.#description.flags.appends === appends),
     };
     const release = async (): Promise<void> => {
       await kernel.ask((files) => files.release(handle));
