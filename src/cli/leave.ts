@@ -1,10 +1,11 @@
 /** Shared by `drain` and `remove`: the plan of a DataNode that leaves, and its progress. */
 import { type NodeNumber, nodeName } from "../base/ids.ts";
 import { formatDuration, formatFiles, formatMany, formatSize } from "../base/units.ts";
+import { standingOf } from "../cluster/standing.ts";
 import { formatRebalance } from "../views/cluster.ts";
 import { formatStorageStatus } from "../views/storage.ts";
 import type { LeaveReply, NodeStatus, StatusReply } from "../wire/messages.ts";
-import { NodeState } from "../wire/messages.ts";
+import { NodeState, Standing } from "../wire/messages.ts";
 import type { Progress } from "./wait.ts";
 
 export interface LeaveRow {
@@ -43,26 +44,22 @@ export function formatLeavePlan({ partitions, files, sizeBytes, shardBytes, expe
   return `${what}, about ${formatDuration(expectedMs)} at the present rate${shardBytes > 0 ? `, and ${shards}` : ""}; then the files are ${on}`;
 }
 
-/** What is left on a DataNode that is being drained. */
-export function drainProgress(number: NodeNumber): Progress {
-  const lines = (status: StatusReply): readonly string[] => {
-    const row = status.nodes.find(({ node }) => node.number === number);
-    if (row === undefined) return [];
+/**
+ * What is left to move off a DataNode. After a dead one has left the cluster, its last copies and shards are still being made.
+ */
+export function leaveProgress(number: NodeNumber): Progress {
+  const lines = ({ nodes, rebalance, storage }: StatusReply): readonly string[] => {
+    const row = nodes.find(({ node }) => node.number === number);
+    const [moves, shards] = [rebalance === null ? [] : formatRebalance(rebalance), formatStorageStatus(storage)];
+    if (row === undefined) return [...moves, ...shards];
     const left = `${nodeName(number)}: ${formatMany(row.partitions, "partition")}${formatShardsLeft(row)} left`;
-    const moves = status.rebalance === null ? [] : formatRebalance(status.rebalance).slice(1);
-    return [left, ...moves, ...formatStorageStatus(status.storage).slice(1)];
+    return [left, ...moves.slice(1), ...shards.slice(1)];
   };
-  return { lines, shownBy: "qdfs nodes" };
+  return { lines, shownBy: "qdfs status" };
 }
 
-/** What is left to copy and rebuild after a DataNode was declared dead. */
-export const REPLACEMENT_PROGRESS: Progress = {
-  lines: ({ rebalance, storage }) => [...(rebalance === null ? [] : formatRebalance(rebalance)), ...formatStorageStatus(storage)],
-  shownBy: "qdfs status",
-};
-
 function formatShardsLeft({ node, shards = 0, shardBytes = 0, mayHoldShards }: NodeStatus): string {
-  if (!mayHoldShards) return "";
+  if (!mayHoldShards || standingOf(node) === Standing.DEAD) return "";
   if (node.state === NodeState.DOWN) return ", and perhaps shards (only it can say, and it is down),";
   return shards === 0 ? "" : ` and ${formatMany(shards, "shard")} (${formatSize(shardBytes)})`;
 }

@@ -1,7 +1,7 @@
 /** What `drain`, `remove --dead`, `quorum set` and `storage set` wait for. */
 import { expect, spyOn, test } from "bun:test";
 import { QdfsError } from "../../src/base/errors.ts";
-import { drainProgress } from "../../src/cli/leave.ts";
+import { leaveProgress } from "../../src/cli/leave.ts";
 import { Output } from "../../src/cli/output/output.ts";
 import { waitFor } from "../../src/cli/wait.ts";
 import { drained, quorumInForce, replaced, stored, untilReached } from "../../src/client/admin/goals.ts";
@@ -71,7 +71,7 @@ test("a command that waits for a chunk with too few shards names its file", asyn
   };
   const answers = [stuck, empty];
   const client = { status: async () => answers.shift(), examine: async () => ({ files: { fewShards: ["/films/a b"] } }) };
-  await waitFor(client, output, drained(4), drainProgress(4));
+  await waitFor(client, output, drained(4), leaveProgress(4));
   expect(notice.mock.calls.join()).toMatch(
     /1 shard .* left\n {2}cannot be read: 1 chunk.*\n {2}\/films\/a b\n.*qdfs rm '\/films\/a b'/,
   );

@@ -36,7 +36,7 @@ export class MemoryCluster {
 
   constructor(
     quorum: Pick<ClusterShape, "n" | "w" | "r" | "quorumName" | "upgrades"> &
-      Partial<Pick<ClusterShape, "nodes" | "keepVersions" | "garbage">> = { n: 3, w: 2, r: 2 },
+      Partial<Pick<ClusterShape, "nodes" | "keepVersions" | "garbage" | "changingMax">> = { n: 3, w: 2, r: 2 },
     seed = 1,
     repairedBy: ClusterShape["repairedBy"] = "both",
   ) {
@@ -44,11 +44,11 @@ export class MemoryCluster {
     const shape: ClusterShape = {
       nodes: quorum.n,
       keepVersions: 3,
+      changingMax: 64,
       ...quorum,
       partitions: 64,
       inlineLimitBytes: 1024,
       chunkSizeBytes: 4096,
-      changingMax: 64,
       repairedBy,
     };
     const trace = new Trace(false, this.runtime.clock.monotonicMs);

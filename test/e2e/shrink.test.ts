@@ -147,8 +147,8 @@ test.if(LONG)("with w=n a lost DataNode is given up, others replace it, and writ
 
   const { stderr } = await cluster.ok(["remove", "--dead", "dn-3"], { timeoutMs: MOVED_MS });
   expect(stderr).toContain("partitions left");
-  const status = await cluster.waitFor(settled, MOVED_MS);
-  expect(nodeOf(status, "dn-3")).toBeUndefined();
+  const status = await cluster.waitFor(() => true);
+  expect([settled(status), nodeOf(status, "dn-3")]).toEqual([true, undefined]);
   for (let count = 0; count < 20; count += 1) await putText(cluster, `/after/${count}`, `text ${count}`);
   await expectTree(cluster, tree, join(files.path, "out"));
   const again = await startAgain(cluster, 2);

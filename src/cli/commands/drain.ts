@@ -5,7 +5,7 @@ import { shellCommand } from "../../base/shell.ts";
 import { drained } from "../../client/admin/goals.ts";
 import { LeaveStep } from "../../wire/messages.ts";
 import { ClientCommand } from "../base-command.ts";
-import { drainProgress, formatLeavePlan, leaveRow } from "../leave.ts";
+import { formatLeavePlan, leaveProgress, leaveRow } from "../leave.ts";
 import type { Output } from "../output/output.ts";
 import { waitFor } from "../wait.ts";
 
@@ -54,7 +54,7 @@ export class DrainCommand extends ClientCommand {
         return Exit.DONE;
       }
       output.notice(plan);
-      const { mapVersion } = await waitFor(client, output, drained(number), drainProgress(number));
+      const { mapVersion } = await waitFor(client, output, drained(number), leaveProgress(number));
       output.row(
         { ...row, state: "drained", mapVersion },
         `${name} holds nothing any more; remove it with "${shellCommand`qdfs remove ${name}`}"`,

@@ -8,7 +8,7 @@ import { thinStripes } from "../../cluster/storage.ts";
 import { parseSuperNodeName, superNodeName } from "../../cluster/supernodes.ts";
 import { LeaveStep, type StorageStatus } from "../../wire/messages.ts";
 import { ClientCommand } from "../base-command.ts";
-import { formatLeavePlan, leaveRow, REPLACEMENT_PROGRESS } from "../leave.ts";
+import { formatLeavePlan, leaveProgress, leaveRow } from "../leave.ts";
 import type { Output } from "../output/output.ts";
 import { waitFor } from "../wait.ts";
 
@@ -74,7 +74,7 @@ export class RemoveCommand extends ClientCommand {
         return Exit.DONE;
       }
       if (this.dead) output.notice(plan);
-      const { storage } = this.dead ? await waitFor(client, output, replaced(number), REPLACEMENT_PROGRESS) : {};
+      const { storage } = this.dead ? await waitFor(client, output, replaced(number), leaveProgress(number)) : {};
       const chunksShortOfShards = storage ? thinStripes(storage) + storage.unreadable : 0;
       output.row({ ...row, state: "removed", chunksShortOfShards }, `${name} was removed${formatShardsLacking(storage)}`);
       return Exit.DONE;

@@ -70,9 +70,9 @@ export class StorageCommand extends ClientCommand {
   }
 
   async #show(output: Output, client: Client): Promise<void> {
-    const status = this.untilDone
-      ? await waitFor(client, output, stored(), STORAGE_PROGRESS)
-      : await client.status({ eventual: true });
+    // The first call fails if no SuperNode answers. Later ones wait for it.
+    const first = await client.status({ eventual: true });
+    const status = this.untilDone ? await waitFor(client, output, stored(), STORAGE_PROGRESS) : first;
     const map = await newestMap(client, status);
     const [scheme, fitting] = [schemeOf(map), fittingCode(map)];
     const words = [

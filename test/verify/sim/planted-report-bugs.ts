@@ -1,4 +1,4 @@
-/** Mistakes that make a report or a command say what is not true. All but the last were made by version 0.2.0. */
+/** Mistakes that make a report or a command say what is not true. Version 0.2.0 had all but the last. */
 import type { PlantedBug } from "./planted-bug.ts";
 
 const STATUS = "src/supernode/status.ts";
@@ -24,7 +24,7 @@ export const REPORT_BUGS: readonly PlantedBug[] = [
     wrong: "remove --dead returns as soon as the DataNode has left the map",
     edits: [{ file: GOALS, find: "row !== undefined || quorums.some(({ n }) => n < policy.n)", replace: "row !== undefined" }],
     recipe,
-    seed: 4,
+    seed: 50_004,
   },
   {
     name: "healthy-with-full-disks",
@@ -41,11 +41,9 @@ export const REPORT_BUGS: readonly PlantedBug[] = [
     seed: 3,
   },
   {
-    name: "removed-before-shards-are-rebuilt",
-    wrong: "remove --dead waits for the copies, but not for the shards",
-    edits: [
-      { file: GOALS, find: "storage.current && !rebalance?.moving && storage.moving <= storage.unreadable", replace: "true" },
-    ],
+    name: "stored-before-it-is-coded",
+    wrong: "storage set --until-done returns when the DataNodes have counted their work, not when they have done it",
+    edits: [{ file: GOALS, find: "storage.settled && rebalance === null", replace: "storage.current" }],
     recipe,
     seed: 5,
   },

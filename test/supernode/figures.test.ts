@@ -1,0 +1,83 @@
+/** What reports say while a cluster changes, compared with what its disks hold. */
+import { beforeAll, expect, test } from "bun:test";
+import { warmUpChecksums } from "../../src/base/checksum.ts";
+import { diagnose } from "../../src/doctor/diagnose.ts";
+import { LeaveStep } from "../../src/wire/messages.ts";
+import { someBytes } from "../client/fakes.ts";
+import { MemoryCluster } from "../datanode/memory-cluster.ts";
+
+beforeAll(() => warmUpChecksums(8), 60_000);
+
+const LARGE_BYTES = 4 * 4096;
+
+async function clusterOf(nodes: number, files: number, changingMax = 64) {
+  const cluster = new MemoryCluster({ n: 3, w: 2, r: 2, nodes, changingMax });
+  const client = await cluster.client();
+  for (let index = 0; index < files; index++) await cluster.until(client.put(`/f${index}`, someBytes(LARGE_BYTES, index)));
+  const status = () => cluster.until(cluster.superNode.status({ eventual: true }));
+  const leave = (node: number, step: LeaveStep, dryRun = false) =>
+    cluster.until(client.leave({ node, step, dryRun, acceptLoss: false }));
+  /** From now on, the DataNodes cannot fetch anything from each other. */
+  const stopCopying = () => {
+    for (const { store } of cluster.members) store.bytesMax = store.usage().bytes;
+  };
+  return { cluster, client, status, leave, stopCopying };
+}
+
+test("the estimate of a code counts old versions, and neither small files nor a chunk twice", async () => {
+  const { cluster, client } = await clusterOf(3, 1);
+  await cluster.until(client.put("/f0", someBytes(LARGE_BYTES, 7)));
+  await cluster.until(client.put("/small", someBytes(100, 8)));
+  await cluster.until(client.copy("/f0", "/copy"));
+  cluster.runtime.advance(2_000);
+  const plan = await cluster.until(client.setStorage({ k: 2, m: 1, dryRun: true }));
+  expect(plan).toMatchObject({ chunkBytes: 2 * LARGE_BYTES, diskBytes: 6 * LARGE_BYTES });
+});
+
+test("on the way back from a code, the copies of DataNodes that have finished are counted", async () => {
+  const { cluster, client, status } = await clusterOf(3, 1);
+  await cluster.until(client.setStorage({ k: 2, m: 1, dropCopiesAfterMs: 0, acceptRisk: true }));
+  cluster.runtime.advance(12_000);
+  expect((await status()).storage).toMatchObject({ settled: true, copyBytes: 0 });
+  await cluster.until(client.setStorage({ k: 0, m: 0 }));
+  let last;
+  for (let { storage } = await status(); storage; { storage } = await status()) {
+    last = storage;
+    cluster.runtime.advance(200);
+  }
+  expect(last.copyBytes).toBe(3 * LARGE_BYTES);
+});
+
+test("doctor does not count a replica that is still being filled as a missing copy", async () => {
+  const { cluster, client, leave, stopCopying } = await clusterOf(4, 6);
+  cluster.runtime.advance(2_000);
+  stopCopying();
+  await leave(4, LeaveStep.DRAIN);
+  cluster.runtime.advance(4_000);
+  const observations = await cluster.until(client.examine(100));
+  expect(observations.map.partitions.some(({ sets }) => sets.length > 1)).toBe(true);
+  expect(observations.files).toMatchObject({ checked: 6, thin: [] });
+});
+
+test("status and doctor say that copies are missing until those of a dead DataNode exist again", async () => {
+  const { cluster, client, status, leave } = await clusterOf(4, 6);
+  cluster.crash(4);
+  cluster.runtime.advance(8_000);
+  await leave(4, LeaveStep.REMOVE_DEAD);
+  cluster.network.link("dn-1", "dn-2").cut = true; // so that the copying does not end
+  cluster.runtime.advanceUntil(() => cluster.map.nodes.length === 3, 5_000);
+  const { state, nodes } = await status();
+  expect([state, nodes.length]).toEqual(["degraded", 3]);
+  expect(diagnose(await cluster.until(client.examine(0))).map(({ kind }) => kind)).toContain("copies-to-come");
+});
+
+test("the time before a drain does not slow down the rate from which its end is estimated", async () => {
+  const { cluster, leave } = await clusterOf(4, 0, 2);
+  cluster.runtime.advance(15_000);
+  await leave(4, LeaveStep.DRAIN);
+  cluster.runtime.advance(2_500);
+  const { expectedMs } = await leave(4, LeaveStep.DRAIN, true);
+  const askedMs = cluster.runtime.clock.monotonicMs();
+  cluster.runtime.advanceUntil(() => cluster.map.partitions.every(({ sets }) => !sets[0].nodes.includes(4)), 60_000);
+  expect(expectedMs / (cluster.runtime.clock.monotonicMs() - askedMs)).toBeWithin(0.5, 2);
+});
