@@ -1,6 +1,7 @@
-/** Findings about the tokens of a secure cluster: those that expire soon or have expired, and those that nobody uses. */
+/** Findings about a secure cluster: tokens that expire soon, have expired or are not used, and ports without TLS. */
 import { shellCommand } from "../base/shell.ts";
-import { formatDuration, formatMany } from "../base/units.ts";
+import { formatAddress, formatDuration, formatMany, isLoopback } from "../base/units.ts";
+import type { GatewayPort } from "../wire/messages.ts";
 import { type DoctorFinding, finding } from "./finding.ts";
 import type { KnownAccount, Observations } from "./observations.ts";
 
@@ -8,7 +9,7 @@ import type { KnownAccount, Observations } from "./observations.ts";
 const DOCTOR_TOKEN_UNUSED_MS = 90 * 24 * 3_600_000;
 const DOCTOR_TOKEN_ENDS_MS = 14 * 24 * 3_600_000;
 
-export function accessFindings({ accounts = [] }: Observations): readonly DoctorFinding[] {
+export function accessFindings({ accounts = [], gatewayPorts = [] }: Observations): readonly DoctorFinding[] {
   // Tokens for new DataNodes always expire soon. DataNodes that are down have findings of their own.
   const tokens = accounts.filter(({ role }) => role !== "newcomer" && role !== "datanode");
   const expired = tokens.filter(({ leftMs = 1 }) => leftMs <= 0);
@@ -18,9 +19,24 @@ export function accessFindings({ accounts = [] }: Observations): readonly Doctor
   const unusedFor = formatDuration(DOCTOR_TOKEN_UNUSED_MS);
   return [
     ...ending.map(endingFinding),
+    ...plainHttp(gatewayPorts),
     ...revocable("token-expired", expired, "expired, and can be removed from the list"),
     ...revocable("token-unused", unused, `not used for ${unusedFor}. Whoever finds such a token has access`),
   ];
+}
+
+/** This is only a note, because a reverse proxy may provide TLS. If SuperNodes differ about a port, the latest news counts. */
+function plainHttp(ports: readonly GatewayPort[]): readonly DoctorFinding[] {
+  const oldestFirst = ports.toSorted((a, b) => (b.ageMs ?? 0) - (a.ageMs ?? 0));
+  const latest = new Map(oldestFirst.map((port) => [formatPort(port), port]));
+  const examples = [...latest].flatMap(([name, port]) => (port.tls || isLoopback(port.host) ? [] : [name]));
+  if (examples.length === 0) return [];
+  const what =
+    "objects and sign-ins cross the network unencrypted: these ports use plain HTTP, and other machines can reach them";
+  const fix = [
+    "qdfs s3 --tls-cert FILE --tls-key FILE   # or add these flags to `qdfs up` or `qdfs server`; not needed behind a TLS proxy",
+  ];
+  return [finding("plain-http", "note", what, { examples, fix })];
 }
 
 /** In the last tenth of its life. So a token that was made for a day does not "end soon" all day. */
@@ -47,4 +63,8 @@ function revocable(kind: string, tokens: readonly KnownAccount[], what: string):
       fix: fix.map((name) => shellCommand`qdfs token revoke ${name}`),
     }),
   ];
+}
+
+function formatPort({ host, port, console: isConsole }: GatewayPort): string {
+  return `${isConsole ? "the web console" : "S3"} at ${port === 0 ? host : formatAddress(host, port)}`;
 }

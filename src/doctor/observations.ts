@@ -7,7 +7,7 @@ import type { NodeNumber, Path } from "../base/ids.ts";
 import { alarmAbout } from "../cluster/alarm.ts";
 import type { ObservedMap } from "../cluster/health.ts";
 import { isLeaderless } from "../cluster/supernodes.ts";
-import type { Account, StatusReply } from "../wire/messages.ts";
+import type { Account, GatewayPort, StatusReply } from "../wire/messages.ts";
 
 /** The answer of one server that was asked directly. */
 export interface ServerAnswer {
@@ -75,6 +75,8 @@ export interface Observations {
   readonly map: ObservedMap;
   readonly superNodes: readonly ServerObservation[];
   readonly nodes: ReadonlyMap<NodeNumber, ServerObservation>;
+  /** What all SuperNodes have heard from gateways. They tell only the admins of a secure cluster. */
+  readonly gatewayPorts?: readonly GatewayPort[];
   /** Undefined if no SuperNode answers. */
   readonly status: StatusReply | undefined;
   /** Undefined if the files could not be checked, because no SuperNode lists them. */

@@ -14,6 +14,7 @@ import { type AnswerOf, forEachCall, type RequestOf, SUPERNODE_CALLS, type Super
 import type { ClusterMap, ForwardReply, ForwardRequest, ListReply } from "../wire/messages.ts";
 import { answerForwarded, type ForwardGate, forwarded } from "./forwarding.ts";
 import type { LastSeenAccounts } from "./membership/last-seen.ts";
+import type { GatewayPorts } from "./monitoring/gateway-ports.ts";
 import { Tickets } from "./tickets.ts";
 import { statusWithoutNames, withoutNames } from "./without-names.ts";
 
@@ -61,6 +62,7 @@ export interface FrontParts {
   readonly audit?: AuditLog | undefined;
   readonly gate?: ForwardGate | undefined;
   readonly lastSeen?: LastSeenAccounts | undefined;
+  readonly gatewayPorts?: GatewayPorts | undefined;
 }
 
 export class SuperNodeFront {
@@ -69,6 +71,7 @@ export class SuperNodeFront {
   readonly #log: Log;
   readonly #audit: AuditLog | undefined;
   readonly #lastSeen: LastSeenAccounts | undefined;
+  readonly #gatewayPorts: GatewayPorts | undefined;
   #superNode: SuperNodeCalls | undefined;
   /** HOST:PORT of DataNodes that tried to join. */
   readonly callers = new Set<string>();
@@ -90,12 +93,13 @@ export class SuperNodeFront {
     forward: (request) => answerForwarded(request, SERVED_CALLS, this.#gate, (...call) => this.#handle(...call)),
   };
 
-  constructor(log: Log, { diskId, audit, gate, lastSeen }: FrontParts = {}) {
+  constructor(log: Log, { diskId, audit, gate, lastSeen, gatewayPorts }: FrontParts = {}) {
     this.#diskId = diskId;
     this.#gate = gate;
     this.#log = log;
     this.#audit = audit;
     this.#lastSeen = lastSeen;
+    this.#gatewayPorts = gatewayPorts;
   }
 
   serve(superNode: SuperNodeCalls): void {
@@ -151,7 +155,13 @@ export class SuperNodeFront {
   readonly #filters: Filters = {
     getMap: async (_, { grant }, pass) => {
       const reply = await pass();
-      return grant?.role === "admin" ? { ...reply, lastSeen: this.#lastSeen?.list() ?? null } : reply;
+      if (grant?.role !== "admin") return reply;
+      return { ...reply, lastSeen: this.#lastSeen?.list() ?? null, gatewayPorts: this.#gatewayPorts?.list() ?? [] };
+    },
+    signingKeys: async ({ ports = [] }, { address }, pass) => {
+      const reply = await pass();
+      this.#gatewayPorts?.note(ports, address);
+      return reply;
     },
     join: (request, _, pass) => {
       if (this.#superNode === undefined && this.callers.size < CALLERS_MAX) this.callers.add(request.grpc);

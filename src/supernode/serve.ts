@@ -37,6 +37,7 @@ import { SuperNodeFront } from "./front.ts";
 import { otherQuorum } from "./membership/first-map.ts";
 import { INCARNATION_DIGITS } from "./membership/incarnations.ts";
 import { LastSeenAccounts } from "./membership/last-seen.ts";
+import { GatewayPorts } from "./monitoring/gateway-ports.ts";
 import { type OwnAddress, reachableHost } from "./own-address.ts";
 import type { AdaptivePace } from "./rebalancing/quorum-controller.ts";
 import { beginMap } from "./recovery/begin.ts";
@@ -138,7 +139,8 @@ async function serveOnce(options: SuperNodeOptions): Promise<ServedSuperNode> {
     if (before !== undefined) know(before);
     const lastSeen = gate && new LastSeenAccounts(runtime, gate, lastSeenFile(dataDir.path));
     undo.push(() => lastSeen?.save());
-    const front = new SuperNodeFront(runtime.log, { diskId, audit, gate, lastSeen });
+    const gatewayPorts = gate && new GatewayPorts(runtime.clock);
+    const front = new SuperNodeFront(runtime.log, { diskId, audit, gate, lastSeen, gatewayPorts });
     const { httpPort, page } = options;
     const metrics = () => front.metrics();
     const ownCluster = () => dataDir.identity.clusterId;

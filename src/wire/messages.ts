@@ -1333,6 +1333,20 @@ export interface EnrollReply {
 export interface SigningKeysRequest {
   /** as in ListRequest */
   readonly known?: string;
+  /** where the gateway listens */
+  readonly ports?: readonly GatewayPort[];
+}
+
+/** A port on which an S3 gateway, or the web console beside it, listens. */
+export interface GatewayPort {
+  readonly host: string;
+  /** 0: any free port */
+  readonly port: number;
+  readonly tls: boolean;
+  /** false: S3 */
+  readonly console: boolean;
+  /** from a SuperNode: how long ago the gateway named it */
+  readonly ageMs?: number;
 }
 
 /** The keys with which an S3 gateway checks signatures. */
@@ -1383,6 +1397,8 @@ export interface MapReply {
   readonly version: string;
   /** what the caller may do; absent: everything, because the cluster is open */
   readonly grant?: Grant | null;
+  /** only for admins, and only from a SuperNode */
+  readonly gatewayPorts?: readonly GatewayPort[];
   /** only from a DataNode */
   readonly health?: NodeHealth | null;
   /** only for admins, and only from a SuperNode */
@@ -2466,6 +2482,7 @@ export interface Messages {
   readonly EnrollRequest: EnrollRequest;
   readonly EnrollReply: EnrollReply;
   readonly SigningKeysRequest: SigningKeysRequest;
+  readonly GatewayPort: GatewayPort;
   readonly SigningKeysReply: SigningKeysReply;
   readonly SigningKey: SigningKey;
   readonly DayKey: DayKey;

@@ -18,7 +18,7 @@ import { DOCTOR_ANSWER_MS } from "../../limits.ts";
 import type { Clock, SuperNodeApi } from "../../ports.ts";
 import { EventQueue } from "../../routing/event-queue.ts";
 import type { StatusReply } from "../../wire/messages.ts";
-import { type ClusterMap, ListKind, type MapReply, type NodeHealth } from "../../wire/messages.ts";
+import { type ClusterMap, type GatewayPort, ListKind, type MapReply, type NodeHealth } from "../../wire/messages.ts";
 import type { SuperNodes } from "../cluster/super-node.ts";
 import { Listing } from "../files/listing.ts";
 import type { ReadPorts } from "../files/read.ts";
@@ -33,6 +33,7 @@ interface Told {
   readonly answer: ServerAnswer;
   readonly map: ClusterMap;
   readonly health: NodeHealth | undefined;
+  readonly gatewayPorts: readonly GatewayPort[];
 }
 
 export interface ExaminePorts extends ReadPorts {
@@ -89,6 +90,7 @@ export async function examine(ports: ExaminePorts, filesMax: number, questions =
   const observations = {
     wallMs,
     ...known,
+    gatewayPorts: answers.flatMap((told) => (typeof told === "string" ? [] : told.gatewayPorts)),
     files: undefined,
     accounts: map.security ? await ifKnown(accounts(superNodes)) : undefined,
   };
@@ -149,7 +151,7 @@ async function question(
     if (reply.map.clusterId !== holder.clusterId) return `the server belongs to another cluster (${reply.map.clusterId})`;
     const answer = answerOf(reply, askedWallMs, askedMs, runtime.clock);
     if (best === undefined || answer.clockErrorMs < best.answer.clockErrorMs)
-      best = { answer, map: reply.map, health: reply.health ?? undefined };
+      best = { answer, map: reply.map, health: reply.health ?? undefined, gatewayPorts: reply.gatewayPorts ?? [] };
   }
   return best ?? "it was not asked";
 }

@@ -2625,11 +2625,12 @@ function writeEnrollReply(w: DirectWriter, m: Message): void {
   if (m.certificate != null) w.uint32(18).string(m.certificate);
 }
 function readSigningKeysRequest(r: StrictReader, outer: number): Message {
-  const m: Message = { known: "" };
+  const m: Message = { known: "", ports: [] };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
       case 10: m.known = r.string(); break;
+      case 18: m.ports.push(readGatewayPort(r, r.enter())); break;
       default: r.skip(tag);
     }
   }
@@ -2638,6 +2639,30 @@ function readSigningKeysRequest(r: StrictReader, outer: number): Message {
 }
 function writeSigningKeysRequest(w: DirectWriter, m: Message): void {
   if (m.known != null) w.uint32(10).string(m.known);
+  if (m.ports != null) for (const value of m.ports) { w.uint32(18).fork(); writeGatewayPort(w, value); w.ldelim(); }
+}
+function readGatewayPort(r: StrictReader, outer: number): Message {
+  const m: Message = { host: "", port: 0, tls: false, console: false, ageMs: 0 };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 10: m.host = r.string(); break;
+      case 16: m.port = r.uint32(); break;
+      case 24: m.tls = r.bool(); break;
+      case 32: m.console = r.bool(); break;
+      case 40: m.ageMs = r.uint64(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeGatewayPort(w: DirectWriter, m: Message): void {
+  if (m.host != null) w.uint32(10).string(m.host);
+  if (m.port != null) w.uint32(16).uint32(m.port);
+  if (m.tls != null) w.uint32(24).bool(m.tls);
+  if (m.console != null) w.uint32(32).bool(m.console);
+  if (m.ageMs != null) w.uint32(40).uint64(m.ageMs);
 }
 function readSigningKeysReply(r: StrictReader, outer: number): Message {
   const m: Message = { entries: [], tag: "" };
@@ -2736,7 +2761,7 @@ function readGetMapRequest(r: StrictReader, outer: number): Message {
 }
 function writeGetMapRequest(_w: DirectWriter, _m: Message): void {}
 function readMapReply(r: StrictReader, outer: number): Message {
-  const m: Message = { map: null, loads: [], counter: 0, wallMs: 0, version: "", grant: null, health: null, lastSeen: null };
+  const m: Message = { map: null, loads: [], counter: 0, wallMs: 0, version: "", grant: null, gatewayPorts: [], health: null, lastSeen: null };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -2746,6 +2771,7 @@ function readMapReply(r: StrictReader, outer: number): Message {
       case 160: m.wallMs = r.int64(); break;
       case 170: m.version = r.string(); break;
       case 178: m.grant = m.grant == null && !r.merges ? readGrant(r, r.enter()) : r.merged(tag, m.grant, readGrant); break;
+      case 202: m.gatewayPorts.push(readGatewayPort(r, r.enter())); break;
       case 194: m.health = m.health == null && !r.merges ? readNodeHealth(r, r.enter()) : r.merged(tag, m.health, readNodeHealth); break;
       case 186: m.lastSeen = m.lastSeen == null && !r.merges ? readLastSeen(r, r.enter()) : r.merged(tag, m.lastSeen, readLastSeen); break;
       default: r.skip(tag);
@@ -2764,6 +2790,7 @@ function writeMapReply(w: DirectWriter, m: Message): void {
   if (m.grant != null) { w.uint32(178).fork(); writeGrant(w, m.grant); w.ldelim(); }
   if (m.lastSeen != null) { w.uint32(186).fork(); writeLastSeen(w, m.lastSeen); w.ldelim(); }
   if (m.health != null) { w.uint32(194).fork(); writeNodeHealth(w, m.health); w.ldelim(); }
+  if (m.gatewayPorts != null) for (const value of m.gatewayPorts) { w.uint32(202).fork(); writeGatewayPort(w, value); w.ldelim(); }
 }
 function readLastSeen(r: StrictReader, outer: number): Message {
   const m: Message = { sinceMs: 0, accounts: [] };
@@ -4668,6 +4695,7 @@ export const MESSAGES: { readonly [Name in MessageName]: MessageType<Messages[Na
   EnrollRequest: { read: readEnrollRequest, write: writeEnrollRequest },
   EnrollReply: { read: readEnrollReply, write: writeEnrollReply },
   SigningKeysRequest: { read: readSigningKeysRequest, write: writeSigningKeysRequest },
+  GatewayPort: { read: readGatewayPort, write: writeGatewayPort },
   SigningKeysReply: { read: readSigningKeysReply, write: writeSigningKeysReply },
   SigningKey: { read: readSigningKey, write: writeSigningKey },
   DayKey: { read: readDayKey, write: writeDayKey },

@@ -1,0 +1,42 @@
+/**
+ * The ports of the S3 gateways and web consoles of a secure cluster, so that `qdfs doctor` can name those without TLS. Gateways
+ * are not members of the cluster. They name their ports whenever they fetch the signing keys, which is at least once an hour.
+ */
+import { hostOf, isLocalOnly, isWildcard } from "../../cluster/hosts.ts";
+import type { Clock } from "../../ports.ts";
+import type { GatewayPort } from "../../wire/messages.ts";
+
+/** A port that was not named for this long belongs to a gateway that has stopped. */
+const REMEMBERED_MS = 65 * 60_000;
+const PORTS_MAX = 200;
+/** A gateway has the S3 port, and perhaps that of a web console. */
+const PORTS_PER_GATEWAY_MAX = 2;
+const HOST_CHARS_MAX = 255;
+
+export class GatewayPorts {
+  readonly #clock: Clock;
+  /** By address, the least recently named first. */
+  readonly #ports = new Map<string, { readonly port: GatewayPort; readonly namedMs: number }>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** `from` is the address of the gateway. It replaces a host such as 0.0.0.0, which would not tell gateways apart. */
+  note(ports: readonly GatewayPort[], from: string): void {
+    for (const given of ports.slice(0, PORTS_PER_GATEWAY_MAX)) {
+      const isRemote = isWildcard(given.host) && !isLocalOnly(hostOf(from));
+      const port = { ...given, host: (isRemote ? hostOf(from) : given.host).slice(0, HOST_CHARS_MAX) };
+      const key = `${port.host} ${port.port} ${port.console}`;
+      this.#ports.delete(key);
+      this.#ports.set(key, { port, namedMs: this.#clock.monotonicMs() });
+    }
+    for (const key of this.#ports.keys()) if (this.#ports.size > PORTS_MAX) this.#ports.delete(key);
+  }
+
+  list(): readonly GatewayPort[] {
+    const nowMs = this.#clock.monotonicMs();
+    const aged = [...this.#ports.values()].map(({ port, namedMs }) => ({ ...port, ageMs: Math.round(nowMs - namedMs) }));
+    return aged.filter(({ ageMs }) => ageMs < REMEMBERED_MS);
+  }
+}
