@@ -40,12 +40,12 @@ test("on the way back from a code, the copies of DataNodes that have finished ar
   cluster.runtime.advance(12_000);
   expect((await status()).storage).toMatchObject({ settled: true, copyBytes: 0 });
   await cluster.until(client.setStorage({ k: 0, m: 0 }));
-  let last;
+  let copyBytes = 0;
   for (let { storage } = await status(); storage; { storage } = await status()) {
-    last = storage;
+    copyBytes = storage.copyBytes;
     cluster.runtime.advance(200);
   }
-  expect(last.copyBytes).toBe(3 * LARGE_BYTES);
+  expect(copyBytes).toBe(3 * LARGE_BYTES);
 });
 
 test("doctor does not count a replica that is still being filled as a missing copy", async () => {
@@ -80,4 +80,21 @@ test("the time before a drain does not slow down the rate from which its end is 
   const askedMs = cluster.runtime.clock.monotonicMs();
   cluster.runtime.advanceUntil(() => cluster.map.partitions.every(({ sets }) => !sets[0].nodes.includes(4)), 60_000);
   expect(expectedMs / (cluster.runtime.clock.monotonicMs() - askedMs)).toBeWithin(0.5, 2);
+});
+
+test("a DataNode counts as busy with clients while they read from it, but not while other DataNodes copy from it", async () => {
+  const { cluster, client, leave } = await clusterOf(4, 0);
+  const busy = async () => (await cluster.superNode.getMap()).loads.some(({ servesClients }) => servesClients);
+  await cluster.until(Promise.all(Array.from({ length: 400 }, (_, index) => client.put(`/s${index}`, someBytes(10, index)))));
+  await cluster.until(Promise.all(Array.from({ length: 400 }, (_, index) => client.read(`/s${index}`))));
+  cluster.runtime.advance(1_200);
+  expect(await busy()).toBe(true);
+  cluster.runtime.advance(4_000);
+  await leave(4, LeaveStep.DRAIN);
+  for (let looks = 0; looks < 6; looks += 1) {
+    cluster.runtime.advance(500);
+    expect(await busy()).toBe(false);
+  }
+  // The files were indeed copied meanwhile.
+  expect(cluster.map.partitions.filter(({ sets }) => sets[0].nodes.includes(4))).toEqual([]);
 });
