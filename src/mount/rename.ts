@@ -16,6 +16,7 @@ import { bucketOf } from "./bucket-rules.ts";
 import { commit } from "./commit.ts";
 import type { Entries } from "./entries.ts";
 import { MountError } from "./errors.ts";
+import { inherit } from "./inherit.ts";
 import type { Node } from "./node.ts";
 import { discardTemporary, isTemporary } from "./temporary-names.ts";
 import type { Tree } from "./tree.ts";
@@ -81,6 +82,7 @@ class Renaming {
         if (node.type === "directory" && !hasAllBelow) throw new MountError("ESTALE");
         await this.#requireBucketsAllow(node);
         if (node.type === "directory") return await this.#moveDirectory(node);
+        if (node.isExclusive && this.#mayReplace) await inherit(tree, node, replaced);
         if (await this.#moveFile(node)) return await this.#retain(node);
         if (tries === OVERTAKEN_TRIES_MAX) throw new MountError("EBUSY", `${this.#fromPath} keeps changing while it is renamed`);
       } finally {

@@ -128,6 +128,25 @@ describe("one save is one version", () => {
   );
 });
 
+for (const sizeBytes of [3, 2 * CHUNK])
+  it(`a save of ${sizeBytes} bytes through a temporary name keeps type, headers and metadata`, async ({
+    a,
+    client,
+    root,
+    text,
+  }) => {
+    const headers = { "cache-control": "max-age=60", "x-amz-tagging": "a=b" };
+    const attributes = { contentType: "text/html", metadata: { colour: "red" } };
+    await client.put(`${root}/f`, Buffer.from("old"), { ...attributes, headers: () => headers });
+    await a.writeFile("sedAbc123", textOf(sizeBytes), "wx");
+    await a.rename("sedAbc123", "f");
+    expect([await client.head(`${root}/f`), await text("f")]).toMatchObject([{ ...attributes, headers }, textOf(sizeBytes)]);
+
+    await a.writeFile("other", "no temporary file");
+    await a.rename("other", "f");
+    expect((await client.head(`${root}/f`)).metadata).toEqual({});
+  });
+
 it("a mount that stops counts a mapped page that arrives too late as not stored", async ({ a, log, text }) => {
   const flags = { writes: true, appends: false, truncates: false };
   const { handle } = await a.files.create(ROOT_NODE, "f", 0o644, flags, { pid: 99, uid: 0, gid: 0 });
