@@ -3,6 +3,7 @@
  * on how the file was written:
  * * Replaced as a whole: it goes on top, and the other is an earlier version. Not where no earlier versions are kept.
  * * Only appended: the same bytes are appended to the newest version.
+ * * Changed only under locks on those byte ranges: the same bytes are written into the newest version.
  * * Otherwise it becomes a conflict file, and the program gets ESTALE. The pages of two writers are never mixed.
  *
  * A version takes the place of the one before it if both belong to one save (P49). The caller must hold the lock on the path.
@@ -98,6 +99,7 @@ async function store(tree: Tree, node: Node, file: OpenFile): Promise<string | u
       }
     }
     const { edit } = file;
+    if (edit.kind === "in place" && newest?.type === "file" && base && (await mergeInto(node, file, base))) continue;
     if (edit.kind === "in place" || (newest !== undefined && newest.type !== "file")) return await storeAside(tree, node, file);
     if (edit.kind === "appended") {
       const isEmpty = edit.from === file.draft.sizeBytes;
@@ -169,6 +171,15 @@ async function appendTo(tree: Tree, node: Node, file: OpenFile, from: number, ba
   else if (node.stored === undefined) node.pending = undefined;
   node.pending = { ...node.pending, modified: { ms: tree.ports.clock.wallMs(), ns: 0 } };
   node.stored = base?.version;
+}
+
+/** Puts what was written under range locks on top of a newer version of the same file. False: that is not possible. */
+async function mergeInto(node: Node, file: OpenFile, base: Base): Promise<boolean> {
+  if (node.stored === undefined || fileIdOf(node.stored) !== fileIdOf(base.version)) return false;
+  if (!(await file.moveLockedWrites(node.path, base))) return false;
+  node.cache.contentChanged();
+  node.stored = base.version;
+  return true;
 }
 
 /** Makes it a new file with the same attributes, because the old one may live on under another name. */

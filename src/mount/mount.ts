@@ -10,6 +10,7 @@ import { Entries } from "./entries.ts";
 import { MountError, mountErrorOf } from "./errors.ts";
 import { FilesView } from "./files-view.ts";
 import { Listings } from "./listings.ts";
+import { Locks } from "./locks/locks.ts";
 import type { Node } from "./node.ts";
 import { OpenFiles } from "./open-files.ts";
 import { rename } from "./rename.ts";
@@ -30,7 +31,10 @@ export interface MountPorts {
 }
 
 /** @throws QdfsError NOT_FOUND: there is no such directory; BAD_USAGE: it is a file; and as a read */
-export async function mount({ client, runtime, spool, kernel }: MountPorts, options: MountOptions): Promise<FileSystem> {
+export async function mount(ports: MountPorts, options: MountOptions): Promise<FileSystem> {
+  const { runtime, spool, kernel } = ports;
+  const sharesLocks = options.sharesLocks === true && !options.isReadOnly;
+  const client: Client = sharesLocks ? ports.client.fenced((path) => locks?.fenceOf(path)) : ports.client;
   const { clock, log } = runtime;
   const catalogue = new Catalogue(client, runtime, options.timeoutMs);
   const root = await findRoot(new FilesView(client, catalogue, options, log), options);
@@ -40,6 +44,7 @@ export async function mount({ client, runtime, spool, kernel }: MountPorts, opti
   );
   const files = new OpenFiles(tree);
   const entries = new Entries(tree, catalogue, files);
+  const locks: Locks | undefined = sharesLocks ? new Locks(tree) : undefined;
   const listings = new Listings(tree);
   const meter = new SpaceMeter(client, clock);
 
@@ -102,7 +107,8 @@ export async function mount({ client, runtime, spool, kernel }: MountPorts, opti
       const [space, quota] = await Promise.all([meter.read(), tree.quotas.of(tree.node(id).register)]);
       return withinQuota(space, quota);
     }),
-    stop: () => files.stop(),
+    locks,
+    stop: () => files.stop().finally(() => locks?.stop()),
   };
 }
 

@@ -102,6 +102,7 @@ export class Node implements Place {
 
   /** It must keep its version, so that the pages of two writers are never mixed. */
   get isPinned(): boolean {
+    if (this.file?.followsLocks) return this.isDirty;
     return this.isDirty || (this.file?.handles.values().some(({ writes, appends }) => writes && !appends) ?? false);
   }
 }

@@ -11,6 +11,7 @@
 import type { Path } from "../base/ids.ts";
 import { Journal } from "../base/journal.ts";
 import { type Base, Draft, type DraftPorts } from "../client/files/draft.ts";
+import { MIB } from "../limits.ts";
 import type { Spool } from "../ports.ts";
 import type { Version } from "../wire/messages.ts";
 import type { MountError } from "./errors.ts";
@@ -43,14 +44,32 @@ interface Provisional {
   readonly isClosed: boolean;
 }
 
+/** The `flock` and `fcntl` locks of the file on this mount. */
+export interface Guard {
+  /** Whether an exclusive lock on a part of the file covers these bytes. */
+  hasRangeLock(first: number, last: number): boolean;
+}
+
+/** `end` is the first byte after it. */
+interface ByteRange {
+  readonly start: number;
+  end: number;
+}
+
 type Ports = DraftPorts & { readonly spool: Spool };
 
 const NO_EDIT: Edit = { kind: "none" };
 const WRITERS_MAX = 64;
 const UNCONFIRMED_MAX = 64;
+const LOCKED_WRITES_MAX = 65_536;
 
 export class OpenFile {
   readonly handles = new Set<OpenFlags>();
+  /** Programs coordinate their writes with locks. So the file follows newer versions although it is open for writing. */
+  followsLocks = false;
+  guard: Guard | undefined;
+  /** The inode number that programs saw before the file turned out to be one that another mount had created, too. */
+  keptInode: bigint | undefined;
   readonly #ports: Ports;
   #path: Path;
   #draft: Draft;
@@ -65,6 +84,8 @@ export class OpenFile {
   /** The threads that made them. */
   readonly #writers = new Set<number>();
   #hasAppends = false;
+  /** The uncommitted changes, if all were written under locks on their own byte ranges. Otherwise undefined. */
+  #lockedWrites: ByteRange[] | undefined = [];
   /** It was to be emptied while it was empty. That changes nothing, but what is written next replaces the file. */
   #wasEmptied = false;
   #provisional: Provisional | undefined;
@@ -150,6 +171,7 @@ export class OpenFile {
     this.#note(handle, offset === "end" ? { kind: "appended", from: at } : { kind: "in place" }, stored);
     this.#writers.add(this.#writers.size < WRITERS_MAX ? writer : UNKNOWN_PID);
     this.#hasAppends ||= offset === "end";
+    this.#noteRange(at, at + bytes.length);
     const { sizeBytes } = this.#draft;
     try {
       await this.#draft.write(at, bytes);
@@ -163,12 +185,21 @@ export class OpenFile {
     if (!this.#isUnlinked) this.journal.write(at, bytes);
   }
 
+  #noteRange(start: number, end: number): void {
+    const writes = this.#lockedWrites;
+    const last = writes?.at(-1);
+    if (writes?.length === LOCKED_WRITES_MAX || !this.guard?.hasRangeLock(start, end - 1)) this.#lockedWrites = undefined;
+    else if (last?.end === start) last.end = end;
+    else writes?.push({ start, end });
+  }
+
   /** False: nothing has changed. @throws as Draft.resize */
   async resize(handle: OpenFlags, sizeBytes: number, stored: Version | undefined): Promise<boolean> {
     this.#wasEmptied ||= sizeBytes === 0;
     // Emptying an empty file must make no version. Shells do that to the files that they lock.
     if (sizeBytes === this.#draft.sizeBytes && this.#edit.kind === "none") return false;
     await this.#draft.resize(sizeBytes);
+    this.#lockedWrites = undefined;
     this.#note(handle, { kind: sizeBytes === 0 ? "replaced" : "in place" }, stored);
     if (sizeBytes > 0) {
       this.#writers.add(UNKNOWN_PID);
@@ -217,12 +248,33 @@ export class OpenFile {
 
   /** Begins the draft anew: `base`, or nothing if the file is gone, and then the bytes from `from` on. */
   async moveAppends(path: Path, from: number, base: Base | undefined): Promise<void> {
+    const end = base?.version.sizeBytes ?? 0;
+    await this.#replay(path, base, [{ start: from, end: this.#draft.sizeBytes }], end - from);
+    this.#edit = { kind: "appended", from: end };
+    this.#lockedWrites = undefined;
+  }
+
+  /**
+   * Begins the draft anew: `base`, and on top of it the bytes that were written under range locks (P54). False: there are other
+   * changes, so nothing was done.
+   */
+  async moveLockedWrites(path: Path, base: Base): Promise<boolean> {
+    if (this.#lockedWrites === undefined) return false;
+    await this.#replay(path, base, this.#lockedWrites, 0);
+    return true;
+  }
+
+  /** Replaces the draft with one of `base`, into which these ranges are copied, `shiftBytes` further on. */
+  async #replay(path: Path, base: Base | undefined, ranges: readonly ByteRange[], shiftBytes: number): Promise<void> {
     const draft = new Draft(this.#ports, path, base);
     const journal = this.#newJournal(path, base);
     try {
-      for await (const piece of this.#draft.stream(from)) {
-        journal.write(draft.sizeBytes, piece);
-        await draft.write(draft.sizeBytes, piece);
+      for (const { start, end } of ranges) {
+        for (let at = start; at < end; at += MIB) {
+          const piece = Buffer.concat(await this.#draft.read(at, Math.min(MIB, end - at)));
+          journal.write(at + shiftBytes, piece);
+          await draft.write(at + shiftBytes, piece);
+        }
       }
     } catch (error) {
       draft.close();
@@ -231,7 +283,14 @@ export class OpenFile {
     }
     this.#begin(path, base, draft);
     this.#journal = journal;
-    this.#edit = { kind: "appended", from: base?.version.sizeBytes ?? 0 };
+  }
+
+  /** Commits a new, empty file so that it gives way to one that another mount has created, even if it was opened with O_TRUNC. */
+  async asCreatedOnly(commit: () => Promise<void>): Promise<void> {
+    const wasEmptied = this.#edit.kind === "replaced";
+    this.#edit = { kind: "appended", from: 0 };
+    await commit();
+    this.#wasEmptied = wasEmptied;
   }
 
   // ---------------------------------------------------------------------------------------------------- commits
@@ -293,6 +352,7 @@ export class OpenFile {
     this.#changers.clear();
     this.#writers.clear();
     this.#hasAppends = false;
+    this.#lockedWrites = [];
     this.#wasEmptied = false;
     this.#unconfirmed = [];
   }

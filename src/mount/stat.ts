@@ -39,7 +39,7 @@ export function statOf(node: Node, owner: Owner, validMs: number): Stat {
 }
 
 export function inodeOf(node: Node): bigint {
-  return BigInt(`0x${idOf(node)}`);
+  return node.file?.keptInode ?? BigInt(`0x${idOf(node)}`);
 }
 
 /** The id of its file, 16 hex digits. Old versions must differ from their file, or `cp` would refuse to copy one over it. */

@@ -1,6 +1,7 @@
 /**
  * What a mount offers to a kernel, and what it needs of the machine. Nothing here knows FUSE, so the simulator can run mounts,
  */
+import type { LockCalls } from "./locks/types.ts";
 
 /** The kernel's name for a file or directory. It is never used again. */
 export type NodeId = number;
@@ -156,6 +157,9 @@ export interface FileSystem {
   setXattr(node: NodeId, name: string, value: Uint8Array, only?: "create" | "replace"): Promise<void>;
   removeXattr(node: NodeId, name: string): Promise<void>;
 
+  /** Undefined: the kernel keeps `flock` and `fcntl` locks itself, so they hold only within this mount. */
+  readonly locks?: LockCalls | undefined;
+
   /** For the file system of this node. In a bucket with a quota, that is the bucket. */
   space(node?: NodeId): Promise<Space>;
   /**
@@ -173,6 +177,8 @@ export interface MountOptions {
   readonly atMs?: number | undefined;
   /** Whether every directory has a hidden `.versions`. */
   readonly hasVersions: boolean;
+  /** Whether `flock` and `fcntl` locks hold across mounts. Those of a read-only mount never do. */
+  readonly sharesLocks?: boolean;
   /** Of files that have none. */
   readonly owner: Owner;
   /** Who makes the changes, as versions record it. */
@@ -192,4 +198,6 @@ export interface Kernel {
    * node, and it first writes the pages that were changed through a mapping.
    */
   invalidate(node: NodeId, withPages: boolean): Promise<void>;
+  /** Makes it look a name up again. This waits for calls that change the directory. */
+  invalidateName(parent: NodeId, name: string): Promise<void>;
 }

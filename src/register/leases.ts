@@ -20,7 +20,7 @@ export interface LockRange {
 export type Holding = Pick<Lease, "sole" | "mapped" | "locks">;
 
 /** As in Linux, `flock` locks and `fcntl` locks do not affect each other. */
-export function overlap(a: LockRange, b: LockRange): boolean {
+export function overlap(a: Omit<LockRange, "exclusive">, b: Omit<LockRange, "exclusive">): boolean {
   return a.flock === b.flock && a.first <= b.last && b.first <= a.last;
 }
 

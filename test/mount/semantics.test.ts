@@ -6,3 +6,4 @@ import "./semantics/directories.ts";
 import "./semantics/names.ts";
 import "./semantics/buckets.ts";
 import "./semantics/failures.ts";
+import "./semantics/locks.ts";

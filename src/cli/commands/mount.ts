@@ -25,8 +25,8 @@ export class MountCommand extends ClientCommand {
       either root or the program \`fusermount3\`.
 
       An open sees every close that has returned before it, on any machine. When \`close\` or \`fsync\` returns, the file is a
-      version in the cluster. There are no hard links, and locks hold only within one mount. DIR/.versions/NAME/3 is version 3 of a
-      file. docs/mount.md has the rest.
+      version in the cluster. \`flock\` and \`fcntl\` locks hold across mounts. There are no hard links. DIR/.versions/NAME/3 is
+      version 3 of a file. docs/mount.md has the rest.
 
       It runs until it is unmounted, with \`umount\` or \`fusermount3 -u\`. After SIGTERM or SIGINT, it stores all open files and
       unmounts. If it is killed, the mount point gives errors until the next start.
@@ -52,6 +52,9 @@ export class MountCommand extends ClientCommand {
   readonly gid = Option.String("--gid", { description: "NUMBER their group (default: that of who mounts)" });
   readonly noVersions = Option.Boolean("--no-versions", false, {
     description: "treat .versions as an ordinary name, instead of showing earlier versions there",
+  });
+  readonly localLocks = Option.Boolean("--local-locks", false, {
+    description: "let flock and fcntl locks hold only within this mount, which is faster",
   });
   readonly noExec = Option.Boolean("--no-exec", false, { description: "let no program be started from the mount" });
   readonly suid = Option.Boolean("--suid", false, { description: "honour set-user-id and set-group-id bits; only for root" });
@@ -105,6 +108,7 @@ export class MountCommand extends ClientCommand {
       isReadOnly: this.readOnly || this.at !== undefined,
       atMs: this.at === undefined ? undefined : parseMoment(this.at),
       hasVersions: !this.noVersions,
+      sharesLocks: !this.localLocks,
       allowsOthers: this.allowOther,
       allowsExec: !this.noExec,
       allowsSetId: this.suid,

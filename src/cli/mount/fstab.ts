@@ -14,6 +14,7 @@ const SWITCHES: ReadonlyMap<string, readonly [flag: string, isOn: boolean]> = ne
   ["nosuid", ["--suid", false]],
   ["allow_other", ["--allow-other", true]],
   ["no_versions", ["--no-versions", true]],
+  ["local_locks", ["--local-locks", true]],
   ["verbose", ["--verbose", true]],
 ]);
 const VALUES: readonly string[] = [

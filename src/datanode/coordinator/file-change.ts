@@ -149,7 +149,7 @@ export class FileChange implements WaitingChange {
    */
   #changeUnasked(head: Head): Change | undefined {
     const decision = this.#decider.atOnce(head);
-    if (decision?.kind === "revised" && (this.#mutate.claim || this.#mutate.attributes)) return decision;
+    if (decision?.kind === "revised" && (this.#mutate.claim || this.#mutate.attributes || this.#mutate.lease)) return decision;
     return decision?.kind === "changed" && !hasChunks(decision.version) ? decision : undefined;
   }
 

@@ -1,15 +1,13 @@
 /** The thread of notices.ts. It writes notices in order, and answers each. */
 import { writeSync } from "node:fs";
-import type { NodeId } from "../types.ts";
-import { encodeInvalidation } from "./replies.ts";
 
 declare const self: Worker;
 
-self.onmessage = ({ data: { device, node } }: MessageEvent<{ device: number; node: NodeId }>) => {
+self.onmessage = ({ data: { device, notice } }: MessageEvent<{ device: number; notice: Uint8Array }>) => {
   try {
-    writeSync(device, encodeInvalidation(node, true));
+    writeSync(device, notice);
   } catch {
-    // The kernel has forgotten the node, or the mount is gone. So it has no pages either.
+    // The kernel has forgotten the node or the name, or the mount is gone. So it has nothing to drop.
   }
   self.postMessage(0);
 };

@@ -4,7 +4,7 @@
  */
 import { write } from "node:fs";
 import type { Kernel, NodeId } from "../types.ts";
-import { encodeInvalidation } from "./replies.ts";
+import { encodeInvalidation, encodeNameInvalidation } from "./replies.ts";
 import { startThread } from "./threads.ts";
 
 export class Notices implements Kernel {
@@ -30,8 +30,17 @@ export class Notices implements Kernel {
     if (device === undefined) return Promise.resolve();
     // It fails only if the kernel has forgotten the node, or the mount is gone.
     if (!withPages) return new Promise((resolve) => write(device, encodeInvalidation(node, false), () => resolve()));
+    return this.#sendFromThread(device, encodeInvalidation(node, true));
+  }
+
+  invalidateName(parent: NodeId, name: string): Promise<void> {
+    const device = this.#device;
+    return device === undefined ? Promise.resolve() : this.#sendFromThread(device, encodeNameInvalidation(parent, name));
+  }
+
+  #sendFromThread(device: number, notice: Uint8Array): Promise<void> {
     this.#thread ??= this.#start();
-    this.#thread.postMessage({ device, node });
+    this.#thread.postMessage({ device, notice: Uint8Array.from(notice) });
     this.#last = new Promise((resolve) => this.#waiting.push(resolve));
     return this.#last;
   }

@@ -1,6 +1,7 @@
 /** Turns each request of the kernel into calls of the FileSystem, and their results into a reply. */
 import { MountError } from "../errors.ts";
 import type { Closer, FileSystem, HandleId, Kernel, NodeId, Opened, OpenFlags, Stat } from "../types.ts";
+import { LockOperations } from "./locks.ts";
 import {
   encodeAttributes,
   encodeDirectoryEntry,
@@ -27,6 +28,8 @@ export interface Reply {
 /** The processes that make the requests. */
 export interface Processes {
   closer(pid: number): Closer;
+  /** Whether it has a shared, writable mapping of this file of the mount. False if that cannot be found out. */
+  hasMapped(pid: number, inode: bigint): Promise<boolean>;
   /** Whether a signal is pending that would end the program. False if that cannot be found out. */
   isInterrupted(pid: number): Promise<boolean>;
 }
@@ -41,11 +44,18 @@ export class Operations {
   readonly #files: FileSystem;
   readonly #processes: Processes;
   readonly #setId: SetIdBits;
+  readonly #locks: LockOperations | undefined;
 
   constructor(files: FileSystem, kernel: Kernel, processes: Processes) {
     this.#files = files;
     this.#processes = processes;
     this.#setId = new SetIdBits(files, kernel);
+    this.#locks = files.locks && new LockOperations(files.locks, (pid, inode) => processes.hasMapped(pid, inode));
+  }
+
+  /** A signal has arrived for the caller of this request. */
+  interrupt(unique: bigint): void {
+    this.#locks?.interrupt(unique);
   }
 
   /** Undefined: the request gets no reply. Rejects with a MountError. */
@@ -54,7 +64,7 @@ export class Operations {
     const { node } = request;
     switch (request.op) {
       case Op.INIT:
-        return { body: [encodeInit(request)] };
+        return { body: [encodeInit(request, this.#locks !== undefined)] };
       case Op.STATFS:
         return { body: [encodeSpace(await files.space(node))] };
       case Op.LOOKUP:
@@ -84,11 +94,15 @@ export class Operations {
       case Op.FALLOCATE:
         return await done(this.#allocate(request));
       case Op.FLUSH:
-        return await done(files.flush(request.i64(0), this.#processes.closer(request.caller.pid)));
+        return await done(this.#flush(request));
       case Op.FSYNC:
         return await done(files.sync(request.i64(0)));
       case Op.RELEASE:
-        return await done(this.#release(request.i64(0)));
+        return await done(this.#unlockAndRelease(node, request.i64(0)));
+      case Op.GETLK:
+      case Op.SETLK:
+      case Op.SETLKW:
+        return this.#locks === undefined ? { body: [], errno: "ENOSYS" } : { body: await this.#locks.serve(request) };
 
       case Op.SYMLINK: {
         const target = Uint8Array.from(request.string(request.after(0)));
@@ -169,7 +183,7 @@ export class Operations {
       await undo();
       throw error;
     }
-    return { body: [encodeFile(opened, flags)], undo };
+    return { body: [this.#encodeFile(opened, flags)], undo };
   }
 
   async #create(request: Request): Promise<Reply> {
@@ -185,7 +199,7 @@ export class Operations {
       await this.#release(made.handle);
       this.#files.forget(made.stat.node, 1);
     };
-    return { body: [encodeEntry(made.stat), encodeFile(made, flags)], undo };
+    return { body: [encodeEntry(made.stat), this.#encodeFile(made, flags)], undo };
   }
 
   async #makeNode(request: Request): Promise<Reply> {
@@ -208,6 +222,7 @@ export class Operations {
     const [handle, sizeBytes, how, flags] = [request.i64(0), request.u32(16), request.u32(20), request.u32(32)];
     const appends = (flags & O.APPEND) !== 0 && (how & WRITE_FROM_CACHE) === 0;
     if (how & WRITE_KILL_SUIDGID) await this.#setId.clear(request.node, handle);
+    if (how & WRITE_FROM_CACHE) this.#files.locks?.noteMappedWrite(request.node);
     const writer = how & WRITE_FROM_CACHE ? "mapping" : request.caller.pid;
     await this.#files.write(handle, appends ? "end" : request.i64(8), request.bytes(40, sizeBytes), writer);
     // The kernel follows a synchronous write with an FSYNC, but not if it bypasses the page cache.
@@ -223,6 +238,30 @@ export class Operations {
     const sizeBytes = request.i64(8) + request.i64(16);
     const stat = await this.#files.stat(request.node);
     if (sizeBytes > stat.sizeBytes) await this.#files.setAttributes(request.node, { sizeBytes }, request.i64(0));
+  }
+
+  #encodeFile({ handle, keepsPages }: Opened, { writes, appends }: OpenFlags): Buffer {
+    // The kernel does not know where an append ends up, so it must not put the bytes into its pages.
+    const direct = appends ? OpenAs.DIRECT_IO : 0;
+    // The close of a reader stores nothing, but it ends the process's `fcntl` locks.
+    const noFlush = writes || this.#locks !== undefined ? 0 : OpenAs.NOFLUSH;
+    return encodeOpened(handle, direct | (keepsPages ? OpenAs.KEEP_CACHE : 0) | noFlush);
+  }
+
+  async #flush(request: Request): Promise<void> {
+    try {
+      await this.#files.flush(request.i64(0), this.#processes.closer(request.caller.pid));
+    } finally {
+      await this.#locks?.flushed(request);
+    }
+  }
+
+  async #unlockAndRelease(node: NodeId, handle: HandleId): Promise<void> {
+    try {
+      await this.#files.locks?.releaseHandle(node, handle);
+    } finally {
+      await this.#release(handle);
+    }
   }
 
   #release(handle: HandleId): Promise<void> {
@@ -273,12 +312,6 @@ export class Operations {
 async function done(call: Promise<void>): Promise<Reply> {
   await call;
   return DONE;
-}
-
-function encodeFile({ handle, keepsPages }: Opened, { writes, appends }: OpenFlags): Buffer {
-  // The kernel does not know where an append ends up, so it must not put the bytes into its pages.
-  const direct = appends ? OpenAs.DIRECT_IO : 0;
-  return encodeOpened(handle, direct | (keepsPages ? OpenAs.KEEP_CACHE : 0) | (writes ? 0 : OpenAs.NOFLUSH));
 }
 
 /** @throws MountError ENOTSUP for ACLs, capabilities and the like, which `ls -l` and the kernel ask for all the time */

@@ -34,6 +34,7 @@ export function processesOf(mount: Mount): Processes {
       // If /proc is too slow, the release of the file stores it.
       isOpenElsewhere: (closed) => orElse(true, hasRelativeOpen(pid, closed, mount)),
     }),
+    hasMapped: async (pid, inode) => known(pid) !== UNKNOWN_PID && (await orElse(false, hasMapped(pid, inode, mount))),
     isInterrupted: async (pid) => known(pid) !== UNKNOWN_PID && (await orElse(false, read(pid, "status").then(hasEndingSignal))),
   };
 }
@@ -107,6 +108,12 @@ async function hasOpen(pid: number, { inode, appends }: Closed, mount: Mount): P
     }
   }
   return false;
+}
+
+/** A line of /proc/PID/maps has the permissions, the offset, the device in hex, and the inode number. */
+async function hasMapped(pid: number, inode: bigint, { device }: Mount): Promise<boolean> {
+  const hex = device.replace(/\d+/g, (number) => Number(number).toString(16).padStart(2, "0"));
+  return new RegExp(`^\\S+ .w.s \\S+ ${hex} ${inode} `, "m").test(await read(pid, "maps"));
 }
 
 function signalMask(names: readonly string[]): bigint {

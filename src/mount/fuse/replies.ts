@@ -17,8 +17,7 @@ const [MAJOR, MINOR] = [7, 39];
 const BACKGROUND_REQUESTS_MAX = 64;
 
 /**
- * What is asked of a kernel that offers it. The write-back cache is not, because it hides changes of a file's size. Nor are
- * locks, which the kernel then keeps itself.
+ * What is asked of a kernel that offers it. The write-back cache is not, because it hides changes of a file's size.
  */
 export const Feature = {
   ASYNC_READ: 1 << 0,
@@ -33,6 +32,8 @@ export const Feature = {
   /** There is a second word of features. */
   INIT_EXT: 1 << 30,
 } as const;
+/** POSIX_LOCKS and FLOCK_LOCKS. Without them, the kernel keeps locks itself. */
+const LOCK_FEATURES = (1 << 1) | (1 << 10);
 /** In the second word. */
 const DIRECT_IO_ALLOW_MMAP = 1 << 4;
 
@@ -53,13 +54,13 @@ export function encodeHeader(unique: bigint, errno: number, body: readonly Uint8
   return header;
 }
 
-export function encodeInit(request: Request): Buffer {
+export function encodeInit(request: Request, withLocks = false): Buffer {
   const offered = request.u32(12);
   const reply = zeros(64);
   reply.writeUInt32LE(MAJOR, 0);
   reply.writeUInt32LE(Math.min(MINOR, request.u32(4)), 4);
   reply.writeUInt32LE(request.u32(8), 8); // as much read-ahead as it offers
-  reply.writeUInt32LE(offered & Object.values(Feature).reduce((all, one) => all | one, 0), 12);
+  reply.writeUInt32LE(offered & Object.values(Feature).reduce((all, one) => all | one, withLocks ? LOCK_FEATURES : 0), 12);
   reply.writeUInt16LE(BACKGROUND_REQUESTS_MAX, 16);
   reply.writeUInt16LE(BACKGROUND_REQUESTS_MAX * 0.75, 18); // from here on it reads ahead less
   reply.writeUInt32LE(TRANSFER_BYTES_MAX, 20);
@@ -163,5 +164,17 @@ export function encodeInvalidation(node: NodeId, withPages: boolean): Buffer {
   notice.writeInt32LE(NOTIFY_INVAL_INODE, 4);
   put64(notice, HEADER_BYTES, node);
   put64(notice, HEADER_BYTES + 8, withPages ? 0 : -1);
+  return notice;
+}
+
+export function encodeNameInvalidation(parent: NodeId, name: string): Buffer {
+  const NOTIFY_INVAL_ENTRY = 3;
+  const nameBytes = Buffer.byteLength(name);
+  const notice = zeros(HEADER_BYTES + 16 + nameBytes + 1);
+  notice.writeUInt32LE(notice.length);
+  notice.writeInt32LE(NOTIFY_INVAL_ENTRY, 4);
+  put64(notice, HEADER_BYTES, parent);
+  notice.writeUInt32LE(nameBytes, HEADER_BYTES + 8);
+  notice.write(name, HEADER_BYTES + 16);
   return notice;
 }

@@ -3,7 +3,7 @@ import { isUtf8 } from "node:buffer";
 import { MountError } from "../errors.ts";
 import type { AttributeChanges, Caller, NodeId, OpenFlags, Time } from "../types.ts";
 
-/** The requests that are served. The kernel does without the others, or handles them itself, as it does locks. */
+/** The requests that are served. The kernel does without the others, or handles them itself. */
 export const Op = {
   LOOKUP: 1,
   FORGET: 2,
@@ -33,6 +33,9 @@ export const Op = {
   READDIR: 28,
   RELEASEDIR: 29,
   FSYNCDIR: 30,
+  GETLK: 31,
+  SETLK: 32,
+  SETLKW: 33,
   CREATE: 35,
   INTERRUPT: 36,
   DESTROY: 38,

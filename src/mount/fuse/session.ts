@@ -59,6 +59,12 @@ export class Session {
     const request = new Request(bytes);
     if (request.op === Op.INTERRUPT) return void this.#interrupt(request.bigU64(0));
     if (!UNANSWERED.has(request.op)) this.#waiting.set(request.unique, request);
+    // A wait for a lock can last for days, so it must not count as a request in progress. Small requests own their bytes.
+    if (request.op === Op.SETLKW) void this.#serve(request);
+    else await this.#serve(request);
+  }
+
+  async #serve(request: Request): Promise<void> {
     let reply: Reply | undefined;
     try {
       reply = await this.#operations.serve(request);
@@ -90,6 +96,7 @@ export class Session {
 
   /** The kernel reports only the first signal, which may be a harmless one. So this keeps looking while the call waits. */
   async #interrupt(unique: bigint): Promise<void> {
+    this.#operations.interrupt(unique);
     const request = this.#waiting.get(unique);
     if (request === undefined || !isRead(request)) return;
     do await sleep(this.#parts.runtime.timers, INTERRUPT_AFTER_MS);

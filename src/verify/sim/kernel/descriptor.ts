@@ -1,8 +1,9 @@
 /** A program's descriptor of an open file. Reads and writes go through the kernel's pages, except those of appending ones. */
 import { MountError } from "../../../mount/errors.ts";
+import { type BlockingLock, LAST_BYTE, type LockCalls, type LockRequest } from "../../../mount/locks/types.ts";
 import type { AttributeChanges, Closer, HandleId, OpenFlags, Stat } from "../../../mount/types.ts";
 import type { Inode } from "./inode.ts";
-import type { ModelKernel } from "./kernel.ts";
+import { type ModelKernel, rethrowBug } from "./kernel.ts";
 
 /** What the descriptors from one `open` share. */
 export interface Description {
@@ -21,6 +22,13 @@ export interface Description {
 export interface Holder {
   readonly pid: number;
   readonly descriptors: Set<Descriptor>;
+}
+
+/** Without a range, a lock is one of `flock`. With the first and the last byte, it is one of `fcntl`. */
+export interface LockOptions {
+  readonly range?: readonly [number, number];
+  readonly waitUntil?: AbortSignal;
+  readonly isMapped?: boolean;
 }
 
 /** How much `readAll` asks for at a time, in pages. */
@@ -189,11 +197,44 @@ export class Descriptor {
     await inode.locked("exclusive", () => this.#kernel.ask((files) => files.sync(handle)));
   }
 
+  lock(type: "shared" | "exclusive", options: LockOptions = {}): Promise<void> {
+    return this.#askLocks((locks) => locks.take(this.#lockRequest(type, options), options.waitUntil));
+  }
+
+  /** F_GETLK. */
+  blockerOf(type: "shared" | "exclusive", options: LockOptions): Promise<BlockingLock | undefined> {
+    return this.#askLocks((locks) => locks.test(this.#lockRequest(type, options)));
+  }
+
+  unlock(options: LockOptions = {}): Promise<void> {
+    const { node, lock } = this.#lockRequest("shared", options);
+    return this.#askLocks((locks) => locks.unlock(node, lock));
+  }
+
+  #lockRequest(type: "shared" | "exclusive", { range, isMapped = false }: LockOptions): LockRequest {
+    const { inode, handle } = this.#open;
+    const { pid } = this.#holder;
+    const [first = 0n, last = LAST_BYTE] = range?.map(BigInt) ?? [];
+    const owner = range === undefined ? BigInt(handle) : this.#lockOwner;
+    const lock = { owner, flock: range === undefined, first, last, exclusive: type === "exclusive", handle, pid };
+    return { node: inode.stat.node, lock, hasMapped: async () => isMapped };
+  }
+
+  /** The kernel tells processes apart even if the mount cannot see their ids. */
+  get #lockOwner(): bigint {
+    return this.#kernel.lockOwnerOf(this.#holder.descriptors);
+  }
+
+  #askLocks<T>(request: (locks: LockCalls) => Promise<T>): Promise<T> {
+    return this.#kernel.ask(({ locks }) => (locks === undefined ? Promise.reject(new MountError("ENOLCK")) : request(locks)));
+  }
+
   /** The descriptor is gone even if this fails. The file is released afterwards: see `ModelKernel.idle`. */
   async close(): Promise<void> {
     const kernel = this.#kernel;
     const description = this.#open;
-    const { handle, held, isFlushed } = description;
+    const { inode: { stat: { node } }, handle, held, isFlushed } = description;
+    const { locks } = kernel.files;
     const { pid, descriptors } = this.#holder;
     descriptors.delete(this);
     const isWriterOf = (number: bigint) => (other: Descriptor) =>
@@ -207,12 +248,17 @@ export class Descriptor {
           .some((one) => one.#description.flags.appends === appends),
     };
     const release = async (): Promise<void> => {
-      await kernel.ask((files) => files.release(handle));
+      await kernel.ask(async (files) => {
+        if (locks !== undefined) await locks.releaseHandle(node, handle).catch(rethrowBug);
+        await files.release(handle);
+      });
       for (const inode of held.toReversed()) kernel.release(inode);
     };
     try {
       if (isFlushed) await kernel.ask((files) => files.flush(handle, closer));
     } finally {
+      const all = { owner: this.#lockOwner, flock: false, first: 0n, last: LAST_BYTE };
+      if (locks !== undefined) await locks.unlock(node, all).catch(rethrowBug);
       description.descriptors.delete(this);
       if (description.descriptors.size === 0) kernel.later(release());
     }

@@ -49,6 +49,8 @@ export class ModelKernel implements Kernel {
   readonly #background = new Set<Promise<void>>();
   #files: FileSystem | undefined;
   #counter = 0;
+  readonly #lockOwners = new WeakMap<object, bigint>();
+  #lastLockOwner = 0n;
 
   constructor(clock: Pick<Clock, "monotonicMs">, { pageBytes = 4096, pause, hidesPids = false }: KernelOptions = {}) {
     this.#clock = clock;
@@ -100,6 +102,13 @@ export class ModelKernel implements Kernel {
     }
   }
 
+  /** The owner of a process's `fcntl` locks, by its table of descriptors. */
+  lockOwnerOf(descriptors: object): bigint {
+    const owner = this.#lockOwners.get(descriptors) ?? ++this.#lastLockOwner;
+    this.#lockOwners.set(descriptors, owner);
+    return owner;
+  }
+
   /** Nobody waits for `work`, except `idle`. */
   later(work: Promise<void>): void {
     const ended = work.finally(() => this.#background.delete(ended));
@@ -120,6 +129,12 @@ export class ModelKernel implements Kernel {
     if (!withPages) return;
     await Promise.allSettled(inode.transfers);
     inode.pages.clear();
+  }
+
+  async invalidateName(parent: NodeId, name: string): Promise<void> {
+    await this.#pause?.();
+    const directory = this.#inodes.get(parent);
+    await directory?.locked("exclusive", async () => this.dropName(directory, name));
   }
 
   /** Forgets all that is not in use, as under pressure on memory. */

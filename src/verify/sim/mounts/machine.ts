@@ -76,6 +76,7 @@ export class Machine {
         if (withPages) this.notices += 1;
         return kernel.invalidate(node, withPages);
       },
+      invalidateName: (parent, name) => kernel.invalidateName(parent, name),
     };
     const { timeoutMs, writeBackMs } = this.#shape;
     const options = {

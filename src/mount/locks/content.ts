@@ -1,0 +1,125 @@
+/** Keeps the content of a locked file in step with its locks (P54): taking one shows the newest version, releasing one stores. */
+import { codeOf } from "../../base/errors.ts";
+import { fileIdOf } from "../../register/file-id.ts";
+import type { Version } from "../../wire/messages.ts";
+import { commit, giveUp } from "../commit.ts";
+import { MountError } from "../errors.ts";
+import type { Node } from "../node.ts";
+import { attributesOf, inodeOf } from "../stat.ts";
+import type { Tree } from "../tree.ts";
+import { isSharedMemory, protectedNames } from "./sqlite-files.ts";
+
+export class LockedContent {
+  readonly #tree: Tree;
+  /** For each node, the generation from before which the kernel is known to have no pages. */
+  readonly #shown = new WeakMap<Node, number>();
+
+  constructor(tree: Tree) {
+    this.#tree = tree;
+  }
+
+  /** The open nodes of a file. There are several if one was displaced while it had changes. */
+  nodesOf(fileId: string): readonly Node[] {
+    return [...this.#tree.open].filter(({ stored }) => stored !== undefined && fileIdOf(stored) === fileId);
+  }
+
+  /** The open files that a lock on this one also protects. */
+  protectedBy({ parent, name }: Node): readonly Node[] {
+    const open = [...this.#tree.open].filter((node) => node.parent === parent && node.standing !== "unlinked");
+    return protectedNames(name).flatMap((other) => open.filter((node) => node.name === other));
+  }
+
+  /**
+   * Gives a newly created file its first version, so that all mounts agree on which file they lock. If another mount has created
+   * it at the same time, the node becomes that file.
+   */
+  async establish(node: Node): Promise<void> {
+    const nodes = isSharedMemory(node.name) ? [node, ...this.protectedBy(node)] : [node];
+    for (const one of nodes) {
+      if (one.stored === undefined) await this.#tree.locked(one, () => this.#create(one));
+      if (one.file !== undefined) one.file.followsLocks = true;
+    }
+  }
+
+  async #create(node: Node): Promise<void> {
+    const tree = this.#tree;
+    const { file, parent, name } = node;
+    if (node.stored !== undefined || node.standing === "unlinked" || file === undefined || file.failure !== undefined) return;
+    // SQLite refuses to write to a database whose inode number has changed.
+    file.keptInode = inodeOf(node);
+    if (file.draft.sizeBytes === 0) return await file.asCreatedOnly(() => commit(tree, node, "close"));
+    // What was written stays invisible until it is closed, synced or unlocked.
+    try {
+      node.stored = await tree.putSmall(node.register, attributesOf(node));
+    } catch (error) {
+      if (codeOf(error) !== "ALREADY_EXISTS") throw error;
+      const version = (await parent?.view.find(parent, name, { was: "file" }))?.version;
+      if (version === undefined || file.edit.kind !== "replaced") return await commit(tree, node, "close");
+      node.stored = version;
+    }
+  }
+
+  /** Makes the node and the kernel show the newest version. `newest`: that version, if the caller has just read it. */
+  async show(node: Node, newest?: Version): Promise<void> {
+    const tree = this.#tree;
+    const { kernel } = tree.ports;
+    const wasDisplaced = node.standing === "displaced";
+    const isCurrent = !wasDisplaced && newest?.operation.random === node.stored?.operation.random;
+    if (!isCurrent) await tree.locked(node, () => this.#catchUp(node));
+    // These wait for calls of the kernel, which may wait for the lock on the path. So they are sent without that lock.
+    const { generation } = node.cache;
+    const isDisplaced = wasDisplaced || node.standing === "displaced";
+    if (isDisplaced || generation > (this.#shown.get(node) ?? 0)) await kernel.invalidate(node.id, true);
+    this.#shown.set(node, generation);
+    // A program may check with `stat` that the name still belongs to the file that it has locked.
+    if (isDisplaced && node.parent !== undefined) await kernel.invalidateName(node.parent.id, node.name);
+  }
+
+  async #catchUp(node: Node): Promise<void> {
+    const tree = this.#tree;
+    const { parent, name, file, stored } = node;
+    if (parent === undefined || file === undefined || stored === undefined) return;
+    if (file.failure !== undefined || file.hasConflict || node.standing === "unlinked") return;
+    const found = await parent.view.find(parent, name, { was: "file", withContent: true });
+    const version = found?.type === "file" ? found.version : undefined;
+    if (version === undefined || fileIdOf(version) !== fileIdOf(stored)) return tree.detach(node, "displaced");
+    if (node.standing === "displaced" && parent.children?.get(name)?.file === undefined) tree.attach(node, parent, name);
+    if (version.operation.random === stored.operation.random) return;
+    if (!node.isDirty) tree.adopt(node, { version, inline: found?.inline });
+    // The program has emptied the file before it asked for the lock, as `exec 9>file` does. It means to replace any version.
+    else if (file.edit.kind === "replaced") node.stored = version;
+    else await commit(tree, node, "close");
+  }
+
+  /** As `show`, for the files that a lock on this one also protects. */
+  async showProtected(node: Node): Promise<void> {
+    const { parent } = node;
+    for (const other of this.protectedBy(node)) await this.show(other);
+    for (const name of protectedNames(node.name)) {
+      const known = parent?.children?.get(name);
+      if (parent !== undefined && known !== undefined && known.file === undefined)
+        await this.#tree.ports.kernel.invalidateName(parent.id, name);
+    }
+  }
+
+  /** `withPages`: also what programs have written through mappings. That makes the kernel drop its pages of the file. */
+  async store(node: Node, withPages: boolean): Promise<void> {
+    const tree = this.#tree;
+    if (node.file === undefined || node.file.failure !== undefined) return;
+    if (withPages && node.file.handles.values().some(({ writes }) => writes)) await tree.ports.kernel.invalidate(node.id, true);
+    if (node.isDirty) await tree.locked(node, () => commit(tree, node, "close"));
+  }
+
+  /** Makes all descriptors of the node fail from now on. Its changes go into a rescue file. */
+  async fail(node: Node, error: unknown): Promise<void> {
+    const tree = this.#tree;
+    await tree.locked(node, async () => {
+      const { file } = node;
+      if (file === undefined || file.failure !== undefined) return;
+      if (node.isDirty) return void (await giveUp(tree, node, file, error));
+      tree.detach(node, "displaced");
+      file.fail(new MountError("EIO"));
+    });
+    await tree.ports.kernel.invalidate(node.id, true);
+  }
+}

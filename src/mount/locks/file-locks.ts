@@ -1,0 +1,404 @@
+/**
+ * The locks of one file on one mount. The table has what programs hold, and the lease always covers it (P50). Calls take turns,
+ * but one that waits for a lock gives up its turn between tries.
+ */
+import { codeOf, messageOf } from "../../base/errors.ts";
+import type { Path } from "../../base/ids.ts";
+import { Semaphore } from "../../base/semaphore.ts";
+import { leaseGone } from "../../client/files/mutate.ts";
+import { LEASED_LOCKS_MAX } from "../../limits.ts";
+import type { Cancel } from "../../ports.ts";
+import { fileIdOf } from "../../register/file-id.ts";
+import { holdingsConflict, holdsAnything, locksConflict } from "../../register/leases.ts";
+import type { Head, Lease } from "../../wire/messages.ts";
+import { MountError } from "../errors.ts";
+import type { Node } from "../node.ts";
+import type { LockedContent } from "./content.ts";
+import { type LeasePorts, NO_LOCKS, OwnLease, SOLE, SOLE_MAPPED, type Terms } from "./lease.ts";
+import { isSharedMemory, protectedNames } from "./sqlite-files.ts";
+import { LAST_LEASED_BYTE, LockTable, leasedLocks } from "./table.ts";
+import { RENEW_MS, type TakeoverWatch } from "./takeover.ts";
+import { type BlockingLock, type FileLock, LAST_BYTE, type LockRequest, type OwnedRange } from "./types.ts";
+
+/** A lease without locks is kept for this long, in case a program takes the next one. */
+const LINGER_MS = 1_000;
+/** A sole holder reads the head this often: the shorter time while its programs are locking, the longer one when they are not. */
+const [BUSY_WATCH_MS, IDLE_WATCH_MS] = [50, 250];
+/** After this time without a read, the mount may have been frozen. It then checks its lease before it relies on it. */
+const TRUSTED_MS = 2 * RENEW_MS;
+/** Locks of one file on one mount. */
+const LOCKS_MAX = 16_384;
+
+export interface FileLocksPorts extends LeasePorts {
+  readonly content: LockedContent;
+  readonly watch: TakeoverWatch;
+  /** Whether the mount has few enough sole leases to watch one more. */
+  readonly mayBeSole: () => boolean;
+  /** Called when a lock has ended, or nothing is left of the lease. */
+  readonly onChange: (file: FileLocks) => void;
+}
+
+/** Why a lock cannot be taken now. */
+export type Obstacle =
+  | { readonly by: "this mount"; readonly lock: FileLock }
+  | { readonly by: "another mount"; readonly lock: BlockingLock }
+  /** Another mount has to answer first, or was faster. */
+  | { readonly by: "undecided" };
+
+const UNDECIDED: Obstacle = { by: "undecided" };
+const WHOLE_FILE: BlockingLock = { exclusive: true, first: 0n, last: LAST_BYTE, pid: 0 };
+
+export interface Try extends LockRequest {
+  /** The program waits for the lock. */
+  readonly waits: boolean;
+  /** It has only just begun to wait, so mounts that were waiting before go first. */
+  readonly defers: boolean;
+}
+
+export class FileLocks {
+  readonly table = new LockTable();
+  /** The locks hold only within this mount. */
+  isLocal: boolean;
+  /** Calls that have not returned yet. */
+  calls = 0;
+  hasMappedWrites = false;
+  readonly #ports: FileLocksPorts;
+  readonly #lease: OwnLease;
+  readonly #turn = new Semaphore(1);
+  /** The node of the latest call. It has the file's name. */
+  #node: Node;
+  /** The nodes that were open when the newest version was last shown. */
+  #nodes: readonly Node[] = [];
+  #hasMapped: LockRequest["hasMapped"] | undefined;
+  /** `failing`: the lease was taken over while it was needed. `failed`: the descriptors have been failed, but locks are left. */
+  #loss: "failing" | "failed" | undefined;
+  #usedMs = 0;
+  #cancelWatch: Cancel | undefined;
+
+  constructor(ports: FileLocksPorts, node: Node, fileId: string, isLocal: boolean) {
+    this.#ports = ports;
+    this.#node = node;
+    this.isLocal = isLocal;
+    this.#lease = new OwnLease(ports, node.path, fileId, {
+      namedPath: () => (this.#node.standing === "named" && this.#isThisFile(this.#node) ? this.#node.path : undefined),
+      onGone: () => this.#onGone(),
+    });
+  }
+
+  get fileId(): string {
+    return this.#lease.fileId;
+  }
+
+  get isSole(): boolean {
+    return this.#lease.terms.sole;
+  }
+
+  /** Nothing is held, and nothing is in progress. */
+  get isUnused(): boolean {
+    return this.table.isEmpty && this.calls === 0 && this.#lease.id === undefined && this.#loss === undefined;
+  }
+
+  #isThisFile({ stored }: Node): boolean {
+    return stored !== undefined && fileIdOf(stored) === this.fileId;
+  }
+
+  #nowMs(): number {
+    return this.#ports.runtime.clock.monotonicMs();
+  }
+
+  async #inTurn<T>(work: () => Promise<T>): Promise<T> {
+    await this.#turn.wait();
+    try {
+      return await work();
+    } finally {
+      this.#turn.give();
+      this.#scheduleWatch();
+    }
+  }
+
+  // ------------------------------------------------------------------------------------------- calls of programs
+
+  /** One try. Undefined: the lock is taken. */
+  take(node: Node, request: Try): Promise<Obstacle | undefined> {
+    const { lock } = request;
+    const calledMs = this.#nowMs();
+    return this.#inTurn(async () => {
+      const obstacle = this.#begin(node, request);
+      if (obstacle !== undefined) return obstacle;
+      if (this.table.all.length >= LOCKS_MAX) throw new MountError("ENOLCK", `${node.path} has ${LOCKS_MAX} locks already`);
+      const isDowngrade = !lock.exclusive && this.table.heldIn(lock).some(({ exclusive }) => exclusive);
+      if (isDowngrade) await this.#storeBeforeUnlock();
+      if (!this.isLocal && !this.#mayGrantFromMemory(node)) {
+        const blocked = await this.#acquire(node, request, calledMs);
+        if (blocked !== undefined) return blocked;
+      }
+      this.table.set(lock);
+      if (isDowngrade) await this.#unlocked();
+      return undefined;
+    });
+  }
+
+  /** One try. Undefined: the lock could be taken. */
+  test(node: Node, request: LockRequest): Promise<Obstacle | undefined> {
+    return this.#inTurn(async () => {
+      const obstacle = this.#begin(node, request);
+      if (obstacle !== undefined || this.isLocal || (this.isSole && this.#isTrusted)) return obstacle;
+      await this.#lease.read();
+      const wanted = { ...NO_LOCKS, locks: leasedLocks([request.lock]) };
+      return await this.#obstacleTo(wanted, request.lock, false, []);
+    });
+  }
+
+  unlock(ranges: () => readonly OwnedRange[]): Promise<void> {
+    return this.#inTurn(async () => {
+      const held = ranges().filter((range) => this.table.heldIn(range).length > 0);
+      if (held.length === 0) return;
+      this.#usedMs = this.#nowMs();
+      try {
+        await this.#storeBeforeUnlock();
+      } finally {
+        for (const range of held) this.table.remove(range);
+        await this.#unlocked();
+      }
+    });
+  }
+
+  /** Stores what is left, and gives up the lease. For the end of the mount. */
+  async stop(): Promise<void> {
+    await this.#inTurn(() => this.#reporting(() => this.#end()));
+    this.#loss = this.table.isEmpty ? undefined : "failed";
+  }
+
+  #begin(node: Node, { lock, hasMapped }: LockRequest): Obstacle | undefined {
+    this.#usedMs = this.#nowMs();
+    this.#hasMapped = hasMapped;
+    if (node.standing === "named" || this.#node.standing !== "named" || this.#node.file === undefined) this.#node = node;
+    if (!this.isLocal && node.file?.failure !== undefined) throw node.file.failure;
+    const blocker = this.table.blockerOf(lock);
+    if (blocker !== undefined) return { by: "this mount", lock: blocker };
+    return this.#loss === undefined ? undefined : { by: "another mount", lock: WHOLE_FILE };
+  }
+
+  // --------------------------------------------------------------------------------------------------- acquiring
+
+  get #isTrusted(): boolean {
+    return this.#nowMs() - this.#lease.seen.atMs < TRUSTED_MS;
+  }
+
+  /** The first lock always reads the head, because a writer that takes no locks may have made a newer version. */
+  #mayGrantFromMemory(node: Node): boolean {
+    return this.isSole && !this.table.isEmpty && this.#isTrusted && this.#nodes.length === 1 && this.#nodes[0] === node;
+  }
+
+  /** Makes the lease cover the lock, and shows the newest content. */
+  async #acquire(node: Node, request: Try, calledMs: number): Promise<Obstacle | undefined> {
+    const lease = this.#lease;
+    const wasSole = this.isSole;
+    // Usually nobody else uses the file, so this is tried before anything is read.
+    if (lease.id === undefined && this.#ports.mayBeSole()) await lease.extend(SOLE);
+    if (!this.isSole) {
+      if (lease.seen.atMs <= calledMs) await lease.read();
+      const obstacle = await this.#extend(node, request);
+      if (obstacle !== undefined) return obstacle;
+    }
+    const { id } = lease;
+    const head = await lease.read();
+    if (lease.id === id) await this.#show(head, wasSole && this.table.isEmpty);
+    if (id === undefined || lease.id !== id) return UNDECIDED;
+    // Two nodes of one file do not share their pages.
+    const isSplit = this.#nodes.length > 1 && node.standing !== "named" && isSharedMemory(node.name);
+    return isSplit ? { by: "another mount", lock: WHOLE_FILE } : undefined;
+  }
+
+  async #extend(node: Node, { lock, waits, defers }: Try): Promise<Obstacle | undefined> {
+    const lease = this.#lease;
+    const { rivals } = lease.seen;
+    const isFree = this.table.isEmpty && !rivals.some(holdsAnything);
+    if (defers && isFree && !lease.terms.waiting && rivals.some(({ waiting }) => waiting)) return UNDECIDED;
+    const isMapped = await this.#isMapped([lock, ...this.table.all]);
+    const listed = { ...NO_LOCKS, locks: leasedLocks([lock, ...this.table.all]) };
+    const wanted = isMapped ? SOLE_MAPPED : rivals.length === 0 && this.#ports.mayBeSole() ? SOLE : listed;
+    const dead: Lease[] = [];
+    const obstacle = await this.#obstacleTo(wanted, lock, waits, dead);
+    if (obstacle !== undefined || this.#loss !== undefined) return obstacle ?? UNDECIDED;
+    const answer = listed.locks.length > LEASED_LOCKS_MAX && !wanted.sole ? "full" : await lease.extend(wanted, dead);
+    if (answer === "full") throw new MountError("ENOLCK", `${node.path} has too many locks, or too many mounts lock it`);
+    if (answer !== "done") return UNDECIDED;
+    if (dead.length > 0)
+      this.#ports.runtime.log.warn("took over the locks of a mount that does not answer", { path: lease.path });
+    return undefined;
+  }
+
+  /** Judges the leases that the last read has shown. Those that may be taken over are added to `dead`. */
+  async #obstacleTo(wanted: Terms, lock: FileLock, waits: boolean, dead: Lease[]): Promise<Obstacle | undefined> {
+    const lease = this.#lease;
+    const { rivals, atMs, ownAtMs } = lease.seen;
+    const blocking = rivals.filter((rival) => holdingsConflict(rival, wanted));
+    const judged = Map.groupBy(blocking, (rival) => this.#ports.watch.judge(rival, atMs, ownAtMs));
+    dead.push(...(judged.get("dead") ?? []));
+    if (dead.length === blocking.length) return undefined;
+    // A lease without locks asks a sole holder to give way, and it shows the coordinator's time.
+    if (lease.id === undefined || (waits && !lease.terms.waiting)) {
+      const answer = await lease.extend({ ...lease.terms, waiting: waits });
+      if (answer === "full") throw new MountError("ENOLCK", `too many mounts lock ${lease.path}`);
+      return UNDECIDED;
+    }
+    const [holder] = judged.get("holds") ?? [];
+    if (holder === undefined) return UNDECIDED;
+    const held = holder.locks.find((one) => leasedLocks([lock]).some((own) => locksConflict(one, own)));
+    if (held === undefined) return { by: "another mount", lock: WHOLE_FILE };
+    const last = held.last === LAST_LEASED_BYTE ? LAST_BYTE : BigInt(held.last);
+    return { by: "another mount", lock: { exclusive: held.exclusive, first: BigInt(held.first), last, pid: 0 } };
+  }
+
+  /** `isUndisturbed`: no other mount has held a lock since the last time. */
+  async #show(head: Head | undefined, isUndisturbed: boolean): Promise<void> {
+    const { content } = this.#ports;
+    const isFirst = this.#nodes.length === 0;
+    this.#nodes = [];
+    const nodes = content.nodesOf(this.fileId);
+    for (const node of nodes) await content.show(node, head?.current);
+    if (isFirst || !isUndisturbed) await content.showProtected(this.#node);
+    this.#nodes = nodes;
+  }
+
+  /** The kernel does not report mappings. So this goes by the name, by writes of mapped pages, and by what /proc says. */
+  async #isMapped(locks: readonly FileLock[]): Promise<boolean> {
+    if (this.hasMappedWrites || isSharedMemory(this.#node.name)) return true;
+    for (const { file, cache } of this.#ports.content.nodesOf(this.fileId)) {
+      if (cache.inode === undefined || !file?.handles.values().some(({ writes }) => writes)) continue;
+      for (const pid of new Set(locks.map(({ pid }) => pid))) if (await this.#hasMapped?.(pid, cache.inode)) return true;
+    }
+    return false;
+  }
+
+  // --------------------------------------------------------------------------------------------------- releasing
+
+  /** While the lease stays sole, mapped pages and protected files can wait until another mount asks. */
+  async #storeBeforeUnlock(): Promise<void> {
+    if (this.isLocal || this.#loss !== undefined) return;
+    if (!this.isSole) return await this.#storeAll();
+    for (const node of this.#nodes) if (node.isDirty) await this.#ports.content.store(node, false);
+  }
+
+  async #storeAll(): Promise<void> {
+    const { content } = this.#ports;
+    for (const node of content.protectedBy(this.#node)) await content.store(node, false);
+    for (const node of content.nodesOf(this.fileId)) await content.store(node, true);
+  }
+
+  /** The table has lost a lock. If the cluster cannot be told now, a renewal tells it, or the lease expires. */
+  async #unlocked(): Promise<void> {
+    const lease = this.#lease;
+    if (this.table.isEmpty && this.#loss === "failed") this.#loss = undefined;
+    await this.#reporting(async () => {
+      if (this.table.isEmpty && lease.terms.mapped) await this.#end();
+      else if (!this.isSole) await lease.reduce({ ...NO_LOCKS, locks: leasedLocks(this.table.all) });
+    });
+    this.#ports.onChange(this);
+  }
+
+  async #end(): Promise<void> {
+    if (this.isSole || !this.table.isEmpty) await this.#storeAll();
+    this.hasMappedWrites = false;
+    await this.#lease.release();
+  }
+
+  async #reporting(work: () => Promise<void>): Promise<void> {
+    try {
+      await work();
+    } catch (error) {
+      if (error instanceof MountError) return; // the commit has logged it
+      if (codeOf(error) === undefined) throw error;
+      this.#ports.runtime.log.warn("the locks of a file could not be updated", { path: this.#lease.path, why: messageOf(error) });
+    }
+  }
+
+  // --------------------------------------------------------------------------------------- watching the head
+
+  #scheduleWatch(): void {
+    if (this.#cancelWatch !== undefined || this.#lease.id === undefined) return;
+    const isBusy = this.#nowMs() - this.#usedMs < LINGER_MS;
+    const delayMs = !this.isSole ? LINGER_MS : isBusy ? BUSY_WATCH_MS : IDLE_WATCH_MS;
+    this.#cancelWatch = this.#ports.runtime.timers.after(delayMs, () => void this.#watch());
+  }
+
+  async #watch(): Promise<void> {
+    const lease = this.#lease;
+    await this.#reporting(async () => {
+      const isFresh = this.#nowMs() - lease.seen.atMs < BUSY_WATCH_MS;
+      if (lease.id !== undefined && !isFresh && (this.isSole || this.#ports.mayBeSole())) await lease.read();
+      await this.#inTurn(() => this.#adapt());
+    });
+    this.#cancelWatch = undefined;
+    this.#scheduleWatch();
+    if (this.isUnused) this.#ports.onChange(this);
+  }
+
+  /** Ends a lease that is not used, gives way to another mount, or takes the file back when the others have left. */
+  async #adapt(): Promise<void> {
+    const lease = this.#lease;
+    if (lease.id === undefined) return;
+    const isAsked = lease.seen.rivals.length > 0;
+    if (this.table.isEmpty) {
+      const isIdle = this.calls === 0 && this.#nowMs() - this.#usedMs >= LINGER_MS;
+      if (isIdle || (this.isSole && isAsked)) await this.#end();
+    } else if (this.isSole && isAsked) await this.#share();
+    else if (!isAsked && (lease.terms.mapped || (!this.isSole && this.#ports.mayBeSole()))) await lease.extend(SOLE);
+  }
+
+  /** Replaces the sole lease with the locks that are held, or says that this is not possible. */
+  async #share(): Promise<void> {
+    const lease = this.#lease;
+    const locks = leasedLocks(this.table.all);
+    if (locks.length <= LEASED_LOCKS_MAX && !(await this.#isMapped(this.table.all))) {
+      const { content } = this.#ports;
+      for (const node of content.protectedBy(this.#node)) await content.store(node, false);
+      // Changes under an exclusive lock may be half done. They are stored when it ends.
+      const isWriting = this.table.all.some(({ exclusive }) => exclusive);
+      for (const node of isWriting ? [] : content.nodesOf(this.fileId)) await content.store(node, true);
+      if (!this.hasMappedWrites && (await lease.reduce({ ...NO_LOCKS, locks })) !== "full") return;
+    }
+    if (!lease.terms.mapped) await lease.extend(SOLE_MAPPED);
+  }
+
+  // ----------------------------------------------------------------------------------------------------- fencing
+
+  /** The lease on which a change of this path depends (P51). Undefined: these locks have nothing to do with it. */
+  fenceOf(path: Path): Promise<readonly string[]> | undefined {
+    const node = this.#node;
+    if (this.isLocal || (this.table.isEmpty && this.#loss === undefined) || node.standing === "unlinked") return undefined;
+    if (path === this.#lease.path) {
+      const named = node.parent?.children?.get(node.name);
+      if (this.#loss === "failed" && named !== undefined && !this.#isThisFile(named)) return undefined;
+      const { id } = this.#lease;
+      return id === undefined ? Promise.reject(leaseGone(path)) : Promise.resolve([id]);
+    }
+    const isProtected = protectedNames(node.name).some((name) => path.endsWith(name) && path === node.parent?.pathOf(name));
+    return isProtected ? this.#checkLease() : undefined;
+  }
+
+  /** Another file's head cannot have this fence. But a mount that has just woken up can find out first. */
+  async #checkLease(): Promise<readonly string[]> {
+    if (!this.#isTrusted) await this.#lease.read();
+    if (this.#loss !== undefined) throw leaseGone(this.#lease.path);
+    return [];
+  }
+
+  #onGone(): void {
+    // The head of a removed file may be erased, and its leases with it. What is written to that file stays here anyway.
+    if (this.#node.standing === "unlinked" && !this.table.isEmpty) this.isLocal = true;
+    else if (!this.table.isEmpty) void this.#failDescriptors();
+  }
+
+  async #failDescriptors(): Promise<void> {
+    const { content, runtime, onChange } = this.#ports;
+    const { path } = this.#lease;
+    this.#loss = "failing";
+    runtime.log.warn("another mount has taken over the locks of a file, so its open descriptors fail from now on", { path });
+    for (const node of [...content.nodesOf(this.fileId), ...content.protectedBy(this.#node)])
+      await content.fail(node, leaseGone(path));
+    this.#loss = this.table.isEmpty ? undefined : "failed";
+    onChange(this);
+  }
+}
