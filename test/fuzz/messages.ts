@@ -200,6 +200,20 @@ export const head: fc.Arbitrary<Head> = fc.record({
   forgotten: count,
   older: fc.option(fc.record({ last: count, archived: fc.array(count, { maxLength: 4 }), storedBytes: count })),
   combined: fc.nat({ max: 10 }),
+  leases: fc.array(
+    fc.record({
+      id: fc.constant("00112233aabbccdd"),
+      fileId: fc.constant("0123456789abcdef"),
+      serial: count,
+      atMs: count,
+      sole: fc.boolean(),
+      mapped: fc.boolean(),
+      waiting: fc.boolean(),
+      locks: fc.array(fc.record({ flock: fc.boolean(), exclusive: fc.boolean(), first: count, last: count }), { maxLength: 2 }),
+      movedTo: fc.constantFrom("", "/b"),
+    }),
+    { maxLength: 2 },
+  ),
 });
 
 export const headBytes: fc.Arbitrary<Uint8Array> = head.map((value) => headCodec.encode(value));
