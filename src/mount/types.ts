@@ -179,6 +179,8 @@ export interface MountOptions {
   readonly hasVersions: boolean;
   /** Whether `flock` and `fcntl` locks hold across mounts. Those of a read-only mount never do. */
   readonly sharesLocks?: boolean;
+  /** After this time without a renewal, another mount may take locks over. Default: LEASE_MS. All mounts must agree on it. */
+  readonly leaseMs?: number;
   /** Of files that have none. */
   readonly owner: Owner;
   /** Who makes the changes, as versions record it. */

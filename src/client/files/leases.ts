@@ -1,4 +1,4 @@
-/** Reads and changes the leases in a file's head (P50, P54). Mounts use this for `flock` and `fcntl`. */
+/** Reads and changes the leases in a file's head (P50). Mounts use this for `flock` and `fcntl`. */
 import type { Path } from "../../base/ids.ts";
 import type { Head, SetLease } from "../../wire/messages.ts";
 import { type MutatePorts, mutate } from "./mutate.ts";

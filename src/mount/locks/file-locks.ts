@@ -17,15 +17,13 @@ import type { LockedContent } from "./content.ts";
 import { type LeasePorts, NO_LOCKS, OwnLease, SOLE, SOLE_MAPPED, type Terms } from "./lease.ts";
 import { isSharedMemory, protectedNames } from "./sqlite-files.ts";
 import { LAST_LEASED_BYTE, LockTable, leasedLocks } from "./table.ts";
-import { RENEW_MS, type TakeoverWatch } from "./takeover.ts";
+import type { TakeoverWatch } from "./takeover.ts";
 import { type BlockingLock, type FileLock, LAST_BYTE, type LockRequest, type OwnedRange } from "./types.ts";
 
 /** A lease without locks is kept for this long, in case a program takes the next one. */
 const LINGER_MS = 1_000;
 /** A sole holder reads the head this often: the shorter time while its programs are locking, the longer one when they are not. */
 const [BUSY_WATCH_MS, IDLE_WATCH_MS] = [50, 250];
-/** After this time without a read, the mount may have been frozen. It then checks its lease before it relies on it. */
-const TRUSTED_MS = 2 * RENEW_MS;
 /** Locks of one file on one mount. */
 const LOCKS_MAX = 16_384;
 
@@ -181,8 +179,9 @@ export class FileLocks {
 
   // --------------------------------------------------------------------------------------------------- acquiring
 
+  /** After a long time without a read, the mount may have been frozen. It then checks its lease before it relies on it. */
   get #isTrusted(): boolean {
-    return this.#nowMs() - this.#lease.seen.atMs < TRUSTED_MS;
+    return this.#nowMs() - this.#lease.seen.atMs < 2 * this.#ports.renewMs;
   }
 
   /** The first lock always reads the head, because a writer that takes no locks may have made a newer version. */

@@ -9,7 +9,6 @@ import { fileIdOf } from "../../register/file-id.ts";
 import { isLive } from "../../register/head.ts";
 import { type Holding, rivalsIn } from "../../register/leases.ts";
 import type { Evicted, Head, Lease } from "../../wire/messages.ts";
-import { RENEW_MS } from "./takeover.ts";
 
 export type Terms = Holding & Pick<Lease, "waiting">;
 export const NO_LOCKS: Terms = { sole: false, mapped: false, waiting: false, locks: [] };
@@ -25,6 +24,8 @@ export interface LeasePorts {
   readonly leases: Leases;
   readonly runtime: Runtime;
   readonly timeoutMs: number;
+  /** How often a lease is renewed. */
+  readonly renewMs: number;
 }
 
 export interface LeaseHolder {
@@ -186,7 +187,7 @@ export class OwnLease {
 
   #scheduleRenewal(): void {
     this.#cancelRenewal?.();
-    this.#cancelRenewal = this.#ports.runtime.timers.after(RENEW_MS, () => void this.#inTurn(() => this.#renew()));
+    this.#cancelRenewal = this.#ports.runtime.timers.after(this.#ports.renewMs, () => void this.#inTurn(() => this.#renew()));
   }
 
   async #renew(): Promise<void> {

@@ -7,7 +7,7 @@ import type { Path } from "../../base/ids.ts";
 import { several } from "../../base/parallel.ts";
 import { Pauses } from "../../base/sleep.ts";
 import { LEASE_LEVEL, storeLevelOf } from "../../cluster/store-level.ts";
-import { FILES_IN_FLIGHT } from "../../limits.ts";
+import { FILES_IN_FLIGHT, LEASE_MS } from "../../limits.ts";
 import { fileIdOf } from "../../register/file-id.ts";
 import { MountError, mountErrorOf } from "../errors.ts";
 import type { Node } from "../node.ts";
@@ -20,6 +20,7 @@ import type { BlockingLock, FileLock, LockCalls, LockRequest, OwnedRange } from 
 
 /** Files with locks, and calls that wait for a lock. */
 const [LOCKED_FILES_MAX, WAITING_MAX] = [8_192, 8_192];
+const RENEWALS_PER_LEASE = 10;
 /** Each sole lease costs several reads per second. */
 const SOLE_LEASES_MAX = 64;
 /** A waiting call reads the head again after a quarter of the time that it has waited, within these limits. */
@@ -48,14 +49,17 @@ export class Locks implements LockCalls {
 
   constructor(tree: Tree) {
     const { client, runtime, options } = tree.ports;
+    const { leaseMs = LEASE_MS } = options;
+    const renewMs = leaseMs / RENEWALS_PER_LEASE;
     this.#tree = tree;
     this.#pauses = new Pauses(runtime.timers);
     this.#ports = {
       leases: client.leases,
       runtime,
       timeoutMs: options.timeoutMs,
+      renewMs,
       content: new LockedContent(tree),
-      watch: new TakeoverWatch(),
+      watch: new TakeoverWatch(leaseMs, renewMs),
       mayBeSole: () => this.#files.size <= SOLE_LEASES_MAX || this.#soleCount() < SOLE_LEASES_MAX,
       onChange: (file) => {
         this.#dropIfUnused(file);

@@ -1,12 +1,7 @@
 /** Decides when the lease of another mount may be taken over (P52). */
 import { BoundedCache } from "../../base/bounded-cache.ts";
-import { LEASE_MS } from "../../limits.ts";
 import type { Lease } from "../../wire/messages.ts";
 
-/** A holder renews its lease this often. */
-export const RENEW_MS = 2_000;
-/** A live holder changes its lease within this time, so nobody is taken for dead who was watched for less. */
-const ANSWER_MS = RENEW_MS + 1_000;
 const WATCHED_MAX = 8_192;
 
 /** `undecided`: a few more seconds of watching will show whether the holder is dead, or gives way. */
@@ -23,16 +18,24 @@ interface Watched {
 
 export class TakeoverWatch {
   readonly #watched = new BoundedCache<string, Watched>(WATCHED_MAX);
+  readonly #leaseMs: number;
+  /** A live holder changes its lease within this time, so nobody is taken for dead who was watched for less. */
+  readonly #answerMs: number;
+
+  constructor(leaseMs: number, renewMs: number) {
+    this.#leaseMs = leaseMs;
+    this.#answerMs = 1.5 * renewMs;
+  }
 
   /** `seenMs`: when the read began that showed the lease. `ownAtMs`: the coordinator's time in this mount's own lease. */
   judge({ id, serial, atMs, sole, mapped }: Lease, seenMs: number, ownAtMs: number | undefined): Verdict {
     const known = this.#watched.get(id);
     const before = known?.serial === serial ? known : undefined;
     const firstSeenMs = before?.firstSeenMs ?? seenMs;
-    const steadySinceMs = before !== undefined && seenMs - before.lastSeenMs <= ANSWER_MS ? before.steadySinceMs : seenMs;
+    const steadySinceMs = before !== undefined && seenMs - before.lastSeenMs <= this.#answerMs ? before.steadySinceMs : seenMs;
     this.#watched.set(id, { serial, firstSeenMs, steadySinceMs, lastSeenMs: seenMs });
-    const isExpired = seenMs - firstSeenMs >= LEASE_MS || (ownAtMs !== undefined && ownAtMs - atMs >= LEASE_MS);
-    if (seenMs - steadySinceMs >= ANSWER_MS) return isExpired ? "dead" : "holds";
+    const isExpired = seenMs - firstSeenMs >= this.#leaseMs || (ownAtMs !== undefined && ownAtMs - atMs >= this.#leaseMs);
+    if (seenMs - steadySinceMs >= this.#answerMs) return isExpired ? "dead" : "holds";
     return isExpired || (sole && !mapped) ? "undecided" : "holds";
   }
 }

@@ -1,8 +1,8 @@
 /** `flock` and `fcntl` locks across mounts. */
 import { describe, expect, test } from "bun:test";
-import { storeLevelOf } from "../../../src/cluster/store-level.ts";
 import { QdfsError } from "../../../src/base/errors.ts";
 import { Leases } from "../../../src/client/files/leases.ts";
+import { storeLevelOf } from "../../../src/cluster/store-level.ts";
 import { errnoOf, Stage } from "../mounted.ts";
 
 const stage = new Stage();

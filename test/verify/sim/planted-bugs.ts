@@ -6,6 +6,7 @@
 import { FEW_PROMISES, NO_NEXT_PROMISES, type PlantedBug, SHORT_WINDOW } from "./planted-bug.ts";
 import { GARBAGE_BUGS } from "./planted-garbage-bugs.ts";
 import { IDENTITY_BUGS } from "./planted-identity-bugs.ts";
+import { LOCK_BUGS } from "./planted-lock-bugs.ts";
 import { MEMBERSHIP_BUGS } from "./planted-membership-bugs.ts";
 import { MOUNT_BUGS } from "./planted-mount-bugs.ts";
 import { REGISTER_BUGS } from "./planted-register-bugs.ts";
@@ -49,5 +50,6 @@ const BUGS_BY_PART = [
   STRIPE_BUGS,
   REPORT_BUGS,
   MOUNT_BUGS,
+  LOCK_BUGS,
 ];
 export const PLANTED_BUGS: readonly PlantedBug[] = BUGS_BY_PART.flat();

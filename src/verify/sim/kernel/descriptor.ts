@@ -233,7 +233,14 @@ export class Descriptor {
   async close(): Promise<void> {
     const kernel = this.#kernel;
     const description = this.#open;
-    const { inode: { stat: { node } }, handle, held, isFlushed } = description;
+    const {
+      inode: {
+        stat: { node },
+      },
+      handle,
+      held,
+      isFlushed,
+    } = description;
     const { locks } = kernel.files;
     const { pid, descriptors } = this.#holder;
     descriptors.delete(this);

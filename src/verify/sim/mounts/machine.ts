@@ -23,6 +23,8 @@ const PAGE_BYTES = 64;
 const SCHEDULING_MS = 3;
 /** A mount waits long for an answer on a connection that stays. So its links must not lose one, as real ones do not. */
 const RESEND_MS = 200;
+/** Shorter than many freezes and cuts, so that live holders lose their locks. */
+const LEASE_MS = 1_000;
 
 export class Machine {
   readonly host: ClientHost;
@@ -83,6 +85,8 @@ export class Machine {
       root: DIRECTORY,
       isReadOnly: false,
       hasVersions: true,
+      sharesLocks: true,
+      leaseMs: LEASE_MS,
       owner: { uid: 0, gid: 0 },
       by: host,
       host,

@@ -5,13 +5,14 @@
 import { codeOf, messageOf } from "../../../base/errors.ts";
 import { sleep } from "../../../base/sleep.ts";
 import type { Client } from "../../../client/client.ts";
-import { FILE_SYSTEM_LEVEL } from "../../../cluster/store-level.ts";
+import { FILE_SYSTEM_LEVEL, LEASE_LEVEL } from "../../../cluster/store-level.ts";
 import { MountError } from "../../../mount/errors.ts";
 import type { MountShape } from "../first-map.ts";
 import { DIRECTORY, listAll } from "../operations.ts";
 import type { WorkloadParts } from "../workload.ts";
 import { describe, Judge } from "./judge.ts";
 import { Ledger } from "./ledger.ts";
+import { LockSteps } from "./lock-steps.ts";
 import { Machine } from "./machine.ts";
 import { BrokenOff, MountedPerformance, PlainPerformance } from "./perform.ts";
 import { FILES, filesOfJob, LOG, rivalOf, type Step, stepsOf, TABLE, textOf } from "./steps.ts";
@@ -28,6 +29,7 @@ export class MountWorkload {
   readonly #parts: WorkloadParts;
   readonly #shape: MountShape;
   readonly #ledger: Ledger;
+  readonly #lockSteps: LockSteps;
   readonly #steps: readonly Step[];
   readonly #waiting = new Set<number>();
   /** Those that are ready, by number. */
@@ -37,6 +39,7 @@ export class MountWorkload {
     this.#parts = parts;
     this.#shape = shape;
     this.#ledger = new Ledger(parts.recorder);
+    this.#lockSteps = new LockSteps(parts.plan.options.seed, parts.violations);
     this.#steps = stepsOf(parts.plan);
   }
 
@@ -68,6 +71,8 @@ export class MountWorkload {
       ledger.end(change, "ok");
     };
     await put(TABLE, new Map([["", textOf(TABLE, this.#shape.tableBytes)]]));
+    if (this.#lockSteps.files.size > 0) await client.requireStoreLevel(LEASE_LEVEL, "locks hold across mounts");
+    for (const [name, text] of this.#lockSteps.files) await put(name, new Map([["", text]]));
     for (const job of new Set(this.#steps.filter(({ kind }) => kind === "take").map(({ name }) => name)))
       await put(job, filesOfJob(job));
   }
@@ -118,7 +123,9 @@ export class MountWorkload {
         : new MountedPerformance(step, machine, this.#ledger, kernel);
     trace.event(`${host.name} calls ${step.index}: ${step.kind} ${step.name}`);
     try {
-      trace.event(`${host.name} ended ${step.index}: ${await performance?.run()}`);
+      const isLocker = kernel !== undefined && this.#lockSteps.replaces(step);
+      const words = await (isLocker ? this.#lockSteps.perform(step, machine, kernel) : performance?.run());
+      trace.event(`${host.name} ended ${step.index}: ${words}`);
     } catch (thrown) {
       if (proc.over) return;
       const error = thrown instanceof BrokenOff ? thrown.error : thrown;
@@ -150,6 +157,7 @@ export class MountWorkload {
       const files = new Map<string, string>();
       for (const path of await this.#completeListing(client))
         files.set(path.slice(DIRECTORY.length + 1), Buffer.from((await client.read(path)).bytes).toString("latin1"));
+      this.#lockSteps.check(files);
       new Judge(this.#ledger, violations, files).check(plan.shape.keepVersions > 0);
     });
   }
