@@ -102,11 +102,13 @@ export class LockedContent {
     }
   }
 
-  /** `withPages`: also what programs have written through mappings. That makes the kernel drop its pages of the file. */
-  async store(node: Node, withPages: boolean): Promise<void> {
+  /** Makes the kernel write the pages that programs have changed through mappings. It also drops its pages of the file. */
+  async fetchMappedPages({ id, file }: Node): Promise<void> {
+    if (file?.handles.values().some(({ writes }) => writes)) await this.#tree.ports.kernel.invalidate(id, true);
+  }
+
+  async store(node: Node): Promise<void> {
     const tree = this.#tree;
-    if (node.file === undefined || node.file.failure !== undefined) return;
-    if (withPages && node.file.handles.values().some(({ writes }) => writes)) await tree.ports.kernel.invalidate(node.id, true);
     if (node.isDirty) await tree.locked(node, () => commit(tree, node, "close"));
   }
 

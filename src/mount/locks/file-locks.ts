@@ -67,6 +67,8 @@ export class FileLocks {
   #node: Node;
   /** The nodes that were open when the newest version was last shown. */
   #nodes: readonly Node[] = [];
+  /** Those nodes still have the newest version, because the lease has been sole since then. */
+  #isShown = false;
   #hasMapped: LockRequest["hasMapped"] | undefined;
   /** `failing`: the lease was taken over while it was needed. `failed`: the descriptors have been failed, but locks are left. */
   #loss: "failing" | "failed" | undefined;
@@ -186,13 +188,14 @@ export class FileLocks {
 
   /** The first lock always reads the head, because a writer that takes no locks may have made a newer version. */
   #mayGrantFromMemory(node: Node): boolean {
-    return this.isSole && !this.table.isEmpty && this.#isTrusted && this.#nodes.length === 1 && this.#nodes[0] === node;
+    const isCurrent = this.#isShown && this.#nodes.length === 1 && this.#nodes[0] === node;
+    return isCurrent && this.isSole && !this.table.isEmpty && this.#isTrusted;
   }
 
   /** Makes the lease cover the lock, and shows the newest content. */
   async #acquire(node: Node, request: Try, calledMs: number): Promise<Obstacle | undefined> {
     const lease = this.#lease;
-    const wasSole = this.isSole;
+    this.#isShown &&= this.isSole;
     // Usually nobody else uses the file, so this is tried before anything is read.
     if (lease.id === undefined && this.#ports.mayBeSole()) await lease.extend(SOLE);
     if (!this.isSole) {
@@ -202,7 +205,7 @@ export class FileLocks {
     }
     const { id } = lease;
     const head = await lease.read();
-    if (lease.id === id) await this.#show(head, wasSole && this.table.isEmpty);
+    if (lease.id === id) await this.#show(head);
     if (id === undefined || lease.id !== id) return UNDECIDED;
     // Two nodes of one file do not share their pages.
     const isSplit = this.#nodes.length > 1 && node.standing !== "named" && isSharedMemory(node.name);
@@ -250,15 +253,14 @@ export class FileLocks {
     return { by: "another mount", lock: { exclusive: held.exclusive, first: BigInt(held.first), last, pid: 0 } };
   }
 
-  /** `isUndisturbed`: no other mount has held a lock since the last time. */
-  async #show(head: Head | undefined, isUndisturbed: boolean): Promise<void> {
+  async #show(head: Head | undefined): Promise<void> {
     const { content } = this.#ports;
-    const isFirst = this.#nodes.length === 0;
-    this.#nodes = [];
-    const nodes = content.nodesOf(this.fileId);
-    for (const node of nodes) await content.show(node, head?.current);
-    if (isFirst || !isUndisturbed) await content.showProtected(this.#node);
-    this.#nodes = nodes;
+    const isUndisturbed = this.#isShown;
+    this.#isShown = false;
+    this.#nodes = content.nodesOf(this.fileId);
+    for (const node of this.#nodes) await content.show(node, head?.current);
+    if (!isUndisturbed) await content.showProtected(this.#node);
+    this.#isShown = this.isSole;
   }
 
   /** The kernel does not report mappings. So this goes by the name, by writes of mapped pages, and by what /proc says. */
@@ -276,14 +278,18 @@ export class FileLocks {
   /** While the lease stays sole, mapped pages and protected files can wait until another mount asks. */
   async #storeBeforeUnlock(): Promise<void> {
     if (this.isLocal || this.#loss !== undefined) return;
-    if (!this.isSole) return await this.#storeAll();
-    for (const node of this.#nodes) if (node.isDirty) await this.#ports.content.store(node, false);
+    if (!this.isSole) await this.#storeDeferred();
+    for (const node of this.#nodes) if (node.isDirty) await this.#ports.content.store(node);
   }
 
-  async #storeAll(): Promise<void> {
+  /** Stores protected files and mapped pages. Other changes were made without a lock, or are stored when their lock ends. */
+  async #storeDeferred(): Promise<void> {
     const { content } = this.#ports;
-    for (const node of content.protectedBy(this.#node)) await content.store(node, false);
-    for (const node of content.nodesOf(this.fileId)) await content.store(node, true);
+    for (const node of content.protectedBy(this.#node)) await content.store(node);
+    for (const node of content.nodesOf(this.fileId)) {
+      await content.fetchMappedPages(node);
+      if (this.hasMappedWrites) await content.store(node);
+    }
   }
 
   /** The table has lost a lock. If the cluster cannot be told now, a renewal tells it, or the lease expires. */
@@ -298,7 +304,7 @@ export class FileLocks {
   }
 
   async #end(): Promise<void> {
-    if (this.isSole || !this.table.isEmpty) await this.#storeAll();
+    if (this.isSole) await this.#storeDeferred();
     this.hasMappedWrites = false;
     await this.#lease.release();
   }
@@ -326,7 +332,11 @@ export class FileLocks {
     const lease = this.#lease;
     await this.#reporting(async () => {
       const isFresh = this.#nowMs() - lease.seen.atMs < BUSY_WATCH_MS;
-      if (lease.id !== undefined && !isFresh && (this.isSole || this.#ports.mayBeSole())) await lease.read();
+      if (lease.id !== undefined && !isFresh && (this.isSole || this.#ports.mayBeSole())) {
+        // A writer that takes no locks may have made a version.
+        const { random } = (await lease.read())?.current.operation ?? {};
+        this.#isShown &&= this.#nodes.every(({ stored, isDirty }) => isDirty || stored?.operation.random === random);
+      }
       await this.#inTurn(() => this.#adapt());
     });
     this.#cancelWatch = undefined;
@@ -338,6 +348,7 @@ export class FileLocks {
   async #adapt(): Promise<void> {
     const lease = this.#lease;
     if (lease.id === undefined) return;
+    this.#isShown &&= this.isSole;
     const isAsked = lease.seen.rivals.length > 0;
     if (this.table.isEmpty) {
       const isIdle = this.calls === 0 && this.#nowMs() - this.#usedMs >= LINGER_MS;
@@ -351,11 +362,7 @@ export class FileLocks {
     const lease = this.#lease;
     const locks = leasedLocks(this.table.all);
     if (locks.length <= LEASED_LOCKS_MAX && !(await this.#isMapped(this.table.all))) {
-      const { content } = this.#ports;
-      for (const node of content.protectedBy(this.#node)) await content.store(node, false);
-      // Changes under an exclusive lock may be half done. They are stored when it ends.
-      const isWriting = this.table.all.some(({ exclusive }) => exclusive);
-      for (const node of isWriting ? [] : content.nodesOf(this.fileId)) await content.store(node, true);
+      await this.#storeDeferred();
       if (!this.hasMappedWrites && (await lease.reduce({ ...NO_LOCKS, locks })) !== "full") return;
     }
     if (!lease.terms.mapped) await lease.extend(SOLE_MAPPED);

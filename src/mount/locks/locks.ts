@@ -5,7 +5,7 @@
 import { codeOf, messageOf } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
 import { several } from "../../base/parallel.ts";
-import { Pauses } from "../../base/sleep.ts";
+import { Pauses, pause } from "../../base/sleep.ts";
 import { LEASE_LEVEL, storeLevelOf } from "../../cluster/store-level.ts";
 import { FILES_IN_FLIGHT, LEASE_MS } from "../../limits.ts";
 import { fileIdOf } from "../../register/file-id.ts";
@@ -31,6 +31,8 @@ const DEFER_MS = 2 * POLL_MAX_MS;
 const CLOSE_LAG_MS = 50;
 /** Any change of this mount's locks ends a local wait, so this is only a safety net. */
 const LOCAL_WAIT_MS = 60_000;
+/** A mount that ends waits this long for its leases to be released. Otherwise they expire. */
+const STOP_MS = 5_000;
 /** As Linux does, the search for a deadlock follows only this many waiting owners. */
 const DEADLOCK_DEPTH = 10;
 /** How long the first lock looks for a SuperNode, and how long a mount keeps local locks before it tries again. */
@@ -112,7 +114,9 @@ export class Locks implements LockCalls {
   /** Gives up all leases. For the end of the mount, after its files have been stored. */
   async stop(): Promise<void> {
     this.#pauses.end();
-    await several([...this.#files.values()], FILES_IN_FLIGHT, (file) => file.stop());
+    const ended = new AbortController();
+    const released = several([...this.#files.values()], FILES_IN_FLIGHT, (file) => file.stop()).finally(() => ended.abort());
+    await Promise.race([released, pause(this.#ports.runtime.timers, STOP_MS, ended.signal)]);
   }
 
   // ----------------------------------------------------------------------------------------------------- waiting
@@ -199,21 +203,21 @@ export class Locks implements LockCalls {
   /** `needsLease`: the call is one that may raise the store level. */
   async #using<T>(id: NodeId, needsLease: boolean, work: (file: FileLocks, node: Node) => Promise<T>): Promise<T> {
     const node = this.#tree.node(id);
-    let file = this.#known(node);
-    if (file === undefined || file.table.isEmpty) {
-      try {
-        file = await this.#open(node, needsLease);
-      } catch (error) {
-        throw mountErrorOf(error);
-      }
+    const known = this.#known(node);
+    if (known !== undefined && !known.table.isEmpty) return await this.#counted(known, () => work(known, node));
+    let isShared: boolean;
+    try {
+      isShared = node.view.isWritable && (await this.#hasLeases(needsLease));
+      if (isShared) await this.#ports.content.establish(node);
+    } catch (error) {
+      throw mountErrorOf(error);
     }
-    const found = file;
-    return await this.#counted(found, () => work(found, node));
+    const file = this.#locksOf(node, isShared && node.stored !== undefined);
+    return await this.#counted(file, () => work(file, node));
   }
 
   async #counted<T>(file: FileLocks, work: () => Promise<T>): Promise<T> {
     file.calls += 1;
-    if (!this.#files.has(file.fileId)) this.#files.set(file.fileId, file);
     try {
       return await work();
     } catch (error) {
@@ -224,16 +228,15 @@ export class Locks implements LockCalls {
     }
   }
 
-  async #open(node: Node, needsLease: boolean): Promise<FileLocks> {
-    const isShared = node.view.isWritable && (await this.#hasLeases(needsLease));
-    if (isShared) await this.#ports.content.establish(node);
+  #locksOf(node: Node, isShared: boolean): FileLocks {
     const fileId = idOf(node);
     let file = this.#files.get(fileId);
     if (file === undefined) {
       if (this.#files.size >= LOCKED_FILES_MAX) throw new MountError("ENOLCK", `${LOCKED_FILES_MAX} files are locked already`);
-      file = new FileLocks(this.#ports, node, fileId, !isShared || node.stored === undefined);
+      file = new FileLocks(this.#ports, node, fileId, !isShared);
       this.#files.set(fileId, file);
     }
+    if (isShared && file.table.isEmpty) file.isLocal = false;
     this.#ofNode.set(node, file);
     if (node.file !== undefined && !file.isLocal) node.file.guard = file.table;
     return file;

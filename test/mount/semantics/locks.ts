@@ -81,6 +81,16 @@ describe("locks", () => {
     expect([await scene.text("f"), await scene.names()]).toEqual(["here45there!", ["f"]]);
   });
 
+  it("a mount that has the file to itself again still shows what the other has written", async ({ here, there, wait }) => {
+    await here.lock("exclusive", { range: [0, 4] });
+    await there.lock("exclusive", { range: [5, 9] });
+    await there.write("there", 5);
+    await there.close();
+    await wait(3_000);
+    await here.lock("shared", { range: [5, 9] });
+    expect(await text(here)).toBe("01234there");
+  });
+
   it("a write outside the locked range is not mixed with another mount's", async ({ here, there }) => {
     await here.lock("exclusive", { range: [0, 4] });
     await here.write("too long", 0);
@@ -89,14 +99,15 @@ describe("locks", () => {
     expect(await errnoOf(here.close())).toBe("ESTALE");
   });
 
-  it("a mount keeps its lease while nobody asks, and gives it up when it is idle", async ({ here, leases, wait }) => {
+  it("a mount keeps its lease while nobody asks, and gives it up when it is idle", async ({ here, leases, wait, text }) => {
     for (let round = 0; round < 20; round += 1) {
       await here.lock("exclusive");
       await here.unlock();
     }
     expect(await leases()).toMatchObject([{ sole: true, serial: 1 }]);
+    await here.write("not closed yet", 0);
     await wait(1_500);
-    expect(await leases()).toEqual([]);
+    expect([await leases(), await text("f")]).toEqual([[], "0123456789"]);
   });
 
   it("a wait ends with the lock, with a signal, or with a deadlock on one mount", async ({ x, here, there, wait }) => {

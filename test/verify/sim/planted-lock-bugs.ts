@@ -8,7 +8,7 @@ function bug(name: string, wrong: string, seed: number, file: string, find: stri
 export const LOCK_BUGS: readonly PlantedBug[] = [
   bug(
     "lease-conflict-overlooked",
-    "a coordinator grants a lease that conflicts with another",
+    "a coordinator grants a lease that conflicts with another (P50)",
     1,
     "register/leases.ts",
     "if (rivals.some((rival) => holdingsConflict(rival, lease)))",
@@ -16,7 +16,7 @@ export const LOCK_BUGS: readonly PlantedBug[] = [
   ),
   bug(
     "held-locks-not-listed",
-    "a sole holder gives way, and does not list the locks that its programs hold",
+    "a sole holder gives way, and does not list the locks that its programs hold (P50)",
     1,
     "mount/locks/file-locks.ts",
     "const locks = leasedLocks(this.table.all);",
@@ -24,7 +24,7 @@ export const LOCK_BUGS: readonly PlantedBug[] = [
   ),
   bug(
     "fence-overlooked",
-    "a coordinator takes the change of a mount whose lease was taken over",
+    "a coordinator takes the change of a mount whose lease was taken over (P51)",
     1,
     "register/head.ts",
     "if (!passesFence(base, mutate))",
@@ -32,7 +32,7 @@ export const LOCK_BUGS: readonly PlantedBug[] = [
   ),
   bug(
     "dead-lease-stays",
-    "the lease of a dead mount is never taken over",
+    "the lease of a dead mount is never taken over (P52)",
     1,
     "mount/locks/takeover.ts",
     'return isExpired ? "dead" : "holds";',
@@ -40,7 +40,7 @@ export const LOCK_BUGS: readonly PlantedBug[] = [
   ),
   bug(
     "leases-dropped-by-a-version",
-    "a new version of a file ends its leases",
+    "a new version of a file ends its leases (P53)",
     1,
     "register/head.ts",
     "leases: leasesAfterVersion(base, mutate),",
@@ -48,7 +48,7 @@ export const LOCK_BUGS: readonly PlantedBug[] = [
   ),
   bug(
     "lock-shows-old-content",
-    "a lock is granted without reading the newest version",
+    "a lock is granted without reading the newest version (P54)",
     1,
     "mount/locks/content.ts",
     "if (!isCurrent) await tree.locked(node, () => this.#catchUp(node));",
@@ -56,7 +56,7 @@ export const LOCK_BUGS: readonly PlantedBug[] = [
   ),
   bug(
     "unlock-before-store",
-    "a lock ends before the file's changes are stored",
+    "a lock ends before the file's changes are stored (P54)",
     1,
     "mount/locks/file-locks.ts",
     "try { await this.#storeBeforeUnlock(); } finally {",
