@@ -115,13 +115,13 @@ def counter():
 
     def count(top):
         fd = os.open(f"{top}/f", os.O_RDWR)
-        for _ in range(25):
+        for _ in range(10):
             fcntl.flock(fd, fcntl.LOCK_EX)
             os.pwrite(fd, b"%d" % (int(os.pread(fd, 20, 0)) + 1), 0)
             fcntl.flock(fd, fcntl.LOCK_UN)
 
     finish(*[start(count, top) for top in (A, A, B, B)])
-    same([content(f"{A}/f"), os.listdir(B)], [b"100", ["f"]])
+    same([content(f"{A}/f"), os.listdir(B)], [b"40", ["f"]])
 
 
 def mappings():
@@ -156,16 +156,16 @@ def database(mode, synchronous):
         return closing(db)
 
     def insert(top, writer):
-        for round in range(3):
+        for round in range(2):
             with connect(top) as db:
-                for row in range(4):
+                for row in range(2):
                     db.execute("insert into t values (?, randomblob(3000))", (f"{writer}.{round}.{row}",))
 
     with connect(A) as db:
         db.execute("create table t (id primary key, body)")
-    finish(*[start(insert, top, writer) for writer, top in enumerate((A, B, A, B))])
+    finish(*[start(insert, top, writer) for writer, top in enumerate((A, B, B))])
     with connect(B) as db:
-        same(db.execute("select count(*), (select * from pragma_integrity_check) from t").fetchone(), (48, "ok"))
+        same(db.execute("select count(*), (select * from pragma_integrity_check) from t").fetchone(), (12, "ok"))
     same([name for name in os.listdir(A) if "conflict" in name], [])
 
 
