@@ -10,7 +10,7 @@ import { Entries } from "./entries.ts";
 import { MountError, mountErrorOf } from "./errors.ts";
 import { FilesView } from "./files-view.ts";
 import { Listings } from "./listings.ts";
-import { Locks } from "./locks/locks.ts";
+import { Locks } from "./lock-calls.ts";
 import type { Node } from "./node.ts";
 import { OpenFiles } from "./open-files.ts";
 import { rename } from "./rename.ts";

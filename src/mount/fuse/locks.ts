@@ -41,7 +41,7 @@ export class LockOperations {
     return [];
   }
 
-  /** As on a local disk, any signal ends the wait for a lock. The kernel restarts the call if the signal's handler asks for it. */
+  /** As on a local disk, any signal ends the wait for a lock. The kernel restarts the call for SA_RESTART. */
   interrupt(unique: bigint): void {
     this.#waits.get(unique)?.abort();
   }

@@ -1,6 +1,6 @@
 /**
  * SQLite locks two files, the database and its `-shm` index, but those locks also protect the journal and the write-ahead log.
- * On a local disk, all processes see the writes to those at once. Across mounts, they must be stored and read along with the lock.
+ * On a local disk, all processes see writes to those at once. Across mounts, they must be stored and read along with the lock.
  */
 
 const SHARED_MEMORY = "-shm";

@@ -1,7 +1,6 @@
 /** The locks that the programs of one mount hold on one file, with the rules of Linux for splitting and merging ranges. */
 import { locksConflict, overlap } from "../../register/leases.ts";
 import type { LeasedLock } from "../../wire/messages.ts";
-import type { HandleId } from "../types.ts";
 import { type FileLock, LAST_BYTE, type OwnedRange } from "./types.ts";
 
 /** Leases cannot tell higher offsets apart. So locks above it conflict across mounts as if they all had this byte. */
@@ -28,7 +27,7 @@ export class LockTable {
     return this.#locks.filter((held) => isOwnIn(held, range));
   }
 
-  heldThrough(handle: HandleId): readonly FileLock[] {
+  heldThrough(handle: number): readonly FileLock[] {
     return this.#locks.filter((held) => held.handle === handle);
   }
 

@@ -2,23 +2,23 @@
  * The locks of one file on one mount. The table has what programs hold, and the lease always covers it (P50). Calls take turns,
  * but one that waits for a lock gives up its turn between tries.
  */
-import { codeOf, messageOf } from "../../base/errors.ts";
-import type { Path } from "../../base/ids.ts";
-import { Semaphore } from "../../base/semaphore.ts";
-import { leaseGone } from "../../client/files/mutate.ts";
-import { LEASED_LOCKS_MAX } from "../../limits.ts";
-import type { Cancel } from "../../ports.ts";
-import { fileIdOf } from "../../register/file-id.ts";
-import { holdingsConflict, holdsAnything, locksConflict } from "../../register/leases.ts";
-import type { Head, Lease } from "../../wire/messages.ts";
-import { MountError } from "../errors.ts";
-import type { Node } from "../node.ts";
-import type { LockedContent } from "./content.ts";
-import { type LeasePorts, NO_LOCKS, OwnLease, SOLE, SOLE_MAPPED, type Terms } from "./lease.ts";
-import { isSharedMemory, protectedNames } from "./sqlite-files.ts";
-import { LAST_LEASED_BYTE, LockTable, leasedLocks } from "./table.ts";
-import type { TakeoverWatch } from "./takeover.ts";
-import { type BlockingLock, type FileLock, LAST_BYTE, type LockRequest, type OwnedRange } from "./types.ts";
+import { codeOf, messageOf } from "../base/errors.ts";
+import type { Path } from "../base/ids.ts";
+import { Semaphore } from "../base/semaphore.ts";
+import { leaseGone } from "../client/files/mutate.ts";
+import { LEASED_LOCKS_MAX } from "../limits.ts";
+import type { Cancel } from "../ports.ts";
+import { fileIdOf } from "../register/file-id.ts";
+import { holdingsConflict, holdsAnything, locksConflict } from "../register/leases.ts";
+import type { Head, Lease } from "../wire/messages.ts";
+import { MountError } from "./errors.ts";
+import type { LockedContent } from "./locked-content.ts";
+import { type LeasePorts, NO_LOCKS, OwnLease, SOLE, SOLE_MAPPED, type Terms } from "./locks/lease.ts";
+import { isSharedMemory, protectedNames } from "./locks/sqlite-files.ts";
+import { LAST_LEASED_BYTE, LockTable, leasedLocks } from "./locks/table.ts";
+import type { TakeoverWatch } from "./locks/takeover.ts";
+import { type BlockingLock, type FileLock, LAST_BYTE, type LockRequest, type OwnedRange } from "./locks/types.ts";
+import type { Node } from "./node.ts";
 
 /** A lease without locks is kept for this long, in case a program takes the next one. */
 const LINGER_MS = 1_000;

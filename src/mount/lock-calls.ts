@@ -2,21 +2,21 @@
  * `flock` and `fcntl` locks that hold across mounts. This class finds the locks of a file (file-locks.ts), lets programs wait for
  * them, and falls back to local locks where the cluster cannot keep leases.
  */
-import { codeOf, messageOf } from "../../base/errors.ts";
-import type { Path } from "../../base/ids.ts";
-import { several } from "../../base/parallel.ts";
-import { Pauses, pause } from "../../base/sleep.ts";
-import { LEASE_LEVEL, storeLevelOf } from "../../cluster/store-level.ts";
-import { FILES_IN_FLIGHT, LEASE_MS } from "../../limits.ts";
-import { fileIdOf } from "../../register/file-id.ts";
-import { MountError, mountErrorOf } from "../errors.ts";
-import type { Node } from "../node.ts";
-import type { Tree } from "../tree.ts";
-import type { HandleId, NodeId } from "../types.ts";
-import { LockedContent } from "./content.ts";
+import { codeOf, messageOf } from "../base/errors.ts";
+import type { Path } from "../base/ids.ts";
+import { several } from "../base/parallel.ts";
+import { Pauses, pause } from "../base/sleep.ts";
+import { LEASE_LEVEL, storeLevelOf } from "../cluster/store-level.ts";
+import { FILES_IN_FLIGHT, LEASE_MS } from "../limits.ts";
+import { fileIdOf } from "../register/file-id.ts";
+import { MountError, mountErrorOf } from "./errors.ts";
 import { FileLocks, type FileLocksPorts, type Obstacle } from "./file-locks.ts";
-import { TakeoverWatch } from "./takeover.ts";
-import type { BlockingLock, FileLock, LockCalls, LockRequest, OwnedRange } from "./types.ts";
+import { LockedContent } from "./locked-content.ts";
+import { TakeoverWatch } from "./locks/takeover.ts";
+import type { BlockingLock, FileLock, LockCalls, LockRequest, OwnedRange } from "./locks/types.ts";
+import type { Node } from "./node.ts";
+import type { Tree } from "./tree.ts";
+import type { HandleId, NodeId } from "./types.ts";
 
 /** Files with locks, and calls that wait for a lock. */
 const [LOCKED_FILES_MAX, WAITING_MAX] = [8_192, 8_192];

@@ -1,13 +1,13 @@
 /** Keeps the content of a locked file in step with its locks (P54): taking one shows the newest version, releasing one stores. */
-import { codeOf } from "../../base/errors.ts";
-import { fileIdOf } from "../../register/file-id.ts";
-import type { Version } from "../../wire/messages.ts";
-import { commit, giveUp } from "../commit.ts";
-import { MountError } from "../errors.ts";
-import type { Node } from "../node.ts";
-import { attributesOf, inodeOf } from "../stat.ts";
-import type { Tree } from "../tree.ts";
-import { isSharedMemory, protectedNames } from "./sqlite-files.ts";
+import { codeOf } from "../base/errors.ts";
+import { fileIdOf } from "../register/file-id.ts";
+import type { Version } from "../wire/messages.ts";
+import { commit, giveUp } from "./commit.ts";
+import { MountError } from "./errors.ts";
+import { isSharedMemory, protectedNames } from "./locks/sqlite-files.ts";
+import type { Node } from "./node.ts";
+import { attributesOf, inodeOf } from "./stat.ts";
+import type { Tree } from "./tree.ts";
 
 export class LockedContent {
   readonly #tree: Tree;
