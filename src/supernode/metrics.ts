@@ -24,16 +24,13 @@ export function gauges(status: StatusReply, map: ClusterMap, pendingFiles: numbe
     metric("qdfs_supernode_leads", "1 when this SuperNode leads. Only then does it report on the DataNodes.", [
       ["", leads ? 1 : 0],
     ]),
-    leads ? leaderGauges(status, asReported(map, status)) : standbyGauges(status),
+    metric(
+      "qdfs_standby_cluster_available",
+      "As qdfs_cluster_available, from a SuperNode that does not lead. Use it while none leads.",
+      leads ? [] : [["", status.state === "unavailable" ? 0 : 1]],
+    ),
+    leads ? leaderGauges(status, asReported(map, status)) : "",
   ].join("");
-}
-
-function standbyGauges({ state }: StatusReply): string {
-  return metric(
-    "qdfs_standby_cluster_available",
-    "As qdfs_cluster_available, from a SuperNode that does not lead. Use it while none leads.",
-    [["", state === "unavailable" ? 0 : 1]],
-  );
 }
 
 function leaderGauges(status: StatusReply, map: ClusterMap): string {
