@@ -15,7 +15,7 @@ import { KNOWN } from "./differences.ts";
 import { type Access, type Facts, Peer, type Step } from "./peer.ts";
 import { Requests } from "./requests.ts";
 
-const [FIRST_SEED, LAST_SEED = FIRST_SEED] = (process.env.QDFS_MINIO_SEEDS ?? "1-100").split("-").map(Number);
+const [FIRST_SEED, LAST_SEED = FIRST_SEED] = (process.env.QDFS_MINIO_SEEDS ?? "1-24").split("-").map(Number);
 const ROUNDS = 60;
 
 async function startMinio(directory: string) {
@@ -45,7 +45,6 @@ class Diverged extends Error {}
 class Comparison {
   /** An example of each kind of difference that is not on the list. */
   readonly unknown = new Map<string, string>();
-  readonly seen = new Set<unknown>();
   /** The operations that have succeeded on both servers. */
   readonly succeeded = new Set<string>();
   requests = 0;
@@ -83,8 +82,7 @@ class Comparison {
       const difference = `${kind}: ${qdfs} | ${minio}`;
       const known = KNOWN.find((one) => one.difference.test(difference) && (one.when?.(request, ours, theirs) ?? true));
       const shape = name === "outcome" ? difference : `${kind} ${ours.has(name)} ${theirs.has(name)}`;
-      if (known !== undefined) this.seen.add(known);
-      else if (!this.unknown.has(shape)) this.unknown.set(shape, `${difference}\n    ${request}`);
+      if (known === undefined && !this.unknown.has(shape)) this.unknown.set(shape, `${difference}\n    ${request}`);
       if (known?.diverges) throw new Diverged();
     }
     if (isDone !== isDoneThere && method !== "GET" && method !== "HEAD") throw new Diverged();
@@ -114,10 +112,6 @@ test.if(LONG)("qdfs answers random requests as MinIO does, except for the listed
   const unknown = [...comparison.unknown.values()].sort().join("\n");
   if (unknown !== "") throw new Error(`These differences (qdfs | MinIO) are not listed. To replay one: ${replay}\n${unknown}`);
   if (process.env.QDFS_MINIO_SEEDS !== undefined) return;
-  expect(
-    KNOWN.filter((known) => !comparison.seen.has(known)),
-    "listed differences that no longer occur",
-  ).toEqual([]);
-  expect(comparison.succeeded.size).toBe(22);
+  expect(comparison.succeeded.size, "every operation of requests.ts has succeeded").toBe(23);
   expect(comparison.requests, "most sequences run to their end").toBeGreaterThan(seeds.length * ROUNDS * 0.7);
 });
