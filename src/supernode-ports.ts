@@ -111,6 +111,8 @@ export interface CatalogueFile {
   readonly kind: Kind;
   /** The ETag header; empty: the file has none. */
   readonly etag: string;
+  /** See wire/object-labels.ts. Absent: 0. A link has none. */
+  readonly labels?: number;
 }
 
 /** A file, and which versions its head names. The catalogue finds out from this which of them are new. */

@@ -6,6 +6,7 @@ import { TIME_SET_AFTER } from "../client/files/directory-time.ts";
 import type { ObjectAttributes } from "../client/objects.ts";
 import type { FileVersion } from "../client/types.ts";
 import { DATE_MS_MAX, HEADERS_BYTES_MAX, PARTS_MAX } from "../limits.ts";
+import { STORAGE_CLASSES } from "../wire/object-labels.ts";
 import { algorithmOf } from "./checksums.ts";
 import type { XmlNode } from "./parse-xml.ts";
 import type { S3Request } from "./request.ts";
@@ -27,11 +28,6 @@ const TAGS_MAX = 10;
 const TAGS_BYTES_MAX = HEADERS_BYTES_MAX - 512;
 
 export const STORAGE_CLASS = "x-amz-storage-class";
-/** Amazon's classes whose objects can be read at once. All objects are stored alike, so the class is only their label. */
-const CLASSES = [
-  ...["REDUCED_REDUNDANCY", "STANDARD_IA", "ONEZONE_IA", "INTELLIGENT_TIERING", "GLACIER_IR", "EXPRESS_ONEZONE"],
-  ...["OUTPOSTS", "SNOW", "FSX_OPENZFS", "FSX_ONTAP"],
-];
 /** Clients do not read an object with the label of an archive. These objects can be read, so they are STANDARD. */
 const UNLABELLED = ["", "STANDARD", "GLACIER", "DEEP_ARCHIVE"];
 export const REDIRECT = "x-amz-website-redirect-location";
@@ -69,9 +65,10 @@ export function attributesIn({ request: { headers: all } }: { readonly request: 
   const tagging = all.get(TAGGING);
   if (tagging !== undefined && tagging !== "") headers[TAGGING] = checkedTags([...new URLSearchParams(tagging)]);
   const storageClass = (all.get(STORAGE_CLASS) ?? "").toUpperCase();
-  if (CLASSES.includes(storageClass)) headers[STORAGE_CLASS] = storageClass;
-  else if (!UNLABELLED.includes(storageClass))
+  const isLabelled = !UNLABELLED.includes(storageClass);
+  if (isLabelled && !STORAGE_CLASSES.includes(storageClass))
     throw new S3Error("InvalidStorageClass", `There is no storage class ${storageClass}. Use STANDARD.`);
+  if (isLabelled) headers[STORAGE_CLASS] = storageClass;
   const redirect = all.get(REDIRECT) ?? "";
   if (/^(?:\/|https?:\/\/)/.test(redirect)) headers[REDIRECT] = redirect;
   else if (redirect !== "") throw invalidValue(REDIRECT, redirect);

@@ -5,6 +5,7 @@
  */
 import { messageOf, QdfsError } from "../base/errors.ts";
 import { Kind } from "./messages.ts";
+import { withHeader } from "./object-labels.ts";
 import { StrictReader } from "./strict-reader.ts";
 
 export interface VersionSummary {
@@ -18,6 +19,8 @@ export interface VersionSummary {
   kind: Kind;
   /** The header of that name; empty: it has none. */
   etag: string;
+  /** See object-labels.ts. */
+  labels: number;
 }
 
 export interface HeadSummary {
@@ -247,6 +250,7 @@ function readVersion(reader: StrictReader, end: number): VersionSummary {
       case VERSION.HEADERS: {
         const [key, value] = readEntry(reader);
         if (key === "etag") version.etag = value;
+        else version.labels = withHeader(version.labels, key, value);
         break;
       }
       default:
@@ -271,5 +275,5 @@ function readEntry(reader: StrictReader): readonly [key: string, value: string] 
 
 function emptyVersion(): VersionSummary {
   const times = { modifiedAtMs: 0, writtenAtMs: 0 };
-  return { version: 0, tombstone: false, sizeBytes: 0, ...times, checksum: "", by: "", kind: Kind.FILE, etag: "" };
+  return { version: 0, tombstone: false, sizeBytes: 0, ...times, checksum: "", by: "", kind: Kind.FILE, etag: "", labels: 0 };
 }

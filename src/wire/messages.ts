@@ -1723,6 +1723,8 @@ export interface NameEntry {
   readonly modifiedAtMs: number;
   readonly checksum: string;
   readonly etag: string;
+  /** the storage class and the kind of checksum, as in src/wire/object-labels.ts */
+  readonly labels?: number;
   /** of a name that ends with "/", as in NamePage */
   readonly changedAtUs?: number;
 }

@@ -5,6 +5,7 @@ import { sign } from "aws4";
 import { Buckets } from "../../src/buckets/buckets.ts";
 import { DAY_MS } from "../../src/cluster/lifecycle.ts";
 import { realRuntime } from "../../src/runtime/runtime.ts";
+import { CHECKSUM_ALGORITHMS } from "../../src/s3/checksums.ts";
 import { withinLimit } from "../../src/s3/part-checksums.ts";
 import { checkPolicy } from "../../src/s3/post-policy.ts";
 import { xml } from "../../src/s3/xml.ts";
@@ -213,6 +214,38 @@ describe("a listing", () => {
       expect(await listed("")).toEqual([nothing, nothing, nothing]);
     },
   );
+
+  test("shows the storage class and the kind of checksum of objects, versions and uploads", async () => {
+    const parts = { "x-amz-checksum-algorithm": "SHA256", "x-amz-storage-class": "STANDARD_IA" };
+    await buckets.create("labelled", "test", false, { versioned: [{ fromMs: 0 }] });
+    for (const bucket of ["listed", "labelled"]) {
+      await s3.client.put(`/${bucket}/labels/a`, Buffer.from("x"));
+      await (await upload(`/${bucket}/labels/b`, "x", parts))();
+      for (const name of CHECKSUM_ALGORITHMS.toSorted())
+        await s3.send("PUT", `/${bucket}/labels/c-${name}`, "x", {
+          "x-amz-checksum-algorithm": name,
+          "x-amz-storage-class": "SNOW",
+        });
+    }
+    await upload("/labelled/open", "x", parts);
+    const labels = async (path, element) =>
+      (await s3.send("GET", path)).xml.all(element).map((entry) =>
+        ["StorageClass", "ChecksumAlgorithm", "ChecksumType"]
+          .map((name) => entry.textOf(name))
+          .join(" ")
+          .trim(),
+      );
+    const expected = [
+      "STANDARD",
+      "STANDARD_IA SHA256 COMPOSITE",
+      ...CHECKSUM_ALGORITHMS.toSorted().map((name) => `SNOW ${name} FULL_OBJECT`),
+    ];
+    for (const bucket of ["listed", "labelled"]) {
+      expect(await labels(`/${bucket}?list-type=2&prefix=labels/`, "Contents")).toEqual(expected);
+      expect(await labels(`/${bucket}?versions&prefix=labels/`, "Version")).toEqual(expected);
+    }
+    expect(await labels("/labelled?uploads&prefix=open", "Upload")).toEqual(["STANDARD_IA SHA256 COMPOSITE"]);
+  });
 
   test.each(["marker", "list-type=2&start-after", "versions&key-marker", "uploads&key-marker"])(
     "leaves out a common prefix that sorts before its %s",

@@ -6,6 +6,7 @@ import { fileIdOf } from "../../src/register/file-id.ts";
 import { headCodec } from "../../src/wire/codec.ts";
 import { operationsNamed, summarizeHead, versionsNamed } from "../../src/wire/head-summary.ts";
 import { Kind, type Version } from "../../src/wire/messages.ts";
+import { labelsOf } from "../../src/wire/object-labels.ts";
 
 const number = fc.nat(2 ** 40);
 const operation = fc.record({ stamp: number, random: fc.constantFrom("", "00112233445566aa") });
@@ -35,7 +36,7 @@ const facts = fc.record({
   kind: fc.constantFrom(Kind.FILE, Kind.LINK),
   fileId: fc.constantFrom(undefined, "00112233445566aa", "00112233445566cc"),
   modifiedNs: fc.nat(999_999),
-  headers: fc.dictionary(fc.constantFrom("etag", "expires"), fc.string(), { noNullPrototype: true }),
+  headers: fc.dictionary(fc.constantFrom("etag", "expires", "x-amz-checksum-sha1"), fc.string(), { noNullPrototype: true }),
 });
 const version: fc.Arbitrary<Version> = fc.tuple(facts, content).map(([some, more]) => ({ ...some, ...more }));
 const heads = fc.record({
@@ -59,6 +60,7 @@ const shown = (v: Version | undefined) =>
     by: v.by,
     kind: v.kind,
     etag: v.headers.etag ?? "",
+    labels: labelsOf(v.headers),
   };
 
 describe("the summary of a head", () => {

@@ -37,6 +37,8 @@ export interface MultipartUpload {
 
 export interface OpenUpload extends MultipartUpload {
   readonly beganAtMs: number;
+  /** See wire/object-labels.ts. */
+  readonly labels?: number;
 }
 
 export interface Part {
@@ -175,8 +177,8 @@ export class MultipartUploads {
   async open(prefix: string, after: MultipartUpload, limit: number) {
     const from = after.path === "" ? "" : multipartName(after.path, after.id === "" ? "g" : after.id);
     const { entries, ...page } = await this.#names(`multipart ${prefix}`, { after: from, limit });
-    const uploads = entries.map(({ name, writtenAtMs }): OpenUpload => {
-      return { path: fileOf(name), id: multipartIdOf(name), beganAtMs: writtenAtMs };
+    const uploads = entries.map(({ name, writtenAtMs, labels }): OpenUpload => {
+      return { path: fileOf(name), id: multipartIdOf(name), beganAtMs: writtenAtMs, ...(labels && { labels }) };
     });
     return { ...page, uploads };
   }

@@ -4,6 +4,7 @@ import { hasBegun, NULL, ownId, storedId } from "../../buckets/versions.ts";
 import type { Periods } from "../../cluster/versioning.ts";
 import { FILES_IN_FLIGHT } from "../../limits.ts";
 import type { NameEntry } from "../../wire/messages.ts";
+import { labelElements, labelsOf } from "../../wire/object-labels.ts";
 import { etagOf, OWNER } from "../attributes.ts";
 import { invalidValue } from "../s3-error.ts";
 import { type XmlElements, xml } from "../xml.ts";
@@ -91,7 +92,7 @@ async function* itemsOf(call: Call, entry: NameEntry, periods: Periods): AsyncGe
   } else if (hasBegun(periods, writtenAtMs)) yield* versionsOf(call, name, periods);
   else if (!deleted) {
     const attributes = { id: NULL, isLatest: true, writtenAtMs };
-    const elements = { ...elementsOf(call, name, attributes), ...contentOf(etagIn(entry), sizeBytes) };
+    const elements = { ...elementsOf(call, name, attributes), ...contentOf(etagIn(entry), sizeBytes, entry.labels) };
     yield { name, kind: "Version", elements, object: { key: name, version: entry.version } };
   }
 }
@@ -104,7 +105,8 @@ async function* versionsOf(call: Call, key: string, periods: Periods, below?: nu
     if (version.tombstone) yield { ...item, kind: "DeleteMarker", elements };
     else {
       const object = { key, versionId: id, version: version.version };
-      yield { ...item, kind: "Version", elements: { ...elements, ...contentOf(etagOf(version), version.sizeBytes) }, object };
+      const content = contentOf(etagOf(version), version.sizeBytes, labelsOf(version.headers));
+      yield { ...item, kind: "Version", elements: { ...elements, ...content }, object };
     }
   }
 }
@@ -116,6 +118,6 @@ function elementsOf(call: Call, key: string, { id, isLatest, writtenAtMs }: Vers
   return { Key: encoder(call)(key), VersionId: id, IsLatest: isLatest, LastModified, Owner: OWNER };
 }
 
-function contentOf(etag: string, sizeBytes: number): XmlElements {
-  return { ETag: `"${etag}"`, Size: sizeBytes, StorageClass: "STANDARD" };
+function contentOf(etag: string, sizeBytes: number, labels: number | undefined): XmlElements {
+  return { ETag: `"${etag}"`, Size: sizeBytes, ...labelElements(labels) };
 }

@@ -2,6 +2,7 @@
 import { isUtf8 } from "node:buffer";
 import { requireComplete } from "../../buckets/buckets.ts";
 import type { NameEntry } from "../../wire/messages.ts";
+import { labelElements } from "../../wire/object-labels.ts";
 import { etagOf, OWNER } from "../attributes.ts";
 import { invalidValue } from "../s3-error.ts";
 import { isTrue, oneOf } from "../values.ts";
@@ -100,7 +101,7 @@ export async function listObjects(call: Call): Promise<S3Response> {
     ETag: `"${etagIn(entry)}"`,
     Size: entry.sizeBytes,
     ...(withOwner && { Owner: OWNER }),
-    StorageClass: "STANDARD",
+    ...labelElements(entry.labels),
     ...metadata[at],
   }));
   const page = isNew

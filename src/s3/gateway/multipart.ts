@@ -6,6 +6,7 @@ import { requireComplete } from "../../buckets/buckets.ts";
 import type { ByteRange } from "../../client/chunks/download.ts";
 import type { MultipartUpload, OpenUpload } from "../../client/files/multipart.ts";
 import { PARTS_MAX } from "../../limits.ts";
+import { labelElements } from "../../wire/object-labels.ts";
 import { attributesIn, CHECKSUM_TYPE, checksumElements, etagOf, OWNER, STORAGE_CLASS, UPLOAD } from "../attributes.ts";
 import {
   type Algorithm,
@@ -259,7 +260,7 @@ export async function listMultipartUploads(call: Call): Promise<S3Response> {
             UploadId: upload.id,
             Initiator: OWNER,
             Owner: OWNER,
-            StorageClass: "STANDARD",
+            ...labelElements(upload.labels),
             Initiated: new Date(upload.beganAtMs).toISOString(),
           },
       ),

@@ -247,8 +247,19 @@ function fileEntry({ path, sizeBytes, version, modifiedAtMs, writtenAtMs, by, ch
 }
 
 function nameEntry({ path: name, tombstone: deleted, ...file }: CatalogueFile): NameEntry {
-  const { sizeBytes, version, writtenAtMs, modifiedAtMs, checksum, etag } = file;
-  return { name, group: false, deleted, sizeBytes, version, writtenAtMs, modifiedAtMs, checksum, etag };
+  const { sizeBytes, version, writtenAtMs, modifiedAtMs, checksum, etag, labels } = file;
+  return {
+    name,
+    group: false,
+    deleted,
+    sizeBytes,
+    version,
+    writtenAtMs,
+    modifiedAtMs,
+    checksum,
+    etag,
+    ...(labels && { labels }),
+  };
 }
 
 function directoryEntry(path: string): ListEntry {

@@ -57,6 +57,12 @@ import {
 /** Directory ids that the catalogue caches. A directory that was written to is likely to be written to again. */
 const DIRECTORIES_CACHED = 64 * KIB;
 
+/**
+ * The column `kind` of a regular file also holds its labels, above the lowest byte. A new column would keep earlier releases from
+ * opening the catalogue, whereas they take every kind except that of a link for a regular file.
+ */
+const LABELS_SHIFT = 8;
+
 export class SqliteCatalogueStore implements CatalogueStore {
   readonly #database: Database;
   readonly #sql: ReturnType<typeof catalogueStatements>;
@@ -307,7 +313,7 @@ export class SqliteCatalogueStore implements CatalogueStore {
       writtenAtMs,
       by,
       checksum,
-      kind,
+      kind | ((file.labels ?? 0) << LABELS_SHIFT),
       file.oldVersions,
       file.etag,
       sequenceOf(steps),
@@ -425,10 +431,27 @@ function fileOf(row: FileRow): CatalogueFile {
     checksum,
     kind: kind === Kind.LINK ? Kind.LINK : Kind.FILE,
     etag,
+    ...labelsIn(kind),
   };
 }
 
+function labelsIn(kind: number): { readonly labels?: number } {
+  const labels = kind >>> LABELS_SHIFT;
+  return labels === 0 ? {} : { labels };
+}
+
 function nameEntry(row: ListedRow): NameEntry {
-  const [deleted, name, version, sizeBytes, modifiedAtMs, writtenAtMs, , checksum, , etag] = checkedListedRow(row);
-  return { name, group: false, deleted: deleted === 1, sizeBytes, version, writtenAtMs, modifiedAtMs, checksum, etag };
+  const [deleted, name, version, sizeBytes, modifiedAtMs, writtenAtMs, , checksum, kind, etag] = checkedListedRow(row);
+  return {
+    name,
+    group: false,
+    deleted: deleted === 1,
+    sizeBytes,
+    version,
+    writtenAtMs,
+    modifiedAtMs,
+    checksum,
+    etag,
+    ...labelsIn(kind),
+  };
 }

@@ -20,7 +20,7 @@ import type { Runtime } from "../../ports.ts";
 import { compareBallots, formatBallot, isAbsent } from "../../register/ballot.ts";
 import type { CatalogueStore, CatalogueWrites, Heard, ListedFile } from "../../supernode-ports.ts";
 import { type HeadSummary, summarizeHead } from "../../wire/head-summary.ts";
-import type { Ballot, ChangeBatch, ClusterMap } from "../../wire/messages.ts";
+import { type Ballot, type ChangeBatch, type ClusterMap, Kind } from "../../wire/messages.ts";
 import { FollowedLog } from "./followed-log.ts";
 import { PendingFile } from "./pending-file.ts";
 
@@ -301,6 +301,7 @@ function listedFile(path: Path, partition: number, ballot: Ballot, head: HeadSum
     checksum: content.checksum,
     kind: content.kind,
     etag: content.etag,
+    ...(content.labels > 0 && content.kind === Kind.FILE && { labels: content.labels }),
     last,
     kept,
     replacing,

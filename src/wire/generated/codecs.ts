@@ -3313,7 +3313,7 @@ function writeNamesRequest(w: DirectWriter, m: Message): void {
   if (m.known != null) w.uint32(162).string(m.known);
 }
 function readNameEntry(r: StrictReader, outer: number): Message {
-  const m: Message = { name: "", group: false, deleted: false, sizeBytes: 0, version: 0, writtenAtMs: 0, modifiedAtMs: 0, checksum: "", etag: "", changedAtUs: 0 };
+  const m: Message = { name: "", group: false, deleted: false, sizeBytes: 0, version: 0, writtenAtMs: 0, modifiedAtMs: 0, checksum: "", etag: "", labels: 0, changedAtUs: 0 };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -3326,6 +3326,7 @@ function readNameEntry(r: StrictReader, outer: number): Message {
       case 56: m.modifiedAtMs = r.int64(); break;
       case 66: m.checksum = r.string(); break;
       case 74: m.etag = r.string(); break;
+      case 80: m.labels = r.uint32(); break;
       case 120: m.changedAtUs = r.int64(); break;
       default: r.skip(tag);
     }
@@ -3343,6 +3344,7 @@ function writeNameEntry(w: DirectWriter, m: Message): void {
   if (m.modifiedAtMs != null) w.uint32(56).int64(m.modifiedAtMs);
   if (m.checksum != null) w.uint32(66).string(m.checksum);
   if (m.etag != null) w.uint32(74).string(m.etag);
+  if (m.labels != null) w.uint32(80).uint32(m.labels);
   if (m.changedAtUs != null) w.uint32(120).int64(m.changedAtUs);
 }
 function readNamePage(r: StrictReader, outer: number): Message {
