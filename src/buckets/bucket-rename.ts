@@ -4,6 +4,9 @@ import type { Path } from "../base/ids.ts";
 import { bucketName, policyName } from "../base/register-name.ts";
 import { andList } from "../base/text.ts";
 import type { Client } from "../client/client.ts";
+import { levelOf, OBJECTS_LEVEL } from "../cluster/format-level.ts";
+import { storeLevelOf } from "../cluster/store-level.ts";
+import { POLICY_LEVEL } from "./policy/policies.ts";
 import { type BucketSettings, decodeSettings } from "./settings.ts";
 
 /**
@@ -12,7 +15,10 @@ import { type BucketSettings, decodeSettings } from "./settings.ts";
  */
 export async function checkBucketRename(client: Client, directory: Path): Promise<string | undefined> {
   if (!/^\/[^/]+$/.test(directory)) return undefined;
-  const [stored, policy] = await Promise.all([client.head(bucketName(directory)), client.head(policyName(directory))]);
+  // Older DataNodes know neither register. Any read brings the client's map up to date if a level has risen.
+  await client.head(directory);
+  const stored = levelOf(client.map) >= OBJECTS_LEVEL ? await client.head(bucketName(directory)) : undefined;
+  const policy = storeLevelOf(client.map) >= POLICY_LEVEL ? await client.head(policyName(directory)) : undefined;
   const settings = stored && decodeSettings((await client.read(bucketName(directory))).bytes);
   const protection = named({
     "object lock": settings?.objectLock,

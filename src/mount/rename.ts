@@ -192,15 +192,15 @@ class Renaming {
 
   /**
    * An open file goes on under its new name, with the copy of its version. Otherwise its next commit would take that for another
-   * writer's. The rename has happened, so this must not fail.
+   * writer's, and a default retention would miss it. The rename has happened, so this must not fail.
    */
   async #catchUp(node: Node): Promise<void> {
     const { stored, file } = node;
-    if (stored === undefined || file === undefined || file.failure !== undefined) return;
+    if (stored === undefined || file?.failure !== undefined) return;
     const copy = await this.#tree.ports.client.head(node.path).catch((error: unknown) => {
       if (codeOf(error) === undefined) throw error;
     });
-    this.#tree.rebase(node, { version: copy && isCopy(copy, stored) ? copy : stored, inline: file.draft.inline });
+    this.#tree.rebase(node, { version: copy && isCopy(copy, stored) ? copy : stored, inline: file?.draft.inline });
   }
 }
 

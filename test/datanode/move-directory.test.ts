@@ -185,6 +185,9 @@ test("a file that somebody puts at the target first stays, and so does its names
     { ...FILES, a: "theirs" },
   ]);
   expect([await isAtRest("/taken/d"), await isAtRest("/taken/e")]).toEqual([true, true]);
+  const [left, moved] = await until(Promise.all(["/taken/d/", "/taken/e/"].map((marker) => client.head(marker))));
+  expect(fileIdOf(left)).not.toBe(fileIdOf(moved));
+  expect(left.mode).toBe(0o750);
 });
 
 test("a slow mover keeps its plan, and whoever would finish the move waits", async () => {

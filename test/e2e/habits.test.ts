@@ -111,7 +111,16 @@ const UNIX: readonly Row[] = [
   ["restore -r /x/more", 0, "\n2 files restored\n"], // and the directory, after the lines of all three
 ];
 
-test.each([...RCLONE, ...MC, ...UNIX])("qdfs %s: exit code %d, %s", async (typed, exit, said) => {
+/** The settings of a bucket do not move with its directory. */
+const BUCKETS: readonly Row[] = [
+  ["mkdir /limited", 0, "/limited"],
+  ["bucket set limited --quota 1MiB", 0, "limited"],
+  ["mv /limited /kept", 0, "these settings of the bucket stay with the name /limited: quota"],
+  ["bucket set kept --versions on", 0, "kept"],
+  ["mv /kept /other", 8, "/kept is a bucket with versioning, so it cannot be renamed"],
+];
+
+test.each([...RCLONE, ...MC, ...UNIX, ...BUCKETS])("qdfs %s: exit code %d, %s", async (typed, exit, said) => {
   const words = typed.split(" ").map((word) => (word.startsWith("./") ? join(files.path, word) : word));
   const result = await cluster.run(words);
   expect({ ...result, stdout: `${result.stdout}${result.stderr}` }).toMatchObject({

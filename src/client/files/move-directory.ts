@@ -174,8 +174,8 @@ class DirectoryMove {
     const steps = this.#steps;
     const marker = await markerAtRest(steps, this.#from);
     const target = await markerAtRest(steps, this.#to);
-    let names = await this.#checkedNames(marker, entriesMax);
-    if (!(await this.#isVacant())) {
+    let [names, isVacant] = await Promise.all([this.#checkedNames(marker, entriesMax), this.#isVacant()]);
+    if (!isVacant) {
       const now = await steps.read(this.#from);
       if (now?.claim || !isSameVersion(now, marker)) return undefined;
       throw occupied(this.#to);
