@@ -115,18 +115,10 @@ export const MOUNT_BUGS: readonly PlantedBug[] = [
   bug(
     "rival-overlooked",
     "a file and a directory both get a name (P55)",
-    1,
+    4,
     "client/files/one-winner.ts",
     "if (!(await hasRival(registers, name))) return true;",
     "if (registers) return true;",
-  ),
-  bug(
-    "both-rivals-give-up",
-    "a file and a directory that have seen each other both leave the name to the other (P55)",
-    1,
-    "client/files/one-winner.ts",
-    "if (await hasRival(registers, name)) throw",
-    "if (registers) throw",
   ),
   bug(
     "rename-without-claim",

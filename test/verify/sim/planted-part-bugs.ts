@@ -416,6 +416,18 @@ export const PART_BUGS: readonly PartBug[] = [
     test: "test/datanode/move.test.ts",
   },
   {
+    name: "both-rivals-give-up",
+    wrong: "a file and a directory that have seen each other both leave the name to the other (P55)",
+    edits: [
+      {
+        file: "src/client/files/one-winner.ts",
+        find: "if (await hasRival(registers, name)) throw",
+        replace: "if (registers) throw",
+      },
+    ],
+    test: "test/mount/semantics.test.ts",
+  },
+  {
     name: "moved-into-a-moving-directory",
     wrong: "a directory is moved although one above its target is being moved (P56)",
     edits: [
