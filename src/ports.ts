@@ -382,13 +382,21 @@ export interface BulkClient {
 
 /** Chunks that a client has had. They never change, so nothing in it is ever stale. */
 export interface ChunkCache {
-  /** A copy of the wanted bytes. Readers of the same key share one fetch. Rejects only as `fetch` does. */
+  /** A copy of the wanted bytes, unless `mayBorrow` is set. Readers of the same key share one fetch. Rejects only as `fetch` does. */
   read(read: CacheRead): Promise<Uint8Array>;
   /** Copies a whole chunk at once. */
   put(key: string, chunk: Uint8Array): void;
 }
 
-export interface CacheRead {
+/** How a reader uses what it gets from a cache. */
+export interface CacheUse {
+  /** It does not change the bytes, so it may get a view of the cache's memory. `freeBytes` lets the cache use that again. */
+  readonly mayBorrow?: boolean;
+  /** The chunk is part of a long read in order. Unless it was read like this before, it is kept only until it has been read. */
+  readonly isStreamed?: boolean;
+}
+
+export interface CacheRead extends CacheUse {
   /** Any text. The same key always means the same bytes. */
   readonly key: string;
   /** Of the whole chunk. */

@@ -42,7 +42,7 @@ import { type Purged, type PurgeOptions, purge } from "./admin/purge.ts";
 import { serverMetrics } from "./admin/server-metrics.ts";
 import type { SuperNodeRemoval } from "./admin-types.ts";
 import { checkedOptions } from "./check-options.ts";
-import { type ByteRange, readChunk } from "./chunks/download.ts";
+import { type ChunkRead, readChunk } from "./chunks/download.ts";
 import type { SuperNodes } from "./cluster/super-node.ts";
 import { amend, setAttributes } from "./files/amend.ts";
 import { remove } from "./files/change.ts";
@@ -210,7 +210,7 @@ export class Client implements FileClient {
    * One verified chunk of a version that the caller knows, without reading the head.
    * @throws QdfsError CORRUPT: no replica has it, perhaps because the version is not kept any more; QUORUM_UNAVAILABLE
    */
-  async readChunk(path: string, chunk: NamedChunk, range?: ByteRange): Promise<Uint8Array> {
+  async readChunk(path: string, chunk: NamedChunk, range?: ChunkRead): Promise<Uint8Array> {
     return await traced(this.#ports, "read chunk", path, (ports) => readChunk(ports, checkedName(path), chunk, range));
   }
 

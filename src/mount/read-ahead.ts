@@ -10,6 +10,8 @@ const SLACK_BYTES = MIB;
 /** A program has read this much in order before anything is fetched for it. Many only look at the beginning of a file. */
 const PROOF_BYTES = 512 * KIB;
 const AHEAD_BYTES = 16 * MIB;
+/** A read in order counts as a stream if the file has this much from where it began. */
+const STREAM_BYTES = 32 * MIB;
 /** For all readers together. */
 const FETCHES_MAX = 2 * CHUNKS_IN_FLIGHT;
 
@@ -35,12 +37,13 @@ export class ReadAhead {
     if (Math.abs(offset - reader.to) > SLACK_BYTES) Object.assign(reader, { from: offset, to: offset, aheadTo: offset });
     reader.to = Math.max(reader.to, offset + sizeBytes);
     if (reader.to - reader.from < PROOF_BYTES) return;
+    const isStreamed = draft.sizeBytes - reader.from >= STREAM_BYTES;
     for (const { start, chunk } of draft.chunksAfter(Math.max(reader.aheadTo, offset + sizeBytes - 1))) {
       if (start > reader.to + AHEAD_BYTES || this.#fetches >= FETCHES_MAX) return;
       reader.aheadTo = start;
       this.#fetches += 1;
       this.#client
-        .readChunk(path, chunk, { start: 0, end: 0 })
+        .readChunk(path, chunk, { start: 0, end: 0, isStreamed })
         .catch((error: unknown) => {
           if (codeOf(error) === undefined) throw error; // an operating failure comes again when the program gets there
         })

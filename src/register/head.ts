@@ -184,22 +184,18 @@ export function decide(base: Head, mutate: Mutate, { keepVersions, keepSinceMs, 
   }
 
   const { version: next, content } = nextVersion(base, mutate, Math.max(nowMs, base.current.writtenAtMs));
-  const isReplaced = replacesCurrent(base, mutate) && !mustStay(besides.periods ?? [], base.current, next.writtenAtMs);
+  const isReplaced =
+    replacesCurrent(base, mutate) &&
+    !mustStay(besides.periods ?? [], base.current, next.writtenAtMs) &&
+    fitsHistory(base.history.length, bytesOfAll(base.history), next);
   const version = withReplaced(next, isReplaced ? (base.current.replaced ?? 0) + 1 : 0);
   const outcome: Outcome = { operation: version.operation, refusal: "", version: version.version };
   const droppedId = mutate.remove?.noTrash && isLive(base) ? fileIdOf(base.current) : undefined;
   const head: Head = {
     current: version,
-    history:
-      isReplaced && fitsHistory(base.history.length, bytesOfAll(base.history), version)
-        ? base.history
-        : historyAfter(
-            base,
-            version,
-            { keepVersions, keepSinceMs, nowMs: version.writtenAtMs },
-            besides.periods ?? [],
-            droppedId,
-          ),
+    history: isReplaced
+      ? base.history
+      : historyAfter(base, version, { keepVersions, keepSinceMs, nowMs: version.writtenAtMs }, besides.periods ?? [], droppedId),
     ...remember(base, outcome),
     older: olderWith(version.version, version.version, base.older?.archived ?? [], base.older?.storedBytes ?? 0),
     leases: leasesAfterVersion(base, mutate),

@@ -3,6 +3,7 @@ import { randomBytes } from "node:crypto";
 import { copyFileSync, mkdirSync, readFileSync, rmSync, statfsSync, statSync, truncateSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { QdfsError } from "../../src/base/errors.ts";
+import { freeBytes } from "../../src/base/free-bytes.ts";
 import { KIB, MIB } from "../../src/limits.ts";
 import { openChunkCache } from "../../src/storage/cache/chunk-cache.ts";
 import { onSmallDisk } from "../small-disk.ts";
@@ -62,6 +63,18 @@ describe("a cache in memory", () => {
     stored.fill(0);
     await read(cache, "b");
     expect(fetched).toEqual(["a"]);
+  });
+
+  test("does not use the memory of a borrowed chunk again before it is given back", async () => {
+    const { read, chunk } = origin();
+    const cache = inMemory(0);
+    const borrowed = await read(cache, "a", { mayBorrow: true });
+    const other = await read(cache, "b", { mayBorrow: true });
+    expect([chunk("a").equals(borrowed), other.buffer === borrowed.buffer]).toEqual([true, false]);
+    freeBytes(borrowed);
+    freeBytes(borrowed);
+    const [next, last] = [await read(cache, "c", { mayBorrow: true }), await read(cache, "d", { mayBorrow: true })];
+    expect([next.buffer === borrowed.buffer, last.buffer === borrowed.buffer]).toEqual([true, false]);
   });
 
   test("fetches a chunk once for all who wait for it, even if it has no room for it", async () => {
@@ -243,4 +256,28 @@ describe("a cache on disk", () => {
       await cache.close();
     });
   });
+});
+
+test("a stream goes through one buffer and leaves nothing in the cache, until it is read a second time", async () => {
+  const { read, fetched } = origin();
+  const cache = openChunkCache(newDir(), { memoryBytes: 10 * MIB, diskBytes: 10 * MIB }, quiet);
+  const buffers = new Set();
+  const pass = async () => {
+    fetched.length = 0;
+    for (const key of "abcde") {
+      await read(cache, key, { end: 0, isStreamed: true });
+      for (const start of [0, 100_000]) {
+        const bytes = await read(cache, key, { start, end: start + 99_999, mayBorrow: true });
+        buffers.add(bytes.buffer);
+        freeBytes(bytes);
+      }
+    }
+    await cache.written();
+    return fetched.join("");
+  };
+  expect([await pass(), buffers.size]).toEqual(["abcde", 1]);
+  expect(cache.counts()).toMatchObject({ memoryBytes: 0, diskBytes: 0 });
+  expect([await pass(), await pass()]).toEqual(["abcde", ""]);
+  expect(cache.counts().diskBytes).toBeGreaterThan(5 * 200_000);
+  await cache.close();
 });

@@ -19,7 +19,7 @@ import {
   TRANSFER_BUFFER_BYTES_MAX,
   UNAVAILABLE_PATIENCE_MS,
 } from "../../limits.ts";
-import type { Runtime } from "../../ports.ts";
+import type { CacheUse, Runtime } from "../../ports.ts";
 import { EventQueue } from "../../routing/event-queue.ts";
 import { chunksOf, type NamedChunk } from "../../wire/extents.ts";
 import type { Version } from "../../wire/messages.ts";
@@ -48,8 +48,14 @@ export interface ByteRange {
   readonly end: number;
 }
 
+/** A range of one chunk, and how its reader uses the cache. */
+export type ChunkRead = ByteRange & CacheUse;
+
+/** The signal of reads that nobody can abort. */
+const NEVER_ABORTED = new AbortController().signal;
+
 /** The range is the part of the chunk that is wanted. */
-interface ChunkToGet extends NamedChunk, ByteRange {
+interface ChunkToGet extends NamedChunk, ChunkRead {
   readonly owner: Path;
   /** How an error message begins: `chunk 3 of /big`. */
   readonly what: string;
@@ -113,13 +119,12 @@ export async function* download(
 }
 
 /**
- * One verified chunk of a file, or a range within it, in a buffer of its own. The head is not read.
+ * One verified chunk of a file, or a range within it, in a buffer of its own unless the reader borrows it. The head is not read.
  * @throws QdfsError as `download`
  */
-export function readChunk(ports: DownloadPorts, path: Path, chunk: NamedChunk, range?: ByteRange): Promise<Uint8Array> {
-  const { start, end } = range ?? { start: 0, end: chunk.sizeBytes - 1 };
-  const wanted = { ...chunk, start, end, owner: path, what: `chunk ${chunk.chunk} of ${path}` };
-  return getChunk(ports, wanted, new AbortController().signal, undefined);
+export function readChunk(ports: DownloadPorts, path: Path, chunk: NamedChunk, read?: ChunkRead): Promise<Uint8Array> {
+  const wanted = { ...chunk, start: 0, end: chunk.sizeBytes - 1, ...read, owner: path, what: `chunk ${chunk.chunk} of ${path}` };
+  return getChunk(ports, wanted, NEVER_ABORTED, undefined);
 }
 
 /** The chunks that hold bytes start … end of the version, in order. */
@@ -146,10 +151,11 @@ async function getChunk(
   signal: AbortSignal,
   buffers: BufferPool | undefined,
 ): Promise<Uint8Array> {
-  const { owner, start, end } = wanted;
+  const { owner, start, end, mayBorrow, isStreamed } = wanted;
   if (isZeros(wanted)) return buffers?.take(end + 1 - start).fill(0) ?? new Uint8Array(end + 1 - start);
   const fetch = (into: BufferPool | undefined) => fetchChunk(ports, wanted, signal, into);
-  if (ports.chunkCache !== undefined) return await ports.chunkCache.read(owner, wanted, { start, end, buffers, signal, fetch });
+  if (ports.chunkCache !== undefined)
+    return await ports.chunkCache.read(owner, wanted, { start, end, mayBorrow, isStreamed, buffers, signal, fetch });
   return (await fetch(buffers)).subarray(start, end + 1);
 }
 

@@ -2,6 +2,7 @@
 import { codeOf } from "../../base/errors.ts";
 import type { SpoolFile } from "../../ports.ts";
 import type { NamedChunk } from "../../wire/extents.ts";
+import type { ChunkRead } from "../chunks/download.ts";
 import type { ChunkUpload } from "./chunk-upload.ts";
 import type { Span } from "./draft-layout.ts";
 import type { DraftSpace, Tenant } from "./draft-space.ts";
@@ -10,8 +11,7 @@ export interface BlockPorts {
   readonly space: DraftSpace;
   readonly upload: ChunkUpload;
   readonly sliceBytes: number;
-  /** Bytes start … end of a chunk, inclusive. */
-  readChunk(chunk: NamedChunk, range: { readonly start: number; readonly end: number }): Promise<Uint8Array>;
+  readChunk(chunk: NamedChunk, read: ChunkRead): Promise<Uint8Array>;
 }
 
 /** A chunk, or the content of a small version. */
@@ -103,11 +103,11 @@ export class Block implements Tenant {
     for (let slice = Math.floor(from / sliceBytes); slice * sliceBytes < to; slice += 1) this.#written.add(slice);
   }
 
-  /** A copy of the bytes from `from` up to `to` as they are at the call. */
+  /** The bytes from `from` up to `to` as they are at the call. They must not be changed. */
   async read(from: number, to: number): Promise<Uint8Array> {
     const stored = this.#spooled === undefined ? this.#stored : undefined;
     if (stored instanceof Uint8Array) return new Uint8Array(stored.subarray(from, to));
-    if (stored !== undefined) return await this.#ports.readChunk(stored, { start: from, end: to - 1 });
+    if (stored !== undefined) return await this.#ports.readChunk(stored, { start: from, end: to - 1, mayBorrow: true });
     const bytes = new Uint8Array(to - from);
     this.#spooled?.read(from, bytes);
     return bytes;

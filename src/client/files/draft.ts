@@ -13,6 +13,7 @@ import type { Clock } from "../../ports.ts";
 import { extentsBytesMax } from "../../register/history-room.ts";
 import { chunksOf, extentsBytes, type NamedChunk } from "../../wire/extents.ts";
 import type { ClusterMap, Version } from "../../wire/messages.ts";
+import type { ChunkRead } from "../chunks/download.ts";
 import { isZeros } from "../chunks/zeros.ts";
 import type { ObjectPutOptions } from "../objects.ts";
 import type { Content, PutResult } from "../types.ts";
@@ -27,7 +28,7 @@ export interface DraftClient {
   readonly map: ClusterMap;
   head(path: string, options: { readonly version: number }): Promise<Version | undefined>;
   put(path: string, content: Content, options: ObjectPutOptions): Promise<PutResult>;
-  readChunk(path: string, chunk: NamedChunk, range: { readonly start: number; readonly end: number }): Promise<Uint8Array>;
+  readChunk(path: string, chunk: NamedChunk, read: ChunkRead): Promise<Uint8Array>;
   chunkUpload(path: string, by: string): ChunkUpload;
 }
 
@@ -103,7 +104,10 @@ export class Draft {
     return this.#within(offset, offset + sizeBytes).every(({ isLocal }) => isLocal);
   }
 
-  /** A copy of the bytes as they are at the call. There are fewer only at the end. */
+  /**
+   * The bytes as they are at the call. There are fewer only at the end. They may be borrowed from the cache, so they must not be
+   * changed. `freeBytes` gives them back.
+   */
   read(offset: number, sizeBytes: number): Promise<readonly Uint8Array[]> {
     assert(!this.#isClosed, "a closed draft is not read");
     const end = offset + sizeBytes;

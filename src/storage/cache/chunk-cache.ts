@@ -1,12 +1,17 @@
 /**
- * A bounded cache of chunks, in memory and optionally on disk. Readers get copies of the bytes that they ask for. So nobody else
- * holds the cache's buffers, and the one that is dropped takes the next chunk, without waiting for the garbage collector.
+ * A bounded cache of chunks, in memory and optionally on disk. Readers get copies of the bytes that they ask for, or borrow a view
+ * and give it back. So the buffer of a chunk that is dropped takes the next chunk, without waiting for the garbage collector.
+ *
+ * Most large files are read only once. So on its first pass, a streamed chunk is not written to the disk, and leaves the memory as
+ * soon as it has been read. A few buffers then go round, and the other chunks stay in the cache.
  *
  * Chunks are written to the disk from memory, one at a time, and no reader waits for that. One that is dropped from memory before
  * its turn is not written.
  */
+import { BoundedCache } from "../../base/bounded-cache.ts";
 import { BufferPool } from "../../base/buffer-pool.ts";
 import { assert } from "../../base/errors.ts";
+import { lendBytes } from "../../base/free-bytes.ts";
 import { HeapCollector } from "../../base/heap-collector.ts";
 import { KIB, MIB } from "../../limits.ts";
 import type { CacheCounts, CacheRead, Log, OpenChunkCache } from "../../ports.ts";
@@ -22,6 +27,8 @@ const ENTRY_BYTES_MIN = 16 * KIB;
  * all would slow a download from a cluster nearby. All is written that comes through a gigabit link, or that small reads fetch.
  */
 const STREAMING_BYTES_PER_MS = (128 * MIB) / 1_000;
+/** Streamed chunks that are remembered, so that a second pass is recognised. */
+const STREAMED_KEYS_MAX = 16 * KIB;
 /** How long a closing cache goes on writing. */
 const CLOSE_MS = 2_000;
 
@@ -40,8 +47,10 @@ export function openChunkCache(directory: string | undefined, sizes: CacheSizes,
 /** A chunk in memory. */
 interface Held {
   readonly bytes: Uint8Array;
-  /** The cache itself, the write to the disk, and readers that wait for the fetch. With the last one, the buffer is free. */
+  /** The cache itself, the write to the disk, and readers that wait or have borrowed. With the last one, the buffer is free. */
   users: number;
+  /** Set on the first pass of a streamed chunk: what has not been read of it yet. */
+  unreadBytes?: number | undefined;
 }
 
 interface Fetch {
@@ -59,6 +68,7 @@ class TieredCache implements OpenChunkCache {
   readonly #fetches = new Map<string, Fetch>();
   /** A part of #held. */
   readonly #unwritten = new Map<string, Held>();
+  readonly #streamed = new BoundedCache<string, null>(STREAMED_KEYS_MAX);
   readonly #reads = { memory: { count: 0, bytes: 0 }, disk: { count: 0, bytes: 0 }, miss: { count: 0, bytes: 0 } };
   #disk: DiskCache | undefined;
   #bytes = 0;
@@ -84,14 +94,14 @@ class TieredCache implements OpenChunkCache {
         this.#held.delete(key);
         this.#held.set(key, held);
         this.#writeLater(key, held);
-        return this.#counted("memory", this.#copy(held, read));
+        return this.#counted("memory", this.#serve(held, read));
       }
       const joined = this.#fetches.get(key);
       const fetch = joined ?? this.#fetch(read);
       fetch.waiting.readers += 1;
       try {
         const fetched = await fetch.held;
-        const bytes = this.#copy(fetched, read);
+        const bytes = this.#serve(fetched, read);
         this.#release(fetched);
         return this.#counted(joined === undefined ? "miss" : "memory", bytes);
       } catch (error) {
@@ -129,11 +139,13 @@ class TieredCache implements OpenChunkCache {
     disk?.close();
   }
 
-  #fetch({ key, signal, fetch }: CacheRead): Fetch {
+  #fetch({ key, signal, fetch, isStreamed = false }: CacheRead): Fetch {
     const waiting = { readers: 0 };
     const arrived = (bytes: Uint8Array): Held => {
       this.#fetches.delete(key);
-      const held = { bytes, users: 1 + waiting.readers };
+      const isFirstPass = isStreamed && this.#streamed.get(key) === undefined;
+      if (isFirstPass) this.#streamed.set(key, null);
+      const held = { bytes, users: 1 + waiting.readers, unreadBytes: isFirstPass ? bytes.length : undefined };
       this.#drop(key); // `put` may have been faster
       this.#writeLater(key, held);
       this.#hold(key, held);
@@ -173,7 +185,7 @@ class TieredCache implements OpenChunkCache {
   }
 
   #writeLater(key: string, held: Held): void {
-    if (this.#disk === undefined || this.#disk.use(key)) return;
+    if (this.#disk === undefined || held.unreadBytes !== undefined || this.#disk.use(key)) return;
     this.#unwritten.set(key, held);
     this.#writing ??= this.#writeAll(this.#disk);
   }
@@ -193,9 +205,25 @@ class TieredCache implements OpenChunkCache {
     this.#writing = undefined;
   }
 
-  #copy({ bytes }: Held, read: CacheRead): Uint8Array {
+  #serve(held: Held, read: CacheRead): Uint8Array {
+    const view = held.bytes.subarray(read.start, read.end + 1);
+    const bytes = read.mayBorrow ? this.#lend(held, view) : this.#copy(view, read);
+    // A read ahead only asks for the chunk. The reads that follow it use it up.
+    if (held.unreadBytes !== undefined && !read.isStreamed) {
+      held.unreadBytes -= view.length;
+      if (held.unreadBytes <= 0 && this.#held.get(read.key) === held) this.#drop(read.key);
+    }
+    return bytes;
+  }
+
+  #lend(held: Held, view: Uint8Array): Uint8Array {
+    held.users += 1;
+    return lendBytes(view, () => this.#release(held));
+  }
+
+  #copy(view: Uint8Array, read: CacheRead): Uint8Array {
     const target = this.#allocate(read);
-    target.set(bytes.subarray(read.start, read.end + 1));
+    target.set(view);
     return target;
   }
 
