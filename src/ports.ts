@@ -382,7 +382,7 @@ export interface BulkClient {
 
 /** Chunks that a client has had. They never change, so nothing in it is ever stale. */
 export interface ChunkCache {
-  /** A copy of the wanted bytes, unless `mayBorrow` is set. Readers of the same key share one fetch. Rejects only as `fetch` does. */
+  /** The wanted bytes, copied or borrowed. Readers of the same key share one fetch. Rejects only as `fetch` does. */
   read(read: CacheRead): Promise<Uint8Array>;
   /** Copies a whole chunk at once. */
   put(key: string, chunk: Uint8Array): void;

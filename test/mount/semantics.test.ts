@@ -7,3 +7,4 @@ import "./semantics/names.ts";
 import "./semantics/buckets.ts";
 import "./semantics/failures.ts";
 import "./semantics/locks.ts";
+import "./semantics/space.ts";

@@ -1,9 +1,10 @@
 /**
- * A bounded cache of chunks, in memory and optionally on disk. Readers get copies of the bytes that they ask for, or borrow a view
- * and give it back. So the buffer of a chunk that is dropped takes the next chunk, without waiting for the garbage collector.
+ * A bounded cache of chunks, in memory and optionally on disk. Readers get copies of the bytes that they ask for, or borrow a
+ * view and give it back. So the buffer of a chunk that is dropped takes the next chunk, without waiting for the garbage
+ * collector.
  *
- * Most large files are read only once. So on its first pass, a streamed chunk is not written to the disk, and leaves the memory as
- * soon as it has been read. A few buffers then go round, and the other chunks stay in the cache.
+ * Most large files are read only once. So on its first pass, a streamed chunk is not written to the disk, and leaves the memory
+ * as soon as it has been read. A few buffers then go round, and the other chunks stay in the cache.
  *
  * Chunks are written to the disk from memory, one at a time, and no reader waits for that. One that is dropped from memory before
  * its turn is not written.

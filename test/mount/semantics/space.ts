@@ -1,4 +1,4 @@
-/** Small writes and holes with real DataNodes, which have to confirm, share and collect a chunk that a version names many times. */
+/** Small writes and holes with real DataNodes, which have to confirm and share a chunk that a version names many times. */
 import { describe, expect } from "bun:test";
 import { chunksOf } from "../../../src/wire/extents.ts";
 import { CHUNK, it, textOf } from "../mounted.ts";

@@ -145,6 +145,14 @@ export const MOUNT_BUGS: readonly PlantedBug[] = [
     "void node;",
   ),
   bug(
+    "old-slices-become-holes",
+    "the slices of a changed chunk that were not written are stored as zeros",
+    1,
+    "client/files/draft-block.ts",
+    'this.#hasOldBytes ? "copied" : "zeros"',
+    '"zeros"',
+  ),
+  bug(
     "spool-not-emptied",
     "a closed draft keeps its place in the spool",
     1,
