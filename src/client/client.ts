@@ -15,6 +15,7 @@ import type {
   Attributes,
   ClusterEvent,
   EventsRequest,
+  GatewayPort,
   HistoryReply,
   HistoryRequest,
   LeaveReply,
@@ -418,8 +419,8 @@ export class Client implements FileClient {
   }
 
   /** The secrets for verifying S3 signatures. Only gateways get them. @throws QdfsError CLUSTER_UNREACHABLE, ACCESS_DENIED */
-  async signingKeys(timeoutMs?: number): Promise<readonly SigningKey[]> {
-    return (await this.#ports.superNodes.call((server) => server.signingKeys({}), { reachMs: timeoutMs })).entries;
+  async signingKeys(timeoutMs?: number, ports: readonly GatewayPort[] = []): Promise<readonly SigningKey[]> {
+    return (await this.#ports.superNodes.call((server) => server.signingKeys({ ports }), { reachMs: timeoutMs })).entries;
   }
 
   /** Returns the account as it was before. @throws QdfsError NOT_FOUND, WRONG_STATE, CLUSTER_UNREACHABLE */

@@ -16,6 +16,7 @@ import type { Runtime } from "../ports.ts";
 import { EventLoopWatch, processMetrics } from "../telemetry/process-metrics.ts";
 import { type Certificate, type CertificateFiles, readCertificate, watchCertificate } from "../transport/certificate-files.ts";
 import { ConnectionGuard } from "../transport/connection-guard.ts";
+import type { GatewayPort } from "../wire/messages.ts";
 import { GatewayCache } from "./cache.ts";
 import { ClusterMetrics, type MetricsAccess } from "./cluster-metrics.ts";
 import { connectionLimits, OpenResponses, superviseConnections } from "./connections.ts";
@@ -59,6 +60,8 @@ export interface S3Options {
   readonly isWholeCluster?: boolean;
   /** If set, the endpoint speaks HTTPS. When the files change, new connections get the new certificate. */
   readonly tls?: CertificateFiles | undefined;
+  /** Where a web console listens that uses this gateway's keys and certificate. */
+  readonly consoleAt?: Pick<GatewayPort, "host" | "port"> | undefined;
   /** The webhooks that buckets may notify. All gateways of a cluster need the same ones. */
   readonly webhooks?: readonly WebhookOptions[];
   /** Who may read the metrics of the whole cluster through this gateway. */
@@ -101,7 +104,7 @@ export async function serveS3(options: S3Options): Promise<S3Server> {
     const isSecure = tokenIn(addresses) !== undefined; // not what the map says: an open cluster can still have accounts
     if (isSecure && key !== undefined) throw foreignKey();
     const { keys, newest } = isSecure
-      ? { keys: await keysOfAccounts(client, runtime.clock), newest: { accessKey: "", secretKey: "" } }
+      ? { keys: await keysOfAccounts(client, runtime.clock, portsOf(options)), newest: { accessKey: "", secretKey: "" } }
       : await openKeys(client, runtime, key, options.keyUse);
     const names = new Set(webhooks.map(({ name }) => name));
     const common = { client, runtime, region };
@@ -199,4 +202,9 @@ function asListenFailure(error: unknown, host: string, port: number): unknown {
   if (error.code === "EADDRINUSE")
     return new QdfsError("ADDRESS_IN_USE", `port ${port} is in use; choose another one with --port`, { host, port });
   return new QdfsError("BAD_USAGE", `cannot listen on ${host}:${port}: ${error.message}`, { host, port });
+}
+
+function portsOf({ host, port, consoleAt, tls }: S3Options): readonly GatewayPort[] {
+  const s3 = { host, port, tls: tls !== undefined, console: false };
+  return consoleAt === undefined ? [s3] : [s3, { ...s3, ...consoleAt, console: true }];
 }

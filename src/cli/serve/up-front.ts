@@ -116,7 +116,9 @@ export async function serveFront(
     }
   };
   const { s3, s3Port, page } = wanted;
-  const serveGateway = () => serveUpS3(runtime, address, s3Port.number, { ...s3, notice: (text) => output.notice(text) });
+  const consoleAt = page && { host: page.host, port: page.port.number };
+  const serveGateway = () =>
+    serveUpS3(runtime, address, s3Port.number, { ...s3, consoleAt, notice: (text) => output.notice(text) });
   const gateway = await onPort<S3Server>(s3Port, "--s3-port", "S3 clients cannot use this cluster", serveGateway);
   if (gateway === undefined) return undefined;
   if (wanted.extraKey !== undefined) acceptExtraKey(gateway, wanted.extraKey, output);

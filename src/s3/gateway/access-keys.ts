@@ -12,7 +12,7 @@ import type { AccessKey } from "../../buckets/open-keys.ts";
 import type { Caller } from "../../buckets/policy/decide.ts";
 import type { Client } from "../../client/client.ts";
 import type { Cancel, Clock, Timers } from "../../ports.ts";
-import type { SigningKey } from "../../wire/messages.ts";
+import type { GatewayPort, SigningKey } from "../../wire/messages.ts";
 import type { Secret } from "../secrets.ts";
 
 export interface KnownKey extends Caller {
@@ -114,10 +114,13 @@ export class AccessKeys {
   }
 }
 
-/** The keys of a secure cluster. @throws QdfsError CLUSTER_UNREACHABLE; ACCESS_DENIED: the client is not a gateway */
-export async function keysOfAccounts(client: Client, clock: Clock): Promise<AccessKeys> {
+/**
+ * The keys of a secure cluster. Each request for them names the gateway's `ports`, for `qdfs doctor`.
+ * @throws QdfsError CLUSTER_UNREACHABLE; ACCESS_DENIED: the client is not a gateway
+ */
+export async function keysOfAccounts(client: Client, clock: Clock, ports: readonly GatewayPort[] = []): Promise<AccessKeys> {
   const read = async (timeoutMs?: number): Promise<Keys> => {
-    const keys = await client.signingKeys(timeoutMs);
+    const keys = await client.signingKeys(timeoutMs, ports);
     return new Map(
       keys.map(({ accessKey, owner, days, secretKey, ...rights }) => {
         const secret = secretKey || new Map(days.map(({ day, key }) => [day, key]));
