@@ -56,7 +56,7 @@ describe.if(LONG && canMount)("a real mount", () => {
       expect(readFileSync(join(path, "open-0")).equals(medium)).toBe(true);
       expect(readFileSync(join(path, "emptied"), "utf8")).toBe("as it was");
     }
-    const kept = (name) => readFileSync(new RegExp(`"kept":"([^"]+-${name})"`).exec(a.log)[1]);
+    const kept = (name) => readFileSync(new RegExp(`kept=(\\S+_${name}) `).exec(a.log)[1]);
     expect([kept("emptied").equals(medium), kept("open-23").equals(medium)]).toEqual([true, true]);
     expect(kept("open-0").subarray(medium.length).equals(large)).toBe(true);
     expect(a.log).toContain(`bytes 0-${medium.length - 1}`);
