@@ -105,14 +105,14 @@ function reading<T>(bytes: Uint8Array, read: (reader: StrictReader) => T): T {
 function nextVersion(reader: StrictReader): number | undefined {
   if (reader.pos >= reader.len) return undefined;
   const begin = reader.pos;
-  const field = reader.uint32() >>> 3;
+  const field = reader.exact32() >>> 3;
   if (field < HEAD.CURRENT) throw new RangeError("a field without a number");
   // Our encoder writes fields in ascending order, so the recent operations follow, often the larger half.
   if (field > HEAD.HISTORY) {
     reader.pos = begin;
     return undefined;
   }
-  const sizeBytes = reader.uint32();
+  const sizeBytes = reader.exact32();
   const end = reader.pos + sizeBytes;
   if (end > reader.len) throw new RangeError("a version reaches past the end");
   return end;
@@ -121,15 +121,15 @@ function nextVersion(reader: StrictReader): number | undefined {
 /** The `random` of the operation that created the version that ends at `end`. */
 function readOperation(reader: StrictReader, end: number): string {
   while (reader.pos < end) {
-    const tag = reader.uint32();
+    const tag = reader.exact32();
     if (tag >>> 3 !== VERSION.OPERATION) {
       reader.skip(tag);
       continue;
     }
-    const sizeBytes = reader.uint32();
+    const sizeBytes = reader.exact32();
     const operationEnd = reader.pos + sizeBytes;
     while (reader.pos < operationEnd) {
-      const inner = reader.uint32();
+      const inner = reader.exact32();
       if (inner >>> 3 === OPERATION.RANDOM) return reader.string();
       reader.skip(inner);
     }
@@ -143,7 +143,7 @@ function peekFileId(reader: StrictReader, end: number): string {
   const begin = reader.pos;
   let id = "";
   while (reader.pos < end) {
-    const tag = reader.uint32();
+    const tag = reader.exact32();
     if (tag >>> 3 === VERSION.FILE_ID) id = reader.string();
     else reader.skip(tag);
   }
@@ -199,14 +199,14 @@ function readArchive(reader: StrictReader): { readonly count: number; readonly s
   let last = 0;
   let storedBytes = 0;
   while (reader.pos < reader.len) {
-    const tag = reader.uint32();
+    const tag = reader.exact32();
     if (tag >>> 3 !== HEAD.OLDER) {
       reader.skip(tag);
       continue;
     }
     const outer = reader.enter();
     while (reader.pos < reader.len) {
-      const inner = reader.uint32();
+      const inner = reader.exact32();
       if (inner >>> 3 === OLDER.ARCHIVED) reader.uint64s(inner, ranges);
       else if (inner >>> 3 === OLDER.STORED) storedBytes = reader.uint64();
       else if (inner >>> 3 === OLDER.LAST) last = reader.uint64();
@@ -221,7 +221,7 @@ function readArchive(reader: StrictReader): { readonly count: number; readonly s
 function readVersion(reader: StrictReader, end: number): VersionSummary {
   const version = emptyVersion();
   while (reader.pos < end) {
-    const tag = reader.uint32();
+    const tag = reader.exact32();
     switch (tag >>> 3) {
       case VERSION.VERSION:
         version.version = reader.uint64();
@@ -262,10 +262,10 @@ function readVersion(reader: StrictReader, end: number): VersionSummary {
 
 function readEntry(reader: StrictReader): readonly [key: string, value: string] {
   let [key, value] = ["", ""];
-  const sizeBytes = reader.uint32();
+  const sizeBytes = reader.exact32();
   const end = reader.pos + sizeBytes;
   while (reader.pos < end) {
-    const tag = reader.uint32();
+    const tag = reader.exact32();
     if (tag >>> 3 === ENTRY.KEY) key = reader.string();
     else if (tag >>> 3 === ENTRY.VALUE) value = reader.string();
     else reader.skip(tag);

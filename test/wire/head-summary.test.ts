@@ -96,6 +96,22 @@ describe("the summary of a head", () => {
     expect(summarizeHead(bytes)).toMatchObject({ oldVersions: 0, storedBytes: Number.MAX_SAFE_INTEGER });
   });
 
+  // 26, 0 is an empty operation, which every version needs.
+  test.each([
+    ["the tag of a version", (wide) => [...wide(10), 2, 26, 0]],
+    ["the length of a version", (wide) => [10, ...wide(2), 26, 0]],
+    ["a tag in a version", (wide) => [10, 8, ...wide(8), 1, 26, 0]],
+    ["the length of an operation", (wide) => [10, 6, 26, ...wide(0)]],
+    ["the length of a header", (wide) => [10, 9, 26, 0, 130, 1, ...wide(0)]],
+    ["a tag in a header", (wide) => [10, 11, 26, 0, 130, 1, 6, ...wide(10), 0]],
+    ["a tag after the versions", (wide) => [32, 0, ...wide(32), 1]],
+    ["a tag in the archive", (wide) => [42, 6, ...wide(8), 1]],
+  ])("%s may not have more than 32 bits", (_, headWith) => {
+    const bytesWith = (fifthByte) => Uint8Array.from(headWith((low) => [low | 128, 128, 128, 128, fifthByte]));
+    expect(() => summarizeHead(bytesWith(0))).not.toThrow();
+    expect(() => summarizeHead(bytesWith(16))).toThrow("more than 32 bits");
+  });
+
   test("bytes that are not a head are refused", () => {
     const bytes = headCodec.encode({ current: fc.sample(version, 1)[0], history: [], window: [], forgotten: 1 } as never);
     expect(() => summarizeHead(bytes.subarray(0, 5))).toThrow();
