@@ -55,6 +55,24 @@ test("the only copy of a chunk gets its lost row back, even if another DataNode 
   expect((await cluster.until(client.read("/f"))).bytes).toEqual(BYTES);
 });
 
+test("a chunk that two files share gets both rows back, so it outlives either file", async () => {
+  const client = await start({ n: 1, w: 1, r: 1, nodes: 1 });
+  await cluster.until(client.copy("/f", "/g"));
+  const { store } = cluster.member(1);
+  const rows = store.chunksAfter("", 99);
+  expect(new Set(rows.map(({ owner }) => owner))).toEqual(new Set(["/f", "/g"]));
+  cluster.runtime.advance(500);
+  await cluster.until(store.commit({ accepts: [], trims: [], chunks: [], droppedChunks: rows }));
+  cluster.runtime.advance(100);
+  cluster.crash(1);
+  cluster.restart(1);
+  cluster.runtime.advance(4 * AGE_MS);
+  await cluster.until(client.remove("/g"));
+  await cluster.until(client.purge("/g", { trash: true }));
+  cluster.runtime.advance(4 * AGE_MS);
+  expect((await cluster.until(client.read("/f"))).bytes).toEqual(BYTES);
+});
+
 test("of shard files without a row, those that a stripe needs are kept, and the others are deleted", async () => {
   const client = await start({ n: 3, w: 2, r: 2 });
   await cluster.until(client.setStorage({ k: 2, m: 1, dropCopiesAfterMs: 0, acceptRisk: true }));

@@ -5,8 +5,8 @@
  *
  * A file is a suspect until it has lacked a row for the policy's orphan age. Then:
  * * A shard gets its row back. The shard collector deletes it if no replica needs it (P42).
- * * For chunks, every head at every DataNode is read. A chunk that one of them names gets its row back. The others are deleted.
- *   If a DataNode does not answer, a head cannot be read or replicas change meanwhile, nothing is deleted.
+ * * For chunks, every head at every DataNode is read. A chunk gets a row back for each head that names it. The others are
+ *   deleted. If a DataNode does not answer, a head cannot be read or replicas change meanwhile, nothing is deleted.
  *
  * A head that begins to name the chunk later does not depend on this file: W stores have confirmed the chunk for it (P21), and
  * a store confirms only chunks with a row.
@@ -41,6 +41,9 @@ export interface StrayCollectorParts extends ChunkCollectorParts {
   readonly chunkRepair: ChunkRepair;
   readonly stripes: Stripes;
 }
+
+/** For each chunk, the rows that it should have, by owner. */
+type Owners = Map<ChunkId, Map<Path, ChunkRow>>;
 
 export class StrayCollector {
   readonly #parts: StrayCollectorParts;
@@ -104,30 +107,32 @@ export class StrayCollector {
     const { chunkRepair, chunks, runtime, stripes } = this.#parts;
     const strays = this.#suspects.filter((name) => this.#isStray(name));
     const strayChunks = new Set(strays.filter((name) => !isShardName(name)));
-    const owners = strayChunks.size === 0 ? new Map<ChunkId, ChunkRow>() : await this.#ownersOf(strayChunks);
+    const owners: Owners = strayChunks.size === 0 ? new Map() : await this.#ownersOf(strayChunks);
     // Deletions come first, because the others need room.
     for (const chunk of strayChunks) {
       if (owners.has(chunk) || !this.#isStray(chunk)) continue;
       await chunks.dropCopy(chunk);
       runtime.log.info("deleted a chunk file that has no index row, and that no version names", { chunk });
     }
-    for (const named of owners.values()) if (this.#isStray(named.chunk)) await chunkRepair.adopt(named);
+    for (const rows of owners.values()) await chunkRepair.adopt([...rows.values()]);
     for (const shard of strays) if (isShardName(shard) && this.#isStray(shard)) await stripes.shards.adopt(shard);
     this.#suspects = [];
   }
 
-  /** For each of the chunks that any head in the cluster names, one such file. @throws QdfsError if that is not known for sure */
-  async #ownersOf(wanted: ReadonlySet<ChunkId>): Promise<Map<ChunkId, ChunkRow>> {
+  /** The files in the whole cluster that name these chunks. @throws QdfsError if that is not known for sure */
+  async #ownersOf(wanted: ReadonlySet<ChunkId>): Promise<Owners> {
     const { maps, peers } = this.#parts;
     const { map } = maps;
     const nodes = map.nodes.map(({ number }) => number).filter((node) => map.partitions.some((one) => isReplica(one, node)));
     if (nodes.length === 0) throw new QdfsError("CLUSTER_WAITING", "the partitions have no replicas yet");
     for (const node of nodes) await peers.call(node, 0, { sequence: {} }, CONTROL_CALL_MS); // fail before the long work
-    const owners = new Map<ChunkId, ChunkRow>();
+    const owners: Owners = new Map();
     for (const node of nodes) {
       for await (const owner of this.#pathsAt(node, map)) {
-        for (const { chunk, sizeBytes, checksum } of await this.#chunksAt(node, map, owner))
-          if (wanted.has(chunk)) owners.set(chunk, { chunk, owner, sizeBytes, checksum });
+        for (const { chunk, sizeBytes, checksum } of await this.#chunksAt(node, map, owner)) {
+          if (!wanted.has(chunk)) continue;
+          owners.set(chunk, (owners.get(chunk) ?? new Map()).set(owner, { chunk, owner, sizeBytes, checksum }));
+        }
       }
     }
     if (maps.map.partitions.some(({ number }, partition) => number !== map.partitions[partition]?.number))

@@ -199,16 +199,20 @@ export class ChunkRepair {
   }
 
   /**
-   * Restores the row of a chunk file that has none. The file is stored again, because a crash may have come before its flush. A
-   * damaged one is left for the repair that replaces it.
+   * Restores the rows of one chunk file that has none. Every owner needs its row, because the file is deleted with the last one.
+   * The file is stored again, because a crash may have come before its flush. A damaged one is left for the repair that replaces it.
    */
-  async adopt(row: ChunkRow): Promise<void> {
+  async adopt(rows: readonly ChunkRow[]): Promise<void> {
     const { chunks, runtime } = this.#parts;
-    const { chunk, owner, checksum } = row;
-    const bytes = await chunks.readCopy(row);
-    if (bytes === undefined) return;
-    await chunks.putChunk(chunk, owner, once(bytes), checksum);
-    runtime.log.info("restored the index row of a chunk file", { chunk, owner });
+    for (const row of rows) {
+      const { chunk, owner, checksum } = row;
+      if (chunks.held(chunk).length > 0 || chunks.isArriving(chunk)) break;
+      const bytes = await chunks.readCopy(row);
+      if (bytes === undefined) continue;
+      await chunks.putChunk(chunk, owner, once(bytes), checksum);
+      runtime.log.info("restored the index row of a chunk file", { chunk, owner });
+    }
+    await Promise.all(rows.map((row) => chunks.shareOne(row)));
   }
 
   #isOurs(chunk: ChunkId): boolean {
