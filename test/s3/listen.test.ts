@@ -86,6 +86,39 @@ test("a listener needs two rights for as long as it listens, and a third to see 
   expect(listener.lines().at(-1).Err).toContain("s3:ListenBucketNotification");
 });
 
+test("a listener does not hear of reads of an earlier version that it may not read", async () => {
+  await s3.send("PUT", "/history");
+  await s3.send("PUT", "/history?versioning", "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>");
+  const Action = ["s3:ListBucket", "s3:ListenBucketNotification", "s3:GetObject"];
+  const Statement = [{ Effect: "Allow", Principal: "*", Action, Resource: ["arn:aws:s3:::history", "arn:aws:s3:::history/*"] }];
+  await s3.send("PUT", "/history?policy", JSON.stringify({ Version: "2012-10-17", Statement }));
+  const earlier = await s3.send("PUT", "/history/a", "1", { "x-amz-meta-a": "secret" });
+  await s3.send("PUT", "/history/a", "2", { "x-amz-meta-a": "public" });
+  using listener = await listen("/history?events=s3%3AObjectAccessed%3A%2A&ping=1", null);
+  expect((await s3.send("GET", `/history/a?versionId=${earlier.headers.get("x-amz-version-id")}`)).status).toBe(200);
+  await s3.send("HEAD", "/history/a");
+  await until(() => listener.records().some(({ eventName }) => eventName.endsWith("Head")));
+  expect(listener.records().map(({ s3 }) => s3.object.userMetadata["X-Amz-Meta-A"])).toEqual(["public"]);
+});
+
+test("the tags of the reported version decide whether a listener sees its metadata, not those of its successor", async () => {
+  await s3.send("PUT", "/tagged");
+  const common = { Principal: "*", Resource: ["arn:aws:s3:::tagged", "arn:aws:s3:::tagged/*"], Effect: "Allow" };
+  const Statement = [
+    { ...common, Action: ["s3:ListBucket", "s3:ListenBucketNotification"] },
+    { ...common, Action: "s3:GetObject", Condition: { StringEquals: { "s3:ExistingObjectTag/open": "yes" } } },
+  ];
+  await s3.send("PUT", "/tagged?policy", JSON.stringify({ Version: "2012-10-17", Statement }));
+  using listener = await listen("/tagged?events=s3%3AObjectCreated%3A%2A&ping=1", null);
+  const isOpen = (index) => index % 4 === 3;
+  const put = (index) =>
+    s3.send("PUT", "/tagged/a", "1".repeat(index), { "x-amz-tagging": `open=${isOpen(index) ? "yes" : "no"}` });
+  for (let index = 0; index < 8; index += 1) await put(index);
+  await until(() => listener.records().length === 8);
+  const shown = listener.records().flatMap(({ s3 }) => (s3.object.userMetadata ? [s3.object.size] : []));
+  expect(shown).toEqual([3, 7]);
+});
+
 test("a listener ends with its key, and does not hold up a gateway that shuts down", async () => {
   const keys = new S3Keys(s3.client, realRuntime());
   const key = await keys.create({ name: "watcher", role: "writer", prefixes: ["/"], untilMs: 0 });

@@ -81,6 +81,13 @@ export class Authorizer {
     }
   }
 
+  /** As `allows`, but by the tags and the ACL of a version that the caller has read already. It need not be the current one. */
+  async allowsFor(version: FileVersion, need: Need): Promise<boolean> {
+    this.#judged ??= new Map();
+    this.#judged.set(judgedName(need), version);
+    return await this.allows(need);
+  }
+
   /**
    * A copy that inherits tags reads them from its source and writes them to its target. Tags can decide who may read the copy, so
    * conditions see them as the tags of the request.

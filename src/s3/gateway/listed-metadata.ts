@@ -48,11 +48,10 @@ async function elementsOf(call: Call, { key, versionId, version: number }: Liste
   const query = new Map(versionId === undefined ? [] : [["versionId", versionId]]);
   const request = { ...call.request, method: "HEAD", key, query, headers: new Map<string, string>() };
   const authorizer = call.authorizer.asIf({ request, operation });
-  if (!(await authorizer.allows(needOf("GetObject", target)))) return {};
-  const showsTags = await authorizer.allows(needOf("GetObjectTagging", target));
   const [version] = await keptVersions(call, nameOf(target), { below: number + 1, limit: 1 });
   if (version?.version !== number) return {}; // it has been discarded since it was listed
-  authorizer.requireJudged(target, version);
+  if (!(await authorizer.allowsFor(version, needOf("GetObject", target)))) return {};
+  const showsTags = await authorizer.allowsFor(version, needOf("GetObjectTagging", target));
   const headers = Object.entries(headersOf(request, version)).filter(([name]) => SHOWN.test(name));
   const tags = new URLSearchParams([...tagsOf(version.headers[TAGGING] ?? "")]);
   return {

@@ -13,6 +13,8 @@ export interface Read {
   readonly kind: "read";
   readonly how: "Get" | "Head";
   readonly path: string;
+  /** Undefined: the request named no version. */
+  readonly versionId: string | undefined;
   readonly stored: FileVersion;
   readonly by: string;
   readonly atMs: number;

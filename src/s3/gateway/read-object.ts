@@ -47,6 +47,7 @@ export async function getObject(call: Call): Promise<S3Response> {
       kind: "read",
       how,
       path: nameOf(target),
+      versionId: target.versionId,
       stored: found.version,
       by: call.by,
       atMs: call.nowMs,
