@@ -40,6 +40,16 @@ test.each([
   expect([ports.told, refused.size]).toEqual([told, 0]);
 });
 
+test.each([
+  ["the refused change", { ...at(2), deleted: true, by: "ann" }, [2]],
+  ["behind the refused change", at(1), ["missed", 2]],
+])("a deletion is sent although its file has been erased, if it is %s", async (_, first, told) => {
+  const stored = JSON.stringify(refusedFrom(first, { ...at(2), deleted: true, by: "ann" }).list());
+  const [refused, ports] = [new RefusedObjects(JSON.parse(stored)), portsOf([])];
+  await refused.retry("key", ports);
+  expect([ports.told, refused.size]).toEqual([told, 0]);
+});
+
 test("a retry stops at the next refusal, and resumes there", async () => {
   const kept = Array.from({ length: 2_500 }, (_, index) => at(index + 1));
   const refused = refusedFrom(at(1), at(2_500));

@@ -14,7 +14,7 @@ import type { FileVersion, WatchEvent, WatchedVersion } from "../../client/types
 import type { Runtime } from "../../ports.ts";
 import { InOrder } from "./in-order.ts";
 import { eventNameOf, notificationOf, storedVersionOf } from "./notification.ts";
-import { RefusedObjects, type RetryPorts } from "./refused.ts";
+import { type Mark, RefusedObjects, type RetryPorts } from "./refused.ts";
 import { isAboutEvent, isAboutKey, rulesFor } from "./rules.ts";
 import type { Progress } from "./turn.ts";
 import type { Webhook } from "./webhook.ts";
@@ -155,9 +155,10 @@ export class BucketNotifier {
     const pathOf = (key: string): string => `/${this.#bucket}/${key}`;
     const ports: RetryPorts = {
       versions: (key, below) => storedVersions(this.#parts, pathOf(key), below),
-      send: async (key, stored) => {
+      send: async (key, change) => {
         signal.throwIfAborted();
-        return await this.#send(key, watchedVersionOf(pathOf(key), stored), () => Promise.resolve(stored));
+        if ("by" in change) return await this.#send(key, watchedVersionOf(pathOf(key), change), () => Promise.resolve(change));
+        return await this.#send(key, erasedDeletion(pathOf(key), change), () => Promise.resolve(undefined));
       },
       missed: (key) => this.#noteGap(`a version of ${pathOf(key)} was discarded while the webhook refused the object`),
     };
@@ -191,4 +192,8 @@ export class BucketNotifier {
     const more = limit.next(runtime.clock.monotonicMs());
     if (more !== undefined) runtime.log.warn(message, { webhook: webhook.name, bucket: this.#bucket, ...why, ...more });
   }
+}
+
+function erasedDeletion(path: string, { version, writtenAtMs, deletedBy: by = "" }: Mark): WatchedVersion {
+  return { path, version, deleted: true, sizeBytes: 0, modifiedAtMs: writtenAtMs, writtenAtMs, by, checksum: "", link: false };
 }

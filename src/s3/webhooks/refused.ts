@@ -4,10 +4,11 @@
  * the order for each key.
  *
  * No notification is stored. For each object, this is only the range of versions that are still to be sent; the versions
- * themselves are read from the cluster.
+ * themselves are read from the cluster. A deletion at either end of the range is sent even if its file has been erased, as
+ * happens at once in a bucket without a trash. Otherwise the receiver would believe for ever that the object exists.
  */
 import * as v from "valibot";
-import type { FileVersion } from "../../client/types.ts";
+import type { FileVersion, WatchedVersion } from "../../client/types.ts";
 
 /** Beyond this number of objects, the bucket's notifications wait, as they do while the webhook is down. */
 export const REFUSED_MAX = 1_000;
@@ -15,8 +16,11 @@ export const REFUSED_MAX = 1_000;
 const VERSIONS_MAX = 1_000;
 
 /** A change of an object. Times are compared first, because version numbers begin at 1 again after a file was erased. */
-const Mark = v.object({ writtenAtMs: v.number(), version: v.number() });
+const Mark = v.object({ writtenAtMs: v.number(), version: v.number(), deletedBy: v.optional(v.string()) });
 export type Mark = v.InferOutput<typeof Mark>;
+
+/** A change as the cluster keeps it, or only the mark of a deletion whose file has been erased. */
+export type Waiting = FileVersion | Mark;
 
 /** `status`: the webhook's last HTTP status. `first` and `last`: the oldest and the newest change that it has not accepted. */
 export const RefusedObject = v.object({ key: v.string(), status: v.number(), first: Mark, last: Mark });
@@ -26,7 +30,7 @@ export interface RetryPorts {
   /** The kept versions of the object, newest first. `below`: only those with a lower number. */
   versions(key: string, below?: number): AsyncIterable<FileVersion>;
   /** Resolves with the HTTP status of a refusal, or with undefined if the webhook has accepted the notification. */
-  send(key: string, version: FileVersion): Promise<number | undefined>;
+  send(key: string, change: Waiting): Promise<number | undefined>;
   /** A version was discarded before the webhook accepted it. */
   missed(key: string): void;
 }
@@ -35,8 +39,11 @@ function compare(a: Mark, b: Mark): number {
   return a.writtenAtMs - b.writtenAtMs || a.version - b.version;
 }
 
-function markOf({ writtenAtMs, version }: Mark): Mark {
-  return { writtenAtMs, version };
+function markOf(change: Waiting | WatchedVersion): Mark {
+  if (!("by" in change)) return change;
+  const { writtenAtMs, version, by } = change;
+  const isDeletion = "deleted" in change ? change.deleted : change.tombstone;
+  return { writtenAtMs, version, ...(isDeletion && { deletedBy: by }) };
 }
 
 export class RefusedObjects {
@@ -61,14 +68,14 @@ export class RefusedObjects {
   }
 
   /** Sets the object aside. Returns false if there is no room. */
-  add(key: string, change: Mark, status: number): boolean {
+  add(key: string, change: WatchedVersion, status: number): boolean {
     if (this.size >= REFUSED_MAX) return false;
     this.#objects.set(key, { key, status, first: markOf(change), last: markOf(change) });
     return true;
   }
 
   /** If the object is set aside, the change waits behind its refused one. Returns whether it does. */
-  holdsBack(key: string, change: Mark): boolean {
+  holdsBack(key: string, change: WatchedVersion): boolean {
     const object = this.#objects.get(key);
     if (object !== undefined && compare(change, object.last) > 0) object.last = markOf(change);
     return object !== undefined;
@@ -78,7 +85,7 @@ export class RefusedObjects {
   async retry(key: string, ports: RetryPorts): Promise<void> {
     const object = this.#objects.get(key);
     if (object === undefined) return;
-    const isAccepted = async (version: FileVersion): Promise<boolean> => {
+    const isAccepted = async (version: Waiting): Promise<boolean> => {
       object.first = markOf(version);
       const status = await ports.send(key, version);
       object.status = status ?? object.status;
@@ -86,13 +93,14 @@ export class RefusedObjects {
     };
     // Usually the first change is refused again, so the others are not read yet.
     let done = object.first;
-    const first = await versionAt(ports, key, done);
+    const first = (await versionAt(ports, key, done)) ?? (done.deletedBy === undefined ? undefined : done);
     if (first === undefined) ports.missed(key);
     else if (!(await isAccepted(first))) return;
     // `holdsBack` can move `last` during each await.
     while (compare(done, object.last) < 0) {
       const { last } = object;
-      const versions = await versionsBetween(ports, key, done, last);
+      const kept = await versionsBetween(ports, key, done, last);
+      const versions = kept.length === 0 && last.deletedBy !== undefined ? [last] : kept;
       for (const version of versions) {
         if (version.version > done.version + 1) ports.missed(key);
         if (!(await isAccepted(version))) return;
