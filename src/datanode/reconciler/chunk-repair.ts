@@ -200,7 +200,8 @@ export class ChunkRepair {
 
   /**
    * Restores the rows of one chunk file that has none. Every owner needs its row, because the file is deleted with the last one.
-   * The file is stored again, because a crash may have come before its flush. A damaged one is left for the repair that replaces it.
+   * The file is stored again, because a crash may have come before its flush. A damaged one is left for the repair that
+   * replaces it.
    */
   async adopt(rows: readonly ChunkRow[]): Promise<void> {
     const { chunks, runtime } = this.#parts;
