@@ -24,7 +24,11 @@ export interface Headline {
 /** The headline for a view that has only the status of a SuperNode, and has not asked the DataNodes. */
 export function statusHeadline(map: ClusterMap, status: StatusReply): Headline {
   const reported = asReported(map, status);
-  return headline(reported, upIn(reported), status);
+  const said = headline(reported, upIn(reported), status);
+  // Without a leader, a SuperNode before 0.3.0 only repeats its last map, in which dead DataNodes are still up.
+  if (said.severity === "critical" || !isLeaderless(status) || status.nodes.some(({ health }) => health)) return said;
+  const sentence = "It is not known whether files can be read and written: no SuperNode leads. `qdfs doctor` asks the DataNodes.";
+  return { severity: "warning", short: "No leader", sentence };
 }
 
 /** `up`: the DataNodes that seem to answer. `status`: undefined if no SuperNode answers. `files`: if they were compared. */
