@@ -231,10 +231,15 @@ describe("open files", () => {
     expect(mount.calls).toEqual([call(2 ** 33, CALLER.pid), call("end", CALLER.pid), call(2 ** 33, "mapping")]);
   });
 
-  test("a synchronous append is committed", async () => {
-    const mount = served();
-    await mount.ask(...writing(0, O_APPEND | O_DSYNC));
-    expect(mount.calls.map(([name]) => name)).toEqual(["write", "sync"]);
+  test.each([
+    ["a synchronous append is committed", O_APPEND, O_APPEND, ["sync"]],
+    ["so is a synchronous write after O_APPEND was switched off", O_APPEND, 0, ["sync"]],
+    ["the kernel itself syncs a file that was opened without O_APPEND", 0, O_APPEND, []],
+  ])("%s", async (_, opened, written, expected) => {
+    const mount = served({ open: () => ({ handle: 9, keepsPages: false }) });
+    await mount.ask(Op.OPEN, O_WRONLY | opened, 0);
+    await mount.ask(...writing(0, written | O_DSYNC));
+    expect(mount.calls.map(([name]) => name)).toEqual(["open", "write", ...expected]);
   });
 
   test("the memory of a read is freed after its reply", async () => {

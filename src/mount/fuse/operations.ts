@@ -44,6 +44,8 @@ export class Operations {
   readonly #files: FileSystem;
   readonly #processes: Processes;
   readonly #setId: SetIdBits;
+  /** The handles that bypass the page cache. They go on doing so if `fcntl` switches O_APPEND off. */
+  readonly #uncached = new Set<HandleId>();
   readonly #locks: LockOperations | undefined;
 
   constructor(files: FileSystem, kernel: Kernel, processes: Processes) {
@@ -226,7 +228,7 @@ export class Operations {
     const writer = how & WRITE_FROM_CACHE ? "mapping" : request.caller.pid;
     await this.#files.write(handle, appends ? "end" : request.i64(8), request.bytes(40, sizeBytes), writer);
     // The kernel follows a synchronous write with an FSYNC, but not if it bypasses the page cache.
-    if (appends && flags & O.DSYNC) await this.#files.sync(handle);
+    if (flags & O.DSYNC && this.#uncached.has(handle)) await this.#files.sync(handle);
     return { body: [encodeSize(sizeBytes)] };
   }
 
@@ -242,6 +244,7 @@ export class Operations {
 
   #encodeFile({ handle, keepsPages }: Opened, { writes, appends }: OpenFlags): Buffer {
     // The kernel does not know where an append ends up, so it must not put the bytes into its pages.
+    if (appends) this.#uncached.add(handle);
     const direct = appends ? OpenAs.DIRECT_IO : 0;
     // The close of a reader stores nothing, but it ends the process's `fcntl` locks.
     const noFlush = writes || this.#locks !== undefined ? 0 : OpenAs.NOFLUSH;
@@ -266,6 +269,7 @@ export class Operations {
 
   #release(handle: HandleId): Promise<void> {
     this.#setId.release(handle);
+    this.#uncached.delete(handle);
     return this.#files.release(handle);
   }
 
