@@ -1,0 +1,37 @@
+/** Where a mount differs from a local disk on purpose. The random programs leave these calls out. */
+
+export interface KnownDifference {
+  /** The words of docs/mount.md that say so. */
+  readonly because: string;
+  /** A program for interpreter.c that shows it. */
+  readonly program: string;
+  /** The result of its last step on a mount. */
+  readonly result: string;
+  /** Older kernels do not have the call. */
+  readonly sinceLinux?: string;
+}
+
+const CREATE = "0 open 0 a O_RDWR|O_CREAT";
+
+export const DIFFERENCES: readonly KnownDifference[] = [
+  { because: "hard links, devices, FIFOs, sockets | get EPERM", program: `${CREATE}; 0 link a b`, result: "EPERM" },
+  {
+    because: "`RENAME_EXCHANGE` gets EINVAL",
+    program: `${CREATE}; 0 open 1 b O_RDWR|O_CREAT; 0 rename a b RENAME_EXCHANGE`,
+    result: "EINVAL",
+  },
+  { because: "its other modes get ENOTSUP", program: `${CREATE}; 0 fallocate 0 0 100 FALLOC_FL_KEEP_SIZE`, result: "EOPNOTSUPP" },
+  { because: "`O_TMPFILE` gets ENOTSUP", program: "0 open 0 . O_RDWR|O_TMPFILE", result: "EOPNOTSUPP" },
+  {
+    because: "`SEEK_HOLE` does not find them",
+    program: `${CREATE}; 0 ftruncate 0 1000000; 0 seek 0 0 SEEK_HOLE`,
+    result: "1000000",
+  },
+  { because: "`O_DIRECT` needs no alignment", program: `${CREATE}|O_DIRECT; 0 pwrite 0 1 3`, result: "3" },
+  {
+    because: "a write with `RWF_NOAPPEND` is still appended",
+    program: `${CREATE}|O_APPEND; 0 write 0 10; 0 pwrite 0 2 3 RWF_NOAPPEND; 0 seek 0 0 SEEK_END`,
+    result: "13",
+    sinceLinux: "6.9.0",
+  },
+];
