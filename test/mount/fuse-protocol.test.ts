@@ -51,7 +51,7 @@ function served(methods = {}) {
       return methods[name]?.(...args);
     };
   const session = new Session({
-    files: new Proxy({}, { get: (_, name) => record(name) }),
+    files: new Proxy({}, { get: (_, name) => (name === "locks" ? undefined : record(name)) }),
     kernel: { invalidate: async (...args) => void world.notices.push(args) },
     processes: {
       closer: (pid) => ({ pid }),
