@@ -25,7 +25,7 @@ export const MOUNT_BUGS: readonly PlantedBug[] = [
   bug(
     "pinned-file-follows",
     "a file that is being written moves on to another writer's version",
-    22,
+    78,
     "mount/tree.ts",
     "if (node.isPinned || fileIdOf(version)",
     "if (fileIdOf(version)",
