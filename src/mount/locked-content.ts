@@ -51,6 +51,7 @@ export class LockedContent {
     // What was written stays invisible until it is closed, synced or unlocked.
     try {
       node.stored = await tree.putSmall(node.register, attributesOf(node));
+      file.reserved(node.stored);
     } catch (error) {
       if (codeOf(error) !== "ALREADY_EXISTS") throw error;
       const version = (await parent?.view.find(parent, name, { was: "file" }))?.version;

@@ -317,6 +317,11 @@ export class OpenFile {
     this.#forgetChanges();
   }
 
+  /** A lock has given the new file an empty version. The save that is in progress replaces it. */
+  reserved({ operation }: Version): void {
+    this.#provisional = { operation: operation.random, handle: this.#soleChanger, isClosed: true };
+  }
+
   /** The current version must stay, whatever is written next. */
   synced(): void {
     this.#provisional = undefined;

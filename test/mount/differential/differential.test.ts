@@ -24,6 +24,7 @@ const SHORTEN_MS = 60_000;
 const REGRESSIONS = {
   "a synchronous write is stored after O_APPEND was switched off":
     "0 open 0 a O_RDWR|O_CREAT|O_APPEND; 0 setfl 0 0; 0 pwrite 0 0 10 RWF_SYNC; 0 write 0 20",
+  "a new file that is written and then locked has one version": "0 open 0 a O_RDWR|O_CREAT; 0 write 0 10; 0 flock 0 LOCK_EX",
 };
 
 test("docs/mount.md names every known difference", () => {
