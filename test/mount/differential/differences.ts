@@ -29,6 +29,11 @@ export const DIFFERENCES: readonly KnownDifference[] = [
   },
   { because: "`O_DIRECT` needs no alignment", program: `${CREATE}|O_DIRECT; 0 pwrite 0 1 3`, result: "3" },
   {
+    because: "with `O_APPEND` one for each MiB of it",
+    program: `${CREATE}|O_APPEND|O_SYNC; 0 write 0 1048577; 0 list .versions/a`,
+    result: "./../1/2/",
+  },
+  {
     because: "a write with `RWF_NOAPPEND` is still appended",
     program: `${CREATE}|O_APPEND; 0 write 0 10; 0 pwrite 0 2 3 RWF_NOAPPEND; 0 seek 0 0 SEEK_END`,
     result: "13",
