@@ -20,11 +20,13 @@ const LINUX = `${/^\d+\.\d+/.exec(release())?.[0]}.0`;
 const SEARCH_MS = 60_000;
 const SHORTEN_MS = 60_000;
 
+const APPEND = "; 0 open 0 a O_WRONLY|O_APPEND; 0 write 0 30";
 /** Programs that have found a fault. */
 const REGRESSIONS = {
   "a synchronous write is stored after O_APPEND was switched off":
     "0 open 0 a O_RDWR|O_CREAT|O_APPEND; 0 setfl 0 0; 0 pwrite 0 0 10 RWF_SYNC; 0 write 0 20",
   "a new file that is written and then locked has one version": "0 open 0 a O_RDWR|O_CREAT; 0 write 0 10; 0 flock 0 LOCK_EX",
+  "appends to a large file do not store it again": `0 open 0 a O_RDWR|O_CREAT; 0 write 0 3000000${APPEND.repeat(4)}`,
 };
 
 test("docs/mount.md names every known difference", () => {
