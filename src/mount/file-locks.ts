@@ -23,7 +23,7 @@ import type { Node } from "./node.ts";
 /** A lease without locks is kept for this long, in case a program takes the next one. */
 const LINGER_MS = 1_000;
 /** A sole holder reads the head this often: the shorter time while its programs are locking, the longer one when they are not. */
-const [BUSY_WATCH_MS, IDLE_WATCH_MS] = [50, 250];
+const [BUSY_WATCH_MS, IDLE_WATCH_MS] = [100, 250];
 /** Locks of one file on one mount. */
 const LOCKS_MAX = 16_384;
 
