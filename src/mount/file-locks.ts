@@ -277,9 +277,14 @@ export class FileLocks {
 
   /** While the lease stays sole, mapped pages and protected files can wait until another mount asks. */
   async #storeBeforeUnlock(): Promise<void> {
-    if (this.isLocal || this.#loss !== undefined) return;
+    if (this.isLocal) return;
+    // A program that unlocks without an error may believe that its changes are stored.
+    if (this.#loss !== undefined) throw new MountError("EIO");
     if (!this.isSole) await this.#storeDeferred();
-    for (const node of this.#nodes) if (node.isDirty) await this.#ports.content.store(node);
+    for (const node of this.#nodes) {
+      if (node.isDirty) await this.#ports.content.store(node);
+      if (node.file?.failure !== undefined) throw node.file.failure;
+    }
   }
 
   /** Stores protected files and mapped pages. Other changes were made without a lock, or are stored when their lock ends. */

@@ -51,7 +51,7 @@ function served(methods = {}) {
       return methods[name]?.(...args);
     };
   const session = new Session({
-    files: new Proxy({}, { get: (_, name) => (name === "locks" ? undefined : record(name)) }),
+    files: new Proxy({}, { get: (_, name) => (name === "locks" ? methods.locks : record(name)) }),
     kernel: { invalidate: async (...args) => void world.notices.push(args) },
     processes: {
       closer: (pid) => ({ pid }),
@@ -91,12 +91,17 @@ const setting = (valid, { seconds = 0n, ns = 0 } = {}) => [
 ];
 
 describe("the start", () => {
-  test("takes the features that it needs, and never the write-back cache or locks", async () => {
+  test("takes the features that it needs, and never the write-back cache", async () => {
     const { body } = await served().ask(Op.INIT, 7, 45, 131_072, 0x7fffffff, 0xffffffff);
     const bits = [...Array(32).keys()].filter((bit) => body.readUInt32LE(12) & (1 << bit));
     expect(bits).toEqual([0, 3, 5, 12, 13, 18, 22, 28, 30]);
     expect([0, 4, 8, 20, 32].map((at) => body.readUInt32LE(at))).toEqual([7, 39, 131_072, 2 ** 20, 16]);
     expect(body.readUInt16LE(28)).toBe(256);
+  });
+
+  test("takes over fcntl and flock locks only if the mount shares them", async () => {
+    const { body } = await served({ locks: {} }).ask(Op.INIT, 7, 45, 131_072, 0b100_0000_0010);
+    expect(body.readUInt32LE(12)).toBe(0b100_0000_0010);
   });
 
   test("asks an old kernel for nothing that it does not offer", async () => {

@@ -286,6 +286,9 @@ class Mutating {
     this.#causes.set(node, messageOf(error));
     if (!isDefinite(code)) {
       this.#attempts.endedOpen();
+      // The record does not come back, so no further attempt can tell more (P12).
+      if (error.details.forgotten === true && this.#attempts.pending === 0)
+        throw withDetails(this.#unknown("the file has had too many changes since"), { forgotten: true });
       return await this.#next(code, node);
     }
     this.#attempts.endedDefinitely();

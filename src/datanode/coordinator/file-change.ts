@@ -305,7 +305,11 @@ export class FileChange implements WaitingChange {
   #stale(): QdfsError {
     const { path } = this.attempt;
     if (this.#isRepeated)
-      return new QdfsError("OUTCOME_UNKNOWN", `cannot tell whether ${path} was changed: the record of the operation was dropped`);
+      return new QdfsError(
+        "OUTCOME_UNKNOWN",
+        `cannot tell whether ${path} was changed: the record of the operation was dropped`,
+        { forgotten: true },
+      );
     const { stamp } = this.#mutate.operation;
     return new QdfsError("STALE_STAMP", `the operation's stamp ${stamp} is older than the records of ${path}; nothing was done`);
   }

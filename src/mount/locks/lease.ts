@@ -99,7 +99,7 @@ export class OwnLease {
       const id = this.id ?? this.#abandoned[0]?.id;
       this.#forget();
       for (let tries = 0; id !== undefined && tries < OVERTAKEN_TRIES_MAX; tries += 1) {
-        if ((await this.#send(id, NO_LOCKS, [], true)) !== "gone") return;
+        if ((await this.#send(id, NO_LOCKS, [], true).catch(unlessForgotten)) === "done") return;
         await this.#read();
       }
     });
@@ -140,8 +140,10 @@ export class OwnLease {
   async #change(terms: Terms, evicted: readonly Evicted[]): Promise<Answer> {
     if (this.id === undefined) return await this.#create(terms, evicted);
     for (let tries = 0; this.id !== undefined; tries += 1) {
-      if (tries === OVERTAKEN_TRIES_MAX) throw new QdfsError("CONFLICT", `${this.path} keeps being moved while it is locked`);
-      const answer = await this.#send(this.id, terms, evicted);
+      if (tries === OVERTAKEN_TRIES_MAX)
+        throw new QdfsError("CONFLICT", `${this.path} changes too often for its locks to be updated`);
+      const answer = await this.#send(this.id, terms, evicted).catch(unlessForgotten);
+      if (answer === undefined) continue;
       if (answer === "done") this.#granted(terms);
       if (answer !== "gone") return answer;
       await this.#read(); // it follows a move, or notices the loss
@@ -159,7 +161,7 @@ export class OwnLease {
       const code = codeOf(error);
       if (code !== undefined && !isDefinite(code))
         this.#abandoned = [...this.#abandoned, { id, serial: 1 }].slice(-ABANDONED_MAX);
-      throw error;
+      return unlessForgotten(error) ?? "blocked";
     }
     this.id = id;
     this.#granted(terms);
@@ -210,4 +212,10 @@ export class OwnLease {
     this.terms = NO_LOCKS;
     this.#cancelRenewal?.();
   }
+}
+
+/** A delayed change may be too old for the head to tell its outcome (P12). A new change with the same terms does no harm. */
+function unlessForgotten(error: unknown): undefined {
+  if (error instanceof QdfsError && error.details.forgotten === true) return undefined;
+  throw error;
 }

@@ -176,7 +176,7 @@ describe("locks", () => {
       thawed.resolve();
     });
     expect(await scene.text("f")).toBe("there56789");
-    await errnoOf(log.close());
+    expect([await errnoOf(log.unlock()), await errnoOf(log.close())]).toEqual(["EIO", "EIO"]);
     await (await x.open("f", "r")).lock("exclusive", FOR_EVER);
   });
 

@@ -1,5 +1,5 @@
 /** Mistakes in the locks of mounts. */
-import type { PlantedBug } from "./planted-bug.ts";
+import type { PartBug, PlantedBug } from "./planted-bug.ts";
 
 function bug(name: string, wrong: string, seed: number, file: string, find: string, replace: string): PlantedBug {
   return { name, wrong, edits: [{ file: `src/${file}`, find, replace }], recipe: "mounts", seed };
@@ -17,34 +17,26 @@ export const LOCK_BUGS: readonly PlantedBug[] = [
   bug(
     "held-locks-not-listed",
     "a sole holder gives way, and does not list the locks that its programs hold (P50)",
-    1,
+    11,
     "mount/file-locks.ts",
     "const locks = leasedLocks(this.table.all);",
     "const locks = leasedLocks([]);",
   ),
   bug(
-    "fence-overlooked",
-    "a coordinator takes the change of a mount whose lease was taken over (P51)",
-    1,
-    "register/head.ts",
-    "if (!passesFence(base, mutate))",
-    "if (false)",
+    "changes-not-fenced",
+    "a mount whose lease was taken over appends to the next holder's version (P51)",
+    7,
+    "mount/mount.ts",
+    "ports.client.fenced((path) => locks?.fenceOf(path))",
+    "ports.client",
   ),
   bug(
     "dead-lease-stays",
     "the lease of a dead mount is never taken over (P52)",
-    1,
+    31,
     "mount/locks/takeover.ts",
     'return isExpired ? "dead" : "holds";',
     'return "holds";',
-  ),
-  bug(
-    "leases-dropped-by-a-version",
-    "a new version of a file ends its leases (P53)",
-    1,
-    "register/head.ts",
-    "leases: leasesAfterVersion(base, mutate),",
-    "leases: [],",
   ),
   bug(
     "lock-shows-old-content",
@@ -57,9 +49,24 @@ export const LOCK_BUGS: readonly PlantedBug[] = [
   bug(
     "unlock-before-store",
     "a lock ends before the file's changes are stored (P54)",
-    1,
+    15,
     "mount/file-locks.ts",
     "try { await this.#storeBeforeUnlock(); } finally {",
     "try { } finally {",
   ),
+];
+
+export const LOCK_PART_BUGS: readonly PartBug[] = [
+  {
+    name: "fence-overlooked",
+    wrong: "a coordinator takes the change of a mount whose lease was taken over (P51); the mount usually notices first",
+    edits: [{ file: "src/register/head.ts", find: "if (!passesFence(base, mutate))", replace: "if (false)" }],
+    test: "test/register/leases.test.ts",
+  },
+  {
+    name: "leases-dropped-by-a-version",
+    wrong: "a new version or a move of a file ends its leases (P53); in a run, that looks like a takeover",
+    edits: [{ file: "src/register/head.ts", find: "leases: leasesAfterVersion(base, mutate),", replace: "leases: []," }],
+    test: "test/register/leases.test.ts",
+  },
 ];

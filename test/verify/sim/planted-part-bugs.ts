@@ -2,6 +2,7 @@
 
 import type { PartBug } from "./planted-bug.ts";
 import { LISTING_BUGS } from "./planted-listing-bugs.ts";
+import { LOCK_PART_BUGS } from "./planted-lock-bugs.ts";
 import { STRIPE_PART_BUGS } from "./planted-stripe-bugs.ts";
 import { VOTING_PART_BUGS } from "./planted-voting-bugs.ts";
 
@@ -525,6 +526,7 @@ export const PART_BUGS: readonly PartBug[] = [
     test: "test/datanode/cluster.test.ts",
   },
   ...LISTING_BUGS,
+  ...LOCK_PART_BUGS,
   ...VOTING_PART_BUGS,
   ...STRIPE_PART_BUGS,
 ];

@@ -27,6 +27,8 @@ export class LockSteps {
   readonly files: ReadonlyMap<string, string>;
   readonly #violations: Violations;
   readonly #usesFlock: boolean;
+  /** Planned faults seldom hit a holder with unsaved changes. So some runs freeze the first one that appends. */
+  #freezesHolder: boolean;
   /** The lines of the tally whose unlock has returned. */
   readonly #confirmed: string[] = [];
   readonly #slots = Array.from({ length: SLOT_COUNT }, () => ({ begun: 0, confirmed: 0 }));
@@ -42,6 +44,7 @@ export class LockSteps {
         : [],
     );
     this.#usesFlock = random.unit() < 0.5;
+    this.#freezesHolder = random.unit() < 0.3;
     this.#violations = violations;
   }
 
@@ -65,8 +68,15 @@ export class LockSteps {
   async #withFile(step: Step, machine: Machine, kernel: ModelKernel): Promise<string> {
     const { index, client, choice } = step;
     const isSlot = index % 3 === 1;
-    const file = await new Program(kernel, { pid: client }).open(isSlot ? SLOTS : TALLY, !isSlot && choice < 0.5 ? "a" : "r+");
-    const hold = (): Promise<void> => sleep(machine.proc.timers, index % 4 === 0 ? LONG_HOLD_MS : Math.min(step.holdMs, 20));
+    const appends = !isSlot && choice < 0.5;
+    const file = await new Program(kernel, { pid: client }).open(isSlot ? SLOTS : TALLY, appends ? "a" : "r+");
+    const hold = (): Promise<void> => {
+      if (this.#freezesHolder && appends && !machine.proc.over) {
+        this.#freezesHolder = false;
+        machine.outlastLeases();
+      }
+      return sleep(machine.proc.timers, index % 4 === 0 ? LONG_HOLD_MS : Math.min(step.holdMs, 20));
+    };
     const waiting = index % 11 === 3 ? {} : { waitUntil: new AbortController().signal };
     try {
       // The kernel now has pages that the lock must replace.

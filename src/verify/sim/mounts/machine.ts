@@ -111,7 +111,13 @@ export class Machine {
     this.#cluster.kill(this.host, "kill");
   }
 
-  /** As with `flock`, which holds within one mount. Without it, two writers would share their pages. */
+  /** Freezes the process for longer than its leases last. */
+  outlastLeases(): void {
+    this.#cluster.freeze(this.host);
+    this.#cluster.runtime.timers.after(2 * LEASE_MS, () => this.#cluster.thaw(this.host));
+  }
+
+  /** As with a lock that holds within one mount. Without it, two writers would share their pages. */
   async locked<T>(name: string, work: () => Promise<T>): Promise<T> {
     const lock = this.#locks.get(name) ?? new Semaphore(1);
     this.#locks.set(name, lock);
