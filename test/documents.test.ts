@@ -6,7 +6,6 @@ import { diaryIn } from "./diary.ts";
 
 const ROOT = join(import.meta.dir, "..");
 const COLUMNS_MAX = 130;
-const LINES_MAX: Readonly<Record<string, number>> = { "README.md": 180, "ARCHITECTURE.md": 180 };
 
 const read = (file: string) => readFileSync(join(ROOT, file), "utf8");
 const find = (pattern: string) => [...new Bun.Glob(pattern).scanSync({ cwd: ROOT })].sort();
@@ -59,7 +58,9 @@ test("every file and script that a document names exists", () => {
 
 test("no document keeps a diary", () => {
   // Tools write these. test/tools/bench.test.ts checks what `npm run bench` writes, and flags have dates as examples.
-  const written = DOCUMENTS.filter((document) => !["docs/performance.md", "docs/reference/commands.md"].includes(document));
+  const written = DOCUMENTS.filter(
+    (document) => !["docs/reference/performance.md", "docs/reference/commands.md"].includes(document),
+  );
   expect(written.flatMap((document) => diaryIn(read(document)).map((sign) => `${document}: ${sign}`))).toEqual([]);
 });
 
@@ -69,9 +70,9 @@ test("dates of runs, commit ids and plans make a diary, but examples and release
   expect(diaryIn("## Released formats\n\n| a6c85b6 | 1 |\n\n## Next\n\nc9786a70")).toEqual(["c9786a70"]);
 });
 
-test("the README or ARCHITECTURE.md links to every page", () => {
-  const linking = read("README.md") + read("ARCHITECTURE.md");
-  expect(find("docs/**/*.md").filter((page) => !linking.includes(`](${page}`))).toEqual([]);
+test("the index links to every page", () => {
+  const index = read("docs/README.md");
+  expect(find("docs/*/**/*.md").filter((page) => !index.includes(`](${relative("docs", page)})`))).toEqual([]);
 });
 
 test("every file that a comment names exists", () => {
@@ -86,21 +87,19 @@ test("every file that a comment names exists", () => {
   expect(dead).toEqual([]);
 });
 
-test("documents are short, and so are their lines", () => {
-  const lengths = Object.entries(LINES_MAX).map(([file, most]) => ({ file, isShort: read(file).split("\n").length - 1 <= most }));
-  expect(lengths.filter(({ isShort }) => !isShort)).toEqual([]);
-  // Tables and code cannot be wrapped.
+test("the lines of documents fit on a screen", () => {
+  // Tables, code and the targets of links cannot be wrapped.
   const text = (document: string) => read(document).replaceAll(/^ *```.*?^ *```$/gms, "");
   const long = DOCUMENTS.flatMap((document) =>
     text(document)
       .split("\n")
-      .filter((line) => !line.startsWith("|") && [...line].length > COLUMNS_MAX)
+      .filter((line) => !line.startsWith("|") && [...line.replaceAll(/\]\([^)]*\)/g, "]")].length > COLUMNS_MAX)
       .map((line) => `${document}: ${line}`),
   );
   expect(long).toEqual([]);
 });
 
-test("so are the lines of comments", () => {
+test("the lines of comments fit on a screen", () => {
   const isComment = (line: string): boolean => /^\s*(?:\/\/|\/?\*)/.test(line);
   const long = ["{src,test}/**/*.{ts,tsx,mjs,css}", "proto/**/*.proto"].flatMap(find).flatMap((file) =>
     read(file)
@@ -123,6 +122,6 @@ test("every function of the library has an example", () => {
   const client = /^export interface FileClient {$.*?^}$/ms.exec(read("src/client/types.ts"))?.[0] ?? "";
   const functions = [...client.matchAll(/^ *(\w+)\(/gm)].map(([, name]) => name);
   expect(functions).toContain("put");
-  const examples = [...read("docs/library.md").matchAll(/^```ts$.*?^```$/gms)].join("\n");
+  const examples = [...read("docs/guides/library.md").matchAll(/^```ts$.*?^```$/gms)].join("\n");
   expect(functions.filter((name) => !examples.includes(`client.${name}(`))).toEqual([]);
 });

@@ -1,4 +1,4 @@
-/** Only docs/protocol.md defines the rules (P1 …) and invariants (I1 …). Everything else cites them by number. */
+/** Only docs/internals/protocol.md defines the rules (P1 …) and invariants (I1 …). Everything else cites them by number. */
 import { expect, test } from "bun:test";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -7,7 +7,7 @@ import { PLANTED_BUGS } from "./verify/sim/planted-bugs.ts";
 import { PART_BUGS } from "./verify/sim/planted-part-bugs.ts";
 
 const ROOT = join(import.meta.dir, "..");
-const PROTOCOL = "docs/protocol.md";
+const PROTOCOL = "docs/internals/protocol.md";
 
 const read = (file: string) => readFileSync(join(ROOT, file), "utf8");
 const find = (pattern: string) => [...new Bun.Glob(pattern).scanSync({ cwd: ROOT })].sort();
@@ -17,7 +17,7 @@ const headings = [...protocol.matchAll(/^### ([PI]\d+) \S/gm)].map((match) => ma
 const defined = new Set(headings);
 
 const SOURCES = find("src/**/*.{ts,mjs,qnt}");
-const DOCUMENTS = [...find("*.md"), ...find("docs/*.md")].filter((file) => file !== PROTOCOL);
+const DOCUMENTS = [...find("*.md"), ...find("docs/**/*.md")].filter((file) => file !== PROTOCOL);
 const CITING = [...SOURCES, ...find("proto/**/*.proto"), ...find("test/**/*.{ts,md}"), ...DOCUMENTS];
 
 function citedIn(file: string): string[] {

@@ -69,16 +69,16 @@ test("every command that a document shows exists, and has the flags that it is g
     const names = syntaxOf(verb, await verb.load()).flags.flatMap(({ name }) => name.match(/--[\w-]+/g) ?? []);
     flagsOf.set(verb.name, [...names, "--help"]);
   }
-  const documents = ["{README,ARCHITECTURE,CONTRIBUTING,SECURITY}.md", "docs/*.md"].flatMap((pattern) => [
-    ...new Bun.Glob(pattern).scanSync({ cwd: ROOT }),
-  ]);
+  const documents = ["{README,ARCHITECTURE,CONTRIBUTING,SECURITY}.md", "docs/{start,guides,operations,internals}/*.md"].flatMap(
+    (pattern) => [...new Bun.Glob(pattern).scanSync({ cwd: ROOT })],
+  );
   const shown = documents.flatMap((file) =>
     [...read(file).matchAll(/`qdfs ([a-z][\w-]*)([^`|;]*)`/g)].map(([, verb = "", rest = ""]) => ({ file, verb, rest })),
   );
   expect(shown.length).toBeGreaterThan(100);
   // formats.md has the texts with which files begin.
   const wrong = shown
-    .filter(({ file }) => file !== "docs/formats.md")
+    .filter(({ file }) => file !== "docs/internals/formats.md")
     .filter(
       ({ verb, rest }) => !flagsOf.has(verb) || rest.match(/--[\w-]+/g)?.some((flag) => !flagsOf.get(verb)?.includes(flag)),
     );

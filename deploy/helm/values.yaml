@@ -1,4 +1,4 @@
-# The manual is docs/kubernetes.md.
+# The manual is docs/operations/kubernetes.md.
 
 image:
   # qdfs is in no public registry. Push its image to one of yours.

@@ -1,6 +1,6 @@
 /**
- * The settings of a bucket, which are stored as JSON in a register (docs/formats.md). Gateways, commands and DataNodes read them
- * here. A setting that is missing or senseless gets its default, and one of a newer version of qdfs is kept. Pure.
+ * The settings of a bucket, which are stored as JSON in a register (docs/internals/formats.md). Gateways, commands and DataNodes
+ * read them here. A setting that is missing or senseless gets its default, and one of a newer version of qdfs is kept. Pure.
  */
 import { deflateRawSync, inflateRawSync } from "node:zlib";
 import * as v from "valibot";

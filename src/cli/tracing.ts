@@ -1,4 +1,4 @@
-/** Traces of this process. Without a collector in the environment (docs/tracing.md), nothing is loaded. */
+/** Traces of this process. Without a collector in the environment (docs/operations/tracing.md), nothing is loaded. */
 import type { Runtime } from "../ports.ts";
 import type { OtlpTracer } from "../telemetry/otlp-tracer.ts";
 

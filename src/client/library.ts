@@ -1,6 +1,6 @@
 /**
- * The npm package: what `import … from "qdfs"` gives (docs/library.md). Only this API stays compatible. On Node.js, xxhash.ts and
- * tcp.ts replace the parts of Bun that the client uses.
+ * The npm package: what `import … from "qdfs"` gives (docs/guides/library.md). Only this API stays compatible. On Node.js,
+ * xxhash.ts and tcp.ts replace the parts of Bun that the client uses.
  */
 import { loadHashes } from "../base/xxhash.ts";
 import { connect as connectClient, DEFAULT_ADDRESS as LOCAL_ADDRESS } from "./connect.ts";

@@ -22,7 +22,10 @@ export function isOpen({ security }: Pick<ClusterMap, "security">): boolean {
 /** Avoids NOT_ALLOWED: clients would mistake that code for a DataNode's answer, and keep looking for a SuperNode. */
 export function openCluster(): QdfsError {
   const why = "this cluster is open: everybody who reaches it may do everything, without a token";
-  return new QdfsError("WRONG_STATE", `${why}. To make it secure, restart its SuperNode with --secure (docs/security.md)`);
+  return new QdfsError(
+    "WRONG_STATE",
+    `${why}. To make it secure, restart its SuperNode with --secure (docs/operations/security.md)`,
+  );
 }
 
 /** One word of limited length, which is not the name of a server. */
@@ -91,12 +94,12 @@ export function formatInsecure(insecure: Insecure | null | undefined): readonly 
   if (!insecure) return [];
   const { nodes, clients, former } = insecure;
   if (former) {
-    const state = "this cluster has new keys, but whoever has the old ones can still use it (docs/security.md)";
+    const state = "this cluster has new keys, but whoever has the old ones can still use it (docs/operations/security.md)";
     return nodes.length === 0
       ? [state]
       : [state, `${andList(nodes.map(nodeName))} still ${nodes.length === 1 ? "has" : "have"} old ones`];
   }
-  const state = "this cluster is mixed: everybody who reaches it may still do everything (docs/security.md)";
+  const state = "this cluster is mixed: everybody who reaches it may still do everything (docs/operations/security.md)";
   if (nodes.length > 0)
     return [
       state,

@@ -24,7 +24,8 @@ export function requireMembersEncrypted(map: ClusterMap): void {
   const names = unencryptedMembers(map).map(({ number }) => nodeName(number));
   if (names.length === 0) return;
   const why = `clients can ask for encryption once all DataNodes are encrypted, and ${andList(names)} ${names.length === 1 ? "is" : "are"} not`;
-  const how = "Start new DataNodes with --encrypt --key-file FILE, then drain and remove the others (docs/encryption.md)";
+  const how =
+    "Start new DataNodes with --encrypt --key-file FILE, then drain and remove the others (docs/operations/encryption.md)";
   throw new QdfsError("WRONG_STATE", `${why}. ${how}`, { nodes: names });
 }
 
@@ -49,6 +50,6 @@ export function refuseUnencrypted(map: ClusterMap, { encrypted }: Pick<Node, "en
   if (!map.encrypted || encrypted) return;
   throw new QdfsError(
     "NOT_ALLOWED",
-    `cluster ${map.clusterId} takes only encrypted DataNodes, because S3 clients have asked for encryption. Start this one with --encrypt --key-file FILE and an empty data directory (docs/encryption.md)`,
+    `cluster ${map.clusterId} takes only encrypted DataNodes, because S3 clients have asked for encryption. Start this one with --encrypt --key-file FILE and an empty data directory (docs/operations/encryption.md)`,
   );
 }

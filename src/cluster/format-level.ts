@@ -1,6 +1,6 @@
 /**
- * The format level: which formats of heads and tables a cluster may write (docs/formats.md). A node with an older program
- * drops the fields that it does not know when it changes a file, and the chunks that they name are then deleted. So the
+ * The format level: which formats of heads and tables a cluster may write (docs/internals/formats.md). A node with an older
+ * program drops the fields that it does not know when it changes a file, and the chunks that they name are then deleted. So the
  * level rises only when every member can write the next one, and never falls. Pure.
  */
 import { type ClusterMap, type Node, Standing } from "../wire/messages.ts";

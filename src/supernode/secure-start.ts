@@ -28,7 +28,7 @@ import { askInTurn, joinMembers } from "./voting/join.ts";
 const PEM_END = "-----END CERTIFICATE-----";
 
 export interface KeyOptions {
-  /** A new cluster is to be secure: TLS, and callers prove who they are (docs/security.md). */
+  /** A new cluster is to be secure: TLS, and callers prove who they are (docs/operations/security.md). */
   readonly secure?: boolean | undefined;
   /** An open cluster is to become secure. */
   readonly becomeSecure?: boolean | undefined;
@@ -188,7 +188,7 @@ async function sealedKeysOf(
   return (await Promise.all(asked)).flat();
 }
 
-/** The map of an open cluster that is becoming secure (docs/security.md). */
+/** The map of an open cluster that is becoming secure (docs/operations/security.md). */
 function mixed({ security, accounts }: ClusterMap): Access {
   return { security: { recovery: security?.recovery ?? NO_BYTES, mode: SecurityMode.MIXED }, accounts };
 }

@@ -34,8 +34,8 @@ test.if(LONG)("the commands in README.md make a secure cluster of three machines
   expect(await readme.run("qdfs token ls; qdfs ls /; qdfs cat /a")).toMatch(/admin .*\ba\b.*hello/s);
 });
 
-test("docs/security.md works for an administrator", async () => {
-  await using guide = await TypedDocument.open("docs/security.md");
+test("docs/operations/security.md works for an administrator", async () => {
+  await using guide = await TypedDocument.open("docs/operations/security.md");
   await guide.serve("qdfs supernode --host 10.0.0.1 --data /var/lib/qdfs/super");
   await guide.run("qdfs login TOKEN");
   expect(await guide.type("tokens")).toMatch(/backup +writer +\/backup.*anna +reader +\/photos/s);
@@ -43,8 +43,8 @@ test("docs/security.md works for an administrator", async () => {
   expect(guide.left).toEqual(["mixed", "keys", "secure"]);
 });
 
-test.if(LONG)("docs/security.md makes a running cluster secure", async () => {
-  await using guide = await TypedDocument.open("docs/security.md");
+test.if(LONG)("docs/operations/security.md makes a running cluster secure", async () => {
+  await using guide = await TypedDocument.open("docs/operations/security.md");
   await guide.serve("qdfs supernode --insecure --host 10.0.0.1 --data /var/lib/qdfs/super");
   const members = [1, 2, 3].map((at) => `qdfs datanode --host 10.0.0.${at} --data /disk${at}/qdfs --supernode 10.0.0.1:7000`);
   for (const member of members) await guide.serve(member);
@@ -64,8 +64,8 @@ test.if(LONG)("docs/security.md makes a running cluster secure", async () => {
   expect(await guide.run(asBefore)).toContain("hello");
 });
 
-test.if(LONG)("docs/operating.md works for an operator, from the first server to the last recovery", async () => {
-  await using manual = await TypedDocument.open("docs/operating.md");
+test.if(LONG)("docs/operations/operating.md works for an operator, from the first server to the last recovery", async () => {
+  await using manual = await TypedDocument.open("docs/operations/operating.md");
   for (const name of ["supernode", "join", "datanodes", "clients"]) await manual.type(name);
   await manual.run("until qdfs doctor -q; do sleep 1; done; echo report | qdfs put - /reports/q3.pdf");
   for (const name of ["doctor", "watch", "grow", "drain"]) await manual.type(name);
@@ -85,26 +85,26 @@ test.if(LONG)("docs/operating.md works for an operator, from the first server to
   expect(manual.left).toEqual([]);
 });
 
-test.if(LONG)("docs/erasure-coding.md starts a cluster with a code, and changes it", async () => {
-  await using guide = await TypedDocument.open("docs/erasure-coding.md");
+test.if(LONG)("docs/operations/erasure-coding.md starts a cluster with a code, and changes it", async () => {
+  await using guide = await TypedDocument.open("docs/operations/erasure-coding.md");
   await guide.type("up");
   expect(await guide.run("head -c 2000000 /dev/urandom | qdfs put - /a; qdfs storage")).toContain("4+2: large files take 1.5");
   expect(await guide.type("set")).toMatch(/then +2\+2: large files take 2 times.*everything is stored as copies/s);
   expect(guide.left).toEqual([]);
 });
 
-test.if(LONG)("docs/tracing.md leads an operator to a log in JSON and to a trace", async () => {
+test.if(LONG)("docs/operations/tracing.md leads an operator to a log in JSON and to a trace", async () => {
   using collector = new Collector();
   const own = { "http://127.0.0.1:4318": collector.url };
-  await using guide = await TypedDocument.open("docs/tracing.md");
+  await using guide = await TypedDocument.open("docs/operations/tracing.md");
   for (const name of ["logs", "traced", "put"]) await guide.type(name, own);
   const services = () => new Set(collector.spans.map(({ service }) => service));
   await until(() => services().has("qdfs") && services().has("qdfs-datanode"), "the trace");
   expect(guide.left).toEqual([]);
 });
 
-test(`docs/library.md works for a programmer, on Node.js${LONG ? " and on Bun" : ""}`, async () => {
-  await using guide = await TypedDocument.open("docs/library.md");
+test(`docs/guides/library.md works for a programmer, on Node.js${LONG ? " and on Bun" : ""}`, async () => {
+  await using guide = await TypedDocument.open("docs/guides/library.md");
   await guide.serve("qdfs up --temp");
   await guide.write("package.json", "{}");
   // Packing the executable is slow, so that block is left to the long tests of installation.
@@ -130,9 +130,9 @@ test(`docs/library.md works for a programmer, on Node.js${LONG ? " and on Bun" :
   expect(await guide.run("qdfs cat /node/log.txt | tail -n 1")).toContain("line 20000");
 });
 
-test.if(LONG)("docs/grpc.md works for a programmer in Python", async () => {
+test.if(LONG)("docs/guides/grpc.md works for a programmer in Python", async () => {
   await installClients();
-  await using guide = await TypedDocument.open("docs/grpc.md");
+  await using guide = await TypedDocument.open("docs/guides/grpc.md");
   await guide.serve("qdfs up --temp --no-s3 --secure --supernodes 3");
   await guide.run("qdfs login TOKEN");
   await guide.write("files.py", guide.program("python"));
@@ -142,16 +142,16 @@ test.if(LONG)("docs/grpc.md works for a programmer in Python", async () => {
   expect(await guide.run(`${firstIsDown} uv run --script files.py`)).toContain("version 2\n['/from-python']");
 });
 
-test.if(LONG && canMount)("docs/mount.md mounts a directory, and reads an earlier version there", async () => {
-  await using guide = await TypedDocument.open("docs/mount.md");
+test.if(LONG && canMount)("docs/guides/mount.md mounts a directory, and reads an earlier version there", async () => {
+  await using guide = await TypedDocument.open("docs/guides/mount.md");
   await guide.serve("qdfs up --temp --no-s3");
   const guarded = { "mkdir projects": "trap 'fusermount3 -u -z -q projects || true' EXIT; mkdir projects" };
   expect(await guide.type("mount", guarded)).toMatch(/is mounted at .*\nsecond draft\nfirst draft\n/s);
 });
 
-test.if(LONG)("docs/s3.md works with the tools that people have", async () => {
+test.if(LONG)("docs/guides/s3.md works with the tools that people have", async () => {
   await installClients();
-  await using guide = await TypedDocument.open("docs/s3.md");
+  await using guide = await TypedDocument.open("docs/guides/s3.md");
   await guide.serve("qdfs up --temp --no-s3 --secure");
   await guide.run("qdfs login TOKEN");
   const said = await guide.type("gateway", { "--port 9000": "--port 0" });
@@ -173,8 +173,8 @@ test.if(LONG)("docs/s3.md works with the tools that people have", async () => {
   expect(guide.left).toEqual([]);
 });
 
-test("docs/encryption.md works for an operator, and the disks show nothing of what was stored", async () => {
-  await using guide = await TypedDocument.open("docs/encryption.md");
+test("docs/operations/encryption.md works for an operator, and the disks show nothing of what was stored", async () => {
+  await using guide = await TypedDocument.open("docs/operations/encryption.md");
   await guide.type("servers");
   const options = "--supernode TOKEN --encrypt --key-file /etc/qdfs.key";
   for (const disk of [2, 3]) await guide.serve(`qdfs datanode --host 10.0.0.${disk} --data /disk${disk}/qdfs ${options}`);
@@ -191,9 +191,9 @@ test("docs/encryption.md works for an operator, and the disks show nothing of wh
   expect(guide.left).toEqual(["age", "rclone"]);
 });
 
-test.if(LONG)("docs/encryption.md works with the tools that people have", async () => {
+test.if(LONG)("docs/operations/encryption.md works with the tools that people have", async () => {
   await installClients();
-  await using guide = await TypedDocument.open("docs/encryption.md");
+  await using guide = await TypedDocument.open("docs/operations/encryption.md");
   await guide.run("head -c 32 /dev/urandom > key");
   await guide.serve("qdfs up --temp --no-s3 --secure --encrypt --key-file key");
   await guide.run("qdfs login TOKEN");
@@ -210,13 +210,13 @@ test.if(LONG)("docs/encryption.md works with the tools that people have", async 
   ).not.toMatch(/figures|caption/);
 });
 
-test.if(LONG)("docs/moving.md brings the objects of another service", async () => {
+test.if(LONG)("docs/start/moving.md brings the objects of another service", async () => {
   await using old = await startCluster({ nodes: 1, quorum: "n=1,w=1,r=1" });
   const key = { QDFS_S3_ACCESS_KEY: "minioadmin", QDFS_S3_SECRET_KEY: "minioadmin" };
   await using service = await S3Gateway.start(old, key);
   await old.ok(["mkdir", "/photos"]);
   await service.bucket("photos").write("a.txt", "from there");
-  await using guide = await TypedDocument.open("docs/moving.md");
+  await using guide = await TypedDocument.open("docs/start/moving.md");
   await guide.serve("qdfs up --temp --no-s3 --secure");
   await guide.run("qdfs login TOKEN");
   const own = { "-key KEY": "-key minioadmin", "=SECRET": "=minioadmin", "--port 9000": "--port 0" };
@@ -227,8 +227,8 @@ test.if(LONG)("docs/moving.md brings the objects of another service", async () =
   expect(guide.left).toEqual([]);
 });
 
-test.if(LONG)("docs/audit.md works for an administrator", async () => {
-  await using guide = await TypedDocument.open("docs/audit.md");
+test.if(LONG)("docs/operations/audit.md works for an administrator", async () => {
+  await using guide = await TypedDocument.open("docs/operations/audit.md");
   await guide.serve("qdfs up --temp --secure --no-s3");
   const asAdmin = { "qdfs ": `QDFS_SUPERNODE=${guide.ready("")[0]?.admin} qdfs ` };
   expect(await guide.type("show", asAdmin)).toContain("enroll dn-3");
@@ -236,8 +236,8 @@ test.if(LONG)("docs/audit.md works for an administrator", async () => {
   expect(guide.left).toEqual([]);
 });
 
-test.if(LONG)("docs/testing.md works for a developer", async () => {
-  await using guide = await TypedDocument.open("docs/testing.md");
+test.if(LONG)("docs/internals/testing.md works for a developer", async () => {
+  await using guide = await TypedDocument.open("docs/internals/testing.md");
   expect(await guide.type("sim")).toContain("5 seeds, no violation");
   expect(await guide.type("planted")).toContain('"of":"I2"');
   expect(await guide.type("chaos")).toContain("verdict: ok");
@@ -251,8 +251,8 @@ test.if(LONG)("the demo shows what it promises", async () => {
   expect({ exit, stdout: stdout.toString() }).toEqual({ exit: 0, stdout: expect.not.stringContaining("FAILED") });
 });
 
-test.if(LONG)("docs/one-machine.md turns one machine into three, with the same objects and the same key", async () => {
-  await using guide = await TypedDocument.open("docs/one-machine.md");
+test.if(LONG)("docs/start/one-machine.md turns one machine into three, with the same objects and the same key", async () => {
+  await using guide = await TypedDocument.open("docs/start/one-machine.md");
   await guide.type("up", { "--nodes 1": "--nodes 1 --s3-port 0" });
   await guide.run("echo hello | qdfs put - /photos/a.txt");
   await guide.stop("/var/lib/qdfs");

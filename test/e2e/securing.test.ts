@@ -1,4 +1,4 @@
-/** An open cluster becomes secure, and open again, one server after the other (docs/security.md). */
+/** An open cluster becomes secure, and open again, one server after the other (docs/operations/security.md). */
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { ERRORS, Exit, isErrorCode } from "../../src/base/errors.ts";
 import type { LocalCluster } from "../../src/tools/local-cluster.ts";

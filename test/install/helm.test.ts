@@ -1,5 +1,5 @@
 /**
- * Follows docs/kubernetes.md with one release, so each test goes on from the one before. Needs root on Debian, on x64.
+ * Follows docs/operations/kubernetes.md with one release, so each test goes on from the one before. Needs root on Debian, on x64.
  * QDFS_RELEASE=DIR takes the image of an existing release instead of building one.
  */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
@@ -23,7 +23,7 @@ const DATANODES = ["qdfs-datanode-0", "qdfs-datanode-1", "qdfs-datanode-2"];
 /** Every pod gets an address of its own. */
 const PODS_MAX = 90;
 
-const guide = (name: string) => block("docs/kubernetes.md", name);
+const guide = (name: string) => block("docs/operations/kubernetes.md", name);
 
 let scratch: string;
 let tools: string;

@@ -1,6 +1,6 @@
 /**
- * Goes each way of docs/install.md, outside the checkout, and ends each with a put and a get of real files. Needs root on Debian,
- * on x64. QDFS_RELEASE=DIR tests the files of an existing release instead of making one.
+ * Goes each way of docs/start/install.md, outside the checkout, and ends each with a put and a get of real files. Needs root on
+ * Debian, on x64. QDFS_RELEASE=DIR tests the files of an existing release instead of making one.
  */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import {
@@ -29,7 +29,7 @@ import { Container, type ContainerOptions, Network, unpackImage } from "./contai
 import { bash, block, eventually, get, getObjects, put, putObjects, Running } from "./shell.ts";
 import { commitSources, User } from "./user.ts";
 
-const guide = (name: string) => block("docs/install.md", name);
+const guide = (name: string) => block("docs/start/install.md", name);
 const KEY = { accessKey: "installer", secretKey: "a-secret-for-tests" };
 const KEY_VARIABLES = { MINIO_ROOT_USER: KEY.accessKey, MINIO_ROOT_PASSWORD: KEY.secretKey };
 
@@ -132,7 +132,7 @@ describe.if(LONG)("installation", () => {
       await expectCommandWorks(user, "qdfs");
 
       const programmer = new User(scratch);
-      const install = block("docs/library.md", "install")
+      const install = block("docs/guides/library.md", "install")
         .replace(/^npm pack .*/, "")
         .replace("./", `${user.home}/`);
       await programmer.run(

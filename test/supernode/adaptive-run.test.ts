@@ -147,7 +147,7 @@ function shown({ name }: Setting, { adaptiveMs, fixedMs, moves }: Outcome): stri
   return `${name}: adaptive ${adaptiveMs.toFixed(3)} ms an operation (${moves.join(" then ") || "stays"})  ${fixed}`;
 }
 
-/** SHOW=1 prints the figures for docs/membership.md, including those for distant replicas. */
+/** SHOW=1 prints the figures for docs/internals/membership.md, including those for distant replicas. */
 const SHOWS = process.env.SHOW === "1";
 
 function show(words: string): void {

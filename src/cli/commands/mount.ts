@@ -26,7 +26,7 @@ export class MountCommand extends ClientCommand {
 
       An open sees every close that has returned before it, on any machine. When \`close\` or \`fsync\` returns, the file is a
       version in the cluster. \`flock\` and \`fcntl\` locks hold across mounts. There are no hard links. DIR/.versions/NAME/3 is
-      version 3 of a file. docs/mount.md has the rest.
+      version 3 of a file. docs/guides/mount.md has the rest.
 
       It runs until it is unmounted, with \`umount\` or \`fusermount3 -u\`. After SIGTERM or SIGINT, it stores all open files and
       unmounts. If it is killed, the mount point gives errors until the next start.

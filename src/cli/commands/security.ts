@@ -20,7 +20,7 @@ export class SecurityCommand extends ClientCommand {
   static override usage = Command.Usage({
     details: `
       Makes a running cluster secure, or open again, step by step. People can go on using it if you follow the order in
-      docs/security.md.
+      docs/operations/security.md.
 
       A secure cluster uses TLS, and refuses everybody who has no token. An open one lets in everybody who reaches it. In
       between, a cluster is mixed: its servers use TLS among themselves, and clients may come with or without a token.

@@ -14,7 +14,7 @@ export class MinioServerCommand extends UpCommand {
       port 9000 and the page on port 9001 of all addresses, and CORS for every origin.
 
       The access key comes from MINIO_ROOT_USER and MINIO_ROOT_PASSWORD. Without them, one is generated and printed. Buckets
-      come from MINIO_DEFAULT_BUCKETS, and from empty directories in DIR. docs/one-machine.md lists the other variables.
+      come from MINIO_DEFAULT_BUCKETS, and from empty directories in DIR. docs/start/one-machine.md lists the other variables.
 
       qdfs cannot read MinIO's data directory. Give it an empty one, and copy the buckets with \`qdfs import\`.
     `,

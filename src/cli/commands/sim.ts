@@ -18,7 +18,7 @@ export class SimCommand extends QdfsCommand {
       Runs a whole cluster in this process and in virtual time. SuperNode, DataNodes and clients run their real code, on
       simulated disks, clocks and networks. The seed decides everything, so the same seed gives exactly the same run. A
       recipe sets which faults occur. Every operation is recorded, and the history of each file is checked for
-      linearizability. The invariants of docs/protocol.md are checked at every commit and answer, and at the end. Once the
+      linearizability. The invariants of docs/internals/protocol.md are checked at every commit and answer, and at the end. Once the
       faults are over, every operation must end, and all replicas and listings must agree. With several SuperNodes, the maps
       must form one chain, answered commands must stay, a watcher must miss nothing, and in the end one of them must lead.
 

@@ -31,7 +31,7 @@ export class StorageCommand extends ClientCommand {
 
       The DataNodes do the work in the background, and files stay readable and writable. --until-done (or --wait without a
       value) returns when everything is stored as it should be, and the old copies and shards are gone. That takes at least the
-      time of --drop-copies-after, and does not end while large files are being written. See docs/erasure-coding.md.
+      time of --drop-copies-after, and does not end while large files are being written. See docs/operations/erasure-coding.md.
     `,
     examples: [
       ["How files are stored", "$0 storage"],

@@ -124,7 +124,8 @@ export class SuperNodeCommand extends ServerCommand {
     description: "DURATION how long a recovery waits for enough DataNodes, and --join for a leader (default: 1m)",
   });
   readonly secure = Option.Boolean("--secure", false, {
-    description: "make the new cluster secure, also on 127.0.0.1, or begin to make an open one secure (see docs/security.md)",
+    description:
+      "make the new cluster secure, also on 127.0.0.1, or begin to make an open one secure (see docs/operations/security.md)",
   });
   readonly insecure = Option.Boolean("--insecure", false, {
     description: "make the new cluster open: everybody who reaches it may do everything",

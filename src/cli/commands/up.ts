@@ -58,7 +58,7 @@ export class UpCommand extends GatewayCommand {
       With --host, other machines can use S3 and the page, which then asks for the access key and its secret. The servers of the
       cluster stay on 127.0.0.1, and are restarted if they die. The key comes from QDFS_S3_ACCESS_KEY and QDFS_S3_SECRET_KEY, or
       from MINIO_ROOT_USER and MINIO_ROOT_PASSWORD, and replaces the former one. Without them, one is generated. Without
-      --host, the key in MinIO's variables is valid in addition, and is not stored. See docs/one-machine.md.
+      --host, the key in MinIO's variables is valid in addition, and is not stored. See docs/start/one-machine.md.
     `,
     examples: [
       ["A temporary cluster to try things out", "$0 up --temp"],

@@ -11,7 +11,9 @@ export const encryptionOptions = {
       description: "the data directory is encrypted, or will be if it is new; needs --key-file",
     }),
   keyFile: () =>
-    Option.String("--key-file", { description: "FILE key of the data directory, 32 random bytes (see docs/encryption.md)" }),
+    Option.String("--key-file", {
+      description: "FILE key of the data directory, 32 random bytes (see docs/operations/encryption.md)",
+    }),
   oldKeyFile: () => Option.String("--old-key-file", { description: "FILE the key that --key-file replaces" }),
 };
 

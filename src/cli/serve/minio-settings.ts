@@ -14,15 +14,15 @@ import { asDataDirFailure, isServerDirectory } from "./up-directory.ts";
 
 /** To start without these would leave data unprotected, or programs waiting. */
 const REFUSED: readonly (readonly [RegExp, string])[] = [
-  [/^MINIO_(KMS|SSE)_/, "qdfs has no key service. --encrypt encrypts its data directory (see docs/encryption.md)"],
+  [/^MINIO_(KMS|SSE)_/, "qdfs has no key service. --encrypt encrypts its data directory (see docs/operations/encryption.md)"],
   [
     /^MINIO_IDENTITY_|^MINIO_POLICY_/,
-    "qdfs has access keys and bucket policies, but no identity providers or plugins (see docs/policies.md)",
+    "qdfs has access keys and bucket policies, but no identity providers or plugins (see docs/guides/policies.md)",
   ],
-  [/^MINIO_NOTIFY_/, "qdfs notifies only webhooks, which QDFS_WEBHOOK names (see docs/s3.md)"],
-  [/^MINIO_WORM$/, "qdfs protects objects from changes with object lock, for each bucket (see docs/s3.md)"],
-  [/^MINIO_AUDIT_/, "qdfs keeps an audit log of its own, in a secure cluster (see docs/audit.md)"],
-  [/^MINIO_(DISTRIBUTED|ETCD)_/, "this command runs one machine. docs/one-machine.md says how it becomes three"],
+  [/^MINIO_NOTIFY_/, "qdfs notifies only webhooks, which QDFS_WEBHOOK names (see docs/guides/s3.md)"],
+  [/^MINIO_WORM$/, "qdfs protects objects from changes with object lock, for each bucket (see docs/guides/s3.md)"],
+  [/^MINIO_AUDIT_/, "qdfs keeps an audit log of its own, in a secure cluster (see docs/operations/audit.md)"],
+  [/^MINIO_(DISTRIBUTED|ETCD)_/, "this command runs one machine. docs/start/one-machine.md says how it becomes three"],
   [/^MINIO_(CONFIG_ENV_FILE|CONFIG)$/, "qdfs does not read MinIO's files. Set the variables themselves, or use QDFS_CONFIG"],
 ];
 
@@ -117,7 +117,7 @@ export function parseListenAddress(text: string | undefined, flag: string): { ho
 export function onlyDirectory(directories: readonly string[]): string | undefined {
   const [first, ...more] = directories;
   if (more.length === 0 && !/\{\w+\.{2,3}\w+\}|^https?:\/\//.test(first ?? "")) return first;
-  const hint = "`qdfs datanode` takes several disks, and docs/one-machine.md says how one machine becomes three";
+  const hint = "`qdfs datanode` takes several disks, and docs/start/one-machine.md says how one machine becomes three";
   throw new QdfsError("BAD_USAGE", `qdfs server takes one directory, not ${directories.join(" ")}`, { hint });
 }
 

@@ -14,7 +14,8 @@ export const CLUSTER_HEALTH_ROUTE = "/minio/health/cluster";
 export abstract class ServiceCommand extends QdfsCommand {
   /** entry/run.ts reads the file. */
   readonly config = Option.String("--config", {
-    description: "FILE take flags from this TOML file. Variables work, too, as in QDFS_PORT (see docs/configuration.md)",
+    description:
+      "FILE take flags from this TOML file. Variables work, too, as in QDFS_PORT (see docs/operations/configuration.md)",
   });
   readonly healthFile = Option.String("--health-file", {
     description: "FILE note here where `qdfs health` can check this server",

@@ -1,4 +1,4 @@
-/** Refuses what some DataNodes would lose, reject or store in clear, until the cluster map allows it (docs/formats.md). */
+/** Refuses what some DataNodes would lose, reject or store in clear, until the cluster map allows it (formats.md). */
 
 import { QdfsError } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";

@@ -1,4 +1,4 @@
-/** Builds and connects the parts that keep this node's copies whole and up to date. docs/repair.md explains them. */
+/** Builds and connects the parts that keep this node's copies whole and up to date. docs/internals/repair.md explains them. */
 import { ContentSource } from "../coordinator/content-source.ts";
 import { AntiEntropyRepair } from "../reconciler/anti-entropy-repair.ts";
 import { ChunkRepair, type ChunkRepairParts } from "../reconciler/chunk-repair.ts";

@@ -1,4 +1,4 @@
-/// The types of the model: ballots, heads, replicas, coordinators and the whole state (docs/protocol.md).
+/// The types of the model: ballots, heads, replicas, coordinators and the whole state (docs/internals/protocol.md).
 module words {
   type Node = int
   type Op = int

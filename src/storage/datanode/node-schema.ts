@@ -1,5 +1,5 @@
 /**
- * Creates the tables of a DataNode's database, node.db. docs/formats.md describes them. The reasons for their design:
+ * Creates the tables of a DataNode's database, node.db. docs/internals/formats.md describes them. The reasons for their design:
  *
  * * Register, change log and inline bytes share the table `accepted`, so that an accept is a single insert. `content` is its last
  *   column, so that a head is read without the overflow pages of the content.

@@ -2,9 +2,9 @@
  * Who may use a secure cluster: adds and removes accounts, enrolls newcomers as DataNodes, tells gateways the S3 keys, and
  * decides whether callers need a proof.
  *
- * An open cluster becomes secure in steps, and a secure one gets a new key in steps (docs/security.md). Meanwhile, callers
- * without a proof, or with an old one, may do what they could do before. But they may not decide who gets in later. So everything
- * here needs a proof, and all changes need a new one.
+ * An open cluster becomes secure in steps, and a secure one gets a new key in steps (docs/operations/security.md). Meanwhile,
+ * callers without a proof, or with an old one, may do what they could do before. But they may not decide who gets in later. So
+ * everything here needs a proof, and all changes need a new one.
  */
 
 import { isMemberKey, isSigned, keyIdOf, textForTlsKey } from "../../access/keys.ts";

@@ -1,4 +1,4 @@
-/** The part of docs/performance.md about large objects. No sentence here may assume a result. */
+/** The part of docs/reference/performance.md about large objects. No sentence here may assume a result. */
 import { formatRoundSize } from "../../base/units.ts";
 import { type Block, markdownTable, wrap } from "../markdown.ts";
 import { type LargeFigure, type LargeObjects, MEDIUM_IN_FLIGHT } from "./large-objects.ts";

@@ -1,4 +1,4 @@
-/** `npm run bench`: measures the compiled executable beside other stores, and writes docs/performance.md. */
+/** `npm run bench`: measures the compiled executable beside other stores, and writes docs/reference/performance.md. */
 
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -60,7 +60,7 @@ const MOUNTS_QUICK: MountSettings = { files: 100, largeBytes: 16 * MIB, rounds: 
 const SAVED = "build/bench.json";
 const TAKE_OVERS = 30;
 const USAGE = `npm run bench -- [--quick] [--only NAME,…] [--take-overs K] [--again]
-Writes docs/performance.md and the figures in README.md. It needs Linux, a quiet machine, about fifteen minutes and 20 GB in build/.
+Writes docs/reference/performance.md and the figures in README.md. It needs Linux, a quiet machine, about fifteen minutes and 20 GB in build/.
   --quick        very short loads, to see whether everything works; only prints the page
   --only NAME,…  measure only these of qdfs, minio, seaweedfs, garage and etcd; only prints the page
   --only large   measure only large objects and erasure coding; prints that part, and without --quick keeps it for --again
@@ -100,10 +100,10 @@ async function main(): Promise<void> {
     writeFileSync(join(ROOT, SAVED), JSON.stringify({ ...(await measure(STORES, FULL, count)), largeObjects, mounts }));
   }
   const run: Run = JSON.parse(readFileSync(join(ROOT, SAVED), "utf8"));
-  writeFileSync(join(ROOT, "docs/performance.md"), formatPage(run));
+  writeFileSync(join(ROOT, "docs/reference/performance.md"), formatPage(run));
   const readme = join(ROOT, "README.md");
   writeFileSync(readme, withPart(readFileSync(readme, "utf8"), "figures of npm run bench", formatHeadlines(run)));
-  say("wrote docs/performance.md and the figures in README.md");
+  say("wrote docs/reference/performance.md and the figures in README.md");
 }
 
 async function printTakeOvers(count: number): Promise<void> {

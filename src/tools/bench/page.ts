@@ -1,4 +1,4 @@
-/** docs/performance.md and the figures of the README, from one run. No sentence here may assume a result. */
+/** docs/reference/performance.md and the figures of the README, from one run. No sentence here may assume a result. */
 
 import { formatRoundSize } from "../../base/units.ts";
 import { type Block, joinBlocks, markdownTable, wrap } from "../markdown.ts";

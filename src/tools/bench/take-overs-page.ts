@@ -1,4 +1,4 @@
-/** The part of docs/performance.md about take-overs. No sentence here may assume a result. */
+/** The part of docs/reference/performance.md about take-overs. No sentence here may assume a result. */
 import { formatCount } from "../../base/units.ts";
 import { type Block, markdownTable, wrap } from "../markdown.ts";
 import { FAULTS, median } from "./load.ts";

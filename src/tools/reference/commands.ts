@@ -25,7 +25,7 @@ export async function commandsPage(): Promise<readonly Block[]> {
     ["# Commands and flags"],
     wrap(`\`qdfs help COMMAND\` adds details and examples. \`qdfs help\` also has these topics:
       ${TOPICS.map(({ name }) => code(name)).join(", ")}. A server takes its flags from
-      [variables and a file](../configuration.md), too.`),
+      [variables and a file](../operations/configuration.md), too.`),
     markdownTable(
       ["for", "commands"],
       inCategories.map(({ name, members }) => [name, members.map(({ verb }) => `[${verb.name}](#qdfs-${verb.name})`).join(", ")]),

@@ -10,8 +10,8 @@ const GROUPS: Readonly<Record<string, Variables>> = {
     QDFS_SUPERNODE_FILE: "a file that holds the same",
     QDFS_DEBUG: "`1` prints the stack of an error, and makes servers log more",
     QDFS_STRIPES_SPEED: "for tests: a DataNode's work on erasure codes waits so many times less, 1 to 100",
-    "XDG_CONFIG_HOME XDG_CACHE_HOME HOME": "where a client keeps [its files](../formats.md#files-of-a-client)",
-    XDG_STATE_HOME: "where a [mount](../mount.md) in the background has its log",
+    "XDG_CONFIG_HOME XDG_CACHE_HOME HOME": "where a client keeps [its files](../internals/formats.md#files-of-a-client)",
+    XDG_STATE_HOME: "where a [mount](../guides/mount.md) in the background has its log",
     "USER LOGNAME": "the author of the versions that a command writes to an open cluster",
     MIMALLOC_PURGE_DELAY: "after how many milliseconds a server gives freed memory back to the system (default: 2000)",
     TERM: "`dumb` turns off progress bars and full screens",
@@ -50,7 +50,7 @@ const GROUPS: Readonly<Record<string, Variables>> = {
   },
   Traces: {
     "OTEL_EXPORTER_OTLP_ENDPOINT OTEL_EXPORTER_OTLP_TRACES_ENDPOINT":
-      "the collector of [traces](../tracing.md). `/v1/traces` is added to the first; the second is the whole URL",
+      "the collector of [traces](../operations/tracing.md). `/v1/traces` is added to the first; the second is the whole URL",
     "OTEL_EXPORTER_OTLP_HEADERS OTEL_EXPORTER_OTLP_TRACES_HEADERS": "headers for the collector, as in `x-api-key=SECRET`",
     "OTEL_EXPORTER_OTLP_PROTOCOL OTEL_EXPORTER_OTLP_TRACES_PROTOCOL": "`grpc` gets a warning, because traces are sent over HTTP",
     "OTEL_TRACES_SAMPLER OTEL_TRACES_SAMPLER_ARG": "which traces to record",
@@ -68,7 +68,7 @@ export function environmentPage(): readonly Block[] {
   return [
     ["# Environment variables"],
     wrap(`Most flags of a server have a variable, such as \`QDFS_HTTP_PORT\` for \`--http-port\`. The tables of the
-      [servers](commands.md#servers) list them, and [configuration.md](../configuration.md) has the rules. These are the others.`),
+      [servers](commands.md#servers) list them, and [configuration.md](../operations/configuration.md) has the rules. These are the others.`),
     ...Object.entries(GROUPS).flatMap(([title, variables]) => [
       [`## ${title}`],
       markdownTable(

@@ -17,7 +17,7 @@ export function s3OperationsPage(): readonly Block[] {
   return [
     ["# S3 operations"],
     wrap(`A gateway honours a request in full, or refuses it. It also takes presigned URLs, uploads from forms and CORS
-      preflights. [s3.md](../s3.md) says how to use it.`),
+      preflights. [s3.md](../guides/s3.md) says how to use it.`),
     ["## Served"],
     markdownTable(["operation", "request", "parameters and headers that it takes"], rows),
     ["## Served with a fixed answer"],

@@ -1,5 +1,5 @@
 /**
- * The gRPC port of a server, for programs in other languages (docs/grpc.md): sessions, control calls, health checks and
+ * The gRPC port of a server, for programs in other languages (docs/guides/grpc.md): sessions, control calls, health checks and
  * reflection. Our own programs use the HTTP port (http/server.ts).
  */
 import type { Server as TcpServer } from "node:net";

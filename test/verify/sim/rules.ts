@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { PLANTED_BUGS } from "./planted-bugs.ts";
 import { PART_BUGS } from "./planted-part-bugs.ts";
 
-const PROTOCOL = readFileSync(join(import.meta.dir, "../../../docs/protocol.md"), "utf8");
+const PROTOCOL = readFileSync(join(import.meta.dir, "../../../docs/internals/protocol.md"), "utf8");
 const RULES = [...PROTOCOL.matchAll(/^### (P\d+) \S/gm)].map((match) => match[1] ?? "");
 
 function rulesIn(text: string): readonly string[] {

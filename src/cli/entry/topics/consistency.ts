@@ -17,7 +17,7 @@ What is promised
 * The loss of the SuperNode's disk costs no file.
 * You can choose weaker reads and earlier answers for each operation. The result names the guarantee that it has.`;
 
-/** The fault model. docs/protocol.md has the rules behind it (P33 to P36). */
+/** The fault model. docs/internals/protocol.md has the rules behind it (P33 to P36). */
 const FAULTS = `
 What may go wrong
 
