@@ -47,7 +47,7 @@ export function passesFence({ leases = [] }: Head, { fence = [] }: Mutate): bool
   return fence.every((id) => leases.some((lease) => lease.id === id));
 }
 
-/** WRONG_STATE: the lease is gone. CONFLICT: another lease blocks it. BAD_USAGE: the head has no room. */
+/** WRONG_STATE: the lease is gone, or its file has moved. CONFLICT: another lease blocks it. BAD_USAGE: the head has no room. */
 export function leaseRefusal(base: Head, change: SetLease, nowMs: number): ErrorCode | undefined {
   const { lease, release } = change;
   const own = base.leases?.find(({ id }) => id === lease.id);
@@ -55,6 +55,7 @@ export function leaseRefusal(base: Head, change: SetLease, nowMs: number): Error
   if (release) return undefined;
   // Only the first change creates a lease, so one that was taken over never comes back.
   if (own === undefined ? lease.serial > 1 : own.serial >= lease.serial) return own === undefined ? "WRONG_STATE" : "CONFLICT";
+  if (own === undefined && hasMovedAway(base, change)) return "WRONG_STATE";
   const leases = leasesAfterChange(base, change, nowMs);
   const rivals = rivalsIn(leases, lease);
   if (rivals.some((rival) => holdingsConflict(rival, lease))) return "CONFLICT";
@@ -62,6 +63,12 @@ export function leaseRefusal(base: Head, change: SetLease, nowMs: number): Error
   if (lease.sole && !lease.mapped && !own?.sole && rivals.length > 0) return "CONFLICT";
   const locks = leases.reduce((sum, one) => sum + one.locks.length, 0);
   return leases.length > LEASES_MAX || locks > LEASED_LOCKS_MAX ? "BAD_USAGE" : undefined;
+}
+
+/** P53: a mount that still knows the file by its old name must ask for a lease where the other leases are now. */
+function hasMovedAway({ current, leases = [] }: Head, { lease, evicted }: SetLease): boolean {
+  if (!current.tombstone && fileIdOf(current) === lease.fileId) return false;
+  return leases.some((one) => one.fileId === lease.fileId && one.movedTo && !evicted.some(({ id }) => id === one.id));
 }
 
 /** Also drops expired leases that nobody would take over: those without locks, and those of files that have lost the name. */
@@ -80,12 +87,14 @@ export function leasesOfCurrent({ current, leases = [] }: Head): readonly Lease[
 }
 
 /** The leases after a change that makes a version. They stay as they are, unless the change is a step of a move (P53). */
-export function leasesAfterVersion(base: Head, { copy, remove }: Mutate): readonly Lease[] | undefined {
+export function leasesAfterVersion(base: Head, { copy, put, remove }: Mutate): readonly Lease[] | undefined {
   const arriving = copy?.move?.leases ?? [];
   if (arriving.length > 0) {
     const staying = (base.leases ?? []).filter(({ fileId }) => fileId !== arriving[0]?.fileId);
     return [...staying.slice(Math.max(0, staying.length + arriving.length - LEASES_MAX)), ...arriving];
   }
+  // The file is back under an earlier name. What stayed behind then must not pass the fence of a lease that has ended since.
+  if (copy?.move && put) return base.leases?.filter(({ fileId, movedTo }) => !movedTo || fileId !== put.version.fileId);
   const movedTo: Path | undefined = remove?.moved?.to;
   if (!movedTo) return base.leases;
   const leaving = leasesOfCurrent(base);

@@ -87,6 +87,16 @@ test("a move takes the leases along, and tells their holders where they are", ()
   expect(target.lease("a", 3, { sole: true })).toBe("");
 });
 
+test("the old name of a moved file takes no new lease for it, and forgets the old ones when the file comes back", () => {
+  const file = register();
+  file.lease("a", 1, { sole: true });
+  file.change({ remove: { by: "", moved: { claim: "", copy: file.head.current, to: "/b" } } });
+  expect(file.lease("b", 1, { sole: true })).toBe("WRONG_STATE");
+  file.change({ ...put("f"), copy: { move: { leases: [] } } });
+  expect(file.change({ ...put("f"), fence: ["a"] })).toBe("WRONG_STATE");
+  expect(file.lease("b", 1, { sole: true })).toBe("");
+});
+
 test("a head has a bounded number of leases", () => {
   const file = register();
   for (let count = 0; count < LEASES_MAX; count += 1) file.lease(String(count), 1, {});
