@@ -42,9 +42,9 @@ export async function commit(tree: Tree, node: Node, reason: CommitReason = "syn
   if (file === undefined || file.edit.kind === "none" || node.standing === "unlinked") return;
   const { clock, kernel } = tree.ports;
   const [beganMs, { generation }] = [clock.monotonicMs(), cache];
-  const continuesSave = node.commits > 0 && node.stored !== undefined && file.mayReplace(node.stored);
+  const continuesSave = node.commits > 0 && node.stored !== undefined && file.mayReplace(node.stored, reason);
   try {
-    file.committed(await store(tree, node, file), reason);
+    file.committed(await store(tree, node, file, reason), reason);
   } catch (error) {
     const isFinal = reason !== "write-back" || (error instanceof QdfsError && error.details.lease === "gone");
     if (isFinal) throw await giveUp(tree, node, file, error);
@@ -60,14 +60,14 @@ export async function commit(tree: Tree, node: Node, reason: CommitReason = "syn
 }
 
 /** Returns the operation that has made the new version. Undefined: none was needed, or it is a conflict file. */
-async function store(tree: Tree, node: Node, file: OpenFile): Promise<string | undefined> {
-  const { client, runtime, options } = tree.ports;
+async function store(tree: Tree, node: Node, file: OpenFile, reason: CommitReason): Promise<string | undefined> {
+  const { runtime, options } = tree.ports;
   const { clock, random, timers, log } = runtime;
   const { generation } = node.cache;
   let expected = node.stored;
   let contendedSinceMs: number | undefined;
   for (let tries = 0; ; tries += 1) {
-    const stored = await storeOver(tree, node, file, expected);
+    const stored = await storeOver(tree, node, file, expected, reason);
     if (stored === "directory") return await storeAside(tree, node, file);
     if (stored !== undefined) {
       noteStored(tree, node, stored.version);
@@ -109,7 +109,7 @@ async function store(tree: Tree, node: Node, file: OpenFile): Promise<string | u
     }
     if (node.stored !== undefined && (expected === undefined || fileIdOf(expected) !== fileIdOf(node.stored))) renew(tree, node);
     if (expected !== undefined) {
-      if (client.map.policy.keepVersions === 0) return await storeAside(tree, node, file);
+      if (!(await tree.keepsEarlierVersions(node.path))) return await storeAside(tree, node, file);
       if (node.stored !== undefined) node.stored = expected;
       log.warn("another writer was faster, and its file becomes an earlier version", {
         path: node.path,
@@ -132,10 +132,11 @@ async function storeOver(
   node: Node,
   file: OpenFile,
   expected: Version | undefined,
+  reason: CommitReason,
 ): Promise<Base | "directory" | undefined> {
   const { client, runtime } = tree.ports;
   const condition = expected === undefined ? { ifAbsent: true } : ifUnchanged(expected);
-  const replaces = expected !== undefined && file.mayReplace(expected) && (await tree.replacing.isPossible());
+  const replaces = expected !== undefined && file.mayReplace(expected, reason) && (await tree.replacing.isPossible());
   try {
     const put = () => file.draft.commit({ ...attributesOf(node), ...condition, by: tree.ports.by, replaces });
     return await (expected === undefined ? createAlone(client, runtime, node.path, put, (made) => made.version) : put());

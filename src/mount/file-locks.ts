@@ -127,7 +127,7 @@ export class FileLocks {
       if (obstacle !== undefined) return obstacle;
       if (this.table.all.length >= LOCKS_MAX) throw new MountError("ENOLCK", `${node.path} has ${LOCKS_MAX} locks already`);
       const isDowngrade = !lock.exclusive && this.table.heldIn(lock).some(({ exclusive }) => exclusive);
-      if (isDowngrade) await this.#storeBeforeUnlock();
+      if (isDowngrade) await this.#storeBeforeUnlock([lock]);
       if (!this.isLocal && !this.#mayGrantFromMemory(node)) {
         const blocked = await this.#acquire(node, request, calledMs);
         if (blocked !== undefined) return blocked;
@@ -155,7 +155,7 @@ export class FileLocks {
       if (held.length === 0) return;
       this.#usedMs = this.#nowMs();
       try {
-        await this.#storeBeforeUnlock();
+        await this.#storeBeforeUnlock(held);
       } finally {
         for (const range of held) this.table.remove(range);
         await this.#unlocked();
@@ -276,13 +276,14 @@ export class FileLocks {
   // --------------------------------------------------------------------------------------------------- releasing
 
   /** While the lease stays sole, mapped pages and protected files can wait until another mount asks. */
-  async #storeBeforeUnlock(): Promise<void> {
+  async #storeBeforeUnlock(ranges: readonly OwnedRange[]): Promise<void> {
     if (this.isLocal) return;
     // A program that unlocks without an error may believe that its changes are stored.
     if (this.#loss !== undefined) throw new MountError("EIO");
     if (!this.isSole) await this.#storeDeferred();
+    const ending = ranges.flatMap((range) => this.table.heldIn(range));
     for (const node of this.#nodes) {
-      if (node.isDirty) await this.#ports.content.store(node);
+      if (ending.some((lock) => mayHaveChanged(lock, node))) await this.#ports.content.store(node);
       if (node.file?.failure !== undefined) throw node.file.failure;
     }
   }
@@ -412,4 +413,9 @@ export class FileLocks {
     this.#loss = this.table.isEmpty ? undefined : "failed";
     onChange(this);
   }
+}
+
+/** The end of a reader's lock must not publish the unfinished save of another program. */
+function mayHaveChanged({ exclusive, handle, pid }: FileLock, { file }: Node): boolean {
+  return file !== undefined && (exclusive || file.isChangedThrough(handle) || file.writers.includes(pid));
 }

@@ -1,5 +1,6 @@
 /** Keeps the content of a locked file in step with its locks (P54): taking one shows the newest version, releasing one stores. */
 import { codeOf } from "../base/errors.ts";
+import { createAlone } from "../client/files/one-winner.ts";
 import { fileIdOf } from "../register/file-id.ts";
 import type { Version } from "../wire/messages.ts";
 import { commit, giveUp } from "./commit.ts";
@@ -49,14 +50,15 @@ export class LockedContent {
     file.keptInode = inodeOf(node);
     if (file.draft.sizeBytes === 0) return await file.asCreatedOnly(() => commit(tree, node, "close"));
     // What was written stays invisible until it is closed, synced or unlocked.
+    const put = () => tree.putSmall(node.register, attributesOf(node));
     try {
-      node.stored = await tree.putSmall(node.register, attributesOf(node));
+      node.stored = await createAlone(tree.ports.client, tree.ports.runtime, node.register, put, (made) => made);
       file.reserved(node.stored);
     } catch (error) {
       if (codeOf(error) !== "ALREADY_EXISTS") throw error;
-      const version = (await parent?.view.find(parent, name, { was: "file" }))?.version;
-      if (version === undefined || file.edit.kind !== "replaced") return await commit(tree, node, "close");
-      node.stored = version;
+      const found = await parent?.view.find(parent, name, { was: "file" });
+      if (found?.type !== "file" || file.edit.kind !== "replaced") return await commit(tree, node, "close");
+      node.stored = found.version;
     }
   }
 

@@ -15,7 +15,7 @@ import { MIB } from "../limits.ts";
 import type { Spool } from "../ports.ts";
 import type { Version } from "../wire/messages.ts";
 import type { MountError } from "./errors.ts";
-import { type OpenFlags, UNKNOWN_PID } from "./types.ts";
+import { type HandleId, type OpenFlags, UNKNOWN_PID } from "./types.ts";
 
 /** How the content has changed since the last commit. That decides what happens if another writer was faster (commit.ts). */
 export type Edit =
@@ -29,6 +29,10 @@ export type Edit =
 /** `write-back`: a timer stores appended bytes while the file stays open. `sync` makes a version that is never replaced. */
 export type CommitReason = "close" | "release" | "sync" | "write-back";
 
+export interface OpenHandle extends OpenFlags {
+  readonly id: HandleId;
+}
+
 /** A write-back whose outcome is unknown, and the size that the file had. */
 export interface Unconfirmed {
   readonly operation: string;
@@ -39,7 +43,7 @@ export interface Unconfirmed {
 interface Provisional {
   readonly operation: string;
   /** The handle that made all of its changes. Undefined: there were several. */
-  readonly handle: OpenFlags | undefined;
+  readonly handle: OpenHandle | undefined;
   /** False: a write-back made it, and no writer has left since. */
   readonly isClosed: boolean;
 }
@@ -64,7 +68,7 @@ const UNCONFIRMED_MAX = 64;
 const LOCKED_WRITES_MAX = 65_536;
 
 export class OpenFile {
-  readonly handles = new Set<OpenFlags>();
+  readonly handles = new Set<OpenHandle>();
   /** Programs coordinate their writes with locks. So the file follows newer versions although it is open for writing. */
   followsLocks = false;
   guard: Guard | undefined;
@@ -80,7 +84,7 @@ export class OpenFile {
   #isUnlinked = false;
   #edit = NO_EDIT;
   /** The handles through which the uncommitted changes were made. */
-  readonly #changers = new Set<OpenFlags>();
+  readonly #changers = new Set<OpenHandle>();
   /** The threads that made them. */
   readonly #writers = new Set<number>();
   #hasAppends = false;
@@ -146,14 +150,14 @@ export class OpenFile {
     return this.#failure;
   }
 
-  isChangedThrough(handle: OpenFlags): boolean {
-    return this.#changers.has(handle);
+  isChangedThrough(handle: HandleId): boolean {
+    return this.#changers.values().some(({ id }) => id === handle);
   }
 
   // ---------------------------------------------------------------------------------------------------- changes
 
   /** `stored`: the empty version that O_EXCL has made. */
-  created(handle: OpenFlags, stored: Version | undefined): void {
+  created(handle: OpenHandle, stored: Version | undefined): void {
     if (stored !== undefined) this.#provisional = { operation: stored.operation.random, handle, isClosed: true };
     // Unless it is written or was to be emptied, it gives way to a file that somebody else creates meanwhile.
     else this.#note(handle, handle.truncates ? { kind: "replaced" } : { kind: "appended", from: 0 }, undefined);
@@ -161,7 +165,7 @@ export class OpenFile {
 
   /** `stored`: the version that is being changed. @throws as Draft.write */
   async write(
-    handle: OpenFlags,
+    handle: OpenHandle,
     writer: number,
     offset: number | "end",
     bytes: Uint8Array,
@@ -194,7 +198,7 @@ export class OpenFile {
   }
 
   /** False: nothing has changed. @throws as Draft.resize */
-  async resize(handle: OpenFlags, sizeBytes: number, stored: Version | undefined): Promise<boolean> {
+  async resize(handle: OpenHandle, sizeBytes: number, stored: Version | undefined): Promise<boolean> {
     this.#wasEmptied ||= sizeBytes === 0;
     // Emptying an empty file must make no version. Shells do that to the files that they lock.
     if (sizeBytes === this.#draft.sizeBytes && this.#edit.kind === "none") return false;
@@ -213,7 +217,7 @@ export class OpenFile {
     return true;
   }
 
-  #note(handle: OpenFlags, edit: Edit, stored: Version | undefined): void {
+  #note(handle: OpenHandle, edit: Edit, stored: Version | undefined): void {
     const before = this.#edit.kind;
     const isBlank = stored === undefined || (this.#wasEmptied && stored.sizeBytes === 0);
     if (edit.kind === "in place" && isBlank) this.#edit = { kind: "replaced" };
@@ -297,16 +301,18 @@ export class OpenFile {
 
   /**
    * Whether the next version is to take the place of this one, because both belong to one save. A version that only a write-back
-   * has made also gives way to appends through other handles, which keep all of its bytes.
+   * has made also gives way to appends through other handles, which keep all of its bytes. A write-back itself replaces a
+   * closed version only if it keeps all of its bytes.
    */
-  mayReplace({ operation }: Version): boolean {
+  mayReplace({ operation, sizeBytes }: Version, reason: CommitReason): boolean {
     const last = this.#provisional;
     if (last?.operation !== operation.random) return false;
+    if (reason === "write-back" && last.isClosed && sizeBytes > 0 && this.#edit.kind !== "appended") return false;
     const isSameSave = last.handle !== undefined && last.handle === this.#soleChanger;
     return isSameSave || (!last.isClosed && this.#edit.kind === "appended");
   }
 
-  get #soleChanger(): OpenFlags | undefined {
+  get #soleChanger(): OpenHandle | undefined {
     return this.#changers.size === 1 ? this.#changers.values().next().value : undefined;
   }
 
@@ -363,7 +369,7 @@ export class OpenFile {
   }
 
   /** True: that was the last handle, and the file has ended. */
-  release(handle: OpenFlags): boolean {
+  release(handle: OpenHandle): boolean {
     this.handles.delete(handle);
     if (handle.writes && this.#provisional !== undefined) this.#provisional = { ...this.#provisional, isClosed: true };
     if (this.handles.size > 0) return false;

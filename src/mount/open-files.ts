@@ -8,7 +8,7 @@ import { setAttributes } from "./attributes.ts";
 import { commit } from "./commit.ts";
 import { MountError, mountErrorOf } from "./errors.ts";
 import type { Node } from "./node.ts";
-import { type CommitReason, OpenFile } from "./open-file.ts";
+import { type CommitReason, OpenFile, type OpenHandle } from "./open-file.ts";
 import { ReadAhead, Reader } from "./read-ahead.ts";
 import { inodeOf, modeOf } from "./stat.ts";
 import type { Tree } from "./tree.ts";
@@ -16,7 +16,7 @@ import { type Caller, type Closer, type HandleId, type Opened, type OpenFlags, U
 import { inlineOf } from "./view.ts";
 import { WriteBacks } from "./write-back.ts";
 
-interface Handle extends OpenFlags {
+interface Handle extends OpenHandle {
   readonly node: Node;
   readonly file: OpenFile;
   readonly reader: Reader;
@@ -246,7 +246,7 @@ export class OpenFiles {
     const { node, file, writes } = handle;
     if (!writes || (node.isDirty && (await this.#isStillSaving(handle, closer)))) return;
     await this.#tree.locked(node, async () => {
-      const isEmptiedByAnother = node.isDirty && file.draft.sizeBytes === 0 && !file.isChangedThrough(handle);
+      const isEmptiedByAnother = node.isDirty && file.draft.sizeBytes === 0 && !file.isChangedThrough(id);
       if (!isEmptiedByAnother) await this.#commit(node, "close");
     });
   }
@@ -279,7 +279,7 @@ export class OpenFiles {
       // The kernel releases a handle after its close has returned. The next writer may have emptied the file by then.
       const isLastWriter = handle.writes && file.handles.values().every((other) => other === handle || !other.writes);
       try {
-        if (file.isChangedThrough(handle) || isLastWriter || file.handles.size === 1) await this.#commitUnattended(node);
+        if (file.isChangedThrough(id) || isLastWriter || file.handles.size === 1) await this.#commitUnattended(node);
       } finally {
         this.#detach(id);
       }
@@ -333,12 +333,12 @@ export class OpenFiles {
       node.file = new OpenFile(ports, register, base);
       open.add(node);
     }
-    const handle = { ...flags, node, file: node.file, reader: new Reader(), generation: 0, opener };
+    this.#lastHandle += 1;
+    const handle = { ...flags, id: this.#lastHandle, node, file: node.file, reader: new Reader(), generation: 0, opener };
     node.file.handles.add(handle);
     node.references += 1;
-    this.#lastHandle += 1;
-    this.#handles.set(this.#lastHandle, handle);
-    return this.#lastHandle;
+    this.#handles.set(handle.id, handle);
+    return handle.id;
   }
 
   #detach(id: HandleId): void {

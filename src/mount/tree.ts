@@ -291,6 +291,11 @@ export class Tree {
     return this.mayCacheNames || node.type === "directory" ? stat : { ...stat, isNameUncached: true };
   }
 
+  /** False: a new version of this file deletes the one before it for good. */
+  async keepsEarlierVersions(path: Path): Promise<boolean> {
+    return this.ports.client.map.policy.keepVersions > 0 && !(await this.buckets.lastKnown(path))?.hasNoTrash;
+  }
+
   /** Stores a new empty file, marker or link. @throws QdfsError ALREADY_EXISTS */
   async putSmall(register: Path, attributes: ObjectPutOptions, content: Uint8Array = NO_BYTES): Promise<Version> {
     const { client, clock, by } = this.ports;

@@ -72,8 +72,8 @@ export class WriteBacks {
       if (!this.#isDue(node, file)) return undefined;
       const { stored } = node;
       const losesBytes = file.edit.kind !== "appended" && stored !== undefined && stored.sizeBytes > 0;
-      if (losesBytes && client.map.policy.keepVersions === 0 && !file.mayReplace(stored))
-        return "the file was emptied or changed, and the cluster keeps no earlier versions";
+      if (losesBytes && !file.mayReplace(stored, "write-back") && !(await tree.keepsEarlierVersions(node.path)))
+        return "the file was emptied or changed, and its earlier versions are not kept";
       await commit(tree, node, "write-back");
       return undefined;
     });

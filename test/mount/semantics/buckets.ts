@@ -73,6 +73,30 @@ describe("the quota of a bucket", () => {
   });
 });
 
+describe("a bucket without a trash", () => {
+  it("keeps the closed version of an emptied log until the next close", async (scene) => {
+    await set(scene, { hasNoTrash: true });
+    const a = await scene.mount({ writeBackMs: 100 });
+    await a.writeFile("log", "closed");
+    const file = await a.open("log", "a");
+    await file.truncate(0);
+    await file.write("new");
+    await scene.wait(300);
+    expect(await scene.text("log")).toBe("closed");
+    await file.close();
+    expect(await scene.text("log")).toBe("new");
+  });
+
+  it("keeps the files of two writers", async (scene) => {
+    await set(scene, { hasNoTrash: true });
+    const file = await scene.a.open("f", "w");
+    await file.write("slower");
+    await scene.b.writeFile("f", "faster");
+    expect(await errnoOf(file.close())).toBe("ESTALE");
+    expect(await Promise.all((await scene.names()).map((name) => scene.text(name)))).toEqual(["faster", "slower"]);
+  });
+});
+
 describe("the default retention of a bucket", () => {
   it("begins at the last close, for every version of the open file", async (scene) => {
     const { a, client, root, cluster, wait } = scene;

@@ -154,6 +154,34 @@ describe("locks", () => {
     await renamed.lock("shared");
   });
 
+  it("a descriptor from before the rename of a locked file waits for that lock", async ({ x, here, there }) => {
+    await here.lock("exclusive");
+    await x.rename("f", "g");
+    expect(await errnoOf(there.lock("exclusive"))).toBe("EAGAIN");
+    await here.unlock();
+    await there.lock("exclusive");
+    expect(await errnoOf(here.lock("shared"))).toBe("EAGAIN");
+  });
+
+  it("the end of a shared lock stores its holder's changes, but not another program's", async ({ x, here, text }) => {
+    await here.lock("shared");
+    await here.write("own", 0);
+    await here.unlock();
+    await here.lock("shared");
+    await x.another().open("f", "w");
+    await here.unlock();
+    expect(await text("f")).toBe("own3456789");
+  });
+
+  it("locking a new file does not hide a directory that has got its name", async ({ x, y, names }) => {
+    const file = await x.open("new", "w");
+    await file.write("data");
+    await y.mkdir("new");
+    await file.lock("exclusive");
+    expect(await errnoOf(file.close())).toBe("ESTALE");
+    expect(await names()).toEqual(["f", expect.stringMatching(/^new\.conflict-/), "new/"]);
+  });
+
   it("a mount that cannot renew loses its lock, and its append is refused", async ({ x, there, leases, ...scene }) => {
     const log = await x.open("f", "a");
     await log.lock("exclusive");

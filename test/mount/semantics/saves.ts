@@ -193,6 +193,16 @@ describe("write-back", () => {
     expect(await history(scene, "log")).toEqual(["0", "0123456"]);
   });
 
+  it("a closed version of the same save stays if the file was emptied since", async (scene) => {
+    const file = await (await scene.mount({ writeBackMs: WRITE_BACK_MS })).open("log", "a");
+    await child(file, "closed");
+    await file.truncate(0);
+    await file.write("new");
+    await scene.wait(2 * WRITE_BACK_MS);
+    expect(await history(scene, "log")).toEqual(["closed", "new"]);
+    await file.close();
+  });
+
   it("a failure is logged once and retried, and fails no descriptor", async ({ mount, text, wait, log }) => {
     const a = await mount({ writeBackMs: WRITE_BACK_MS });
     await a.writeFile("log", "0");

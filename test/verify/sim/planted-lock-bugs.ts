@@ -51,7 +51,7 @@ export const LOCK_BUGS: readonly PlantedBug[] = [
     "a lock ends before the file's changes are stored (P54)",
     15,
     "mount/file-locks.ts",
-    "try { await this.#storeBeforeUnlock(); } finally {",
+    "try { await this.#storeBeforeUnlock(held); } finally {",
     "try { } finally {",
   ),
 ];

@@ -58,7 +58,7 @@ export const MOUNT_BUGS: readonly PlantedBug[] = [
     name: "foreign-version-replaced",
     wrong: "a commit replaces the version that another mount has written (P49)",
     edits: [
-      { file: "src/mount/commit.ts", find: "file.mayReplace(expected) && ", replace: "" },
+      { file: "src/mount/commit.ts", find: "file.mayReplace(expected, reason) && ", replace: "" },
       { file: "src/register/head.ts", find: "put.version.by === current.by && ", replace: "" },
     ],
     recipe: "mounts",
