@@ -72,6 +72,11 @@ export function isBucket(name: Path): boolean {
   return !name.startsWith("/") && BUCKET.test(name);
 }
 
+/** Whether a full disk still takes changes of this register, so that a bucket can be made to keep less, and a key revoked. */
+export function isWritableWhenFull(name: Path): boolean {
+  return isBucket(name) || name === ACCESS_KEYS;
+}
+
 /** The register of a bucket's policy. `directory`: the bucket's directory. */
 export function policyName(directory: Path): Path {
   return `policy ${directory}`;

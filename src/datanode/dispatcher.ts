@@ -3,7 +3,7 @@
 import { changeIn, fieldOf, kindOf, type RequestField } from "../access/table.ts";
 import { AssertionFailed, messageOf, QdfsError } from "../base/errors.ts";
 import { type NodeNumber, nodeName, type Path } from "../base/ids.ts";
-import { checkedName, isBucket } from "../base/register-name.ts";
+import { checkedName, isWritableWhenFull } from "../base/register-name.ts";
 import { checkedTraceparent } from "../base/trace-context.ts";
 import { isBehind } from "../cluster/stale.ts";
 import { CEILING_STEP, OPERATION_BUDGET_MS } from "../limits.ts";
@@ -316,10 +316,10 @@ export class Dispatcher {
 
   /**
    * A full disk takes every accept that brings no new inline bytes. So files can still be deleted, lose their old versions, and
-   * be settled, which collecting their chunks needs (P22). A bucket's settings can still be changed, so that it keeps less.
+   * be settled, which collecting their chunks needs (P22). Bucket settings and access keys can still be changed.
    */
   #addsBytes({ path, random, inline, combined = [] }: Accept): boolean {
-    if (isBucket(path)) return false;
+    if (isWritableWhenFull(path)) return false;
     return combined.length > 0 || (inline && this.#parts.replica.content(path, random) === undefined);
   }
 

@@ -1,6 +1,7 @@
 /** Every kind of write to a full cluster fails in the same way, and names the DataNodes that are full. */
 import { beforeAll, expect, test } from "bun:test";
 import { warmUpChecksums } from "../../src/base/checksum.ts";
+import { S3Keys } from "../../src/buckets/s3-keys.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
 
 beforeAll(() => warmUpChecksums(8));
@@ -29,4 +30,15 @@ test.each([[[1, 2, 3]], [[1, 3]]])("with the DataNodes %j full, nothing is writt
   expect((await cluster.until(client.read("/old"))).bytes).toHaveLength(11);
   await cluster.until(client.remove("/old"));
   expect(cluster.fatal).toEqual([]);
+});
+
+test("an S3 key can be revoked while all disks are full", async () => {
+  const cluster = new MemoryCluster({ n: 3, w: 2, r: 2, isOpen: true });
+  const keys = new S3Keys(await cluster.client(), cluster.runtime);
+  for (const name of ["kept", "leaked"]) await cluster.until(keys.create({ name, role: "writer", prefixes: ["/"], untilMs: 0 }));
+  for (const number of [1, 2, 3]) cluster.disk(number).files.bytesMax = 1;
+  cluster.runtime.advance(5_000);
+  await cluster.until(keys.revoke("leaked"));
+  const names = (await cluster.until(keys.list())).map(({ name }) => name);
+  expect([names.includes("kept"), names.includes("leaked")]).toEqual([true, false]);
 });

@@ -36,7 +36,7 @@ export class MemoryCluster {
 
   constructor(
     quorum: Pick<ClusterShape, "n" | "w" | "r" | "quorumName" | "upgrades"> &
-      Partial<Pick<ClusterShape, "nodes" | "keepVersions" | "garbage" | "changingMax">> = { n: 3, w: 2, r: 2 },
+      Partial<Pick<ClusterShape, "nodes" | "keepVersions" | "garbage" | "changingMax" | "isOpen">> = { n: 3, w: 2, r: 2 },
     seed = 1,
     repairedBy: ClusterShape["repairedBy"] = "both",
   ) {

@@ -5,7 +5,7 @@
 import { NO_BYTES } from "../../base/bytes.ts";
 import { QdfsError } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
-import { archivedName, isBucket } from "../../base/register-name.ts";
+import { archivedName, isWritableWhenFull } from "../../base/register-name.ts";
 import { levelOf, VERSIONS_LEVEL } from "../../cluster/format-level.ts";
 import { replicasOf } from "../../cluster/map.ts";
 import { PREPARE_HEDGE_MS, QUORUM_PATIENCE_MS } from "../../limits.ts";
@@ -249,7 +249,7 @@ export class FileChange implements WaitingChange {
     const changes = this.#combined(decision);
     const value = encodeValue(changes.proposedHead, changes.contents(content));
     await rounds.requireReachable(at.configuration, early);
-    if (version !== null && value.inline && !isBucket(path) && rounds.mayLackRoom(at.configuration))
+    if (version !== null && value.inline && !isWritableWhenFull(path) && rounds.mayLackRoom(at.configuration))
       await rounds.requireRoom(at.configuration);
 
     const next = queues.behind(path).length > changes.joined ? counter.next() : undefined;
