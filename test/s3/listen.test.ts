@@ -1,8 +1,9 @@
 /** ListenBucketNotification, as `mc watch` and MinIO's libraries use it. */
-import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import { sign } from "aws4";
 import { S3Keys } from "../../src/buckets/s3-keys.ts";
 import { realRuntime } from "../../src/runtime/runtime.ts";
+import { Listener } from "../../src/s3/gateway/listeners.ts";
 import { until } from "../patience.ts";
 import { ServedS3 } from "./served.ts";
 
@@ -130,4 +131,25 @@ test("a listener ends with its key, and does not hold up a gateway that shuts do
   expect([revoked.status, revoked.lines().at(-1).Err]).toEqual([200, expect.stringContaining("access key")]);
   await Promise.all([other.drain(), staying.ended]);
   expect([staying.status, staying.records()]).toEqual([200, []]);
+});
+
+test("a listener stays connected if versions are replaced before it hears of them", async () => {
+  await s3.send("PUT", "/busy");
+  await s3.send("PUT", "/busy/a", "first");
+  const written = Promise.withResolvers();
+  const { merged } = Listener.prototype;
+  using _delay = spyOn(Listener.prototype, "merged").mockImplementationOnce(async function* (...args) {
+    await written.promise;
+    yield* merged.apply(this, args);
+  });
+  using listener = await listen(`/busy?${ALL}&ping=1`);
+  // That is more than the cluster keeps.
+  for (let size = 1; size <= 15; size += 1) await s3.send("PUT", "/busy/a", "1".repeat(size));
+  await s3.send("PUT", "/busy/b", "other");
+  await s3.send("GET", "/busy"); // waits until the change log has all writes
+  written.resolve();
+  const heard = () => listener.records().map(({ s3 }) => `${s3.object.key} ${s3.object.size}`);
+  await Promise.race([listener.ended, until(() => heard().includes("b 5"))]);
+  expect(heard().slice(-2)).toEqual(["a 15", "b 5"]);
+  expect(listener.lines().flatMap(({ Gap }) => Gap ?? [])).toEqual([expect.stringContaining("to 5 of /busy/a")]);
 });

@@ -92,6 +92,11 @@ function lost(path: Path, first: number, last: number, position: string): WatchE
   return { kind: "gap", gap: `${which} not kept any more`, position };
 }
 
+/** Whether a gap only concerns earlier versions of one file, whose newest version follows. */
+export function isOfReplacedVersions(gap: string): boolean {
+  return /^versions? \d+ .* not kept any more$/s.test(gap);
+}
+
 /** Tries until it succeeds: servers may be down for a long time. Undefined: the caller does not want to go on. */
 async function patiently<T>(
   ports: WatchPorts,

@@ -3,7 +3,7 @@
  * event. Writes and deletes come from the cluster's change log, so they include those of other gateways and of other clients.
  * Reads are not recorded anywhere, so a listener hears only of those that its own gateway serves.
  */
-import { watchedVersionOf } from "../../client/files/watch.ts";
+import { isOfReplacedVersions, watchedVersionOf } from "../../client/files/watch.ts";
 import type { FileVersion, WatchEvent } from "../../client/types.ts";
 import { asS3Error, invalidValue, refused, S3Error } from "../s3-error.ts";
 import { eventNameOf, type ObjectChange, recordOf, storedVersionOf } from "../webhooks/notification.ts";
@@ -88,7 +88,6 @@ async function* lines(
     for await (const happened of listener.merged(changes, keepAlive.afterMs)) {
       await requireRights(call);
       if (happened === undefined) await call.buckets.require(call.request.bucket);
-      if (happened?.kind === "gap") throw new S3Error("ServiceUnavailable", `Events may be missing: ${happened.gap}.`);
       const line = happened === undefined ? keepAlive.text : await lineOf(call, filter, happened);
       if (line !== undefined) yield Buffer.from(line);
     }
@@ -104,7 +103,8 @@ async function* lines(
 
 /** Undefined: the listener has not asked for this event, or may not know of it. */
 async function lineOf(call: Call, filter: Filter, happened: WatchEvent | Read): Promise<string | undefined> {
-  if (happened.kind !== "version" && happened.kind !== "read") return undefined;
+  if (happened.kind === "gap") return lineOfGap(happened.gap);
+  if (happened.kind === "position") return undefined;
   const { bucket } = call.request;
   const key = happened.path.slice(bucket.length + 2);
   if (!isAboutKey(filter, key)) return undefined;
@@ -124,4 +124,14 @@ async function lineOf(call: Call, filter: Filter, happened: WatchEvent | Read): 
     }),
   };
   return `${JSON.stringify({ Records: [record] })}\n`;
+}
+
+/**
+ * Versions that were replaced before the change log showed them are no reason to disconnect: the newest one follows, and a client
+ * that reconnects would miss it, and the events of other objects, too.
+ * @throws S3Error ServiceUnavailable for any other gap
+ */
+function lineOfGap(gap: string): string {
+  if (!isOfReplacedVersions(gap)) throw new S3Error("ServiceUnavailable", `Events may be missing: ${gap}.`);
+  return `${JSON.stringify({ Records: null, Gap: gap })}\n`;
 }
