@@ -1,4 +1,5 @@
 # Alert rules for Prometheus. Each is made to fire in test/monitoring/alerts.yml.
+# If the cluster is scraped through a gateway, all servers have the same `instance`, and the label `server` tells them apart.
 groups:
   - name: qdfs
     rules:
@@ -46,19 +47,20 @@ groups:
         for: 1h
         labels: { severity: critical }
         annotations:
-          summary: "{{ $value }} copies on {{ $labels.instance }} are damaged, missing or outdated, and are not repaired"
+          summary: >-
+            {{ $value }} copies on {{ or $labels.server $labels.instance }} are damaged, missing or outdated, and are not repaired
           description: "Run: qdfs doctor"
       - alert: QdfsDiskFull
         expr: qdfs_alarms{kind="disk-full"} > 0
         labels: { severity: critical }
         annotations:
-          summary: "The disk of {{ $labels.instance }} is full, so it refuses new data"
+          summary: "The disk of {{ or $labels.server $labels.instance }} is full, so it refuses new data"
           description: "Add DataNodes. Deleted files take up space until they leave the trash (--tombstone-grace)."
       - alert: QdfsBrokenInto
         expr: qdfs_alarms{kind="forged"} > 0
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} was given a forged cluster map: a DataNode is probably compromised"
+          summary: "{{ or $labels.server $labels.instance }} was given a forged cluster map: a DataNode is probably compromised"
           description: "Run: qdfs doctor"
       - alert: QdfsFailedOperations
         # Clients try again for some seconds, so they have not seen all of these errors.
@@ -120,14 +122,14 @@ groups:
         for: 1h
         labels: { severity: warning }
         annotations:
-          summary: "The disk of {{ $labels.instance }} is full in four days if it goes on like this"
+          summary: "The disk of {{ or $labels.server $labels.instance }} is full in four days if it goes on like this"
           description: "Add DataNodes. Deleted files take up space until they leave the trash (--tombstone-grace)."
       - alert: QdfsSlowDisk
-        expr: histogram_quantile(0.99, sum by (instance, le) (rate(qdfs_flush_duration_seconds_bucket[5m]))) > 0.1
+        expr: histogram_quantile(0.99, sum by (instance, server, le) (rate(qdfs_flush_duration_seconds_bucket[5m]))) > 0.1
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "1 % of the flushes on {{ $labels.instance }} take more than {{ $value | humanizeDuration }}"
+          summary: "1 % of the flushes on {{ or $labels.server $labels.instance }} take more than {{ $value | humanizeDuration }}"
           description: "Check the disk. The others wait for it only if W needs it."
       - alert: QdfsSlowWrites
         expr: histogram_quantile(0.99, sum by (le) (rate(qdfs_operation_duration_seconds_bucket{operation="put"}[5m]))) > 1
@@ -141,21 +143,21 @@ groups:
         for: 30m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} is {{ $value }} changes behind, and does not catch up"
+          summary: "{{ or $labels.server $labels.instance }} is {{ $value }} changes behind, and does not catch up"
           description: "Run: qdfs doctor"
       - alert: QdfsAlarm
         expr: qdfs_alarms{kind!~"disk-full|scrub-late|forged"} > 0
         for: 1h
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} has raised the alarm {{ $labels.kind }}"
+          summary: "{{ or $labels.server $labels.instance }} has raised the alarm {{ $labels.kind }}"
           description: "docs/operations/operating.md says what it means."
       - alert: QdfsScrubLate
         expr: qdfs_alarms{kind="scrub-late"} > 0
         for: 1d
         labels: { severity: warning }
         annotations:
-          summary: "The disk of {{ $labels.instance }} was not verified within the scrub period"
+          summary: "The disk of {{ or $labels.server $labels.instance }} was not verified within the scrub period"
           description: "Choose a longer --scrub-period."
       - alert: QdfsWebhookBehind
         expr: qdfs_webhook_delay_seconds > 600

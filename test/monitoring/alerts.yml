@@ -234,3 +234,22 @@ tests:
             exp_annotations:
               summary: "The state of the SuperNode was not backed up in the last 7 days"
               description: "Run: qdfs backup FILE"
+
+  # Scraped through a gateway, all servers have the same instance.
+  - interval: 1m
+    input_series:
+      - { series: 'qdfs_flush_duration_seconds_bucket{instance="s3",server="dn-1",le="0.128"}', values: "0+90x60" }
+      - { series: 'qdfs_flush_duration_seconds_bucket{instance="s3",server="dn-1",le="0.256"}', values: "0+100x60" }
+      - { series: 'qdfs_flush_duration_seconds_bucket{instance="s3",server="dn-1",le="+Inf"}', values: "0+100x60" }
+      - { series: 'qdfs_flush_duration_seconds_bucket{instance="s3",server="dn-2",le="0.002"}', values: "0+9000x60" }
+      - { series: 'qdfs_flush_duration_seconds_bucket{instance="s3",server="dn-2",le="0.128"}', values: "0+9000x60" }
+      - { series: 'qdfs_flush_duration_seconds_bucket{instance="s3",server="dn-2",le="0.256"}', values: "0+9000x60" }
+      - { series: 'qdfs_flush_duration_seconds_bucket{instance="s3",server="dn-2",le="+Inf"}', values: "0+9000x60" }
+    alert_rule_test:
+      - alertname: QdfsSlowDisk
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: s3, server: dn-1 }
+            exp_annotations:
+              summary: "1 % of the flushes on dn-1 take more than 243.2ms"
+              description: "Check the disk. The others wait for it only if W needs it."
