@@ -15,6 +15,8 @@ const CACHED_MS = 1_000;
 
 const OF_CLUSTER: readonly string[] = ["/minio/v2/metrics/cluster", "/minio/prometheus/metrics"];
 const OF_GATEWAY = "/minio/v2/metrics/node";
+/** MinIO's other groups of metrics, for which `mc admin prometheus generate` also writes jobs. */
+const OTHERS = /^\/minio\/(?:v2\/metrics\/(?:bucket|resource)$|metrics\/v3(?:\/|$))/;
 
 export interface MetricsAccess {
   /** Everybody may read the metrics. */
@@ -38,8 +40,12 @@ interface TextAnswer {
 
 const REFUSED: TextAnswer = {
   status: 403,
-  text: "The metrics need a bearer token: the gateway's QDFS_METRICS_TOKEN, or one from `mc admin prometheus generate`.",
+  text:
+    "The metrics need a bearer token: the gateway's QDFS_METRICS_TOKEN, or one from `mc admin prometheus generate`. " +
+    "In a secure cluster, mc needs a key from `qdfs token create --s3 --signature-v2` for that.",
 };
+
+const NOT_SERVED: TextAnswer = { status: 404, text: "qdfs serves all its metrics at /minio/v2/metrics/cluster." };
 
 const Claims = v.object({ sub: v.string(), iss: v.literal("prometheus"), exp: v.number() });
 
@@ -56,8 +62,11 @@ export class ClusterMetrics {
     if (!target.startsWith("/minio/") || !["GET", "HEAD"].includes(method) || authorization.startsWith("AWS")) return undefined;
     const [typed = "", query = ""] = target.split("?", 2);
     const path = typed.replace(/\/$/, "");
-    if ((path !== OF_GATEWAY && !OF_CLUSTER.includes(path)) || query.includes("Signature=")) return undefined;
-    return this.#answer(path, /^Bearer +(\S+)$/i.exec(authorization.trim())?.[1]);
+    if (query.includes("Signature=")) return undefined;
+    const bearer = /^Bearer +(\S+)$/i.exec(authorization.trim())?.[1];
+    if (path === OF_GATEWAY || OF_CLUSTER.includes(path)) return this.#answer(path, bearer);
+    // Without a bearer token, this may be a read from a public bucket called minio.
+    return bearer !== undefined && OTHERS.test(path) ? Promise.resolve(NOT_SERVED) : undefined;
   }
 
   async #answer(path: string, bearer: string | undefined): Promise<TextAnswer> {

@@ -32,6 +32,14 @@ test("the metrics need a token that was signed with a secret key", async () => {
     expect([bearer, (await scrape(s3, bearer)).status]).toEqual([bearer, 403]);
 });
 
+test("a scrape of MinIO's other groups of metrics is told the right URL", async () => {
+  await using s3 = await ServedS3.start();
+  for (const path of ["v2/metrics/bucket", "v2/metrics/resource", "metrics/v3", "metrics/v3/system"]) {
+    const answer = await fetch(`${s3.gateway.endpoint}/minio/${path}`, { headers: { authorization: "Bearer token" } });
+    expect([answer.status, await answer.text()]).toEqual([404, expect.stringContaining("/minio/v2/metrics/cluster")]);
+  }
+});
+
 test("public metrics need no token, and a bucket called minio still works", async () => {
   await using s3 = await ServedS3.start({ metricsAccess: { isPublic: true } });
   await expectAllServers(await scrape(s3));
