@@ -122,7 +122,7 @@ function deadPlan(map: ClusterMap, node: Node): LeavePlan {
     if (node.state !== NodeState.DOWN)
       throw new QdfsError(
         "WRONG_STATE",
-        `${name} is ${node.state === NodeState.UP ? "up" : "suspect"}, not down: only a DataNode that is down can be declared dead. Drain it instead (${shellCommand`qdfs drain ${name}`}), or stop it first`,
+        `${name} is ${node.state === NodeState.UP ? "up" : "suspect"}, not down: only a DataNode that is down can be declared dead. Drain it instead (${shellCommand`qdfs drain ${name}`}), or stop it first. If it has just stopped, try again in some seconds`,
       );
     requireEnough(map, node);
   }
