@@ -6,6 +6,7 @@ import type { Path } from "../base/ids.ts";
 import { markerOf } from "../base/register-name.ts";
 import { sleep } from "../base/sleep.ts";
 import type { Client } from "../client/client.ts";
+import { REACH_SUPERNODE_MS } from "../client/cluster/super-node.ts";
 import type { NamesOptions } from "../client/objects.ts";
 import { RETRY_BASE_MS, RETRY_MAX_MS } from "../limits.ts";
 import type { Runtime } from "../ports.ts";
@@ -14,8 +15,6 @@ import { MountError } from "./errors.ts";
 import { Patience } from "./patience.ts";
 import type { ListedName, NamesPage, Place } from "./view.ts";
 
-/** How long a look-up waits for a SuperNode. A take-over is not needed for an answer. */
-const LOOK_UP_REACH_MS = 3_000;
 /** After a look-up has found no SuperNode, look-ups do without one for this long, or until one is back. */
 const ABSENT_MS = 30_000;
 /** For this long after a complete list of subdirectories, a SuperNode is only asked for what it has read by itself since. */
@@ -159,7 +158,8 @@ export class Catalogue {
   async #reach(directory: Path, options: NamesOptions): Promise<NamePage | undefined> {
     const { clock, log } = this.#runtime;
     try {
-      const page = await this.#client.names(markerOf(directory), { ...options, delimiter: "/", reachMs: LOOK_UP_REACH_MS });
+      // The limit outlasts a SuperNode that waits for the change logs, but not a take-over, which an answer does not need.
+      const page = await this.#client.names(markerOf(directory), { ...options, delimiter: "/", reachMs: REACH_SUPERNODE_MS });
       this.#absentUntilMs = Number.NEGATIVE_INFINITY;
       return page;
     } catch (error) {

@@ -1,6 +1,7 @@
 import { describe, expect, test } from "bun:test";
 import { QdfsError } from "../../../src/base/errors.ts";
 import { FRESH_MS } from "../../../src/mount/tree.ts";
+import { LISTING_WAIT_MS } from "../../../src/supernode/catalogue/listing-wait.ts";
 import { before, CHUNK, errnoOf, it, Stage, TIMEOUT_MS, textOf } from "../mounted.ts";
 
 const alone = (name, play) => test(name, new Stage().scene(play));
@@ -129,6 +130,17 @@ describe("SuperNodes", () => {
     expect(await b.readText(".versions/f/1")).toBe(textOf(2 * CHUNK));
     expect(await Promise.all(listed)).toEqual(["EIO", "EIO"]);
     expect(await b.files.space()).toEqual(space);
+  });
+
+  alone("one that waits for the change logs does not count as absent", async ({ a, client, root, cluster, wait, log }) => {
+    await client.put(`${root}/unmarked/f`, Buffer.from("x"));
+    await client.names(`${root}/`);
+    await wait(FRESH_MS);
+    await a.stat("");
+    cluster.network.hold("super");
+    void wait(LISTING_WAIT_MS + 1).then(() => cluster.network.release("super"));
+    expect(await errnoOf(a.stat("unmarked"))).toBe("ok");
+    expect(log()).not.toContain("no SuperNode answers");
   });
 
   it("an incomplete listing is waited for, and is EIO if it stays so", async ({ a, names }) => {
