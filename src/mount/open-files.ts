@@ -34,8 +34,8 @@ export class OpenFiles {
   readonly #tree: Tree;
   readonly #handles = new Map<HandleId, Handle>();
   readonly #readAhead: ReadAhead;
-  /** Threads whose open got ESTALE, and when. The kernel tries only once more, so their next open must not get it again. */
-  readonly #retrying = new BoundedCache<number, number>(RETRYING_MAX);
+  /** Threads whose open got ESTALE. The kernel tries only once more, so their next open must not get it again. */
+  readonly #retrying = new BoundedCache<number, { readonly name: string; readonly sinceMs: number }>(RETRYING_MAX);
   /** The nodes whose names the kernel does not cache. */
   readonly #uncached = new WeakSet<Node>();
   /** The handles that were open when a program set the time of their file. */
@@ -59,13 +59,15 @@ export class OpenFiles {
   lookedUp(node: Node, { pid }: Caller): void {
     if (pid === UNKNOWN_PID) this.#tree.mayCacheNames = false;
     if (!this.#tree.mayCacheNames) this.#uncached.add(node);
-    // The look-ups of a second try may have waited long for the cluster. It is still the second try.
-    if (this.#isRetrying(pid, node.checkedMs)) this.#retrying.set(pid, this.#tree.ports.clock.monotonicMs());
+    // The look-ups of a second try may have waited long for the cluster, or in the kernel for the lock of a directory.
+    const name = this.#retrying.get(pid)?.name;
+    if (name !== undefined && (name === node.name || this.#isRetrying(pid, node.checkedMs)))
+      this.#retrying.set(pid, { name, sinceMs: this.#tree.ports.clock.monotonicMs() });
   }
 
   /** A second try is not expected for ever, because it may have ended in the kernel, as for lack of permission. */
   #isRetrying(pid: number, atMs: number): boolean {
-    return atMs - (this.#retrying.get(pid) ?? Number.NEGATIVE_INFINITY) <= this.#tree.ports.options.timeoutMs;
+    return atMs - (this.#retrying.get(pid)?.sinceMs ?? Number.NEGATIVE_INFINITY) <= this.#tree.ports.options.timeoutMs;
   }
 
   /** The thread's second try to open a file has ended without an open. */
@@ -85,7 +87,7 @@ export class OpenFiles {
       // With an old size, the kernel would read too little. Only a new look-up is sure to correct it in time.
       const isOutdated = !node.cache.hasCurrentAttributes && !flags.truncates;
       if (!isRetry && (isOutdated || node.standing !== "named")) {
-        this.#retrying.set(caller.pid, clock.monotonicMs());
+        this.#retrying.set(caller.pid, { name: node.name, sinceMs: clock.monotonicMs() });
         throw new MountError("ESTALE");
       }
       if (node.standing !== "named" && node.file === undefined) {

@@ -1,6 +1,6 @@
 /** Requests that the kernel sends in an unlucky order. */
 import { describe, expect, test } from "bun:test";
-import { before, CHUNK, errnoOf, Stage, textOf } from "./mounted.ts";
+import { before, CHUNK, errnoOf, Stage, TIMEOUT_MS, textOf } from "./mounted.ts";
 
 test(
   "the first close of a shell makes no empty version after a commit has made it a new file",
@@ -87,6 +87,19 @@ describe("without earlier versions", () => {
     await file.write("mine");
     await file.close();
     expect(await text("f")).toBe("mine");
+  });
+
+  it("the second try may wait in the kernel for longer than the timeout", async ({ a, client, root, wait }) => {
+    const put = (text) => () => client.put(`${root}/f`, Buffer.from(text));
+    await put("1")();
+    const { lookUp } = a.files;
+    const replaceAndHoldUp = async () => {
+      await put("22")();
+      // The look-up of another program has the directory's lock meanwhile.
+      a.files.lookUp = (...inputs) => wait(2 * TIMEOUT_MS).then(() => lookUp(...inputs));
+    };
+    beforeBothTries(a, [replaceAndHoldUp, put("333")]);
+    expect(await a.readText("f")).toBe("333");
   });
 
   it("a file that is removed during the second try is missing for a reader", async ({ a, client, root }) => {
