@@ -1,5 +1,6 @@
 /** Requests that the kernel sends in an unlucky order. */
 import { describe, expect, test } from "bun:test";
+import { ModelKernel } from "../../src/verify/sim/kernel/kernel.ts";
 import { before, CHUNK, errnoOf, Stage, TIMEOUT_MS, textOf } from "./mounted.ts";
 
 test(
@@ -16,6 +17,17 @@ test(
     await file.close();
   }),
 );
+
+test("in the model of the kernel, a notice that drops pages does not overtake an earlier one", async () => {
+  const held = Promise.withResolvers<void>();
+  const pauses = [held.promise];
+  const kernel = new ModelKernel({ monotonicMs: () => 0 }, { pause: async () => await pauses.shift() });
+  const ended: number[] = [];
+  const notices = [1, 2].map((number) => kernel.invalidate(2, true).then(() => ended.push(number)));
+  setImmediate(held.resolve);
+  await Promise.all(notices);
+  expect(ended).toEqual([1, 2]);
+});
 
 describe("without earlier versions", () => {
   const stage = new Stage({ keepVersions: 0 });

@@ -44,6 +44,7 @@ export class ModelKernel implements Kernel {
   readonly #clock: Pick<Clock, "monotonicMs">;
   readonly #pause: (() => Promise<void>) | undefined;
   readonly #hidesPids: boolean;
+  readonly #notices = new Semaphore(1);
   readonly #inodes = new Map<NodeId, Inode>();
   /** Requests that no program waits for. */
   readonly #background = new Set<Promise<void>>();
@@ -120,7 +121,11 @@ export class ModelKernel implements Kernel {
     while (this.#background.size > 0) await Promise.all(this.#background);
   }
 
-  async invalidate(node: NodeId, withPages: boolean): Promise<void> {
+  invalidate(node: NodeId, withPages: boolean): Promise<void> {
+    return withPages ? this.#inOrder(() => this.#invalidate(node, true)) : this.#invalidate(node, false);
+  }
+
+  async #invalidate(node: NodeId, withPages: boolean): Promise<void> {
     await this.#pause?.();
     const inode = this.#inodes.get(node);
     if (inode === undefined) return;
@@ -131,10 +136,18 @@ export class ModelKernel implements Kernel {
     inode.pages.clear();
   }
 
-  async invalidateName(parent: NodeId, name: string): Promise<void> {
-    await this.#pause?.();
-    const directory = this.#inodes.get(parent);
-    await directory?.locked("exclusive", async () => this.dropName(directory, name));
+  invalidateName(parent: NodeId, name: string): Promise<void> {
+    return this.#inOrder(async () => {
+      await this.#pause?.();
+      const directory = this.#inodes.get(parent);
+      await directory?.locked("exclusive", async () => this.dropName(directory, name));
+    });
+  }
+
+  /** A real mount sends the notices that may wait from one thread, so none of them overtakes another. */
+  async #inOrder(notice: () => Promise<void>): Promise<void> {
+    await this.#notices.wait();
+    await notice().finally(() => this.#notices.give());
   }
 
   /** Forgets all that is not in use, as under pressure on memory. */
