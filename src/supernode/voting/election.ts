@@ -17,11 +17,11 @@ import type { KnownMap } from "../membership/known-map.ts";
 import { LEAD_MS, type Peers } from "./peers.ts";
 import type { Voter } from "./voter.ts";
 
-/** The longest random wait before a try. It keeps the voters from trying at the same moment. */
+/** The maximum random delay before an election attempt. The delay keeps voters from starting elections at the same moment. */
 const SPREAD_MS = 250;
-/** How long a try waits for the DataNodes. The machine of a frozen leader often has one of them. */
+/** Timeout for asking the DataNodes for newer maps. The machine of a frozen leader often runs a DataNode, too. */
 const DATANODES_MS = 300;
-/** How long it waits for the voters. They write to their disks, and may have to be connected first. */
+/** Timeout for collecting votes. Voters write to disk, and a connection to them may have to be opened first. */
 const VOTERS_MS = 1_000;
 
 export interface ElectionParts {
@@ -29,27 +29,27 @@ export interface ElectionParts {
   readonly known: KnownMap;
   readonly voter: Voter;
   readonly peers: Peers;
-  /** Asks all DataNodes for a newer map, and learns it. Never rejects with QdfsError. */
+  /** Asks all DataNodes for a newer map, and adopts it. Never rejects with QdfsError. */
   readonly askDataNodes: () => Promise<void>;
-  /** Called before each try. */
+  /** Called before each election attempt, when the leader has been silent for too long. */
   readonly onSilence: () => void;
-  /** Called with the first map of a term that a majority has promised. Then no more tries follow until `tryAfter`. */
+  /** Called with the first map of a term that a majority has promised. No further election starts until `tryAfter` is called. */
   readonly onElected: (first: ClusterMap) => void;
 }
 
 export class Election {
   readonly #parts: ElectionParts;
   #cancel: Cancel = () => undefined;
-  /** Rises whenever a try in progress has to give up. */
+  /** Incremented to cancel the election attempt in progress. */
   #serial = 0;
-  /** The highest round that a voter has named. */
+  /** The highest election round that any voter has reported. */
   #round = 0;
 
   constructor(parts: ElectionParts) {
     this.#parts = parts;
   }
 
-  /** Puts the next try off for this long, and a random moment. A try in progress gives up. */
+  /** Schedules the next election attempt after `delayMs` plus random jitter, and cancels an attempt in progress. */
   tryAfter(delayMs: number): void {
     this.stop();
     const { timers, random } = this.#parts.runtime;
@@ -77,7 +77,10 @@ export class Election {
     else onElected(first);
   }
 
-  /** Undefined: it has failed. @throws QdfsError STORAGE_FULL, DATA_DIR_UNUSABLE */
+  /**
+   * Runs one election. Returns the first map of the new term, or undefined if the election failed.
+   * @throws QdfsError STORAGE_FULL, DATA_DIR_UNUSABLE
+   */
   async #try(isWanted: () => boolean): Promise<ClusterMap | undefined> {
     const { runtime, known, voter, peers, askDataNodes } = this.#parts;
     const asked = Promise.race([askDataNodes(), sleep(runtime.timers, DATANODES_MS)]);

@@ -8,7 +8,7 @@ import type { ControlDialer, Runtime } from "../../ports.ts";
 import type { JoinSuperNodeReply, RetentionFlags, SuperNodeMember } from "../../wire/messages.ts";
 import { LEAD_MS } from "./peers.ts";
 
-/** With these, no SuperNode has decided yet. */
+/** Error codes which mean that no SuperNode has accepted or refused the request yet, so the request is retried. */
 const UNDECIDED: ReadonlySet<string | undefined> = new Set([
   "CLUSTER_UNREACHABLE",
   "CLUSTER_WAITING",
@@ -18,20 +18,20 @@ const UNDECIDED: ReadonlySet<string | undefined> = new Set([
 
 export interface Asking {
   readonly runtime: Runtime;
-  /** HOST:PORT of members. */
+  /** HOST:PORT of SuperNodes that are already members of the cluster. */
   readonly addresses: readonly string[];
-  /** How long to wait for one that decides. */
+  /** Timeout: how long to retry until a server accepts or refuses the request. */
   readonly patienceMs: number;
-  /** True once the answer is not needed any more. */
+  /** Returns true once the caller no longer needs the answer, which ends the retries. */
   readonly isOver?: () => boolean;
 }
 
 export interface Applying extends Asking {
   readonly control: ControlDialer;
-  /** Number 0: any. */
+  /** The SuperNode that wants to join. If its number is 0, the leader assigns the next free one. */
   readonly member: Omit<SuperNodeMember, "format" | "storeLevel">;
   readonly retention?: Retention | undefined;
-  /** Only find out which number it would get. */
+  /** Do not join; only find out which number this SuperNode would get. */
   readonly dryRun?: boolean;
 }
 
@@ -54,8 +54,8 @@ export async function joinMembers(applying: Applying): Promise<JoinSuperNodeRepl
 }
 
 /**
- * Asks at one address after the other, until a server decides. If the leader cannot reach the one who asks, that is tried again,
- * too: the name of a new container may not resolve yet.
+ * Tries the addresses in turn until a server accepts or refuses the request. The request is also retried if the leader cannot
+ * connect back to the caller, because the DNS name of a new container may not resolve yet.
  * @throws QdfsError CLUSTER_UNREACHABLE; that server's refusal
  */
 export async function askInTurn<T>(asking: Asking, ask: (address: string) => Promise<T>): Promise<T> {

@@ -1,8 +1,8 @@
-/** The connection of a SuperNode that stands by to the leader. A call does not wait for a leader that has fallen silent. */
+/** The connection from a standby SuperNode to the leader. Pending calls fail as soon as the leader is considered down. */
 import { messageOf, QdfsError } from "../../base/errors.ts";
 import type { ControlConnection, ControlDialer } from "../../ports.ts";
 
-/** With these, the leader itself is away. */
+/** Error codes which mean that the leader itself is unavailable. */
 const AWAY: ReadonlySet<string> = new Set(["CLUSTER_UNREACHABLE", "SHUTTING_DOWN"]);
 
 export class LeaderLine {
@@ -10,16 +10,16 @@ export class LeaderLine {
   readonly #name: string;
   #address: string | undefined;
   #connection: ControlConnection | undefined;
-  /** Each ends a call in progress. */
+  /** The reject functions of the calls in progress. */
   readonly #calls = new Set<(error: QdfsError) => void>();
 
-  /** `name`: of this SuperNode. */
+  /** `name` is the name of this SuperNode, for error messages. */
   constructor(control: ControlDialer, name: string) {
     this.#control = control;
     this.#name = name;
   }
 
-  /** `address`: HOST:PORT of the leader from now on. Undefined: none is known. */
+  /** Switches to the leader at `address` (HOST:PORT), or to none if undefined. Calls to the previous leader fail. */
   connect(address: string | undefined): void {
     if (address === this.#address) return;
     for (const fail of this.#calls) fail(this.#standsBy("the leader has fallen silent"));
@@ -47,8 +47,9 @@ export class LeaderLine {
 }
 
 /**
- * The leader's own refusals name no address, and they name its cluster if the first caller has another one. Without that, a
- * server of another cluster is at the leader's address.
+ * True if the error means that the leader was not reached, rather than that it refused the request. The leader's own errors have
+ * no `address` detail, and its WRONG_CLUSTER has a `cluster` detail. A WRONG_CLUSTER without that detail means that a server of
+ * another cluster now listens at the leader's address.
  */
 function isAway(error: unknown): boolean {
   if (!(error instanceof QdfsError)) return false;

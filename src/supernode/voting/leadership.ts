@@ -1,9 +1,8 @@
 /**
- * One term of this SuperNode as the leader: its calls to the other members (P25). Every call has the map that is proposed, if
- * there is one, and the map in force if the member lacks it. Each need for a majority gets a serial number. It is met once a
- * majority has agreed to a call that was sent later, so needs that arise together share their calls.
- *
- * A SuperNode without others calls nobody, and has no timer.
+ * One term of this SuperNode as the leader, and its heartbeats to the other members (P25). Every heartbeat carries the proposed
+ * map, if there is one, and the committed map if the member lacks it. Each request for a majority (`Need`) gets a serial number,
+ * and is satisfied once a majority has acknowledged a heartbeat sent after the request. Concurrent requests therefore share
+ * heartbeats. The only SuperNode of a cluster sends no heartbeats and has no timer.
  */
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import { Pauses, sleep } from "../../base/sleep.ts";
@@ -18,7 +17,7 @@ import { LEAD_MS, type Peers } from "./peers.ts";
 import type { RecordsSent, SharedRecords } from "./records.ts";
 import type { Voter } from "./voter.ts";
 
-/** A leader that has had no majority for this long stands by. */
+/** A leader that has not reached a majority for this long steps down. */
 const MAJORITY_MS = 5_000;
 
 export interface LeadershipParts {
@@ -32,12 +31,12 @@ export interface LeadershipParts {
   readonly onEnd: (error: QdfsError) => void;
 }
 
-/** What a member has had from this leader. */
+/** The leader's replication state for one other member. */
 interface Link {
-  /** The serial numbers of the last call to it, and of the last one to which it has agreed. */
+  /** The serial numbers of the last heartbeat sent to the member, and of the last one that the member acknowledged. */
   sent: number;
   agreed: number;
-  /** Calls that it has not answered yet. */
+  /** The number of heartbeats that the member has not answered yet. */
   open: number;
   mapVersion: number;
   readonly records: RecordsSent;
@@ -45,7 +44,7 @@ interface Link {
 
 interface Need {
   readonly serial: number;
-  /** Its voters count. */
+  /** The map whose voters must form the majority. */
   readonly map: ClusterMap;
   readonly sinceMs: number;
   readonly met: () => void;
@@ -55,7 +54,7 @@ interface Need {
 export class Leadership implements Majority {
   readonly term: Term;
   readonly #parts: LeadershipParts;
-  /** By the number of the member. */
+  /** Replication state, keyed by member number. */
   readonly #links = new Map<number, Link>();
   readonly #answers: Pauses;
   #needs: readonly Need[] = [];
@@ -92,7 +91,7 @@ export class Leadership implements Majority {
     try {
       isAccepted = await voter.accept(proposed);
     } catch (error) {
-      // Nobody else has seen the map. But another voter may have room for the next one.
+      // No other member has seen the proposal. Step down, because another voter may have disk space for the next map.
       throw codeOf(error) === undefined || isSoleVoter(map, peers.diskId) ? error : this.end(messageOf(error));
     }
     if (!isAccepted) throw this.end("it has promised a later term");
@@ -105,14 +104,14 @@ export class Leadership implements Majority {
     return this.#need(this.#parts.known.map);
   }
 
-  /** Sends the map in force to the members. */
+  /** Sends the committed map to the other members. */
   announce(): void {
     if (this.#ended !== undefined || !hasSeveral(this.#parts.known.map)) return;
     this.#serial += 1;
     this.#callAll(false);
   }
 
-  /** Resolves when the members that are up have the map in force, or after PROBE_MS. */
+  /** Resolves when all members that are up have the committed map, or after PROBE_MS. */
   async told(): Promise<void> {
     const { runtime, known, peers } = this.#parts;
     const { version } = known.map;
@@ -128,7 +127,7 @@ export class Leadership implements Majority {
     return this.stop(why);
   }
 
-  /** The same. Resolves when the members have heard it, or after PROBE_MS. */
+  /** Like `end`, but resolves only when the members have answered the resignation, or after PROBE_MS. */
   async resign(why: string): Promise<void> {
     if (this.#ended !== undefined) return;
     const { runtime, peers, records } = this.#parts;
@@ -140,7 +139,7 @@ export class Leadership implements Majority {
     await Promise.race([Promise.all(told), sleep(runtime.timers, PROBE_MS)]);
   }
 
-  /** Ends the term without a word. Returns the error with which all that needs a majority fails. */
+  /** Ends the term without telling the members. Returns the error with which all requests for a majority now fail. */
   stop(why: string): QdfsError {
     if (this.#ended !== undefined) return this.#ended;
     const error = new QdfsError("SUPERSEDED", `${superNodeName(this.#parts.peers.number)} leads no more: ${why}`);
@@ -184,7 +183,7 @@ export class Leadership implements Majority {
     this.#onTick();
   }
 
-  /** A member that has not answered is called again only by the regular calls. */
+  /** Sends a heartbeat to each member. A member with an unanswered heartbeat is skipped, except on the periodic tick. */
   #callAll(isRegular: boolean): void {
     const { runtime, peers } = this.#parts;
     const all = [...peers.others(), ...(this.#proposed ? peers.others(this.#proposed) : [])];
@@ -219,7 +218,7 @@ export class Leadership implements Majority {
 
   #send(member: SuperNodeMember, fields: Omit<LeadRequest, "sender" | "term">): Promise<VoteReply | undefined> {
     const { known, peers } = this.#parts;
-    // A member that is away would be sent the whole map twice a second.
+    // Only members that are up get the map. Otherwise the whole map would be sent to a dead member twice a second.
     const lacksMap = peers.isUp(member.number) && this.#link(member.number).mapVersion < known.map.version;
     const inForce = lacksMap ? known.map : null;
     return peers.call(member, (other, sender) => other.lead({ sender, term: this.term, inForce, ...fields }));

@@ -36,7 +36,7 @@ import type { EventLog } from "../monitoring/event-log.ts";
 import { retentionIn } from "./join.ts";
 import type { Peers } from "./peers.ts";
 
-/** After this much silence, an event says that a member is down. A restart is quicker. */
+/** A member that is silent for this long is reported as down in the event log. A normal restart takes less time. */
 const DOWN_MS = 5_000;
 const ADDRESS_LENGTH_MAX = 300;
 
@@ -46,9 +46,9 @@ export interface MembersParts {
   readonly maps: MapInForce;
   readonly peers: Peers;
   readonly events: EventLog;
-  /** This SuperNode's directory is encrypted. */
+  /** True if this SuperNode's data directory is encrypted. */
   readonly isEncrypted: boolean;
-  /** It demands or makes proofs with the cluster key. */
+  /** True if this SuperNode requires or creates authentication proofs with the cluster key. */
   readonly usesKeys: boolean;
   /** Sends the map to all servers. */
   readonly tellAll: () => Promise<void>;
@@ -60,7 +60,7 @@ function refusal(why: string): QdfsError {
 
 export class Members {
   readonly #parts: MembersParts;
-  /** When this leader began to call each member; monotonic. */
+  /** When this leader began to send heartbeats to each member, on the monotonic clock. */
   readonly #calledSinceMs = new Map<number, number>();
   readonly #down = new Set<number>();
   #isStepping = false;
@@ -70,7 +70,8 @@ export class Members {
   }
 
   /**
-   * Admits a SuperNode, which only lists until the voters change. Of a member, it takes the flags.
+   * Admits a SuperNode, which serves listings but does not vote until the voters change. If the SuperNode is already a member,
+   * only its retention flags are applied.
    * @throws QdfsError BAD_REQUEST, WRONG_STATE, ALREADY_EXISTS (another one has got the number that it asks for)
    */
   async join({ member, dryRun, retention }: JoinSuperNodeRequest): Promise<JoinSuperNodeReply> {
@@ -89,7 +90,7 @@ export class Members {
     return { number: admitted.number, map: maps.map };
   }
 
-  /** The map with this member. One that had its address before is taken out, because its disk is not there any more. */
+  /** Returns the map with the applicant as a member. A member at the same address is removed, because its disk was replaced. */
   #admitted(map: ClusterMap, applicant: SuperNodeMember): { readonly map: ClusterMap; readonly number: number } {
     const { peers, isEncrypted, usesKeys } = this.#parts;
     const { security } = map;
@@ -128,7 +129,10 @@ export class Members {
       throw refusal("this SuperNode does not know the formats that the cluster uses. Install a newer version of qdfs");
   }
 
-  /** A SuperNode that is starting says which disk it has (front.ts). @throws QdfsError WRONG_STATE, BAD_USAGE */
+  /**
+   * Checks that the applicant is reachable at its address. A starting SuperNode reports its disk ID in its error (front.ts).
+   * @throws QdfsError WRONG_STATE, BAD_USAGE
+   */
   async #callBack({ address, diskId }: SuperNodeMember): Promise<void> {
     parseAddress(address);
     const connection = this.#parts.control.connect(address);
@@ -151,7 +155,7 @@ export class Members {
   }
 
   /**
-   * Resolves when the member is in the map no more. It may be down, or be this one.
+   * Removes a SuperNode, and resolves when the map no longer lists it. The SuperNode may be down, or may be the leader itself.
    * @throws QdfsError NOT_FOUND, WRONG_STATE
    */
   async remove({ number, dryRun }: RemoveSuperNodeRequest): Promise<RemoveSuperNodeReply> {
@@ -190,7 +194,7 @@ export class Members {
     throw refusal(`without ${name}, the cluster needs ${names}. Start or remove what is down first`);
   }
 
-  /** The regular work. */
+  /** The leader's periodic work: records which members are down, and moves the voters towards the wanted set. */
   look(): void {
     this.#noteWhoIsDown();
     if (this.#isStepping) return;
@@ -212,7 +216,7 @@ export class Members {
     return withNextVoters(this.#withLevels(map), this.#parts.peers.isUp);
   }
 
-  /** The map with the levels that the programs of the members know now (P45). */
+  /** Returns the map with the format and store levels that each member's executable currently supports (P45). */
   #withLevels(map: ClusterMap): ClusterMap {
     const { peers } = this.#parts;
     const { members = [] } = map;
@@ -238,7 +242,7 @@ export class Members {
     }
   }
 
-  /** Another map is in force. Records what has changed. */
+  /** Called after a new map was committed. Records events for added and removed members, and logs a change of voters. */
   changed(before: ClusterMap): void {
     const { maps, events, runtime } = this.#parts;
     const { map } = maps;

@@ -1,4 +1,4 @@
-/** The other SuperNodes, as this one sees them: a connection to each, and what it has last answered. */
+/** This SuperNode's view of the other SuperNodes: a connection to each, and the last reply from each. */
 import { codeOf, messageOf } from "../../base/errors.ts";
 import { checkedMap } from "../../cluster/check-map.ts";
 import { isNewerMap } from "../../cluster/map.ts";
@@ -7,9 +7,9 @@ import type { ControlConnection, ControlDialer, Runtime } from "../../ports.ts";
 import type { ClusterMap, Sender, SuperNodeMember, VoteReply } from "../../wire/messages.ts";
 import type { KnownMap } from "../membership/known-map.ts";
 
-/** How often the leader calls all members. */
+/** The interval between the leader's heartbeats. */
 export const LEAD_MS = 500;
-/** A SuperNode that has been silent for this long is taken to be down. Only the time of a take-over depends on that. */
+/** A SuperNode that has been silent for this long is considered down. This affects the failover time, but not safety. */
 export const SILENCE_MS = 3 * LEAD_MS;
 
 export interface PeersParts {
@@ -17,19 +17,19 @@ export interface PeersParts {
   readonly control: ControlDialer;
   readonly known: KnownMap;
   readonly diskId: string;
-  /** See GenerationGuard.learn. */
+  /** Adopts a newer map; see GenerationGuard.learn. */
   readonly learn: (map: ClusterMap) => void;
 }
 
 export class Peers {
-  /** The number, disk and HOST:PORT of this SuperNode. The address is known from its start on. */
+  /** The number, disk ID and HOST:PORT of this SuperNode. The address is empty until the SuperNode has started. */
   readonly number: number;
   readonly diskId: string;
   address = "";
   readonly #parts: PeersParts;
   readonly #startedMs: number;
   readonly #connections = new Map<string, ControlConnection>();
-  /** By number. Times are monotonic. */
+  /** When each member was last heard from, on the monotonic clock, keyed by member number. */
   readonly #heardMs = new Map<number, number>();
   readonly #replies = new Map<number, VoteReply>();
 
@@ -46,7 +46,7 @@ export class Peers {
     return members.filter(({ diskId }) => diskId !== this.diskId);
   }
 
-  /** True for this SuperNode, and for those that it has heard lately. */
+  /** True for this SuperNode, and for members that were heard from within SILENCE_MS. */
   readonly isUp = (number: number): boolean =>
     number === this.number || (this.#heardMs.has(number) && this.silentMs(number) < SILENCE_MS);
 
@@ -62,12 +62,12 @@ export class Peers {
     return this.#replies.get(number);
   }
 
-  /** Takes a map that a member has sent as the one in force. An older one says nothing: that member may have been struck off. */
+  /** Adopts a committed map sent by a member, if it is newer. An older map is ignored: its sender may have been removed. */
   learn(map: ClusterMap | null | undefined): void {
     if (map && isNewerMap(map, this.#parts.known.map)) this.#parts.learn(map);
   }
 
-  /** Calls a member, and learns the map in its answer. Undefined: no answer, or another disk is at its address. */
+  /** Calls a member, and adopts a newer map from the reply. Returns undefined if there is no reply or the disk ID differs. */
   async call(
     { number, address, diskId: toDiskId }: SuperNodeMember,
     ask: (member: ControlConnection, sender: Sender) => Promise<VoteReply>,

@@ -1,7 +1,7 @@
 /**
- * What a SuperNode records besides the map: events, when tokens were last used, the time of the last backup, and the hashes of
- * audit logs. These go along with the leader's calls and their answers. Nobody votes on them, so a take-over can lose the last
- * half second.
+ * Replicates what a SuperNode records besides the map: events, when tokens were last used, the time of the last backup, and the
+ * hashes of audit logs. These records travel with the leader's heartbeats and the replies. They do not go through consensus, so a
+ * failover can lose the last half second of them.
  */
 import type { AuditLog } from "../../access/audit-log.ts";
 import { codeOf, messageOf } from "../../base/errors.ts";
@@ -10,19 +10,19 @@ import type { BackupSource, EventStore } from "../../supernode-ports.ts";
 import type { LeadRequest, VoteReply } from "../../wire/messages.ts";
 import type { LastSeenAccounts } from "../membership/last-seen.ts";
 
-/** A new leader sends this many events again. An earlier one may have given their serial numbers to others. */
+/** A new leader resends this many events, because an earlier leader may have used their serial numbers for other events. */
 const EVENTS_RESENT = 100;
 
 export interface RecordsParts {
   readonly events: EventStore;
-  /** Undefined: there is no file to back up. */
+  /** Undefined if this SuperNode has no file to back up. */
   readonly backups?: BackupSource | undefined;
-  /** Only in a secure cluster. The same goes for `lastSeen`. */
+  /** `audit` and `lastSeen` exist only in a secure cluster. */
   readonly audit?: AuditLog | undefined;
   readonly lastSeen?: LastSeenAccounts | undefined;
 }
 
-/** What a member has of the leader's records. Undefined: not known yet. */
+/** How much of the leader's records a member has received. A field is undefined while that is unknown. */
 export interface RecordsSent {
   event?: number;
   lastSeenRevision?: number | undefined;
@@ -30,7 +30,7 @@ export interface RecordsSent {
 
 interface Offer {
   readonly fields: Pick<LeadRequest, "events" | "lastSeen" | "backedUpAtMs">;
-  /** To be called when the member with this name has agreed. */
+  /** Call this when the member with this name has acknowledged the heartbeat. */
   readonly taken: (name: string, reply: VoteReply) => void;
 }
 
@@ -44,7 +44,7 @@ export class SharedRecords {
     this.#parts = parts;
   }
 
-  /** What the leader sends to a member. */
+  /** Returns the records that the leader adds to its next heartbeat to a member. */
   offer(sent: RecordsSent): Offer {
     const { events: store, backups, audit, lastSeen } = this.#parts;
     const { event } = sent;
@@ -63,7 +63,7 @@ export class SharedRecords {
     };
   }
 
-  /** A member takes the leader's records, and answers with its own. */
+  /** Runs on a standby: stores the records from the leader's heartbeat, and returns the standby's own records for the reply. */
   exchange({ events = [], lastSeen: seen, backedUpAtMs = 0 }: LeadRequest): Pick<VoteReply, "lastEvent" | "audit" | "lastSeen"> {
     const { events: store, backups, audit, lastSeen } = this.#parts;
     if (seen) lastSeen?.merge(seen);

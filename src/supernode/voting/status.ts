@@ -6,10 +6,10 @@ import { isMajority, isVoter, leaderOf, mayFail, superNodeName, superNodesOf } f
 import type { ClusterMap, StatusReply, SuperNodeStatus } from "../../wire/messages.ts";
 import type { Peers } from "./peers.ts";
 
-/** The same status, with the SuperNodes as this one sees them. `isLeader`: it takes itself for the leader. */
+/** Adds this SuperNode's view of all SuperNodes to a status reply. `isLeader` is true if it believes that it is the leader. */
 export function withSuperNodes(status: StatusReply, map: ClusterMap, peers: Peers, isLeader: boolean): StatusReply {
   const hasMajority = isMajority(map, peers.isUp);
-  // One that stands by hears only from the leader. Until that fell silent, the others may have been up.
+  // A standby hears only from the leader, so the other members may have been up until the leader fell silent.
   const watchedMs = isLeader || peers.isUp(leaderOf(map)) ? Infinity : peers.silentMs(leaderOf(map));
   const supernodes = superNodesOf(map).map(({ number, address, leaving = false }): SuperNodeStatus => {
     const isOwn = number === peers.number;

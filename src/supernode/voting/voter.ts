@@ -1,4 +1,6 @@
-/** The vote of this SuperNode (P25). It checks and writes in one step, and answers only when the vote is on the disk. */
+/**
+ * The persistent vote of this SuperNode (P25). Each change is checked and written atomically, and is durable before the reply.
+ */
 import { codeOf } from "../../base/errors.ts";
 import { promisedBy, withAccepted, withPromise } from "../../cluster/votes.ts";
 import type { MapStore } from "../../supernode-ports.ts";
@@ -20,7 +22,7 @@ export class Voter {
     this.#vote = store.loadVote();
   }
 
-  /** It accepts nothing below this term. */
+  /** The highest term that this voter has promised. Proposals of lower terms are rejected. */
   get promised(): Term {
     return promisedBy(this.#vote, this.#known.map);
   }
@@ -29,12 +31,18 @@ export class Voter {
     return this.#vote.accepted;
   }
 
-  /** False: it has promised this term or a higher one. @throws QdfsError STORAGE_FULL, DATA_DIR_UNUSABLE */
+  /**
+   * Promises a term. Returns false if this voter has already promised that term or a higher one.
+   * @throws QdfsError STORAGE_FULL, DATA_DIR_UNUSABLE
+   */
   promise(term: Term): Promise<boolean> {
     return this.#change((vote) => withPromise(vote, this.#known.map, term));
   }
 
-  /** False: it has promised a higher term, or holds a later map. @throws QdfsError STORAGE_FULL, DATA_DIR_UNUSABLE */
+  /**
+   * Accepts a proposed map. Returns false if this voter has promised a higher term, or holds a later map.
+   * @throws QdfsError STORAGE_FULL, DATA_DIR_UNUSABLE
+   */
   accept(map: ClusterMap): Promise<boolean> {
     return this.#change((vote) => withAccepted(vote, this.#known.map, map));
   }

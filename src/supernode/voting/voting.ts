@@ -1,6 +1,6 @@
 /**
- * Whether this SuperNode leads or stands by, and its answers to the other members. It leads from the moment in which the first
- * map of its term is in force, until it hears of a later term or has no majority. A sole voter leads from its start (P36).
+ * Tracks whether this SuperNode is the leader or a standby, and answers the other members. A SuperNode leads from when the first
+ * map of its term is committed until it learns of a later term or loses its majority. A sole voter leads from startup (P36).
  */
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import { VERSION } from "../../base/version.ts";
@@ -31,7 +31,10 @@ import { LEAD_MS, type Peers, SILENCE_MS } from "./peers.ts";
 import type { SharedRecords } from "./records.ts";
 import { Voter } from "./voter.ts";
 
-/** A voter promises nothing for this long after a call of the leader. The others have had that call at nearly the same time. */
+/**
+ * After a heartbeat from the leader, a voter rejects candidates for this long, so that a partitioned member cannot depose the
+ * leader. The other voters received that heartbeat at nearly the same time.
+ */
 const LOYAL_MS = SILENCE_MS - LEAD_MS / 2;
 
 export interface VotingParts {
@@ -42,16 +45,16 @@ export interface VotingParts {
   readonly peers: Peers;
   readonly records: SharedRecords;
   readonly sign: (map: ClusterMap) => ClusterMap;
-  /** See ElectionParts. */
+  /** Asks all DataNodes for a newer map, and adopts it. Never rejects with QdfsError. */
   readonly askDataNodes: () => Promise<void>;
   /** This SuperNode's alarms about itself. */
   readonly alarms: () => readonly string[];
   /** Called when this SuperNode has taken over. */
   readonly onLead: (leadership: Leadership) => void;
   readonly onStandBy: (error: QdfsError) => void;
-  /** Called when it was removed. */
+  /** Called when this SuperNode finds that it was removed from the cluster. */
   readonly onRemoved: (error: QdfsError) => void;
-  /** Called when its disk fails. */
+  /** Called when this SuperNode's disk fails. */
   readonly onFatal: (error: unknown) => void;
 }
 
@@ -60,11 +63,11 @@ export class Voting {
   readonly #voter: Voter;
   readonly #election: Election;
   readonly #line: LeaderLine;
-  /** From the election on. */
+  /** Set from the moment this SuperNode wins an election until its term ends. */
   #leadership: Leadership | undefined;
-  /** The last call of another leader; monotonic. */
+  /** The term and monotonic time of the last heartbeat from another leader. */
   #heard: { readonly term: Term; readonly atMs: number } | undefined;
-  /** The next confirmation that this member asks the leader for, and the one before. */
+  /** The next `confirmMap` call to the leader, not yet sent, and the previous call, for which the next one waits. */
   #confirming: Promise<void> | undefined;
   #confirmed: Promise<unknown> = Promise.resolve();
   #stopped = false;
@@ -79,7 +82,7 @@ export class Voting {
     known.onChange(() => this.#mapChanged());
   }
 
-  /** The term of a sole voter, which needs no election. Undefined: this is no sole voter. */
+  /** Starts a term without an election if this SuperNode is the sole voter. Otherwise returns undefined. */
   leadAlone(): Leadership | undefined {
     const { known, peers } = this.#parts;
     const base = baseOf(known.map, this.#voter.accepted); // it may have proposed other voters before it died
@@ -96,7 +99,7 @@ export class Voting {
     this.#election.tryAfter(LEAD_MS + LEAD_MS / 4); // a leader would have called by then
   }
 
-  /** Lets another voter take over at once, and never leads again. */
+  /** Steps down so that another voter can take over at once. This process never becomes the leader again. */
   async resign(): Promise<void> {
     const { known, peers } = this.#parts;
     this.#stopped = true;
@@ -118,8 +121,8 @@ export class Voting {
   }
 
   /**
-   * Resolves when this member has every map that was in force when this was called. A refusal must wait for that (P25).
-   * @throws QdfsError SUPERSEDED: it cannot find that out
+   * Resolves when this member has every map that was committed before the call. A request may be refused only after that (P25).
+   * @throws QdfsError SUPERSEDED: the latest map cannot be confirmed
    */
   async catchUp(): Promise<void> {
     const { known, peers } = this.#parts;
@@ -127,7 +130,7 @@ export class Voting {
     // Until the first map of its term is in force, a new leader may lack the last one of the term before.
     if (leadership !== undefined && compareTerms(termOf(known.map), leadership.term) === 0)
       return hasSeveral(known.map) ? await leadership.confirm() : undefined;
-    // Callers share a question, but only one that is sent after they have come.
+    // Concurrent callers share one request to the leader, but only a request that is sent after they have arrived.
     this.#confirming ??= this.#confirmed.then(async () => {
       this.#confirming = undefined;
       const request = { mapGeneration: known.map.generation, mapVersion: known.map.version };
@@ -149,7 +152,8 @@ export class Voting {
     const isLoyal = this.#heard !== undefined && runtime.clock.monotonicMs() - this.#heard.atMs < LOYAL_MS;
     let granted = this.#admits(sender) && !isLoyal && this.#leadership === undefined;
     if (granted && term !== null) {
-      if (compareTerms(term, this.#voter.promised) > 0) this.#standBy(SILENCE_MS); // of two that try at once, one goes on
+      // If two candidates run at once, the one with the higher term goes on.
+      if (compareTerms(term, this.#voter.promised) > 0) this.#standBy(SILENCE_MS);
       granted = await this.#voter.promise(term);
     }
     const { accepted } = this.#voter;
@@ -173,11 +177,11 @@ export class Voting {
     return { ...this.#reply(sender, !proposed || (await this.#voter.accept(checkedMap(proposed)))), ...own };
   }
 
-  /** False for a SuperNode that is a member no more. One that is not known yet may have joined in a later map. */
+  /** False if the sender is no longer a member. An unknown sender is admitted, because it may have joined in a later map. */
   #admits(sender: Sender): boolean {
     const { known, peers } = this.#parts;
     if (sender.toDiskId !== peers.diskId) throw new QdfsError("NOT_ALLOWED", "this SuperNode has another data directory");
-    // The only member takes part in every later map, so nobody else can lead.
+    // If this SuperNode is the only member, every later map needs its vote, so no other SuperNode can be the leader.
     if (!hasSeveral(known.map) || sender.mapGeneration !== known.map.generation || isStruckOff(known.map, sender)) return false;
     if (memberWith(known.map, sender.diskId) !== undefined) peers.heard(sender.number);
     return true;
@@ -195,7 +199,7 @@ export class Voting {
     return isNewerMap(map, { ...map, generation, version }) ? map : null;
   }
 
-  /** Tries to take over after this long, unless a leader calls before. */
+  /** Starts an election after `delayMs`, unless a heartbeat from a leader arrives first. */
   #standBy(delayMs: number): void {
     if (!this.#stopped) this.#election.tryAfter(delayMs);
   }
@@ -218,13 +222,13 @@ export class Voting {
     const onEnd = (error: QdfsError): void => {
       this.#leadership = undefined;
       this.#parts.onStandBy(error);
-      this.#standBy(LEAD_MS); // the others first
+      this.#standBy(LEAD_MS); // give the other voters the first chance to be elected
     };
     this.#leadership = new Leadership({ ...this.#parts, voter: this.#voter, term, onEnd });
     return this.#leadership;
   }
 
-  /** Puts the first map of a term in force. It never changes the voters (P29). */
+  /** Commits the first map of a new term. That map never changes the voters (P29). */
   async #takeOver(first: ClusterMap): Promise<void> {
     const { store, known, sign, onLead, onFatal } = this.#parts;
     const leadership = this.#begin(termOf(first));
