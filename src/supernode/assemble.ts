@@ -26,7 +26,7 @@ import type { RecordsParts } from "./voting/records.ts";
 
 export interface SuperNodeParts extends RecordsParts {
   readonly runtime: Runtime;
-  /** The identity of its data directory. */
+  /** The disk ID of this SuperNode's data directory. */
   readonly diskId: string;
   readonly isEncrypted?: boolean | undefined;
   readonly maps: MapStore;
@@ -37,7 +37,7 @@ export interface SuperNodeParts extends RecordsParts {
   readonly control: ControlDialer;
   /** Learns counters from the DataNodes' batches, and never issues any. */
   readonly counter: LamportCounter;
-  /** The result of firstMap. */
+  /** The map to start with: the stored one, or that of a new cluster (membership/first-map.ts). */
   readonly map: ClusterMap;
   /** The retention that the operator wants. Missing fields keep their value. */
   readonly retention?: Retention | undefined;
@@ -54,9 +54,9 @@ export interface SuperNodeParts extends RecordsParts {
   readonly clusterKey?: ClusterKeyHolder | undefined;
   readonly sign?: MapInForceParts["sign"];
   readonly checkMap?: Credentials["checkMap"] | undefined;
-  /** Other machines can reach this cluster. */
+  /** True if other machines can reach this cluster. */
   readonly isExposed?: boolean | undefined;
-  /** The addresses of clients that came without a proof (access/anonymous-callers.ts). */
+  /** Returns the addresses of clients that called without authentication (access/anonymous-callers.ts). */
   readonly anonymousCallers?: (() => readonly string[]) | undefined;
   /** The SuperNode's own alarms, as text. */
   readonly alarms?: (() => readonly string[]) | undefined;
@@ -67,7 +67,7 @@ export interface SuperNodeParts extends RecordsParts {
   readonly adaptive?: AdaptivePace | undefined;
 }
 
-/** What the other parts need of the leader's. */
+/** What the components of every SuperNode need from the components that only the leader runs. */
 interface Leading {
   lastHeartbeat(node: NodeNumber): HeartbeatRequest | undefined;
   lookAtChanges(): void;
@@ -75,7 +75,7 @@ interface Leading {
 
 export type Assembled = ReturnType<typeof assemble>;
 
-/** `leader`: undefined while this SuperNode stands by. */
+/** Builds the components that every SuperNode runs. `leader` returns undefined while this SuperNode is a standby. */
 export function assemble(parts: SuperNodeParts, leader: () => Leading | undefined) {
   const { runtime, catalogue: store, dialer, control, diskId, onFatal } = parts;
   const known = new KnownMap(runtime.log, parts.maps, parts.sign?.(parts.map) ?? parts.map, onFatal);

@@ -1,6 +1,6 @@
 /**
- * How a SuperNode that stands by passes a call on to the leader. It names the key that the caller has proved to have. The leader
- * looks that key up in its own map, and answers and audits the call as if the caller had come to it.
+ * Forwards a call from a standby SuperNode to the leader, with the ID of the key that the caller authenticated with. The leader
+ * looks that key up in its own map, and answers and audits the call as if the caller had connected directly.
  */
 import { callRefusalOf, isForLeader } from "../access/control-calls.ts";
 import type { Gatekeeper } from "../access/gatekeeper.ts";
@@ -23,14 +23,15 @@ export async function forwarded<Name extends CallName>(
     const { reply } = await send({ method: methodOf(name), request: codecs.request.encode(request), address, keyId, owner });
     return codecs.answer.decode(reply);
   } catch (error) {
-    // A client without tickets knows of no take-overs, and would give up at once. But it waits for a SuperNode that is starting.
+    // An older client, which sends no ticket, does not know about failover and would give up at once on SUPERSEDED. It does retry
+    // CLUSTER_WAITING, the error of a SuperNode that is starting.
     const isOlderCommand = "ticket" in request && request.ticket === "";
     throw isOlderCommand && codeOf(error) === "SUPERSEDED" ? new QdfsError("CLUSTER_WAITING", messageOf(error)) : error;
   }
 }
 
 /**
- * The leader's side. `names`: the calls that `handle` answers. `gate`: undefined in an open cluster.
+ * Answers a forwarded call on the leader. `names` are the calls that `handle` accepts. `gate` is undefined in an open cluster.
  * @throws QdfsError BAD_REQUEST, ACCESS_DENIED, or like `handle`
  */
 export async function answerForwarded<Name extends CallName>(

@@ -22,9 +22,9 @@ import { statusWithoutNames, withoutNames } from "./without-names.ts";
 export const SERVED_CALLS = SUPERNODE_CALLS.filter((name) => name !== "audit" && name !== "forward");
 export type ServedCall = (typeof SERVED_CALLS)[number];
 
-/** A SuperNode that serves. */
+/** The interface of a SuperNode that has finished starting. */
 export type SuperNodeCalls = Handlers<ServedCall> & {
-  /** False while it stands by. */
+  /** True if this SuperNode is the leader, false while it is a standby. */
   readonly leads: boolean;
   readonly map: ClusterMap;
   /** @throws QdfsError SUPERSEDED: no leader answers; or the leader's error */
@@ -34,12 +34,12 @@ export type SuperNodeCalls = Handlers<ServedCall> & {
   requireNotReplaced(): void;
 };
 
-/** Callers remembered during the start. Further DataNodes are found through the map. */
+/** The maximum number of DataNode addresses remembered during startup. Further DataNodes are found through the map. */
 const CALLERS_MAX = 1_000;
 /** How many SuperNode incarnations are remembered from the maps that callers report. */
 const REPORTED_MAX = 100;
 
-/** What the front does around a call. `pass` has the SuperNode answer it. */
+/** Wrappers that check a request or filter its answer. `pass` hands the call on to the SuperNode. */
 type Filters = {
   readonly [Name in ServedCall]?: (
     request: RequestOf<Name>,
@@ -48,7 +48,7 @@ type Filters = {
   ) => Promise<AnswerOf<Name>>;
 };
 
-/** A listing of nothing but these directories. */
+/** Builds a listing that contains only these directories. */
 function listOf(directories: readonly Path[], after: string): ListReply {
   const bare = { directory: true, sizeBytes: 0, version: 0, modifiedAtMs: 0, writtenAtMs: 0, by: "", checksum: "", link: false };
   const entries = directories.filter((path) => path > after).map((path) => ({ ...bare, path }));
@@ -78,10 +78,10 @@ export class SuperNodeFront {
   /** The highest map version that DataNodes reported, by the incarnation of the SuperNode that they follow. */
   readonly reported = new Map<string, number>();
 
-  /** For each call whose requests have had one. */
+  /** The remembered answers by ticket (idempotency key), for each kind of call that has received a ticket. */
   readonly #tickets: { [Name in ServedCall]?: Tickets<AnswerOf<Name>> } = {};
 
-  /** What the ports of the SuperNode offer. */
+  /** The handlers for all calls that the SuperNode's ports accept. */
   readonly calls: Handlers<SuperNodeCall> = {
     ...forEachCall(
       SERVED_CALLS,
@@ -124,7 +124,7 @@ export class SuperNodeFront {
     try {
       return await forwarded(name, request, caller, (call) => this.#served().passOn(call));
     } catch (error) {
-      // A status is needed most when no SuperNode leads.
+      // Answer `status` locally if no leader is reachable, because that is when an operator needs it most.
       if (name !== "status" || codeOf(error) !== "SUPERSEDED") throw error;
       return await this.#handle(name, request, caller);
     }

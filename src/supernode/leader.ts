@@ -1,6 +1,6 @@
 /**
- * What only the leader runs: all that changes the map, and all that it knows from heartbeats. It is built anew for each term, so
- * a take-over forgets what a restart forgets.
+ * The components that only the leader runs: everything that changes the map or depends on heartbeats. They are rebuilt for each
+ * term, so a failover loses the same in-memory state as a restart.
  */
 
 import { codeOf, type QdfsError } from "../base/errors.ts";
@@ -99,7 +99,9 @@ export class Leader {
     this.#leadership.onTick(() => this.members.look());
   }
 
-  /** `error`: for the changes that still wait; undefined: the process ends. */
+  /**
+   * Stops the leader's components. Pending map changes fail with `error`, which is undefined when the process is shutting down.
+   */
   stop(error?: QdfsError): void {
     this.#rebalancer.stop();
     this.leaving.stop();
@@ -162,7 +164,7 @@ export class Leader {
     }
   }
 
-  /** The DataNodes know of a recovery or a copy, and the voters of another leader. */
+  /** Checks that this SuperNode was not replaced. The voters know of another leader, and the DataNodes of a recovery or copy. */
   async #requireNotReplaced(): Promise<void> {
     if (this.#leadership.isNeededFor(this.maps.map)) await this.#leadership.confirm();
     await this.#shared.generationGuard.lookNow();

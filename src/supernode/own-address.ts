@@ -26,7 +26,8 @@ export function reachableHost(host: string, own: OwnHosts, last: string | undefi
 }
 
 /**
- * DataNodes store the address of a recovered SuperNode, and tokens contain the address of a new one. @throws QdfsError BAD_USAGE
+ * Rejects a wildcard host without --advertise, because DataNodes store the SuperNode's address and tokens contain it.
+ * @throws QdfsError BAD_USAGE
  */
 export function checkReachable({ host, advertise }: OwnAddress): void {
   if (advertise !== undefined || !isWildcard(host)) return;

@@ -61,9 +61,9 @@ export interface SuperNodeOptions extends OwnAddress, KeyOptions {
   readonly expect?: number | undefined;
   /** Encrypts the directory and the backups. */
   readonly keyFiles?: KeyFiles | undefined;
-  /** All disks of the cluster were restored from a snapshot. */
+  /** True if all disks of the cluster were restored from a snapshot. */
   readonly restored?: boolean | undefined;
-  /** The other SuperNodes are gone for ever (P32). */
+  /** True if the other SuperNodes are permanently lost (P32). */
   readonly withoutOthers?: boolean | undefined;
   /** How long a recovery waits for enough DataNodes, and a join for the leader; undefined: RECOVERY_PATIENCE_MS. */
   readonly recoveryPatienceMs?: number | undefined;
@@ -77,7 +77,7 @@ export interface SuperNodeOptions extends OwnAddress, KeyOptions {
   readonly audit?: Partial<AuditOptions>;
   /** A file or a URL that gets the hash of the audit log every minute. */
   readonly auditAnchor?: string | undefined;
-  /** Shows the cluster to browsers. */
+  /** Serves the web console. */
   readonly page?: PageHandler | undefined;
   readonly runtime: Runtime;
 }

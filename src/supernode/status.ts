@@ -36,7 +36,7 @@ export interface StatusInput {
   /** Set if the node follows another SuperNode, as text. */
   readonly elsewhere: (number: NodeNumber) => string;
   readonly unreached: (number: NodeNumber) => Unreached | undefined;
-  /** Set if this SuperNode does not lead a majority. Then neither heartbeats nor the map say which DataNodes are up. */
+  /** Set if this SuperNode does not lead a majority, when neither heartbeats nor the map say which DataNodes are up. */
   readonly contact?: ((number: NodeNumber) => Contact | undefined) | undefined;
   readonly formatWaiting: (number: NodeNumber) => string;
   readonly formatRefusal: (number: NodeNumber) => string;
@@ -130,14 +130,14 @@ export function statusReply(given: StatusInput, { partitions, peers }: Wanted = 
 const EXPOSED =
   "this cluster is open: everybody on the network who reaches its servers can read, change and delete everything (`qdfs help supernode`)";
 
-/** A recovery has lost the map that raised the store level, and the level cannot rise again yet (P45). */
+/** The alarm for a recovery that lost the map which raised the store level, while the level cannot rise again yet (P45). */
 function storeLevelAlarms({ number }: Node, { map, liveness }: StatusInput): readonly string[] {
   const level = liveness(number)?.heartbeat?.mapStoreLevel ?? 0;
   if (level <= storeLevelOf(map)) return [];
   return [`${nodeName(number)}: its map has store level ${level}, and it takes no other until all servers are upgraded to that`];
 }
 
-/** Returns nothing if the node is away, because its last report may be stale. */
+/** The latencies to its peers that a node has reported. Empty if the node is not up, because its last report may be stale. */
 function timesSeenBy({ number, state }: Node, { liveness }: StatusInput): NodeStatus["peers"] {
   return (state === NodeState.UP && liveness(number)?.heartbeat?.peers) || [];
 }
@@ -147,7 +147,7 @@ function observedMap({ map, liveness, contact }: StatusInput): ObservedMap {
   const nodes = map.nodes.map((node): Node => {
     const asked = contact?.(node.number);
     if (asked !== undefined) return { ...node, state: asked.answers ? NodeState.UP : NodeState.DOWN };
-    // Good news counts only once it is in the map, because clients do not act on it before.
+    // A node counts as up again only once the map says so, because clients do not use it before that.
     const { state = node.state, isFull = false } = liveness(node.number) ?? {};
     return { ...node, state: node.state === NodeState.UP ? state : node.state, full: node.full || isFull };
   });

@@ -82,7 +82,7 @@ export class SuperNode implements SuperNodeCalls {
   readonly #given: SuperNodeParts;
   readonly #parts: Assembled;
   readonly #voting: Voting;
-  /** Undefined while it stands by. */
+  /** The leader's components; undefined while this SuperNode is a standby. */
   #leader: Leader | undefined;
   #stopped = false;
 
@@ -109,12 +109,12 @@ export class SuperNode implements SuperNodeCalls {
     this.#leader = leadership && new Leader(given, this.#parts, leadership);
   }
 
-  /** The newest map that it knows to be in force. */
+  /** The newest map that this SuperNode knows to be committed. */
   get map(): ClusterMap {
     return this.#parts.known.map;
   }
 
-  /** As in "sn-2". */
+  /** This SuperNode's name, such as "sn-2". */
   get name(): string {
     return superNodeName(this.#parts.peers.number);
   }
@@ -155,7 +155,7 @@ export class SuperNode implements SuperNodeCalls {
     );
   }
 
-  /** The flags for retention count when a member starts, not when it takes over. So the last start decides, as with one. */
+  /** Sends the retention flags to the leader. They apply at a member's start, not at failover, so the most recent start wins. */
   async #sendFlags(): Promise<void> {
     const { runtime, control, diskId, retention = {} } = this.#given;
     const member = memberWith(this.map, diskId);
@@ -190,7 +190,7 @@ export class SuperNode implements SuperNodeCalls {
     return this.#leader;
   }
 
-  /** Before it stops: lets another voter take over at once. */
+  /** Steps down before a shutdown, so that another voter can take over at once. */
   async resign(): Promise<void> {
     await this.#voting.resign();
   }
@@ -249,7 +249,7 @@ export class SuperNode implements SuperNodeCalls {
     return await this.#parts.lists.watching.watch(request);
   }
 
-  /** Watchers would keep a server that is stopping from closing its connections. */
+  /** Ends all `watch` requests, which would otherwise keep a stopping server from closing its connections. */
   endWatches(): void {
     this.#parts.lists.watching.stop();
   }
@@ -389,7 +389,7 @@ export class SuperNode implements SuperNodeCalls {
     return await this.#voting.callLeader((leader) => leader.forward(request));
   }
 
-  /** See Voting.catchUp. */
+  /** Resolves when this SuperNode has every map that was committed before the call (Voting.catchUp). */
   async catchUp(): Promise<void> {
     await this.#voting.catchUp();
   }

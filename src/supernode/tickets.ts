@@ -1,10 +1,10 @@
-/** Carries out a command once, however often it arrives (P46). */
+/** Idempotency keys (tickets): a command is executed once, however often it is retried (P46). */
 import { BoundedCache } from "../base/bounded-cache.ts";
 import { QdfsError } from "../base/errors.ts";
 import { isTicketOf } from "../cluster/ticket.ts";
 import type { ClusterMap } from "../wire/messages.ts";
 
-/** At least the last 10,000 are kept. */
+/** The size of the ticket cache. At least the last 10,000 tickets are kept. */
 const TICKETS_MAX = 20_000;
 const TICKET_CHARS_MAX = 128;
 
@@ -13,7 +13,7 @@ export class Tickets<Answer> {
   readonly #answers = new BoundedCache<string, Promise<Answer>>(TICKETS_MAX);
 
   /**
-   * `map`: that of the leader, which calls this. Without a ticket, the command is always carried out.
+   * Runs the command once per ticket, and always if there is no ticket. Only the leader calls this, with its current map.
    * @throws QdfsError CONFIGURATION_STALE: the ticket is for another leader; BAD_REQUEST; or like `carryOut`
    */
   async once(map: ClusterMap, ticket: string | undefined, carryOut: () => Promise<Answer>): Promise<Answer> {
@@ -21,7 +21,7 @@ export class Tickets<Answer> {
     if (ticket.length > TICKET_CHARS_MAX)
       throw new QdfsError("BAD_REQUEST", `a ticket has at most ${TICKET_CHARS_MAX} characters`);
     if (!isTicketOf(map, ticket)) throw new QdfsError("CONFIGURATION_STALE", "the command was meant for an earlier leader");
-    // A refusal is kept, too. Otherwise a late repeat could succeed after the operator has seen the command fail.
+    // Errors are cached, too. Otherwise a late retry could succeed after the operator has seen the command fail.
     const answer = this.#answers.get(ticket) ?? carryOut();
     this.#answers.set(ticket, answer);
     return await answer;

@@ -8,7 +8,7 @@ import { type AlarmKind, formatAlarm } from "../cluster/alarm.ts";
 import type { Grant } from "../ports.ts";
 import type { StatusReply } from "../wire/messages.ts";
 
-/** Alarms whose words are only about the DataNode. */
+/** The kinds of alarm whose text describes only the DataNode, and never names a file or chunk. */
 const NAMELESS: readonly string[] = [
   "disk-full",
   "scrub-late",

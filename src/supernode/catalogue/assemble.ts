@@ -22,10 +22,10 @@ export interface CatalogueParts {
   /** Reaches the other SuperNodes, whose addresses `others` gives. */
   readonly control: ControlDialer;
   readonly others: () => readonly string[];
-  /** Takes a newer map that a DataNode has sent, unless it is that of a rival. */
+  /** Adopts a newer map that a DataNode has sent, unless the map comes from a rival SuperNode. */
   readonly learn: (map: ClusterMap) => void;
   readonly generationGuard: GenerationGuard;
-  /** The last one of a DataNode. Only the leader has them. */
+  /** Returns a DataNode's last heartbeat. Only the leader receives heartbeats. */
   readonly heartbeat: (node: NodeNumber) => HeartbeatRequest | undefined;
   readonly onMaintenance: () => void;
 }

@@ -11,9 +11,9 @@ import type { ControlConnection, ControlDialer, Runtime } from "../../ports.ts";
 import type { Freshness } from "./freshness.ts";
 import type { ListingWait } from "./listing-wait.ts";
 
-/** The pause between two questions to a member. A reader that moves there sees the versions of about this time again. */
+/** The polling interval for each other SuperNode. A watcher that fails over sees about this much of the history again. */
 export const BOOKMARK_MS = 2_000;
-/** How long readers wait for a member that alone can continue their position. A gap would send them all kept versions again. */
+/** How long watchers wait for the only SuperNode that can resume their position. A gap would resend all kept versions. */
 export const ABSENT_MEMBER_MS = 60_000;
 
 export interface BookmarksParts {
@@ -28,16 +28,16 @@ export interface BookmarksParts {
 interface Member {
   readonly connection: ControlConnection;
   readonly ended: AbortController;
-  /** When it last answered, or else when it was first asked. Monotonic. */
+  /** When the member last answered, or else when it was first polled, on the monotonic clock. */
   heardAtMs: number;
-  /** The id of its log. Undefined: it has not answered yet. */
+  /** The ID of the member's catalogue log; undefined until the member has answered. */
   log?: string;
   covered?: Bookmark;
 }
 
 export class Bookmarks {
   readonly #parts: BookmarksParts;
-  /** By address. */
+  /** The other SuperNodes, keyed by address. */
   readonly #members = new Map<string, Member>();
   #stopped = false;
 
@@ -49,7 +49,7 @@ export class Bookmarks {
     return this.#members.size === 0;
   }
 
-  /** Follows exactly the other members of the map. */
+  /** Starts and stops polling, so that exactly the other SuperNodes in the current map are polled. */
   followMembers(): void {
     const { runtime, control } = this.#parts;
     const others = this.#stopped ? [] : this.#parts.others();
@@ -76,7 +76,7 @@ export class Bookmarks {
     this.followMembers();
   }
 
-  /** The bookmarks of a reader that reaches the end of our log now. `had`: those that it came with, which stay true. */
+  /** The bookmarks for a watcher that has reached the end of our log. `had` are its earlier bookmarks, which remain valid. */
   atEnd(had: readonly Bookmark[]): readonly Bookmark[] {
     const covered = [...this.#members.values()].flatMap((member) => member.covered ?? []);
     const furthest = covered.map(({ log, sequence }) => ({

@@ -28,7 +28,7 @@ const HEAD_FETCH_AFTER_MS = 250;
 const HEAD_FETCH_FOR_LISTING_MS = 30;
 /** A file that could not be settled is tried again after UNSETTLED_AFTER_MS × 2^tries, up to the maximum. */
 const SETTLE_BACKOFF_MAX_MS = 30_000;
-/** Settles and head reads of the SuperNode in progress, as a background job. */
+/** The maximum number of settles and head reads that the SuperNode runs concurrently in the background. */
 const SETTLES_IN_FLIGHT = 64;
 /** Time limit for a coordinator, and how much longer to wait for its answer. */
 const SETTLE_BUDGET_MS = 2 * QUORUM_PATIENCE_MS;
@@ -46,7 +46,7 @@ export class CatalogueSettler {
     this.#nodes = nodes;
   }
 
-  /** Starts work on overdue changes, within SETTLES_IN_FLIGHT. `hurried`: a listing waits. */
+  /** Starts work on overdue changes, up to SETTLES_IN_FLIGHT at once. `hurried` is true while a listing is waiting. */
   sweep(hurried: boolean): void {
     const headMs = hurried ? HEAD_FETCH_FOR_LISTING_MS : HEAD_FETCH_AFTER_MS;
     const settleMs = hurried ? SETTLE_FOR_LISTING_MS : UNSETTLED_AFTER_MS;
@@ -61,7 +61,7 @@ export class CatalogueSettler {
     }
   }
 
-  /** One attempt. If it lists nothing new, the next one comes later. */
+  /** Makes one attempt for a pending file. If nothing new gets listed, the next attempt backs off. */
   async #run(pending: PendingFile, work: () => Promise<void>): Promise<void> {
     const listed = pending.listed;
     pending.busy = true;

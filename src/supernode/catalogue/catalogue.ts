@@ -52,9 +52,9 @@ export class Catalogue {
   #committedMs: number;
   /** The last map that `followMap` has seen. */
   #followed: ClusterMap;
-  /** Why the next commit must begin anew; empty: it need not. */
+  /** The reason why the next commit must rebuild the catalogue from scratch; empty if no rebuild is needed. */
   #outdated = "";
-  /** Whether it was empty when this process started, or was emptied since. */
+  /** True if the catalogue was empty when this process started, or has been emptied since. */
   beganEmpty: boolean;
 
   constructor(runtime: Runtime, store: CatalogueStore, map: () => ClusterMap) {
@@ -66,14 +66,14 @@ export class Catalogue {
     this.beganEmpty = store.totals().size === 0 && map().nodes.every(({ diskId }) => store.cursor(diskId) === 0);
   }
 
-  /** Changes when the catalogue begins anew. */
+  /** The catalogue's ID, which changes whenever the catalogue is rebuilt from scratch. */
   get id(): string {
     return this.#store.log.id;
   }
 
   /**
-   * Called with each new map. A DataNode that is gone has taken its log along, perhaps with erasures that we have not read. Not
-   * so if we were there to see it drained or declared dead (P30).
+   * Called with each new map. The change log of a removed DataNode is lost, perhaps with erasures that this SuperNode has not
+   * read, so the catalogue is outdated. The exception is a DataNode that this SuperNode saw being drained or declared dead (P30).
    */
   followMap(): void {
     const [before, map] = [this.#followed, this.#map()];
@@ -85,7 +85,7 @@ export class Catalogue {
     this.#outdate("DataNodes were removed while this SuperNode was away");
   }
 
-  /** It may show files that were erased. A sole SuperNode keeps it nevertheless, because no other could list meanwhile. */
+  /** Schedules a rebuild, as the catalogue may show erased files. A sole SuperNode skips it: no other could list meanwhile. */
   #outdate(why: string): void {
     if (hasSeveral(this.#map())) this.#outdated = why;
   }
@@ -109,12 +109,12 @@ export class Catalogue {
     return log;
   }
 
-  /** True if too many changes of this log wait. It is read further when some of them are listed, which bounds the memory. */
+  /** True if too many changes of this log are pending. Reading pauses until some are listed, which bounds memory use. */
   isFull(diskId: string): boolean {
     return this.log(diskId).waiting >= PENDING_CHANGES_MAX;
   }
 
-  /** Adds one answer of a log. The next commit lists what it can. */
+  /** Adds one batch from a DataNode's change log. The next commit lists the changes that are ready. */
   take(node: NodeNumber, batch: ChangeBatch): void {
     const log = this.log(batch.diskId);
     const before = log.through;
@@ -135,7 +135,8 @@ export class Catalogue {
       if (!this.#report(change.path, node, ballot, change.chosen, change.head)) continue;
       log.push(change.sequence, change.path, ballot);
     }
-    // All erasures that the log keeps were news to us, so it may have dropped more. Those cannot concern a first reading.
+    // If all erasures that the log retains were new to us, the log may have dropped others that we never saw. That does not
+    // matter when an empty catalogue reads the log for the first time.
     const isFirst = this.beganEmpty && log.coveredAtMs === undefined;
     if (log.erasures >= ERASED_KEPT_MAX && !isFirst) this.#outdate("more files were erased than the change logs remember");
     const complete = batch.changes.length < CHANGES_MAX;
@@ -158,7 +159,7 @@ export class Catalogue {
     this.commit();
   }
 
-  /** The tombstone of this ballot was erased. It has superseded all reports up to this ballot, so they no longer wait. */
+  /** Records that the tombstone with this ballot was erased. Reports up to this ballot are superseded and no longer pending. */
   erase(path: Path, ballot: Ballot): void {
     const before = this.#erased.get(path);
     if (before === undefined || compareBallots(before, ballot) < 0) this.#erased.set(path, ballot);
@@ -221,7 +222,7 @@ export class Catalogue {
     for (const watch of [...this.#watchers]) watch();
   }
 
-  /** Stores how far the logs are included. @throws QdfsError like `commit` */
+  /** Stores the cursors, which record how far each change log is included in the catalogue. @throws QdfsError like `commit` */
   storeCursors(): void {
     if (this.#moved.size > 0) this.#apply({ files: [] });
   }
@@ -252,7 +253,7 @@ export class Catalogue {
     }
   }
 
-  /** True if the store already has it: a late replica reports a change that was listed long ago, or before a restart. */
+  /** True if the catalogue already has the pending change, as when a slow replica reports a change that was listed long ago. */
   isListed(pending: PendingFile): boolean {
     const entry = pending.lookedUp ? undefined : this.#store.entry(pending.path);
     pending.lookedUp = true;

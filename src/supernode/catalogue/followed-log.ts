@@ -24,7 +24,7 @@ export class FollowedLog {
   resolved: number;
   /** When an answer last reached the end of the log, monotonic; undefined: not since this process started. */
   coveredAtMs: number | undefined;
-  /** Erasures that were read since then. */
+  /** The number of erasures read since an answer last reached the end of the log. */
   erasures = 0;
   /** Entries that were read and are not known to be resolved, by sequence number, from #first on. */
   #waiting: Waiting[] = [];
@@ -44,7 +44,7 @@ export class FollowedLog {
     this.#waiting.push({ sequence, path, ballot });
   }
 
-  /** An answer was processed completely. */
+  /** Records that one batch from the change log was processed completely. */
   readThrough(through: number, current: number, complete: boolean, nowMs: number): void {
     this.through = Math.max(this.through, through);
     if (!complete || through < current) return;

@@ -35,12 +35,12 @@ export class Freshness {
     return !this.#catalogue.beganEmpty || this.#readSinceMs(-Infinity) > -Infinity;
   }
 
-  /** False while it is catching up, or is cut off from too many DataNodes. */
+  /** False while the catalogue is catching up, or is cut off from too many DataNodes. */
   get isCurrent(): boolean {
     return this.#clock.monotonicMs() - this.#readSinceMs(-Infinity) < CATALOGUE_BEHIND_MS;
   }
 
-  /** Since this time, N-W+1 logs of every replica set were read to their end. `neverMs`: the time of a log that was not. */
+  /** The time since which N-W+1 logs of every replica set were read to their end. A log never read counts as `neverMs`. */
   #readSinceMs(neverMs: number): number {
     const map = this.#map();
     const diskOf = new Map(map.nodes.map((node) => [node.number, node.diskId]));

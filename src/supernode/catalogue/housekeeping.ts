@@ -39,7 +39,7 @@ export class Housekeeping {
     this.#armMaintenance();
   }
 
-  /** Stores the progress for the last time. */
+  /** Stops the timers, and stores the cursors one last time. */
   stop(): void {
     this.#cancelSweep();
     this.#cancelMaintenance();

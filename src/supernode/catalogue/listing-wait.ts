@@ -43,10 +43,13 @@ export const LISTING_ANSWER_MS = 1_000;
  */
 const logNeed: Need = (set) => Math.max(chosenNeed(set), set.nodes.length - followNeed(set) + 1);
 
-/** The same for one of several SuperNodes. They also meet the barrier of every change of replicas (P16), so one knows of it. */
+/**
+ * Like `logNeed`, with several SuperNodes. The logs also intersect the barrier of every change of replicas (P16), so at least one
+ * of the DataNodes knows of the change.
+ */
 const memberLogNeed: Need = (set) => Math.max(logNeed(set), Math.min(set.r, set.w));
 
-/** Takes a newer map that a DataNode has sent, unless it is that of a rival. */
+/** Adopts a newer map that a DataNode has sent, unless the map comes from a rival SuperNode. */
 type Learn = (map: ClusterMap) => void;
 
 export class ListingWait {
@@ -85,7 +88,7 @@ export class ListingWait {
   }
 
   async #begin(): Promise<string> {
-    // Calls in the same turn, or while another round is still asking, share this round.
+    // Calls in the same event-loop tick, or while another round is still querying the DataNodes, share this round.
     await this.#asking?.asked;
     await new Promise<void>((resolve) => this.#runtime.timers.soon(resolve));
     this.#next = undefined;
@@ -146,7 +149,7 @@ class Round {
     });
   }
 
-  /** Resolves with what may be missing. Undefined: it must begin again. */
+  /** Resolves with a description of what the listing may lack, or with undefined if the round must be restarted. */
   async run(waitMs: number): Promise<string | undefined> {
     let cancel: Cancel = () => undefined;
     let unwatch: () => void = () => undefined;
@@ -177,7 +180,7 @@ class Round {
     this.#check();
   }
 
-  /** Takes the node's map if it is newer. If that has other replica sets, this round ends. */
+  /** Adopts the node's map if it is newer. If the new map has different replica sets, this round ends. */
   async #sharesSets(number: NodeNumber): Promise<boolean> {
     const newer = await this.#nodes.newerMap(number, LISTING_ANSWER_MS);
     if (newer !== undefined) this.#learn(newer);

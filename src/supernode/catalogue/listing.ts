@@ -30,7 +30,7 @@ export class Listing {
   readonly #freshness: Freshness;
   readonly #garbage: () => readonly Garbage[];
 
-  /** `garbage`: as reported by the DataNodes. */
+  /** `garbage` provides the garbage statistics that the DataNodes have reported. */
   constructor(
     store: CatalogueStore,
     catalogue: Catalogue,
@@ -66,7 +66,7 @@ export class Listing {
     const incomplete = await this.#complete(request.eventual);
     const { prefix, delimiter, after, deleted, times, subdirectories } = request;
     const limit = Math.min(request.limit || LIST_PAGE_MAX, LIST_PAGE_MAX);
-    // What mounts ask about directories should not also wait for the next regular commit.
+    // Commit now, so that a mount's directory queries do not also have to wait for the next periodic commit.
     if ((times || subdirectories) && request.eventual) this.#catalogue.commit();
     const page =
       subdirectories && isMarker(prefix)
@@ -88,9 +88,10 @@ export class Listing {
     return { entries: timed, more, changedAtUs: store.changedAtUs(prefix) };
   }
 
-  /** Waits for all entries that the listing must have. Resolves with what it will lack; "": nothing. */
+  /** Waits until the catalogue is complete enough for the listing. Resolves with what may be missing, or "" if nothing is. */
   async #complete(eventual: boolean): Promise<string> {
-    // The client will ask another SuperNode, instead of taking the first part of a new catalogue for all files.
+    // While the catalogue is being rebuilt, wait or report it as incomplete. The client then asks another SuperNode, instead of
+    // mistaking a partial catalogue for all files.
     if (eventual && hasSeveral(this.#map()) && !this.#freshness.isBuilt) return await this.#listingWait.untilComplete();
     return eventual ? "" : await this.#listingWait.untilComplete();
   }

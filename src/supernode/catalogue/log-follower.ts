@@ -17,7 +17,7 @@ import type { Catalogue } from "./catalogue.ts";
 /** Pause between two reads of a change log while no listing waits. A few large batches are cheap. */
 const FOLLOW_PAUSE_MS = 80;
 
-/** Nobody answers at the address, or another server does. */
+/** Error codes which mean that no server, or the wrong server, answers at the DataNode's address. */
 const NOT_REACHED: ReadonlySet<string> = new Set(["NODE_UNREACHABLE", "NODE_SILENT", "WRONG_CLUSTER", "ACCESS_DENIED"]);
 
 export interface Unreached {
@@ -31,7 +31,7 @@ const ANSWERS_MS = 2 * (CHANGES_WAIT_MS + QUORUM_PATIENCE_MS);
 /** What the requests for its change log show about a DataNode. Every SuperNode knows this, whether it leads or not. */
 export interface Contact {
   readonly answers: boolean;
-  /** From its last answer. */
+  /** The health that the DataNode reported in its last answer. */
   readonly health: NodeHealth | undefined;
 }
 
@@ -45,9 +45,9 @@ export class LogFollower {
   readonly #heard: (generation: number, incarnation: string) => void;
   #stopped = false;
   #failures = 0;
-  /** An answer was processed since the start or the last failure. */
+  /** True if an answer was processed since the start or since the last failure. */
   #inTouch = false;
-  /** Set if the disk was put back to an older state. Kept until this process ends. */
+  /** The alarm text if the DataNode's disk was rolled back to an older state. Kept until this process ends. */
   #rollback = "";
   /** Why the catalogue could not store what was read. */
   #untaken = "";
@@ -83,7 +83,7 @@ export class LogFollower {
     return { answers: this.#runtime.clock.monotonicMs() - this.#answeredMs < ANSWERS_MS, health: this.#health };
   }
 
-  /** A problem with this log that an operator should know about; empty: none. */
+  /** The alarm text for a problem with this change log, or empty if there is none. */
   get alarm(): string {
     return this.#untaken || this.#rollback;
   }

@@ -67,7 +67,7 @@ export class LogFollowers {
     return this.#followers.get(number)?.alarm ?? "";
   }
 
-  /** The same, if the node follows another SuperNode. */
+  /** The alarm text if the DataNode follows another SuperNode, or empty if it does not. */
   elsewhere(number: NodeNumber): string {
     return this.#followers.get(number)?.elsewhere ?? "";
   }

@@ -10,7 +10,7 @@ export interface ReclaimableInput {
   /** Totals of the files under the prefix, and of its trash. */
   readonly live: CatalogueUsage;
   readonly trash: CatalogueTotals;
-  /** As reported by the DataNodes for the whole cluster; undefined: the request is about a part of it. */
+  /** The garbage that the DataNodes report for the whole cluster; undefined if the request covers only part of the cluster. */
   readonly garbage: readonly Garbage[] | undefined;
 }
 

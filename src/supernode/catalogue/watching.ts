@@ -25,7 +25,7 @@ import type { Bookmarks } from "./bookmarks.ts";
 import type { Catalogue } from "./catalogue.ts";
 import type { Freshness } from "./freshness.ts";
 
-/** Entries of the log in one answer. */
+/** The maximum number of log entries in one reply. */
 const PAGE_MAX = 1_000;
 /** How many requests may wait at once. Each commit of the catalogue that has something new wakes them all. */
 const WATCHERS_MAX = 1_000;
@@ -56,7 +56,7 @@ export class Watching {
   readonly #runtime: Runtime;
   readonly #store: CatalogueStore;
   readonly #pageMax: number;
-  /** Ends the waits in progress. */
+  /** One callback for each waiting watcher, which ends its wait. */
   readonly #waiting = new Set<() => void>();
   /** The last page that was read. Readers that are up to date all want the same one. */
   #page: Page | undefined;
@@ -94,7 +94,7 @@ export class Watching {
       const found = page.changes.filter(({ file }) => isAtOrBelow(file.path, directory));
       const leftMs = endMs - this.#runtime.clock.monotonicMs();
       if (found.length > 0 || !isEnd || leftMs <= 0) {
-        if (found.length === 0 && isEnd) this.#require("isCurrent"); // otherwise the reader would wait here for ever
+        if (found.length === 0 && isEnd) this.#require("isCurrent"); // otherwise the watcher would wait here forever
         const files = found.map((change, at) =>
           watchedFile(change, place, at === found.length - 1 ? next : { ...place, sequence: change.sequence }),
         );
@@ -110,7 +110,10 @@ export class Watching {
     return { log: id, sequence: 0, base: 0, told: sequence, bookmarks: [] };
   }
 
-  /** Where a reader of another log goes on in ours. @throws QdfsError CLUSTER_WAITING */
+  /**
+   * Translates a position in another SuperNode's log into a position in ours, for a watcher that has failed over.
+   * @throws QdfsError CLUSTER_WAITING
+   */
   #takeOver(place: Position): WatchReply {
     this.#require("isCurrent");
     const { id, sequence } = this.#store.log;
@@ -167,7 +170,7 @@ export class Watching {
   }
 }
 
-/** The facts about a file for a reader at this position. `next`: where the reader continues. */
+/** Describes a changed file for a watcher at this position. `next` is the position at which the watcher resumes. */
 function watchedFile({ file, first }: ListedChange, { base }: Position, next: Position): WatchedFile {
   const { path, version, tombstone: deleted, writtenAtMs, by } = file;
   return {
@@ -182,7 +185,7 @@ function watchedFile({ file, first }: ListedChange, { base }: Position, next: Po
   };
 }
 
-/** For a deletion, the catalogue has the facts of what was deleted. */
+/** The content fields of a watch event. They are blank for a deletion, where the catalogue describes the deleted content. */
 function contentOf({ tombstone, writtenAtMs, sizeBytes, modifiedAtMs, checksum, kind }: CatalogueFile) {
   if (tombstone) return { sizeBytes: 0, modifiedAtMs: writtenAtMs, checksum: "", link: false };
   return { sizeBytes, modifiedAtMs, checksum, link: kind === Kind.LINK };

@@ -48,10 +48,13 @@ import type { MapInForce } from "./map-in-force.ts";
 const ROLES: readonly string[] = ["reader", "writer", "admin", "gateway", "newcomer"];
 /** An S3 key is for whole buckets. Otherwise its owner could not read their settings. */
 const BUCKET = /^\/[^/]*$/;
-/** A typical key has 91 bytes. */
+/** The size limit for a TLS public key. A typical key has 91 bytes. */
 const TLS_KEY_BYTES_MAX = 200;
 const PREFIXES_MAX = 32;
-/** A DataNode sends a proof more often than this. For this long after a proof, heartbeats without one are somebody else's. */
+/**
+ * A DataNode with keys authenticates more often than this. For this long after an authenticated heartbeat, unauthenticated
+ * heartbeats in its name are ignored, because they come from someone else.
+ */
 const PROVED_MS = 4 * HEARTBEAT_MS;
 
 /** What only the holder of the cluster key can do. */
@@ -65,7 +68,7 @@ export interface ClusterKeyHolder {
 }
 
 interface Heard extends Pick<HeartbeatRequest, "mapVersion" | "strangers"> {
-  /** Whether the heartbeat came with a proof. */
+  /** True if the heartbeat was authenticated. */
   readonly hasProved: boolean;
 }
 
@@ -80,7 +83,7 @@ export class Accounts {
   /** The version of the map when a DataNode last got keys. */
   #enrolledIn = 0;
 
-  /** `holder`: undefined in an open cluster. */
+  /** `holder` performs the operations that need the cluster key; it is undefined in an open cluster. */
   constructor(maps: MapInForce, clock: Clock, holder: ClusterKeyHolder | undefined, tellAll: () => Promise<void>) {
     this.#maps = maps;
     this.#clock = clock;
@@ -110,7 +113,7 @@ export class Accounts {
   }
 
   /**
-   * A DataNode without an account exits, and can get new keys. Until then it counts as down.
+   * Revokes an account. A DataNode whose account is revoked exits, and counts as down until it has got new keys.
    * @throws QdfsError NOT_FOUND, WRONG_STATE (this is the last admin, or another DataNode has no keys)
    */
   async remove(name: string, caller?: Caller): Promise<Account> {
@@ -149,7 +152,7 @@ export class Accounts {
     return { server, certificate };
   }
 
-  /** A DataNode sends a heartbeat. */
+  /** Records a DataNode's heartbeat, and whether it was authenticated. */
   heard(node: NodeNumber, heard: Heard): void {
     const atMs = this.#clock.monotonicMs();
     const last = this.#heard.get(node);
@@ -157,7 +160,7 @@ export class Accounts {
     this.#heard.set(node, { ...heard, atMs });
   }
 
-  /** What still works without keys, while the cluster is mixed. `anonymousCallers`: who came to this server without a proof. */
+  /** Reports who still works without current keys. `anonymousCallers` are the unauthenticated callers of this server. */
   insecure(anonymousCallers: readonly string[]): Insecure | null {
     const { map } = this.#maps;
     if (map.security?.former) return { nodes: formerNodes(map).map(({ number }) => number), clients: [], former: true };
@@ -174,13 +177,13 @@ export class Accounts {
     return { nodes, clients: [...clients].sort() };
   }
 
-  /** The members that have not yet proved who they are. They have no keys, or are down. */
+  /** The DataNodes that have not authenticated yet, because they have no keys or are down. */
   withoutKeys({ nodes }: ClusterMap): readonly Node[] {
     return nodes.filter((node) => standingOf(node) !== Standing.DEAD && !this.#heard.get(node.number)?.hasProved);
   }
 
   /**
-   * Decides whether callers need a proof. SECURE also means that the proof must be new, if the cluster has a new key.
+   * Sets whether callers must authenticate. During a key rotation, SECURE also stops accepting the former cluster key.
    * @throws QdfsError WRONG_STATE: it is open, some DataNodes would be locked out, or some clients could reach no server
    */
   async setMode(mode: SecurityMode, caller?: Caller): Promise<void> {
@@ -239,7 +242,10 @@ function numberFor(map: ClusterMap, diskId: string, key: Uint8Array): NodeNumber
   );
 }
 
-/** The same map. @throws QdfsError WRONG_STATE: the cluster is open; ACCESS_DENIED: the caller proves nothing */
+/**
+ * Checks that the cluster is not open and that the caller is authenticated. Returns `map` unchanged.
+ * @throws QdfsError WRONG_STATE: the cluster is open; ACCESS_DENIED: the caller proves nothing
+ */
 function secure(map: ClusterMap, caller: Caller | undefined): ClusterMap {
   if (isOpen(map)) throw openCluster();
   if (caller !== undefined && caller.grant === undefined)
@@ -248,8 +254,8 @@ function secure(map: ClusterMap, caller: Caller | undefined): ClusterMap {
 }
 
 /**
- * The same map, for a change that decides for good which servers may join. A mixed cluster lets anonymous callers in, but not do
- * that.
+ * Rejects anonymous callers for a change that permanently decides which servers may join, even in a mixed cluster, which admits
+ * them otherwise. Returns `map` unchanged.
  * @throws QdfsError ACCESS_DENIED
  */
 export function refuseAnonymous(map: ClusterMap, caller: Caller | undefined): ClusterMap {
@@ -257,14 +263,20 @@ export function refuseAnonymous(map: ClusterMap, caller: Caller | undefined): Cl
   throw new QdfsError("ACCESS_DENIED", "this cluster is becoming secure, and this needs a token: qdfs login TOKEN");
 }
 
-/** The same map. @throws QdfsError as secure; ACCESS_DENIED: the caller's key is an old one */
+/**
+ * Like `secure`, but also rejects tokens issued under the former cluster key. Returns `map` unchanged.
+ * @throws QdfsError as secure; ACCESS_DENIED: the caller's key is an old one
+ */
 function changeable(map: ClusterMap, caller: Caller | undefined): ClusterMap {
   if (caller?.grant?.isFormer)
     throw new QdfsError("ACCESS_DENIED", "this cluster has new keys, and this needs a new token: qdfs login TOKEN");
   return secure(map, caller);
 }
 
-/** The same map. @throws QdfsError OVERLOADED: it has too many accounts */
+/**
+ * Checks that the map has room for another account. Returns `map` unchanged.
+ * @throws QdfsError OVERLOADED: it has too many accounts
+ */
 function withRoom(map: ClusterMap): ClusterMap {
   if (accountsIn(map).length >= ACCOUNTS_MAX)
     throw new QdfsError("OVERLOADED", `there are ${ACCOUNTS_MAX} tokens. Revoke those that nobody needs: qdfs token ls`);
@@ -280,7 +292,10 @@ function managed(map: ClusterMap): ClusterMap {
   );
 }
 
-/** Two DataNodes without keys could hold two of three copies. @throws QdfsError WRONG_STATE */
+/**
+ * Checks that all other DataNodes have keys, because two DataNodes without keys could hold two of a file's three copies.
+ * @throws QdfsError WRONG_STATE
+ */
 function requireOthers(map: ClusterMap, name: string): void {
   const known = new Set(accountsIn(map).map((account) => account.name));
   const before = map.nodes.map(({ number }) => nodeName(number)).find((other) => other !== name && !known.has(other));
@@ -301,7 +316,7 @@ function requireFree(map: ClusterMap, { name, s3 }: Account): void {
   }
 }
 
-/** The owner of an S3 key proves nothing to servers. So its account has the access key in place of a public key. */
+/** The key fields of an S3 account, with the secret encrypted. S3 keys have no public key, so `key` holds the access key. */
 function sealedKey({ s3 }: Account, secretKey: string, secrets: S3Secrets): Pick<Account, "key" | "s3"> | undefined {
   if (!s3) return undefined;
   return { key: Buffer.from(s3.accessKey), s3: { ...s3, secret: secrets.seal(s3.accessKey, secretKey) } };
@@ -335,7 +350,7 @@ function checkS3Key(accessKey: string, secretKey: string, role: string, prefixes
 }
 
 /**
- * The number that a DataNode has proved to have; 0: this is an open cluster.
+ * The node number that the caller has authenticated as; 0 if the caller is not an authenticated DataNode.
  * @throws QdfsError ACCESS_DENIED: it claims to be another DataNode
  */
 export function enrolledAs(caller: Caller | undefined, number: NodeNumber): NodeNumber {

@@ -66,8 +66,8 @@ export class Admission {
   }
 
   /**
-   * Asks the DataNodes. `tentative`: a DataNode that may know better has not answered, so the map does not name the new
-   * incarnation yet (P33).
+   * Checks the applicant with the other DataNodes. "tentative" means that a DataNode which may know of a later incarnation has
+   * not answered, so the map does not record the new incarnation yet (P33).
    * @throws QdfsError DISK_REFUSED, NOT_ALLOWED
    */
   async #examine(map: ClusterMap, { request, number, member }: Applicant): Promise<"passed" | "tentative"> {
@@ -97,8 +97,7 @@ export class Admission {
   }
 
   /**
-   * The map with the DataNode as it is now. It stays the same while the DataNode must fetch what the others hold before it
-   * votes (P35).
+   * Returns the map with the DataNode admitted. The map is unchanged while the DataNode must still catch up to vote (P35).
    * @throws QdfsError CLUSTER_WAITING until its old process is fenced
    */
   #admitted(map: ClusterMap, { request, number, member }: Applicant): { readonly map: ClusterMap; readonly number: NodeNumber } {

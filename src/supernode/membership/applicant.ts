@@ -17,19 +17,19 @@ import type { JoinRequest } from "../../wire/messages.ts";
 import { type ClusterMap, type Node, Standing } from "../../wire/messages.ts";
 import { declaredDead, removedForGood, requireCluster } from "./membership.ts";
 
-/** More DataNode numbers than a SuperNode that lost its disk can have assigned without anyone else hearing of them. */
+/** An upper bound on the node numbers that a SuperNode can have assigned, unknown to other servers, before losing its disk. */
 const NODE_NUMBERS_LOST_MAX = 1_000;
 
 export interface Applicant {
   readonly request: JoinRequest;
-  /** The number that it has, or will get. */
+  /** The node number that the applicant has, or will get. */
   readonly number: NodeNumber;
-  /** Its entry in the map. Undefined: it is new. */
+  /** The applicant's entry in the map; undefined for a new DataNode. */
   readonly member: Node | undefined;
 }
 
 /**
- * `enrolled`: the number that a DataNode of a secure cluster got before it joins (accounts.ts); 0: none.
+ * Identifies the DataNode that asks to join. `enrolled` is the number that it got with its keys in a secure cluster, or 0.
  * @throws QdfsError BAD_REQUEST, WRONG_CLUSTER, DISK_REFUSED, NOT_ALLOWED
  */
 export function applicantIn(map: ClusterMap, request: JoinRequest, enrolled: NodeNumber): Applicant {
@@ -45,7 +45,10 @@ export function applicantIn(map: ClusterMap, request: JoinRequest, enrolled: Nod
   return { request, member, number: member.number };
 }
 
-/** Everything in the map is shown in terminals, and addresses are parts of commands. @throws QdfsError BAD_REQUEST */
+/**
+ * Validates the fields of a join request, because they are later printed in terminals and in suggested commands.
+ * @throws QdfsError BAD_REQUEST
+ */
 function checkJoin({ diskId, grpc, http, zone, hostId = "", runs }: JoinRequest): void {
   const isComplete = diskId !== "" && isId(diskId) && areIncarnations(runs) && isAddress(grpc) && isAddress(http);
   if (!isComplete) throw new QdfsError("BAD_REQUEST", "a Join names the disk and the gRPC and HTTP addresses of its DataNode");
@@ -53,7 +56,10 @@ function checkJoin({ diskId, grpc, http, zone, hostId = "", runs }: JoinRequest)
     throw new QdfsError("BAD_REQUEST", `a zone or host id has at most ${ZONE_CHARS_MAX} characters, and no control characters`);
 }
 
-/** Uses an error code that old programs know. @throws QdfsError NOT_ALLOWED: the node cannot write the formats in force */
+/**
+ * Rejects a DataNode whose version is too old for the cluster's formats, with an error code that old versions know.
+ * @throws QdfsError NOT_ALLOWED: the node cannot write the formats in force
+ */
 function refuseOld(map: ClusterMap, request: JoinRequest): void {
   const known = levelOf(request);
   if (known < levelOf(map)) throw new QdfsError("NOT_ALLOWED", formatTooOld(map, request.version, known));

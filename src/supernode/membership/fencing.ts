@@ -21,7 +21,7 @@ export function renumberedFor({ partitions }: ClusterMap, node: NodeNumber): rea
 }
 
 export interface Fence {
-  /** Other nodes that the fence still needs. None: the fence is complete. */
+  /** The nodes that must still adopt the fence; empty once the fence is complete. */
   readonly waitsFor: readonly NodeNumber[];
   /** False with R=1 or R=N, because too few others are left for a fence. */
   readonly isPossible: boolean;

@@ -44,7 +44,7 @@ export interface IncarnationParts {
   readonly control: ControlDialer;
   /** HOST:PORT of this SuperNode. */
   readonly address: string;
-  /** The previous process has certainly ended. */
+  /** True if the previous process on this data directory has certainly ended. */
   readonly alone: boolean;
   readonly early: EarlyCalls;
 }
@@ -53,7 +53,7 @@ export interface IncarnationParts {
 export interface EarlyCalls {
   /** HOST:PORT of the DataNodes that tried to join. */
   readonly callers: ReadonlySet<string>;
-  /** The highest map version that they have, by the incarnation of the SuperNode that they follow. */
+  /** The highest map version that the DataNodes reported, keyed by the SuperNode incarnation that they follow. */
   readonly reported: ReadonlyMap<string, number>;
 }
 
@@ -72,7 +72,7 @@ export async function takeOver(
   map: ClusterMap,
 ): Promise<ClusterMap> {
   const followers = new Followers();
-  /** A refusal without a proof. */
+  /** A refusal from a DataNode that was not authenticated. */
   let doubtful: QdfsError | undefined;
   /** Addresses where a call has ended, successfully or not. */
   const heard = new Set<string>();
@@ -103,7 +103,7 @@ export async function takeOver(
   const isAway = (number: NodeNumber): boolean => !followers.has(nodeOf(map, number));
   const isFollowed = (set: ReplicaSet): boolean => set.nodes.length - set.nodes.filter(isAway).length >= followNeed(set);
 
-  // Other members may run. They only list, and follow this incarnation.
+  // Other SuperNodes of the cluster may be running. They only serve listings, and follow this incarnation.
   if (!alone) await requireEnded({ ...map, supernodes: map.supernodes.slice(0, 1) }, address, runtime, control);
   const endMs = runtime.clock.monotonicMs() + CLAIM_PATIENCE_MS;
   for (;;) {

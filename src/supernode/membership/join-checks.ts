@@ -63,7 +63,9 @@ export class JoinChecks {
     return (await this.#ask(grpc))?.diskId === diskId;
   }
 
-  /** `about`: the DataNode whose disk we are asking about. */
+  /**
+   * Queries the DataNode at `address` for its disk's state. `about` also asks what it has heard from that other DataNode's disk.
+   */
   async #ask(address: string, about?: NodeNumber): Promise<SequenceAt | undefined> {
     try {
       // A session that has failed to connect pauses before it tries again. But this DataNode may have started meanwhile.

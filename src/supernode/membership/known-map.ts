@@ -1,4 +1,4 @@
-/** The newest map that this SuperNode knows to be in force. It has issued that map itself, or has it from the leader. */
+/** The newest map that this SuperNode knows to be committed, whether it issued the map itself or received it from the leader. */
 import { codeOf, messageOf } from "../../base/errors.ts";
 import { isNewerMap } from "../../cluster/map.ts";
 import type { Log } from "../../ports.ts";
@@ -30,7 +30,7 @@ export class KnownMap {
     this.#listeners.push(run);
   }
 
-  /** This SuperNode has put a map in force, and has stored it. */
+  /** Records a map that this SuperNode has committed and stored itself, and notifies the listeners. */
   issued(map: ClusterMap): void {
     if (!isNewerMap(map, this.#map)) return;
     this.#map = map;
@@ -50,7 +50,7 @@ export class KnownMap {
     this.issued(map);
   }
 
-  /** The store may be closed from now on, although answers with maps can still arrive. */
+  /** Stops storing maps, so that the store can be closed while replies with maps may still arrive. */
   stop(): void {
     this.#stopped = true;
   }

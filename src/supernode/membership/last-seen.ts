@@ -27,7 +27,7 @@ export class LastSeenAccounts {
     this.#atMs = new Map(accounts.map(({ keyId, atMs }) => [keyId, atMs]));
   }
 
-  /** A DataNode reports these callers. The SuperNode's own callers are added. */
+  /** Records that the keys which a DataNode reports were just used, along with those of the SuperNode's own recent callers. */
   saw(keyIds: readonly string[]): void {
     const atMs = this.#runtime.clock.wallMs();
     this.#note([...keyIds, ...this.#gate.callers.report(true)].map((keyId) => ({ keyId, atMs })));
@@ -39,7 +39,7 @@ export class LastSeenAccounts {
     this.#note(accounts);
   }
 
-  /** Rises whenever `list` has something new. */
+  /** A counter that increases whenever the result of `list` changes. */
   get revision(): number {
     this.saw([]);
     return this.#revision;

@@ -31,15 +31,15 @@ interface Waiting {
   readonly fail: (error: unknown) => void;
 }
 
-/** The voters, as the leader reaches them. Once its term has ended, all fails with SUPERSEDED. */
+/** The leader's interface to the voters. Once the leader's term has ended, every call fails with SUPERSEDED. */
 export interface Majority {
-  /** False if the leader is the only SuperNode, before this map and with it. */
+  /** False if the leader is the only SuperNode both in the current map and in `map`, so that no vote is needed. */
   isNeededFor(map: ClusterMap): boolean;
   /** Resolves when the map is chosen. @throws QdfsError SUPERSEDED (it may yet be), STORAGE_FULL (nobody has seen it) */
   accept(map: ClusterMap): Promise<void>;
   /** Resolves when it is certain that no other leader had been elected when this was called. */
   confirm(): Promise<void>;
-  /** Ends the term. Returns the error for those who wait. */
+  /** Ends the leader's term. Returns the error with which pending changes fail. */
   end(why: string): QdfsError;
 }
 
@@ -50,7 +50,7 @@ export interface MapInForceParts {
   readonly map: ClusterMap;
   /** Signs a map (access/map-signature.ts). Undefined: the cluster is open. */
   readonly sign?: ((map: ClusterMap) => ClusterMap) | undefined;
-  /** Undefined: there is never another SuperNode. */
+  /** Undefined if the cluster can never have another SuperNode. */
   readonly majority?: Majority;
   /** DataNodes that must have joined before partitions are assigned; at least n. */
   readonly expect: number;
@@ -90,8 +90,8 @@ export class MapInForce {
   }
 
   /**
-   * Calls `decide` once, with the newest map. If it throws, nothing changes. It never sets the version. Resolves with its
-   * result as soon as that is in force.
+   * Changes the map. `decide` is called once with the newest map, and must not set the version; if it throws, nothing changes.
+   * Resolves with the result of `decide` once the new map is committed.
    * @throws QdfsError like `decide`; STORAGE_FULL, DATA_DIR_UNUSABLE, SHUTTING_DOWN: nothing has changed; SUPERSEDED: the next
    * leader may complete the change
    */

@@ -29,10 +29,10 @@ import { LivenessWatch, type NodeLiveness } from "./node-liveness.ts";
 
 const STANDING_LABELS = ["a member", "being drained", "being replaced while it is away", "dead for ever"] as const;
 
-/** A heartbeat is answered with at most so many loads. Otherwise the traffic would grow with the square of the DataNodes. */
+/** The maximum number of node loads in a heartbeat reply. Without a limit, traffic would be quadratic in the DataNodes. */
 const HEARTBEAT_LOADS_MAX = 32;
 
-/** The map says only that a disk was refused. */
+/** The generic reason for a refused disk. The map records only that the disk was refused, not why. */
 const REFUSED_EARLIER =
   "its data directory was refused: it is a copy, or lacks changes. Its log says more, and so does `qdfs help recovery`";
 
@@ -48,7 +48,7 @@ export class Membership {
   #cancelTick: Cancel = () => undefined;
   #tickedMs: number;
   #stalled = false;
-  /** The loads of the busiest nodes. They are found once between two ticks. */
+  /** The loads of the busiest nodes, cached until the next tick. */
   #busiest: readonly NodeLoad[] | undefined;
 
   constructor(runtime: Runtime, maps: MapInForce, events: EventLog) {
@@ -71,7 +71,7 @@ export class Membership {
     );
   }
 
-  /** A node that is left out counts as idle. */
+  /** The loads for a heartbeat reply: those of the busiest nodes. The receiver treats an omitted node as idle. */
   #heartbeatLoads(): readonly NodeLoad[] {
     if (this.#maps.map.nodes.length <= HEARTBEAT_LOADS_MAX) return this.loads();
     this.#busiest ??= this.loads()
@@ -102,7 +102,7 @@ export class Membership {
     return this.#seen(node);
   }
 
-  /** The disk of a member was refused when it wanted to join. Everybody sees `event`, so it has no text from a DataNode. */
+  /** Records that a member's disk was refused at its join. `event` is visible to all users, so it must not quote a DataNode. */
   refused({ number }: Node, why: string, event = why): void {
     this.#refusals.set(number, why);
     this.#events.record("alarm-raised", number, event);
@@ -195,12 +195,12 @@ export class Membership {
     return { map: isNewerMap(this.#maps.map, held) ? this.#maps.map : null, loads: this.#heartbeatLoads() };
   }
 
-  /** A recovery or a snapshot has lost the map that raised the level. A DataNode that has this map takes no lower one (P45). */
+  /** Restores the store level after a recovery or snapshot lost the map that raised it. DataNodes reject a lower level (P45). */
   async #regain(level: number): Promise<void> {
     await this.#maps.change((map) => ({ map: canRaiseStoreLevel(map, level) ? withStoreLevel(map, level) : map }));
   }
 
-  /** The same for the map that made the cluster encrypted for good. */
+  /** Restores the requirement of encryption after a recovery or snapshot lost the map that made encryption permanent. */
   async #regainEncryption(): Promise<void> {
     await this.#maps.change((map) => ({ map: canRequireEncryption(map) ? withEncryption(map) : map }));
   }
@@ -214,7 +214,7 @@ export class Membership {
     return watch;
   }
 
-  /** Looks at the heartbeats of these nodes. If their states differ from the map, changes the map. */
+  /** Evaluates the heartbeats of these nodes, and updates the map if their states have changed. */
   async #look(nodes: readonly Node[]): Promise<void> {
     const nowMs = this.#runtime.clock.monotonicMs();
     for (const node of nodes) this.#watch(node).look(nowMs);
@@ -242,7 +242,7 @@ export class Membership {
     return { ...node, state, held, full, format, storeLevel, standing, refused, encrypted };
   }
 
-  /** This process was stalled, and has not checked yet whether another SuperNode has replaced it (P36). */
+  /** True if this process was stalled, and has not yet checked whether another SuperNode has replaced it (P36). */
   get wasStalled(): boolean {
     return this.#stalled || this.#runtime.clock.monotonicMs() - this.#tickedMs > 2 * HEARTBEAT_MS;
   }
@@ -273,7 +273,7 @@ export class Membership {
     void storedOrLogged(this.#runtime.log, this.#look(this.#maps.map.nodes));
   }
 
-  /** Another map is in force. Records what has changed, and forgets the nodes that were removed. */
+  /** Called after a new map was committed. Records events for what has changed, and forgets the nodes that were removed. */
   changed(before: ClusterMap): void {
     const { log } = this.#runtime;
     const events = this.#events;

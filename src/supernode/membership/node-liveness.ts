@@ -9,11 +9,11 @@ export interface NodeLiveness {
   readonly heardMs: number;
   /** The latest heartbeat. */
   readonly heartbeat: HeartbeatRequest | undefined;
-  /** Phi (cluster/phi-detector.ts). */
+  /** The suspicion level (phi) of the accrual failure detector in cluster/phi-detector.ts. */
   readonly suspicion: number;
   readonly flaps: number;
   readonly heldForMs: number;
-  /** The map has the same, unless the SuperNode cannot store a new map. */
+  /** The node's state. The map shows the same state, unless the SuperNode cannot store a new map. */
   readonly state: NodeState;
   readonly isFull: boolean;
 }
@@ -55,17 +55,17 @@ export class LivenessWatch {
     return this.#isHeld;
   }
 
-  /** Whether its disk is full, as last reported. */
+  /** Whether the DataNode's disk is full, as last reported. */
   get isFull(): boolean {
     return this.#isFull;
   }
 
-  /** The highest format level that it can write, as last reported. */
+  /** The highest format level that the DataNode can write, as last reported. */
   get format(): number | undefined {
     return this.#format;
   }
 
-  /** The highest store level that it knows, as last reported. */
+  /** The highest store level that the DataNode supports, as last reported. */
   get storeLevel(): number | undefined {
     return this.#storeLevel;
   }
@@ -104,12 +104,12 @@ export class LivenessWatch {
     this.#damping.back(nowMs);
   }
 
-  /** Subtracts this much from the silence, because it was not the node's fault. */
+  /** Subtracts `ms` from the time that the node has been silent, because the delay was not the node's fault. */
   excuse(ms: number): void {
     this.#detector.excuse(ms);
   }
 
-  /** Updates its state. A node that is down stays down until it is heard. */
+  /** Re-evaluates the node's state. A node that is down stays down until it is heard from again. */
   look(nowMs: number): void {
     const phi = this.#detector.phi(nowMs);
     this.#isDown ||= this.#gone || phi >= DOWN_PHI;

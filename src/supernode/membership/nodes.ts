@@ -13,11 +13,11 @@ export interface Nodes {
   map(): ClusterMap;
   node(number: NodeNumber): Node | undefined;
   isUp(number: NodeNumber): boolean;
-  /** Up and not held back. */
+  /** True if the node is up and is not held back by flap damping. */
   isSteady(number: NodeNumber): boolean;
   /** Like Session.call. @throws QdfsError NODE_UNREACHABLE, NODE_SILENT, OVERLOADED, or the node's answer */
   call(number: NodeNumber, configuration: number, body: RequestBody, timeoutMs: number): Promise<AnswerBody>;
-  /** The same, but waits a moment for a node that has just started: it is up before the session to it connects again. */
+  /** Like `call`, but waits briefly for a node that has just started, which counts as up before its session has reconnected. */
   callStarting(number: NodeNumber, body: RequestBody, timeoutMs: number): Promise<AnswerBody>;
   /** The map of this node, if it has a newer one. @throws QdfsError like `call`; BAD_REQUEST: it is not genuine */
   newerMap(number: NodeNumber, timeoutMs: number): Promise<ClusterMap | undefined>;
@@ -34,7 +34,7 @@ export class DialedNodes implements Nodes {
   readonly #runtime: Pick<Runtime, "clock" | "timers">;
   readonly #checkMap: Credentials["checkMap"] | undefined;
 
-  /** `checkMap`: undefined in an open cluster. */
+  /** `checkMap` verifies the signature of a map; it is undefined in an open cluster. */
   constructor(
     map: () => ClusterMap,
     dialer: SessionDialer,

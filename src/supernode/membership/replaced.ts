@@ -62,7 +62,7 @@ export function removed({ clusterId }: ClusterMap, number: number): QdfsError {
   );
 }
 
-/** A copy of its directory could run at the old address, and the two would vote as one. */
+/** The error for a member that starts at a new address. A copy of its directory could run at the old one and vote twice. */
 export function moved({ number, address }: SuperNodeMember, now: string): QdfsError {
   const name = superNodeName(number);
   return new QdfsError(

@@ -6,7 +6,7 @@ import { hostOf, isLocalOnly, isWildcard } from "../../cluster/hosts.ts";
 import type { Clock } from "../../ports.ts";
 import type { GatewayPort } from "../../wire/messages.ts";
 
-/** A port that was not named for this long belongs to a gateway that has stopped. */
+/** A port that was not reported for this long is assumed to belong to a gateway that has stopped. */
 const REMEMBERED_MS = 65 * 60_000;
 const PORTS_MAX = 200;
 /** A gateway has the S3 port, and perhaps that of a web console. */
@@ -15,7 +15,7 @@ const HOST_CHARS_MAX = 255;
 
 export class GatewayPorts {
   readonly #clock: Clock;
-  /** By address, the least recently named first. */
+  /** The reported ports, keyed by address, the least recently reported first. */
   readonly #ports = new Map<string, { readonly port: GatewayPort; readonly namedMs: number }>();
 
   constructor(clock: Clock) {

@@ -13,7 +13,7 @@ import type { HeartbeatRequest, HistoryReply, HistoryRequest, Series } from "../
 const FINE = { stepMs: 5_000, stepsMax: 180 };
 const COARSE = { stepMs: 60_000, stepsMax: 1_440 };
 const US_PER_MS = 1_000;
-/** The number of the series of the whole cluster. */
+/** The pseudo node number of the time series for the whole cluster. */
 const ALL: NodeNumber = 0;
 
 /** Counts by bucket (base/histogram.ts). */
@@ -24,7 +24,7 @@ interface Times {
 
 const noTimes = (): Times => ({ reads: new Float64Array(BUCKETS), writes: new Float64Array(BUCKETS) });
 
-/** One series in steps of one length. */
+/** One time series at one resolution. */
 class Track {
   readonly #current = noTimes();
   readonly #ended: Readonly<Record<Exclude<keyof Series, "node">, Uint32Array>>;
@@ -40,7 +40,7 @@ class Track {
     addCounts(this.#current.writes, writes);
   }
 
-  /** Stores the current step at this index, and the next one begins. */
+  /** Stores the totals and quantiles of the current step at index `at`, and begins the next step. */
   end(at: number): void {
     const { reads, writes } = this.#current;
     const microseconds = (counts: Float64Array, share: number) => Math.ceil(quantileOf(counts, share) * US_PER_MS);
@@ -69,7 +69,7 @@ class Track {
   }
 }
 
-/** All series in steps of one length. Steps are counted from the clock's zero. */
+/** All time series at one resolution. Steps are numbered from the clock's zero. */
 class Steps {
   readonly stepMs: number;
   readonly #stepsMax: number;
@@ -88,7 +88,7 @@ class Steps {
 
   advance(nowMs: number): void {
     const present = Math.floor(nowMs / this.stepMs);
-    // After a long pause, the values of the last round are all overwritten.
+    // After a long pause, every slot of the ring buffer is overwritten, but only once.
     for (let step = Math.max(this.#present, present - this.#stepsMax); step < present; step += 1)
       for (const track of this.#tracks.values()) track.end(step % this.#stepsMax);
     this.#present = present;
@@ -140,7 +140,7 @@ export class LoadHistory {
     this.#advance();
     const before = this.#last.get(node);
     this.#last.set(node, { run, readTimes, writeTimes });
-    if (before === undefined) return; // its counts may be of any age
+    if (before === undefined) return; // the first report is only a baseline, as its counts may be of any age
     const known = before.run === run ? before : undefined; // a new process has counted from 0
     const times = { reads: increase(known?.readTimes, readTimes), writes: increase(known?.writeTimes, writeTimes) };
     for (const steps of [this.#fine, this.#coarse]) steps.add(node, times);
@@ -169,7 +169,7 @@ export class LoadHistory {
   }
 }
 
-/** Heartbeats may overtake each other, so counts can also be lower than before. */
+/** The increase of each histogram bucket, never negative: heartbeats can arrive out of order. */
 function increase(before: readonly number[] = [], after: readonly number[] = []): Float64Array {
   const increased = new Float64Array(BUCKETS);
   for (let bucket = 0; bucket < BUCKETS; bucket += 1)

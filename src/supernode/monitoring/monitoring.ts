@@ -1,4 +1,4 @@
-/** What a SuperNode remembers of the past: the load, and what has happened. */
+/** The history that a SuperNode keeps: load over time, and the event log. */
 import type { NodeNumber } from "../../base/ids.ts";
 import type { Runtime } from "../../ports.ts";
 import { partitionStates } from "../../register/redundancy.ts";
@@ -43,7 +43,7 @@ export class Monitoring {
     this.#reports.heard(heartbeat.load.number, heartbeat);
   }
 
-  /** Another map is in force. `isMoving`: partitions are on their way to other replicas or quorums, or wait for it. */
+  /** Called after a new map was committed. `isMoving` is true while changes of replicas or quorums are running or queued. */
   changed(map: ClusterMap, isMoving: boolean): void {
     const members = new Set(map.nodes.map(({ number }) => number));
     this.#history.keep(members);

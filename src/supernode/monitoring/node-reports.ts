@@ -55,7 +55,7 @@ export class NodeReports {
   }
 }
 
-/** The texts of an alarm can contain file names, which not everybody is allowed to see. */
+/** Describes an alarm by its kind only, because its text can contain file names that not every user may see. */
 function formatAlarmKind(kind: string): string {
   return Object.hasOwn(ALARM_KINDS, kind) ? ALARM_KINDS[kind as AlarmKind] : kind;
 }

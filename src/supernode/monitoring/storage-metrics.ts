@@ -1,4 +1,4 @@
-/** The SuperNode's metrics of erasure coding. Without a code and without shards, all are 0. */
+/** The SuperNode's erasure-coding metrics. All are 0 if erasure coding is off and no shards are stored. */
 import { metric } from "../../base/exposition.ts";
 import { nodeName } from "../../base/ids.ts";
 import { thinStripes } from "../../cluster/storage.ts";

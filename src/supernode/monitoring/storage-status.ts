@@ -17,7 +17,7 @@ export type Heard = (
 
 type Count = { [Field in keyof StorageReport]-?: StorageReport[Field] extends number ? Field : never }[keyof StorageReport];
 
-/** Undefined: there is no code, and no DataNode has a stripe or a shard. */
+/** Sums up the DataNodes' storage reports. Returns undefined if erasure coding is off and no DataNode has stripes or shards. */
 export function storageStatus(map: ClusterMap, heard: Heard, nowMs: number): StorageStatus | undefined {
   const reportOf = ({ number }: Node): StorageReport | undefined => heard(number)?.heartbeat?.storage ?? undefined;
   const present = map.nodes.filter((node) => !isGone(node));
@@ -25,7 +25,8 @@ export function storageStatus(map: ClusterMap, heard: Heard, nowMs: number): Sto
   const up = present.filter(({ number, state }) => state !== NodeState.DOWN && heard(number)?.heartbeat !== undefined);
   const reports = up.flatMap((node) => reportOf(node) ?? []);
   const onDisks = (field: Count): number => present.reduce((sum, node) => sum + (reportOf(node)?.[field] ?? 0), 0);
-  // Each replica counts a chunk. Those that are down are left out, because they do not know what has happened since.
+  // Every replica counts the same chunk, so sums are divided by the number of replicas. Nodes that are down are left out, because
+  // their reports are stale.
   const replicas = meanReplicas(map, new Set(up.map(({ number }) => number)));
   const once = (count: (report: StorageReport) => number): number =>
     Math.ceil(reports.reduce((sum, report) => sum + count(report), 0) / replicas);

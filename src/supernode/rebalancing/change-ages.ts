@@ -1,8 +1,8 @@
-/** How long partitions have been joint, and whether anything moves: tells a long change from a stuck one. In memory only. */
+/** Tracks in memory how long partitions have been in a joint configuration, to tell a slow change from a stuck one. */
 
 import type { ClusterMap, Joint, Rebalance } from "../../wire/messages.ts";
 
-/** Changing partitions that a status lists. */
+/** The maximum number of changing partitions that a status lists. */
 const JOINT_SHOWN_MAX = 20;
 
 export class ChangeAges {

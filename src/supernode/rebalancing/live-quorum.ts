@@ -27,7 +27,7 @@ import { type ClusterMap, NodeState, type Policy } from "../../wire/messages.ts"
 import type { MapInForce } from "../membership/map-in-force.ts";
 import { expectedMs, type Rates } from "./move-rates.ts";
 
-/** An automatic change of the quorum is taken back if it makes no progress for this long. */
+/** An automatic quorum change is rolled back if it makes no progress for this long. */
 const QUORUM_CHANGE_PATIENCE_MS = 30_000;
 
 export interface LiveQuorumParts {
@@ -163,7 +163,7 @@ function planOf(
   return { partitions, placements, files, sizeBytes, aboutMs: expectedMs({ partitions, files, sizeBytes }, rates) };
 }
 
-/** A text that changes whenever something has moved. */
+/** A fingerprint of the rebalancer's progress: the string changes whenever something has moved. */
 function stepOf(progress: Rebalance | null): string {
   if (progress === null) return "";
   const { moving, waiting, moved, files, chunks } = progress;

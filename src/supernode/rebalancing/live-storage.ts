@@ -1,6 +1,7 @@
 /**
- * Changes how a running cluster stores chunks. Only the wish is stored, in the map. The DataNodes carry it out by themselves,
- * with old data as with new, and report how far they are (P40 to P43). Their reports also decide when a DataNode may leave.
+ * Changes how a running cluster stores chunks (replicated or erasure-coded). Only the desired setting is stored, in the map. The
+ * DataNodes convert old and new data by themselves and report their progress (P40 to P43). Their reports also decide when a
+ * DataNode may leave.
  */
 import { QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName } from "../../base/ids.ts";
@@ -37,7 +38,7 @@ export interface LiveStorageParts {
 
 export class LiveStorage {
   readonly #parts: LiveStorageParts;
-  /** All maps from this version on have the present code and holders. */
+  /** All maps from this version on have the current erasure code and shard holders. */
   #sinceVersion: number;
   #isChanging = false;
   #isUnreadable = false;
@@ -49,7 +50,7 @@ export class LiveStorage {
   }
 
   /**
-   * Durable when it resolves. With `dryRun`, only reports the consequences.
+   * Sets the storage policy, durably once this resolves. With `dryRun`, only reports the consequences.
    * @throws QdfsError like withStorage; WRONG_STATE: a risk is not accepted; STORAGE_FULL: there is no room for copies
    */
   async set(request: SetStorageRequest): Promise<SetStorageReply> {
@@ -85,7 +86,9 @@ export class LiveStorage {
     return { chunkBytes: Math.round(replicatedBytes / policy.n), diskBytes };
   }
 
-  /** Each replica gets a copy of what it has only as stripes, and loses its shards. */
+  /**
+   * Checks the free space for turning erasure coding off: each replica gains full copies of coded chunks and drops its shards.
+   */
   #requireRoomForCopies({ nodes }: ClusterMap): void {
     for (const { number } of nodes) {
       const { storage, freeBytes = 0, usedBytes = 0, capacityBytes = 0 } = this.#parts.heard(number)?.heartbeat ?? {};
@@ -110,8 +113,8 @@ export class LiveStorage {
   }
 
   /**
-   * The nodes that cannot be removed (P43). A node is empty for good once it reports no shard under a map that names it nowhere.
-   * Without a code, one that is silent may go, too, if the others have no stripe left.
+   * The nodes that may hold shards, and so cannot be removed (P43). A node is permanently empty once it reports no shard under a
+   * map that does not list it as a holder. With erasure coding off, a silent node may also go if the others have no stripe left.
    */
   possibleHolders(map: ClusterMap): ReadonlySet<NodeNumber> {
     if (storeLevelOf(map) < STORAGE_LEVEL) return new Set();
@@ -127,7 +130,7 @@ export class LiveStorage {
     return new Set(numbers.filter(mayHold));
   }
 
-  /** Undefined if it was sent under a map with other holders. */
+  /** The node's last heartbeat, or undefined if it was sent under a map with different shard holders. */
   #currentHeartbeat(node: NodeNumber): HeartbeatRequest | undefined {
     const { heard, maps } = this.#parts;
     const heartbeat = heard(node)?.heartbeat;
