@@ -16,12 +16,12 @@ export type ReplicaState = "current" | "behind" | "absent" | "unreachable";
 export interface ReplicaStat {
   readonly node: string;
   readonly state: ReplicaState;
-  /** The version that it holds. 0 means none or unknown. */
+  /** The version that the replica holds. 0 means none or unknown. */
   readonly version: number;
   readonly ballot?: Ballot;
-  /** How old an eventual read from it may be, if it knows. */
+  /** How stale an eventual read from this replica may be, if the replica knows. */
   readonly ageMs?: number;
-  /** Why it is unreachable. */
+  /** Why the replica is unreachable. */
   readonly cause?: string;
 }
 
@@ -31,7 +31,7 @@ export interface Stat extends ReadFacts {
   readonly configuration: number;
   readonly ballot: Ballot;
   readonly chunks: number;
-  /** In the order of the configuration; the home is first. */
+  /** The replicas in configuration order. The first is the file's home, which normally coordinates its writes. */
   readonly replicas: readonly ReplicaStat[];
 }
 
@@ -56,7 +56,7 @@ export interface Policy extends Quorum {
 }
 
 export interface ClusterNode {
-  /** 2 for dn-2. */
+  /** The node's number: 2 for dn-2. */
   readonly number: number;
   /** HOST:PORT, as is `http`. */
   readonly grpc: string;
@@ -68,7 +68,7 @@ export interface ClusterNode {
   readonly diskId: string;
   /** 0 or undefined: a member, 1: draining, 2: replaced, 3: given up as dead. */
   readonly standing?: number;
-  /** It came and went too often, so others are preferred for a while. */
+  /** The node is flapping (going up and down often), so other nodes are preferred for a while. */
   readonly held?: boolean;
 }
 
@@ -111,12 +111,12 @@ export interface NodeStatus {
 }
 
 export interface SuperNodeStatus {
-  /** 2 is sn-2. */
+  /** The SuperNode's number: 2 for sn-2. */
   readonly number: number;
   readonly address: string;
   readonly up: boolean;
   readonly leads: boolean;
-  /** False: it only lists. */
+  /** False if the SuperNode serves listings but is not a voter. */
   readonly votes: boolean;
 }
 
@@ -131,9 +131,9 @@ export interface ClusterStatus {
   readonly files: number;
   readonly bytes: number;
   readonly nodes: readonly NodeStatus[];
-  /** A SuperNode of an older release reports neither. */
+  /** Undefined, like `supernodesMayFail`, if the SuperNode runs an older release. */
   readonly supernodes?: readonly SuperNodeStatus[] | undefined;
-  /** How many more of them may fail while the cluster can still change. */
+  /** How many more SuperNodes may fail before the cluster map can no longer be changed. */
   readonly supernodesMayFail?: number | undefined;
   /** Null or undefined: there is no erasure code, and no shard is left. */
   readonly storage?: StorageStatus | null | undefined;
@@ -144,7 +144,7 @@ export interface ClusterStatus {
     readonly alarm: { readonly kind: string; readonly count: number; readonly words: readonly string[] };
   }[];
   readonly waitingFor: string;
-  /** What the counts may lack. Empty: nothing. */
+  /** Describes what may be missing from the counts. Empty if they are complete. */
   readonly incomplete: string;
   /** The quorums in use, the most common first. */
   readonly quorums: readonly (Quorum & { readonly partitions: number; readonly changing: boolean })[];
@@ -183,14 +183,14 @@ export interface ClusterStatus {
     readonly waitsFor: string;
   } | null;
   readonly partitionFiles: readonly number[];
-  /** 0: never. */
+  /** The time of the last backup, or 0 if there has been none. */
   readonly backedUpAtMs: number;
 }
 
 export interface Usage {
   readonly files: number;
   readonly sizeBytes: number;
-  /** With all copies. */
+  /** The size on disk, including all replicas. */
   readonly storedBytes: number;
   readonly incomplete: string;
   readonly reclaimable?: readonly {
@@ -217,9 +217,9 @@ export interface NodeScrub {
   readonly node: string;
   readonly pass: number;
   readonly running: boolean;
-  /** It was asked for. */
+  /** An operator requested this scrub pass. */
   readonly forced: boolean;
-  /** It pauses while clients are busy. */
+  /** The scrub is paused because the node is busy with client requests. */
   readonly aside: boolean;
   readonly startedAtMs: number;
   readonly finishedAtMs: number;
@@ -247,7 +247,7 @@ export interface NodeRepair {
   readonly unrepaired: readonly string[];
   /** @deprecated The same as `unrepaired`. */
   readonly unmended: readonly string[];
-  /** Why the node could not do it. */
+  /** Why the node could not run the repair. */
   readonly failure?: string;
 }
 
@@ -257,7 +257,7 @@ export interface ExplainedReplica {
   readonly zone: string;
   readonly state: string;
   readonly session: string;
-  /** Undefined: it did not answer the probe. */
+  /** Round-trip time of the probe. Undefined if the replica did not answer. */
   readonly probeMs?: number;
   readonly latencyMs: number;
   readonly inFlight: number;
@@ -294,7 +294,7 @@ export interface Explanation {
 export interface ExaminedServer {
   readonly name: string;
   readonly address: string;
-  /** Text says why there is no answer. */
+  /** The server's answer, or a string that says why there is none. */
   readonly answer:
     | string
     | {
@@ -333,11 +333,11 @@ export interface LeaveRequest {
   /** 0: drain it, 1: cancel that, 2: remove it once it is drained, 3: remove it as dead. */
   readonly step: 0 | 1 | 2 | 3;
   readonly dryRun: boolean;
-  /** For step 3: go on although acknowledged writes may be nowhere else. */
+  /** For step 3: proceed even if the dead node may hold the only copy of acknowledged writes. */
   readonly acceptLoss: boolean;
 }
 
-/** What has to be copied. */
+/** How much data must be copied for the DataNode to leave. */
 export interface LeaveResult {
   readonly partitions: number;
   readonly files: number;
@@ -359,7 +359,7 @@ export interface QuorumRequest extends Quorum {
   readonly dryRun: boolean;
 }
 
-/** What has to be copied. */
+/** The policy before and after a quorum change, and how much data the change must copy. */
 export interface QuorumResult {
   readonly before: Policy;
   readonly after: Policy;
@@ -371,7 +371,7 @@ export interface QuorumResult {
 }
 
 export interface Backup {
-  /** For `qdfs restore-backup`. */
+  /** The content of the backup file, which `qdfs restore-backup` reads. */
   readonly file: Uint8Array;
   readonly clusterId: string;
   readonly generation: number;
@@ -383,11 +383,14 @@ export interface StorageRequest {
   /** Data shards and parity shards of each chunk. Both 0: copies. */
   readonly k: number;
   readonly m: number;
-  /** How long copies stay beside their shards. Less weakens snapshots. Default: as before, at first an hour. */
+  /**
+   * How long full copies are kept after their shards are written. A shorter time makes disk snapshots less safe. Default: the
+   * current setting, initially one hour.
+   */
   readonly dropCopiesAfterMs?: number;
   /** Only say what would change. */
   readonly dryRun?: boolean;
-  /** Set the code although the result names a risk. */
+  /** Set the erasure code even if the result reports a risk. */
   readonly acceptRisk?: boolean;
 }
 
@@ -406,9 +409,9 @@ export interface StorageScheme {
 export interface StorageResult {
   readonly before: StorageScheme;
   readonly after: StorageScheme;
-  /** Why the code is weaker than it may seem. Empty: it is not. */
+  /** Why the erasure code tolerates fewer failures than it may seem to. Empty if there is no such risk. */
   readonly risk: string;
-  /** Of all files. */
+  /** The total size of all files. */
   readonly sizeBytes: number;
 }
 
@@ -418,9 +421,9 @@ export interface StorageStatus {
   /** On all disks, as is `shardBytes`. */
   readonly copyBytes: number;
   readonly shardBytes: number;
-  /** Chunks that wait to be coded, or for their copies to be dropped. */
+  /** Bytes of chunks that are waiting to be erasure-coded, or for their full copies to be dropped. */
   readonly waitingBytes: number;
-  /** Chunks that wait to be copies again. */
+  /** Bytes of chunks that are waiting to be converted from shards back to full copies. */
   readonly restoringBytes: number;
   /** How many chunks can lose 0, 1, … more shards. */
   readonly spares: readonly number[];

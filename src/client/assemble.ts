@@ -13,7 +13,7 @@ import { Peers } from "./cluster/peers.ts";
 import { Router } from "./cluster/router.ts";
 import { SuperNodes } from "./cluster/super-node.ts";
 
-/** How a client reaches the servers. In a secure cluster, this also proves who it is. */
+/** The client's connections to the servers. In a secure cluster, they also authenticate the client. */
 export interface Connections {
   readonly control: ControlDialer;
   /** `clusterId` is called when a session begins. It returns "" until the map is known. */
@@ -28,15 +28,15 @@ export interface Assembly extends Connections {
   readonly timeoutMs?: number;
   readonly absentMs?: number;
   /**
-   * How long reads, changes and chunk transfers wait for a quorum, and calls for a SuperNode. An operation's own time limit still
-   * holds. Default: a few seconds.
+   * How long reads, writes and chunk transfers retry without a quorum, and how long calls wait for a SuperNode. An operation's
+   * own timeout still applies. Default: a few seconds.
    */
   readonly patienceMs?: number | undefined;
-  /** All chunks are read through it. Whoever has opened it closes it. */
+  /** If set, all chunks are read through this cache. The caller is responsible for closing it. */
   readonly chunkCache?: ChunkCache | undefined;
   /** See ConnectOptions. */
   readonly traceparent?: (() => string | undefined) | undefined;
-  /** The connections of a gateway that speaks for the owner of an S3 key. Only in a secure cluster. */
+  /** Opens connections with which a gateway acts on behalf of the owner of an S3 key. Only in a secure cluster. */
   speakingFor?(owner: string): Connections;
 }
 

@@ -11,9 +11,9 @@ type AnyOptions = OperationOptions & Partial<PutOptions & GetOptions & RemoveOpt
 /** Timers take a signed 32-bit number. */
 const TIMEOUT_MS_MAX = 2 ** 31 - 1;
 const MODE_MAX = 0o7777;
-/** The highest uid or gid. To `chown`, the next one means "leave it". */
+/** The highest valid uid or gid. `chown` treats the next value (-1 as a 32-bit number) as "leave unchanged". */
 const OWNER_MAX = 2 ** 32 - 2;
-/** The mode of a file without any permission bit. 0 means unknown. In `st_mode`, this bit means a regular file. */
+/** Encodes a mode without any permission bit, since mode 0 means unknown. The value is S_IFREG of `st_mode`. */
 export const NO_PERMISSIONS = 0o100000;
 
 /** Returns the options. @throws QdfsError BAD_USAGE for the first invalid one */

@@ -101,7 +101,7 @@ import type {
   WatchOptions,
 } from "./types.ts";
 
-/** A second request for a backup would make a second one, so it waits until a take-over could have ended. */
+/** Hedging a backup request creates a second backup, so the delay is long enough for a leader failover to finish. */
 const BACKUP_HEDGE_MS = 2_500;
 
 export interface ClientPorts extends PutPorts {
@@ -128,7 +128,7 @@ export class Client implements FileClient {
     this.#defaults = defaults.timeoutMs === undefined ? {} : { timeoutMs: defaults.timeoutMs };
   }
 
-  /** For a new operation. @throws QdfsError BAD_USAGE: after `close`, it would open connections that nobody closes */
+  /** The ports for a new operation. @throws QdfsError BAD_USAGE after `close`, since new connections would leak */
   get #ports(): ClientPorts {
     if (this.#isClosed) throw new QdfsError("BAD_USAGE", "the client is closed");
     return this.#assembled;
@@ -138,7 +138,7 @@ export class Client implements FileClient {
     return new MultipartUploads(ports, (prefix, options) => this.names(prefix, options));
   }
 
-  /** Uploads whose parts arrive one by one. */
+  /** The API for S3 multipart uploads. */
   get uploads(): MultipartUploads {
     const context = callersContext(this.#assembled);
     return context === undefined ? this.#uploads : this.#uploadsOver(within(this.#assembled, context));
@@ -150,15 +150,15 @@ export class Client implements FileClient {
   }
 
   /**
-   * A client whose requests have the rights of the owner of an S3 key. Only gateways may have one. It ends with this client. In
-   * an open cluster, it is this client.
+   * Returns a client that acts with the permissions of the owner of an S3 key. Only gateways may use this. The new client is
+   * closed together with this one. In a cluster without authentication, returns this client.
    */
   speakingFor(owner: string): Client {
     const ports = this.#ports.speakingFor?.(owner);
     return ports === undefined ? this : new Client(ports, this.#defaults);
   }
 
-  /** A client whose changes depend on the leases that `fence` names (P51). It ends with this client. */
+  /** Returns a client whose writes succeed only while the leases named by `fence` are held (P51). It closes with this client. */
   fenced(fence: Fence): Client {
     return new Client({ ...this.#ports, fence }, this.#defaults);
   }
@@ -167,13 +167,15 @@ export class Client implements FileClient {
     return new Leases(this.#ports);
   }
 
-  /** Operations do this automatically. This method is for callers that only look at the map. */
+  /** Fetches the cluster map again. Operations do this automatically, so it is only for callers that just inspect the map. */
   async refreshMap(): Promise<ClusterMap> {
     await this.#ports.holder.refresh();
     return this.map;
   }
 
-  /** `what` begins the message, as in "versions can be kept". @throws QdfsError WRONG_STATE: some DataNodes are too old */
+  /**
+   * Checks the cluster's format level. `what` starts the error message. @throws QdfsError WRONG_STATE: some DataNodes are too old
+   */
   async requireLevel(level: number, what: string): Promise<void> {
     await requireLevel(this.#ports, level, what);
   }
@@ -186,7 +188,7 @@ export class Client implements FileClient {
     return await traced(this.#ports, "patch", path, (ports) => patch(ports, checkedName(path), edits, this.#with(options)));
   }
 
-  /** For a version that is written chunk by chunk. It costs nothing until it is used. The caller closes it. */
+  /** Creates an upload that writes a version chunk by chunk. It sends nothing until it is used. The caller must close it. */
   chunkUpload(path: string, by: string): ChunkUpload {
     return new ChunkUpload(this.#ports, checkedName(path), this.#with<ChangeOptions>({ by }));
   }
@@ -221,7 +223,7 @@ export class Client implements FileClient {
     );
   }
 
-  /** Also says what each replica of the file holds. */
+  /** Returns a version's metadata, and what each replica of the file holds. */
   async stat(path: string, options: ReadOptions = {}): Promise<Stat> {
     return await traced(this.#ports, "stat", path, (ports) => stat(ports, checkedName(path), this.#with(options)));
   }
@@ -251,9 +253,8 @@ export class Client implements FileClient {
   }
 
   /**
-   * Deletes one version for good. If it was the current one, the version before it is current again.
-   * @throws QdfsError NOT_FOUND: it is not kept; VERSION_DIFFERS: another operation created the version with this number;
-   * NOT_ALLOWED: it is locked
+   * Permanently deletes one version. If it was the current one, the previous version becomes current again. @throws QdfsError
+   * NOT_FOUND: it is not kept; VERSION_DIFFERS: another operation created the version with this number; NOT_ALLOWED: it is locked
    */
   async removeVersion(path: string, version: VersionId, options: LockOptions = {}): Promise<ChangeResult> {
     return await traced(this.#ports, "remove version", path, (ports) =>
@@ -339,7 +340,7 @@ export class Client implements FileClient {
     return await versionAt(this.#ports, checkedName(path), atMs);
   }
 
-  /** As `versionAt`, but a file without a version of that time is no error. */
+  /** Like `versionAt`, but does not throw if the file had no version at that time. */
   async versionThen(path: string, atMs: number): Promise<VersionThen> {
     return await versionThen(this.#ports, checkedName(path), atMs);
   }
@@ -361,8 +362,8 @@ export class Client implements FileClient {
   }
 
   /**
-   * Takes a SuperNode out of the cluster for good. It may be down, or be the leader.
-   * @throws QdfsError NOT_FOUND, WRONG_STATE (it is the last, or too few others answer), CLUSTER_UNREACHABLE
+   * Permanently removes a SuperNode from the cluster, even one that is down or is the leader. @throws QdfsError NOT_FOUND,
+   * WRONG_STATE (it is the last, or too few others answer), CLUSTER_UNREACHABLE
    */
   async removeSuperNode(number: number, options: { readonly dryRun?: boolean } = {}): Promise<SuperNodeRemoval> {
     return await removeSuperNode(this.#ports, number, options.dryRun ?? false);
@@ -399,21 +400,21 @@ export class Client implements FileClient {
     return await this.#ports.superNodes.call((server) => server.history(request));
   }
 
-  /** What has happened to the cluster. The oldest first. */
+  /** Returns the cluster's event log, oldest event first. */
   async events(request: Partial<EventsRequest> = {}): Promise<readonly ClusterEvent[]> {
     const asked = { after: 0, sinceMs: 0, limit: 0, ...request };
     return (await this.#ports.superNodes.call((server) => server.events(asked))).events;
   }
 
   /**
-   * Who may use this secure cluster.
-   * @throws QdfsError CLUSTER_UNREACHABLE, WRONG_STATE (it is open), ACCESS_DENIED (not an admin)
+   * Lists the accounts of a secure cluster. @throws QdfsError CLUSTER_UNREACHABLE, WRONG_STATE (the cluster has no
+   * authentication), ACCESS_DENIED (not an admin)
    */
   async accounts(): Promise<readonly KnownAccount[]> {
     return await accounts(this.#ports.superNodes);
   }
 
-  /** `secretKey`: of an S3 key. @throws QdfsError BAD_REQUEST, WRONG_STATE, CLUSTER_UNREACHABLE */
+  /** Creates an account. `secretKey` is given for an S3 key. @throws QdfsError BAD_REQUEST, WRONG_STATE, CLUSTER_UNREACHABLE */
   async addAccount(account: Account, secretKey?: string): Promise<Account> {
     return (await command(this.#ports, (server, ticket) => server.addAccount({ account, secretKey, ticket }))).account;
   }
@@ -480,7 +481,7 @@ export class Client implements FileClient {
     return await scrubNode(this.#ports, requireMember(this.map, node).number, options.start ?? false);
   }
 
-  /** Has every replica of the file, and every store of its chunks, check its copy and repair it. */
+  /** Makes every replica of the file and of its chunks check its copy and repair it. */
   async repair(path: string): Promise<readonly NodeRepair[]> {
     return await repairFile(this.#ports, checkedName(path));
   }
@@ -491,8 +492,8 @@ export class Client implements FileClient {
   }
 
   /**
-   * Deletes for good what is kept of a file, or below a directory: the trash, old versions or unfinished uploads.
-   * Only for admins. The result says what could not be done.
+   * Permanently deletes the trash, old versions or unfinished uploads of a file, or below a directory. Only for admins. The
+   * result says what could not be deleted.
    */
   async purge(path: string, options: PurgeOptions): Promise<Purged> {
     return await purge(this.#ports, path === ROOT ? ROOT : checkedName(path), options);
@@ -503,7 +504,7 @@ export class Client implements FileClient {
     return await clocks(this.#ports);
   }
 
-  /** Asks all DataNodes whether they serve. True as soon as those that have answered are enough. */
+  /** Probes all DataNodes. Returns true as soon as the set that has answered satisfies `isEnough`. */
   async untilAnswering(isEnough: IsEnough): Promise<boolean> {
     return await untilAnswering(this.#ports, isEnough);
   }
@@ -523,7 +524,7 @@ export class Client implements FileClient {
     return await explain(this.#ports, operation, checkedName(path), version);
   }
 
-  /** @throws QdfsError BAD_USAGE */
+  /** Adds the client's defaults to the options, and validates them. @throws QdfsError BAD_USAGE */
   #with<Options extends OperationOptions>(options: Options): Options {
     return checkedOptions({ ...this.#defaults, ...options });
   }

@@ -44,7 +44,7 @@ export async function connect(options: ConnectOptions & InternalOptions = {}): P
     credentialsOf(
       await certificateFor(token, cacheDir, () => askCertificate(runtime, token)),
       keyFromSeed(token.seed),
-      // The first map comes from a server that has proved its name.
+      // Accept unauthenticated servers only if the map allows it. The first map always comes from an authenticated server.
       { allowsOpen: () => (client?.map.security?.mode ?? SecurityMode.SECURE) !== SecurityMode.SECURE },
     );
   const clusterId = () => client?.map.clusterId ?? "";
@@ -63,7 +63,7 @@ export async function connect(options: ConnectOptions & InternalOptions = {}): P
   return client;
 }
 
-/** `meant`: the id of the cluster. Empty: it is not known yet. */
+/** `meant` returns the id of the expected cluster, or "" while that is unknown. */
 function connectionsWith(runtime: Runtime, credentials: Credentials | undefined, meant: () => string): Connections {
   return {
     control: new HttpControlDialer(runtime, credentials, meant),
@@ -79,7 +79,7 @@ function connectionsWith(runtime: Runtime, credentials: Credentials | undefined,
   };
 }
 
-/** Node.js needs no help: it collects garbage early enough. */
+/** Forces a garbage collection on Bun. Node.js collects early enough by itself. */
 function collectGarbage(): void {
   if (typeof Bun !== "undefined") Bun.gc(true);
 }

@@ -4,7 +4,7 @@ import type { Client as InternalClient } from "./client.ts";
 import { explanationRow, withOldNames } from "./old-names.ts";
 import type * as Files from "./types.ts";
 
-/** Also keeps programs away from internal names, which are those without the "/". */
+/** Adds a missing leading "/". This also keeps programs away from internal names, which do not start with one. */
 function absolute(path: string): string {
   return path.startsWith("/") ? path : `/${path}`;
 }
@@ -135,7 +135,7 @@ export class Client implements Files.FileClient {
     return withOldNames(await this.#client.scrub(node, options));
   }
 
-  /** Has every replica of the file, and every store of its chunks, check its copy and repair it. */
+  /** Makes every replica of the file and of its chunks check its copy and repair it. */
   async repair(path: string): Promise<readonly Admin.NodeRepair[]> {
     return withOldNames(await this.#client.repair(absolute(path)));
   }
@@ -150,7 +150,7 @@ export class Client implements Files.FileClient {
     return this.#client.leave(request);
   }
 
-  /** Takes a SuperNode out of the cluster for good. 2 is sn-2. @throws QdfsError NOT_FOUND, WRONG_STATE, CLUSTER_UNREACHABLE */
+  /** Permanently removes a SuperNode (2 for sn-2). @throws QdfsError NOT_FOUND, WRONG_STATE, CLUSTER_UNREACHABLE */
   removeSuperNode(number: number, options?: { readonly dryRun?: boolean }): Promise<Admin.SuperNodeRemoval> {
     return this.#client.removeSuperNode(number, options);
   }
@@ -168,7 +168,7 @@ export class Client implements Files.FileClient {
     return this.#client.setStorage(storage);
   }
 
-  /** The SuperNode's state. @throws QdfsError CLUSTER_UNREACHABLE, STORAGE_FULL */
+  /** Returns a backup of the SuperNode's state. @throws QdfsError CLUSTER_UNREACHABLE, STORAGE_FULL */
   backup(): Promise<Admin.Backup> {
     return this.#client.backup();
   }

@@ -13,7 +13,9 @@ export interface ObjectAttributes {
 }
 
 export interface ObjectPutOptions extends PutOptions {
-  /** With `ifVersion`: see `ifUnchanged`. */
+  /**
+   * With `ifVersion`: the expected checksum of that version's attributes, so that the put also fails if they changed in place.
+   */
   readonly ifAttributes?: string;
   /** Called after the last byte of the content, before the change is proposed. If it throws, nothing is changed. */
   readonly headers?: () => Readonly<Record<string, string>>;

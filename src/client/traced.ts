@@ -13,7 +13,7 @@ interface TraceablePorts {
   readonly traceparent?: (() => string | undefined) | undefined;
 }
 
-/** The same ports, for requests that carry this `traceparent`. */
+/** Returns a copy of the ports whose requests carry this `traceparent`. */
 export function within<Ports extends TraceablePorts>(ports: Ports, context: string): Ports {
   return { ...ports, peers: ports.peers.within(context), stores: ports.stores.within(context) };
 }

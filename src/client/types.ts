@@ -285,7 +285,7 @@ export interface ReadResult extends ReadFacts {
 }
 
 export interface FileChunk {
-  /** Where it begins in the file. */
+  /** The chunk's offset in the file. */
   readonly offset: number;
   readonly bytes: Uint8Array;
 }
@@ -317,7 +317,7 @@ export interface MoveOptions extends ChangeOptions {
 export type FinishMoveOptions = Omit<MoveOptions, "ifAbsent">;
 
 export interface MoveDirectoryOptions extends FinishMoveOptions {
-  /** The most files and directories that may be below it. The default and the maximum is 100,000. */
+  /** The maximum number of files and directories below the source. The default and the upper limit is 100,000. */
   readonly entriesMax?: number;
 }
 

@@ -1,4 +1,4 @@
-/** Who may use a secure cluster, as its SuperNode knows it. */
+/** Lists the accounts of a secure cluster, as reported by a SuperNode. */
 
 import { keyIdOf } from "../../access/keys.ts";
 import { QdfsError } from "../../base/errors.ts";

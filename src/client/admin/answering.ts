@@ -1,4 +1,4 @@
-/** Which DataNodes serve right now. It asks them directly, so it needs no SuperNode. */
+/** Finds out which DataNodes are serving by asking them directly, so no SuperNode is needed. */
 import { codeOf } from "../../base/errors.ts";
 import type { NodeNumber } from "../../base/ids.ts";
 import { type ObservedMap, withHealth } from "../../cluster/health.ts";
@@ -10,7 +10,7 @@ import type { ReadPorts } from "../files/read.ts";
 
 export type IsEnough = (map: ObservedMap, answering: ReadonlySet<NodeNumber>) => boolean;
 
-/** True as soon as enough DataNodes have answered, so one that hangs costs no time. False after DOCTOR_ANSWER_MS at most. */
+/** Returns true as soon as enough DataNodes have answered, without waiting for hung ones. Times out after DOCTOR_ANSWER_MS. */
 export async function untilAnswering({ holder, runtime: { clock, timers } }: ReadPorts, isEnough: IsEnough): Promise<boolean> {
   const { map } = holder;
   const voters = map.nodes.filter(({ entering }) => !entering);

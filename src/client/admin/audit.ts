@@ -101,7 +101,7 @@ export async function* auditEntries(holder: MapHolder, sinceMs: number, onMissin
  * @throws QdfsError WRONG_STATE: the cluster is open; ACCESS_DENIED
  */
 export async function* checkedLogs(holder: MapHolder, anchors: Anchors, onMissing: OnMissing): AsyncGenerator<CheckedLog> {
-  // Each SuperNode has anchored the others while it led. So all anchors are needed before the first log is checked.
+  // Each SuperNode logged the other servers' hashes (anchors) while it was leader. Collect them all before checking any log.
   for (const server of hasSeveral(holder.map) ? serversOf(holder).filter(({ name }) => isSuperNode(name)) : [])
     for await (const { lines } of pagesOf(server, 0, () => undefined)) for (const line of lines) anchors.take(line);
   for (const server of serversOf(holder)) {

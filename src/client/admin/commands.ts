@@ -22,10 +22,9 @@ interface CommandPorts {
 const ID_DIGITS = 16;
 
 /**
- * A leader may die after it has carried out a command, and before it has answered. The next leader then finds nothing to do.
- * Where it refuses for that reason, `answerFrom` makes the lost answer from the maps before and after. Undefined: it was not
- * done.
- * @throws QdfsError as SuperNodes.call
+ * Sends an admin command to the leader. A leader may crash after executing the command but before replying, and its successor
+ * then rejects the retry because nothing is left to do. In that case `answerFrom` reconstructs the lost reply from the maps
+ * before and after, or returns undefined if the command was not executed. @throws QdfsError as SuperNodes.call
  */
 export async function command<Answer>(
   { holder, superNodes, runtime }: CommandPorts,
@@ -94,7 +93,7 @@ export async function removeSuperNode(
     const { remaining, voters } = await superNodes.call((server) => server.removeSuperNode({ number, dryRun }));
     return { remaining: remaining.map((member) => member.number), voters };
   } catch (error) {
-    // An earlier try has removed it, and its answer was lost.
+    // NOT_FOUND for a former member means that an earlier attempt removed the SuperNode, and its reply was lost.
     if (dryRun || !wasMember || codeOf(error) !== "NOT_FOUND") throw error;
     await holder.refreshAnew();
     return { remaining: numbers().filter((other) => other !== number), voters: votersOf(holder.map).at(-1) ?? [] };

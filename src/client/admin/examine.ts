@@ -25,7 +25,7 @@ import type { ReadPorts } from "../files/read.ts";
 import { accounts } from "./accounts.ts";
 import { fileHealth } from "./file-health.ts";
 
-/** How often a server is asked for its clock. The fastest answer gives the best bound. */
+/** How many times each server's clock is sampled. The fastest reply gives the tightest error bound. */
 const DOCTOR_CLOCK_QUESTIONS = 3;
 
 /** What a server has said when it was asked directly. */
@@ -52,7 +52,7 @@ export async function examine(ports: ExaminePorts, filesMax: number, questions =
   const status = await superNodes
     .call((server) => server.status({ eventual: false, partitions: true }))
     .catch((error: unknown): StatusReply | undefined => {
-      // If we are refused, the others refuse us, too. That says nothing about the cluster.
+      // If a SuperNode denies access, all servers will. That is a problem of our credentials, not of the cluster's health.
       if (codeOf(error) === undefined || codeOf(error) === "ACCESS_DENIED") throw error;
       return undefined;
     });
@@ -103,7 +103,7 @@ export interface Clocks {
   readonly fastestMs: number;
 }
 
-/** The present time by the clocks of the DataNodes that answer. If none does, by ours. */
+/** The range of the current time on the DataNodes that answer. Falls back to the local clock if none does. */
 export async function clocks(ports: ReadPorts): Promise<Clocks> {
   const answers = await Promise.all(ports.holder.map.nodes.map(({ grpc }) => question(ports, grpc)));
   const known = answers.flatMap((answer) => (typeof answer === "string" ? [] : [answer.answer]));
@@ -119,12 +119,12 @@ async function files(
   filesMax: number,
   live: ReadonlySet<NodeNumber>,
 ): Promise<FileObservations | undefined> {
-  // One more than we compare, to learn whether there are more.
+  // List one file more than we compare, to learn whether the listing was cut off.
   const listing = new Listing(ports.superNodes, "/", ListKind.FILES, { recursive: true, limit: filesMax + 1 });
   return await ifKnown(fileHealth(ports, listing, filesMax, live));
 }
 
-/** Undefined: nobody can or may answer. */
+/** Resolves to undefined if the request fails with a QdfsError, such as an unreachable server or denied access. */
 async function ifKnown<T>(answer: Promise<T>): Promise<T | undefined> {
   try {
     return await answer;
@@ -134,7 +134,7 @@ async function ifKnown<T>(answer: Promise<T>): Promise<T | undefined> {
   }
 }
 
-/** Asks several times: the fastest answer gives the most exact clock difference. */
+/** Fetches a server's map several times, because the fastest reply gives the most exact clock offset. A string is an error. */
 async function question(
   { holder, runtime }: ReadPorts,
   address: string,

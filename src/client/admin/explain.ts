@@ -29,7 +29,7 @@ export interface ExplainedReplica {
   readonly zone: string;
   /** The state in the cluster map. */
   readonly state: string;
-  /** The state of this client's session with it. */
+  /** The state of this client's session with the replica. */
   readonly session: string;
   /** Round trip of the probe. Undefined if no answer came within PROBE_MS. */
   readonly probeMs?: number;
@@ -38,9 +38,9 @@ export interface ExplainedReplica {
   /** The load that the node reported, as received with the map. */
   readonly opsPerSec?: number;
   readonly holds: ReplicaStat;
-  /** For a get: what it answered, or why it did not. */
+  /** For a get: the replica's answer, or why there was none. */
   readonly answer?: string;
-  /** For a get: when its answer arrived. Undefined if it was not asked. */
+  /** For a get: when the replica's answer arrived. Undefined if the replica was not asked. */
   readonly answeredMs?: number;
 }
 
@@ -231,7 +231,7 @@ function shardSteps(map: ClusterMap, coded: readonly CodedChunk[]): readonly str
     : [...steps, `There ${more === 1 ? "is" : "are"} ${formatMany(more, "more coded chunk")}, with no fewer shards.`];
 }
 
-/** How old the answer to a weaker read could be. */
+/** Explains how stale an eventual read could be. */
 function eventualStep(replicas: readonly ExplainedReplica[]): string {
   const reachable = replicas.filter(({ holds }) => holds.state !== "unreachable");
   const ages = reachable.flatMap(({ holds }) => holds.ageMs ?? []);

@@ -26,13 +26,13 @@ import { isValidStripe } from "../../wire/stripe.ts";
 import type { Listing } from "../files/listing.ts";
 import type { ReadPorts } from "../files/read.ts";
 
-/** Files whose replicas are compared at a time. */
+/** How many files are checked concurrently. */
 const DOCTOR_FILES_IN_FLIGHT = 256;
-/** Requests about the chunks of one file at a time. */
+/** The maximum number of concurrent requests about the chunks of one file. */
 const CONFIRMS_IN_FLIGHT = 64;
 /** A replica that is behind is checked again after this long, because the write may still have been on its way. */
 export const DOCTOR_LOOK_AGAIN_MS = 1_500;
-/** A replica that does not get the new map in this many rounds counts as silent. */
+/** How often a round is retried after a stale-map error. A replica that still has another map counts as not answering. */
 const STALE_TRIES_MAX = 3;
 
 /** Only the nodes in `live` are asked. @throws QdfsError CLUSTER_UNREACHABLE: no SuperNode lists the files */
@@ -91,7 +91,7 @@ async function look(ports: ReadPorts, path: Path, live: ReadonlySet<NodeNumber>)
   for (const [node, other] of held) {
     if (sameBallot(other.ballot, highest.ballot)) continue;
     const has = currentOf(other);
-    // A settle writes the same value at a higher ballot. That is not another version.
+    // A read that settles a file rewrites the same version at a higher ballot, so differing ballots alone do not mean lag.
     if (has?.operation.random === current.operation.random && has.version === current.version) continue;
     lacking.set(node, `version ${current.version} (it holds ${has?.version ?? "none"})`);
   }
@@ -138,18 +138,18 @@ function currentOf({ ballot, head }: Held): Version | undefined {
   }
 }
 
-/** What the stores of a chunk say about it. */
+/** What the replicas of one chunk report about it. */
 interface Stores {
   readonly chunk: ChunkId;
-  /** They have a copy, or a stripe. */
+  /** The replicas that have a full copy, or a stripe (the record of where the chunk's shards are). */
   readonly holding: NodeNumber[];
-  /** Of these, the ones that have only a stripe. */
+  /** The replicas in `holding` that have only a stripe, each with that stripe. */
   readonly stripes: Map<NodeNumber, Stripe>;
   readonly lacking: NodeNumber[];
   readonly silent: NodeNumber[];
 }
 
-/** Asks the stores of a version's chunks. Those that are not in `live` count as silent. */
+/** Asks the replicas of each chunk of a version whether they hold it. Nodes not in `live` count as silent. */
 async function storesOf(ports: ReadPorts, path: Path, version: Version, live?: ReadonlySet<NodeNumber>): Promise<Stores[]> {
   return await withNewestMap(ports, async (answerOf) => {
     const chunks = new Map<string, Stores>();
@@ -184,19 +184,19 @@ function withStripes(confirm: Confirm): readonly Confirm[] {
   });
 }
 
-/** A chunk of which some replica has only the stripe. */
+/** An erasure-coded chunk: at least one replica keeps only its stripe (the record of where the shards are). */
 export interface CodedChunk {
-  /** Its position in the file, from 1. */
+  /** The chunk's position in the file, starting at 1. */
   readonly position: number;
-  /** The most complete one that a replica has. */
+  /** Among the replicas' stripes, the one with the most reachable shards. */
   readonly stripe: Stripe;
-  /** Its shards at holders that are up. */
+  /** The number of shards on nodes that are up. */
   readonly shards: number;
   /** The replicas that still have a copy. */
   readonly copies: readonly NodeNumber[];
 }
 
-/** Those with the fewest shards first. */
+/** The erasure-coded chunks of a version, those with the fewest spare shards first. */
 function codedChunks(version: Version, chunks: readonly Stores[], live: ReadonlySet<NodeNumber>): readonly CodedChunk[] {
   const coded = new Map(chunks.flatMap((stores) => (stores.stripes.size === 0 ? [] : [[stores.chunk, stores]])));
   if (coded.size === 0) return [];
@@ -211,13 +211,13 @@ function codedChunks(version: Version, chunks: readonly Stores[], live: Readonly
   return found.sort((a, b) => a.shards - a.stripe.k - (b.shards - b.stripe.k));
 }
 
-/** Infinity if there are no chunks. */
+/** The lowest replica count among the chunks, or Infinity if there are no chunks. */
 function fewestCopies(chunks: readonly Stores[]): number {
   return chunks.reduce((fewest, { holding }) => Math.min(fewest, holding.length), Number.POSITIVE_INFINITY);
 }
 
 export interface ChunkHealth {
-  /** The replicas that have a copy or a stripe, of the chunk with the fewest. Null: the version has no chunks. */
+  /** The lowest number of replicas with a copy or a stripe, over all chunks. Null if the version has no chunks. */
   readonly chunkCopies: number | null;
   readonly coded: readonly CodedChunk[];
 }

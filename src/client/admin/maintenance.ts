@@ -17,7 +17,7 @@ export interface NodeRepair {
   readonly findings: readonly Finding[];
   /** Files that could not be fully repaired now. The node keeps trying. */
   readonly unrepaired: readonly Path[];
-  /** Why the node could not do it. */
+  /** Why the node could not run the repair. */
   readonly failure?: string;
 }
 
@@ -27,7 +27,7 @@ export async function scrubNode({ holder }: ReadPorts, node: NodeNumber, start: 
   return { node: nodeName(node), ...report };
 }
 
-/** Has one node compare and repair its copies of these files. Throws ACCESS_DENIED; other failures are in the result. */
+/** Makes one node compare and repair its copies of these files. Throws ACCESS_DENIED; other failures are in the result. */
 export async function repairAt(ports: ReadPorts, node: NodeNumber, paths: readonly Path[]): Promise<NodeRepair> {
   const { holder } = ports;
   const server = holder.server(nodeOf(holder.map, node).grpc);
@@ -53,8 +53,7 @@ export async function repairAt(ports: ReadPorts, node: NodeNumber, paths: readon
 }
 
 /**
- * Has every replica of the file, and every store of its chunks, compare and repair.
- * @throws QdfsError NOT_FOUND, QUORUM_UNAVAILABLE
+ * Makes every replica of the file and of its chunks compare and repair its copy. @throws QdfsError NOT_FOUND, QUORUM_UNAVAILABLE
  */
 export async function repairFile(ports: ReadPorts, path: Path): Promise<readonly NodeRepair[]> {
   const { holder } = ports;

@@ -9,7 +9,7 @@ import type { PurgeCounts, PurgeScope } from "../../wire/purge.ts";
 import type { ReadPorts } from "../files/read.ts";
 import { clocks } from "./examine.ts";
 
-/** A DataNode that is done with a step is asked this often, so that it does not give the purge up while the others work. */
+/** Keep-alive interval for a DataNode that has finished a step, so that it does not abandon the purge while others work. */
 const KEEP_ALIVE_MS = 2_000;
 const TRIES_MAX = 3;
 
@@ -30,12 +30,13 @@ export interface Purged extends PurgeCounts {
   readonly causes: readonly string[];
 }
 
-/** Throws ACCESS_DENIED. Other failures are in the result. */
+/** Permanently deletes the selected data below `prefix`. Throws ACCESS_DENIED; other failures are in the result. */
 export async function purge(ports: ReadPorts, prefix: Path, options: PurgeOptions): Promise<Purged> {
   const { holder, runtime } = ports;
   const { olderMs = 0, trash = false, versions = false, uploads = false, versioned = [], dryRun = false } = options;
   await holder.refresh();
-  // DataNodes write the time of their own clock on each version. With an age, no clock may make a version seem older.
+  // Each DataNode timestamps versions with its own clock. For `olderMs`, use the slowest clock, so that skew purges nothing
+  // early.
   const { slowestMs, fastestMs } = await clocks(ports);
   const beforeMs = Math.max(0, Math.min(olderMs === 0 ? fastestMs : slowestMs - olderMs, options.untilMs ?? Infinity));
   const scope = { id: runtime.random.hex(16), prefix, beforeMs, trash, versions, uploads, versioned, dryRun };
@@ -77,9 +78,9 @@ function withResolver(): { readonly promise: Promise<void>; readonly resolve: ()
   return { promise, resolve };
 }
 
-/** The reply, or why there is none. */
+/** Sends one purge request to a DataNode. Returns the reply, or a string that says why there is none. */
 async function ask({ holder, runtime }: ReadPorts, node: NodeNumber, request: PurgeRequest): Promise<PurgeReply | string> {
-  // The others wait at the beginning, and a DataNode that is down should not hold them up.
+  // The BEGIN step is not retried, because all other DataNodes would have to wait for one that is down.
   for (let tries = request.step === PurgeStep.BEGIN ? TRIES_MAX : 1; ; tries += 1) {
     try {
       return await holder.server(nodeOf(holder.map, node).grpc).purge(request);

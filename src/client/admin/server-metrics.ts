@@ -9,7 +9,7 @@ import type { ReadPorts } from "../files/read.ts";
 
 const SERVERS_AT_A_TIME = 128;
 
-/** By the names of the servers, such as sn-1 and dn-2. The text is undefined if the server does not answer. */
+/** The metrics text of each server, keyed by name (sn-1, dn-2). Undefined for a server that does not answer. */
 export async function serverMetrics({ holder }: ReadPorts): Promise<ReadonlyMap<string, string | undefined>> {
   const { map } = holder;
   const servers = [

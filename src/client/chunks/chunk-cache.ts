@@ -1,7 +1,7 @@
 /**
- * What one caller sees of a cache of chunks. The DataNodes check who may read a chunk, and the cache does not. So a caller finds
- * only what it has fetched or stored itself. A gateway's callers also find it only for the file from which they had it: their
- * rights are checked when its head is read, and a head with the made-up id of another file's chunk must go to the DataNodes.
+ * One caller's view of the shared chunk cache. DataNodes check who may read a chunk, but the cache does not, so the cache key
+ * includes the caller's identity. For a gateway's users it also includes the file's path: their permissions are checked when the
+ * file's head is read, so a forged head that names another file's chunk must miss the cache.
  */
 import type { Path } from "../../base/ids.ts";
 import type { CacheRead, ChunkCache } from "../../ports.ts";
@@ -13,7 +13,7 @@ export class CallerCache {
   readonly #holder: Pick<MapHolder, "clusterId" | "grant">;
   readonly #spokenFor: string | undefined;
 
-  /** `spokenFor`: the owner of an S3 key, whose rights a gateway uses. */
+  /** `spokenFor` is the owner of the S3 key on whose behalf a gateway is acting. */
   constructor(cache: ChunkCache, holder: Pick<MapHolder, "clusterId" | "grant">, spokenFor?: string) {
     this.#cache = cache;
     this.#holder = holder;
@@ -24,7 +24,7 @@ export class CallerCache {
     return this.#cache.read({ ...read, key: this.#keyOf(path, chunk), sizeBytes: chunk.sizeBytes });
   }
 
-  /** For a chunk that was just stored. Copies the bytes at once. */
+  /** Caches a chunk that is being uploaded. The bytes are copied before this method returns. */
   put(path: Path, chunk: NamedChunk, bytes: Uint8Array): void {
     this.#cache.put(this.#keyOf(path, chunk), bytes);
   }

@@ -19,7 +19,7 @@ export interface ChunkChooserParts {
   readonly current?: Version | undefined;
   /** The id of the upload, if it has one already. `isOld`: some of its chunks may be stored. */
   readonly unfinished?: { readonly upload: string; readonly isOld: boolean } | undefined;
-  /** Asks the stores of a chunk whether it has these bytes. */
+  /** Asks the replicas of a chunk whether the stored chunk has these bytes. */
   readonly compare: (chunk: ChunkId, bytes: Uint8Array) => Promise<Comparison>;
 }
 
@@ -28,7 +28,7 @@ export interface Choice {
   readonly isStored: boolean;
 }
 
-/** Sharing ends at this many extents. Each chunk in flight can still add two, if its comparison fails. */
+/** Chunk sharing stops at this many extents. Each chunk in flight can still add two, if its comparison fails. */
 const SHARED_EXTENTS_MAX = EXTENTS_MAX - 4 * (CHUNKS_IN_FLIGHT + 2);
 
 export class ChunkChooser {
@@ -52,7 +52,7 @@ export class ChunkChooser {
     }
   }
 
-  /** Call it for one index after the other. Several answers may be outstanding. */
+  /** Chooses the id of one chunk. Must be called in index order, but several calls may be in flight. */
   async choose(index: number, bytes: Uint8Array): Promise<Choice> {
     const own = { chunk: chunkId(this.#upload, index), sizeBytes: bytes.length, checksum: checksumOf(bytes) };
     const before = this.#shareable.get(index * this.#parts.chunkSizeBytes);

@@ -18,16 +18,16 @@ export interface ChunkFillerParts {
   readonly memory: UploadMemory;
   readonly timers: Timers;
   readonly chunkSizeBytes: number;
-  /** The expected size of the content. It may be wrong. */
+  /** The expected size of the content. This is only a hint, and may be wrong. */
   readonly sizeHintBytes: number;
   /** Rejects when the upload has failed. */
   readonly failed: Promise<never>;
 }
 
 export interface FilledChunk {
-  /** To be given back to the memory. */
+  /** The whole buffer, which the caller must return to the UploadMemory. */
   readonly buffer: Uint8Array;
-  /** Its beginning. Only the last chunk is shorter than the chunk size. */
+  /** The filled part of `buffer`. Only the last chunk is shorter than the chunk size. */
   readonly bytes: Uint8Array;
 }
 
@@ -36,7 +36,7 @@ export class ChunkFiller {
   #buffer: Uint8Array | undefined;
   #filledBytes = 0;
   #passedBytes = 0;
-  /** This chunk or the previous one has taken long. */
+  /** This chunk or the previous one took longer than SLOW_FILL_MS to fill. */
   #isSlow = false;
   #wasLate = false;
   #cancel: Cancel | undefined;
@@ -60,7 +60,7 @@ export class ChunkFiller {
     return buffer && { buffer, bytes: buffer.subarray(0, sizeBytes) };
   }
 
-  /** Gives back the memory of a chunk that is not complete. */
+  /** Releases the buffer of a partly filled chunk. */
   close(): void {
     this.#isClosed = true;
     this.#cancel?.();
@@ -93,7 +93,7 @@ export class ChunkFiller {
     this.#cancel = timers.after(SLOW_FILL_MS, () => this.#late()); // the reserve may be used up, now or later
   }
 
-  /** False if it is used up. */
+  /** Moves the chunk into a buffer from the reserve for slow uploads. Returns false if the reserve is exhausted. */
   #moveToReserve(neededBytes: number): boolean {
     const roundedBytes = Math.max(RESERVE_BUFFER_BYTES_MIN, 2 ** Math.ceil(Math.log2(neededBytes)));
     const buffer = this.#parts.memory.takeReserve(Math.min(roundedBytes, this.#wholeBytes(neededBytes)));
@@ -109,7 +109,7 @@ export class ChunkFiller {
       this.#moveTo(memory.take(sizeBytes) ?? (await memory.wait(sizeBytes, failed)));
       return;
     }
-    // The hint was wrong. Uploads that kept their memory while they wait for more could wait for each other for ever.
+    // The size hint was too small. Release the buffer before waiting for a larger one, or uploads could deadlock.
     this.#buffer = undefined;
     memory.give(small, false);
     this.#moveTo(await memory.wait(sizeBytes, failed), small);

@@ -21,7 +21,7 @@ export interface ChunkToPut {
   readonly configuration: Configuration;
   /** How an error message begins: `chunk 3 of /big`. */
   readonly what: string;
-  /** How long stores that fail are tried again. */
+  /** How long failed transfers to replicas are retried. */
   readonly patienceMs: number;
 }
 
@@ -36,7 +36,7 @@ export class ChunkPut {
    * QUORUM_UNAVAILABLE and the counts.
    */
   readonly durable: Promise<void>;
-  /** Resolves when no copy is in progress any more: true if all of them ended by themselves, so that the buffer can be reused. */
+  /** Resolves when all transfers have ended: with true if none was aborted, so that the buffer can be reused. */
   readonly ended: Promise<boolean>;
   readonly #stores: ChunkStores;
   readonly #runtime: Runtime;

@@ -1,4 +1,4 @@
-/** The DataNodes as stores of chunks, with this client's measurements of each: which to read from first, and which to spare. */
+/** Transfers chunks to and from DataNodes, and measures each node to decide which to read from first and which to avoid. */
 import { sha256 } from "../../base/checksum.ts";
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import { type ChunkId, type NodeNumber, nodeName, type Path } from "../../base/ids.ts";
@@ -12,7 +12,7 @@ import { isValidStripe, NO_HOLDER, shardName } from "../../wire/stripe.ts";
 import type { MapHolder } from "../cluster/map-holder.ts";
 import type { Peers } from "../cluster/peers.ts";
 
-/** A DataNode that exceeded CHUNK_STRAGGLE_MS gets chunks only where W needs it, for this long. Repair brings it the others. */
+/** For this long, a DataNode that exceeded CHUNK_STRAGGLE_MS gets only chunks needed to reach W. Repair copies the rest later. */
 const CHUNK_LAGGARD_MS = 10_000;
 /** How long a closing client waits for the remaining copies of chunks that are durable at W. */
 const CLOSE_PATIENCE_MS = 1_000;
@@ -20,7 +20,7 @@ const CLOSE_PATIENCE_MS = 1_000;
 const SHARD_HEDGE_MS = 250;
 /** The weight of the latest transfer in the smoothed time. */
 const WEIGHT = 1 / 4;
-/** Assumed time of a store that was never read from. */
+/** The assumed read latency of a DataNode that has not been read from yet. */
 const UNMEASURED_MS = 1;
 
 interface Measured {
@@ -31,7 +31,7 @@ interface Measured {
   lagsUntilMs: number;
 }
 
-/** What the stores hold under the name of a chunk. `missing` also if none of them answers. */
+/** How a stored chunk compares with given bytes. The result is also `missing` if no replica answers. */
 export type Comparison = "same" | "other" | "missing";
 
 export class ChunkStores {
@@ -51,7 +51,7 @@ export class ChunkStores {
     this.#runtime = runtime;
   }
 
-  /** The same stores, for one traced operation. */
+  /** A view of this object whose transfers carry the given trace context. */
   within(trace: string): ChunkStores {
     const stores = new ChunkStores(this.#bulk, this.#peers, this.#holder, this.#runtime);
     stores.#copies = this.#copies;
@@ -94,9 +94,9 @@ export class ChunkStores {
   }
 
   /**
-   * Reads a whole chunk into memory from `allocate`, without verifying it: from one replica, or from the shards that it names. If
-   * these do not give the chunk, the replica is asked to gather it, because it may know better where they are. Rejects as
-   * BulkClient.getChunk does.
+   * Reads a whole chunk into memory from `allocate`, without verifying it: from one replica, or from the shards that the replica
+   * points to. If the shards cannot be read, the replica is asked to reconstruct the chunk, because it may know their locations
+   * better. Rejects as BulkClient.getChunk does.
    */
   async get(node: NodeNumber, wanted: NamedChunk, signal: AbortSignal, allocate?: ChunkRequest["allocate"]): Promise<Uint8Array> {
     const { chunk } = wanted;
@@ -119,7 +119,7 @@ export class ChunkStores {
     return bytes;
   }
 
-  /** P44. @throws as readStripe; CORRUPT also if the stripe is not that of the wanted chunk */
+  /** Reconstructs a chunk from its shards (P44). @throws as readStripe; CORRUPT also if the stripe belongs to another chunk */
   async #readShards(
     replica: NodeNumber,
     { chunk, sizeBytes, checksum }: NamedChunk,
@@ -162,7 +162,7 @@ export class ChunkStores {
     try {
       return await this.#counted(node, signal, () => this.#fetch("fetch shard", node, shard, { signal, allocate }));
     } catch (error) {
-      // Otherwise each chunk would wait for a frozen holder.
+      // Mark a slow shard holder as failed. Otherwise every chunk would wait for a hung node.
       if (clock.monotonicMs() - startedMs >= hedgeMs) this.#of(node).failedAtMs = clock.monotonicMs();
       throw error;
     }
@@ -185,13 +185,13 @@ export class ChunkStores {
     return "missing";
   }
 
-  /** Best effort; the caller does not wait for it. */
+  /** Reports a bad or missing chunk to a node. Best effort: the caller does not wait for the result. */
   report(node: NodeNumber, chunk: ChunkId): void {
     this.#runtime.log.debug("the copy of a chunk is bad or missing", { node, chunk });
     this.#bulk.reportChunk(this.#peers.http(node), chunk).catch(() => {});
   }
 
-  /** All of `replicas`, best first: by time and requests in flight, with stores that failed recently at the end. */
+  /** Sorts `replicas` by latency and requests in flight, best first. Nodes that failed or lagged recently come last. */
   readOrder(replicas: readonly NodeNumber[], random: Random): readonly NodeNumber[] {
     const nowMs = this.#runtime.clock.monotonicMs();
     const scored = replicas.map((node) => {
@@ -208,7 +208,7 @@ export class ChunkStores {
     return this.#of(node).readMs;
   }
 
-  /** The node held up the others. For a while it gets a copy only if W needs it. */
+  /** Marks a node as slow. For CHUNK_LAGGARD_MS it then receives a chunk only if that is needed to reach W. */
   markLaggard(node: NodeNumber): void {
     this.#of(node).lagsUntilMs = this.#runtime.clock.monotonicMs() + CHUNK_LAGGARD_MS;
   }

@@ -51,10 +51,10 @@ export interface ByteRange {
 /** A range of one chunk, and how its reader uses the cache. */
 export type ChunkRead = ByteRange & CacheUse;
 
-/** The signal of reads that nobody can abort. */
+/** A placeholder signal for reads that cannot be aborted. */
 const NEVER_ABORTED = new AbortController().signal;
 
-/** The range is the part of the chunk that is wanted. */
+/** A chunk to download. `start` and `end` select the wanted bytes within the chunk. */
 interface ChunkToGet extends NamedChunk, ChunkRead {
   readonly owner: Path;
   /** How an error message begins: `chunk 3 of /big`. */
@@ -100,7 +100,7 @@ export async function* download(
           break;
         }
         const bytes = getChunk(ports, chunk, abort.signal, buffers);
-        // It may fail while we still wait for an earlier chunk. The error is reported when its turn comes.
+        // A prefetch may fail while we wait for an earlier chunk. Its error is thrown when this chunk is awaited.
         bytes.catch(() => {});
         fetching.push({ bytes, isAhead });
       }
@@ -134,7 +134,7 @@ function* chunksWithin(path: Path, version: Version, start: number, end: number)
     if (startByte > end) return;
     if (startByte + chunk.sizeBytes > start) {
       const last = Math.min(chunk.sizeBytes - 1, end - startByte);
-      // A large chunk of zeros is made in parts, which takes less memory.
+      // A large chunk of zeros is generated in parts, which takes less memory.
       const stepBytes = isZeros(chunk) ? CHUNK_BYTES_DEFAULT : chunk.sizeBytes;
       for (let at = Math.max(0, start - startByte); at <= last; at += stepBytes)
         yield { ...chunk, start: at, end: Math.min(last, at + stepBytes - 1), owner: path, what: `chunk ${index} of ${path}` };
@@ -159,7 +159,7 @@ async function getChunk(
   return (await fetch(buffers)).subarray(start, end + 1);
 }
 
-/** One valid copy from any replica. Stores that cannot be reached are tried again, as long as the client is patient. */
+/** Fetches one valid copy from any replica. Unreachable replicas are retried until the client's retry timeout. */
 async function fetchChunk(
   ports: DownloadPorts,
   wanted: ChunkToGet,
@@ -174,12 +174,12 @@ async function fetchChunk(
     const bytes = await getting.run();
     if (bytes !== undefined) return bytes;
     if (getting.hopeless && !signal.aborted) {
-      // The chunk may have moved since our map was issued. Chunk requests carry no configuration number, so no store reports it.
+      // The chunk may have moved since we fetched the map. Chunk requests carry no configuration number, so no replica tells us.
       const isMapCurrent = await holder.refreshAnew();
       if ((await holder.configurationOfChunk(wanted.chunk)).number !== configuration.number) continue;
       if (isMapCurrent) throw getting.failure("CORRUPT");
     }
-    // Stores that refuse us may only lack the map with a new token, and get it within seconds.
+    // Replicas that deny access may just not have the map with our new token yet. They get it within seconds.
     const { isDenied } = getting;
     const patienceMs = isDenied ? Math.min(holder.patienceMs, UNAVAILABLE_PATIENCE_MS) : holder.patienceMs;
     const late = runtime.clock.monotonicMs() - startedMs >= patienceMs;
@@ -245,7 +245,7 @@ class ChunkGet {
     return this.#causes.size === this.#order.length && [...this.#causes.values()].every(saysItHasNone);
   }
 
-  /** Every replica has answered, and those that have the chunk refuse it to us. */
+  /** At least one replica denied access, and all other failures were "missing" or "corrupt". */
   get isDenied(): boolean {
     const others = [...this.#causes.values()].filter((cause) => !saysItHasNone(cause));
     return others.length > 0 && others.every((cause) => codeOf(cause) === "ACCESS_DENIED");
@@ -294,7 +294,7 @@ class ChunkGet {
     this.#askNext();
   }
 
-  /** Makes the store check its copy. If it does not know the chunk, it learns from the file's head that it should have it. */
+  /** Tells a replica to check its copy. If it does not know the chunk, it is also told to check the file that owns the chunk. */
   #tell(node: NodeNumber, error: unknown): void {
     const { stores, badCopies } = this.#ports;
     stores.report(node, this.#wanted.chunk);

@@ -4,18 +4,18 @@ import { MIB } from "../../limits.ts";
 import type { Timers } from "../../ports.ts";
 import { UploadMemory } from "./upload-memory.ts";
 
-/** Whole chunks that a client sends at a time, of all its uploads together. */
+/** How many full-size chunks a client sends concurrently, over all its uploads. */
 const CHUNKS_SENT_MAX = 4;
-/** A whole chunk takes so many slots of `sending`, and a shorter one its share. */
+/** A full-size chunk takes this many slots of the `sending` semaphore, and a shorter one proportionally fewer. */
 export const SLOTS_PER_CHUNK = 4;
 /** Chunks that a client fetches before they are needed, for all its downloads together. */
 const CHUNKS_AHEAD_MAX = 16;
-/** Memory that downloads have used, and that is kept for the next ones. */
+/** How much memory of finished downloads is pooled for reuse. */
 const DOWNLOAD_KEPT_BYTES_MAX = 32 * MIB;
 
-/** What all transfers of a client share. In a gateway, this includes those for the owners of S3 keys. */
+/** The concurrency and memory limits that all transfers of a client share, including a gateway's transfers for its S3 users. */
 export class TransferLimits {
-  /** Chunks that are being made durable, and chunks that are fetched ahead. */
+  /** Limit how many chunks are being uploaded (`sending`) and prefetched (`readAhead`). */
   readonly sending = new Semaphore(CHUNKS_SENT_MAX * SLOTS_PER_CHUNK);
   readonly readAhead = new Semaphore(CHUNKS_AHEAD_MAX);
   readonly downloadBuffers = new BufferPool(DOWNLOAD_KEPT_BYTES_MAX);

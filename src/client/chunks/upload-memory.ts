@@ -41,7 +41,9 @@ export class UploadMemory {
     return this.#reserved.has(buffer);
   }
 
-  /** Waits for its turn. Late copies that are not needed for W are aborted. Rejects as soon as `failed` does. */
+  /**
+   * Waits until memory is free, aborting slow transfers of already durable chunks meanwhile. Rejects as soon as `failed` does.
+   */
   async wait(sizeBytes: number, failed: Promise<never>): Promise<Uint8Array> {
     const turn = this.#bytes.wait(sizeBytes);
     let cancel = () => {};
@@ -63,13 +65,13 @@ export class UploadMemory {
     return this.#buffers.take(sizeBytes);
   }
 
-  /** The copies of a chunk read its buffer until they end. */
+  /** Tracks a chunk whose transfers are still reading its buffer, so that `wait` can abort them to free memory. */
   lend(put: ChunkPut): void {
     this.#puts.add(put);
     void put.ended.then(() => this.#puts.delete(put));
   }
 
-  /** Takes a buffer back. `isIdle`: nothing reads it any more, so it can be used again. */
+  /** Releases a buffer. `isIdle` means that no transfer reads it any more, so it can be reused. */
   give(buffer: Uint8Array, isIdle: boolean): void {
     if (isIdle) this.#buffers.give(buffer);
     (this.isReserve(buffer) ? this.#reserveBytes : this.#bytes).give(buffer.length);

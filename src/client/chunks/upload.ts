@@ -46,7 +46,7 @@ export interface UploadRequest {
   beforeChunks(): Promise<StoredBefore>;
 }
 
-/** What need not be sent again. */
+/** Data that the cluster already has, and that the upload need not send again. */
 export interface StoredBefore {
   /** The current version of the file. Chunks with the same bytes at the same place are shared. */
   readonly current?: Version | undefined;
@@ -81,7 +81,7 @@ export async function upload(ports: UploadPorts, request: UploadRequest): Promis
   }
 }
 
-/** Reads the whole content, or more than may be stored inline. Small files get small buffers, which cost less processor time. */
+/** Reads the whole content, or just more than the inline limit. Small files get small buffers, which saves CPU time. */
 async function beginningOf(reader: ContentReader, inlineLimitBytes: number, sizeHintBytes: number) {
   const small = new Uint8Array(sizeHintBytes > 0 && sizeHintBytes < inlineLimitBytes ? sizeHintBytes + 1 : 0);
   const filled = await reader.fill(small, 0);
@@ -103,8 +103,8 @@ export function chunkSizeFor(sizeBytes: number, policyBytes: number): number {
 }
 
 /**
- * Begins to send a chunk to its stores as soon as the client's limits allow it. Its bytes must stay until the put has `ended`.
- * `check` throws if the chunk is not wanted any more by then.
+ * Starts sending a chunk to its replicas as soon as the client's limits allow. The bytes must not change until the put has
+ * `ended`. `check` is called after the wait, and throws if the upload has been cancelled.
  */
 export async function sendChunk(
   { stores, limits, holder, runtime }: UploadPorts,
@@ -242,7 +242,7 @@ class Uploading {
     this.#durable.push(noted);
   }
 
-  /** Sends a chunk to its stores. Resolves when it is durable. */
+  /** Sends a chunk to its replicas. Resolves when the chunk is durable. */
   async #send(index: number, chunk: NamedChunk, bytes: Uint8Array, buffer: Uint8Array): Promise<void> {
     const toPut = { ...chunk, owner: this.#owner, bytes, what: `chunk ${index} of ${this.#request.path}` };
     const put = await sendChunk(this.#ports, toPut, this.#chunkSizeBytes, () => this.#check());

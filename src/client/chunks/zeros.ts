@@ -6,10 +6,10 @@ import { BoundedCache } from "../../base/bounded-cache.ts";
 import { checksumOf } from "../../base/checksum.ts";
 import { hasZerosIndex, type NamedChunk } from "../../wire/extents.ts";
 
-/** The checksums of zeros, by their number. */
+/** Caches the checksum of a chunk of zeros, keyed by its size. */
 const zerosBySize = new BoundedCache<number, { readonly checksum: string }>(64);
 
-/** The writer of a chunk says by its id that it holds only zeros, and the checksum must agree. */
+/** Whether a chunk holds only zeros: its id has the index reserved for zeros, and its checksum matches. */
 export function isZeros({ chunk, sizeBytes, checksum }: NamedChunk): boolean {
   if (!hasZerosIndex(chunk)) return false;
   const zeros = zerosBySize.get(sizeBytes) ?? { checksum: checksumOf(new Uint8Array(sizeBytes)) };

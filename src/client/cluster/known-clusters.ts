@@ -1,9 +1,9 @@
-/** The certificates of the secure clusters that this user has used. They are public, and a token says which one is right. */
+/** Caches the certificates of the secure clusters that this user has used. They are public; a token's fingerprint selects one. */
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { certificateIn, type Token } from "../../access/token.ts";
 
-/** Asks a server for the certificate if `directory` has none. Null: there is no such directory. */
+/** Returns the cached certificate for a token, or fetches it with `ask`. A null `directory` disables the cache. */
 export async function certificateFor(
   token: Token,
   directory: string | null,
@@ -25,7 +25,7 @@ function read(file: string, { fingerprint }: Token): string | undefined {
   }
 }
 
-/** If this fails, the next command asks again. */
+/** Saves a certificate. Errors are ignored, because the next command can fetch it again. */
 function keep(directory: string, file: string, certificate: string): void {
   try {
     mkdirSync(directory, { recursive: true });

@@ -8,7 +8,7 @@ export interface MapCache {
   keep(map: ClusterMap, reachedThrough: readonly string[]): Promise<void>;
 }
 
-/** Keeps nothing. */
+/** A MapCache that stores nothing. */
 export const noMapCache: MapCache = {
   find: async () => undefined,
   keep: async () => {},

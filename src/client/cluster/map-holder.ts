@@ -20,7 +20,7 @@ import type { MapCache } from "./map-cache.ts";
 export const MAP_MAX_AGE_MS = 5_000;
 /** Half-life of a load hint. The client's own measurements gradually replace it. */
 const LOAD_HINT_HALF_LIFE_MS = 3_000;
-/** How long a client tries to reach a cluster before it reports CLUSTER_UNREACHABLE. Users wait for that less than 5 s. */
+/** How long a client tries to reach a cluster before it reports CLUSTER_UNREACHABLE. Chosen to keep the wait under 5 s. */
 const REACH_CLUSTER_MS = 4_500;
 /** How long a new client waits for a new cluster to have enough DataNodes. */
 const FIRST_NODES_MS = 2 * REACH_CLUSTER_MS;
@@ -35,26 +35,26 @@ export class MapHolder {
   #cachedId: string | undefined;
   readonly #counter: LamportCounter;
   readonly #runtime: Runtime;
-  /** Until then, operations wait for a new cluster to have enough DataNodes. */
+  /** Until this time, operations wait for a new cluster to have enough DataNodes. */
   readonly #patientUntilMs: number;
   readonly #loads = new Map<NodeNumber, { readonly load: NodeLoad; readonly heardAtMs: number }>();
   #map: ClusterMap | undefined;
   /** Set once the cluster uses formats that this program does not know. It could misread files from then on. */
   #tooOld: QdfsError | undefined;
-  /** A server has refused us, and none has answered since. */
+  /** Set if a server has denied access, and no server has sent a map since. */
   #denied: QdfsError | undefined;
-  /** At the last refresh, no server answered, and one refused us. Perhaps somebody has revoked the token. */
+  /** Set if the last refresh got no map, and a server denied access. The token may have been revoked. */
   #shutOut: QdfsError | undefined;
-  /** What we may do. Undefined: everything, because the cluster is open. */
+  /** This client's permissions. Undefined if the cluster has no authentication. */
   #grant: Grant | undefined;
   #fetchedAtMs = 0;
   #refreshing: Promise<boolean> | undefined;
-  /** Single servers that are being asked beside `#refreshing`, by their addresses. */
+  /** Requests to single servers that run in parallel with `#refreshing`, keyed by address. */
   readonly #asking = new Map<string, Promise<boolean>>();
   #keeping: Promise<void> = Promise.resolve();
-  /** The server that has sent the first map. So it was alive a moment ago, which a short-lived client knows of no other. */
+  /** The server that sent the first map. For a short-lived client, it is the only server known to be alive. */
   firstHeard: string | undefined;
-  /** How long the operations of this client try again while too few replicas answer. */
+  /** How long this client's operations retry while too few replicas answer. */
   readonly patienceMs: number;
 
   /** `timeoutMs`: the caller's own time limit, if any. */
@@ -82,17 +82,17 @@ export class MapHolder {
     return this.#map;
   }
 
-  /** The time limit of a step for which the caller has given none. */
+  /** The default timeout of a step, used if the caller has given none. */
   get budgetMs(): number {
     return Math.max(OPERATION_BUDGET_MS, this.patienceMs);
   }
 
-  /** Who this client is to the cluster. Undefined: the cluster is open. */
+  /** This client's identity and permissions. Undefined if the cluster has no authentication. */
   get grant(): Grant | undefined {
     return this.#grant;
   }
 
-  /** Empty until there is a map. */
+  /** The cluster's id, or "" until the map has been fetched. */
   get clusterId(): string {
     return this.#map?.clusterId ?? "";
   }
@@ -136,8 +136,8 @@ export class MapHolder {
   }
 
   /**
-   * The refresh in progress may have asked `suspect` before it had the newer map, and now wait for a silent server for longer
-   * than an operation's patience. So if it does not end soon, `suspect` is asked beside it.
+   * Waits for the refresh in progress, but also asks `suspect` directly if that takes longer than HEDGE_MS. The refresh may have
+   * asked `suspect` too early, and may now be waiting for a hung server for longer than the operation can.
    */
   async #joinOrAsk(refreshing: Promise<boolean>, suspect: string): Promise<boolean> {
     const ended = new EventQueue<boolean>(this.#runtime.timers);
@@ -151,7 +151,7 @@ export class MapHolder {
     return await Promise.race([asking, refreshing]);
   }
 
-  /** Like `refresh`, but a refresh in progress does not count: its answers may be older than what the caller has seen. */
+  /** Like `refresh`, but first waits for any refresh in progress, whose answers may be older than what the caller has seen. */
   refreshAnew(): Promise<boolean> {
     return this.#refreshing?.then(() => this.refresh()) ?? this.refresh();
   }
@@ -167,8 +167,8 @@ export class MapHolder {
   }
 
   /**
-   * Refuses early what every replica would refuse. A gateway skips this: it has the rights of the owners of all S3 keys.
-   * @throws QdfsError ACCESS_DENIED
+   * Fails early for a path that every replica would deny. Gateways skip this, because they act for all owners of S3 keys. @throws
+   * QdfsError ACCESS_DENIED
    */
   #checkAccess(path: Path): void {
     const grant = this.#grant?.role === "gateway" ? undefined : this.#grant;
@@ -307,7 +307,7 @@ export class MapHolder {
     return addresses.length;
   }
 
-  /** A server of another cluster may now use one of our addresses. Its formats do not matter. */
+  /** Records a server's refusal. CLIENT_TOO_OLD is ignored if it comes from another cluster that has taken over the address. */
   #refused(error: QdfsError, address: string): void {
     const isOurs = this.#map === undefined || this.#map.clusterId === error.details.clusterId;
     if (error.code === "CLIENT_TOO_OLD" && isOurs) this.#tooOld = error;
@@ -315,10 +315,10 @@ export class MapHolder {
     if (error.details.isUntrusted === true) this.#denied = otherCluster(address);
   }
 
-  /** False if the map belongs to another cluster, which may now use one of our addresses. */
+  /** Adopts the map if it is newer. Returns false if it belongs to another cluster, which may now use one of our addresses. */
   #take(reply: MapReply, address: string): boolean {
     const { map } = reply;
-    // Whoever is at a given address may belong to any cluster. Only the cached map led us to the other addresses.
+    // An address that the user gave may belong to any cluster. Addresses from the cached map must belong to the cached cluster.
     const meant = this.#map?.clusterId ?? (this.#addresses.includes(address) ? undefined : this.#cachedId);
     if (meant !== undefined && map.clusterId !== meant) {
       this.#runtime.log.warn("a server at a known address belongs to another cluster", { address, clusterId: map.clusterId });

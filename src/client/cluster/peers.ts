@@ -17,7 +17,7 @@ export class Peers {
     this.#trace = trace;
   }
 
-  /** The same DataNodes, for the requests of one traced operation. */
+  /** A view of this object whose requests carry the given trace context. */
   within(trace: string): Peers {
     return new Peers(this.#dialer, this.#holder, trace);
   }
@@ -32,7 +32,7 @@ export class Peers {
     return this.session(node).call(configuration.number, traced, timeoutMs);
   }
 
-  /** Bulk address, HOST:PORT. */
+  /** The node's HTTP address for chunk transfers, as HOST:PORT. */
   http(node: NodeNumber): string {
     return nodeOf(this.#holder.map, node).http;
   }

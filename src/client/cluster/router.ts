@@ -25,12 +25,12 @@ export class Router implements ReadPace {
     this.#choice = new ReplicaChoice(clock, random, READ_HEDGE_MS);
   }
 
-  /** All of `replicas`. The first one is asked for the content. */
+  /** Sorts `replicas` for a read. The first one is asked for the content. */
   readOrder(replicas: readonly NodeNumber[]): readonly NodeNumber[] {
     return this.#choice.order(replicas.map((node) => this.#candidate(node)));
   }
 
-  /** All of `replicas`, the home first unless it is down or full. */
+  /** Sorts `replicas` for a write. The file's home (its first replica) comes first, unless it is down or full. */
   writeOrder(replicas: readonly NodeNumber[]): readonly NodeNumber[] {
     const ranked = replicas.map((node, index) => ({ node, index, rank: this.#writeRank(node) }));
     return ranked.sort((a, b) => a.rank - b.rank || a.index - b.index).map(({ node }) => node);
@@ -67,7 +67,7 @@ export class Router implements ReadPace {
     this.#choice.answered(node, tookMs);
   }
 
-  /** An answer that no read waited for. */
+  /** Records the latency of a probe that no read was waiting for. */
   measured(node: NodeNumber, tookMs: number): void {
     this.#choice.measured(node, tookMs);
   }
@@ -87,7 +87,7 @@ export class Router implements ReadPace {
     return writeRank(this.#rank(node, this.#peers.session(node)), nodeOf(this.#holder.map, node));
   }
 
-  /** As mapRank. Our own session counts more than the map. */
+  /** Ranks a node on the scale of mapRank (lower is better). The state of our own session overrides the state in the map. */
   #rank(node: NodeNumber, session: Session): number {
     switch (session.state) {
       case "ready":

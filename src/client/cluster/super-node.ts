@@ -14,7 +14,7 @@ import type { MapHolder } from "./map-holder.ts";
 
 /** How long a client that has the map looks for a SuperNode. A live one answers a listing within LISTING_WAIT_MS. */
 export const REACH_SUPERNODE_MS = 4_300;
-/** How long it goes on while several SuperNodes say that none of them leads. A take-over may need several tries. */
+/** How long a client retries while the SuperNodes report that there is no leader. A failover may need several elections. */
 export const LEADERLESS_MS = 10_000;
 /** The longest pause between two rounds over several SuperNodes. */
 const TAKE_OVER_RETRY_MS = 200;
@@ -34,12 +34,12 @@ const PASSED_OVER: ReadonlySet<ErrorCode> = new Set([
 
 /** Errors of a server that is starting, or that is going to start again. */
 const PASSING: ReadonlySet<ErrorCode> = new Set(["CLUSTER_WAITING", "SHUTTING_DOWN"]);
-/** What one of several SuperNodes says during a take-over. */
+/** The errors that a SuperNode returns during a leader failover. */
 const LEADERLESS: ReadonlySet<ErrorCode> = new Set(["SUPERSEDED", "CONFIGURATION_STALE"]);
 
 /**
- * A SuperNode that serves gives the counts (`need`) when it refuses for lack of DataNodes. That is a real answer. One that does
- * not serve yet gives none.
+ * Whether CLUSTER_WAITING is a final answer. A running SuperNode includes `need` when it refuses for lack of DataNodes, whereas
+ * one that is still starting does not.
  */
 function isDecision(error: unknown): boolean {
   return error instanceof QdfsError && error.code === "CLUSTER_WAITING" && error.details.need !== undefined;
@@ -48,9 +48,9 @@ function isDecision(error: unknown): boolean {
 type Ask<Answer> = (server: SuperNodeApi) => Promise<Answer>;
 
 export interface CallOptions<Answer> {
-  /** The time limit. By default it depends on why no SuperNode answers. */
+  /** The timeout for reaching a SuperNode. The default depends on why none answers. */
   readonly reachMs?: number | undefined;
-  /** For a call that takes long: after how much silence another SuperNode is asked. */
+  /** For a slow call: how long to wait for an answer before also asking another SuperNode. */
   readonly hedgeMs?: number;
   /** Whether another SuperNode may have a better answer. This one may be cut off from some DataNodes. */
   readonly isIncomplete?: (answer: Answer) => boolean;
@@ -72,7 +72,7 @@ export class SuperNodes {
     this.#absentMs = absentMs;
   }
 
-  /** For a series of calls that should stay with one SuperNode, wherever other calls go. It begins with the leader. */
+  /** Returns an instance whose calls stick to one SuperNode, independently of other calls. It starts with the leader. */
   pinned(): SuperNodes {
     const pinned = new SuperNodes(this.#holder, this.#servers, this.#runtime, this.#absentMs);
     pinned.#preferred = this.#holder.map.supernodes[0];
@@ -154,7 +154,7 @@ export class SuperNodes {
 class Failures {
   readonly #errors = new Map<string, QdfsError>();
 
-  /** @throws the error, unless another server may answer otherwise */
+  /** Records a failure. Rethrows the error if asking another server cannot help. */
   add(error: unknown, address: string): void {
     if (!(error instanceof QdfsError) || !PASSED_OVER.has(error.code) || isDecision(error)) throw error;
     this.#errors.set(address, error);
@@ -168,7 +168,7 @@ class Failures {
     return [...this.#errors.values()].some(({ code }) => LEADERLESS.has(code));
   }
 
-  /** `silent`: the servers that have not answered the last request. */
+  /** Builds the final error. `silent` lists the servers that have not answered the last request. */
   error(silent: ReadonlySet<string>, isSeveral: boolean): QdfsError {
     const failed = [...this.#errors].filter(([address]) => !silent.has(address));
     const [untrusted] = failed.findLast(([, { details }]) => details.isUntrusted) ?? [];

@@ -31,7 +31,7 @@ export async function readChunkAt(
   return await readChunkAt(ports, path, found.version, offset, options);
 }
 
-/** @throws QdfsError NOT_FOUND: it is not kept, or its number now belongs to another file of this name */
+/** Reads the given version again. @throws QdfsError NOT_FOUND: it is not kept, or its number now belongs to a recreated file */
 async function findSame(ports: GetPorts, path: Path, { version, operation }: FileVersion, { timeoutMs }: OperationOptions) {
   const found = await find(ports, path, { version, timeoutMs });
   if (found.version.operation.random === operation.random) return found;

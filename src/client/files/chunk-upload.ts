@@ -22,7 +22,7 @@ import { requireLevel } from "./format.ts";
 import { checkPut, type Proposed, type PutPorts, propose } from "./put.ts";
 import { beginUpload, closeUpload } from "./unfinished-upload.ts";
 
-/** An unfinished upload that still gets chunks is begun anew this often, so that it is not deleted for its age. */
+/** How often an active upload rewrites its register, so that the upload does not expire. */
 const RENEW_MS = UPLOAD_KEPT_MS / 7;
 
 export type ChunkUploadPorts = PutPorts & DownloadPorts;
@@ -31,7 +31,7 @@ export class ChunkUpload {
   readonly #ports: ChunkUploadPorts;
   readonly #path: Path;
   readonly #defaults: ChangeOptions;
-  /** A chunk never changes. So the n-th put of an index is named after the n-th of these ids, as is that of its neighbours. */
+  /** Upload ids. Chunks are immutable, so the n-th put of any index uses the n-th id, which lets neighbours form one extent. */
   readonly #uploads: string[] = [];
   readonly #putCounts = new Map<number, number>();
   /** One chunk is filled while the others are sent. So an upload of many chunks leaves memory for other uploads. */
@@ -41,14 +41,14 @@ export class ChunkUpload {
   readonly #whole = new WholeChecksum();
   /** Chunks that are not durable yet. */
   readonly #sending = new Set<ChunkPut>();
-  /** The register that owns the early chunks, once it exists. */
+  /** The register (an internal file) that owns the chunks stored long before the commit. Undefined until it is created. */
   #register: Path | undefined;
   #begun: { readonly register: Promise<Path>; readonly atMs: number } | undefined;
   #closedBy: unknown;
   /** Ends the wait for memory. */
   #interrupt: ((error: unknown) => void) | undefined;
 
-  /** `defaults`: for a commit that does not give them. */
+  /** `defaults` supplies the options that a commit leaves out. */
   constructor(ports: ChunkUploadPorts, path: Path, defaults: ChangeOptions) {
     this.#ports = ports;
     this.#path = path;
@@ -149,7 +149,7 @@ export class ChunkUpload {
     return this.#uploads[count];
   }
 
-  /** A buffer of the client's memory with the bytes of the chunk. */
+  /** Takes a buffer from the client's upload memory, and fills it with the bytes of the chunk. */
   async #filled(id: ChunkId, index: number, sizeBytes: number, fill: (buffer: Uint8Array) => void): Promise<Uint8Array> {
     const { limits, holder } = this.#ports;
     let buffer: Uint8Array | undefined;
@@ -232,7 +232,7 @@ export class ChunkUpload {
   }
 }
 
-/** Stands for the usual reason, because making an error for every upload would be slow. */
+/** The default close reason. It is a symbol because creating an Error for every upload would be slow. */
 const CLOSED = Symbol("closed");
 
 export function tooManyChunks(path: Path, chunks: number): QdfsError {
@@ -241,7 +241,7 @@ export function tooManyChunks(path: Path, chunks: number): QdfsError {
 }
 
 /**
- * S3 clients tell contents apart by their ETags. It is usually made of the whole checksum, so a version without one needs this.
+ * An ETag derived from the chunk checksums, for a version that has no whole-file checksum. S3 clients need one to detect changes.
  */
 function etagOf(chunks: readonly NamedChunk[]): string {
   const checksums = new TextEncoder().encode(chunks.map(({ checksum }) => checksum).join(""));
@@ -254,7 +254,7 @@ class WholeChecksum {
   #stream: StreamingChecksum | undefined;
   #checksum: string | undefined;
 
-  /** `isShort`: no chunk is likely to follow. One call at a time. */
+  /** Hashes the next chunk. `isShort` means that it is probably the last. Calls must not overlap. */
   async add(chunk: ChunkId, index: number, bytes: Uint8Array, isShort: boolean): Promise<void> {
     if (this.#checksum !== undefined) return;
     if (index !== this.#chunks.length || (index === 0 && isShort)) return this.end();
@@ -264,7 +264,7 @@ class WholeChecksum {
     this.#chunks.push(chunk);
   }
 
-  /** Empty if it is not known. Later chunks are not hashed. */
+  /** Stops hashing, and returns the checksum of the content made of `chunks`, or "" if that is unknown. */
   of(chunks: readonly NamedChunk[]): string {
     this.end();
     if (chunks.length <= 1) return chunks[0]?.checksum ?? checksumOf(NO_BYTES);

@@ -1,4 +1,4 @@
-/** A range of a draft: either one chunk, whose bytes are in the spool or in the cluster, or a hole of any length. */
+/** A block is a range of a draft (a file's uncommitted version): one chunk, in the local spool or in the cluster, or a hole. */
 import { codeOf } from "../../base/errors.ts";
 import type { SpoolFile } from "../../ports.ts";
 import type { NamedChunk } from "../../wire/extents.ts";
@@ -19,22 +19,22 @@ type Stored = NamedChunk | Uint8Array;
 
 export class Block implements Tenant {
   readonly #ports: BlockPorts;
-  /** The index in the id of its chunk, if that is uploaded before the commit. */
+  /** The index used in the chunk id if the block is uploaded before the commit. */
   readonly #index: number;
-  /** Where it begins in the file. */
+  /** The block's offset in the file. */
   readonly start: number;
-  /** The size to which it may grow while it is the last one. */
+  /** The size to which the block may grow while it is the last one of the file. */
   readonly capacityBytes: number;
   #sizeBytes: number;
   #stored: Stored | undefined;
   #spooled: SpoolFile | undefined;
-  /** Whether it began as a chunk of the base. Otherwise the slices that were not written are zeros. */
+  /** Whether the block started as a chunk of the stored version. Otherwise its unwritten slices are zeros. */
   readonly #hasOldBytes: boolean;
   /** The numbers of the slices that were written to. */
   #written: Set<number> | undefined;
   /** Counts changes, so that an upload can tell whether it has sent the latest bytes. */
   #changes = 0;
-  /** Up to here, it was written in order since its last upload began. */
+  /** How many bytes of the block have been written sequentially since its last upload began. */
   #filledBytes = 0;
   #uploading: Promise<void> | undefined;
   #isDiscarded = false;
@@ -59,7 +59,7 @@ export class Block implements Tenant {
     return this.#stored === undefined && this.#spooled === undefined;
   }
 
-  /** Whether it can be read without the cluster. */
+  /** Whether the block can be read without contacting the cluster. */
   get isLocal(): boolean {
     return this.#spooled !== undefined || this.chunk === undefined;
   }
@@ -68,17 +68,17 @@ export class Block implements Tenant {
     return this.#sizeBytes;
   }
 
-  /** Undefined: its present bytes are in no chunk yet. */
+  /** The stored chunk with the block's current bytes, or undefined if they have not been uploaded. */
   get chunk(): NamedChunk | undefined {
     return this.#stored instanceof Uint8Array ? undefined : this.#stored;
   }
 
-  /** Whether a sequential writer has finished with it. */
+  /** Whether a sequential writer has filled the whole block. */
   get isFilled(): boolean {
     return this.#spooled !== undefined && this.#filledBytes === this.capacityBytes && this.#slices().every(isWritten);
   }
 
-  /** What a commit has to store of it. `maySlice`: if only some of it was written, it is cut into slices. */
+  /** Describes the block for a commit. With `maySlice`, a partly written block is split into slices. */
   spans(maySlice: boolean): readonly Span[] {
     const { start, sizeBytes, chunk } = this;
     if (chunk !== undefined) return [{ start, sizeBytes, kind: "kept", chunk }];
@@ -103,7 +103,7 @@ export class Block implements Tenant {
     for (let slice = Math.floor(from / sliceBytes); slice * sliceBytes < to; slice += 1) this.#written.add(slice);
   }
 
-  /** The bytes from `from` up to `to` as they are at the call. They must not be changed. */
+  /** Returns the current bytes from `from` up to `to`. The caller must not modify them. */
   async read(from: number, to: number): Promise<Uint8Array> {
     const stored = this.#spooled === undefined ? this.#stored : undefined;
     if (stored instanceof Uint8Array) return new Uint8Array(stored.subarray(from, to));
@@ -122,7 +122,7 @@ export class Block implements Tenant {
     if (isAppend || offset <= this.#filledBytes) this.#filledBytes = Math.max(this.#filledBytes, end);
   }
 
-  /** What is added is zeros. */
+  /** Truncates the block, or extends it with zeros. */
   async resize(sizeBytes: number): Promise<void> {
     if (sizeBytes === this.#sizeBytes) return;
     if (this.isHole) {
@@ -134,7 +134,7 @@ export class Block implements Tenant {
     this.#filledBytes = Math.min(this.#filledBytes, keptBytes);
   }
 
-  /** Brings its first `keptBytes` into the spool, waits for room, and applies the change. Nothing can evict it in between. */
+  /** Waits for spool space, loads the first `keptBytes` into the spool, and applies the change before eviction can intervene. */
   async #change(keptBytes: number, sizeBytes: number, apply: (spooled: SpoolFile) => void): Promise<void> {
     const { space } = this.#ports;
     let kept: Uint8Array | undefined;
@@ -184,12 +184,12 @@ export class Block implements Tenant {
       const chunk = await this.#ports.upload.put(this.#index, this.#sizeBytes, fill, { isEarly: true });
       if (changes === this.#changes) this.#stored = chunk;
     } catch (error) {
-      // Closing a draft ends its uploads. That is no failure for the writers of other drafts, who wait for its room.
+      // Closing a draft aborts its uploads. That must not fail the writers of other drafts that are waiting for spool space.
       if (!this.#isDiscarded || codeOf(error) === undefined) throw error;
     }
   }
 
-  /** Its bytes are not needed any more. */
+  /** Drops the block's bytes, and frees its spool space. */
   discard(): void {
     this.#isDiscarded = true;
     this.#changes += 1;

@@ -13,18 +13,18 @@ import { CHUNK_BYTES_MAX, CHUNKS_MAX, EXTENT_BYTES, EXTENTS_MAX, KIB } from "../
 import { chunkId, type NamedChunk, partsOfId } from "../../wire/extents.ts";
 
 const SLICES_PER_CHUNK = 32;
-/** The last chunk of a log absorbs the one before it if that is at most so many times as large. */
+/** The last chunk of an appended file absorbs the previous chunk if that is at most this many times as large. */
 const TAIL_RATIO = 4;
-/** A log ends in at most so many short chunks. */
+/** A file that grows by appends ends in at most this many short chunks. */
 const TAIL_CHUNKS = 5;
-/** The holes of a file take about so many extents, until the chunk of zeros has its largest size. */
+/** The target number of extents for a file's holes. It is exceeded only once the chunk of zeros has its maximum size. */
 const HOLE_EXTENTS = 256;
 const HOLE_EXTENTS_MAX = 7_680;
 /** The most chunks that are merged into one at a time. */
 const MERGED_MAX = 64;
 /** A merge frees this much more of the head than it has to, so that the next commits need none. */
 const SPARE_HEAD_BYTES = KIB;
-/** The extents are estimated before their chunks have names. This many are left for the error of that estimate. */
+/** A safety margin, because the number of extents is only estimated before the chunks have ids. */
 const SPARE_EXTENTS = 100;
 
 /** A range of the file. */
@@ -42,7 +42,7 @@ export interface Span {
 export interface LayoutRules {
   /** The cluster's size of a chunk. */
   readonly chunkSizeBytes: number;
-  /** What the extents of this version may take in the head. */
+  /** The maximum number of bytes that this version's extents may take in the file's head (its metadata record). */
   readonly headBytesMax: number;
   /** The size of the largest chunk of zeros that the file has already, or 0. */
   readonly zerosBytes: number;
@@ -73,13 +73,13 @@ export function compactLayout(spans: readonly Span[], rules: LayoutRules): reado
   const { chunkSizeBytes, headBytesMax, hasGrown } = rules;
   let layout = plainLayout(spans, rules);
   if (hasGrown) layout = mergeTail(layout, chunkSizeBytes);
-  // Where the head has room to speak of, the end of a log stays as it is: merging it would make every append expensive.
+  // If the head has enough room, do not merge the last chunks of a growing file: that would make every append expensive.
   const sparedCount = hasGrown ? Math.min(TAIL_CHUNKS, Math.floor(headBytesMax / KIB)) : 0;
   layout = mergeWhile(layout, chunkSizeBytes, sparedCount, (chunks, extents) => {
     const excessBytes = chunks * CHECKSUM_BYTES + extents * EXTENT_BYTES - headBytesMax;
     return excessBytes > 0 ? excessBytes + Math.min(SPARE_HEAD_BYTES, headBytesMax / 8) : 0;
   });
-  // Only the limits of the format are worth chunks above the usual size.
+  // Use chunks above the normal size only if the version would otherwise exceed CHUNKS_MAX or EXTENTS_MAX.
   return mergeWhile(layout, largestChunkOf(chunkSizeBytes), 0, (chunks, extents) =>
     Math.max((chunks - CHUNKS_MAX) * CHECKSUM_BYTES, (extents + SPARE_EXTENTS - EXTENTS_MAX) * EXTENT_BYTES),
   );
@@ -131,7 +131,7 @@ function cutHoles(spans: readonly Span[], { chunkSizeBytes, zerosBytes }: Layout
   return result;
 }
 
-/** Each byte of a log is stored again only a few times before its chunk is full. */
+/** Merges the short chunks at the end of a growing file, such that each appended byte is uploaded only a few times. */
 function mergeTail(layout: readonly Span[], chunkSizeBytes: number): readonly Span[] {
   const result = [...layout];
   let tail = result.pop();
@@ -140,7 +140,7 @@ function mergeTail(layout: readonly Span[], chunkSizeBytes: number): readonly Sp
   let absorbedBytes = 0;
   for (let before = result.at(-1); before !== undefined && before.kind !== "zeros"; before = result.at(-1)) {
     const { sizeBytes } = before;
-    // The chunks of a log get shorter towards its end. Those of equal size are slices, which must stay short.
+    // Appended chunks get shorter towards the end of the file. Chunks of equal size are slices, which must stay short.
     if (sizeBytes <= absorbedBytes || sizeBytes + tail.sizeBytes > chunkSizeBytes) break;
     if (sizeBytes > Math.max(shortBytes, TAIL_RATIO * tail.sizeBytes)) break;
     tail = joined([before, tail]);

@@ -1,4 +1,4 @@
-/** The room that all drafts share for changed chunks. When it is full, the oldest chunks are uploaded early, and writers wait. */
+/** The spool space that all drafts share for dirty chunks. When it is full, the oldest are uploaded early, and writers wait. */
 import type { Spool, SpoolFile } from "../../ports.ts";
 
 /** A changed chunk in the spool. */
@@ -7,12 +7,12 @@ export interface Tenant {
   evict(): Promise<void>;
 }
 
-/** More than one, so that the network is busy while a writer waits. */
+/** How many chunks are evicted concurrently. More than one keeps the network busy while a writer waits. */
 const EVICTED_AT_ONCE = 4;
 
 export class DraftSpace {
   readonly #spool: Spool;
-  /** The bytes of each. Those that were changed longest ago come first. */
+  /** The size of each spooled chunk, least recently changed first. */
   readonly #tenants = new Map<Tenant, number>();
   #usedBytes = 0;
 
@@ -24,7 +24,7 @@ export class DraftSpace {
     return this.#spool.create(capacityBytes);
   }
 
-  /** Whether the tenant may have this size now. One that is alone always may. */
+  /** Whether the spool has room for this chunk at this size. The only chunk in the spool always fits. */
   fits(tenant: Tenant, sizeBytes: number): boolean {
     const othersBytes = this.#usedBytes - (this.#tenants.get(tenant) ?? 0);
     return othersBytes === 0 || othersBytes + sizeBytes <= this.#spool.sizeBytesMax;
@@ -48,7 +48,7 @@ export class DraftSpace {
     await Promise.any(evictions).catch(() => Promise.all(evictions));
   }
 
-  /** The tenant has just been changed, and has this size. */
+  /** Records a chunk's new size, and marks the chunk as the most recently changed. */
   use(tenant: Tenant, sizeBytes: number): void {
     this.leave(tenant);
     this.#tenants.set(tenant, sizeBytes);

@@ -1,8 +1,7 @@
 /**
- * The next version of a file: a stored version, and changes that only this process has. A commit sends only the chunks that have
- * changed, cut as draft-layout.ts says. Chunks that were written from beginning to end are uploaded while the writer goes on.
- *
- * Reads may run at any time. Changes and the commit must take turns.
+ * The uncommitted next version of a file: a stored version plus local changes. A commit sends only the chunks that have changed,
+ * split as draft-layout.ts decides. Chunks that were written from beginning to end are uploaded while the writer goes on. Reads
+ * may run at any time, but the caller must serialize changes and commits.
  */
 import { NO_BYTES } from "../../base/bytes.ts";
 import { assert, codeOf, QdfsError } from "../../base/errors.ts";
@@ -45,9 +44,9 @@ export interface Base {
   readonly inline?: Uint8Array | undefined;
 }
 
-/** Uploads of one draft at a time. A sequential writer waits when it is this far ahead. */
+/** The maximum number of concurrent uploads of one draft. A sequential writer blocks when it is this far ahead. */
 const UPLOADS_MAX = CHUNKS_IN_FLIGHT + 2;
-/** The size of a file is not known in advance. So new chunks double in size after each so many. */
+/** The final size of a file is unknown, so the size of new chunks doubles each time this many have been added. */
 const CHUNKS_OF_ONE_SIZE = CHUNKS_MAX / 4;
 
 export class Draft {
@@ -60,13 +59,13 @@ export class Draft {
   readonly #chunkSizeBytes: number;
   /** The chunks of zeros that the file owns, by their size. */
   readonly #zeros = new Map<number, NamedChunk>();
-  /** What a commit that failed has stored, by the start and size of the range. The next change makes it useless. */
+  /** Chunks that a failed commit has already stored, keyed by start and size. Cleared by the next change. */
   readonly #sent = new Map<string, NamedChunk>();
   #isClosed = false;
   /** The content of the base, if it is inline. */
   readonly inline: Uint8Array | undefined;
 
-  /** Without a base, it is empty. */
+  /** `base` is the stored version to start from. Without one, the draft is empty. */
   constructor(ports: DraftPorts, path: Path, base?: Base) {
     const { client, space, by } = ports;
     this.#ports = ports;
@@ -105,8 +104,8 @@ export class Draft {
   }
 
   /**
-   * The bytes as they are at the call. There are fewer only at the end. They may be borrowed from the cache, so they must not be
-   * changed. `freeBytes` gives them back.
+   * Returns the current bytes of a range, which is short only at the end of the file. The buffers may be borrowed from the cache,
+   * so the caller must not modify them, and releases them with `freeBytes`.
    */
   read(offset: number, sizeBytes: number): Promise<readonly Uint8Array[]> {
     assert(!this.#isClosed, "a closed draft is not read");
@@ -145,7 +144,7 @@ export class Draft {
     }
   }
 
-  /** What is added is zeros. @throws as `write` */
+  /** Truncates the file, or extends it with zeros. @throws as `write` */
   async resize(sizeBytes: number): Promise<void> {
     this.#sent.clear();
     if (sizeBytes <= this.sizeBytes) {
@@ -183,7 +182,7 @@ export class Draft {
         this.#sent.clear();
         this.#zeros.clear();
       }
-      // Not even the largest chunks have brought it down to the number of extents that a version can have.
+      // The version has too many extents even with the largest chunks, so upload the whole file again.
       if (!(error instanceof QdfsError) || error.details.extents === undefined) throw error;
       return await this.putWhole(this.#path, options);
     }
@@ -204,7 +203,7 @@ export class Draft {
     try {
       return await this.#store(compactLayout(spans, rules));
     } catch (error) {
-      // A chunk that was to be merged is gone, as when the base is not kept any more. The commit's condition decides about that.
+      // A chunk to be merged is gone, perhaps with its version. Skip merging, and let the commit's precondition decide.
       if (codeOf(error) !== "CORRUPT") throw error;
       return await this.#store(plainLayout(spans, rules));
     }
@@ -235,12 +234,12 @@ export class Draft {
     });
   }
 
-  /** Sends all its bytes to any file. @throws QdfsError as a put */
+  /** Uploads the draft's whole content to `path`, which may be another file. @throws QdfsError as a put */
   async putWhole(path: Path, options: ObjectPutOptions): Promise<Base> {
     const { client, clock } = this.#ports;
     const { sizeBytes } = this;
     if (sizeBytes > client.map.policy.inlineLimitBytes) {
-      // The client's time limit is meant for waiting. A large file takes as long as its bytes are moving.
+      // Disable the timeout: a large upload may take any time as long as it makes progress.
       const put = await client.put(path, this.stream(), { ...options, sizeHintBytes: sizeBytes, timeoutMs: undefined });
       const version = await client.head(path, { version: put.version });
       if (version?.operation.random === put.random) return { version };
@@ -251,14 +250,16 @@ export class Draft {
     return { version: await putInline(client, clock, path, inline, options), inline };
   }
 
-  /** Forgets its bytes, but not its size. Reads in progress still end. */
+  /** Discards the draft's bytes, but keeps its size. Reads in progress still complete. */
   close(): void {
     this.#isClosed = true;
     for (const block of this.#blocks) block.discard();
     void this.#blockPorts.upload.close();
   }
 
-  /** A failure reaches the writer only if it has to wait. Otherwise the block stays in the spool, and the commit sends it. */
+  /**
+   * Uploads a full block in the background. An error is thrown only if the writer has to wait; otherwise the commit resends it.
+   */
   async #uploadEarly(block: Block): Promise<void> {
     const upload = block.evict();
     const ended = (): void => void this.#uploads.delete(upload);

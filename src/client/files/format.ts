@@ -1,4 +1,4 @@
-/** Refuses what some DataNodes would lose, reject or store in clear, until the cluster map allows it (formats.md). */
+/** Refuses writes that some DataNodes would lose, reject or store unencrypted, until the cluster map allows them (formats.md). */
 
 import { QdfsError } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
@@ -20,7 +20,7 @@ export function levelOfName(name: Path): number {
   return isMarker(name) ? SHARING_LEVEL : 1;
 }
 
-/** `what` begins the message, as in "/a can be stored". @throws QdfsError WRONG_STATE */
+/** Checks the cluster's format level. `what` starts the error message, as in "/a can be stored". @throws QdfsError WRONG_STATE */
 export async function requireLevel({ holder }: { readonly holder: MapHolder }, level: number, what: string): Promise<void> {
   if (levelOf(holder.map) < level) await holder.refresh();
   if (levelOf(holder.map) >= level) return;

@@ -78,8 +78,8 @@ async function findIn(ports: GetPorts, path: Path, { version: number = 0, consis
     try {
       return { ...found, bytes: await inlineContent(ports, request, read, version) };
     } catch (error) {
-      // If no replica holds the bytes, the version may have been superseded and dropped while we were reading it.
-      // If some do not answer, that may be so, too. Or they are back once the head could be read again.
+      // If no replica holds the bytes, the version may have been replaced and dropped during the read. The same may be true if
+      // some replicas do not answer, or they may be back by the time the head has been read again. So both cases are retried.
       const isLost = codeOf(error) === "CORRUPT";
       if (!isLost && (eventual || codeOf(error) !== "QUORUM_UNAVAILABLE")) throw error;
       if (isLost && number !== 0) await checkStillKept(ports, path, version);
@@ -89,7 +89,7 @@ async function findIn(ports: GetPorts, path: Path, { version: number = 0, consis
   }
 }
 
-/** `isWanted`: the caller has asked for this version. */
+/** Downloads a chunked version. `isWanted` means that the caller asked for this version number, not for the current one. */
 async function* chunked(
   ports: GetPorts,
   path: Path,
@@ -99,7 +99,7 @@ async function* chunked(
   try {
     yield* download(ports, path, version, options);
   } catch (error) {
-    // The archive owns the same chunks.
+    // A version that was archived meanwhile still owns its chunks, so in that case they really are corrupt.
     if (codeOf(error) !== "CORRUPT" || (await isInArchive(ports, path, version.version))) throw error;
     if (isWanted) await checkStillKept(ports, path, version);
     else if (!(await isStillKept(ports, path, version))) throw overtaken(path);
@@ -107,7 +107,7 @@ async function* chunked(
   }
 }
 
-/** Not NOT_FOUND: the file may have existed all the time. */
+/** The error for a read that lost a race with writers. It is not NOT_FOUND, because the file may have existed throughout. */
 function overtaken(path: Path): QdfsError {
   return new QdfsError("CONFLICT", `${path} was changed several times while it was being read. Read it again`, { path });
 }

@@ -10,7 +10,7 @@ export function isIncomplete({ incomplete, ageMs = 0 }: { readonly incomplete: s
 }
 
 export interface ListingOptions extends ListOptions {
-  /** The trash also lists deleted files of which nothing is kept. It does so, too, if the listing is that of a node. */
+  /** Makes a trash listing include deleted files that have no restorable version. A listing by node always includes them. */
   readonly withEmpty?: boolean;
 }
 

@@ -37,13 +37,13 @@ import {
 import { newVersion } from "./new-version.ts";
 import { hasRival, pauseForRival, takeBack } from "./one-winner.ts";
 
-/** A mover keeps two versions of each entry in memory. */
+/** The limit on entries, because a move keeps two versions of each entry in memory. */
 const ENTRIES_MAX = 100_000;
 const RENEW_MS = CLAIM_WATCHED_MS / 5;
-/** Each round moves what has arrived during the one before. */
+/** Each further round moves the entries that were created during the previous one. */
 const ROUNDS_MAX = 3;
 
-/** `overtaken`: somebody has taken the plan over, or has replaced the marker. `split`: some entries stay at the source. */
+/** `overtaken`: another client has taken the move over, or has replaced the marker. `split`: some entries stay at the source. */
 type Ending = "moved" | "split" | "overtaken";
 
 /** See FileClient.moveDirectory. */
@@ -85,7 +85,7 @@ async function wasFinished(steps: MoveSteps, from: Path, to: Path): Promise<bool
   }
 }
 
-/** A marker, once its directory is not being moved. It may still have the abandoned claim of a move of the marker alone. */
+/** Waits for or finishes any move of a directory, and returns its marker. An abandoned claim on the marker alone may remain. */
 async function markerAtRest(steps: MoveSteps, path: Path): Promise<Version | undefined> {
   for (let tries = 0; tries <= OVERTAKEN_TRIES_MAX; tries += 1) {
     const marker = await steps.read(path);
@@ -120,7 +120,7 @@ async function namesBelow(steps: MoveSteps, marker: Path, most: number, times?: 
   return names;
 }
 
-/** Waits for a complete page as long as the client waits for a quorum. */
+/** Retries an incomplete listing page for as long as the client would wait for a quorum. */
 async function completePage({ ports, budgetMs }: MoveSteps, request: NamesRequest): Promise<NamePage> {
   const { clock, random, timers } = ports.runtime;
   const untilMs = clock.monotonicMs() + Math.min(budgetMs, ports.holder.patienceMs);
@@ -148,12 +148,12 @@ async function unlessDenied<T>(read: Promise<T>, otherwise: T): Promise<T> {
   }
 }
 
-/** Ends the work on the entries when the plan is no longer ours. */
+/** Thrown to stop moving entries when this client has lost its claim on the source directory. */
 class Overtaken extends Error {}
 
 class DirectoryMove {
   readonly #steps: MoveSteps;
-  /** Both are markers. */
+  /** The markers of the source and target directories. */
   readonly #from: Path;
   readonly #to: Path;
   /** When the entries of each directory had last changed before the move, by its marker at the source. */
@@ -169,7 +169,7 @@ class DirectoryMove {
     this.#to = to;
   }
 
-  /** Undefined: another mover was quicker, and nothing was changed. */
+  /** Starts a new move. Returns undefined if it lost a race with another move, in which case nothing was changed. */
   async begin(entriesMax: number, tries: number): Promise<Ending | undefined> {
     const steps = this.#steps;
     const marker = await markerAtRest(steps, this.#from);
@@ -185,7 +185,7 @@ class DirectoryMove {
     const dropPlan = (): Promise<void> => (marker === undefined ? plan.removeUnused() : plan.release());
     let copy: Version | "overtaken" | "blocked";
     try {
-      // Without a marker, nothing has shown whether another mover has come and gone since the listing.
+      // Without a marker, we cannot tell whether another move ran since the listing, so list again.
       if (marker === undefined) names = await this.#checkedNames(undefined, entriesMax);
       copy = await this.#takeTarget(plan, target);
     } catch (error) {
@@ -194,7 +194,7 @@ class DirectoryMove {
       throw error;
     }
     if (copy !== "blocked") return copy === "overtaken" ? copy : await this.#run(plan, copy, names);
-    // The other mover may be waiting for us, so we wait without a claim.
+    // The other move may be waiting for ours. Release our claim before waiting, to avoid a deadlock.
     await dropPlan();
     for (const above of await this.#movingAbove()) await markerAtRest(steps, above);
     await pauseForRival(steps.ports.runtime, tries);
@@ -213,7 +213,7 @@ class DirectoryMove {
     const copy = await this.#copyMarker(plan, target);
     if (copy === undefined || target !== undefined) return copy ?? "overtaken";
     try {
-      // Only now can the creator of a file, or the mover of a directory above the target, find the new marker.
+      // Check again: only now is the new marker visible to clients that create the file or move a parent directory.
       const [isTaken, moving] = await Promise.all([hasRival(registers, this.#to), this.#movingAbove()]);
       if (!isTaken && moving.length === 0) return copy;
       await plan.renew();
@@ -284,7 +284,7 @@ class DirectoryMove {
     return (await namesBelow(this.#steps, this.#to, 0)).length === 0;
   }
 
-  /** Records the plan. A directory without a marker gets one. Undefined: somebody else was quicker. */
+  /** Claims the source directory for this move, creating its marker if needed. Returns undefined after losing a race. */
   async #claim(marker: Version | undefined): Promise<Plan | undefined> {
     const steps = this.#steps;
     const claim = steps.newClaim({ to: this.#to });
@@ -298,7 +298,7 @@ class DirectoryMove {
     return done?.made && new Plan(steps, this.#from, done.made);
   }
 
-  /** `target`: the marker that is replaced. Undefined: the plan is no longer ours. @throws QdfsError ALREADY_EXISTS */
+  /** Copies the marker, replacing `target`. Returns undefined if our claim was lost. @throws QdfsError ALREADY_EXISTS */
   async #copyMarker({ marker }: Plan, target: Version | undefined): Promise<Version | undefined> {
     const arriving = this.#steps.newClaim({ from: this.#from });
     try {
@@ -328,7 +328,7 @@ class DirectoryMove {
     return stoppedHalfway(error, unmarked(this.#from), unmarked(this.#to), "each file is in one of them, or in both");
   }
 
-  /** Whether nothing is left below the source. */
+  /** Moves all entries. Returns true if nothing is left below the source. */
   async #moveEntries(plan: Plan, listed: readonly Path[] | undefined): Promise<boolean> {
     const list = () => namesBelow(this.#steps, this.#from, ENTRIES_MAX);
     const keepAlive = () => plan.keepAlive();
@@ -348,7 +348,7 @@ class DirectoryMove {
     return names.length === 0;
   }
 
-  /** The copies are new entries, which would give each directory the time of the move as its mtime. This prevents that. */
+  /** Preserves the mtime of each moved directory, which the copied entries would otherwise set to the time of the move. */
   async #keepTimes(): Promise<void> {
     const steps = this.#steps;
     if (this.#copiedAtMs === 0) return;
@@ -364,7 +364,7 @@ class DirectoryMove {
     });
   }
 
-  /** Lets moves of subdirectories end that began before ours. Returns whether there were any. */
+  /** Waits for moves of subdirectories that began before ours. Returns whether there were any. */
   async #waitForMovesBelow(names: readonly Path[], keepAlive: () => Promise<void>): Promise<boolean> {
     const steps = this.#steps;
     let hasWaited = false;
@@ -378,7 +378,7 @@ class DirectoryMove {
     return hasWaited;
   }
 
-  /** Attributes that the marker has got since it was claimed are copied first. False: it keeps changing. */
+  /** Removes the source marker, first copying attributes that were set since the claim. Returns false if it keeps changing. */
   async #removeMarker(plan: Plan, first: Version): Promise<boolean> {
     const steps = this.#steps;
     let [copy, seen] = [first, plan.marker];
@@ -393,7 +393,7 @@ class DirectoryMove {
     return false;
   }
 
-  /** Whoever finds this claim without a plan at the source releases it, too. */
+  /** Releases the claim on the target marker. If this fails, the next client that finds the leftover claim releases it. */
   async #releaseTarget(): Promise<void> {
     const target = await this.#steps.read(this.#to);
     if (target?.claim?.from === this.#from) await this.#steps.release(this.#to, target);
@@ -415,7 +415,7 @@ class Plan {
     this.#renewedMs = steps.ports.runtime.clock.monotonicMs();
   }
 
-  /** Renews the claim now and then. So a mover that was paused finds out that it was overtaken. @throws Overtaken */
+  /** Renews the claim every RENEW_MS, which also tells a paused client that its move was taken over. @throws Overtaken */
   keepAlive(): Promise<void> {
     if (this.#steps.ports.runtime.clock.monotonicMs() - this.#renewedMs >= RENEW_MS) {
       this.#renewedMs = Number.POSITIVE_INFINITY;
@@ -424,7 +424,7 @@ class Plan {
     return this.#renewal;
   }
 
-  /** @throws Overtaken */
+  /** Renews the claim now. @throws Overtaken if the claim was lost */
   async renew(): Promise<void> {
     const steps = this.#steps;
     const renewed = await unlessOvertaken(steps.setClaim(this.#path, this.marker, steps.newClaim({ to: this.marker.claim?.to })));
@@ -437,7 +437,7 @@ class Plan {
     return this.#steps.release(this.#path, this.marker);
   }
 
-  /** Ends the plan of a directory that stays beside its copy. It gets a new id, because no two directories may share one. */
+  /** Ends the claim on a source directory that remains beside its copy. It gets a new id, because ids must be unique. */
   async leaveBehind(): Promise<void> {
     const marker = await this.#steps.read(this.#path);
     if (marker === undefined || claimIdOf(marker) !== claimIdOf(this.marker)) return;
@@ -446,7 +446,7 @@ class Plan {
     await unlessOvertaken(this.#steps.change(this.#path, { put }, ifCurrent(marker)));
   }
 
-  /** For a marker that was only made to hold the plan. */
+  /** Removes a marker that was created only to hold the claim. */
   async removeUnused(): Promise<void> {
     await this.#steps.remove(this.#path, { source: this.marker, copy: this.marker }, { trash: false });
   }

@@ -14,7 +14,7 @@ import { versionsOf } from "./versions.ts";
 
 /** How far back the source is searched for the version that a stopped mover has copied. */
 const EARLIER_VERSIONS_MAX = 100;
-/** A file with this many versions has a history, whatever they hold. */
+/** A file with this many versions counts as having a history worth keeping, even if its earlier versions are empty. */
 const HISTORY_VERSIONS = 4;
 
 export class EntryMove {
@@ -22,7 +22,7 @@ export class EntryMove {
   readonly #from: Path;
   readonly #to: Path;
   readonly #keepAlive: () => Promise<void>;
-  /** What the target has got, if the source is ready to be removed. */
+  /** The source version and its copy at the target. Set while the source is ready to be removed. */
   #copied: { readonly source: Version; readonly copy: Version } | undefined;
   /** The current version of the target, if all its versions since it was absent are ours. */
   #ownTarget: Version | undefined;
@@ -37,7 +37,7 @@ export class EntryMove {
     this.#keepAlive = keepAlive;
   }
 
-  /** What the target has got. Undefined: nothing was copied. */
+  /** The source version and its copy at the target, or undefined if nothing was copied. */
   get copied(): { readonly from: Path; readonly source: Version; readonly copy: Version } | undefined {
     const copied = this.#copied;
     return copied && copied.copy !== copied.source ? { ...copied, from: this.#from } : undefined;
@@ -52,7 +52,7 @@ export class EntryMove {
       if (source === undefined) return await this.#takeBack();
       const isOurs = target === undefined || isSameVersion(target, this.#ownTarget);
       if (target !== undefined && !isOurs && !(await this.#isCopyOf(source, target))) {
-        // Somebody has made a directory of this name. It serves as well.
+        // Another client has created a directory of this name at the target, which can stand in for the copy.
         if (isMarker(this.#from) && source.sizeBytes === 0) this.#copied = { source, copy: source };
         return;
       }
@@ -77,7 +77,7 @@ export class EntryMove {
     }
   }
 
-  /** Waits for whoever moves the file alone. It does not wait for the movers of directories, which might wait for us. */
+  /** Reads the source, waiting for a single-file move of it to end. Waiting for directory moves could deadlock. */
   async #source(): Promise<Version | undefined> {
     const steps = this.#steps;
     await this.#keepAlive();
@@ -99,7 +99,7 @@ export class EntryMove {
     return (await unlessOvertaken(versionsOf(ports, this.#from, { limit, timeoutMs }))) ?? [];
   }
 
-  /** Somebody has removed the source, or moved it elsewhere. */
+  /** Removes our copy at the target, because another client has removed the source or moved it elsewhere. */
   async #takeBack(): Promise<void> {
     if (this.#ownTarget === undefined) return;
     const { by, ports } = this.#steps;
@@ -107,7 +107,7 @@ export class EntryMove {
     await unlessOvertaken(this.#steps.change(this.#to, { remove }, ifCurrent(this.#ownTarget)));
   }
 
-  /** Whether the target holds nothing but what the source has, or has replaced. */
+  /** Whether the target has the content of the source's current version, or of one of its earlier versions. */
   async #isCopyOf(source: Version, target: Version): Promise<boolean> {
     if (holdsTheSame(source, target)) return true;
     const earlier = await this.#versions(EARLIER_VERSIONS_MAX);

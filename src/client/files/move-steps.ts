@@ -15,13 +15,13 @@ import { findVersion, removeVersion } from "./versions.ts";
 
 export type MovePorts = MutatePorts & ReadPorts & LevelPorts;
 
-/** A claim that we have watched for this long is abandoned. */
+/** A claim that has not changed while we watched it for this long counts as abandoned. */
 export const CLAIM_WATCHED_MS = 5_000;
-/** So is one of this age. That depends on two clocks, so it is much longer. */
+/** A claim with a timestamp this old also counts as abandoned. The limit is much longer, to allow for clock skew. */
 const CLAIM_AGE_MS = 60_000;
 const POLL_BASE_MS = 5;
 const POLL_MAX_MS = 250;
-/** A claim that stays only delays the next mover, so its release is not worth a long wait. */
+/** The timeout for releasing a claim. It is short, because a leftover claim only delays the next move. */
 const RELEASE_MS = 2_000;
 
 export const IF_ABSENT: Precondition = { absent: true, version: 0, random: "" };
@@ -41,7 +41,7 @@ function isOvertaken(error: unknown): boolean {
   return error instanceof QdfsError && error.details.claimed === true;
 }
 
-/** Undefined if the step was overtaken. */
+/** Resolves to undefined if the step lost a race with another client's change or claim. */
 export async function unlessOvertaken<T>(step: Promise<T>): Promise<T | undefined> {
   try {
     return await step;
@@ -51,7 +51,7 @@ export async function unlessOvertaken<T>(step: Promise<T>): Promise<T | undefine
   }
 }
 
-/** Most codes say that nothing was done, which is not true once something has been copied. */
+/** Wraps an error as OUTCOME_UNKNOWN. Most codes promise that nothing was done, which is false once something was copied. */
 export function stoppedHalfway(error: unknown, from: Path, to: Path, state: string): unknown {
   const cause = codeOf(error);
   if (cause === undefined) return error;
@@ -69,7 +69,7 @@ export interface Copied {
 export class MoveSteps {
   readonly ports: MovePorts;
   readonly by: string;
-  /** The limit of each step, and of each wait for another mover. */
+  /** The timeout of each step, and of each wait for another client's move. */
   readonly budgetMs: number;
   /** See ObjectMoveDirectoryOptions. */
   readonly isRename: boolean;
@@ -84,7 +84,7 @@ export class MoveSteps {
     this.#trash = trash;
   }
 
-  /** Below this level, coordinators know only plain copies and removals. */
+  /** Whether the store level supports claims. Below it, coordinators know only plain copies and removals. */
   get hasClaims(): boolean {
     return storeLevelOf(this.ports.holder.map) >= FILE_SYSTEM_LEVEL;
   }
@@ -93,7 +93,7 @@ export class MoveSteps {
     return findVersion(this.ports, path, { timeoutMs: this.budgetMs });
   }
 
-  /** For one-winner.ts. */
+  /** The operations that `createAlone` needs to resolve a race between a file and a directory of the same name. */
   get registers() {
     return {
       head: (path: Path) => this.read(path),

@@ -99,7 +99,7 @@ class FileMove {
     throw versionDiffers(this.#from, current.version, source.version);
   }
 
-  /** If that is not possible, the file is moved without a claim. */
+  /** Tries to raise the store level to one that supports claims. If that fails, the file is moved without a claim. */
   async #raiseLevel(): Promise<void> {
     const { ports, hasClaims } = this.#steps;
     if (hasClaims || serversBelow(ports.holder.map, FILE_SYSTEM_LEVEL).length > 0) return;
@@ -110,7 +110,7 @@ class FileMove {
     }
   }
 
-  /** Undefined: the file has changed, or somebody else has claimed it. */
+  /** Claims the source. Returns undefined if the file has changed, or another client has claimed it. */
   async #claim(source: Version): Promise<Version | undefined> {
     try {
       return await unlessOvertaken(this.#steps.setClaim(this.#from, source, this.#steps.newClaim()));
@@ -122,7 +122,7 @@ class FileMove {
     }
   }
 
-  /** Undefined: the source has changed, or its claim was taken over. */
+  /** Copies the source to the target. Returns undefined if the source has changed, or its claim was taken over. */
   async #copy(source: Version): Promise<Copied | undefined> {
     try {
       if (this.#options.isNewName) return await this.#copyToNewName(source);
@@ -130,7 +130,7 @@ class FileMove {
     } catch (error) {
       const code = codeOf(error);
       if (code === "NOT_FOUND") return undefined;
-      // A copy that may still be made keeps its claim.
+      // Keep the claim if the outcome is unknown, because the copy may still be applied.
       if (code !== undefined && code !== "OUTCOME_UNKNOWN") await this.#steps.release(this.#from, source);
       throw error;
     }
@@ -142,7 +142,7 @@ class FileMove {
     return createAlone(steps.registers, steps.ports.runtime, this.#to, copy, (copied) => copied.copy);
   }
 
-  /** Attributes that were set since the copy are copied, too. Undefined: the source stays. */
+  /** Removes the source, first copying attributes that were set since the copy. Returns undefined if the source stays. */
   async #remove(first: Copied): Promise<Copied | undefined> {
     const steps = this.#steps;
     let copied = first;

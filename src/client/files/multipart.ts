@@ -31,7 +31,7 @@ import { inlineContent, readStrong } from "./read.ts";
 
 export interface MultipartUpload {
   readonly path: Path;
-  /** 16 hex digits. */
+  /** The upload id: 16 hex digits. */
   readonly id: string;
 }
 
@@ -49,7 +49,7 @@ export interface Part {
 
 interface PartOptions {
   readonly sizeHintBytes?: number;
-  /** `headers` will have an ETag. Otherwise the part gets a checksum, which is used for nothing else than to stand in for one. */
+  /** True if `headers` will supply an ETag. Otherwise a checksum of the part is computed to serve as its ETag. */
   readonly hasEtag?: boolean;
   /** Called after the last byte. If it throws, the part is not stored. */
   readonly headers: () => Readonly<Record<string, string>>;
@@ -191,8 +191,8 @@ export class MultipartUploads {
 }
 
 /**
- * The size of a file whose chunks are large enough for its parts. The chunks of all parts have to fit into one version, and each
- * part ends with a chunk that is not full. So a part may have CHUNKS_MAX / PARTS_MAX chunks, rounded down.
+ * The size hint for uploading a part, scaled up so that the part gets large enough chunks. All parts must fit into one version,
+ * and each ends with a partial chunk. So a part may have CHUNKS_MAX / PARTS_MAX chunks, rounded down.
  */
 export function hintOfPart(sizeBytes: number): number {
   return Math.ceil(sizeBytes / Math.floor(CHUNKS_MAX / PARTS_MAX)) * CHUNKS_MAX;

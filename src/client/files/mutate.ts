@@ -32,10 +32,10 @@ import type { Router } from "../cluster/router.ts";
 import { Attempts } from "./attempts.ts";
 import { alreadyExists, versionDiffers } from "./preconditions.ts";
 
-/** HEDGE_MS if the coordinator answers other requests. It may have many earlier writers of the file to serve. */
+/** Replaces HEDGE_MS while the coordinator still answers other requests, since it may have a queue of writes to this file. */
 export const BUSY_PATIENCE_MS = 1_000;
 
-/** A coordinator that is asked at the last moment still needs time to reach its own time limit. */
+/** Extra time for the last attempt, so that its coordinator can reach its own timeout and report the outcome. */
 const LAST_ATTEMPT_MS = 2 * QUORUM_PATIENCE_MS;
 
 export interface Mutation {
@@ -45,7 +45,7 @@ export interface Mutation {
     "put" | "remove" | "restore" | "copy" | "amend" | "discard" | "attributes" | "claim" | "lease" | "fence"
   >;
   readonly precondition?: Precondition;
-  /** 0 means the policy's W. */
+  /** How many replicas must acknowledge the change. 0 means the policy's W. */
   readonly ack: number;
   readonly budgetMs: number;
   readonly signal?: AbortSignal;
@@ -186,12 +186,12 @@ class Mutating {
     return this.#mutation.budgetMs - this.#elapsedMs();
   }
 
-  /** Once replicas have been unavailable for this long, nothing more is sent. If they are only slow, we keep trying. */
+  /** Whether the retry timeout has passed while replicas are unavailable. Replicas that are only slow do not trigger it. */
   #outOfPatience(): boolean {
     return this.#lacking && this.#elapsedMs() >= this.#patienceMs();
   }
 
-  /** Full disks do not pass by themselves, so even a patient client reports them soon. */
+  /** The retry timeout. It is capped after STORAGE_FULL, because waiting does not free disk space. */
   #patienceMs(): number {
     const { patienceMs } = this.#ports.holder;
     return this.#failure?.code === "STORAGE_FULL" ? Math.min(patienceMs, UNAVAILABLE_PATIENCE_MS) : patienceMs;
@@ -286,7 +286,7 @@ class Mutating {
     this.#causes.set(node, messageOf(error));
     if (!isDefinite(code)) {
       this.#attempts.endedOpen();
-      // The record does not come back, so no further attempt can tell more (P12).
+      // The file's head no longer records this operation, so no further attempt can learn its outcome (P12).
       if (error.details.forgotten === true && this.#attempts.pending === 0)
         throw withDetails(this.#unknown("the file has had too many changes since"), { forgotten: true });
       return await this.#next(code, node);
@@ -308,7 +308,7 @@ class Mutating {
     return await this.#next(code, node);
   }
 
-  /** After a failure, asks another replica at once. If all have failed already, pauses first. Gives up when out of patience. */
+  /** After a failure, asks another replica at once, or backs off if all have failed. Gives up after the retry timeout. */
   async #next(code: ErrorCode, node: NodeNumber): Promise<number> {
     const { holder, router, runtime } = this.#ports;
     if (code === "CONFIGURATION_STALE") await holder.refresh(nodeOf(holder.map, node).grpc);

@@ -12,7 +12,7 @@ import type { Version } from "../../wire/messages.ts";
 import type { VersionId } from "../objects.ts";
 import { unlessOvertaken } from "./move-steps.ts";
 
-/** The random pauses after which two rivals that have both backed off try again. */
+/** The random backoff before a retry, after both racing creators have withdrawn their versions. */
 const PAUSE_BASE_MS = 20;
 const PAUSE_MAX_MS = 1_000;
 const TRIES_MAX = 12;
@@ -41,7 +41,7 @@ export async function createAlone<Made>(
   for (let tries = 0; tries < TRIES_MAX; tries += 1) {
     const made = await create();
     if (await staysAlone(registers, name, versionOf(made))) return made;
-    // The rival may have seen us, too. Of two that back off, at least one finds the other gone by now.
+    // The other creator may have seen our version, too. If both withdraw, at least one finds the other gone by now.
     if (await hasRival(registers, name))
       throw new QdfsError("ALREADY_EXISTS", `${unmarked(name)} exists`, { path: unmarked(name), rival: true });
     await pauseForRival(runtime, tries);
@@ -49,7 +49,10 @@ export async function createAlone<Made>(
   throw new QdfsError("CONFLICT", `others keep creating and removing ${unmarked(name)}`, { path: unmarked(name) });
 }
 
-/** False: the version has met a rival, and was taken back. @throws QdfsError OUTCOME_UNKNOWN: the version may still be there */
+/**
+ * Returns false, after withdrawing the version, if the name also exists as the other kind (file or directory). @throws QdfsError
+ * OUTCOME_UNKNOWN: the version may still be there
+ */
 async function staysAlone(registers: Registers, name: Path, version: Version): Promise<boolean> {
   try {
     if (!(await hasRival(registers, name))) return true;

@@ -12,13 +12,13 @@ import type { Listing } from "./listing.ts";
 import { type ReadPorts, readStrong } from "./read.ts";
 import { archivedAt } from "./versions.ts";
 
-/** A file that exists, or existed then. */
+/** A file that exists now, or existed at the requested time. */
 export interface PastFile {
   readonly path: Path;
-  /** Undefined: it did not exist then, or its version of that time is no longer kept. */
+  /** The file at the requested time. Undefined if it did not exist, or that version is no longer kept. */
   readonly past: ListEntry | undefined;
   readonly isDropped: boolean;
-  /** Undefined: it is deleted. */
+  /** The file now. Undefined if it is deleted. */
   readonly now: ListEntry | undefined;
 }
 

@@ -39,9 +39,9 @@ interface PlacedEdit {
 interface Piece {
   readonly startByte: number;
   readonly sizeBytes: number;
-  /** What the base has from `startByte` on. Undefined beyond its end. */
+  /** The old version's content from `startByte` on. Undefined beyond its end. */
   readonly old: NamedChunk | Uint8Array | undefined;
-  /** Those that touch it, in their order. */
+  /** The edits that overlap this piece, in order. */
   readonly edits: PlacedEdit[];
 }
 
@@ -124,11 +124,11 @@ async function patchVersion(
   }
 }
 
-/** What makes a put the next version of the same file. */
+/** The put options that keep the file's identity and attributes, on condition that `version` is still current. */
 function keptAttributes({ holder }: ChunkUploadPorts, version: Version): ObjectPutOptions {
   const { mode, owner, contentType, metadata } = version;
   const headers = lastingHeaders(version);
-  // Ids matter to mounts, and the first one raises the level. So a patch need not.
+  // File ids matter only to mounts, which raise the store level themselves. A patch therefore never raises it.
   const fileId = version.fileId || storeLevelOf(holder.map) >= FILE_SYSTEM_LEVEL ? fileIdOf(version) : undefined;
   return {
     fileId,

@@ -71,7 +71,9 @@ interface Proposing {
 }
 
 export interface Proposed {
-  /** As stored, but for what the coordinator adds: its time of writing, a bucket's lock, and the token's name in `by`. */
+  /**
+   * The version as stored, except for what the coordinator adds: the write time, a bucket's lock, and the token's name in `by`.
+   */
   readonly version: Version;
   readonly result: PutResult;
 }

@@ -236,7 +236,7 @@ export async function settledAnew(ports: ReadPorts, path: Path, budgetMs: number
   return answer;
 }
 
-/** Has a coordinator settle the file. Coordinators are asked in write order; repeating is safe. */
+/** Makes a coordinator settle the file (write its newest head to a quorum). Asks in write order; repeating is safe. */
 async function settle(ports: ReadPorts, path: Path, configuration: Configuration, budgetMs: number) {
   const { peers, router, runtime } = ports;
   const { answer } = await askInTurn({
@@ -287,7 +287,7 @@ async function told(
   }
 }
 
-/** For people who do not know the protocol. */
+/** Describes a replica's answer for `qdfs explain`, without protocol terms. */
 function describe(body: RequestBody, { held }: AnswerBody): string {
   if (!held) return "answered";
   if (isAbsent(held.ballot)) return "does not hold the file";

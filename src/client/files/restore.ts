@@ -12,7 +12,7 @@ import type { MutatePorts } from "./mutate.ts";
 import { type ReadPorts, readStrong } from "./read.ts";
 import { isInArchive, versionsOf } from "./versions.ts";
 
-/** An archived version is not in the head, so it is copied. */
+/** Restores a version by its number. An archived version is not in the file's head, so it is copied from the archive. */
 async function restoreKept(
   ports: MutatePorts & ReadPorts,
   path: Path,

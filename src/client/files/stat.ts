@@ -16,12 +16,12 @@ export type ReplicaState = "current" | "behind" | "absent" | "unreachable";
 export interface ReplicaStat {
   readonly node: string;
   readonly state: ReplicaState;
-  /** The version that it holds. 0 means none or unknown. */
+  /** The version that the replica holds. 0 means none or unknown. */
   readonly version: number;
   readonly ballot?: Ballot;
-  /** How old an eventual read from it may be, if it knows. */
+  /** How stale an eventual read from this replica may be, if the replica knows. */
   readonly ageMs?: number;
-  /** Why it is unreachable. */
+  /** Why the replica is unreachable. */
   readonly cause?: string;
 }
 
@@ -31,7 +31,7 @@ export interface Stat extends ReadFacts {
   readonly configuration: number;
   readonly ballot: Ballot;
   readonly chunks: number;
-  /** In the order of the configuration; the home is first. */
+  /** The replicas in configuration order. The first is the file's home, which normally coordinates its writes. */
   readonly replicas: readonly ReplicaStat[];
 }
 

@@ -18,7 +18,7 @@ type UploadPorts = MutatePorts & ReadPorts;
 export interface UnfinishedUpload {
   readonly register: Path;
   readonly upload: string;
-  /** Some of its chunks may be stored already. */
+  /** True if an earlier put began this upload, so some chunks may be stored already. */
   readonly isOld: boolean;
 }
 
@@ -61,7 +61,7 @@ export async function beginUpload(
   });
 }
 
-/** The file owns the chunks now. If this fails, the register is removed later (tombstone-collector.ts). */
+/** Removes the register of a finished upload. If this fails, the tombstone collector removes it later. */
 export async function closeUpload(ports: UploadPorts, { register }: Pick<UnfinishedUpload, "register">): Promise<void> {
   try {
     await change(ports, register, "remove", {});

@@ -13,7 +13,7 @@ import { requireLevel } from "./format.ts";
 import { type MutatePorts, mutate } from "./mutate.ts";
 import { type ReadPorts, readStrong } from "./read.ts";
 
-/** No file has this many archived versions. Their numbers alone would take 128 MiB. */
+/** A sanity limit: a head that lists more archived versions is damaged. Their numbers alone would take 128 MiB. */
 const ARCHIVED_MAX = 2 ** 24;
 
 /** The kept versions, newest first, tombstones included. @throws QdfsError NOT_FOUND, QUORUM_UNAVAILABLE */
@@ -74,7 +74,7 @@ export async function whereKept<T>(
   }
 }
 
-/** Deletes one version for good. If it was the current one, the version before it is current again. */
+/** Permanently deletes one version. If it was the current one, the previous version becomes current again. */
 export async function removeVersion(
   ports: MutatePorts,
   path: Path,

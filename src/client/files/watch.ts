@@ -97,7 +97,7 @@ export function isOfReplacedVersions(gap: string): boolean {
   return /^versions? \d+ .* not kept any more$/s.test(gap);
 }
 
-/** Tries until it succeeds: servers may be down for a long time. Undefined: the caller does not want to go on. */
+/** Retries with backoff until `work` succeeds, since servers may be down for long. Returns undefined if the watch is aborted. */
 async function patiently<T>(
   ports: WatchPorts,
   { signal, onTrouble }: WatchOptions,
