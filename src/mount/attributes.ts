@@ -12,10 +12,10 @@ import { attributesOf, metadataOf, NUMBERED_BY_PATH, ownerOf, storedMode } from 
 import type { Tree } from "./tree.ts";
 import type { AttributeChanges, Time } from "./types.ts";
 
-/** The extended attributes with this prefix are the metadata of a version. There are no others. */
+/** The only supported namespace of extended attributes. They are stored as the user metadata of a version. */
 const USER = "user.";
 
-/** The caller has the name's turn. */
+/** Applies chmod, chown and utimes. The caller must hold the lock on the node's path. */
 export async function setAttributes(tree: Tree, node: Node, { mode, uid, gid, modified }: AttributeChanges): Promise<void> {
   const { clock, options } = tree.ports;
   const owner = ownerOf(node) ?? options.owner;
@@ -26,7 +26,7 @@ export async function setAttributes(tree: Tree, node: Node, { mode, uid, gid, mo
   });
 }
 
-/** As file systems on disks do with times that they cannot store. */
+/** Clamps a time to the range that can be stored, as local file systems do. */
 function clamped({ ms, ns }: Time): Time {
   return Math.abs(ms) <= DATE_MS_MAX ? { ms, ns } : { ms: Math.sign(ms) * DATE_MS_MAX, ns: 0 };
 }
@@ -45,7 +45,7 @@ export async function getXattr(tree: Tree, node: Node, name: string): Promise<Ui
   return Buffer.from(metadata[key] ?? "");
 }
 
-/** Null removes it. */
+/** Sets an extended attribute, or removes it if `value` is null. */
 export async function setXattr(
   tree: Tree,
   node: Node,
@@ -72,7 +72,7 @@ function keyOf(name: string): string {
   return name.slice(USER.length);
 }
 
-/** Metadata is text. Programs that copy attributes take ENOTSUP for no failure. */
+/** Metadata must be UTF-8. Other values get ENOTSUP, which programs that copy attributes do not treat as a failure. */
 function textOf(value: Uint8Array): string {
   try {
     return new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(value);
@@ -93,11 +93,12 @@ async function change(tree: Tree, node: Node, changes: Changes): Promise<void> {
   if (changes.modified !== undefined) node.touchedAtMs = undefined;
 }
 
-/** Changes the current version. If that is a newer one of the same file, the node follows it first. */
+/** Updates the attributes of the current version in the cluster. After a conflict, refreshes the node and retries. */
 async function store(tree: Tree, node: Node, changes: Changes): Promise<void> {
   const { client, catalogue, by } = tree.ports;
   if (node.path === ROOT) {
-    // The root of the cluster has no marker. `rsync -a` and `cp -a` into it must work, so this lasts as long as the mount.
+    // The cluster's root has no directory marker to store attributes in. `rsync -a` and `cp -a` into it must work, so the change
+    // is kept in memory until the mount ends.
     if (changes.modified !== undefined) node.entriesChangedAtUs = (await catalogue.changedUntilNowUs(ROOT)) ?? 0;
     node.pending = merged(node.pending, changes);
     return;
@@ -135,8 +136,8 @@ async function store(tree: Tree, node: Node, changes: Changes): Promise<void> {
 }
 
 /**
- * Records in a marker that its mtime is newer than all changes of its entries so far, and returns that header. The DataNodes'
- * clocks may be ahead of ours, so this asks a SuperNode for the latest change.
+ * Records in a directory marker that its mtime supersedes all changes to its entries so far, and returns that header. The
+ * DataNodes' clocks may be ahead of ours, so the time of the latest change comes from a SuperNode.
  */
 async function outdateEntries({ ports }: Tree, node: Node, marker: VersionId): Promise<Version["headers"]> {
   const changedAtUs = (await ports.catalogue.changedUntilNowUs(node.path)) ?? node.entriesChangedAtUs;
@@ -145,7 +146,10 @@ async function outdateEntries({ ports }: Tree, node: Node, marker: VersionId): P
   return headers;
 }
 
-/** Gives a directory that has none a marker. Programs notice only the changes. @throws QdfsError ALREADY_EXISTS */
+/**
+ * Creates the marker of an implicit directory. Its visible attributes stay the same, apart from `changes`.
+ * @throws QdfsError ALREADY_EXISTS
+ */
 export async function putMarker(tree: Tree, node: Node, changes?: Changes): Promise<void> {
   if (node.standing !== "named") throw new MountError("ESTALE");
   node.pending = changes;

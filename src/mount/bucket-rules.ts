@@ -1,4 +1,4 @@
-/** The settings of buckets, as far as they bind a mount. Every top-level directory of the cluster is a bucket. */
+/** The bucket settings that a mount must respect. Every top-level directory of the cluster is a bucket. */
 import { BoundedCache } from "../base/bounded-cache.ts";
 import { codeOf } from "../base/errors.ts";
 import type { Path } from "../base/ids.ts";
@@ -11,7 +11,7 @@ import type { Runtime } from "../ports.ts";
 import { Patience } from "./patience.ts";
 
 const BUCKETS_MAX = 10_000;
-/** A write does not wait longer than this for the settings. */
+/** How long a write waits for the bucket's settings before it uses the last known ones. */
 const PATIENCE_MS = 1_000;
 
 /** The name of the bucket that a file or marker is in. Undefined: it is directly in the root of the cluster. */
@@ -24,7 +24,7 @@ export class BucketRules {
   readonly #log: Runtime["log"];
   readonly #patience: Patience;
   readonly #recent: Recent<BucketSettings | undefined>;
-  /** What the last successful read has found. */
+  /** The result of the last successful read of each bucket's settings. */
   readonly #last = new BoundedCache<string, { readonly settings?: BucketSettings | undefined; readonly isDenied?: true }>(
     BUCKETS_MAX,
   );

@@ -15,17 +15,17 @@ import { MountError } from "./errors.ts";
 import { Patience } from "./patience.ts";
 import type { ListedName, NamesPage, Place } from "./view.ts";
 
-/** After a look-up has found no SuperNode, look-ups do without one for this long, or until one is back. */
+/** After a lookup fails to reach a SuperNode, lookups skip the SuperNodes for this long, or until one answers again. */
 const ABSENT_MS = 30_000;
-/** For this long after a complete list of subdirectories, a SuperNode is only asked for what it has read by itself since. */
+/** For this long after a complete listing of subdirectories, updates to it use cheaper, eventually consistent listings. */
 const COMPLETE_FOR_MS = 1_000;
-/** For this long after any list of subdirectories, no SuperNode is asked at all. */
+/** A listing of subdirectories is reused for this long without asking a SuperNode. */
 const SHARED_FOR_MS = 100;
-/** How long a look-up waits for the mtime of a directory. After that, it shows the last one that it knows. */
+/** Timeout for fetching a directory's mtime. After it, a lookup returns the last known mtime. */
 const TIME_PATIENCE_MS = 1_000;
 
 interface Subdirectories {
-  /** When these names were asked for, and when a complete list last was, by the monotonic clock. */
+  /** Monotonic times of the request for these names (`askedMs`) and of the last complete listing (`completeMs`). */
   readonly askedMs: number;
   readonly completeMs: number;
   readonly names: Promise<ReadonlySet<string> | undefined>;
@@ -62,14 +62,14 @@ export class Catalogue {
     return { names, next: more ? entries.at(-1)?.name.slice(prefix.length) : undefined };
   }
 
-  /** False also if it has only names that `list` leaves out. @throws as `list` */
+  /** Whether the directory is empty. Invalid names, which `list` omits, count as entries. @throws as `list` */
   async isEmpty(directory: Path): Promise<boolean> {
     const marker = markerOf(directory);
     const { entries } = await this.#complete(marker, { limit: 2 });
     return entries.every(({ name }) => name === marker);
   }
 
-  /** A page with every change that has returned. `rsync --delete` must never see a short one. */
+  /** Lists a page that reflects every acknowledged change, retrying until it does. `rsync --delete` must never miss a name. */
   async #complete(prefix: Path, options: NamesOptions): Promise<NamePage> {
     const { clock, random, timers } = this.#runtime;
     const untilMs = clock.monotonicMs() + this.#timeoutMs;
@@ -104,20 +104,20 @@ export class Catalogue {
     return (await known.names)?.has(name) ?? true;
   }
 
-  /** This mount has just made the directory, so it has no subdirectories. */
+  /** Records that this mount has just created the directory, so it has no subdirectories. */
   made(place: Place): void {
     const nowMs = this.#runtime.clock.monotonicMs();
     this.#subdirectories.set(place, { askedMs: nowMs, completeMs: nowMs, names: Promise.resolve(new Set()) });
   }
 
-  /** Makes the next missing name in this directory ask a SuperNode. */
+  /** Drops the cached subdirectories, so that the next lookup of a missing name in this directory asks a SuperNode. */
   forget(place: Place): void {
     this.#subdirectories.delete(place);
   }
 
   /**
-   * `recent`: an earlier answer, which this one only adds to. Undefined: each name must be asked for, because there are too many,
-   * or because the request has failed.
+   * Lists the subdirectories. `recent`: an earlier result, which this one only extends. Returns undefined if there are too many
+   * or the request failed; each name must then be checked separately.
    */
   async #subdirectoriesOf(directory: Path, recent?: Subdirectories): Promise<ReadonlySet<string> | undefined> {
     try {
@@ -139,15 +139,15 @@ export class Catalogue {
     return page?.changedAtUs;
   }
 
-  /** Like `changedAtUs`, but with every change that has returned. */
+  /** Like `changedAtUs`, but reflects every acknowledged change. */
   async changedUntilNowUs(directory: Path): Promise<number | undefined> {
     return (await this.#ask(directory, { limit: 1, times: true }))?.changedAtUs;
   }
 
-  /** A request on behalf of a call that also works without a SuperNode. Undefined: none answers. */
+  /** A listing for a call that can also work without a SuperNode. Returns undefined if none answers. */
   async #ask(directory: Path, options: NamesOptions): Promise<NamePage | undefined> {
     if (this.#runtime.clock.monotonicMs() >= this.#absentUntilMs) return await this.#reach(directory, options);
-    // Nobody waits for this. It finds out whether a SuperNode is back.
+    // Probe in the background whether a SuperNode is reachable again.
     const ended = (): void => {
       this.#probe = undefined;
     };
@@ -158,7 +158,7 @@ export class Catalogue {
   async #reach(directory: Path, options: NamesOptions): Promise<NamePage | undefined> {
     const { clock, log } = this.#runtime;
     try {
-      // The limit outlasts a SuperNode that waits for the change logs, but not a take-over, which an answer does not need.
+      // The timeout covers a SuperNode's wait for the change logs, but not a leader failover, which a listing does not need.
       const page = await this.#client.names(markerOf(directory), { ...options, delimiter: "/", reachMs: REACH_SUPERNODE_MS });
       this.#absentUntilMs = Number.NEGATIVE_INFINITY;
       return page;

@@ -27,13 +27,13 @@ import { appliedWriteBack } from "./unconfirmed.ts";
 import { inlineOf } from "./view.ts";
 
 const NAME_BYTES_MAX = 255;
-/** Pauses between the tries of writers that keep overtaking each other. */
+/** Backoff between commit attempts when several writers keep conflicting. */
 const CONTENDED_BASE_MS = 2;
 const CONTENDED_MAX_MS = 100;
 
 /**
- * @throws MountError: the changes are not stored, and never will be. But a write-back throws what has made it fail, and the file
- * keeps its changes.
+ * Commits the file's changes as one version. A failed write-back throws its cause, and the file keeps its changes.
+ * @throws MountError: the changes are not stored, and never will be
  */
 export async function commit(tree: Tree, node: Node, reason: CommitReason = "sync"): Promise<void> {
   const { file, cache } = node;
@@ -59,7 +59,10 @@ export async function commit(tree: Tree, node: Node, reason: CommitReason = "syn
   node.checkedMs = beganMs;
 }
 
-/** Returns the operation that has made the new version. Undefined: none was needed, or it is a conflict file. */
+/**
+ * Stores the draft and resolves conflicts. Returns the ID of the operation that created the version, or undefined if no version
+ * was needed or the changes went into a conflict file.
+ */
 async function store(tree: Tree, node: Node, file: OpenFile, reason: CommitReason): Promise<string | undefined> {
   const { runtime, options } = tree.ports;
   const { clock, random, timers, log } = runtime;
@@ -77,7 +80,7 @@ async function store(tree: Tree, node: Node, file: OpenFile, reason: CommitReaso
     }
 
     contendedSinceMs ??= clock.monotonicMs();
-    // One try may take longer than the time limit, because it sends all that was appended.
+    // A minimum number of attempts applies too: one attempt resends all appended data, and may alone exceed the timeout.
     if (tries >= OVERTAKEN_TRIES_MAX && clock.monotonicMs() - contendedSinceMs >= options.timeoutMs)
       throw new QdfsError("CONFLICT", `other writers of ${node.path} were always faster`);
     if (tries > 0) await sleep(timers, backoffMs(random, CONTENDED_BASE_MS, tries, CONTENDED_MAX_MS));
@@ -85,7 +88,7 @@ async function store(tree: Tree, node: Node, file: OpenFile, reason: CommitReaso
     const isSame = expected !== undefined && newest?.version?.operation.random === expected.operation.random;
     expected = newest?.version;
     if (isSame) {
-      // Only its attributes were changed. They are passed on, unless the file is one that this has replaced.
+      // Only the attributes changed. The new version inherits them, unless this commit overwrites a different file.
       if (node.stored !== undefined) node.stored = expected;
       continue;
     }
@@ -119,14 +122,17 @@ async function store(tree: Tree, node: Node, file: OpenFile, reason: CommitReaso
   }
 }
 
-/** To be called with each new version, before the node gets it. */
+/** Updates quota, retention and the parent's mtime for a new version. Call it before the version is assigned to the node. */
 function noteStored(tree: Tree, node: Node, version: Version): void {
   tree.quotas.stored(node, version.sizeBytes);
   tree.retention.made(node, version);
   if (node.stored === undefined && node.parent !== undefined) tree.touched(node.parent);
 }
 
-/** Undefined: `expected` is not the current version. "directory": the file is new, and a directory has got its name (P55). */
+/**
+ * One conditional commit. Returns undefined if `expected` is no longer current, and "directory" if the file is new and a
+ * directory has taken its name (P55).
+ */
 async function storeOver(
   tree: Tree,
   node: Node,
@@ -150,7 +156,7 @@ async function storeOver(
   }
 }
 
-/** The version of an operation whose outcome is unknown, if a quick look finds it. */
+/** After OUTCOME_UNKNOWN, searches the recent versions for the one that the operation created. */
 async function madeBy({ ports: { client } }: Tree, { path }: Node, unknown: unknown): Promise<Base | undefined> {
   const operation = unknown instanceof QdfsError ? unknown.details.operation : undefined;
   try {
@@ -163,12 +169,12 @@ async function madeBy({ ports: { client } }: Tree, { path }: Node, unknown: unkn
   }
 }
 
-/** Puts the appended bytes behind `base`, or into a new file if the old one is gone. */
+/** Reapplies the appended bytes to the end of `base`, or to a new file if the old one was deleted. */
 async function appendTo(tree: Tree, node: Node, file: OpenFile, from: number, base: Base | undefined): Promise<void> {
   await file.moveAppends(node.path, from, base);
   node.cache.contentChanged();
   if (base === undefined) renew(tree, node);
-  // The mode and owner of a file that this mount meant to create do not replace those of the one that is there.
+  // If this mount meant to create the file but it already exists, the existing mode and owner are kept.
   else if (node.stored === undefined) node.pending = undefined;
   node.pending = { ...node.pending, modified: { ms: tree.ports.clock.wallMs(), ns: 0 } };
   node.stored = base?.version;
@@ -183,7 +189,7 @@ async function mergeInto(node: Node, file: OpenFile, base: Base): Promise<boolea
   return true;
 }
 
-/** Makes it a new file with the same attributes, because the old one may live on under another name. */
+/** Gives the node a new file ID and keeps its attributes, because the old file may still exist under another name. */
 function renew(tree: Tree, node: Node): void {
   const owner = ownerOf(node);
   node.pending = { ...node.pending, mode: modeOf(node), ...(owner && { owner }), metadata: metadataOf(node) };
@@ -191,7 +197,7 @@ function renew(tree: Tree, node: Node): void {
   node.newFileId = tree.ports.runtime.random.hex(16);
 }
 
-/** Stores the file under a new name. Its handles stay with that one. */
+/** Stores the changes in a conflict file. Open handles refer to that file from then on. */
 async function storeAside(tree: Tree, node: Node, file: OpenFile): Promise<undefined> {
   const { runtime, options, by } = tree.ports;
   const { parent, path } = node;
@@ -223,7 +229,10 @@ function conflictName({ name, path }: Node, host: string, atMs: number): string 
   return name.slice(0, read) + suffix;
 }
 
-/** Sending the changes later could apply them twice, or over a newer version. So they only go into a rescue file. */
+/**
+ * Abandons a failed commit and saves the changes in a local rescue file. Retrying later could apply them twice, or overwrite a
+ * newer version.
+ */
 export async function giveUp(tree: Tree, node: Node, file: OpenFile, error: unknown): Promise<MountError> {
   const kept = await rescue(tree.ports, file);
   tree.ports.runtime.log.warn("a file could not be stored", { path: node.path, why: messageOf(error), ...kept });

@@ -25,7 +25,7 @@ export class Entries {
     this.#files = files;
   }
 
-  /** With O_EXCL, an empty version decides at once who wins. Otherwise the first version is that of the first commit. */
+  /** Creates a file. With O_EXCL an empty version is stored at once, to decide races; otherwise the first commit creates it. */
   create(parent: Node, name: string, mode: number, flags: OpenFlags, caller: Caller): Promise<Opened & { readonly stat: Stat }> {
     const tree = this.#tree;
     return this.#adding(parent, name, async () => {
@@ -63,13 +63,13 @@ export class Entries {
     await this.keep(parent);
     await this.#changing(parent, name, async () => {
       const node = parent.children?.get(name);
-      // A file that was never committed is not in the cluster. One of that name there would be somebody else's.
+      // A file that was never committed is not in the cluster. A file with that name there belongs to another writer.
       if (node === undefined || node.stored !== undefined) await client.remove(parent.pathOf(name), { by });
       if (node !== undefined) this.unlinked(node);
     });
   }
 
-  /** A file that arrives from elsewhere meanwhile keeps the directory. */
+  /** Removes an empty directory. If another client adds a file concurrently, the directory continues to exist. */
   async removeDirectory(parent: Node, name: string): Promise<void> {
     const { client, by } = this.#tree.ports;
     await this.keep(parent);
@@ -84,7 +84,7 @@ export class Entries {
     });
   }
 
-  /** To be called before an entry leaves a directory. One without a marker would vanish with its last entry, so it gets one. */
+  /** Call before removing an entry. A directory without a marker would vanish with its last entry, so this creates the marker. */
   async keep(directory: Node): Promise<void> {
     const tree = this.#tree;
     tree.writable(directory);
@@ -104,7 +104,7 @@ export class Entries {
 
   #adding<T>(parent: Node, name: string, work: () => Promise<T>): Promise<T> {
     return this.#changing(parent, name, () => {
-      // Somebody elsewhere has removed or renamed the directory. An entry would bring it back.
+      // Another client has removed or renamed the directory. Adding an entry would recreate it.
       if (parent.standing !== "named") throw new MountError("ESTALE");
       return work();
     });
@@ -118,7 +118,10 @@ export class Entries {
     return done;
   }
 
-  /** @throws QdfsError ALREADY_EXISTS, also if the name goes to a file instead of a directory, or the other way round */
+  /**
+   * Stores a new empty file, directory or link.
+   * @throws QdfsError ALREADY_EXISTS, also if a file and a directory race for the name
+   */
   async #put(parent: Node, name: string, type: FileType, mode: number, caller: Caller, target?: Uint8Array): Promise<Node> {
     const path = parent.pathOf(name);
     const register = checkedName(type === "directory" ? markerOf(path) : path);

@@ -1,4 +1,4 @@
-/** Failures as programs get them. */
+/** Maps failures to the errno values that programs receive. */
 import { codeOf, type ErrorCode, messageOf } from "../base/errors.ts";
 
 export type Errno =
@@ -28,7 +28,7 @@ export type Errno =
   | "ESTALE"
   | "EXDEV";
 
-/** It is no Error, because a stack trace costs more than the rest of most look-ups that fail. */
+/** Deliberately not an Error subclass: capturing a stack trace costs more than the rest of a typical failed lookup. */
 export class MountError {
   readonly errno: Errno;
   /** For the log. Empty for everyday answers, such as ENOENT. */
@@ -50,7 +50,7 @@ const ERRNOS: Partial<Record<ErrorCode, Errno>> = {
   STORAGE_FULL: "ENOSPC",
 };
 
-/** What a program is told of an operating failure. @throws the error itself if it is a bug */
+/** Converts an expected failure to a MountError with an errno. @throws the error itself if it is a bug */
 export function mountErrorOf(error: unknown): MountError {
   if (error instanceof MountError) return error;
   const code = codeOf(error);

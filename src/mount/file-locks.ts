@@ -1,6 +1,7 @@
 /**
- * The locks of one file on one mount. The table has what programs hold, and the lease always covers it (P50). Calls take turns,
- * but one that waits for a lock gives up its turn between tries.
+ * The `flock` and `fcntl` locks of one file on one mount. The table lists the locks that programs hold, and the mount's lease
+ * always covers them (P50). A sole lease excludes all other mounts, so locks can be granted from memory. A mutex serializes the
+ * calls; a call that waits for a file lock releases the mutex between attempts.
  */
 import { codeOf, messageOf } from "../base/errors.ts";
 import type { Path } from "../base/ids.ts";
@@ -22,17 +23,17 @@ import type { Node } from "./node.ts";
 
 /** A lease without locks is kept for this long, in case a program takes the next one. */
 const LINGER_MS = 1_000;
-/** A sole holder reads the head this often: the shorter time while its programs are locking, the longer one when they are not. */
+/** How often the holder of a sole lease polls the file's head for other mounts: while programs are locking, and when idle. */
 const [BUSY_WATCH_MS, IDLE_WATCH_MS] = [100, 250];
-/** Locks of one file on one mount. */
+/** Maximum number of locks on one file on one mount. */
 const LOCKS_MAX = 16_384;
 
 export interface FileLocksPorts extends LeasePorts {
   readonly content: LockedContent;
   readonly watch: TakeoverWatch;
-  /** Whether the mount has few enough sole leases to watch one more. */
+  /** Whether the mount is below its limit of sole leases, each of which needs polling. */
   readonly mayBeSole: () => boolean;
-  /** Called when a lock has ended, or nothing is left of the lease. */
+  /** Called when a lock is released, or when the lease has ended. */
   readonly onChange: (file: FileLocks) => void;
 }
 
@@ -40,16 +41,16 @@ export interface FileLocksPorts extends LeasePorts {
 export type Obstacle =
   | { readonly by: "this mount"; readonly lock: FileLock }
   | { readonly by: "another mount"; readonly lock: BlockingLock }
-  /** Another mount has to answer first, or was faster. */
+  /** The outcome is still open: another mount has to respond first, or has won a race. */
   | { readonly by: "undecided" };
 
 const UNDECIDED: Obstacle = { by: "undecided" };
 const WHOLE_FILE: BlockingLock = { exclusive: true, first: 0n, last: LAST_BYTE, pid: 0 };
 
 export interface Try extends LockRequest {
-  /** The program waits for the lock. */
+  /** The call blocks until the lock is granted. */
   readonly waits: boolean;
-  /** It has only just begun to wait, so mounts that were waiting before go first. */
+  /** The call has only just begun to wait, so mounts that were already waiting go first. */
   readonly defers: boolean;
 }
 
@@ -57,17 +58,17 @@ export class FileLocks {
   readonly table = new LockTable();
   /** The locks hold only within this mount. */
   isLocal: boolean;
-  /** Calls that have not returned yet. */
+  /** The number of lock calls in progress. */
   calls = 0;
   hasMappedWrites = false;
   readonly #ports: FileLocksPorts;
   readonly #lease: OwnLease;
   readonly #turn = new Semaphore(1);
-  /** The node of the latest call. It has the file's name. */
+  /** The node of the latest call, which provides the file's current name. */
   #node: Node;
-  /** The nodes that were open when the newest version was last shown. */
+  /** The nodes that were open when they were last refreshed to the newest version. */
   #nodes: readonly Node[] = [];
-  /** Those nodes still have the newest version, because the lease has been sole since then. */
+  /** True if `#nodes` still have the newest version, because the lease has been sole since their refresh. */
   #isShown = false;
   #hasMapped: LockRequest["hasMapped"] | undefined;
   /** `failing`: the lease was taken over while it was needed. `failed`: the descriptors have been failed, but locks are left. */
@@ -118,7 +119,7 @@ export class FileLocks {
 
   // ------------------------------------------------------------------------------------------- calls of programs
 
-  /** One try. Undefined: the lock is taken. */
+  /** One attempt to take the lock. Returns undefined on success, and otherwise the obstacle. */
   take(node: Node, request: Try): Promise<Obstacle | undefined> {
     const { lock } = request;
     const calledMs = this.#nowMs();
@@ -138,7 +139,7 @@ export class FileLocks {
     });
   }
 
-  /** One try. Undefined: the lock could be taken. */
+  /** One attempt to test the lock without taking it. Returns undefined if the lock is available. */
   test(node: Node, request: LockRequest): Promise<Obstacle | undefined> {
     return this.#inTurn(async () => {
       const obstacle = this.#begin(node, request);
@@ -163,7 +164,7 @@ export class FileLocks {
     });
   }
 
-  /** Stores what is left, and gives up the lease. For the end of the mount. */
+  /** On unmount: stores the remaining changes and releases the lease. */
   async stop(): Promise<void> {
     await this.#inTurn(() => this.#reporting(() => this.#end()));
     this.#loss = this.table.isEmpty ? undefined : "failed";
@@ -181,22 +182,25 @@ export class FileLocks {
 
   // --------------------------------------------------------------------------------------------------- acquiring
 
-  /** After a long time without a read, the mount may have been frozen. It then checks its lease before it relies on it. */
+  /** Whether the lease was read recently. If not, the process may have been suspended, and must check the lease again. */
   get #isTrusted(): boolean {
     return this.#nowMs() - this.#lease.seen.atMs < 2 * this.#ports.renewMs;
   }
 
-  /** The first lock always reads the head, because a writer that takes no locks may have made a newer version. */
+  /**
+   * Whether a lock needs no request to the cluster. The first lock always reads the file's head, because a writer that takes no
+   * locks may have created a newer version.
+   */
   #mayGrantFromMemory(node: Node): boolean {
     const isCurrent = this.#isShown && this.#nodes.length === 1 && this.#nodes[0] === node;
     return isCurrent && this.isSole && !this.table.isEmpty && this.#isTrusted;
   }
 
-  /** Makes the lease cover the lock, and shows the newest content. */
+  /** Extends the lease to cover the lock, and refreshes the open nodes to the newest version. */
   async #acquire(node: Node, request: Try, calledMs: number): Promise<Obstacle | undefined> {
     const lease = this.#lease;
     this.#isShown &&= this.isSole;
-    // Usually nobody else uses the file, so this is tried before anything is read.
+    // Usually no other mount uses the file, so try for a sole lease before reading anything.
     if (lease.id === undefined && this.#ports.mayBeSole()) await lease.extend(SOLE);
     if (!this.isSole) {
       if (lease.seen.atMs <= calledMs) await lease.read();
@@ -231,7 +235,7 @@ export class FileLocks {
     return undefined;
   }
 
-  /** Judges the leases that the last read has shown. Those that may be taken over are added to `dead`. */
+  /** Checks other mounts' leases, as last read, for conflicts. Expired ones that may be taken over are added to `dead`. */
   async #obstacleTo(wanted: Terms, lock: FileLock, waits: boolean, dead: Lease[]): Promise<Obstacle | undefined> {
     const lease = this.#lease;
     const { rivals, atMs, ownAtMs } = lease.seen;
@@ -239,7 +243,7 @@ export class FileLocks {
     const judged = Map.groupBy(blocking, (rival) => this.#ports.watch.judge(rival, atMs, ownAtMs));
     dead.push(...(judged.get("dead") ?? []));
     if (dead.length === blocking.length) return undefined;
-    // A lease without locks asks a sole holder to give way, and it shows the coordinator's time.
+    // Storing a lease without locks asks a sole holder to share the file, and reveals the coordinator's clock.
     if (lease.id === undefined || (waits && !lease.terms.waiting)) {
       const answer = await lease.extend({ ...lease.terms, waiting: waits });
       if (answer === "full") throw new MountError("ENOLCK", `too many mounts lock ${lease.path}`);
@@ -263,7 +267,7 @@ export class FileLocks {
     this.#isShown = this.isSole;
   }
 
-  /** The kernel does not report mappings. So this goes by the name, by writes of mapped pages, and by what /proc says. */
+  /** Whether the file is memory-mapped. FUSE does not report mmap, so this uses the name, writes of mapped pages, and /proc. */
   async #isMapped(locks: readonly FileLock[]): Promise<boolean> {
     if (this.hasMappedWrites || isSharedMemory(this.#node.name)) return true;
     for (const { file, cache } of this.#ports.content.nodesOf(this.fileId)) {
@@ -275,7 +279,7 @@ export class FileLocks {
 
   // --------------------------------------------------------------------------------------------------- releasing
 
-  /** While the lease stays sole, mapped pages and protected files can wait until another mount asks. */
+  /** Commits changes before an unlock. With a sole lease, mapped pages and SQLite's side files wait until another mount asks. */
   async #storeBeforeUnlock(ranges: readonly OwnedRange[]): Promise<void> {
     if (this.isLocal) return;
     // A program that unlocks without an error may believe that its changes are stored.
@@ -288,7 +292,7 @@ export class FileLocks {
     }
   }
 
-  /** Stores protected files and mapped pages. Other changes were made without a lock, or are stored when their lock ends. */
+  /** Commits SQLite's side files and mapped pages. Other changes were made without a lock, or are committed at their unlock. */
   async #storeDeferred(): Promise<void> {
     const { content } = this.#ports;
     for (const node of content.protectedBy(this.#node)) await content.store(node);
@@ -298,7 +302,7 @@ export class FileLocks {
     }
   }
 
-  /** The table has lost a lock. If the cluster cannot be told now, a renewal tells it, or the lease expires. */
+  /** Shrinks the lease after an unlock. If the cluster is unreachable, the next renewal does so, or the lease expires. */
   async #unlocked(): Promise<void> {
     const lease = this.#lease;
     if (this.table.isEmpty && this.#loss === "failed") this.#loss = undefined;
@@ -350,7 +354,7 @@ export class FileLocks {
     if (this.isUnused) this.#ports.onChange(this);
   }
 
-  /** Ends a lease that is not used, gives way to another mount, or takes the file back when the others have left. */
+  /** Releases an idle lease, shares a sole lease when another mount asks, or makes it sole again once the others have left. */
   async #adapt(): Promise<void> {
     const lease = this.#lease;
     if (lease.id === undefined) return;
@@ -363,7 +367,7 @@ export class FileLocks {
     else if (!isAsked && (lease.terms.mapped || (!this.isSole && this.#ports.mayBeSole()))) await lease.extend(SOLE);
   }
 
-  /** Replaces the sole lease with the locks that are held, or says that this is not possible. */
+  /** Reduces the sole lease to the locks that are held. If that is impossible, marks it as mapped, so other mounts know. */
   async #share(): Promise<void> {
     const lease = this.#lease;
     const locks = leasedLocks(this.table.all);
@@ -376,7 +380,7 @@ export class FileLocks {
 
   // ----------------------------------------------------------------------------------------------------- fencing
 
-  /** The lease on which a change of this path depends (P51). Undefined: these locks have nothing to do with it. */
+  /** The lease IDs that fence a write to this path (P51). Undefined if these locks do not protect the path. */
   fenceOf(path: Path): Promise<readonly string[]> | undefined {
     const node = this.#node;
     if (this.isLocal || (this.table.isEmpty && this.#loss === undefined) || node.standing === "unlinked") return undefined;
@@ -390,7 +394,7 @@ export class FileLocks {
     return isProtected ? this.#checkLease() : undefined;
   }
 
-  /** Another file's head cannot have this fence. But a mount that has just woken up can find out first. */
+  /** A write to a side file cannot be fenced by this lease, so a mount that may have been suspended checks the lease first. */
   async #checkLease(): Promise<readonly string[]> {
     if (!this.#isTrusted) await this.#lease.read();
     if (this.#loss !== undefined) throw leaseGone(this.#lease.path);
@@ -398,7 +402,7 @@ export class FileLocks {
   }
 
   #onGone(): void {
-    // The head of a removed file may be erased, and its leases with it. What is written to that file stays here anyway.
+    // A deleted file's head may be erased together with its leases. Writes to such a file stay local anyway.
     if (this.#node.standing === "unlinked" && !this.table.isEmpty) this.isLocal = true;
     else if (!this.table.isEmpty) void this.#failDescriptors();
   }
@@ -415,7 +419,7 @@ export class FileLocks {
   }
 }
 
-/** The end of a reader's lock must not publish the unfinished save of another program. */
+/** Whether to commit when this lock ends. Releasing a read lock must not publish another program's unfinished save. */
 function mayHaveChanged({ exclusive, handle, pid }: FileLock, { file }: Node): boolean {
   return file !== undefined && (exclusive || file.isChangedThrough(handle) || file.writers.includes(pid));
 }

@@ -1,4 +1,4 @@
-/** The files of the cluster, as they are or as they were. A file hides a directory of the same name. */
+/** The cluster's files, current or as of a past time. A file hides a directory of the same name. */
 import { NO_BYTES } from "../base/bytes.ts";
 import { codeOf, messageOf } from "../base/errors.ts";
 import type { Path } from "../base/ids.ts";
@@ -77,7 +77,7 @@ export class FilesView implements View {
     return { type: typeOf(version), version, inline, view: this };
   }
 
-  /** Head and content come in one read. */
+  /** Fetches the current version and its inline content with one read. */
   async #currentContent(path: Path): Promise<Found | undefined> {
     try {
       const { version, body } = await this.#client.get(path);
@@ -109,8 +109,8 @@ export class FilesView implements View {
   }
 
   /**
-   * Without a marker, a directory exists while something is below it. `isListed`: a listing has just shown it. Undefined: it was
-   * known before, so it stays if no SuperNode can tell.
+   * A directory without a marker exists as long as it has entries. `isListed` is true if a listing has just shown it, and
+   * undefined if it was known before; in that case it is assumed to exist when no SuperNode answers.
    */
   async #directory(path: Path, marker: Version | undefined, isListed: boolean | undefined): Promise<Found | undefined> {
     const exists = marker !== undefined || (isRegisterName(markerOf(path)) && (await this.#hasEntries(path, isListed)));

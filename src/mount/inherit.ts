@@ -1,4 +1,4 @@
-/** A save through a temporary name, as by `sed -i`, keeps what S3 clients have stored with the file, as one in place does. */
+/** Makes a save through a temporary file, as by `sed -i`, keep the file's S3 headers and metadata, like a save in place. */
 import { codeOf } from "../base/errors.ts";
 import { Draft } from "../client/files/draft.ts";
 import { ifUnchanged } from "../client/files/preconditions.ts";
@@ -31,7 +31,7 @@ export async function inherit(tree: Tree, node: Node, replaced: Node | undefined
   try {
     tree.rebase(node, await draft.commit({ ...attributesOf(node), ...inherited, ...ifUnchanged(source), by }));
   } catch (error) {
-    if (codeOf(error) !== "VERSION_DIFFERS") throw error; // the move finds that out, too
+    if (codeOf(error) !== "VERSION_DIFFERS") throw error; // the move detects the conflict too
   } finally {
     draft.close();
   }

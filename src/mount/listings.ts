@@ -1,4 +1,4 @@
-/** Open directories. The names come page by page from a SuperNode, and the attributes from the heads, many at a time. */
+/** Open directories. Names come page by page from a SuperNode, and attributes from the files' heads, in batches. */
 import { LIST_PAGE_MAX } from "../limits.ts";
 import { MountError } from "./errors.ts";
 import type { Node } from "./node.ts";
@@ -6,7 +6,7 @@ import { FRESH_MS, type Tree } from "./tree.ts";
 import type { DirectoryEntry, HandleId } from "./types.ts";
 import type { ListedName } from "./view.ts";
 
-/** Heads that are read at a time. */
+/** How many entries are looked up concurrently. */
 const BATCH = 256;
 /** Names that an open directory remembers. If a program seeks further back, the directory is listed again. */
 const REMEMBERED_MAX = 20 * LIST_PAGE_MAX;
@@ -15,7 +15,7 @@ const DOTS = 2;
 
 interface Listed extends Partial<ListedName> {
   readonly name: string;
-  /** Those of the directory when it was listed. */
+  /** The directory's count of local changes (`Node.touches`) at the time of the listing. */
   readonly touches?: number;
   /** When it was listed, by the monotonic clock. */
   readonly listedMs?: number;
@@ -26,9 +26,9 @@ class Listing {
   readonly #directory: Node;
   readonly #handle: HandleId;
   #names: Listed[] = [];
-  /** The same names. */
+  /** The names in `#names`, for detecting duplicates. */
   readonly #seen = new Set<string>();
-  /** The index of the first of them in the whole listing. */
+  /** The index of `#names[0]` in the whole listing. */
   #first = 0;
   /** Where the next page begins. Undefined: there is none. */
   #next: string | undefined = "";
@@ -48,7 +48,7 @@ class Listing {
     const tree = this.#tree;
     const directory = this.#directory;
     if (offset === 0 || Math.max(0, offset - DOTS) < this.#first) this.#rewind();
-    // Nothing is offered before all that can fail is done, so that no reference gets lost.
+    // Finish everything that can fail before passing entries to `take`, so that an error leaks no node reference.
     let index = Math.max(0, offset - DOTS);
     while ((await this.#load(index)) && this.#entryAt(index) === undefined) {
       if (this.#isInDoubt(index)) await this.#reload(index);
@@ -71,13 +71,13 @@ class Listing {
     return index >= this.#batchFirst && index < this.#batchFirst + this.#batch.length;
   }
 
-  /** What a loaded name stands for. A program here may have removed or replaced it since it was read. */
+  /** The current node of a loaded name. A local program may have removed or replaced it since it was listed. */
   #entryAt(index: number): Node | undefined {
     const listed = this.#names[index - this.#first];
     return listed && this.#directory.children?.get(listed.name);
   }
 
-  /** For a name without an entry: it had a node, so it may have been replaced rather than removed. */
+  /** Whether a name that now has no node had one when it was loaded. It may have been replaced rather than removed. */
   #isInDoubt(index: number): boolean {
     return this.#batch[index - this.#batchFirst] !== undefined;
   }
@@ -122,7 +122,10 @@ class Listing {
     throw failed.reason;
   }
 
-  /** The listing spares reads, unless the mount knows the name as something else, or may have removed the directory since. */
+  /**
+   * Looks up a listed name. The type from the listing saves reads, but is not used if the mount knows the name as another type,
+   * or may have removed the directory since.
+   */
   #lookUp({ name, listedAs, touches, changedAtUs, listedMs = 0 }: Listed): Promise<Node | undefined> {
     const directory = this.#directory;
     const type = directory.children?.get(name)?.type;
@@ -138,7 +141,7 @@ class Listing {
     const tree = this.#tree;
     const directory = this.#directory;
     const { touches } = directory;
-    // The turn of a name that no file can have. It keeps out only a rename of the directory, which would cut the page short.
+    // Lock a path that no file can have. That blocks only a rename of the directory, which would truncate the page.
     const { names, next } = await tree.locks.run(
       () => [directory.pathOf(`\0${this.#handle}`)],
       () => directory.view.list(directory, after, LIST_PAGE_MAX),
@@ -174,7 +177,9 @@ class Listing {
 
 export class Listings {
   readonly #tree: Tree;
-  /** With the end of the last call of each. A read that the kernel has given up may still be running. */
+  /**
+   * The open listings. `idle` resolves when the last read ends, because a read that the kernel abandoned may still be running.
+   */
   readonly #open = new Map<HandleId, { readonly listing: Listing; idle: Promise<unknown> }>();
   #lastHandle: HandleId = 0;
 

@@ -18,30 +18,30 @@ import type { Node } from "./node.ts";
 import type { Tree } from "./tree.ts";
 import type { HandleId, NodeId } from "./types.ts";
 
-/** Files with locks, and calls that wait for a lock. */
+/** Limits per mount on the number of locked files, and of calls that wait for a lock. */
 const [LOCKED_FILES_MAX, WAITING_MAX] = [8_192, 8_192];
 const RENEWALS_PER_LEASE = 10;
-/** Each sole lease costs several reads per second. */
+/** Limit on sole leases, which exclude all other mounts from a file. Each costs several reads per second. */
 const SOLE_LEASES_MAX = 64;
-/** A waiting call reads the head again after a quarter of the time that it has waited, within these limits. */
+/** Bounds of the polling interval of a blocked lock call, which is a quarter of the time that it has waited so far. */
 const [POLL_MIN_MS, POLL_MAX_MS] = [2, 100];
-/** A mount that has waited before gets this long to take a free lock first. */
+/** For fairness, a new waiter leaves a free lock for this long to mounts that were already waiting. */
 const DEFER_MS = 2 * POLL_MAX_MS;
-/** `close` returns before its mount learns that a `flock` or OFD lock has ended. So a refusal waits this long for that. */
+/** `close` returns before its mount learns that a `flock` or OFD lock is released, so EAGAIN is delayed by this long. */
 const CLOSE_LAG_MS = 50;
 /** Any change of this mount's locks ends a local wait, so this is only a safety net. */
 const LOCAL_WAIT_MS = 60_000;
-/** A mount that ends waits this long for its leases to be released. Otherwise they expire. */
+/** On unmount, the timeout for releasing leases. Those that are not released expire. */
 const STOP_MS = 5_000;
 /** As Linux does, the search for a deadlock follows only this many waiting owners. */
 const DEADLOCK_DEPTH = 10;
-/** How long the first lock looks for a SuperNode, and how long a mount keeps local locks before it tries again. */
+/** Timeout for reaching a SuperNode to raise the store level, and how long locks stay local before the next attempt. */
 const [RAISE_REACH_MS, LOCAL_FOR_MS] = [5_000, 30_000];
 
 export class Locks implements LockCalls {
   readonly #tree: Tree;
   readonly #ports: FileLocksPorts;
-  /** By file id. */
+  /** The lock state of each file, keyed by file ID. */
   readonly #files = new Map<string, FileLocks>();
   readonly #ofNode = new WeakMap<Node, FileLocks>();
   readonly #pauses: Pauses;
@@ -104,7 +104,7 @@ export class Locks implements LockCalls {
     if (file !== undefined) file.hasMappedWrites = true;
   }
 
-  /** The leases on which a change of this path depends (P51). */
+  /** The lease IDs that fence a write to this path (P51). */
   fenceOf(path: Path): Promise<readonly string[]> | undefined {
     if (this.#files.size === 0) return undefined;
     const fences = [...this.#files.values()].flatMap((file) => file.fenceOf(path) ?? []);
@@ -173,7 +173,7 @@ export class Locks implements LockCalls {
     return false;
   }
 
-  /** A token that may not write gets local locks, as a read-only mount does. */
+  /** Runs one attempt. If the token has no write access, falls back to local locks, like a read-only mount. */
   async #try(file: FileLocks, attempt: () => Promise<Obstacle | undefined>): Promise<Obstacle | undefined> {
     if (this.#tree.isStopped) throw new MountError("ENOLCK");
     try {
@@ -194,13 +194,13 @@ export class Locks implements LockCalls {
     await this.#counted(file, () => file.unlock(() => rangesOf(file)));
   }
 
-  /** A node stays with the locks that it has, also if a commit has made it another file since. */
+  /** The lock state that a node already has. The node keeps it even if a commit has since given the node another file ID. */
   #known(node: Node): FileLocks | undefined {
     const file = this.#ofNode.get(node);
     return file !== undefined && this.#files.get(file.fileId) === file ? file : undefined;
   }
 
-  /** `needsLease`: the call is one that may raise the store level. */
+  /** Runs `work` with the node's lock state. `needsLease`: the call may raise the store level to enable leases. */
   async #using<T>(id: NodeId, needsLease: boolean, work: (file: FileLocks, node: Node) => Promise<T>): Promise<T> {
     const node = this.#tree.node(id);
     const known = this.#known(node);
@@ -250,7 +250,9 @@ export class Locks implements LockCalls {
     return this.#files.values().reduce((count, { isSole }) => count + Number(isSole), 0);
   }
 
-  /** The first lock raises the store level, because a mount that is only started must not. */
+  /**
+   * Whether the cluster supports leases. The store level is raised by the first lock, because merely mounting must not raise it.
+   */
   async #hasLeases(mayRaise: boolean): Promise<boolean> {
     const { client, clock } = this.#tree.ports;
     const refused = this.#refused && clock.monotonicMs() - this.#refused.atMs < LOCAL_FOR_MS ? this.#refused : undefined;
@@ -275,7 +277,7 @@ export class Locks implements LockCalls {
   }
 }
 
-/** An earlier version in `.versions` has the id of its file, but not its locks. */
+/** The key of a node's locks. An old version in `.versions` has the same file ID as its file, but must not share its locks. */
 function idOf({ id, view, stored, newFileId }: Node): string {
   return (view.isWritable ? (stored ? fileIdOf(stored) : newFileId) : undefined) ?? `node ${id}`;
 }

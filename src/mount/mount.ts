@@ -19,11 +19,11 @@ import { Tree } from "./tree.ts";
 import { type FileSystem, type Kernel, type MountOptions, ROOT_NODE } from "./types.ts";
 import { contentOf, type Found } from "./view.ts";
 
-/** Of a symbolic link, as Linux has it. */
+/** Maximum length of a symbolic link's target, as on Linux. */
 const TARGET_BYTES_MAX = 4095;
 
 export interface MountPorts {
-  /** It waits for a quorum as long as `timeoutMs` says, and has a cache of chunks. */
+  /** A client whose quorum timeout is the mount's `timeoutMs`, and that has a chunk cache. */
   readonly client: Client;
   readonly runtime: Runtime;
   readonly spool: Spool;
@@ -134,7 +134,7 @@ async function readLink(tree: Tree, node: Node): Promise<Uint8Array> {
   });
 }
 
-/** The same call, with operating failures as programs get them. */
+/** Wraps a call so that expected failures become MountErrors with an errno. */
 function told<Inputs extends readonly unknown[], Result>(
   call: (...inputs: Inputs) => Promise<Result>,
 ): (...inputs: Inputs) => Promise<Result> {

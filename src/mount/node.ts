@@ -1,4 +1,4 @@
-/** What a mount knows of a file or directory that the kernel knows. */
+/** The mount's state for one file or directory that the kernel has looked up. */
 import type { Path } from "../base/ids.ts";
 import { markerOf } from "../base/register-name.ts";
 import type { Version } from "../wire/messages.ts";
@@ -16,9 +16,9 @@ export interface Changes {
 }
 
 /**
- * `named`: its name stands for it. `displaced`: somebody elsewhere has removed the name, or stored something that this node
- * cannot follow. What is written to it is still committed. `unlinked`: a program has removed it here, and what is written stays
- * local.
+ * How a node relates to its name. `named`: the name refers to this node. `displaced`: another client has removed the name, or
+ * stored something that this node cannot follow; writes to the node are still committed. `unlinked`: a local program has removed
+ * the file; writes stay local.
  */
 export type Standing = "named" | "displaced" | "unlinked";
 
@@ -27,38 +27,38 @@ export class Node implements Place {
   readonly type: FileType;
   readonly view: View;
   readonly #register: Path | undefined;
-  /** The root has none, and its path as its name. */
+  /** Undefined for the root, whose `name` is its full path. */
   parent: Node | undefined;
   name: string;
   standing: Standing = "named";
-  /** The nodes of its entries that are named. */
+  /** For a directory: the known nodes of its entries, by name. Displaced and unlinked nodes are not included. */
   readonly children: Map<string, Node> | undefined;
-  /** Those of the kernel, of handles, and of the nodes below it. */
+  /** Reference count, held by the kernel, open handles and child nodes. */
   references = 0;
 
-  /** Undefined: a directory without a marker, or a file that was created and not committed yet. */
+  /** The version in the cluster. Undefined for a directory without a marker, or a new file that is not committed yet. */
   stored: Version | undefined;
   /** The id that a new file gets with its first commit. */
   newFileId: string | undefined;
-  /** This mount has created it under its present name, with O_EXCL. */
+  /** True if this mount created the file under its current name with O_EXCL. */
   isExclusive = false;
-  /** Its saves by this mount, and when the last one or its creation ended, by the monotonic clock. */
+  /** How often this mount has saved the file, and the monotonic time at which the last save or the creation ended. */
   commits = 0;
   committedMs = 0;
-  /** Of a file with changes that are not committed. They are stored with them. */
+  /** Attribute changes that will be stored with the file's next commit. */
   pending: Changes | undefined;
   file: OpenFile | undefined;
   /** What a symbolic link points to, once it is known. */
   target: Uint8Array | undefined;
   /** When the read began that last confirmed `stored`, by the monotonic clock. */
   checkedMs = 0;
-  /** When it was last changed, also by a call that makes no version. */
+  /** The ctime: when the node last changed, including changes that create no version. */
   changedAtMs: number;
-  /** Of a directory: when its entries last changed, in microseconds, as far as a SuperNode has said. 0: unknown. */
+  /** For a directory: when its entries last changed according to a SuperNode, in microseconds. 0 if unknown. */
   entriesChangedAtUs: number;
-  /** When this mount last added or removed an entry of a directory. That is not stored. */
+  /** For a directory: when this mount last added or removed an entry. Kept only in memory. */
   touchedAtMs: number | undefined;
-  /** How often it has done that. */
+  /** For a directory: how often this mount has added or removed an entry. */
   touches = 0;
 
   readonly cache = new KernelCache();
@@ -80,27 +80,27 @@ export class Node implements Place {
     return this.parent === undefined ? this.name : this.parent.pathOf(this.name);
   }
 
-  /** Of an entry of this directory. */
+  /** The path of an entry of this directory. */
   pathOf(name: string): Path {
     return markerOf(this.path) + name;
   }
 
-  /** The register that has `stored`. */
+  /** The name under which the cluster keeps `stored`. For a directory, that is its marker. */
   get register(): Path {
     return this.#register ?? (this.type === "directory" ? markerOf(this.path) : this.path);
   }
 
-  /** What to expect of its name. `.versions` is nothing in the cluster. */
+  /** The type to expect when the name is looked up again. Undefined for `.versions`, which does not exist in the cluster. */
   get was(): FileType | undefined {
     return this.view === this.parent?.view ? this.type : undefined;
   }
 
-  /** It has content that only this mount knows. */
+  /** Whether the file has uncommitted content changes. */
   get isDirty(): boolean {
     return this.file !== undefined && this.file.edit.kind !== "none";
   }
 
-  /** It must keep its version, so that the pages of two writers are never mixed. */
+  /** Whether the node must stay on its version instead of following a newer one, so that two writers' pages are never mixed. */
   get isPinned(): boolean {
     if (this.file?.followsLocks) return this.isDirty;
     return this.isDirty || (this.file?.handles.values().some(({ writes, appends }) => writes && !appends) ?? false);

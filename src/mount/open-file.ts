@@ -26,7 +26,7 @@ export type Edit =
   | { readonly kind: "replaced" }
   | { readonly kind: "in place" };
 
-/** `write-back`: a timer stores appended bytes while the file stays open. `sync` makes a version that is never replaced. */
+/** What triggers a commit. `write-back`: a timer, for appends to an open file. A version from `sync` is never replaced. */
 export type CommitReason = "close" | "release" | "sync" | "write-back";
 
 export interface OpenHandle extends OpenFlags {
@@ -42,9 +42,9 @@ export interface Unconfirmed {
 /** A version that the next commit may replace (P49). */
 interface Provisional {
   readonly operation: string;
-  /** The handle that made all of its changes. Undefined: there were several. */
+  /** The handle that made all changes in this version. Undefined if there were several. */
   readonly handle: OpenHandle | undefined;
-  /** False: a write-back made it, and no writer has left since. */
+  /** False if a write-back created the version and no writing handle has been released since. */
   readonly isClosed: boolean;
 }
 
@@ -54,7 +54,7 @@ export interface Guard {
   hasRangeLock(first: number, last: number): boolean;
 }
 
-/** `end` is the first byte after it. */
+/** A half-open byte range: `end` is exclusive. */
 interface ByteRange {
   readonly start: number;
   end: number;
@@ -85,12 +85,12 @@ export class OpenFile {
   #edit = NO_EDIT;
   /** The handles through which the uncommitted changes were made. */
   readonly #changers = new Set<OpenHandle>();
-  /** The threads that made them. */
+  /** The IDs of the threads that made the uncommitted changes. */
   readonly #writers = new Set<number>();
   #hasAppends = false;
   /** The uncommitted changes, if all were written under locks on their own byte ranges. Otherwise undefined. */
   #lockedWrites: ByteRange[] | undefined = [];
-  /** It was to be emptied while it was empty. That changes nothing, but what is written next replaces the file. */
+  /** The file was truncated to zero. Even if it was already empty, the next write then counts as replacing the file. */
   #wasEmptied = false;
   #provisional: Provisional | undefined;
   #unconfirmed: readonly Unconfirmed[] = [];
@@ -108,7 +108,7 @@ export class OpenFile {
     return this.#draft;
   }
 
-  /** The uncommitted changes, as they would be rescued. */
+  /** The local journal of uncommitted changes, from which a rescue file is made if they cannot be stored. */
   get journal(): Journal {
     this.#journal ??= this.#newJournal(this.#path, this.#base);
     return this.#journal;
@@ -135,17 +135,17 @@ export class OpenFile {
     return this.#hasAppends;
   }
 
-  /** Oldest first. All had the same condition, so at most one of them was applied. */
+  /** Write-backs with an unknown outcome, oldest first. All had the same precondition, so at most one was applied. */
   get unconfirmed(): readonly Unconfirmed[] {
     return this.#unconfirmed;
   }
 
-  /** It has lost a conflict, and goes on under another name. Every close says so. */
+  /** The file lost a write conflict and continues as a conflict file. Every close then fails with ESTALE. */
   get hasConflict(): boolean {
     return this.#hasConflict;
   }
 
-  /** A commit has failed. Its changes are given up, and every further call gets this. */
+  /** The error of a failed commit. The changes were abandoned, and every further call fails with this error. */
   get failure(): MountError | undefined {
     return this.#failure;
   }
@@ -156,10 +156,10 @@ export class OpenFile {
 
   // ---------------------------------------------------------------------------------------------------- changes
 
-  /** `stored`: the empty version that O_EXCL has made. */
+  /** Records that `handle` created the file. `stored`: the empty version, if the file was created with O_EXCL. */
   created(handle: OpenHandle, stored: Version | undefined): void {
     if (stored !== undefined) this.#provisional = { operation: stored.operation.random, handle, isClosed: true };
-    // Unless it is written or was to be emptied, it gives way to a file that somebody else creates meanwhile.
+    // Without O_TRUNC, creation counts as an empty append, so it does not overwrite a file that is created concurrently.
     else this.#note(handle, handle.truncates ? { kind: "replaced" } : { kind: "appended", from: 0 }, undefined);
   }
 
@@ -180,7 +180,7 @@ export class OpenFile {
     try {
       await this.#draft.write(at, bytes);
     } catch (error) {
-      // What has made the file longer stays in it, although the write fails.
+      // A failed write may still have extended the file. Those bytes stay, so the journal needs them too.
       const keptBytes = this.#draft.sizeBytes - at;
       if (this.#draft.sizeBytes > sizeBytes && !this.#isUnlinked)
         this.journal.write(at, bytes.subarray(0, Math.max(0, keptBytes)));
@@ -197,7 +197,7 @@ export class OpenFile {
     else writes?.push({ start, end });
   }
 
-  /** False: nothing has changed. @throws as Draft.resize */
+  /** Truncates or extends the file. Returns false if nothing changed. @throws as Draft.resize */
   async resize(handle: OpenHandle, sizeBytes: number, stored: Version | undefined): Promise<boolean> {
     this.#wasEmptied ||= sizeBytes === 0;
     // Emptying an empty file must make no version. Shells do that to the files that they lock.
@@ -250,7 +250,7 @@ export class OpenFile {
     this.#journal = undefined;
   }
 
-  /** Begins the draft anew: `base`, or nothing if the file is gone, and then the bytes from `from` on. */
+  /** Rebuilds the draft as `base` (empty if the file was deleted), followed by the current draft's bytes from offset `from`. */
   async moveAppends(path: Path, from: number, base: Base | undefined): Promise<void> {
     const end = base?.version.sizeBytes ?? 0;
     await this.#replay(path, base, [{ start: from, end: this.#draft.sizeBytes }], end - from);
@@ -259,8 +259,8 @@ export class OpenFile {
   }
 
   /**
-   * Begins the draft anew: `base`, and on top of it the bytes that were written under range locks (P54). False: there are other
-   * changes, so nothing was done.
+   * Rebuilds the draft as `base` plus the bytes that were written under range locks (P54). Returns false, and does nothing, if
+   * there are other changes.
    */
   async moveLockedWrites(path: Path, base: Base): Promise<boolean> {
     if (this.#lockedWrites === undefined) return false;
@@ -289,7 +289,7 @@ export class OpenFile {
     this.#journal = journal;
   }
 
-  /** Commits a new, empty file so that it gives way to one that another mount has created, even if it was opened with O_TRUNC. */
+  /** Commits a new, empty file without overwriting one that another mount has created, even if it was opened with O_TRUNC. */
   async asCreatedOnly(commit: () => Promise<void>): Promise<void> {
     const wasEmptied = this.#edit.kind === "replaced";
     this.#edit = { kind: "appended", from: 0 };
@@ -316,29 +316,29 @@ export class OpenFile {
     return this.#changers.size === 1 ? this.#changers.values().next().value : undefined;
   }
 
-  /** The changes are in the version that this operation has made. Undefined: they needed no version. */
+  /** Records a successful commit. `operation`: the ID of the operation that created the version, if one was needed. */
   committed(operation: string | undefined, reason: CommitReason): void {
     this.#provisional = operation ? { operation, handle: this.#soleChanger, isClosed: reason !== "write-back" } : undefined;
     if (reason === "sync") this.synced();
     this.#forgetChanges();
   }
 
-  /** A lock has given the new file an empty version. The save that is in progress replaces it. */
+  /** Records the empty version that was stored so that a new file could be locked. The save in progress replaces it. */
   reserved({ operation }: Version): void {
     this.#provisional = { operation: operation.random, handle: this.#soleChanger, isClosed: true };
   }
 
-  /** The current version must stay, whatever is written next. */
+  /** Records an fsync: later commits must not replace the current version. */
   synced(): void {
     this.#provisional = undefined;
   }
 
-  /** A write-back may or may not have been applied. */
+  /** Records a write-back whose outcome is unknown. */
   doubt(operation: string): void {
     this.#unconfirmed = [...this.#unconfirmed, { operation, sizeBytes: this.#draft.sizeBytes }].slice(-UNCONFIRMED_MAX);
   }
 
-  /** The file has a newer version, so the unconfirmed write-backs are decided. `applied`: the one that was applied. */
+  /** Resolves the unconfirmed write-backs once the file has a newer version. `applied`: the one that took effect, if any. */
   settle(applied: Unconfirmed | undefined): void {
     this.#unconfirmed = [];
     if (applied === undefined) return;
@@ -350,7 +350,7 @@ export class OpenFile {
     this.#hasConflict = true;
   }
 
-  /** Gives up the changes. */
+  /** Discards the uncommitted changes, and makes further calls fail with `failure`. */
   fail(failure: MountError): void {
     this.#failure = failure;
     this.#draft.close();
@@ -368,7 +368,7 @@ export class OpenFile {
     this.#unconfirmed = [];
   }
 
-  /** True: that was the last handle, and the file has ended. */
+  /** Removes a handle. Returns true if it was the last one, in which case the draft and journal are freed. */
   release(handle: OpenHandle): boolean {
     this.handles.delete(handle);
     if (handle.writes && this.#provisional !== undefined) this.#provisional = { ...this.#provisional, isClosed: true };

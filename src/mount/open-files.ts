@@ -34,7 +34,7 @@ export class OpenFiles {
   readonly #tree: Tree;
   readonly #handles = new Map<HandleId, Handle>();
   readonly #readAhead: ReadAhead;
-  /** Threads whose open got ESTALE. The kernel tries only once more, so their next open must not get it again. */
+  /** Threads whose open got ESTALE. The kernel retries only once, so their next open must not get ESTALE again. */
   readonly #retrying = new BoundedCache<number, { readonly name: string; readonly sinceMs: number }>(RETRYING_MAX);
   /** The nodes whose names the kernel does not cache. */
   readonly #uncached = new WeakSet<Node>();
@@ -52,25 +52,27 @@ export class OpenFiles {
   }
 
   /**
-   * Callers outside the mount's PID namespace cannot be told apart, and so neither can their first and second tries to open a
-   * file. Once there is such a caller, the kernel caches no names of files. Each open then follows its own look-up, as a second
-   * try does.
+   * Records a lookup. Callers outside the mount's PID namespace all have PID 0, so a first open cannot be told from its retry
+   * after ESTALE. Once such a caller appears, the kernel's name cache is disabled for files, so that every open follows a fresh
+   * lookup, as a retry does.
    */
   lookedUp(node: Node, { pid }: Caller): void {
     if (pid === UNKNOWN_PID) this.#tree.mayCacheNames = false;
     if (!this.#tree.mayCacheNames) this.#uncached.add(node);
-    // The look-ups of a second try may have waited long for the cluster, or in the kernel for the lock of a directory.
+    // Extend the retry's deadline: its lookups may have waited long for the cluster, or for a directory lock in the kernel.
     const name = this.#retrying.get(pid)?.name;
     if (name !== undefined && (name === node.name || this.#isRetrying(pid, node.checkedMs)))
       this.#retrying.set(pid, { name, sinceMs: this.#tree.ports.clock.monotonicMs() });
   }
 
-  /** A second try is not expected for ever, because it may have ended in the kernel, as for lack of permission. */
+  /**
+   * Whether the thread is retrying an open after ESTALE. This expires, because the kernel may abort the retry (as with EACCES).
+   */
   #isRetrying(pid: number, atMs: number): boolean {
     return atMs - (this.#retrying.get(pid)?.sinceMs ?? Number.NEGATIVE_INFINITY) <= this.#tree.ports.options.timeoutMs;
   }
 
-  /** The thread's second try to open a file has ended without an open. */
+  /** Records that the thread's retry of an open is over. */
   endRetry({ pid }: Caller): void {
     this.#retrying.delete(pid);
   }
@@ -95,7 +97,7 @@ export class OpenFiles {
         if (node.stored === undefined) return { ...(await this.created(node, flags, caller)), keepsPages: false };
       }
       const keepsPages = node.cache.hasCurrentPages;
-      // The kernel ignores the attributes in an answer if another answer has overtaken it, even an older one.
+      // The kernel ignores the attributes in a reply if another reply, even an older one, arrived first. So invalidate them.
       if (!keepsPages && !flags.truncates) await kernel.invalidate(node.id, false);
       const handle = await this.#attach(node, flags, inline, caller.pid);
       try {
@@ -110,9 +112,9 @@ export class OpenFiles {
   }
 
   /**
-   * The name has changed again since the look-up of the second try, and the node's version may not be kept. So the node takes
-   * over what the name stands for now. If that is nothing, a writer that may have asked for O_CREAT gets a new file. Returns the
-   * content of a small file.
+   * Handles a name that changed again after the lookup of a retried open. The node's version may no longer be stored, so the node
+   * adopts the file that now has the name. If there is none, a writer that may have passed O_CREAT gets a new file. Returns the
+   * inline content of a small file.
    */
   async #followName(
     node: Node,
@@ -176,7 +178,7 @@ export class OpenFiles {
     const handle = this.#get(id);
     const { node } = handle;
     await this.#tree.locked(node, async () => {
-      // No program learns that the kernel could not write a mapped page.
+      // A failed write of a mapped page is not reported to any program, so remember the file for the report at unmount.
       if (writer === "mapping" && this.#tree.isStopped && node.standing !== "unlinked") this.#tooLate.add(handle.file);
       const file = this.#changeable(node);
       const endBytes = (offset === "end" ? file.draft.sizeBytes : offset) + bytes.length;
@@ -191,8 +193,8 @@ export class OpenFiles {
   }
 
   /**
-   * Through a handle, this is a write like others. Without one, it is committed at once. The caller must hold the lock on the
-   * path.
+   * Truncates or extends a file. Through a handle (ftruncate), this is an ordinary write; without one, it is committed at once.
+   * The caller must hold the lock on the path.
    */
   async resize(node: Node, sizeBytes: number, id: HandleId | undefined, beforeCommit: () => Promise<void>): Promise<void> {
     const tree = this.#tree;
@@ -233,8 +235,8 @@ export class OpenFiles {
   }
 
   /**
-   * Gives the file a time that it has not had. The kernel may read a page again while a write to it is in progress, and only a
-   * new time makes it drop that page.
+   * Gives the file a new, distinct mtime. The kernel may reread a page while a write to it is in progress, and only a changed
+   * mtime makes it drop that stale page.
    */
   #touch(node: Node): void {
     const ms = this.#tree.ports.clock.wallMs();
@@ -253,7 +255,7 @@ export class OpenFiles {
     });
   }
 
-  /** Whether this close leaves the changes to a later one. Every child process closes the descriptors that it has inherited. */
+  /** Whether to defer the commit to a later close, as when a child process closes an inherited descriptor during a save. */
   async #isStillSaving(handle: Handle, closer: Closer): Promise<boolean> {
     const { node, file, appends, opener } = handle;
     if (file.draft.sizeBytes > 0) {
@@ -261,8 +263,8 @@ export class OpenFiles {
       if (writers.length === 0 || [closer.pid, UNKNOWN_PID].some((pid) => writers.includes(pid))) return false;
       return (await Promise.all(writers.map((writer) => closer.isOtherProcess(writer)))).every(Boolean);
     }
-    // It was only created or emptied. A shell closes `> file` once before it writes, so only the last close means that.
-    // The last close of an unknown process is noticed only by the release that follows it.
+    // The file was only created or truncated. A shell closes `> file` once before it writes, so only the last close commits an
+    // empty file. For a process with an unknown PID, the last close is detected only by the release that follows it.
     if (closer.pid === UNKNOWN_PID) return !this.#touched.has(handle);
     for (const inode of new Set([node.cache.inode, inodeOf(node)]))
       if (inode !== undefined && (await closer.isOpenElsewhere({ inode, appends, opener }))) return true;

@@ -1,4 +1,4 @@
-/** Makes the calls of one mount that concern the same name take turns, in the order of their arrival. So none can deadlock. */
+/** Per-path locks that serialize the calls of one mount. They are granted in order of arrival, so they cannot deadlock. */
 import type { Path } from "../base/ids.ts";
 import { isAtOrBelow } from "../base/register-name.ts";
 
@@ -8,13 +8,13 @@ interface TreeTurn {
 }
 
 export class PathLocks {
-  /** The end of the last turn of each name. */
+  /** For each path, a promise that resolves when the last call in its queue releases the lock. */
   readonly #last = new Map<Path, Promise<void>>();
   readonly #trees = new Set<TreeTurn>();
 
   /**
-   * Runs `work` alone for these names, and with `withAllBelow` for everything below them. `work` must not ask for another turn.
-   * A rename may come first, so the names are worked out again when the turn has come.
+   * Runs `work` with these paths locked, and with `withAllBelow` their subtrees too. `work` must not take another path lock. A
+   * rename may happen during the wait, so the paths are computed again once the locks are granted.
    */
   async run<T>(pathsOf: () => readonly Path[], work: () => Promise<T>, withAllBelow = false): Promise<T> {
     for (;;) {

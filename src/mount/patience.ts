@@ -1,11 +1,11 @@
-/** Limits the wait for answers that a call can do without, such as the mtime of a directory or the size of a bucket. */
+/** A timeout for optional requests, such as those for the mtime of a directory or the size of a bucket. */
 import { codeOf } from "../base/errors.ts";
 import type { Runtime } from "../ports.ts";
 
 export class Patience {
   readonly #timers: Runtime["timers"];
   readonly #limitMs: number;
-  /** The requests that have outlasted the limit, and are still running. */
+  /** The requests that have timed out but are still running. */
   readonly #late = new Set<Promise<unknown>>();
 
   constructor(timers: Runtime["timers"], limitMs: number) {
@@ -13,7 +13,7 @@ export class Patience {
     this.#limitMs = limitMs;
   }
 
-  /** Undefined: the request has failed or is late. While one is late, no other is made, so only the first caller waits. */
+  /** Returns undefined on failure or timeout. While a timed-out request is still running, further calls return at once. */
   async ask<T>(request: () => Promise<T>): Promise<T | undefined> {
     if (this.#late.size > 0) return undefined;
     const answer = request().catch((error: unknown) => {

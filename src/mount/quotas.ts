@@ -1,5 +1,5 @@
 /**
- * Holds a mount to the quotas of buckets. The write that does not fit fails, as on a local disk, so everything that was accepted
+ * Enforces bucket quotas on a mount. As on a local disk, the write that exceeds the quota fails, so everything that was accepted
  * before it can still be stored.
  */
 import { BoundedCache } from "../base/bounded-cache.ts";
@@ -18,7 +18,7 @@ const BUCKETS_MAX = 10_000;
 interface Size {
   /** What a SuperNode has counted, plus what this mount has stored since that count began. */
   usedBytes: number;
-  /** All that this mount has added to the bucket. */
+  /** The total number of bytes that this mount has added to the bucket. */
   addedBytes: number;
   /** When the last count began, by the monotonic clock. */
   countedMs: number;
@@ -27,7 +27,7 @@ interface Size {
 
 export interface Quota {
   readonly quotaBytes: number;
-  /** Including the changes of open files. */
+  /** The bucket's usage, including uncommitted changes to open files. */
   readonly usedBytes: number;
 }
 
@@ -78,7 +78,7 @@ export class Quotas {
     size.addedBytes += addedBytes;
   }
 
-  /** `ageMs`: the bucket is counted again if the last count is this old. While no SuperNode answers, the last one stays. */
+  /** The bucket's usage, recounted if the last count is `ageMs` old. If no SuperNode answers, the last count is used. */
   async #usedBytes(path: Path, { versioned }: BucketSettings, ageMs: number): Promise<number> {
     const bucket = bucketOf(path) ?? "";
     const size = this.#sizes.get(bucket) ?? { usedBytes: 0, addedBytes: 0, countedMs: -Infinity, keepsVersions: false };

@@ -7,20 +7,20 @@ import { CHUNKS_IN_FLIGHT, KIB, MIB } from "../limits.ts";
 
 /** The kernel sends several reads at a time, so they may arrive this much out of order. */
 const SLACK_BYTES = MIB;
-/** A program has read this much in order before anything is fetched for it. Many only look at the beginning of a file. */
+/** Read-ahead starts after this many sequential bytes, because many programs read only the beginning of a file. */
 const PROOF_BYTES = 512 * KIB;
 const AHEAD_BYTES = 16 * MIB;
-/** A read in order counts as a stream if the file has this much from where it began. */
+/** A sequential read counts as streaming if at least this much of the file follows its starting offset. */
 const STREAM_BYTES = 32 * MIB;
-/** For all readers together. */
+/** Limit on concurrent prefetches, for all readers together. */
 const FETCHES_MAX = 2 * CHUNKS_IN_FLIGHT;
 
-/** How one handle has been reading. */
+/** The access pattern of one file handle. */
 export class Reader {
-  /** The run of reads that is in order. */
+  /** The byte range of the current run of sequential reads. */
   from = 0;
   to = 0;
-  /** Chunks that begin up to here were asked for. */
+  /** Chunks that begin at or before this offset have been requested. */
   aheadTo = 0;
 }
 
@@ -45,7 +45,7 @@ export class ReadAhead {
       this.#client
         .readChunk(path, chunk, { start: 0, end: 0, isStreamed })
         .catch((error: unknown) => {
-          if (codeOf(error) === undefined) throw error; // an operating failure comes again when the program gets there
+          if (codeOf(error) === undefined) throw error; // the program's own read will report the failure
         })
         .finally(() => {
           this.#fetches -= 1;

@@ -21,7 +21,7 @@ import type { Node } from "./node.ts";
 import { discardTemporary, isTemporary } from "./temporary-names.ts";
 import type { Tree } from "./tree.ts";
 
-/** A directory with more gets EXDEV. `mv` then copies it file by file. */
+/** Renaming a directory with more entries than this fails with EXDEV. `mv` then copies it file by file. */
 const MOVED_ENTRIES_MAX = 10_000;
 
 export interface Name {
@@ -41,7 +41,7 @@ export async function rename(tree: Tree, entries: Entries, from: Name, to: Name,
   tree.touched(to.parent);
 }
 
-/** It has the turns of both names. */
+/** One rename. The caller must hold the locks on both paths. */
 class Renaming {
   readonly #tree: Tree;
   readonly #entries: Entries;
@@ -61,7 +61,7 @@ class Renaming {
     this.#mayReplace = mayReplace;
   }
 
-  /** `hasAllBelow`: it also has the turns of everything below the names. */
+  /** `hasAllBelow`: the caller also holds the locks on the subtrees of both paths. */
   async run(hasAllBelow: boolean): Promise<void> {
     const tree = this.#tree;
     const { parent, name } = this.#from;
@@ -69,7 +69,7 @@ class Renaming {
     if (this.#fromPath === this.#toPath) return;
     const replaced = this.#to.parent.children?.get(this.#to.name);
     if (replaced !== undefined) tree.writable(replaced);
-    // Chunks that are uploaded early belong to the old name.
+    // Commit open files first, because the chunks that they have already uploaded belong to the old path.
     await several(tree.dirtyWithin(this.#fromPath), FILES_IN_FLIGHT, (node) => commit(tree, node));
 
     for (let tries = 1; ; tries += 1) {
@@ -107,13 +107,13 @@ class Renaming {
     if (warning !== undefined) ports.runtime.log.warn(warning);
   }
 
-  /** The copy under the new name has no lock yet. */
+  /** Applies the bucket's default retention to the copy under the new name, which has no object lock yet. */
   async #retain(node: Node): Promise<void> {
     if (node.stored !== undefined) this.#tree.retention.made(node, node.stored);
     await this.#tree.retention.closed(node);
   }
 
-  /** A bucket with versioning keeps even what was to stay out of the trash. The rename has happened, so this must not fail. */
+  /** Deletes the versions of a temporary name, which a versioned bucket would keep. Only logs failures: the rename is done. */
   async #discardTemporary(node: Node, moved: Version): Promise<void> {
     const { buckets, retention, ports } = this.#tree;
     retention.forget(node);
@@ -125,7 +125,7 @@ class Renaming {
     }
   }
 
-  /** False: the source has a newer version, which is to be moved. */
+  /** Returns false if the source has a newer version, in which case the move must be retried. */
   async #moveFile(node: Node): Promise<boolean> {
     const { client, clock, by } = this.#tree.ports;
     const source = node.stored;
@@ -142,7 +142,7 @@ class Renaming {
       const code = codeOf(error);
       if (!(error instanceof QdfsError) || (code !== "VERSION_DIFFERS" && code !== "NOT_FOUND")) throw error;
       if (error.details.to === undefined) return false;
-      // The target has the file as it was. If somebody has gone on writing it at the source, that must follow.
+      // The target has the old version. If another writer has changed the source since, that version must be moved too.
       const current = await client.head(this.#fromPath);
       this.#mayReplace = true;
       if (current !== undefined && fileIdOf(current) === fileIdOf(source)) return false;
@@ -152,7 +152,7 @@ class Renaming {
     }
   }
 
-  /** A name that is new may go to a directory at the same time (P55). */
+  /** Moves the file. If the target name is new, a directory may be created with that name concurrently (P55). */
   async #move(options: ObjectMoveOptions): Promise<ChangeResult> {
     const { client } = this.#tree.ports;
     const isNewName = !this.#mayReplace || this.#to.parent.children?.get(this.#to.name)?.stored === undefined;
@@ -177,7 +177,7 @@ class Renaming {
       throw error instanceof QdfsError && error.details.entries !== undefined ? new MountError("EXDEV") : error;
     }
     this.#moved(node);
-    // Other nodes below it follow when they are next used.
+    // Refresh the open files below the directory. Other nodes are refreshed when they are next used.
     await several(this.#tree.openWithin(this.#toPath), FILES_IN_FLIGHT, (one) => this.#catchUp(one));
   }
 
@@ -191,8 +191,8 @@ class Renaming {
   }
 
   /**
-   * An open file goes on under its new name, with the copy of its version. Otherwise its next commit would take that for another
-   * writer's, and a default retention would miss it. The rename has happened, so this must not fail.
+   * Rebases an open file onto the copy of its version under the new name. Otherwise its next commit would mistake the copy for
+   * another writer's version, and default retention would miss it. The rename is done, so this must not fail.
    */
   async #catchUp(node: Node): Promise<void> {
     const { stored, file } = node;

@@ -4,7 +4,7 @@ import type { Client } from "../client/client.ts";
 import { REPLACING_LEVEL, serversBelow, storeLevelOf } from "../cluster/store-level.ts";
 import type { Clock } from "../ports.ts";
 
-/** A close needs no SuperNode, so it does not wait long for one, and not often. */
+/** Timeout for reaching a SuperNode. A close works without one, so it waits only briefly and retries rarely. */
 const REACH_MS = 1_000;
 const RETRY_MS = 10_000;
 
@@ -19,7 +19,7 @@ export class Replacing {
     this.#clock = clock;
   }
 
-  /** False: a server is too old, or no SuperNode answers. Every commit then adds a version. */
+  /** Whether a commit can replace a version. False if a server is too old or no SuperNode answers; commits then add versions. */
   async isPossible(): Promise<boolean> {
     const isInForce = (): boolean => storeLevelOf(this.#client.map) >= REPLACING_LEVEL;
     if (isInForce()) return true;

@@ -9,10 +9,10 @@ import type { TreePorts } from "./tree.ts";
 
 /** A rescue file gets the unchanged parts of its version only if they are at most this large. */
 const UNCHANGED_BYTES_MAX = 64 * MIB;
-/** The cluster has just failed a commit, and a program is waiting. So a read gets only this long. */
+/** Timeout for one read during a rescue. It is short, because the cluster has just failed a commit and a program is waiting. */
 const READ_PATIENCE_MS = 5_000;
 
-/** What the journal lacks is read from the draft: from the spool, and from the cluster as long as that answers. */
+/** Writes a rescue file. Ranges that the journal lacks are read from the spool, or from the cluster while it answers. */
 export async function rescue({ runtime, options, spool }: TreePorts, file: OpenFile): Promise<RescueReport> {
   const patienceMs = Math.min(READ_PATIENCE_MS, options.timeoutMs / 2);
   try {
@@ -33,7 +33,7 @@ class Filler {
   readonly #draft: Draft;
   readonly #timers: Timers;
   readonly #patienceMs: number;
-  /** How much more may be read from the cluster. A failed read ends that. */
+  /** How many more bytes may be read from the cluster. A failed read sets this to 0. */
   #remoteBytes: number;
   #hasRoom = true;
 

@@ -53,7 +53,7 @@ export class Retention {
     if (waiting.versions.length >= WAITING_MAX) void this.#begin(node);
   }
 
-  /** The versions under a temporary name were discarded. */
+  /** Drops the node's pending versions and cancels their timer. */
   forget(node: Node): void {
     this.#waiting.get(node)?.cancel?.();
     this.#waiting.delete(node);
@@ -64,7 +64,7 @@ export class Retention {
     const waiting = this.#waiting.get(node);
     if (waiting === undefined || node.file?.handles.values().some(({ writes }) => writes)) return;
     const hasDefault = (await this.#rules.lastKnown(node.path))?.objectLock?.mode !== undefined;
-    // A lock would keep the content under a temporary name, so we first wait whether the file is renamed.
+    // Retention would pin the content under a temporary name, so first wait to see whether the file is renamed.
     if (hasDefault && isTemporary(node, this.#runtime.clock)) this.#later(node, waiting, TEMPORARY_MS);
     else await this.#begin(node);
   }
@@ -85,7 +85,7 @@ export class Retention {
     waiting.cancel = this.#runtime.timers.after(delayMs, () => void this.#begin(node));
   }
 
-  /** False: it has failed. */
+  /** Applies the default retention to the node's pending versions. Resolves with false on failure. */
   #begin(node: Node): Promise<boolean> {
     const running = this.#tryToLock(node).finally(() => this.#running.delete(running));
     this.#running.add(running);

@@ -7,7 +7,7 @@ import { NodeState, type StatusReply } from "../wire/messages.ts";
 import type { Quota } from "./quotas.ts";
 import type { Space } from "./types.ts";
 
-/** Many programs ask often. */
+/** How long the result of statfs is cached, because many programs call it often. */
 const KEPT_MS = 5_000;
 
 /** The space of the cluster, as it looks inside a bucket that may have a quota. */
@@ -28,7 +28,7 @@ export class SpaceMeter {
     this.#clock = clock;
   }
 
-  /** While no SuperNode answers, this is what was last known. */
+  /** The cluster's capacity and free space. While no SuperNode answers, returns the last known values. */
   async read(): Promise<Space> {
     const known = this.#known;
     if (known !== undefined && (this.#asking !== undefined || this.#clock.monotonicMs() - known.atMs < KEPT_MS))

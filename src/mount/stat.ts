@@ -10,17 +10,17 @@ import type { Node } from "./node.ts";
 import type { FileType, Owner, Stat, Time } from "./types.ts";
 import { VERSIONS_NAME } from "./versions-view.ts";
 
-/** For versions that were stored without a mode. */
+/** Default modes for versions that were stored without one. */
 const MODES: Readonly<Record<FileType, number>> = { file: 0o644, directory: 0o755, link: 0o777 };
 
 /**
- * The id of a marker that a mount has given to an existing directory begins with this. Such a directory keeps the inode number
- * that comes from its path. If the marker stored that number, a rename would take it along, and a new directory under the old
- * name would have the same one.
+ * Prefix of the file ID of a marker that a mount added to an existing directory. Such a directory keeps the inode number derived
+ * from its path. If the marker stored that number, a rename would carry it along, and a new directory under the old name would
+ * get the same number.
  */
 export const NUMBERED_BY_PATH = "ffffd1d1";
 
-/** `owner`: of a file that has none. */
+/** `owner`: the default for a file that has no stored owner. */
 export function statOf(node: Node, owner: Owner, validMs: number): Stat {
   const { uid, gid } = ownerOf(node) ?? owner;
   return {
@@ -42,7 +42,7 @@ export function inodeOf(node: Node): bigint {
   return node.file?.keptInode ?? BigInt(`0x${idOf(node)}`);
 }
 
-/** The id of its file, 16 hex digits. Old versions must differ from their file, or `cp` would refuse to copy one over it. */
+/** The node's file ID, 16 hex digits. Entries in `.versions` get their own, or `cp` would refuse to copy one over its file. */
 export function idOf(node: Node): string {
   const { stored, newFileId } = node;
   const id = stored && fileIdOf(stored);
@@ -58,7 +58,7 @@ export function modeOf({ pending, stored, type }: Node): number {
   return type === "link" ? MODES.link : (pending?.mode ?? (stored?.mode || MODES[type]) & ~NO_PERMISSIONS);
 }
 
-/** As versions have it, for which 0 means unknown. */
+/** Encodes a mode for storage, where 0 means unknown, so mode 000 needs a special value. */
 export function storedMode(mode: number): number {
   return mode || NO_PERMISSIONS;
 }
@@ -80,7 +80,7 @@ export function metadataOf({ pending, stored }: Pick<Node, "pending" | "stored">
   return Object.fromEntries(all.filter((entry): entry is [string, string] => entry[1] !== null));
 }
 
-/** Everything but the content, for the next version. */
+/** The attributes to store with the node's next version. */
 export function attributesOf(node: Node): ObjectPutOptions {
   const { pending, stored } = node;
   const { ms: modifiedAtMs, ns: modifiedNs } = modifiedOf(node);

@@ -12,7 +12,7 @@ import type { Node } from "./node.ts";
 
 /** The longest time between the last commit of a temporary file and its rename. */
 export const TEMPORARY_MS = 1_000;
-/** A temporary file has an empty version, and those of one save. */
+/** How many versions to search. A temporary file has only an empty version and those of one save. */
 const VERSIONS_MAX = 100;
 
 /** Whether the name counts as temporary if the file is renamed now. */

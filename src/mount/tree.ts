@@ -48,7 +48,7 @@ export class Tree {
   readonly retention: Retention;
   /** The nodes that have a `file`. */
   readonly open = new Set<Node>();
-  /** No more changes are taken. */
+  /** True once the mount is stopping and rejects changes. */
   isStopped = false;
   /** False once a caller without a process id was seen. See `OpenFiles.lookedUp`. */
   mayCacheNames = true;
@@ -83,12 +83,12 @@ export class Tree {
     return node;
   }
 
-  /** Runs `work` in the turn of the node's name. */
+  /** Runs `work` while holding the lock on the node's path. */
   locked<T>(node: Node, work: () => Promise<T>): Promise<T> {
     return this.locks.run(() => [node.path], work);
   }
 
-  /** Reads what a name stands for now. The node has one more reference. */
+  /** Looks up a name in the cluster. Adds a reference to the returned node, which the caller must release. */
   lookUp(parent: Node, name: string, options: FindOptions = {}): Promise<Node | undefined> {
     const calledMs = this.ports.clock.monotonicMs();
     return this.locks.run(
@@ -103,7 +103,7 @@ export class Tree {
     );
   }
 
-  /** As `lookUp`, for a caller that has the name's turn, and has waited for it since `calledMs`. */
+  /** Like `lookUp`, for a caller that already holds the lock on the path. `calledMs`: when it began to wait for that lock. */
   async find(parent: Node, name: string, options: FindOptions = {}, calledMs?: number): Promise<Node | undefined> {
     const askedMs = this.ports.clock.monotonicMs();
     const known = parent.children?.get(name);
@@ -115,7 +115,7 @@ export class Tree {
   }
 
   /**
-   * Reads what the name of a node stands for now, and follows or displaces it. The caller has the name's turn.
+   * Looks up the node's name again, and updates or displaces the node. The caller must hold the lock on its path.
    * `withContent`: the caller needs the content of a small file, which is returned if the node is still named.
    */
   async refresh(node: Node, calledMs?: number, withContent = node.file !== undefined): Promise<Uint8Array | undefined> {
@@ -124,7 +124,7 @@ export class Tree {
     if (node.standing !== "named") return undefined;
     const askedMs = clock.monotonicMs();
     if (parent === undefined) {
-      // The root stays, whatever happens to its marker. The past does not change.
+      // The mount's root is never displaced, whatever happens to its marker. A mount of a past time needs no refresh.
       if (this.ports.options.atMs === undefined) {
         const marker = name === ROOT ? undefined : this.#ask(calledMs, () => client.head(markerOf(name)));
         this.#followDirectory(node, ...(await Promise.all([marker, catalogue.changedAtUs(name)])));
@@ -145,7 +145,7 @@ export class Tree {
     if (isDue()) await this.locked(node, async () => void (isDue() && (await this.refresh(node, calledMs))));
   }
 
-  /** Calls in a queue for one name must not each wait for the whole time limit while the cluster is away. */
+  /** Runs a lookup. While the cluster is unreachable, calls queued on one path share a failure instead of each timing out. */
   async #ask<T>(calledMs: number | undefined, ask: () => Promise<T>): Promise<T> {
     const { clock, options } = this.ports;
     const askedMs = clock.monotonicMs();
@@ -171,7 +171,7 @@ export class Tree {
     return node;
   }
 
-  /** Brings the node up to date. False: it cannot stand for what was found. */
+  /** Updates the node from a lookup result. Returns false if the node cannot represent what was found. */
   #follow(node: Node, found: Found | undefined): boolean {
     const { stored } = node;
     if (node.type !== "directory" && stored === undefined) return found === undefined;
@@ -201,7 +201,7 @@ export class Tree {
       if (stored === undefined || !hasSameAttributes(marker, stored)) node.changedAtMs = this.ports.clock.wallMs();
       const isSet =
         marker.modifiedAtMs !== stored?.modifiedAtMs || marker.headers[TIME_SET_AFTER] !== stored.headers[TIME_SET_AFTER];
-      // A rename stores the time that the cluster has for our own last change. That is no reason to show another one.
+      // A rename stores the cluster's time of this mount's own last change. That must not alter the mtime that is shown.
       const isOurs = marker.modifiedAtMs <= touchedAtMs && touchedAtMs - marker.modifiedAtMs < FRESH_MS;
       if (isSet && !isOurs) node.touchedAtMs = undefined;
     }
@@ -218,23 +218,23 @@ export class Tree {
     dropPendingTime(directory);
   }
 
-  /** Gives a file content of which the kernel knows nothing. */
+  /** Switches a file to content that the kernel has not seen, and invalidates the kernel's cache. */
   adopt(node: Node, base: Base): void {
     this.rebase(node, base);
     node.cache.contentChanged();
     node.changedAtMs = base.version.writtenAtMs;
     node.target = undefined;
-    // This waits for the kernel's reads and writes of the file, which may wait for the name's turn.
+    // Not awaited: invalidation waits for the kernel's reads and writes of the file, which may wait for the path lock.
     if (node.file !== undefined) void this.ports.kernel.invalidate(node.id, true);
   }
 
-  /** Gives a node a version with the content that the kernel knows. An open file begins a new draft. */
+  /** Switches a node to a version whose content the kernel already has. An open file starts a new draft. */
   rebase(node: Node, base: Base): void {
     node.stored = base.version;
     node.file?.rebase(node.register, base);
   }
 
-  /** A new node without references. The caller has the name's turn. An earlier node of that name is displaced. */
+  /** Creates a node without references, and displaces any earlier node of that name. The caller must hold the path lock. */
   add(parent: Node, name: string, found: Found): Node {
     this.#lastId += 1;
     const node = new Node(this.#lastId, undefined, name, found, this.#startedAtMs);
@@ -244,7 +244,7 @@ export class Tree {
     return node;
   }
 
-  /** Gives a node a name, in place of the one that it has. */
+  /** Moves a node to this name, and displaces any node that had it. */
   attach(node: Node, parent: Node, name: string): void {
     const former = node.parent;
     const replaced = parent.children?.get(name);
@@ -257,7 +257,7 @@ export class Tree {
     if (former !== undefined) this.release(former);
   }
 
-  /** Takes its name from a node. It remembers the name, for commits. */
+  /** Removes a node from its parent's entries. The node keeps its `name`, which later commits need. */
   detach(node: Node, standing: Standing): void {
     if (node.parent?.children?.get(node.name) === node) node.parent.children.delete(node.name);
     node.standing = standing;
@@ -276,7 +276,7 @@ export class Tree {
     if (node !== undefined) this.release(node, references);
   }
 
-  /** The attributes, for an answer that is about this node alone. */
+  /** The attributes for a reply about this one node. Records that the kernel now has current attributes. */
   stat(node: Node): Stat {
     node.cache.attributesSent();
     return this.peek(node);
@@ -291,7 +291,7 @@ export class Tree {
     return this.mayCacheNames || node.type === "directory" ? stat : { ...stat, isNameUncached: true };
   }
 
-  /** False: a new version of this file deletes the one before it for good. */
+  /** Whether overwriting this file keeps its previous version. If not, that version is deleted permanently. */
   async keepsEarlierVersions(path: Path): Promise<boolean> {
     return this.ports.client.map.policy.keepVersions > 0 && !(await this.buckets.lastKnown(path))?.hasNoTrash;
   }
@@ -307,13 +307,13 @@ export class Tree {
     return [...this.open].filter((node) => node.standing !== "unlinked" && isAtOrBelow(node.path, path));
   }
 
-  /** Those of them that have something to commit. */
+  /** The open files at or below a path that have uncommitted changes. */
   dirtyWithin(path: Path): readonly Node[] {
     return this.openWithin(path).filter((node) => node.isDirty);
   }
 }
 
-/** The root of the cluster has no marker, so an mtime that was set for it is only pending. A change of its entries ends that. */
+/** Drops an mtime that was set in memory on the cluster's root, which has no marker. Called when its entries change. */
 function dropPendingTime(directory: Node): void {
   if (directory.pending === undefined) return;
   const { modified: _, ...others } = directory.pending;

@@ -26,7 +26,8 @@ export async function appliedWriteBack(
   const found = unconfirmed.find(({ operation }) => versions.some((version) => version.operation.random === operation));
   if (found !== undefined || versions.some(({ version }) => version === number)) return found;
 
-  // The version that it would have made is not kept. If others have only appended since, its bytes are still in their place.
+  // The version that the write-back would have created is no longer stored, so compare content: if other writers have only
+  // appended since, the write-back's bytes are still at their offset.
   if (edit.kind !== "appended" || newest === undefined || fileIdOf(newest.version) !== idOf(node)) return undefined;
   const theirs = new Draft(tree.ports, node.path, newest);
   try {

@@ -1,5 +1,5 @@
 /**
- * The past as directories. `DIR/.versions` has a directory for each file of DIR, deleted or not, with a file for each version.
+ * Exposes old versions as files. `DIR/.versions` has a directory for each file of DIR, deleted or not, with one file per version.
  */
 import { codeOf } from "../base/errors.ts";
 import type { Path } from "../base/ids.ts";
@@ -10,10 +10,10 @@ import { Kind, type Version } from "../wire/messages.ts";
 import type { Catalogue } from "./catalogue.ts";
 import { type FindOptions, type Found, inlineOf, type NamesPage, type Place, typeOf, type View } from "./view.ts";
 
-/** It is in no listing, so programs that walk a tree do not enter it. A real entry of this name hides it. */
+/** The hidden directory of versions. It is never listed, so tree walks skip it. A real entry with this name hides it. */
 export const VERSIONS_NAME = ".versions";
 
-/** Two deletions hardly ever follow each other. So a file that has a readable version has one among these. */
+/** How many recent versions to check for a readable one. Consecutive delete markers are rare, so a few suffice. */
 const NEWEST_VERSIONS = 8;
 
 /** The entries of a `.versions`. They have the mode and owner of the directory that it is in. */

@@ -7,18 +7,18 @@ import { isInline } from "../register/head.ts";
 import { Kind, type Version } from "../wire/messages.ts";
 import type { FileType } from "./types.ts";
 
-/** What a name stands for. */
+/** The result of looking up a name. */
 export interface Found {
   readonly type: FileType;
-  /** Of a directory: that of its marker. Undefined: it has none. */
+  /** The file's version, or a directory's marker. Undefined for a directory without a marker. */
   readonly version: Version | undefined;
   /** The content of a small version, if it was asked for. */
   readonly inline?: Uint8Array | undefined;
-  /** The file that has the version, if that is not the one of this name. */
+  /** The path that stores the version, if it differs from the path that was looked up, as in `.versions`. */
   readonly register?: Path;
-  /** Of a directory: when its entries last changed, in microseconds. Undefined: no SuperNode has said so. */
+  /** For a directory: when its entries last changed, in microseconds. Undefined if no SuperNode has reported it. */
   readonly changedAtUs?: number | undefined;
-  /** The view of what is below it. It also says whether the entry itself can be changed. */
+  /** The view that resolves this entry's children. It also says whether the entry itself is writable. */
   readonly view: View;
 }
 
@@ -29,11 +29,11 @@ export interface Place {
 }
 
 export interface FindOptions {
-  /** What the name stood for lately. It only decides what is asked first. */
+  /** The type that the name had last time. Only a hint for which request to send first. */
   readonly was?: FileType | undefined;
-  /** A listing has just shown this, and nothing else of that name. */
+  /** The type with which a listing has just shown the name, if it showed only one. */
   readonly listedAs?: "file" | "directory" | undefined;
-  /** What that listing has said about the entries of a directory, as in Found. */
+  /** For a directory: when its entries last changed according to that listing, in microseconds. */
   readonly changedAtUs?: number | undefined;
   readonly withContent?: boolean;
 }
@@ -45,7 +45,7 @@ export interface ListedName {
 }
 
 export interface NamesPage {
-  /** A name may come twice, first as a file. One whose entry `find` does not find is left out of the directory. */
+  /** A name may appear twice, first as a file and then as a directory. Names that `find` cannot resolve are omitted later. */
   readonly names: readonly ListedName[];
   /** Where the next page begins, even after a rename of the directory. Undefined: this is the last. */
   readonly next: string | undefined;
@@ -68,7 +68,10 @@ export async function inlineOf(client: Client, path: Path, version: Version): Pr
   return version.sizeBytes === 0 ? NO_BYTES : await contentOf(client, path, version);
 }
 
-/** All bytes of a version. After a rename, its number may stand for another one. @throws as `inlineOf` */
+/**
+ * Reads all bytes of a version, and checks its identity, because after a rename the number may belong to another version.
+ * @throws as `inlineOf`
+ */
 export async function contentOf(client: Client, path: Path, { version, operation }: Version): Promise<Uint8Array> {
   const read = await client.read(path, { version });
   if (read.version.operation.random === operation.random) return read.bytes;

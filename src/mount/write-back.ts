@@ -15,7 +15,7 @@ export class WriteBacks {
   readonly #delayMs: number;
   /** The files whose write-back is scheduled or in progress. */
   readonly #timers = new Map<OpenFile, Cancel>();
-  /** The log has one line for each series of failures. */
+  /** The files whose last write-back failed, so that a series of failures is logged only once. */
   readonly #failing = new WeakSet<OpenFile>();
 
   constructor(tree: Tree) {
@@ -60,13 +60,13 @@ export class WriteBacks {
     this.schedule(node, file, isStored ? this.#delayMs : this.#delayMs / RETRIES_PER_PERIOD);
   }
 
-  /** Returns why the data has to wait, if a write-back would push a closed version out of the history. */
+  /** Runs one write-back. Returns the reason if it must be postponed, for example because it would evict a closed version. */
   async #store(node: Node, file: OpenFile): Promise<string | undefined> {
     const tree = this.#tree;
     const { client } = tree.ports;
     if (!this.#isDue(node, file)) return undefined;
     if (!(await tree.replacing.isPossible())) return "the store level cannot rise: a server is too old, or no SuperNode answers";
-    // Writers wait for a commit. So if the cluster is away, this read waits in its place, without the lock.
+    // A commit blocks writers. So probe the cluster first, without the lock: if it is unreachable, only this read waits.
     await client.head(node.path);
     return await tree.locked(node, async () => {
       if (!this.#isDue(node, file)) return undefined;

@@ -9,7 +9,7 @@ import { TRANSFER_BYTES_MAX } from "./requests.ts";
 
 const DEVICE = "/dev/fuse";
 const SUBTYPE = "qdfs";
-/** A dead mount answers at once. */
+/** A mount whose process has died fails statfs at once. One that is silent for this long counts as alive but hung. */
 const ALIVE_AFTER_MS = 3_000;
 
 const WITHOUT_MOUNT = "`qdfs sync qdfs:/PATH DIR` copies a directory, and `rclone nfsmount` can mount what `qdfs s3` serves";
@@ -24,7 +24,7 @@ export interface AttachOptions {
   /** Otherwise only the user who mounts can enter. */
   readonly allowsOthers: boolean;
   readonly allowsExec: boolean;
-  /** Only for root. */
+  /** Honour setuid and setgid bits. Only root may use this. */
   readonly allowsSetId: boolean;
 }
 
@@ -50,7 +50,10 @@ function fusermount(): string {
   return program;
 }
 
-/** `socket`: where it sends the device. @throws QdfsError LOCAL_FILE with what it has said */
+/**
+ * Runs fusermount3. `socket`: the socket over which it passes the /dev/fuse descriptor.
+ * @throws QdfsError LOCAL_FILE with its error output
+ */
 async function runFusermount(args: readonly string[], socket?: number): Promise<void> {
   const child = Bun.spawn([fusermount(), ...args], {
     env: socket === undefined ? {} : { _FUSE_COMMFD: "3" },
@@ -114,12 +117,12 @@ export async function detach(point: string): Promise<void> {
 
 /**
  * Removes what a killed `qdfs mount` has left at the mount point. Returns whether there was such a mount.
- * @throws QdfsError LOCAL_FILE: a living one is there
+ * @throws QdfsError LOCAL_FILE: a live mount is there
  */
 export async function removeDeadMount(point: string): Promise<boolean> {
   const found = mountAt(point);
   if (found?.type !== `fuse.${SUBTYPE}`) return false;
-  // The kernel never answers this call from a cache.
+  // The kernel never answers statfs from a cache.
   const answer = await Promise.race([statfs(point).then(() => "", systemCode), Bun.sleep(ALIVE_AFTER_MS)]);
   if (answer === undefined) {
     const hint = `if its process has ended, root can remove it with \`${shellCommand`umount -f ${point}`}\``;

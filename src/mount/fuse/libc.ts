@@ -19,13 +19,13 @@ function load() {
 
 let loaded: ReturnType<typeof load> | undefined;
 
-/** It is loaded at its first use, because other systems have no such file. */
+/** Loads glibc on first use, because other systems have no libc.so.6. */
 function libc(): ReturnType<typeof load> {
   loaded ??= load();
   return loaded;
 }
 
-/** Makes a call that returns -1 if it fails. Returns the name of the error, as in "EPERM"; undefined: it has worked. */
+/** Runs a libc call that returns -1 on failure. Returns the errno name, such as "EPERM", or undefined on success. */
 function attempt(call: () => number): string | undefined {
   const location = libc().__errno_location();
   if (call() !== -1) return undefined;
@@ -48,7 +48,7 @@ export function unmount(point: string): string | undefined {
   return attempt(() => libc().umount2(cString(point), MNT_DETACH | UMOUNT_NOFOLLOW));
 }
 
-/** From now on, the terminal and the process group that started this process do not reach it. */
+/** Calls setsid, so that signals from the terminal and the parent's process group no longer reach this process. */
 export function leaveSession(): void {
   libc().setsid();
 }
@@ -58,7 +58,7 @@ export function makeNonBlocking(descriptor: number): void {
   libc().fcntl(descriptor, F_SETFL, libc().fcntl(descriptor, F_GETFL, 0) | O_NONBLOCK);
 }
 
-/** The number of bytes, or -1. Unlike `readSync`, it makes no exception if there is nothing to read. */
+/** Returns the number of bytes read, or -1. Unlike `readSync`, it does not throw if there is nothing to read. */
 export function readInto(descriptor: number, buffer: Uint8Array): number {
   return libc().read(descriptor, buffer, buffer.length);
 }
@@ -94,7 +94,7 @@ export function socketPair(): readonly [number, number] | undefined {
 /** The descriptor that another process has sent over this socket, if it has. */
 export function receiveDescriptor(socket: number): number | undefined {
   const [SOL_SOCKET, SCM_RIGHTS, MSG_DONTWAIT, MSG_CMSG_CLOEXEC] = [1, 1, 0x40, 0x40000000];
-  // One buffer, so that nothing is collected while only its address is known: msghdr, iovec, cmsghdr and one byte of data.
+  // A single buffer holds msghdr, iovec, cmsghdr and one data byte, so that no part is garbage-collected during the call.
   const memory = Buffer.from(new ArrayBuffer(4096));
   const [IOVEC, CONTROL, CONTROL_BYTES, DATA] = [64, 96, 24, 128];
   const base = ptr(memory);

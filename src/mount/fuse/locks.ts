@@ -8,7 +8,7 @@ const IS_FLOCK = 1;
 export class LockOperations {
   readonly #locks: LockCalls;
   readonly #hasMapped: LockRequest["hasMapped"];
-  /** The calls that wait for a lock, by `unique`. */
+  /** The blocked SETLKW calls, keyed by FUSE request ID. */
   readonly #waits = new Map<bigint, AbortController>();
 
   constructor(locks: LockCalls, hasMapped: LockRequest["hasMapped"]) {

@@ -1,9 +1,9 @@
-/** The kernel's list of mounts. Reading it touches none of them. */
+/** Reads the kernel's mount table, which does not access the mounted file systems. */
 import { readFileSync } from "node:fs";
 
 export interface MountEntry {
   readonly id: number;
-  /** As in `0:52`. Bind mounts of one file system have the same. */
+  /** The device number, such as `0:52`. Bind mounts of one file system share it. */
   readonly device: string;
   readonly point: string;
   readonly type: string;

@@ -1,4 +1,4 @@
-/** The thread of notices.ts. It writes notices in order, and answers each. */
+/** The worker thread of notices.ts. It writes cache invalidations to the FUSE device in order, and acknowledges each. */
 import { writeSync } from "node:fs";
 
 declare const self: Worker;

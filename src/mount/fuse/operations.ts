@@ -19,16 +19,16 @@ import { SetIdBits, withoutSetId } from "./set-id.ts";
 
 export interface Reply {
   readonly body: readonly Uint8Array[];
-  /** Errors that only this protocol has. ENOSYS makes the kernel stop asking. */
+  /** Errors that only the FUSE layer returns. After ENOSYS, the kernel stops sending that kind of request. */
   readonly errno?: "ENOSYS" | "ENOTTY" | "ERANGE";
-  /** Gives back the references and the handle in the reply, if the kernel does not get it. */
+  /** Releases the node references and the handle in the reply, if the reply does not reach the kernel. */
   readonly undo?: () => void | Promise<void>;
 }
 
 /** The processes that make the requests. */
 export interface Processes {
   closer(pid: number): Closer;
-  /** Whether it has a shared, writable mapping of this file of the mount. False if that cannot be found out. */
+  /** Whether the process has a shared, writable mapping of this inode. False if that cannot be determined. */
   hasMapped(pid: number, inode: bigint): Promise<boolean>;
   /** Whether a signal is pending that would end the program. False if that cannot be found out. */
   isInterrupted(pid: number): Promise<boolean>;
@@ -70,7 +70,7 @@ export class Operations {
       case Op.STATFS:
         return { body: [encodeSpace(await files.space(node))] };
       case Op.LOOKUP:
-        // A missing name is an error, and not an entry without a node, so the kernel does not remember it.
+        // A missing name returns ENOENT rather than a negative entry, so the kernel does not cache its absence.
         return this.#entry(await files.lookUp(node, request.name(0), request.caller));
       case Op.FORGET:
         files.forget(node, request.i64(0));
@@ -232,10 +232,10 @@ export class Operations {
     return { body: [encodeSize(sizeBytes)] };
   }
 
-  /** Only makes a file longer. If that were refused, `posix_fallocate` would write into every block of the range. */
+  /** Implements fallocate by extending the file only. If it failed, `posix_fallocate` would write to every block of the range. */
   async #allocate(request: Request): Promise<void> {
     if (request.u32(24) !== 0) throw new MountError("ENOTSUP");
-    // This request has no flag that says when it is due.
+    // FALLOCATE has no flag that asks to clear the setuid and setgid bits, so clear them for every caller except root.
     if (request.caller.uid !== 0) await this.#setId.clear(request.node, request.i64(0));
     const sizeBytes = request.i64(8) + request.i64(16);
     const stat = await this.#files.stat(request.node);
@@ -243,10 +243,10 @@ export class Operations {
   }
 
   #encodeFile({ handle, keepsPages }: Opened, { writes, appends }: OpenFlags): Buffer {
-    // The kernel does not know where an append ends up, so it must not put the bytes into its pages.
+    // Appends bypass the page cache, because the kernel does not know at which offset they will be stored.
     if (appends) this.#uncached.add(handle);
     const direct = appends ? OpenAs.DIRECT_IO : 0;
-    // The close of a reader stores nothing, but it ends the process's `fcntl` locks.
+    // Closing a read-only handle stores nothing, but FLUSH is still needed to release the process's `fcntl` locks.
     const noFlush = writes || this.#locks !== undefined ? 0 : OpenAs.NOFLUSH;
     return encodeOpened(handle, direct | (keepsPages ? OpenAs.KEEP_CACHE : 0) | noFlush);
   }
@@ -325,7 +325,7 @@ function xattrName(request: Request, at: number): string {
   return name;
 }
 
-/** A caller that has no room at all asks for the size. */
+/** Builds the reply to GETXATTR or LISTXATTR. A buffer size of 0 asks for the size of the value. */
 function sized(request: Request, value: Uint8Array): Reply {
   const roomBytes = request.u32(0);
   if (roomBytes === 0) return { body: [encodeSize(value.length)] };

@@ -1,6 +1,6 @@
 /**
- * What /proc says about the processes that use a mount. A process that closes descriptors in exec or exit holds locks that a
- * reader of /proc may need, while it waits for the mount. So other threads do the reading, and nobody waits long for them.
+ * Inspects the processes that use a mount, through /proc. A process that closes descriptors in exec or exit waits for the mount
+ * while holding kernel locks that a reader of /proc may need. To avoid a deadlock, reads run on other threads and have a timeout.
  */
 import { readlinkSync } from "node:fs";
 import { access, readdir, readFile } from "node:fs/promises";
@@ -11,15 +11,15 @@ import type { Processes } from "./operations.ts";
 import { O } from "./requests.ts";
 
 const PATIENCE_MS = 1_000;
-/** Only the lowest are looked at. They are where a shell redirects to. */
+/** Only this many of a process's lowest file descriptors are inspected. Shell redirections use low numbers. */
 const DESCRIPTORS_MAX = 1024;
 const DESCRIPTORS_AT_ONCE = 16;
-/** The processes that are searched for another descriptor of a file. */
+/** Maximum number of related processes to search for another descriptor of a file. */
 const RELATIVES_MAX = 64;
 
-/** Without a handler, these do not end a program. */
+/** Signals whose default action does not terminate a process. */
 const HARMLESS = signalMask(["CHLD", "CONT", "STOP", "TSTP", "TTIN", "TTOU", "URG", "WINCH"]);
-/** These ask a program to end, and its handler usually does that. */
+/** Signals that ask a process to terminate, which it usually does even if it has a handler. */
 const ENDING = signalMask(["INT", "TERM", "QUIT"]);
 
 type Mount = Pick<MountEntry, "id" | "device">;
@@ -31,7 +31,7 @@ export function processesOf(mount: Mount): Processes {
     closer: (pid) => ({
       pid: known(pid),
       isOtherProcess: async (thread) => known(pid) !== UNKNOWN_PID && (await orElse(false, isOtherProcess(pid, thread))),
-      // If /proc is too slow, the release of the file stores it.
+      // If /proc times out, assume that the file is still open. The final RELEASE commits it.
       isOpenElsewhere: (closed) => orElse(true, hasRelativeOpen(pid, closed, mount)),
     }),
     hasMapped: async (pid, inode) => known(pid) !== UNKNOWN_PID && (await orElse(false, hasMapped(pid, inode, mount))),
@@ -55,7 +55,7 @@ function orElse(unknown: boolean, answer: Promise<boolean>): Promise<boolean> {
   });
 }
 
-/** Empty if the process has ended, or belongs to another user. */
+/** Reads a file in /proc/PID. Returns "" if the process has exited or belongs to another user. */
 function read(pid: number, name: string): Promise<string> {
   return readFile(`/proc/${pid}/${name}`, "latin1").catch(() => "");
 }
@@ -70,11 +70,14 @@ async function isOtherProcess(pid: number, thread: number): Promise<boolean> {
       () => true,
       () => false,
     );
-  // In this order, so that a thread of the same process that ends meanwhile is not taken for a stranger.
+  // Check in this order, so that a thread of the same process that exits meanwhile is not attributed to another process.
   return !(await hasThread(pid)) && (await hasThread(thread));
 }
 
-/** Looks at the opener, the closer, their descendants and the closer's parent. A parent may close before its child writes. */
+/**
+ * Whether a related process still has the file open: the opener, the closer, their descendants, or the closer's parent. A parent
+ * may close its descriptor before its child writes.
+ */
 async function hasRelativeOpen(closer: number, closed: Closed, mount: Mount): Promise<boolean> {
   const { opener } = closed;
   const relatives = new Set([opener, closer]);
@@ -98,9 +101,9 @@ async function hasOpen(pid: number, { inode, appends }: Closed, mount: Mount): P
   for (let at = 0; at < descriptors.length; at += DESCRIPTORS_AT_ONCE) {
     for (const text of await Promise.all(descriptors.slice(at, at + DESCRIPTORS_AT_ONCE).map(describe))) {
       const flags = Number.parseInt(fieldOf(text, "flags") ?? "0", 8);
-      // Linux names the inode since 5.14. A server that appends to its log must not hold up `: > log`.
+      // fdinfo has `ino` since Linux 5.14. O_APPEND must match, so that a server appending to its log does not delay `: > log`.
       if (fieldOf(text, "ino") !== String(inode) || !(flags & O.ACCMODE) || Boolean(flags & O.APPEND) !== appends) continue;
-      // Another mount of the cluster has the same inodes. A container sees this one under another id.
+      // Compare mounts too: other mounts of the cluster have the same inode numbers. In a container, this mount has another ID.
       const id = Number(fieldOf(text, "mnt_id"));
       if (id === mount.id) return true;
       const table = parseMountTable(await read(pid, "mountinfo"));

@@ -1,7 +1,7 @@
 /**
- * Decides when to read from the kernel. Bun's event loop cannot watch the device, so a thread sleeps on it and wakes the main
- * thread. That takes longer than most requests. A program's next call usually follows its last at once, so the main thread
- * itself lingers for it, unless a request is in progress.
+ * Decides when to read requests from /dev/fuse. Bun's event loop cannot watch the device, so a worker thread polls it and wakes
+ * the main thread. That wake-up takes longer than most requests. A program's next call usually follows immediately, so when no
+ * request is in progress, the main thread first polls the device briefly itself.
  */
 import { readdirSync, readlinkSync } from "node:fs";
 import { Intake } from "./intake.ts";
@@ -9,11 +9,11 @@ import { makeNonBlocking, pollDevice, readInto } from "./libc.ts";
 import { startThread } from "./threads.ts";
 
 const LINGER_MS = 1;
-/** After so many requests, the event loop gets a turn. */
+/** After this many requests, the reader yields to the event loop. */
 const REQUESTS_PER_TURN = 16;
 /**
- * While the intake is full, requests stay in the kernel, which has one for each waiting thread. But those in progress may be
- * waiting for one of them, as a notice waits for a READ. So if none ends for this long, one more is taken.
+ * While the intake is full, new requests queue in the kernel, one per blocked thread. But a request in progress may depend on a
+ * queued one, as a cache invalidation waits for a READ. So if none finishes for this long, one more is admitted.
  */
 const STALLED_MS = 100;
 
@@ -85,15 +85,15 @@ export class Reader {
 }
 
 /**
- * The epoll descriptor of the main thread, which is the first that the process has made. It is readable when the network has
- * something, and that ends the lingering. -1: it is not known.
+ * The main thread's epoll descriptor (the first that the process created), or -1 if not found. It becomes readable on network
+ * activity, which ends the main thread's brief poll of the device.
  */
 function eventLoopDescriptor(): number {
   const isEpoll = (descriptor: number) => {
     try {
       return readlinkSync(`/proc/self/fd/${descriptor}`) === "anon_inode:[eventpoll]";
     } catch {
-      return false; // it was the descriptor of the listing
+      return false; // the descriptor that readdirSync used, now closed
     }
   };
   const descriptors = readdirSync("/proc/self/fd").map(Number);

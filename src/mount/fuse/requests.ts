@@ -1,4 +1,4 @@
-/** What the kernel sends, as linux/fuse.h lays it out. */
+/** Decodes FUSE requests, with the layouts of linux/fuse.h. */
 import { isUtf8 } from "node:buffer";
 import { MountError } from "../errors.ts";
 import type { AttributeChanges, Caller, NodeId, OpenFlags, Time } from "../types.ts";
@@ -49,24 +49,24 @@ export const Op = {
 /** Flags of open(2). Others, such as O_DIRECT, differ between x64 and arm64. */
 export const O = { ACCMODE: 3, EXCL: 0o200, TRUNC: 0o1000, APPEND: 0o2000, DSYNC: 0o10000 } as const;
 
-/** Which fields of a SETATTR count. */
+/** Bit flags that say which fields of a SETATTR request are set. */
 export const Valid = { MODE: 1, UID: 2, GID: 4, SIZE: 8, MTIME: 32, HANDLE: 64, MTIME_NOW: 256, KILL_SUIDGID: 2048 } as const;
 
 export const PERMISSION_BITS = 0o7777;
 export const NAME_BYTES_MAX = 255;
-/** Of one READ or WRITE. */
+/** Maximum size of one READ or WRITE. */
 export const TRANSFER_BYTES_MAX = 2 ** 20;
 /** The kernel refuses to fill a buffer that has no room for the largest WRITE with its headers. */
 export const REQUEST_BYTES_MAX = TRANSFER_BYTES_MAX + 4096;
 
 const HEADER_BYTES = 40;
-/** The range of a Date. */
+/** The largest time in seconds that a JavaScript Date can hold. */
 const SECONDS_MAX = 8.64e12 - 1;
 
-/** Offsets count from the end of the header. */
+/** One FUSE request. The offsets that its methods take are relative to the end of the header. */
 export class Request {
   readonly op: number;
-  /** The reply repeats it. */
+  /** The request ID, which the reply must repeat. */
   readonly unique: bigint;
   readonly node: NodeId;
   readonly #bytes: Buffer;
@@ -82,7 +82,7 @@ export class Request {
     return { uid: this.#bytes.readUInt32LE(24), gid: this.#bytes.readUInt32LE(28), pid: this.#bytes.readUInt32LE(32) };
   }
 
-  /** For the log. */
+  /** The name of the operation, for log messages. */
   get opName(): string {
     return Object.entries(Op).find(([, op]) => op === this.op)?.[0] ?? String(this.op);
   }
@@ -91,7 +91,7 @@ export class Request {
     return this.#bytes.readUInt32LE(HEADER_BYTES + at);
   }
 
-  /** Exact up to 2^53. */
+  /** Reads a signed 64-bit integer, which is exact up to 2^53. */
   i64(at: number): number {
     return this.u32(at) + this.#bytes.readInt32LE(HEADER_BYTES + at + 4) * 2 ** 32;
   }
@@ -100,17 +100,17 @@ export class Request {
     return this.#bytes.readBigUInt64LE(HEADER_BYTES + at);
   }
 
-  /** No copy. */
+  /** A view into the request's buffer, not a copy. */
   bytes(at: number, sizeBytes: number): Buffer {
     return this.#bytes.subarray(HEADER_BYTES + at, HEADER_BYTES + at + sizeBytes);
   }
 
-  /** Where the next field begins, after the string at `at` and its zero. */
+  /** The offset of the field that follows the NUL-terminated string at `at`. */
   after(at: number): number {
     return this.#bytes.indexOf(0, HEADER_BYTES + at) + 1 - HEADER_BYTES;
   }
 
-  /** A string without its zero. No copy. */
+  /** A view of the NUL-terminated string at `at`, without the NUL. */
   string(at: number): Buffer {
     return this.bytes(at, this.after(at) - 1 - at);
   }
@@ -124,7 +124,7 @@ export class Request {
   }
 }
 
-/** Of an OPEN or a CREATE. */
+/** Decodes the flags of an OPEN or CREATE request. */
 export function openFlagsOf(request: Request): OpenFlags {
   const flags = request.u32(0);
   const writes = (flags & O.ACCMODE) !== 0;
@@ -132,7 +132,7 @@ export function openFlagsOf(request: Request): OpenFlags {
   return request.op === Op.CREATE ? { ...common, isExclusive: (flags & O.EXCL) !== 0 } : common;
 }
 
-/** Of a SETATTR. The time of the last access is not stored. */
+/** Decodes a SETATTR request. The access time is ignored, because it is not stored. */
 export function changesOf(request: Request): AttributeChanges {
   const valid = request.u32(0);
   return {

@@ -1,4 +1,4 @@
-/** Puts a FileSystem into the tree of this machine. The process must never touch its own mount: it would wait for itself. */
+/** Mounts a FileSystem through FUSE. The process must never access its own mount, or it would deadlock. */
 import { writeFileSync, writeSync, writevSync } from "node:fs";
 import { QdfsError } from "../../base/errors.ts";
 import type { Runtime } from "../../ports.ts";
@@ -11,11 +11,11 @@ import { Reader } from "./reader.ts";
 import { TRANSFER_BYTES_MAX } from "./requests.ts";
 import { Session } from "./session.ts";
 
-/** A message with more parts is copied into one. */
+/** A reply with more buffers than this is concatenated, instead of being sent with writev. */
 const PARTS_MAX = 16;
 
 export interface Served {
-  /** Resolves when it has been unmounted, and no program has a file of it open. */
+  /** Resolves when the file system is unmounted and no program has a file open in it. */
   readonly gone: Promise<void>;
   /** Files that are still open are served until the process ends. @throws QdfsError LOCAL_FILE */
   unmount(): Promise<void>;
@@ -57,7 +57,7 @@ function send(device: number, parts: readonly Uint8Array[]): boolean {
   }
 }
 
-/** The protocol can only lower the kernel's 128 KiB. Larger reads take fewer requests. */
+/** Raises the kernel's read-ahead through sysfs, to need fewer requests. FUSE itself can only lower the default of 128 KiB. */
 function raiseReadAhead({ device }: MountEntry): void {
   try {
     writeFileSync(`/sys/class/bdi/${device}/read_ahead_kb`, String(TRANSFER_BYTES_MAX / 1024), { flag: "r+" });

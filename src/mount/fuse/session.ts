@@ -11,11 +11,11 @@ import { Operations, type Processes, type Reply } from "./operations.ts";
 import { encodeHeader } from "./replies.ts";
 import { Op, openFlagsOf, Request } from "./requests.ts";
 
-/** Programs do not expect EINTR from a disk. So a call has this long to end by itself, and then its signals are looked at. */
+/** Programs do not expect EINTR from file I/O, so an interrupted call gets this long to finish before signals are checked. */
 export const INTERRUPT_AFTER_MS = 500;
 const [LINES_MAX, LINES_PERIOD_MS] = [20, 10_000];
 
-/** They change nothing, so it does not matter that they go on after their caller has left. */
+/** Read-only operations. They can be interrupted, because it is harmless if they continue after the caller has left. */
 const READS: ReadonlySet<number> = new Set([
   Op.LOOKUP,
   Op.GETATTR,
@@ -34,7 +34,7 @@ export interface SessionParts {
   readonly kernel: Kernel;
   readonly processes: Processes;
   readonly runtime: Runtime;
-  /** Writes one message. False: the kernel does not wait for it any more. */
+  /** Writes one message to the FUSE device. Returns false if the kernel is no longer waiting for it. */
   readonly send: (parts: readonly Uint8Array[]) => boolean;
 }
 
@@ -43,7 +43,7 @@ export class Session {
   readonly ready: Promise<void>;
   readonly #parts: SessionParts;
   readonly #operations: Operations;
-  /** Those that have no reply yet, by `unique`. */
+  /** The requests that have no reply yet, keyed by FUSE request ID. */
   readonly #waiting = new Map<bigint, Request>();
   readonly #lines = new LineLimit(LINES_MAX, LINES_PERIOD_MS);
   readonly #ready = Promise.withResolvers<void>();
@@ -83,7 +83,7 @@ export class Session {
     }
   }
 
-  /** False: the kernel has not taken the reply, or has had another. */
+  /** Sends a reply. Returns false if the kernel did not accept it, or the request was already answered. */
   #answer(request: Request, errno: number, body: readonly Uint8Array[]): boolean {
     if (!this.#waiting.delete(request.unique)) return false;
     try {
@@ -94,7 +94,7 @@ export class Session {
     }
   }
 
-  /** The kernel reports only the first signal, which may be a harmless one. So this keeps looking while the call waits. */
+  /** Handles INTERRUPT. The kernel reports only the first signal, which may be harmless, so this polls for a fatal one. */
   async #interrupt(unique: bigint): Promise<void> {
     this.#operations.interrupt(unique);
     const request = this.#waiting.get(unique);

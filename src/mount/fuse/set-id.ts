@@ -14,7 +14,7 @@ export function withoutSetId(mode: number): number {
 export class SetIdBits {
   readonly #files: FileSystem;
   readonly #kernel: Kernel;
-  /** Open files that are known to have no such bit, so that only their first write looks at the mode. */
+  /** Handles of files known to have no setuid or setgid bit, so that only the first write checks the mode. */
   readonly #plain = new Set<HandleId>();
 
   constructor(files: FileSystem, kernel: Kernel) {
@@ -22,7 +22,7 @@ export class SetIdBits {
     this.#kernel = kernel;
   }
 
-  /** To be called with all attributes that the kernel is told. */
+  /** Call with every Stat that is sent to the kernel. A setuid or setgid file invalidates the cache of checked handles. */
   note({ type, mode }: Stat): void {
     if (type === "file" && mode !== withoutSetId(mode)) this.#plain.clear();
   }

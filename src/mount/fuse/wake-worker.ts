@@ -1,4 +1,4 @@
-/** The thread of reader.ts. For each message, it sleeps until the kernel has a request or is gone, and then answers. */
+/** The worker thread of reader.ts. For each message, it blocks until /dev/fuse has a request or is unmounted, then replies. */
 import { pollDevice } from "./libc.ts";
 
 declare const self: Worker;

@@ -38,7 +38,7 @@ export class OwnLease {
   readonly fileId: string;
   /** Undefined: the mount has no lease now. */
   id: string | undefined;
-  /** What the head is known to grant. After a change with an unknown outcome, it may grant more. */
+  /** The terms that the cluster is known to have granted. After a change with an unknown outcome, it may have granted more. */
   terms: Terms = NO_LOCKS;
   /** What the last read showed, and when that read began, by the monotonic clock. */
   seen: { readonly rivals: readonly Lease[]; readonly ownAtMs?: number | undefined; readonly atMs: number };
@@ -46,7 +46,7 @@ export class OwnLease {
   readonly #holder: LeaseHolder;
   #path: Path;
   #lastNamedPath: Path | undefined;
-  /** Renewals take turns with reads and changes, but never wait for a commit, which may take long. */
+  /** Mutex for renewals, reads and changes of the lease. Commits do not hold it, so a slow commit cannot delay a renewal. */
   readonly #turn = new Semaphore(1);
   #serial = 0;
   /** Leases whose creation had an unknown outcome. The next change removes them. */
@@ -61,7 +61,7 @@ export class OwnLease {
     this.seen = { rivals: [], atMs: Number.NEGATIVE_INFINITY };
   }
 
-  /** The file whose head has the lease. It follows renames on this mount at once, and others with the next read. */
+  /** The path whose head stores the lease. It follows local renames at once, and remote renames with the next read. */
   get path(): Path {
     const named = this.#holder.namedPath();
     if (named !== undefined && named !== this.#lastNamedPath) {
@@ -76,12 +76,12 @@ export class OwnLease {
     return this.#inTurn(() => this.#read());
   }
 
-  /** Asks for terms that cover the present ones. `evicted`: the leases to take over. */
+  /** Requests terms that include the current ones. `evicted`: expired leases of other mounts to take over. */
   extend(terms: Terms, evicted: readonly Evicted[] = []): Promise<Answer> {
     return this.#inTurn(() => this.#change(terms, evicted));
   }
 
-  /** Gives something up. If this throws, the next renewal tells the cluster. */
+  /** Reduces the lease to fewer locks. If this throws, the next renewal sends the new terms. */
   reduce(terms: Terms): Promise<Answer> {
     return this.#inTurn(async () => {
       if (this.id === undefined) return "gone";
@@ -93,7 +93,7 @@ export class OwnLease {
     });
   }
 
-  /** If this throws, the lease expires by itself. */
+  /** Releases the lease. If this throws, the lease expires by itself. */
   release(): Promise<void> {
     return this.#inTurn(async () => {
       const id = this.id ?? this.#abandoned[0]?.id;
@@ -146,7 +146,7 @@ export class OwnLease {
       if (answer === undefined) continue;
       if (answer === "done") this.#granted(terms);
       if (answer !== "gone") return answer;
-      await this.#read(); // it follows a move, or notices the loss
+      await this.#read(); // follows a rename, or detects that the lease is lost
     }
     return "gone";
   }
@@ -214,7 +214,7 @@ export class OwnLease {
   }
 }
 
-/** A delayed change may be too old for the head to tell its outcome (P12). A new change with the same terms does no harm. */
+/** Swallows the error of a change too old for the head to remember its outcome (P12). Resending the same terms is harmless. */
 function unlessForgotten(error: unknown): undefined {
   if (error instanceof QdfsError && error.details.forgotten === true) return undefined;
   throw error;

@@ -3,7 +3,7 @@ import { locksConflict, overlap } from "../../register/leases.ts";
 import type { LeasedLock } from "../../wire/messages.ts";
 import { type FileLock, LAST_BYTE, type OwnedRange } from "./types.ts";
 
-/** Leases cannot tell higher offsets apart. So locks above it conflict across mounts as if they all had this byte. */
+/** The highest offset that a lease can express. Across mounts, all locks above it are treated as locks on this byte. */
 export const LAST_LEASED_BYTE = Number.MAX_SAFE_INTEGER;
 
 export class LockTable {

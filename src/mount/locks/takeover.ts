@@ -11,7 +11,9 @@ export type Verdict = "holds" | "undecided" | "dead";
 interface Watched {
   readonly serial: number;
   readonly firstSeenMs: number;
-  /** Since when it was seen without a long gap. During a gap, the cluster may have been unable to take renewals. */
+  /**
+   * Since when the lease has been observed without a long gap. During a gap, the cluster may have been unable to accept renewals.
+   */
   readonly steadySinceMs: number;
   readonly lastSeenMs: number;
 }
@@ -19,7 +21,9 @@ interface Watched {
 export class TakeoverWatch {
   readonly #watched = new BoundedCache<string, Watched>(WATCHED_MAX);
   readonly #leaseMs: number;
-  /** A live holder changes its lease within this time, so nobody is taken for dead who was watched for less. */
+  /**
+   * A live holder renews its lease within this time, so a holder is declared dead only after being watched at least this long.
+   */
   readonly #answerMs: number;
 
   constructor(leaseMs: number, renewMs: number) {

@@ -3,7 +3,7 @@
 /** The highest offset that Linux knows. A lock that ends here covers all bytes that the file will ever have. */
 export const LAST_BYTE = 2n ** 63n - 1n;
 
-/** The bytes from `first` to `last`, both included, as one owner sees them. */
+/** An inclusive byte range, together with its lock owner. */
 export interface OwnedRange {
   /** The kernel's id of a process (`fcntl`) or of an open file (`flock`, OFD locks). */
   readonly owner: bigint;
@@ -15,7 +15,7 @@ export interface OwnedRange {
 
 export interface FileLock extends OwnedRange {
   readonly exclusive: boolean;
-  /** The handle through which it was taken. */
+  /** The file handle through which the lock was taken. */
   readonly handle: number;
   /** 0: the process is on another machine, or in a PID namespace that the mount cannot see. */
   readonly pid: number;

@@ -17,21 +17,21 @@ import type { Secret } from "../secrets.ts";
 
 export interface KnownKey extends Caller {
   readonly secret: Secret;
-  /** The name of its account. Undefined: the cluster is open. */
+  /** The name of the account that owns the key. Undefined in an open cluster. */
   readonly owner?: string;
-  /** Undefined: the cluster is open, or its SuperNode is too old to tell. */
+  /** The key's permissions. Undefined in an open cluster, or if the SuperNode is too old to report them. */
   readonly rights?: Pick<SigningKey, "role" | "prefixes" | "policies" | "untilMs"> | undefined;
-  /** Set for an alias. Policies are stored under this key instead, so that they outlast the alias. */
+  /** For an alias, the stored key that it stands for. Policies name that key as their author, so that they outlast the alias. */
   readonly aliasOf?: Caller;
 }
 
 /** A key that one gateway accepts while it runs, and that is stored nowhere. */
 export interface KeyAlias extends AccessKey {
-  /** The stored access key whose rights it has. */
+  /** The stored access key whose permissions the alias has. */
   readonly of: string;
 }
 
-/** The DataNodes refuse such a key. But they do not see it when it uses what a policy grants. */
+/** DataNodes reject an expired key, but never see it in a request that a policy grants, so the gateway checks as well. */
 export function hasExpired({ rights }: KnownKey, nowMs: number): boolean {
   return rights !== undefined && rights.untilMs !== 0 && nowMs > rights.untilMs;
 }
@@ -39,7 +39,7 @@ export function hasExpired({ rights }: KnownKey, nowMs: number): boolean {
 type Keys = ReadonlyMap<string, KnownKey>;
 
 const KNOWN_MS = 1_000;
-/** The keys of a secure cluster cover only a few days. So even an idle gateway must read them again. */
+/** A secure cluster hands out signing keys for only a few days, so even an idle gateway must refresh them at this interval. */
 const UNUSED_MS = 3_600_000;
 /** While the cluster is unreachable, requests wait for the keys only once in ten seconds. */
 const UNREACHABLE_MS = 10_000;
@@ -67,7 +67,7 @@ export class AccessKeys {
     return original && { ...original, accessKey, secret: alias.secretKey, aliasOf: original };
   }
 
-  /** False: a stored key has this access key with another secret, so the alias has no effect. */
+  /** Returns false if a stored key has the same access key but another secret; the alias then has no effect. */
   addAlias(alias: KeyAlias): boolean {
     this.#alias = alias;
     const secret = this.get(alias.accessKey)?.secret;
@@ -115,7 +115,7 @@ export class AccessKeys {
 }
 
 /**
- * The keys of a secure cluster. Each request for them names the gateway's `ports`, for `qdfs doctor`.
+ * Loads the access keys of a secure cluster. Each load also reports the gateway's `ports`, for `qdfs doctor`.
  * @throws QdfsError CLUSTER_UNREACHABLE; ACCESS_DENIED: the client is not a gateway
  */
 export async function keysOfAccounts(client: Client, clock: Clock, ports: readonly GatewayPort[] = []): Promise<AccessKeys> {

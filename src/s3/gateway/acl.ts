@@ -9,10 +9,13 @@ import { aclXml, cannedAclIn, isPublicAcl, isPublicObject } from "./canned-acl.t
 import { header, targetOf } from "./target.ts";
 import { amendObject, requiredVersion } from "./versions.ts";
 
-/** For a request whose list is in its header. */
+/** Placeholder for the empty body of a request whose ACL is in the `x-amz-acl` header. */
 export const NO_DOCUMENT = new XmlNode("");
 
-/** The stored header for the list of a new object, if it needs one. The first such object of a bucket takes a second. */
+/**
+ * The header to store with a new object if its ACL is public. The first public object in a bucket takes a second longer, because
+ * all gateways must learn of the changed bucket settings.
+ */
 export async function aclHeaders(
   call: Call,
   settings: BucketSettings,

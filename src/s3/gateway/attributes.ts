@@ -37,7 +37,7 @@ export async function getObjectAttributes(call: Call): Promise<S3Response> {
   };
 }
 
-/** One page of the parts. */
+/** One page of the object's list of parts, selected by `x-amz-part-number-marker` and `x-amz-max-parts`. */
 function partsOf(call: Call, version: FileVersion) {
   const [sizes, checksums] = [partSizes(version), partChecksums(version)];
   const after = number(call, "x-amz-part-number-marker", 0);

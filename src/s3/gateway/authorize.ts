@@ -22,20 +22,20 @@ import { type Asked, GUARDED_HEADERS, type Need, needOf, needsOf } from "./needs
 import type { Owners, Store } from "./owners.ts";
 import { nameOf, type Target, targetOf } from "./target.ts";
 
-/** A key that may change the policy can always do these. Otherwise a policy could lock everybody out for good. */
+/** A key that may change the policy is always allowed these actions, or a policy could lock everybody out permanently. */
 const NEVER_DENIED: readonly Action[] = ["GetBucketPolicy", "PutBucketPolicy", "DeleteBucketPolicy"];
 const LISTINGS: readonly Action[] = ["ListBucket", "ListBucketVersions", "ListBucketMultipartUploads"];
 
 const GATEWAY = "gateway";
-/** With whose rights something is done. */
+/** The identity whose permissions a request uses: an access key, or the gateway itself. */
 type Grantor = KnownKey | typeof GATEWAY;
 
 export class Authorizer {
   readonly #owners: Owners;
   readonly #circumstances: Circumstances;
-  /** The versions whose tags or ACL decided, by `judgedName`. Undefined: there was none. */
+  /** The versions whose tags or ACL were used for authorization, keyed by `judgedName`. Undefined: no such version existed. */
   #judged: Map<string, FileVersion | undefined> | undefined;
-  /** Nothing allows the request. It goes on with the caller's own rights, which the DataNodes will refuse. */
+  /** True if nothing allows the request. It then proceeds with the caller's own permissions, and the DataNodes reject it. */
   #isLeftToDataNodes = false;
 
   constructor(owners: Owners, circumstances: Circumstances) {
@@ -44,8 +44,9 @@ export class Authorizer {
   }
 
   /**
-   * The identity with which to carry out the request: of those that grant one of its needs, the first that reaches all. If a need
-   * is neither allowed nor denied, it is the caller's own, so that the DataNodes refuse the request and record that.
+   * Chooses the identity that executes the request: among those that grant one required permission, the first that has them all.
+   * If a permission is neither allowed nor denied, the caller's own identity is used, so that the DataNodes reject the request
+   * and record the denial.
    * @throws S3Error AccessDenied
    */
   async permit(): Promise<Store> {
@@ -61,12 +62,12 @@ export class Authorizer {
     return this.#owners.storeFor(signer.key.accessKey);
   }
 
-  /** An authorizer for one of several requests that this one stands for, such as one delete of a batch. */
+  /** An authorizer for a sub-request of this request, such as one delete of a batch. */
   asIf(asked: Asked): Authorizer {
     return new Authorizer(this.#owners, { ...this.#circumstances, ...asked });
   }
 
-  /** For a need that shows only while the request is carried out. @throws S3Error AccessDenied */
+  /** Checks a permission that turns out to be required only while the request runs. @throws S3Error AccessDenied */
   async require(need: Need): Promise<void> {
     if ((await this.#grantorOf(need)) === undefined && !this.#isLeftToDataNodes) throw denied("The policy of the bucket", need);
   }
@@ -81,7 +82,7 @@ export class Authorizer {
     }
   }
 
-  /** As `allows`, but by the tags and the ACL of a version that the caller has read already. It need not be the current one. */
+  /** Like `allows`, but uses the tags and ACL of an already loaded version, which need not be the current one. */
   async allowsFor(version: FileVersion, need: Need): Promise<boolean> {
     this.#judged ??= new Map();
     this.#judged.set(judgedName(need), version);
@@ -113,14 +114,17 @@ export class Authorizer {
     return visible;
   }
 
-  /** @throws S3Error SlowDown: the object was replaced after its tags or its ACL had been looked at */
+  /**
+   * Checks that `version` is the one whose tags or ACL authorized the request.
+   * @throws S3Error SlowDown: the object has been replaced since
+   */
   requireJudged(target: Target, version: FileVersion): void {
     if (!this.#judged?.has(judgedName(target))) return;
     if (this.#judged.get(judgedName(target))?.operation.random !== version.operation.random)
       throw new S3Error("SlowDown", "The object has just been replaced. Please try again.");
   }
 
-  /** Undefined: nothing allows it. @throws S3Error AccessDenied: something denies it */
+  /** The identity that grants the permission, or undefined if none does. @throws S3Error AccessDenied: it is explicitly denied */
   async #grantorOf(need: Need): Promise<Grantor | undefined> {
     const { action, bucket } = need;
     const { signer } = this.#circumstances;
@@ -160,7 +164,7 @@ export class Authorizer {
   requirePolicyRight(bucket: string): void {
     const { signer } = this.#circumstances;
     if (signer === undefined) throw notSigned();
-    // What a session stored would outlive it.
+    // A policy stored by a temporary session would outlive that session.
     if (signer.session !== undefined) throw new S3Error("AccessDenied", "Temporary credentials cannot change who has access.");
     const { rights, name } = signer.key;
     if (rights === undefined || (rights.policies && hasRight(signer.key, { action: "PutBucketPolicy", bucket }))) return;
@@ -168,7 +172,7 @@ export class Authorizer {
     throw new S3Error("AccessDenied", `${name} may not change the policy of this bucket. ${how}`);
   }
 
-  /** The gateway may read whatever some key may. */
+  /** Reads the bucket's policy with the gateway's own permissions, which cover everything that any key may read. */
   async #policyOf(bucket: string): Promise<StoredPolicy | undefined> {
     try {
       return await this.#owners.nobody.policies.of(bucket);
@@ -190,7 +194,7 @@ export class Authorizer {
     return version !== undefined && isPublicObject(settings, version);
   }
 
-  /** All needs of a request are decided on the same version. */
+  /** Loads the target's version once, so that all permission checks of a request see the same tags and ACL. */
   async #judge(target: Target): Promise<FileVersion | undefined> {
     const name = judgedName(target);
     this.#judged ??= new Map();
@@ -203,7 +207,7 @@ function judgedName(target: Target): string {
   return JSON.stringify([nameOf(target), target.versionId]);
 }
 
-/** Whether the DataNodes will let the key do this. All keys of an open cluster may do everything. */
+/** Whether the key's role and prefixes allow the action, as the DataNodes check it. An open cluster allows everything. */
 function hasRight({ rights }: KnownKey, { action, bucket }: Pick<Need, "action" | "bucket">): boolean {
   if (rights === undefined || bucket === "") return true;
   const covers = rights.prefixes.includes("/") || rights.prefixes.includes(`/${bucket}`);

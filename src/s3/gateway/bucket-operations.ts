@@ -15,7 +15,7 @@ import { header } from "./target.ts";
 
 const BUCKETS_LISTED_MAX = 10_000;
 
-/** Any location will do, as any region does: a cluster has only one. */
+/** Accepts any location constraint, because a cluster has only one location. */
 export async function createBucket(call: Call): Promise<S3Response> {
   const { buckets, request, by } = call;
   const { bucket } = request;
@@ -41,7 +41,7 @@ export async function getLocation(call: Call): Promise<S3Response> {
 }
 
 export async function deleteBucket({ buckets, policies, authorizer, request: { bucket }, by }: Call): Promise<S3Response> {
-  // The policy goes with its bucket.
+  // Deleting a bucket also deletes its policy, which requires the permission to change policies.
   if ((await policies.of(bucket)) !== undefined) authorizer.requirePolicyRight(bucket);
   await buckets.remove(bucket, by);
   return { status: 204 };
@@ -68,7 +68,7 @@ export async function listBuckets(call: Call): Promise<S3Response> {
   return { body: xml("ListAllMyBucketsResult", result) };
 }
 
-/** Gives the same answer for every bucket. */
+/** A handler that returns the same XML document for every existing bucket. */
 export function always(name: string, content: Parameters<typeof xml>[1]): Handler {
   return async (call) => {
     await headBucket(call);
@@ -76,7 +76,7 @@ export function always(name: string, content: Parameters<typeof xml>[1]): Handle
   };
 }
 
-/** For settings that no bucket has. */
+/** A handler for a setting that no bucket can have: it fails with `code` if the bucket exists. */
 export function unset(code: S3Code): Handler {
   return async (call) => {
     await headBucket(call);

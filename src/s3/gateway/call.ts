@@ -15,13 +15,16 @@ import type { Owners, Store } from "./owners.ts";
 import type { Signer } from "./sessions.ts";
 import { header } from "./target.ts";
 
-/** Its store has the rights that authorize.ts has chosen. */
+/** The context of one S3 request. `client`, `buckets` and `policies` act as the identity that authorize.ts selected. */
 export interface Call extends Store {
   readonly request: S3Request;
   /** Undefined: the request is not signed. */
   readonly signer: Signer | undefined;
   readonly authorizer: Authorizer;
-  /** For an answer that lasts: an authorizer with the present time and keys. @throws S3Error: the key or session has ended */
+  /**
+   * For long-running responses: a new authorizer with the current time and keys.
+   * @throws S3Error: the key or session has expired or been revoked
+   */
   currentAuthorizer(): Promise<Authorizer>;
   readonly listeners: Listeners;
   readonly owners: Owners;
@@ -30,9 +33,9 @@ export interface Call extends Store {
   /** The access key that signed the request, or that began its session. */
   readonly by: string;
   readonly nowMs: number;
-  /** `http://HOST[:PORT]`, as the client knows the gateway. */
+  /** The gateway's address as the client sees it: `http://HOST[:PORT]`. */
   readonly origin: string;
-  /** What the gateway says when a client asks for its region. */
+  /** The region that the gateway reports to clients. */
   readonly region: string;
   /** The names of the webhooks that buckets may notify. */
   readonly webhooks: ReadonlySet<string>;
@@ -62,7 +65,7 @@ export function partNumber({ request }: Call): number {
   throw invalidValue("partNumber", text);
 }
 
-/** "true": ignore locks in governance mode. */
+/** The header that bypasses object locks in governance mode when it is "true". */
 export const BYPASS = "x-amz-bypass-governance-retention";
 
 export function lockOptions(call: Call): LockOptions {

@@ -1,6 +1,7 @@
 /**
- * Access control lists. There are two: the owner may do everything, and with `public-read` everybody may also read the object, or
- * list the bucket. An object's list is a stored header. It has the id of the bucket's public grants, and ends with them.
+ * Access control lists (ACLs). Two are supported: `private`, where only the owner has access, and `public-read`, where everybody
+ * may also read the object or list the bucket. An object's public ACL is a stored header that holds the ID of the bucket's public
+ * grants; it stops applying when those grants are revoked.
  */
 import { aclsInForce, type BucketSettings } from "../../buckets/settings.ts";
 import type { FileVersion } from "../../client/types.ts";
@@ -10,7 +11,7 @@ import { refused, S3Error } from "../s3-error.ts";
 import { xml } from "../xml.ts";
 
 export const PUBLIC_READ = "public-read";
-/** With these, only the owner has access. An object always has the same owner as its bucket. */
+/** The canned ACLs that give access only to the owner. An object always has the same owner as its bucket. */
 const OWNER_ONLY = ["private", "bucket-owner-full-control", "bucket-owner-read"];
 const ALL_USERS = "http://acs.amazonaws.com/groups/global/AllUsers";
 const ONLY_THESE = " The ACLs are private and public-read. A bucket policy can grant more.";
@@ -27,7 +28,7 @@ export function isPublicObject(settings: BucketSettings, { headers }: FileVersio
   return headers[PUBLIC_ACL] !== undefined && headers[PUBLIC_ACL] === aclsInForce(settings)?.id;
 }
 
-/** The name of the list in a document. @throws S3Error NotImplemented: it has no name */
+/** The name of the canned ACL that matches an ACL document. @throws S3Error NotImplemented: none matches */
 export function cannedAclIn(document: XmlNode): string {
   const grants = (document.first("AccessControlList")?.all("Grant") ?? []).map((grant) => {
     const named = grant.first("Grantee")?.children.filter(({ name, text }) => name !== "DisplayName" && text !== "") ?? [];
@@ -41,7 +42,7 @@ export function cannedAclIn(document: XmlNode): string {
 }
 
 /**
- * Whether the list is public.
+ * Whether the canned ACL is `public-read`.
  * @throws S3Error NotImplemented; AccessDenied, AccessControlListNotSupported: the bucket forbids it
  */
 export function isPublicAcl(acl: string | undefined, { ownership, publicAccessBlock }: Partial<BucketSettings>): boolean {

@@ -82,7 +82,7 @@ export async function completeMultipartUpload(call: Call): Promise<S3Response> {
     try {
       return await complete(call, named, current);
     } catch (error) {
-      if (lostRace(error)) throw error; // the next attempt looks again
+      if (lostRace(error)) throw error; // the next attempt reads the versions again
       const { answer } = await look(call, id);
       if (answer !== undefined) return answer;
       throw error;
@@ -90,7 +90,7 @@ export async function completeMultipartUpload(call: Call): Promise<S3Response> {
   });
 }
 
-/** The current version of the file, and the answer if this upload has already created a version. */
+/** The file's current version and, if this upload has already created a version, the response to send for it. */
 async function look(call: Call, id: string): Promise<{ current: FileVersion | undefined; answer: S3Response | undefined }> {
   const kept = await recentVersions(call, nameOf(call.request));
   const made = kept.find(({ headers }) => headers[UPLOAD] === id);
@@ -128,8 +128,8 @@ async function complete(call: Call, named: readonly Named[], before: FileVersion
 }
 
 /**
- * Adds what describes the content to the headers of the upload. If the client has chosen no checksum, the object gets the default
- * one. Those of its parts are not kept then, because every read would have to fetch them.
+ * Adds the ETag, part sizes and checksums to the upload's headers. If the client chose no checksum algorithm, the object gets the
+ * default one, and the per-part checksums are not stored, because every read would have to fetch them.
  */
 async function headersOfObject(
   ofUpload: Version["headers"],
@@ -143,7 +143,7 @@ async function headersOfObject(
   return fits(withDefault) ? withDefault : withinLimit(headers);
 }
 
-/** Adds the conditions with which the upload began to those of the request. */
+/** Adds the preconditions (If-Match, If-None-Match) that were sent with CreateMultipartUpload to the request's headers. */
 function withConditionsOf({ headers: stored }: Version, call: Call): Call {
   const begun = Object.entries(stored).filter(([name]) => name.startsWith(CONDITION));
   const headers = new Map([
@@ -163,7 +163,7 @@ async function completed(
   return {
     headers: { ...(await expirationHeaders(call, made)), ...done },
     body: xml("CompleteMultipartUploadResult", {
-      // Programs store it as the address of the object.
+      // Clients store `Location` as the URL of the object.
       Location: `${origin}${request.path}`,
       Bucket: request.bucket,
       Key: request.key,
@@ -204,7 +204,10 @@ async function checksumOfObject(
   return await checksumOfParts(parts, begun, type ?? usualType(begun));
 }
 
-/** Empty: some part has no checksum of this algorithm, or there is no such type of it. */
+/**
+ * The object's checksum headers, computed from its parts. Empty if a part lacks a checksum of this algorithm, or if the algorithm
+ * does not support this checksum type.
+ */
 async function checksumOfParts(parts: readonly Version[], algorithm: Algorithm, type: string): Promise<Record<string, string>> {
   const name = headerOf(algorithm);
   const known = parts.flatMap(({ headers, sizeBytes }) =>

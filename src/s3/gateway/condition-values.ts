@@ -18,9 +18,9 @@ import type { Signer } from "./sessions.ts";
 import type { Origin } from "./source.ts";
 import { copySource, nameOf } from "./target.ts";
 
-/** How a request arrived. */
+/** The transport details of a request: client address, TLS and HTTP headers. */
 export interface Arrival extends Origin {
-  /** The headers of HTTP. In a form, those of the request are its fields instead. */
+  /** The actual HTTP headers. For a form upload, `request.headers` holds the form's fields instead. */
   readonly httpHeaders: S3Request["headers"];
 }
 
@@ -79,7 +79,7 @@ const READERS: Readonly<Record<ConditionKey, Reader>> = {
   "s3:object-lock-remaining-retention-days": retainUntil((untilMs, nowMs) => String(Math.ceil((untilMs - nowMs) / DAY_MS))),
   "s3:object-lock-retain-until-date": retainUntil((untilMs) => new Date(untilMs).toISOString()),
   "s3:objectcreationoperation": ({ operation }) => String(CREATING.includes(operation.name)),
-  // A listing without a prefix shows what one with an empty prefix shows.
+  // A listing without a prefix is equivalent to one with an empty prefix.
   "s3:prefix": ({ request, operation }) => (operation.query.has("prefix") ? (request.query.get("prefix") ?? "") : undefined),
   "s3:requestobjecttagkeys": (circumstances) => requestTags(circumstances).map(([name]) => name),
   "s3:versionid": (_, { versionId }) => versionId,
@@ -93,7 +93,7 @@ const READERS: Readonly<Record<ConditionKey, Reader>> = {
   "s3:x-amz-server-side-encryption-aws-kms-key-id": header("x-amz-server-side-encryption-aws-kms-key-id"),
   "s3:x-amz-server-side-encryption-customer-algorithm": header("x-amz-server-side-encryption-customer-algorithm"),
   "s3:x-amz-website-redirect-location": header("x-amz-website-redirect-location"),
-  // A request can spell each of these in several ways. They are normalized, so that a Deny meets every spelling.
+  // A request can spell each of these values in several ways. They are normalized, so that a Deny matches every spelling.
   "s3:x-amz-acl": (asked) =>
     asked.document?.first("AccessControlList") ? cannedAclIn(asked.document) : usedHeader(asked, "x-amz-acl"),
   "s3:x-amz-copy-source": (asked) => usedHeader(asked, "x-amz-copy-source") && nameOf(copySource(asked)).slice(1),
@@ -102,7 +102,7 @@ const READERS: Readonly<Record<ConditionKey, Reader>> = {
 };
 const READER_OF: ReadonlyMap<string, Reader> = new Map(Object.entries(READERS));
 
-/** See Question.valuesOf. `version`: the stored one, if a policy needs its tags. */
+/** The values of a condition key in this request (see Question.valuesOf). `version`: the object, if a policy needs its tags. */
 export function conditionValues(
   key: string,
   circumstances: Circumstances,
@@ -117,13 +117,16 @@ export function conditionValues(
   return typeof value === "string" ? [value] : (value ?? []);
 }
 
-/** The parts of an upload were checked when it began. The tags of a copy are checked as soon as its source has been read. */
+/**
+ * Whether the condition key is checked at another time: for the parts of a multipart upload, when the upload began; for the
+ * inherited tags of a copy, once its source has been read.
+ */
 function isCheckedElsewhere(key: string, circumstances: Circumstances): boolean {
   if (CONTINUING.includes(circumstances.operation.name)) return DESCRIBING.test(key);
   return key.startsWith("s3:requestobjecttag") && circumstances.inheritedTags === undefined && inheritsTags(circumstances);
 }
 
-/** A request can write a time in more ways than a policy. */
+/** Reads the retain-until date and normalizes it with `format`, because requests allow more time formats than policies. */
 function retainUntil(format: (untilMs: number, nowMs: number) => string): Reader {
   return (asked) => {
     const text = asked.document?.textOf("RetainUntilDate") ?? usedHeader(asked, LOCK.UNTIL);
@@ -137,7 +140,7 @@ function requestTags(circumstances: Circumstances): Tags {
   return [...tagsOf(inheritedTags ?? usedHeader(circumstances, TAGGING) ?? "")];
 }
 
-/** As in IAM, the case of a key does not matter, including the name of its tag. So several tags can match. */
+/** As in IAM, condition keys are case-insensitive, including the tag name in them, so several tags can match. */
 function valuesOfTag(tags: Tags, key: string, prefix: string): readonly string[] {
   return tags.filter(([name]) => `${prefix}${name.toLowerCase()}` === key).map(([, value]) => value);
 }

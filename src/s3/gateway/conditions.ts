@@ -23,7 +23,7 @@ function names(list: string, etag: string): boolean {
   );
 }
 
-/** HTTP dates have no fractions of seconds. NaN: this is not a date. */
+/** Parses an HTTP date to whole seconds since the epoch. Returns NaN for an invalid date. */
 function seconds(date: string): number {
   return Math.floor(Date.parse(date) / 1_000);
 }
@@ -45,7 +45,7 @@ export function checkConditions(
   const secondsIn = (name: string): number => {
     const text = of(name);
     const time = seconds(text ?? "");
-    // HTTP has a read pass over what is not a date. A copy would write without its condition.
+    // HTTP requires a read to ignore an invalid date. A copy rejects it, or it would write without its precondition.
     if (prefix !== "" && text !== undefined && Number.isNaN(time)) throw invalidValue(`${prefix}${name}`, text);
     return time;
   };
@@ -58,7 +58,7 @@ export function checkConditions(
   throw new S3Error("NotModified", "The object has not changed.", {}, { headers });
 }
 
-/** If-Range: a client that resumes a download needs the whole object if it has changed since. */
+/** Whether If-Range is absent or matches. If not, the object has changed, and a resumed download needs all of it. */
 export function fitsIfRange(call: Call, version: FileVersion): boolean {
   const expected = header(call, "if-range")?.trim();
   if (expected === undefined) return true;
@@ -107,12 +107,12 @@ async function matching(call: Call, path: Path): Promise<FileVersion | undefined
   return current;
 }
 
-/** The message has the wording of the S3 API, which programs compare. */
+/** The message uses the exact wording of Amazon S3, because some clients compare it. */
 function preconditionFailed(Condition: string): S3Error {
   return new S3Error("PreconditionFailed", "At least one of the pre-conditions you specified did not hold", { Condition });
 }
 
-/** Whenever an attempt loses a race, another writer has succeeded. The pauses add up to about ten seconds. */
+/** Retry limit for write conflicts. Each conflict means that another writer succeeded. The backoff totals about ten seconds. */
 const RACE_TRIES_MAX = 30;
 const RACE_PAUSE_BASE_MS = 4;
 const RACE_PAUSE_MAX_MS = 500;

@@ -119,7 +119,7 @@ function isOfContent(name: string): boolean {
   return name === "etag" || name === PARTS || name.startsWith("x-amz-checksum-");
 }
 
-/** The headers that describe the bytes, which every copy keeps. Only a request for another kind of checksum reads the bytes. */
+/** The content headers (ETag, parts, checksums) for the copy. The data is read only if another checksum is requested. */
 async function contentHeaders(call: Call, from: Path, { headers, version }: FileVersion): Promise<FileVersion["headers"]> {
   const kept = Object.entries(headers).filter(([name]) => isOfContent(name));
   const algorithm = parseAlgorithm(header(call, "x-amz-checksum-algorithm"));

@@ -11,10 +11,10 @@ import type { Call, S3Response } from "./call.ts";
 const RULES_MAX = 100;
 const METHODS = ["GET", "PUT", "HEAD", "POST", "DELETE"];
 
-/** What S3 clients in a browser read. The "*" counts only for requests without credentials. */
+/** The response headers that S3 clients in a browser need to read. "*" applies only to requests without credentials. */
 const EXPOSED = ["ETag", "Accept-Ranges", "Content-Range", "Location", "x-amz-request-id", "x-amz-version-id", "*"];
 
-/** The rules of a bucket or, if it has none, one that allows the gateway's `origins` everything. */
+/** The bucket's CORS rules or, if it has none, a default rule that allows everything from the gateway's `origins`. */
 function rulesOr(own: readonly CorsRule[], origins: readonly string[]): readonly CorsRule[] {
   return own.length > 0 ? own : [{ origins, methods: METHODS, headers: ["*"], exposed: EXPOSED }];
 }

@@ -23,7 +23,7 @@ const BOUNDS = { count: 32, weight: Number.POSITIVE_INFINITY };
 
 export async function deleteObjects(call: Call): Promise<S3Response> {
   const { request, buckets, signer } = call;
-  // Each object is judged by itself. Without a policy, none could be deleted anonymously.
+  // Each object is authorized separately. Without a bucket policy, no anonymous delete can be allowed.
   const hasPolicy = (await call.owners.nobody.policies.of(request.bucket)) !== undefined;
   if (signer === undefined && !hasPolicy) throw notSigned();
   if (!hasPolicy) await buckets.require(request.bucket);

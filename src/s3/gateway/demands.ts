@@ -1,20 +1,20 @@
 /**
- * Refuses a request that asks for more than its operation understands (operations.ts). If the gateway passed over that part, it
- * would do something else than the client wants, and report success: an append would replace the object.
+ * Rejects a request with headers or parameters that its operation does not support (operations.ts). If the gateway ignored them,
+ * it would do something other than what the client wants and report success: an append would replace the object.
  */
 
 import { OWNER } from "../attributes.ts";
 import type { S3Request } from "../request.ts";
 import { refused, S3Error } from "../s3-error.ts";
 
-/** What an operation understands, besides its route. */
+/** The query parameters and headers that an operation supports. */
 export interface Understood {
   readonly query: ReadonlySet<string>;
   /** Names in lower case. */
   readonly headers: ReadonlySet<string>;
 }
 
-/** The gateway reads these for every operation: to verify the request and its body, and below. */
+/** Headers accepted for every operation. They verify the request, its body, and the expected bucket owner. */
 export const COMMON_HEADERS: readonly string[] = [
   "content-length",
   "content-md5",
@@ -31,7 +31,7 @@ export const COMMON_HEADERS: readonly string[] = [
   "x-amz-trailer",
 ];
 
-/** Headers that an operation may pass over, and why that is safe. `*` stands for any end of a name. */
+/** Headers that an operation may ignore, grouped by the reason why that is safe. A trailing `*` is a wildcard. */
 export const HARMLESS_HEADERS: Readonly<Record<string, readonly string[]>> = {
   "it describes the client or its way here": ["x-amz-user-agent", "x-amz-api-version", "x-amz-cf-id", "x-amz-bucket-region"],
   "a key that may change a policy is never locked out by one": ["x-amz-confirm-remove-self-bucket-access"],
@@ -69,24 +69,28 @@ export const HARMLESS_HEADERS: Readonly<Record<string, readonly string[]>> = {
 };
 
 const PASSING = new Set([...COMMON_HEADERS, ...Object.values(HARMLESS_HEADERS).flat()]);
-/** Headers with which S3 and MinIO are told what to do. */
+/** Matches the vendor headers of S3 and MinIO, which can change what a request does. */
 const INSTRUCTION = /^x-(?:amz|minio)-/;
-/** Headers of HTTP that limit a request. A read may pass over the others of their kind, and answer in full. */
+/**
+ * Standard HTTP headers that restrict a request and must not be ignored. A read may ignore the other conditional and range
+ * headers, and send the full response.
+ */
 const LIMITS_READ = ["if-match", "if-unmodified-since"];
 const LIMITS_WRITE = [...LIMITS_READ, "if-none-match", "content-range", "range"];
-/** Parameters of signatures, and names beginning with `x-`, which S3 leaves to clients: SDKs send `x-id`. */
+/** Query parameters that are always accepted: those of signatures, and `x-` names, which S3 ignores (SDKs send `x-id`). */
 const OWN_PARAMETER = /^(?:x-.*|AWSAccessKeyId|Expires|Signature)$/i;
 
 /**
- * An option of MinIO that is turned off asks for nothing. Those of a read concern replication between MinIO's servers, except for
- * the one that asks for a file inside a ZIP archive.
+ * Whether an `x-minio-` header can be ignored: either its value turns the option off, or the request is a read. On reads these
+ * headers only concern replication between MinIO servers, except `x-minio-extract`, which asks for a file in a ZIP archive.
  */
 function isIdleOptionOfMinio(name: string, value: string, isRead: boolean): boolean {
   return name.startsWith("x-minio-") && (/^(?:false|off|)$/i.test(value) || (isRead && name !== "x-minio-extract"));
 }
 
 /**
- * `isKnown`: whether a parameter would mean something if it were spelled or placed otherwise.
+ * Rejects what the operation does not support. `isKnown`: whether a parameter would be meaningful in another letter case or on
+ * another route.
  * @throws S3Error NotImplemented, InvalidArgument; AccessDenied: the client expects another owner
  */
 export function checkDemands(request: S3Request, understood: Understood, isKnown: (name: string) => boolean): void {
@@ -99,8 +103,8 @@ export function checkDemands(request: S3Request, understood: Understood, isKnown
   }
   for (const [name, value] of query) {
     if (understood.query.has(name) || OWN_PARAMETER.test(name)) continue;
-    // Web pages add parameters to get past caches. On a bucket, a name without a value is an operation that came after this
-    // table.
+    // Reads ignore unknown parameters, which web pages add for cache busting. On a bucket, however, a parameter without a value
+    // probably selects an S3 operation that is newer than the operations table.
     if (!isRead || isKnown(name) || (key === "" && value === "")) throw refused(`the parameter ${name} in this request`);
   }
   const differing = isRead

@@ -1,6 +1,6 @@
 /**
- * Encryption by the server (SSE-S3). The DataNodes encrypt their directories, so it holds for all objects or for none. A request
- * for it makes the cluster encrypted for good (cluster/encryption.ts), or is refused.
+ * Server-side encryption (SSE-S3). The DataNodes encrypt their whole data directories, so encryption covers all objects or none.
+ * A request for it either marks the cluster as encrypted permanently (cluster/encryption.ts), or is rejected.
  */
 import { codeOf, messageOf } from "../../base/errors.ts";
 import { invalidValue, refused, S3Error } from "../s3-error.ts";
@@ -13,7 +13,10 @@ export const ENCRYPTION = "x-amz-server-side-encryption";
 const AES256 = "AES256";
 const KMS_HINT = ` It has no key service. Ask for ${AES256}.`;
 
-/** For a request that writes an object or a part. @throws S3Error InvalidRequest, InvalidArgument, NotImplemented */
+/**
+ * Ensures encryption for a write of an object or part, if the request or the bucket's default asks for it.
+ * @throws S3Error InvalidRequest, InvalidArgument, NotImplemented
+ */
 export async function honourEncryption(call: Store & Pick<Call, "request">): Promise<void> {
   const { headers, bucket } = call.request;
   const asked = headers.get(ENCRYPTION);
@@ -23,7 +26,7 @@ export async function honourEncryption(call: Store & Pick<Call, "request">): Pro
   if (asked !== undefined || (await call.buckets.settings(bucket))?.encryption !== undefined) await requireEncryption(call);
 }
 
-/** For an answer about an object or a part. As in S3, it does not matter whether its writer has asked for encryption. */
+/** The encryption header of a response about an object or part. As in S3, it is sent even if the writer did not ask for it. */
 export function encryptionHeaders({ client }: Store): Readonly<Record<string, string>> {
   return client.map.encrypted ? { [ENCRYPTION]: AES256 } : {};
 }
@@ -51,19 +54,19 @@ export async function putBucketEncryption(call: Call): Promise<S3Response> {
   return {};
 }
 
-/** The cluster stays encrypted. */
+/** Removes only the bucket's default setting. The cluster stays encrypted. */
 export async function deleteBucketEncryption({ buckets, request, by }: Call): Promise<S3Response> {
   await buckets.change(request.bucket, () => ({ encryption: undefined }), by);
   return { status: 204 };
 }
 
-/** Only the exact name counts, because the conditions of policies compare it. */
+/** Accepts only the exact spelling of the algorithm, because policy conditions compare it literally. */
 function validateAlgorithm(name: string, algorithm: string): void {
   if (algorithm === AES256) return;
   throw algorithm.startsWith("aws:") ? refused(`encryption with ${algorithm}`, KMS_HINT) : invalidValue(name, algorithm);
 }
 
-/** Clients would try again at the status of WRONG_STATE, and s3cmd also at 501. */
+/** Reports WRONG_STATE as InvalidRequest, because clients would retry on its usual status, and s3cmd also retries on 501. */
 async function requireEncryption({ client }: Store): Promise<void> {
   try {
     await client.requireEncryption();

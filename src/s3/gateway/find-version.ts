@@ -9,7 +9,7 @@ import type { Periods } from "../../cluster/versioning.ts";
 import { invalidValue } from "../s3-error.ts";
 import { nameOf, type Target } from "./target.ts";
 
-/** Undefined: the null version. @throws S3Error InvalidArgument */
+/** Parses an S3 version ID. Returns undefined for the null version. @throws S3Error InvalidArgument */
 export function parseId(id: string, name = "versionId"): VersionId | undefined {
   if (id === NULL) return undefined;
   const [, version, operationId] = /^(\d{1,15})-([0-9a-f]{16})$/.exec(id) ?? [];
@@ -17,7 +17,7 @@ export function parseId(id: string, name = "versionId"): VersionId | undefined {
   return { version: Number(version), random: operationId };
 }
 
-/** The versions without an id of their own, newest first. S3 knows only the first one. */
+/** The stored versions whose S3 version ID is "null", newest first. Only the first one is visible through S3. */
 async function* nullVersions(store: Store, path: Path, periods: Periods): AsyncGenerator<FileVersion, undefined> {
   for await (const version of storedVersions(store, path)) {
     if (idOf(periods, version) !== NULL) continue;
@@ -28,12 +28,12 @@ async function* nullVersions(store: Store, path: Path, periods: Periods): AsyncG
 
 export interface ShownVersion {
   readonly id: string;
-  /** It may be a delete marker. */
+  /** The stored version, which may be a delete marker. */
   readonly version: FileVersion;
   readonly isLatest: boolean;
 }
 
-/** The versions that S3 knows, newest first. `below`: only those with a lower number. */
+/** The versions that are visible through S3, newest first. `below`: only those with a lower version number. */
 export async function* shownVersions(
   store: Store,
   path: Path,
@@ -51,7 +51,7 @@ export async function* shownVersions(
 }
 
 /**
- * The version or delete marker with this id, then older versions that S3 does not know, but that would inherit the id.
+ * Yields the version or delete marker with this ID, then any older hidden versions that would take over the ID "null".
  * @throws S3Error InvalidArgument
  */
 export async function* storedAs(store: Store, path: Path, periods: Periods, id: string): AsyncGenerator<FileVersion, undefined> {

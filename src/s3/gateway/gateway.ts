@@ -40,13 +40,13 @@ export interface GatewayParts {
   readonly requiredRegion?: string | undefined;
   /** The names of the webhooks that buckets may notify. */
   readonly webhooks: ReadonlySet<string>;
-  /** The host may also name the bucket, as in `photos.DOMAIN`. */
+  /** The domain for virtual-hosted-style requests, whose host names the bucket, as in `photos.DOMAIN`. */
   readonly domain?: string | undefined;
   /** Web pages from these origins may use buckets that have no CORS rules. */
   readonly corsOrigins?: readonly string[] | undefined;
   /** The gateway speaks HTTPS. */
   readonly isSecure?: boolean;
-  /** Whether a proxy at this address is believed about the client's address and protocol. */
+  /** Whether a reverse proxy at this address is trusted to report the client's address and protocol. */
   readonly isTrustedProxy?: ((address: string) => boolean) | undefined;
 }
 
@@ -56,7 +56,7 @@ export interface Incoming {
   readonly target: string;
   /** The IP address at the other end of the connection. */
   readonly address: string;
-  /** As in "1.3". Undefined: the connection has no TLS. */
+  /** The TLS version, such as "1.3". Undefined for an unencrypted connection. */
   readonly tlsVersion?: string | undefined;
   /** Alternating names and values. */
   readonly rawHeaders: readonly string[];
@@ -67,11 +67,11 @@ export interface Incoming {
 export type Answer = S3Response & Required<Pick<S3Response, "status" | "headers">>;
 
 const REQUEST_ID_DIGITS = 16;
-/** A policy with every character encoded, and the other parameters. */
+/** Size limit of an STS request: enough for a fully percent-encoded session policy and the other parameters. */
 const STS_BODY_BYTES_MAX = 64 * 1024;
 /** From this status up, the fault lies with the gateway or the cluster, not the client. */
 const FAULT_STATUS = 500;
-/** The exception: qdfs does not support what the client wants. */
+/** The one 5xx status that is not a server fault: the client asked for a feature that qdfs does not support. */
 const NOT_IMPLEMENTED = 501;
 
 export class Gateway {
@@ -88,12 +88,12 @@ export class Gateway {
     this.#listeners = new Listeners(parts.runtime.timers);
   }
 
-  /** Ends the answers that would otherwise last for ever. */
+  /** Ends the streaming responses of event listeners, which would otherwise block a shutdown. */
   drain(): void {
     this.#listeners.close();
   }
 
-  /** Never rejects: failures become answers. */
+  /** Handles one request. Never rejects: failures become error responses. */
   async answer({ method, target, rawHeaders, body, ...peer }: Incoming): Promise<Answer> {
     const requestId = parseTraceContext(currentTraceparent())?.traceId ?? this.#parts.runtime.random.hex(REQUEST_ID_DIGITS);
     const refuse = (thrown: unknown) => this.#refusal(thrown, method, target, requestId);
@@ -101,7 +101,8 @@ export class Gateway {
     let cors: S3Response["headers"] = {};
     try {
       const request = parseRequest(method, target, rawHeaders, this.#parts.domain);
-      // Errors need the CORS headers, too, or a web page cannot read them. Afterwards, the bucket may be gone.
+      // Error responses need CORS headers too, or a web page cannot read them. Look them up first: the request may delete the
+      // bucket.
       if (method !== "OPTIONS") cors = await corsHeaders(this.#owners.nobody.buckets, request, this.#parts.corsOrigins);
       const isSts = method === "POST" && request.bucket === "";
       answer = await (isSts ? this.#answerSts(request, body, requestId) : this.#carryOut(request, body, peer)).catch(refuse);
@@ -190,7 +191,7 @@ export class Gateway {
     return { ...identity, algorithm, authType, signedAtMs };
   }
 
-  /** STS has the address of S3, as with MinIO. Its clients expect errors in a form of its own. */
+  /** Handles an STS request. As in MinIO, STS shares the S3 endpoint, but its errors have their own XML format. */
   async #answerSts(request: S3Request, source: AsyncIterable<Uint8Array>, RequestId: string): Promise<S3Response> {
     const { runtime, keys, requiredRegion } = this.#parts;
     const nowMs = runtime.clock.wallMs();
@@ -211,13 +212,13 @@ export class Gateway {
   }
 }
 
-/** For the addresses in answers. A proxy in front of the gateway may speak HTTPS for it. */
+/** The base URL for addresses in responses. A reverse proxy in front of the gateway may terminate TLS. */
 function endpointOf({ headers }: S3Request, isSecure: boolean): string {
   const isHttps = isSecure || headers.get("x-forwarded-proto") === "https";
   return `${isHttps ? "https" : "http"}://${headers.get("host")}`;
 }
 
-/** Anonymous callers need not know the name of the gateway, or which buckets it can read. */
+/** Replaces ACCESS_DENIED with a generic error, to hide the gateway's name and readable buckets from anonymous callers. */
 function asUnsigned(error: unknown): never {
   throw codeOf(error) === "ACCESS_DENIED" ? notSigned() : error;
 }
@@ -233,7 +234,7 @@ type Received = Omit<Call, keyof Store | "authorizer" | "currentAuthorizer" | "d
   identifyAgain(): Promise<Identified>;
 };
 
-/** Conditions of policies can be about what the bodies of these say. */
+/** Operations whose body is parsed before authorization, because policy conditions can refer to its content. */
 const JUDGED_BY_BODY = ["PutObjectTagging", "PutObjectRetention", "PutObjectLegalHold", "PutObjectAcl", "PutBucketAcl"];
 
 /** Carries out a request whose signer is known: finds its operation, has it authorized, and calls its handler. */
@@ -253,7 +254,7 @@ async function carryOut(received: Received, arrival: Arrival): Promise<S3Respons
   };
   const judged = JUDGED_BY_BODY.includes(name) ? await document(name.endsWith("Acl") ? NO_DOCUMENT : undefined) : undefined;
   const authorizer = new Authorizer(owners, { ...arrival, request, operation, signer, nowMs, document: judged });
-  // The objects of DeleteObjects are judged one by one.
+  // DeleteObjects authorizes each of its objects separately, in its handler.
   const own = (): Store => (signer === undefined ? owners.nobody : owners.storeFor(signer.key.accessKey));
   const store = name === "DeleteObjects" ? own() : await authorizer.permit();
   if (headers.has(ENCRYPTION)) await honourEncryption({ ...store, request });

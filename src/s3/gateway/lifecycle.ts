@@ -63,14 +63,14 @@ function ruleIn(node: XmlNode, at: number): LifecycleRule {
     ...noncurrentIn(noncurrent),
     ...abortIn(abort),
   };
-  // Uploads and delete markers have neither tags nor a size that counts.
+  // Filters on tags or size cannot apply to multipart uploads or delete markers.
   const isNarrow = Object.keys(rule.tags).length > 0 || rule.aboveBytes !== undefined || rule.belowBytes !== undefined;
   if (!isNarrow || (abort === undefined && !rule.expireMarkers)) return rule;
   const what = abort === undefined ? "ExpiredObjectDeleteMarker" : "AbortIncompleteMultipartUpload";
   throw new S3Error("InvalidRequest", `${what} cannot be combined with tags or sizes.`);
 }
 
-/** In old configurations, the prefix is in the rule. */
+/** Parses a rule's filter. In the legacy format, `Prefix` is a direct child of the rule. */
 function filterIn(node: XmlNode): Pick<LifecycleRule, "isOldForm" | "prefix" | "tags" | "aboveBytes" | "belowBytes"> {
   const filter = node.first("Filter") ?? node;
   const conditions = filter.first("And") ?? filter;

@@ -1,4 +1,4 @@
-/** Lists the versions of all objects. Like every listing, it is complete, or an error. */
+/** Lists the versions of all objects. Like every S3 listing, it fails rather than return an incomplete result. */
 
 import { hasBegun, NULL, ownId, storedId } from "../../buckets/versions.ts";
 import type { Periods } from "../../cluster/versioning.ts";
@@ -21,7 +21,7 @@ interface Item {
   readonly marker?: string;
   readonly kind: "Version" | "DeleteMarker" | "CommonPrefixes";
   readonly elements: XmlElements;
-  /** Set for a version. */
+  /** Set only if `kind` is "Version". */
   readonly object?: ListedObject;
 }
 
@@ -58,7 +58,7 @@ export async function listObjectVersions(call: Call): Promise<S3Response> {
   return { body: xml("ListVersionsResult", page, ...listed) };
 }
 
-/** Everything after the markers, in order. Looks up some objects ahead, but not many more than `limit`. */
+/** Yields all items after the markers, in order. Prefetches the versions of a few objects, but not many more than `limit`. */
 async function* itemsAfter(call: Call, keyMarker: string, idMarker: string, limit: number): AsyncGenerator<Item, undefined> {
   const { bucket, query } = call.request;
   const { versioned } = await call.buckets.require(bucket);
@@ -100,7 +100,7 @@ async function* itemsOf(call: Call, entry: NameEntry, periods: Periods): AsyncGe
 async function* versionsOf(call: Call, key: string, periods: Periods, below?: number): AsyncGenerator<Item, undefined> {
   for await (const { id, version, isLatest } of shownVersions(call, nameOf({ ...call.request, key }), periods, below)) {
     const elements = elementsOf(call, key, { id, isLatest, writtenAtMs: version.writtenAtMs });
-    // The null version may be replaced before the next page, so its number counts.
+    // The marker uses the version number even for the null version, which may be replaced before the next page is read.
     const item = { name: key, marker: ownId(storedId(version)) };
     if (version.tombstone) yield { ...item, kind: "DeleteMarker", elements };
     else {

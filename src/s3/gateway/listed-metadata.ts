@@ -49,7 +49,7 @@ async function elementsOf(call: Call, { key, versionId, version: number }: Liste
   const request = { ...call.request, method: "HEAD", key, query, headers: new Map<string, string>() };
   const authorizer = call.authorizer.asIf({ request, operation });
   const [version] = await keptVersions(call, nameOf(target), { below: number + 1, limit: 1 });
-  if (version?.version !== number) return {}; // it has been discarded since it was listed
+  if (version?.version !== number) return {}; // the version was deleted after it was listed
   if (!(await authorizer.allowsFor(version, needOf("GetObject", target)))) return {};
   const showsTags = await authorizer.allowsFor(version, needOf("GetObjectTagging", target));
   const headers = Object.entries(headersOf(request, version)).filter(([name]) => SHOWN.test(name));
@@ -60,7 +60,7 @@ async function elementsOf(call: Call, { key, versionId, version: number }: Liste
   };
 }
 
-/** MinIO's clients look for `X-Amz-Meta-Colour`, as Go spells the names of headers, but for `content-type`. */
+/** MinIO's clients expect user metadata in Go's canonical case (`X-Amz-Meta-Colour`), and other headers in lower case. */
 function spelled(name: string): string {
   return name.startsWith("x-amz-meta-") ? name.toLowerCase().replace(/(?<=^|-)[a-z]/g, (first) => first.toUpperCase()) : name;
 }

@@ -1,7 +1,7 @@
 /**
- * ListenBucketNotification, MinIO's extension behind `mc watch`: an answer that does not end, with one line of JSON for each
- * event. Writes and deletes come from the cluster's change log, so they include those of other gateways and of other clients.
- * Reads are not recorded anywhere, so a listener hears only of those that its own gateway serves.
+ * ListenBucketNotification, MinIO's extension behind `mc watch`: a streaming response with one line of JSON per event. Writes and
+ * deletes come from the cluster's change log, so they include those of other gateways and clients. Reads are not logged, so a
+ * listener receives only the reads that its own gateway serves.
  */
 import { isOfReplacedVersions, watchedVersionOf } from "../../client/files/watch.ts";
 import type { FileVersion, WatchEvent } from "../../client/types.ts";
@@ -13,7 +13,10 @@ import type { Listener, Read } from "./listeners.ts";
 import { needOf } from "./needs.ts";
 
 const READ_EVENTS = ["Get", "Head", "*"].map((how) => `s3:ObjectAccessed:${how}`);
-/** `mc` asks for these, too. None is ever sent: qdfs has no replication or tiers, and the answer ends with its bucket. */
+/**
+ * Events that `mc` subscribes to but that are never sent: qdfs has no bucket replication or storage tiers, and the stream ends
+ * when its bucket is deleted.
+ */
 const IDLE_EVENTS = ["BucketCreated", "BucketRemoved", "Replication", "ObjectRestore", "ObjectTransition"].map(
   (name) => `s3:${name}:*`,
 );
@@ -33,7 +36,7 @@ export async function listenBucketNotification(call: Call): Promise<S3Response> 
   if (ping !== undefined && !/^[1-9]\d{0,5}$/.test(ping)) throw invalidValue("ping", ping);
   await requireRights(call);
   await buckets.require(request.bucket);
-  // A listing waits until the change log has every acknowledged write. So the watch does not begin with older ones.
+  // A listing waits until the change log has every acknowledged write, so the watch below does not report earlier writes.
   await client.names(`/${request.bucket}/`, { limit: 1 });
   const listener = listeners.add(
     request.bucket,
@@ -41,7 +44,7 @@ export async function listenBucketNotification(call: Call): Promise<S3Response> 
   );
   try {
     const changes = client.watch(`/${request.bucket}`, { signal: listener.signal })[Symbol.asyncIterator]();
-    // A watch begins with its position. So every change after the client has received the status is reported.
+    // Wait for the watch's first event, its start position, so that every change after the response status is reported.
     await changes.next();
     const pingMs = 1_000 * Math.min(Number(ping ?? PING_SEC_DEFAULT), PING_SEC_MAX);
     // Clients that ask for pings expect an empty list of records. The others expect spaces.
@@ -66,7 +69,7 @@ function filterOf({ request: { query, repeated } }: Call): Filter {
 }
 
 /**
- * Events reveal what a listing reveals, so a listener needs both rights, and for as long as it listens.
+ * Events reveal as much as a listing, so a listener needs both permissions for as long as it is connected.
  * @throws S3Error AccessDenied, InvalidAccessKeyId, ExpiredToken
  */
 async function requireRights({ request: { bucket }, currentAuthorizer }: Call): Promise<void> {
@@ -92,7 +95,7 @@ async function* lines(
       if (line !== undefined) yield Buffer.from(line);
     }
   } catch (error) {
-    // The status has been sent. MinIO's Go library reports a line with this field as an error.
+    // The HTTP status has already been sent. MinIO's Go library reports a line with an `Err` field as an error.
     const { message, cause } = asS3Error(error);
     if (cause !== undefined) throw error;
     yield Buffer.from(`${JSON.stringify({ Records: null, Err: message })}\n`);
@@ -101,7 +104,7 @@ async function* lines(
   }
 }
 
-/** Undefined: the listener has not asked for this event, or may not know of it. */
+/** The JSON line for an event. Undefined if the listener did not subscribe to the event, or is not allowed to see it. */
 async function lineOf(call: Call, filter: Filter, happened: WatchEvent | Read): Promise<string | undefined> {
   if (happened.kind === "gap") return lineOfGap(happened.gap);
   if (happened.kind === "position") return undefined;

@@ -5,7 +5,7 @@ import { S3Error } from "../s3-error.ts";
 
 /** Each listener keeps one request open at a SuperNode. */
 const LISTENERS_MAX = 256;
-/** A listener that is this many reads behind is told that it has missed some. */
+/** Queue limit per listener. Further read events are dropped, and the listener is told about the gap. */
 const READS_MAX = 1_000;
 
 /** A GetObject or HeadObject that this gateway has answered. */
@@ -30,7 +30,7 @@ export class Listeners {
     this.#timers = timers;
   }
 
-  /** The caller closes the listener. @throws S3Error SlowDown, ServiceUnavailable */
+  /** Registers a listener, which the caller must close. @throws S3Error SlowDown, ServiceUnavailable */
   add(bucket: string, wantsReads: boolean): Listener {
     if (this.#isClosed) throw new S3Error("ServiceUnavailable", "This gateway is shutting down.");
     if (this.#all.size >= LISTENERS_MAX) throw new S3Error("SlowDown", `A gateway serves at most ${LISTENERS_MAX} listeners.`);
@@ -44,7 +44,7 @@ export class Listeners {
     for (const [listener, wanted] of this.#all) if (wanted === bucket) listener.noteRead(read);
   }
 
-  /** Ends all answers, so that the gateway can shut down. */
+  /** Ends the responses of all listeners, so that the gateway can shut down. */
   close(): void {
     this.#isClosed = true;
     for (const listener of [...this.#all.keys()]) listener.close();

@@ -14,7 +14,7 @@ import { listedMetadata } from "./listed-metadata.ts";
 export const NAMES_MAX = 1_000;
 
 interface Page {
-  /** Keys and common prefixes. Their names have no bucket. */
+  /** Object keys and common prefixes, without the leading bucket name. */
   readonly entries: readonly NameEntry[];
   /** The last name on this page. Undefined: this is the last page. */
   readonly next: string | undefined;
@@ -61,7 +61,7 @@ export function tokenOf(name: string): string {
   return Buffer.from(name).toString("base64url");
 }
 
-/** Undefined: the request has no token. @throws S3Error InvalidArgument: no page of this listing can end with that name */
+/** Decodes the continuation token, if there is one. @throws S3Error InvalidArgument: the token cannot come from this listing */
 export function nameInToken({ request: { query } }: Call): string | undefined {
   const token = query.get("continuation-token") ?? "";
   if (token === "") return undefined;
@@ -71,7 +71,7 @@ export function nameInToken({ request: { query } }: Call): string | undefined {
   throw invalidValue("continuation-token", token);
 }
 
-/** Encodes keys if the client asked for it. */
+/** Returns a function that URL-encodes keys if the request has `encoding-type=url`, and leaves them unchanged otherwise. */
 export function encoder(call: Call): (key: string) => string {
   const encoding = call.request.query.get("encoding-type");
   if (encoding === undefined) return (key) => key;

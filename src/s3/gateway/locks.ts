@@ -1,4 +1,4 @@
-/** The locks that requests give to versions. The DataNodes enforce them (cluster/locks.ts). */
+/** Parses the Object Lock settings (retention, legal hold) of requests. The DataNodes enforce them (cluster/locks.ts). */
 
 import { type BucketSettings, defaultRetention } from "../../buckets/settings.ts";
 import type { FileVersion } from "../../client/types.ts";

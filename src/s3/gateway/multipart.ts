@@ -33,7 +33,7 @@ import { ANY_MD5, checkAttributeSizes, checkSize } from "./size-limits.ts";
 import { copySource, header, nameOf } from "./target.ts";
 
 export const ALGORITHM = "x-amz-checksum-algorithm";
-/** Before the name of a condition that came with the beginning of an upload, and holds for its completion. */
+/** Header prefix for storing the preconditions of CreateMultipartUpload, which are checked when the upload completes. */
 export const CONDITION = "x-qdfs-upload-";
 
 export function uploadId(call: Call): string {
@@ -78,7 +78,7 @@ export async function createMultipartUpload(call: Call): Promise<S3Response> {
   };
 }
 
-/** The longest headers that the completion must be able to add. Without room for them, the upload could never be completed. */
+/** The longest headers that completing the upload can add. Room is reserved for them, or the upload could never be completed. */
 function addedByCompletion(algorithm: Algorithm = DEFAULT_ALGORITHM): Record<string, string> {
   const checksums = Object.entries(checksumsOfNothing([algorithm])).map(([name, value]) => [name, `${value}-${PARTS_MAX}`]);
   return {
@@ -209,7 +209,7 @@ interface Listed {
   readonly upload?: OpenUpload;
 }
 
-/** The uploads after the markers, in order. Those that have the delimiter after the prefix become one entry. */
+/** The uploads after the markers, in order. Uploads that share a common prefix are grouped into one entry. */
 async function* uploadsAfter(call: Call, keyMarker: string, id: string): AsyncGenerator<Listed, undefined> {
   const { client, request } = call;
   const bucket = `/${request.bucket}/`;

@@ -11,7 +11,7 @@ import { PUBLIC_READ } from "./canned-acl.ts";
 import type { Understood } from "./demands.ts";
 import { copySource, type Target } from "./target.ts";
 
-/** One right that a request needs. The key of a bucket is "". */
+/** One permission that a request requires. For an action on a bucket, `key` is "". */
 export interface Need extends Target {
   readonly action: Action;
 }
@@ -22,7 +22,7 @@ export interface Asked {
   readonly operation: Understood & { readonly name: string; readonly action: Action };
 }
 
-/** Undefined: the header is missing, or the operation ignores it. An ignored header must not influence authorization. */
+/** The value of a header, or undefined if the operation ignores it: an ignored header must not influence authorization. */
 export function usedHeader({ request, operation }: Asked, name: string): string | undefined {
   return operation.headers.has(name) ? request.headers.get(name) : undefined;
 }
@@ -53,7 +53,7 @@ export function needsOf(asked: Asked): readonly Need[] {
 function impliedActions(asked: Asked): readonly Action[] {
   const sent = (name: string): string => usedHeader(asked, name) ?? "";
   const isOn = (name: string): boolean => isTrue(name, sent(name));
-  // The outcome of a change on condition of an ETag reveals the ETag.
+  // The result of a write that is conditional on an ETag reveals the ETag, so it also requires GetObject.
   const comparesEtag = (): boolean => ["if-match", "if-none-match"].some((name) => !["", "*"].includes(sent(name).trim()));
   const bypass = () => isOn("x-amz-bypass-governance-retention") && "BypassGovernanceRetention";
   const only = (...actions: readonly (Action | false)[]) => actions.filter((one) => one !== false);
@@ -82,7 +82,7 @@ function impliedActions(asked: Asked): readonly Action[] {
   }
 }
 
-/** Response headers about an object that only callers with another right may see. */
+/** Response headers that are sent only to callers with an additional permission, listed by that permission. */
 export const GUARDED_HEADERS: readonly (readonly [Action, readonly string[]])[] = [
   ["GetObjectTagging", ["x-amz-tagging-count"]],
   ["GetObjectRetention", [LOCK.MODE, LOCK.UNTIL]],

@@ -36,7 +36,7 @@ export async function putNotification({ client, buckets, request, by, document, 
   return {};
 }
 
-/** The end of what `qdfs watch` shows now. @throws QdfsError CLUSTER_UNREACHABLE */
+/** The current position in the change log, as `qdfs watch` reports it. @throws QdfsError CLUSTER_UNREACHABLE */
 async function presentPosition(client: Client, directory: string): Promise<string> {
   let found: string | undefined;
   for await (const { position } of client.watch(directory)) {
@@ -57,7 +57,7 @@ function rulesIn(sent: XmlNode, webhooks: ReadonlySet<string>): readonly NewRule
   return rules;
 }
 
-/** Adds the new ID to `ids`. Clients send the rules that they have read, and new ones without an ID. */
+/** Generates an unused rule ID and adds it to `ids`. Clients send back existing rules together with new ones that lack an ID. */
 function unusedId(ids: string[]): string {
   let number = 1;
   while (ids.includes(`rule-${number}`)) number += 1;

@@ -25,7 +25,7 @@ export async function getObjectLock({ buckets, request }: Call): Promise<S3Respo
   return { body: xml("ObjectLockConfiguration", { ObjectLockEnabled: "Enabled", Rule: rule }) };
 }
 
-/** Every later put must get the new default. */
+/** Waits until all gateways know the new default retention, because it must apply to every later write. */
 export async function putObjectLock({ buckets, request, by, document }: Call): Promise<S3Response> {
   const objectLock = objectLockIn(await document());
   await buckets.setObjectLock(request.bucket, () => objectLock, by);
@@ -86,7 +86,7 @@ export async function putLegalHold(call: Call): Promise<S3Response> {
   return { headers: await amendObject(call, holdOf(status)) };
 }
 
-/** The headers that are stored with the version, and those of the answer. */
+/** Returns the headers stored with the requested version (`stored`), and the version headers for the response (`headers`). */
 async function lockedVersion(call: Call): Promise<Record<"stored" | "headers", Readonly<Record<string, string>>>> {
   await requireLock(call);
   const version = await requiredVersion(call, targetOf(call));

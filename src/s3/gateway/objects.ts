@@ -23,7 +23,7 @@ import { deletedHeaders, versionHeaders, writtenHeaders } from "./versioning.ts"
 /** This header of a "snowball" upload looks like metadata, but asks MinIO to unpack the body, which is a tar archive. */
 const UNPACK = "x-amz-meta-snowball-auto-extract";
 
-/** The headers of an answer to a completed write. */
+/** The response headers of a successful write. */
 export function doneHeaders(periods: Periods, done: PutResult): Record<string, string> {
   return { ...writtenHeaders(periods, done), "x-qdfs-guarantee": done.guarantee, "x-qdfs-acks": String(done.acks) };
 }
@@ -81,7 +81,7 @@ export async function deleteObject(call: Call): Promise<S3Response> {
   const { bucket, versionId: id } = targetOf(call);
   const options = lockOptions(call);
   const { versioned } = await call.buckets.require(bucket);
-  // Without versioning, S3 knows only one version.
+  // Without versioning, the null version is the current object.
   if (id === undefined || (id === NULL && versioned.length === 0)) return await deleteCurrent(call, versioned);
   return await deleteVersion(call, versioned, id, options);
 }
@@ -101,14 +101,14 @@ async function deleteCurrent(call: Call, periods: Periods): Promise<S3Response> 
   }
 }
 
-/** Deletes a version or a delete marker for good. If there is none, an earlier attempt may have deleted it. */
+/** Permanently deletes a version or delete marker. A missing one is no error: an earlier attempt may have deleted it. */
 async function deleteVersion(call: Call, periods: Periods, id: string, options: LockOptions): Promise<S3Response> {
   const { request, client } = call;
   const path = nameOf(request);
   const stored = await Array.fromAsync(storedAs(call, path, periods, id));
   const [shown] = stored;
   if (shown !== undefined) checkConditions(call, shown);
-  // The newest one goes last, or an older one would appear in its place.
+  // Delete the newest version last, or an older one would become visible in its place.
   for (const version of stored.toReversed()) {
     try {
       await client.removeVersion(path, storedId(version), options);

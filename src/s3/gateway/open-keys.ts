@@ -7,18 +7,18 @@ import { AccessKeys, type KnownKey } from "./access-keys.ts";
 
 export interface OpenKeys {
   readonly keys: AccessKeys;
-  /** The given key, or else the newest. It is shown to the user. */
+  /** The key to show to the user: the one that was given, or else the newest. */
   readonly newest: AccessKey;
 }
 
 /**
- * * added: a separate gateway adds the key to the others. It never ends.
- * * own: the command that runs the cluster adds it.
- * * replacing: as own, and the generated key and the former own ones end.
+ * * added: a standalone gateway adds the key to the existing ones. A later start never revokes it.
+ * * own: the command that runs the cluster adds the key.
+ * * replacing: like `own`, but also revokes the generated key and earlier `own` keys.
  */
 export type KeyUse = "added" | "own" | "replacing";
 
-/** `given`: an access key that clients already use. */
+/** Loads the keys of an open cluster, and stores `given`, an access key that clients already use, if there is one. */
 export async function openKeys(
   client: Client,
   { clock, random }: Runtime,

@@ -1,7 +1,7 @@
 /**
  * The operations of S3: for each its route, its action in policies, its handler, and the parameters, headers and XML elements
- * that it understands. demands.ts refuses everything else that could change the meaning of a request. test/s3/model.test.ts holds
- * this table against Amazon's model of S3.
+ * that it supports. demands.ts rejects everything else that could change the meaning of a request. test/s3/model.test.ts checks
+ * this table against Amazon's API model of S3.
  */
 
 import { assert } from "../../base/errors.ts";
@@ -63,17 +63,20 @@ import { getVersioning, putVersioning } from "./versioning.ts";
 import { deleteWebsite, getWebsite, putWebsite, WEBSITE } from "./website.ts";
 
 interface Row {
-  /** The method, what the path names, and the parameter that selects the operation. ` from`: with `x-amz-copy-source`. */
+  /**
+   * HTTP method, path pattern, and the query parameter that selects the operation. Ends in ` from` for a copy
+   * (`x-amz-copy-source`).
+   */
   readonly route: string;
-  /** Its name in policies, if that is another. */
+  /** The operation's action name in policies, if it differs from the operation's name. */
   readonly action?: Action;
   readonly handler: Handler;
   readonly query?: readonly string[];
   readonly headers?: readonly string[];
   readonly xml?: XmlShape;
-  /** It reads a bucket's settings, which a gateway caches for a second. */
+  /** The operation reads bucket settings, which a gateway caches for a second. */
   readonly isCached?: true;
-  /** Its answer says whether the object is encrypted. So does that of an operation which understands the header. */
+  /** The response says whether the object is encrypted. Implied for operations that accept the encryption header. */
   readonly showsEncryption?: true;
 }
 
@@ -110,7 +113,7 @@ const ACL = {
 
 const setting = (name: string, handler: Handler): Row => ({ route: `GET /bucket?${name}`, handler, isCached: true });
 
-/** By their names in Amazon's model. */
+/** The supported operations, keyed by their names in Amazon's API model. */
 export const OPERATIONS: Readonly<Record<string, Row>> = {
   ListBuckets: {
     route: "GET /",
@@ -125,7 +128,7 @@ export const OPERATIONS: Readonly<Record<string, Row>> = {
     xml: xmlShape(`CreateBucketConfiguration(LocationConstraint Tags(${TAG}))`),
   },
   HeadBucket: { route: "HEAD /bucket", action: "ListBucket", handler: headBucket, isCached: true },
-  // MinIO's client sends its header after it has emptied the bucket. One that is not empty is refused.
+  // MinIO's client sends `x-minio-force-delete` after emptying the bucket. Deleting a non-empty bucket still fails.
   DeleteBucket: { route: "DELETE /bucket", handler: deleteBucket, headers: ["x-minio-force-delete"] },
   ListObjects: { route: "GET /bucket", action: "ListBucket", handler: listObjects, query: [...OBJECT_LISTING, "marker"] },
   ListObjectsV2: {
@@ -159,7 +162,7 @@ export const OPERATIONS: Readonly<Record<string, Row>> = {
   PutBucketVersioning: {
     route: "PUT /bucket?versioning",
     handler: putVersioning,
-    // MinIO's libraries send the last two, also when they are off.
+    // MinIO's libraries send MFADelete and ExcludeFolders even when these options are off.
     xml: xmlShape("VersioningConfiguration(Status MfaDelete MFADelete ExcludeFolders)"),
   },
   GetBucketAcl: setting("acl", getBucketAcl),
@@ -329,15 +332,15 @@ export const OPERATIONS: Readonly<Record<string, Row>> = {
     action: "PutObject",
     handler: completeMultipartUpload,
     headers: [...WRITE_CONDITIONS, ...CHECKSUM_HEADERS, "x-amz-checksum-type", "x-amz-mp-object-size", ENCRYPTION],
-    // Some clients send each part as ListParts showed it. Its ETag says more than its time.
+    // Some clients send each part as ListParts returned it. LastModified is ignored, because the ETag identifies the part.
     xml: xmlShape(`CompleteMultipartUpload(Part*(PartNumber ETag Size LastModified ${CHECKSUM_ELEMENTS.join(" ")}))`),
   },
   AbortMultipartUpload: { route: "DELETE /bucket/key?uploadId", handler: abortMultipartUpload },
 };
 
 /**
- * Parameters that select an operation of S3 or MinIO which is not served. A write with any unknown parameter is refused, but a
- * read needs this list: it would be answered with the object or the listing.
+ * Query parameters that select an unsupported operation of S3 or MinIO. Writes reject every unknown parameter, but reads ignore
+ * them, so without this list such a request would return the object or the listing.
  */
 const NOT_SERVED = [
   ...["abac", "analytics", "annotation", "default-storage-class", "events", "intelligent-tiering", "inventory", "lambdaArn"],
@@ -355,21 +358,21 @@ const selectorOf = (route: string): string | undefined => /\?([\w-]+)/.exec(rout
 const BY_ROUTE: ReadonlyMap<string, Operation> = new Map(
   Object.entries(OPERATIONS).map(([name, row]) => {
     const query = new Set([...(row.query ?? []), selectorOf(row.route) ?? ""]);
-    // A document is verified like an object.
+    // An XML body can carry the same checksum headers as an object.
     const headers = new Set([...(row.headers ?? []), ...(row.xml === undefined ? [] : CHECKSUM_HEADERS)]);
     const action = row.action ?? ACTIONS.find((one) => one === name);
     assert(action !== undefined, `${name} has an action`);
     return [row.route, { ...row, name, action, query, headers }];
   }),
 );
-/** What is not served comes first: `GET ?part&uploadId` is not ListParts. The kind of a listing comes last. */
+/** Selecting parameters by priority. Unsupported ones come first (`GET ?part&uploadId` is not ListParts), `list-type` last. */
 const SELECTORS = [...new Set([...NOT_SERVED, ...[...BY_ROUTE.keys()].flatMap((route) => selectorOf(route) ?? [])])].sort(
   (a, b) => Number(a === "list-type") - Number(b === "list-type"),
 );
 const SELECTORS_IN_LOWER_CASE = new Set(SELECTORS.filter((name) => name !== "list-type").map((name) => name.toLowerCase()));
 
 /**
- * The operation of a request, if it can be carried out in full.
+ * Finds the operation of a request, and checks that it supports all of the request's headers and parameters.
  * @throws S3Error InvalidURI, MethodNotAllowed, and as checkDemands
  */
 export function operationOf(request: S3Request): Operation {

@@ -13,7 +13,7 @@ import type { Runtime } from "../../ports.ts";
 import { noSuchKey } from "../secrets.ts";
 import { type AccessKeys, hasExpired, type KnownKey } from "./access-keys.ts";
 
-/** The cluster, with somebody's rights. */
+/** Access to the cluster with the permissions of one identity. */
 export interface Store {
   readonly client: Client;
   readonly buckets: Buckets;
@@ -21,7 +21,7 @@ export interface Store {
 }
 
 export class Owners {
-  /** Has the rights of the gateway itself. It may only read, and only what it needs before it knows who is asking. */
+  /** Access as the gateway itself: read-only, and used for what must be read before the caller is authorized. */
   readonly nobody: Store;
   readonly #runtime: Runtime;
   readonly #keys: AccessKeys;
@@ -55,12 +55,12 @@ export class Owners {
     return isAuthor(author, key, key.rights?.policies === true) ? key : undefined;
   }
 
-  /** `name`: an access key, or the name of its account. */
+  /** Whether `name` is a known access key, or the name of an account that has one. */
   hasKeyNamed(name: string): boolean {
     return this.#keys.get(name) !== undefined || this.#keys.owners().has(name);
   }
 
-  /** Otherwise a gateway that runs for years would keep clients for all keys that ever existed. */
+  /** Closes the clients of accounts that no longer have a key, so that a long-running gateway does not accumulate them. */
   #forgetFormer(): void {
     const owners = this.#keys.owners();
     for (const [owner, { client }] of this.#stores) {

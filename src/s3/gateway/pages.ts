@@ -9,7 +9,7 @@ import type { S3Response } from "./call.ts";
 import { isSelector, namesOperation } from "./operations.ts";
 import { type Read, serveWebsite, withIndex } from "./website.ts";
 
-/** With one of these parameters, a request for the top of a bucket may be a listing or a page. */
+/** With one of these parameters, a request for the root of a bucket may be either a listing or a web page. */
 const LISTING = ["prefix", "delimiter", "marker", "max-keys"];
 
 /** Whether an unsigned request is an ordinary read of a URL, as opposed to a call of the S3 API. */
@@ -18,8 +18,8 @@ export function isPageRead(request: S3Request): boolean {
 }
 
 /**
- * The top of a bucket is its listing, as in S3. If the listing is refused, the browser gets the index page, provided that it may
- * read that page. `endpoint`: `http://HOST[:PORT]`, as the client knows the gateway.
+ * Serves an unsigned read. As in S3, the root of a bucket returns its listing. If the listing is denied, the browser gets the
+ * index page, provided that it may read that page. `endpoint`: `http://HOST[:PORT]`, as the client sees the gateway.
  */
 export async function servePage(
   request: S3Request,

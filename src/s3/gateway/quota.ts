@@ -1,4 +1,4 @@
-/** Holds writes to the quota of their bucket. */
+/** Enforces bucket quotas on writes. */
 import type { Payload } from "../payload.ts";
 import type { Call } from "./call.ts";
 
@@ -7,7 +7,10 @@ export async function requireRoom({ buckets, request }: Call, sizeBytes: number)
   (await buckets.quotaCheck(request.bucket, request.key))?.(sizeBytes);
 }
 
-/** The body. If its length is not known, it throws once it has grown too large. @throws S3Error QuotaExceeded, NoSuchBucket */
+/**
+ * Checks the quota and returns the request body. A body of unknown length throws once it exceeds the quota.
+ * @throws S3Error QuotaExceeded, NoSuchBucket
+ */
 export async function withinQuota({ buckets, request }: Call, { body, sizeBytes }: Payload): Promise<Payload["body"]> {
   const check = await buckets.quotaCheck(request.bucket, request.key);
   check?.(sizeBytes ?? 0);

@@ -23,7 +23,7 @@ function consistency(call: Call): Pick<ReadOptions, "consistency"> {
 export async function getObject(call: Call): Promise<S3Response> {
   const { query } = call.request;
   const target = targetOf(call);
-  // Otherwise a link could make a browser take anybody's upload for a web page.
+  // Otherwise a link with `response-content-type` could make a browser render anybody's upload as a web page.
   if (call.signer === undefined && [...query.keys()].some((name) => name.startsWith("response-")))
     throw new S3Error("AccessDenied", "Only a signed request can choose the headers of its answer.");
   const part = query.has("partNumber") ? partNumber(call) : undefined;
@@ -59,7 +59,7 @@ export async function getObject(call: Call): Promise<S3Response> {
   }
 }
 
-/** Reads the first piece now. If that fails, the client can still get an error, instead of a status of 200 and nothing else. */
+/** Reads the first piece before the status is sent, so that a failure becomes an error response instead of a truncated 200. */
 async function begun(body: AsyncIterable<Uint8Array>): Promise<AsyncIterable<Uint8Array>> {
   const pieces = body[Symbol.asyncIterator]();
   let first: IteratorResult<Uint8Array> | undefined = await pieces.next();
@@ -77,7 +77,7 @@ interface Found {
   readonly range: ByteRange | undefined;
 }
 
-/** Finds the whole object if it has no such range, because the conditions are checked before the range. */
+/** Reads the range, or the whole object if the range is unsatisfiable, because preconditions are checked before the range. */
 async function find(call: Call, options: ReadOptions, range: ByteRange | undefined): Promise<Found> {
   const path = nameOf(call.request);
   try {
@@ -151,7 +151,7 @@ async function onePart(call: Call, found: GetResult, part: number): Promise<S3Re
   return { ...answer, headers: { ...answer.headers, ...count } };
 }
 
-/** The only part of an object that came in one piece has the object's checksum. The type is always the object's. */
+/** The checksum headers of a part. A single-part object uses its own checksum. The checksum type is always the object's. */
 function checksumsOfPart(version: FileVersion, part: number): FileVersion["headers"] {
   const { [PARTS]: parts, [CHECKSUM_TYPE]: type = "FULL_OBJECT" } = version.headers;
   return parts === undefined ? version.headers : { ...partChecksums(version)[part - 1], [CHECKSUM_TYPE]: type };

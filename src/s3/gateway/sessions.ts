@@ -1,7 +1,7 @@
 /**
- * Temporary credentials, from `AssumeRole` of STS. Nothing is stored. The token says whose session it is, until when, and with
- * which policy. The session's access key and secret are derived from the token and from its key's secret, so every gateway knows
- * them, a changed token has others, and they end with the key.
+ * Temporary credentials from STS `AssumeRole`. Nothing is stored: the token holds the parent key, the expiry and the session
+ * policy. The session's access key and secret are derived from the token and the parent key's secret. So every gateway can verify
+ * them, a modified token yields different credentials, and revoking the parent key revokes its sessions.
  */
 
 import { createHmac } from "node:crypto";
@@ -18,12 +18,12 @@ import type { XmlElements } from "../xml.ts";
 import { type AccessKeys, hasExpired, type KnownKey } from "./access-keys.ts";
 
 export const SESSION_SEC = { min: 900, usual: 3_600, max: 7 * 24 * 3_600 } as const;
-/** Without the spaces between its tokens. The token is sent with each request, and a request's head has 16 KiB. */
+/** Size limit of a minified session policy. It is part of the token, which must fit into the 16 KiB of request headers. */
 export const SESSION_POLICY_BYTES_MAX = 4_096;
-/** As in STS. A longer name is cut, because it is part of the token. */
+/** The same limit as in AWS STS. A longer name is truncated, because it is part of the token. */
 const SESSION_NAME_LENGTH_MAX = 64;
 const KNOWN_MAX = 2_000;
-/** There are no roles, and no policy can name a session's tags or source. So these change nothing. */
+/** AssumeRole parameters that are accepted but grant nothing: there are no roles, and policies cannot refer to session tags. */
 const WITHOUT_EFFECT =
   /^(?:Action|Version|RoleArn|RoleSessionName|ExternalId|SourceIdentity|(?:Tags|TransitiveTagKeys)(?:\..*)?)$/;
 
@@ -39,12 +39,12 @@ const Token = v.object({
 export interface Session {
   readonly name: string;
   readonly untilMs: number;
-  /** Undefined: it may do what its key may. */
+  /** The session policy. Undefined: the session has all permissions of its parent key. */
   readonly policy: Policy | undefined;
   readonly needsTags: boolean;
 }
 
-/** Whose credentials these are. */
+/** The key or session that a request's credentials belong to. */
 export interface Identity {
   /** For a session, the key that began it. */
   readonly key: KnownKey;
@@ -57,7 +57,7 @@ export type Signer = Identity & Pick<Signed, "algorithm" | "authType" | "signedA
 
 export class Sessions {
   readonly #keys: AccessKeys;
-  /** By their tokens. Only tokens that were verified are kept. */
+  /** Cache of verified sessions, keyed by token. */
   readonly #known = new BoundedCache<string, Session>(KNOWN_MAX);
 
   constructor(keys: AccessKeys) {
@@ -149,7 +149,10 @@ function parseToken(token: string): v.InferOutput<typeof Token> | undefined {
   }
 }
 
-/** Undefined: the gateway has no signing key for that day. No region has a line break, so these are no signing keys. */
+/**
+ * Derives a session's credentials; undefined if the gateway has no signing key for that day. The HMAC input contains a line
+ * break, which no region name does, so the result cannot collide with a signing key.
+ */
 function credentialsOf({ secret }: KnownKey, day: string, token: string): Record<"accessKey" | "secretKey", string> | undefined {
   const dayKey = typeof secret === "string" ? dayKeyOf(secret, day) : secret.get(day);
   if (dayKey === undefined) return undefined;

@@ -4,7 +4,7 @@ import type { ObjectAttributes } from "../../client/objects.ts";
 import { FILE_BYTES_MAX, HEADERS_BYTES_MAX, METADATA_BYTES_MAX } from "../../limits.ts";
 import { S3Error } from "../s3-error.ts";
 
-/** Takes as much room as the MD5 that is known only after the upload. */
+/** Placeholder for size checks, as long as the real MD5, which is known only after the upload. */
 export const ANY_MD5: string = "0".repeat(32);
 
 /** `sizeBytes` is undefined if the client has not announced it. @throws S3Error EntityTooLarge */

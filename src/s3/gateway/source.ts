@@ -1,4 +1,4 @@
-/** Where a request comes from, as far as the gateway can know. Policies depend on it, so a client's own word does not count. */
+/** Determines the client's address and protocol. Policies depend on them, so only trusted proxies may supply them in headers. */
 import type { S3Request } from "../request.ts";
 
 export interface Origin {
@@ -14,8 +14,8 @@ export interface Origin {
 const TLS_BEHIND_PROXY = "1.0";
 
 /**
- * `peer`: the other end of the connection. Each proxy adds the address that it saw to X-Forwarded-For. The client is the last one
- * there that is no trusted proxy; it may have invented those before it.
+ * `peer`: the other end of the connection. Each proxy appends the address that it saw to X-Forwarded-For. The client is the last
+ * entry that is not a trusted proxy; earlier entries may be forged.
  */
 export function originOf({ headers }: S3Request, peer: Origin, isTrusted: (address: string) => boolean): Origin {
   const direct = withoutMapping(peer.address);

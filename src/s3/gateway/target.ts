@@ -36,7 +36,7 @@ export function copySource(call: { readonly request: S3Request }): Target {
     const [, bucket = "", key = ""] = /^\/?([^/]+)\/(.+)$/s.exec(decodeURIComponent(name)) ?? [];
     if (bucket !== "" && (query === "") === (versionId === undefined)) return { bucket, key, versionId };
   } catch {
-    // It gets the same error as a name without a bucket.
+    // Invalid percent-encoding gets the same error as a source without a bucket.
   }
   throw invalidValue("x-amz-copy-source", text);
 }

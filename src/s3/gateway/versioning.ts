@@ -16,7 +16,7 @@ export function versionHeaders(periods: Periods, version: FileVersion): Record<s
   };
 }
 
-/** The headers of an answer to a write. S3 names the new version only while versioning is on. */
+/** The version headers of a response to a write. S3 returns the version ID only while versioning is enabled. */
 export function writtenHeaders(periods: Periods, written: VersionId): Record<string, string> {
   return {
     "x-qdfs-version": String(written.version),

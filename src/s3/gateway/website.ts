@@ -1,6 +1,6 @@
 /**
- * A bucket as a website. Amazon has an endpoint of its own for that. Here it is every unsigned GET or HEAD of a plain URL. What
- * may be read is decided as for any other request.
+ * Static website hosting. Amazon uses a separate endpoint for it; here it applies to every unsigned GET or HEAD of a plain URL.
+ * These reads are authorized like any other request.
  */
 
 import { uriEncoded } from "../../base/uri.ts";
@@ -23,7 +23,7 @@ export const WEBSITE: XmlShape = xmlShape(`WebsiteConfiguration(IndexDocument(Su
 
 export type Read = (request: S3Request) => Promise<S3Response>;
 
-/** A browser that asks for a folder gets the page in it. */
+/** Maps a request for a folder to the folder's index document. */
 export function withIndex(request: S3Request, index: string = INDEX_DEFAULT): S3Request {
   return request.path.endsWith("/") ? { ...request, key: `${request.key}${index}` } : request;
 }
@@ -32,7 +32,7 @@ export function withIndex(request: S3Request, index: string = INDEX_DEFAULT): S3
 export async function serveWebsite(website: Website, request: S3Request, endpoint: string, read: Read): Promise<S3Response> {
   const { bucket, key, path } = request;
   const { index = INDEX_DEFAULT, errorKey, redirectAll, rules } = website;
-  // The host may name the bucket.
+  // In a virtual-hosted-style request, the path does not contain the bucket.
   const top = uriDecoded(path) === `/${key}` ? "" : `/${bucket}`;
   // Node decodes the target as Latin-1, so each character outside ASCII stands for one byte.
   const rawQuery = request.rawQuery.replace(/[\x80-\xff]/g, (byte) => `%${byte.charCodeAt(0).toString(16).toUpperCase()}`);
@@ -53,7 +53,9 @@ export async function serveWebsite(website: Website, request: S3Request, endpoin
   const toFolder = { status: 302, headers: { location: `${endpoint}${path}/${query}` } };
   if (key === "" && !path.endsWith("/")) return toFolder;
 
-  /** Another object than the one that the client's conditions and range are about. Undefined: it cannot be had. */
+  /**
+   * Reads another object, without the client's conditional and range headers. Undefined if that fails with a status below 500.
+   */
   const other = (method: string, otherKey: string) =>
     read({
       ...request,
