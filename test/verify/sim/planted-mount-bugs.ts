@@ -33,7 +33,7 @@ export const MOUNT_BUGS: readonly PlantedBug[] = [
   bug(
     "close-does-not-wait",
     "a close returns before the commit, which is left to the release",
-    1,
+    6,
     "mount/open-files.ts",
     "(await this.#isStillSaving(handle, closer))",
     "true",
@@ -41,7 +41,7 @@ export const MOUNT_BUGS: readonly PlantedBug[] = [
   bug(
     "empty-version-of-a-shell",
     "the first close of `> file` commits it, while it is empty",
-    9,
+    13,
     "mount/open-files.ts",
     "(await this.#isStillSaving(handle, closer))",
     "false",
@@ -49,7 +49,7 @@ export const MOUNT_BUGS: readonly PlantedBug[] = [
   bug(
     "replacing-drops-history",
     "a commit that replaces its own version also drops the one before it (P49)",
-    3,
+    13,
     "register/head.ts",
     "? base.history :",
     "? base.history.slice(1) :",
@@ -75,7 +75,7 @@ export const MOUNT_BUGS: readonly PlantedBug[] = [
   bug(
     "append-not-rebased",
     "after another writer was faster, an appended file goes on top as it is",
-    6,
+    13,
     "mount/commit.ts",
     "await appendTo(tree, node, file, edit.from, base);",
     "",
@@ -83,7 +83,7 @@ export const MOUNT_BUGS: readonly PlantedBug[] = [
   bug(
     "change-in-place-on-top",
     "a file that was changed in place replaces the version of a faster writer",
-    4,
+    12,
     "mount/commit.ts",
     'if (edit.kind === "in place" || (newest',
     "if ((newest",
@@ -91,7 +91,7 @@ export const MOUNT_BUGS: readonly PlantedBug[] = [
   bug(
     "conflict-not-reported",
     "a close succeeds although the changes are in a conflict file",
-    1,
+    5,
     "mount/commit.ts",
     "file.lostConflict();",
     "",
@@ -107,7 +107,7 @@ export const MOUNT_BUGS: readonly PlantedBug[] = [
   bug(
     "rename-always-replaces",
     "RENAME_NOREPLACE relies on the look-up before it",
-    21,
+    25,
     "mount/rename.ts",
     'if (codeOf(error) !== "ALREADY_EXISTS" || !this.#mayReplace) throw error;',
     'if (codeOf(error) !== "ALREADY_EXISTS") throw error;',
@@ -123,7 +123,7 @@ export const MOUNT_BUGS: readonly PlantedBug[] = [
   bug(
     "rename-without-claim",
     "two mounts that rename one file both copy it (P47)",
-    1,
+    7,
     "client/files/move.ts",
     "const claimed = steps.hasClaims ? await this.#claim(source) : source;",
     "const claimed = source;",
