@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test";
 import { existsSync, readFileSync } from "node:fs";
 import { basename, dirname, join, relative } from "node:path";
+import { ALARM_KINDS } from "../src/cluster/alarm.ts";
 import { diaryIn } from "./diary.ts";
 
 const ROOT = join(import.meta.dir, "..");
@@ -75,6 +76,38 @@ test("the index links to every page", () => {
   expect(find("docs/*/**/*.md").filter((page) => !index.includes(`](${relative("docs", page)})`))).toEqual([]);
 });
 
+test("a search for the usual term finds the page that covers it", () => {
+  const termsOf = {
+    "README.md": ["S3-compatible", "object storage", "high availability", "web console", "FUSE"],
+    "docs/start/tour.md": ["quick start"],
+    "docs/start/concepts.md": ["strong consistency", "replication factor", "deduplication"],
+    "docs/guides/console.md": ["open the web console", "web UI", "dashboard"],
+    "docs/guides/files.md": ["undelete a file", "trash", "point-in-time", "snapshot"],
+    "docs/guides/mount.md": ["FUSE"],
+    "docs/operations/backup.md": ["back up files"],
+    "docs/operations/disks.md": ["NFS", "bit rot", "self-healing"],
+    "docs/operations/monitoring.md": ["latency graph", "p99", "Prometheus"],
+    "docs/operations/reverse-proxy.md": ["reverse proxy", "nginx", "Caddy"],
+    "docs/operations/runbooks.md": ["replace a failed disk", "replace a failed machine", "lost majority"],
+    "docs/operations/scaling.md": ["failover", "rebalancing", "decommission"],
+    "docs/operations/security.md": ["authentication", "revoke"],
+    "docs/operations/troubleshooting.md": ["troubleshooting"],
+    "docs/operations/upgrade.md": ["rolling upgrade", "downgrade"],
+  };
+  const missing = Object.entries(termsOf).flatMap(([page, terms]) => {
+    const text = read(page).replaceAll(/\s+/g, " ").toLowerCase();
+    return terms.filter((term) => !text.includes(term.toLowerCase())).map((term) => `${page}: ${term}`);
+  });
+  expect(missing).toEqual([]);
+});
+
+test("the table of alarms has every kind", () => {
+  const rows = read("docs/operations/monitoring.md")
+    .match(/^\| `.*? \|/gm)
+    ?.join("");
+  expect(Object.keys(ALARM_KINDS).filter((kind) => !rows?.includes(`\`${kind}\``))).toEqual([]);
+});
+
 test("every file that a comment names exists", () => {
   const names = new Set(["*.*", "{src,test,docs,proto}/**/*.*"].flatMap(find).map((file) => basename(file)));
   const dead = find("src/**/*.ts").flatMap((file) =>
@@ -111,8 +144,8 @@ test("the lines of comments fit on a screen", () => {
 });
 
 test("every command that people are told to type is run by a test", () => {
-  const typing = ["test/e2e/documents.test.ts", ...find("test/install/*.test.ts")].map(read).join("\n");
-  const isTyped = (document: string) => [`open("${document}")`, `block("${document}"`].some((call) => typing.includes(call));
+  const typing = [...find("test/e2e/{documents,reverse-proxy}.test.ts"), ...find("test/install/*.test.ts")].map(read).join("\n");
+  const isTyped = (document: string) => typing.includes(`"${document}"`);
   const untyped = DOCUMENTS.filter((document) => /^```sh/m.test(read(document)) && !isTyped(document));
   expect(untyped).toEqual(["test/power/README.md"]); // these run tests
   expect(wrong(/^```(sh)$/gm, (_, document) => !untyped.includes(document))).toEqual([]);

@@ -151,7 +151,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ or $labels.server $labels.instance }} has raised the alarm {{ $labels.kind }}"
-          description: "docs/operations/operating.md says what it means."
+          description: "docs/operations/monitoring.md says what it means."
       - alert: QdfsScrubLate
         expr: qdfs_alarms{kind="scrub-late"} > 0
         for: 1d
@@ -165,7 +165,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The webhook {{ $labels.webhook }} has not accepted a notification for {{ $value | humanizeDuration }}"
-          description: "The log of {{ $labels.instance }} says why. Notifications wait until the web server accepts them (docs/guides/s3.md)."
+          description: "The log of {{ $labels.instance }} says why. Notifications wait until the web server accepts them (docs/guides/notifications.md)."
       - alert: QdfsNoBackup
         expr: time() - qdfs_backup_timestamp_seconds > 7 * 86400
         for: 1d

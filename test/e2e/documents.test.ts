@@ -13,8 +13,8 @@ import { TypedDocument } from "./typed.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
-test("README.md works for a newcomer, line by line", async () => {
-  await using readme = await TypedDocument.open("README.md");
+test("README.md and the quick start work for a newcomer, line by line", async () => {
+  await using readme = await TypedDocument.open("README.md", "docs/start/tour.md");
   // The harness has built it.
   await readme.type("start", { "npm start": "dist/qdfs up", "npm install": "true", "npm test": "true" });
   const tour = await readme.type("tour");
@@ -23,15 +23,15 @@ test("README.md works for a newcomer, line by line", async () => {
   const killed = await readme.type("kill", { PID: String(pid) });
   for (const shown of ["still here", "exit code 11"]) expect(killed).toContain(shown);
   expect(await readme.type("bench")).toContain("all as promised");
-  expect(readme.left).toEqual(["machines"]);
+  expect(readme.left).toEqual([]);
 });
 
-test.if(LONG)("the commands in README.md make a secure cluster of three machines, which goes on without the first", async () => {
-  await using readme = await TypedDocument.open("README.md");
-  await readme.type("machines");
-  await readme.run("qdfs login TOKEN; echo hello | qdfs put - /a --wait 1m");
-  for (const directory of ["/var/lib/qdfs/super", "/disk1/qdfs"]) await readme.kill(directory);
-  expect(await readme.run("qdfs token ls; qdfs ls /; qdfs cat /a")).toMatch(/admin .*\ba\b.*hello/s);
+test.if(LONG)("docs/start/cluster.md makes a secure cluster of three machines, which goes on without the first", async () => {
+  await using guide = await TypedDocument.open("docs/start/cluster.md");
+  for (const name of ["first", "others", "datanodes", "clients"]) await guide.type(name);
+  await guide.run("echo hello | qdfs put - /a --wait 1m");
+  for (const directory of ["/var/lib/qdfs/super", "/disk1/qdfs"]) await guide.kill(directory);
+  expect(await guide.run("qdfs token ls; qdfs ls /; qdfs cat /a")).toMatch(/admin .*\ba\b.*hello/s);
 });
 
 test("docs/operations/security.md works for an administrator", async () => {
@@ -64,25 +64,47 @@ test.if(LONG)("docs/operations/security.md makes a running cluster secure", asyn
   expect(await guide.run(asBefore)).toContain("hello");
 });
 
-test.if(LONG)("docs/operations/operating.md works for an operator, from the first server to the last recovery", async () => {
-  await using manual = await TypedDocument.open("docs/operations/operating.md");
-  for (const name of ["supernode", "join", "datanodes", "clients"]) await manual.type(name);
+test.if(LONG)("docs/guides/files.md syncs, rolls back and undeletes a file", async () => {
+  await using guide = await TypedDocument.open("docs/guides/files.md");
+  await guide.serve("qdfs up --temp --no-s3 --nodes 1");
+  for (const name of ["copy", "sync"]) await guide.type(name);
+  expect(await guide.run("qdfs cat /docs/report.txt")).toContain("the second draft");
+  for (const name of ["versions", "undelete", "snapshot"]) await guide.type(name);
+  expect(await guide.run("qdfs cat /docs-before-review/report.txt")).toContain("first draft");
+  expect(guide.left).toEqual([]);
+});
+
+test.if(LONG)("the pages on operations work for an operator, from the first server to the last recovery", async () => {
+  await using manual = await TypedDocument.open(
+    "docs/start/cluster.md",
+    "docs/operations/monitoring.md",
+    "docs/operations/scaling.md",
+    "docs/operations/runbooks.md",
+    "docs/operations/space.md",
+    "docs/operations/disks.md",
+    "docs/operations/backup.md",
+  );
+  for (const name of ["first", "others", "datanodes", "clients"]) await manual.type(name);
   await manual.run("until qdfs doctor -q; do sleep 1; done; echo report | qdfs put - /reports/q3.pdf");
   for (const name of ["doctor", "watch", "grow", "drain"]) await manual.type(name);
   await manual.kill("/disk4/qdfs");
   await manual.run('until qdfs nodes | grep -q "dn-4  down"; do sleep 1; done');
-  for (const name of ["dead", "quorum", "kept", "purge", "scrub", "backup"]) await manual.type(name);
+  await manual.type("dead", { "dn-2": "dn-4" });
+  await manual.type("files");
+  await manual.run("qdfs rm /reports/q3.pdf");
+  for (const name of ["files-back", "quorum", "kept", "purge", "scrub", "backup"]) await manual.type(name);
   await manual.type("remove");
   await manual.run('qdfs status | grep "3 SuperNodes"');
   for (const place of ["", "-at-4", "-at-2"]) await manual.kill(`/var/lib/qdfs/super${place}`);
-  await manual.type("alone");
+  await manual.serve("qdfs supernode --host 10.0.0.2 --port 7000 --data /var/lib/qdfs/super --without-others");
   await manual.run("qdfs token create --name afterwards");
   await manual.kill("/var/lib/qdfs/super-at-2");
   await manual.type("recover");
   await manual.kill("/var/lib/qdfs/super-2");
   await manual.type("restore");
   expect(await manual.run("qdfs ls /reports")).toContain("q3.pdf");
-  expect(manual.left).toEqual([]);
+  // test/install/install.test.ts runs these with the Debian package.
+  expect(manual.left).toEqual(["supernode", "join", "datanode", "login", "gateway", "new-disk", "alone"]);
 });
 
 test.if(LONG)("docs/operations/erasure-coding.md starts a cluster with a code, and changes it", async () => {
@@ -151,7 +173,11 @@ test.if(LONG && canMount)("docs/guides/mount.md mounts a directory, and reads an
 
 test.if(LONG)("docs/guides/s3.md works with the tools that people have", async () => {
   await installClients();
-  await using guide = await TypedDocument.open("docs/guides/s3.md");
+  await using guide = await TypedDocument.open(
+    "docs/operations/gateways.md",
+    "docs/guides/s3.md",
+    "docs/guides/notifications.md",
+  );
   await guide.serve("qdfs up --temp --no-s3 --secure");
   await guide.run("qdfs login TOKEN");
   const said = await guide.type("gateway", { "--port 9000": "--port 0" });

@@ -37,8 +37,10 @@ export class TypedDocument implements AsyncDisposable {
   /** The last token of an S3 gateway that a command has printed. */
   #gateway = "";
 
-  static async open(document: string): Promise<TypedDocument> {
-    return new TypedDocument(readFileSync(join(ROOT, document), "utf8"), await freePorts());
+  /** Several documents are read as one, so the names of their blocks must differ. */
+  static async open(...documents: readonly string[]): Promise<TypedDocument> {
+    const text = documents.map((document) => readFileSync(join(ROOT, document), "utf8")).join("\n");
+    return new TypedDocument(text, await freePorts());
   }
 
   private constructor(text: string, port: number) {
@@ -57,7 +59,7 @@ export class TypedDocument implements AsyncDisposable {
   }
 
   /** All blocks in a language are one program. */
-  program(language: "ts" | "python"): string {
+  program(language: "ts" | "python" | "nginx" | "caddyfile"): string {
     const blocks = this.#text.matchAll(new RegExp(`^\`\`\`${language}\\n(.*?)^\`\`\`$`, "gms"));
     return [...blocks].map(([, block = ""]) => block).join("\n");
   }

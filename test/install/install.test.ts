@@ -30,6 +30,8 @@ import { bash, block, eventually, get, getObjects, put, putObjects, Running } fr
 import { commitSources, User } from "./user.ts";
 
 const guide = (name: string) => block("docs/start/install.md", name);
+const cluster = (name: string) => block("docs/start/cluster.md", name);
+const runbook = (name: string) => block("docs/operations/runbooks.md", name);
 const KEY = { accessKey: "installer", secretKey: "a-secret-for-tests" };
 const KEY_VARIABLES = { MINIO_ROOT_USER: KEY.accessKey, MINIO_ROOT_PASSWORD: KEY.secretKey };
 
@@ -273,8 +275,8 @@ describe.if(LONG)("installation", () => {
       await eventually(() => network.run(getObjects(bucket)));
     });
 
-    test("makes a cluster of three servers, which goes on without the first", async () => {
-      using network = new Network(3);
+    test("makes a cluster of three servers, which survives the failures of the runbooks", async () => {
+      using network = new Network(4);
       await using first = await boot(network, 1, await freshRoot());
       await using second = await boot(network, 2, await freshRoot());
       await using third = await boot(network, 3, await freshRoot());
@@ -282,13 +284,13 @@ describe.if(LONG)("installation", () => {
       const onEach = (commands: string) => Promise.all(servers.map((server) => server.run(commands)));
       await Promise.all(servers.map((server, index) => install(server, index + 1)));
 
-      const secrets = await first.run(guide("supernode"));
+      const secrets = await first.run(cluster("supernode"));
       await first.run("rm /var/lib/qdfs/secrets");
-      const joining = guide("join").replace("THE_KEY", variable(secrets, "QDFS_RECOVERY_KEY"));
+      const joining = cluster("join").replace("THE_KEY", variable(secrets, "QDFS_RECOVERY_KEY"));
       for (const server of [second, third]) await server.run(joining);
-      await onEach(guide("datanode").replace("JOIN_TOKEN", variable(secrets, "QDFS_JOIN_TOKEN")));
-      const made = await third.run(guide("login").replace("ADMIN_TOKEN", variable(secrets, "QDFS_ADMIN_TOKEN")));
-      await onEach(guide("gateway").replace("GATEWAY_TOKEN", variable(made, "QDFS_SUPERNODE")));
+      await onEach(cluster("datanode").replace("JOIN_TOKEN", variable(secrets, "QDFS_JOIN_TOKEN")));
+      const made = await third.run(cluster("login").replace("ADMIN_TOKEN", variable(secrets, "QDFS_ADMIN_TOKEN")));
+      await onEach(cluster("gateway").replace("GATEWAY_TOKEN", variable(made, "QDFS_SUPERNODE")));
       const key = { accessKey: variable(made, "AWS_ACCESS_KEY_ID"), secretKey: variable(made, "AWS_SECRET_ACCESS_KEY") };
       const bucketAt = (host: number) => ({ url: `http://10.0.0.${host}:9000/photos`, ...key });
       for (const host of [1, 2, 3]) await eventually(() => network.run(putObjects(bucketAt(host))));
@@ -298,7 +300,34 @@ describe.if(LONG)("installation", () => {
       await first.stop("KILL");
       await network.run(getObjects(bucketAt(2)));
       await third.run(`${put("qdfs")}\n${get("qdfs")}`, "/root");
-      await third.run("qdfs ls /photos && qdfs token revoke camera");
+      await third.run("qdfs ls /photos");
+
+      // The first machine is replaced by a fourth.
+      const removeDead = async (host: number) => {
+        const nodes = await third.run("qdfs nodes");
+        const [, name = ""] = new RegExp(`^(dn-\\d+) +down .*10\\.0\\.0\\.${host}:`, "m").exec(nodes) ?? [];
+        await third.run(runbook("dead").replaceAll("dn-2", name));
+      };
+      await eventually(() => third.run("qdfs remove sn-1"));
+      await using fourth = await boot(network, 4, await freshRoot());
+      await install(fourth, 4);
+      await fourth.run(joining.replace("10.0.0.1", "10.0.0.2"));
+      const joinToken = await third.run("qdfs token create --node | grep -o 'qdfs1-[^ ]*'");
+      await fourth.run(cluster("datanode").replace("JOIN_TOKEN", joinToken.trim()));
+      await fourth.run(cluster("gateway").replace("GATEWAY_TOKEN", (await third.run("cat /etc/qdfs/gateway-token")).trim()));
+      await eventually(() => removeDead(1));
+      await eventually(() => third.run("qdfs doctor"));
+      await eventually(() => network.run(getObjects(bucketAt(4))));
+
+      // The disk of the third is replaced.
+      await third.run(`systemctl stop qdfs-datanode\nrm -r /var/lib/qdfs/data\n${runbook("new-disk")}`);
+      await eventually(() => removeDead(3));
+      await eventually(() => third.run("qdfs doctor"));
+
+      // Two machines are lost. The third has all files, on its new disk, and can change the cluster again.
+      for (const server of [second, fourth]) await server.stop("KILL");
+      await third.run(runbook("alone"));
+      await eventually(() => third.run("qdfs token create --name afterwards"));
     });
   });
 

@@ -37,7 +37,7 @@ tests:
           - exp_labels: { severity: warning, instance: g, webhook: index }
             exp_annotations:
               summary: "The webhook index has not accepted a notification for 20m 0s"
-              description: "The log of g says why. Notifications wait until the web server accepts them (docs/guides/s3.md)."
+              description: "The log of g says why. Notifications wait until the web server accepts them (docs/guides/notifications.md)."
       - alertname: QdfsFilesUnavailable
         eval_time: 2m
         exp_alerts:
@@ -114,7 +114,7 @@ tests:
           - exp_labels: { severity: warning, instance: a, kind: divergent }
             exp_annotations:
               summary: "a has raised the alarm divergent"
-              description: "docs/operations/operating.md says what it means."
+              description: "docs/operations/monitoring.md says what it means."
 
   - interval: 1m
     input_series:

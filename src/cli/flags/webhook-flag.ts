@@ -8,7 +8,7 @@ import { secretOfVariable } from "../config/small-file.ts";
 
 export function webhookOption() {
   return Option.Array("--webhook", [], {
-    description: "NAME=URL buckets may notify this web server of changes (see docs/guides/s3.md); may be repeated",
+    description: "NAME=URL buckets may notify this web server of changes (see docs/guides/notifications.md); may be repeated",
   });
 }
 

@@ -84,7 +84,7 @@ export function limitsPage(): readonly Block[] {
   return [
     ["# Limits"],
     wrap(`These are the sizes, counts and times. See also [what qdfs does not do](../../README.md#what-it-does-not-do), and the
-      [known limits of a cluster](../operations/operating.md#known-limits).`),
+      [known limits of a cluster](capacity.md#known-limits).`),
     ...Object.entries(GROUPS).flatMap(([title, limits]) => [
       [`## ${title}`],
       markdownTable(["what", "limit"], Object.entries(limits)),

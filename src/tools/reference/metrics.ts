@@ -41,7 +41,7 @@ export function metricsPage(): readonly Block[] {
   return [
     ["# Metrics"],
     wrap(`A SuperNode and a DataNode serve them for Prometheus at \`/metrics\` on their HTTP port, a gateway at \`/.metrics\`.
-      [operating.md](../operations/operating.md) says how to collect them. There are [alert rules](../monitoring/alerts.yml) and a
+      [monitoring.md](../operations/monitoring.md) says how to collect them. There are [alert rules](../monitoring/alerts.yml) and a
       [dashboard](../monitoring/grafana.json).`),
     ...SERVERS.flatMap(({ title, folder }) => [[`## ${title}`], table(folder)]),
     ["## Every server"],

@@ -1,6 +1,6 @@
 /**
  * Where qdfs deliberately answers differently from the release of MinIO in install.sh, and why. qdfs never follows MinIO where
- * that grants more, checks less, or contradicts Amazon S3 or docs/guides/s3.md.
+ * that grants more, checks less, or contradicts Amazon S3 or docs/reference/s3-compatibility.md.
  */
 import type { Facts } from "./peer.ts";
 
