@@ -14,12 +14,12 @@ export const SECURITY_MODES: Readonly<Record<string, SecurityMode>> = {
   open: SecurityMode.OPEN,
 };
 
-/** Whether callers need no proof, and servers need no keys. An open cluster that was secure still has its accounts. */
+/** Whether the cluster runs without authentication. An open cluster that was once secure still has its accounts. */
 export function isOpen({ security }: Pick<ClusterMap, "security">): boolean {
   return !security || security.mode === SecurityMode.OPEN;
 }
 
-/** Avoids NOT_ALLOWED: clients would mistake that code for a DataNode's answer, and keep looking for a SuperNode. */
+/** The error for a call that needs a secure cluster. Not NOT_ALLOWED, which clients would take for a DataNode's answer. */
 export function openCluster(): QdfsError {
   const why = "this cluster is open: everybody who reaches it may do everything, without a token";
   return new QdfsError(
@@ -28,7 +28,7 @@ export function openCluster(): QdfsError {
   );
 }
 
-/** One word of limited length, which is not the name of a server. */
+/** A valid account name: one word of at most 64 characters that does not look like the name of a server. */
 const NAME = /^(?!(?:dn-|sn-)?\d+$)[\w.@-]{1,64}$/;
 
 /** @throws QdfsError BAD_REQUEST */
@@ -38,7 +38,10 @@ export function validateAccountName(name: string): void {
   throw new QdfsError("BAD_REQUEST", `a token cannot be called ${JSON.stringify(name)}: ${advice}`);
 }
 
-/** A new account would replace the one of this name, and somebody may be using that. @throws QdfsError ALREADY_EXISTS */
+/**
+ * Rejects a name that is in use, because the new account would replace one that somebody may depend on.
+ * @throws QdfsError ALREADY_EXISTS
+ */
 export function requireUnusedName(
   accounts: readonly Pick<Account, "name" | "role" | "untilMs">[],
   name: string,
@@ -56,7 +59,7 @@ export function accountsIn({ accounts = [] }: ClusterMap): readonly Account[] {
   return accounts;
 }
 
-/** The map with another account. An account of the same name is replaced. */
+/** Returns the map with this account added. An account of the same name is replaced. */
 export function withAccount(map: ClusterMap, account: Account): ClusterMap {
   const others = accountsIn(map).filter(({ name }) => name !== account.name);
   return { ...map, accounts: [...others, account] };
@@ -73,10 +76,7 @@ export function withoutAccount(map: ClusterMap, name: string): ClusterMap {
   return { ...map, accounts, security: { ...security, revoked } };
 }
 
-/**
- * The members that cannot do without the former cluster key. Those without an account are left out, because they are locked out
- * already.
- */
+/** The DataNodes that still depend on the former cluster key. Those without an account are locked out already, and omitted. */
 export function formerNodes(map: ClusterMap): readonly Node[] {
   const names = new Set(accountsIn(map).flatMap(({ name, former }) => (former ? [name] : [])));
   return map.nodes.filter((node) => standingOf(node) !== Standing.DEAD && names.has(nodeName(node.number)));

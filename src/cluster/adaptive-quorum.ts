@@ -45,7 +45,7 @@ export type TimesSeen = (by: NodeNumber, of: NodeNumber) => PeerTimes | undefine
 
 /** Standard deviations per mean deviation, for exponential times: e / 2. */
 const STANDARD_DEVIATIONS = Math.E / 2;
-/** Processor time of one request of a read, client and DataNode together, on the machines where it was measured. */
+/** CPU time of one request of a read, client and DataNode together, on the machines where it was measured. */
 const REQUEST_MS = 0.025;
 
 /**
@@ -98,7 +98,7 @@ interface Time {
   readonly deviationMs: number;
 }
 
-/** Undefined: the coordinator lacks a measurement that this needs. */
+/** The expected latency of one operation with this coordinator; undefined if the coordinator lacks a needed measurement. */
 function operationMs(
   { w, r }: QuorumSize,
   { readsPerSec, writesPerSec }: Load,

@@ -28,7 +28,7 @@ export const ALARM_KINDS = {
 
 export type AlarmKind = keyof typeof ALARM_KINDS;
 
-/** One line of text for each thing that the alarm names. */
+/** Formats an alarm as one line of text for each affected item. */
 export function formatAlarm({ kind, count, words }: Alarm): readonly string[] {
   const more = count - words.length;
   return more > 0 ? [...words, words.length === 0 ? `${kind}: ${count}` : `and ${more} more of kind ${kind}`] : words;

@@ -17,12 +17,12 @@ export type Domain = "zone" | "host" | "disk";
 /** The most shards of one stripe in one domain of each kind. */
 export type ShardLimits = Readonly<Record<Domain, number>>;
 
-/** Equal for the nodes of one domain. */
+/** A key that is equal for all nodes in the same failure domain. */
 export function domainOf(node: Node, domain: Domain): unknown {
   return domain === "zone" ? node.zone : domain === "host" ? hostOf(node) : node.number;
 }
 
-/** Counts those of nodes that were replaced, too, because they may return. */
+/** The number of failure domains of this kind. Nodes that were replaced count too, because they may return. */
 export function countDomains({ nodes }: ClusterMap, domain: Domain): number {
   const staying = nodes.filter((node) => standingOf(node) === Standing.MEMBER || standingOf(node) === Standing.REPLACED);
   return new Set(staying.map((node) => domainOf(node, domain))).size;
@@ -45,7 +45,7 @@ export function shardLimits(map: ClusterMap, { m }: Code): ShardLimits {
   return { ...limits, [domain]: Math.min(limits[domain], Math.floor(m / Math.max(1, promisedCopies(map) - 1))) };
 }
 
-/** How many of the k+m places of a stripe the members can fill within the limits. */
+/** How many of a stripe's k+m shards the DataNodes can hold without exceeding the limit per failure domain. */
 export function fillablePlaces(map: ClusterMap, code: Code): number {
   const limits = shardLimits(map, code);
   const inHost = (nodes: readonly Node[]): number => Math.min(limits.host, nodes.length * limits.disk);
@@ -59,7 +59,7 @@ function sumOver(nodes: readonly Node[], domain: Domain, count: (nodes: readonly
     .reduce((sum, group) => sum + count(group), 0);
 }
 
-/** Why the members cannot fill all places of a stripe. Undefined: they can. */
+/** Explains why the DataNodes cannot hold all k+m shards of a stripe; undefined if they can. */
 export function whyCodeDoesNotFit(map: ClusterMap, code: Code): string | undefined {
   const { k, m } = code;
   const fillable = fillablePlaces(map, code);

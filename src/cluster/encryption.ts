@@ -1,6 +1,7 @@
 /**
- * A cluster that is encrypted for good: all its DataNodes encrypt their directories, and no other may join. It becomes so when a
- * client first relies on it. A directory is encrypted from its creation or never, so a member cannot stop being so. Pure.
+ * A permanently encrypted cluster: all its DataNodes encrypt their directories, and no unencrypted DataNode may join. A cluster
+ * is marked so when a client first relies on encryption. A directory is encrypted from its creation or never, so a member cannot
+ * become unencrypted. The functions here are pure.
  */
 import { QdfsError } from "../base/errors.ts";
 import { nodeName } from "../base/ids.ts";
@@ -13,7 +14,7 @@ import { requireMembersKnow, serversBelow, withStoreLevel } from "./store-level.
 /** The store level of `ClusterMap.encrypted`. */
 const ENCRYPTION_LEVEL = 1;
 
-/** Those that are down or being drained count, too. The dead do not return. */
+/** The DataNodes whose directories are unencrypted, including those that are down or draining, but not those declared dead. */
 function unencryptedMembers({ nodes }: ClusterMap): readonly Node[] {
   return nodes.filter((node) => standingOf(node) !== Standing.DEAD && !node.encrypted);
 }
@@ -30,8 +31,8 @@ export function requireMembersEncrypted(map: ClusterMap): void {
 }
 
 /**
- * The map of a cluster that is encrypted for good. All configurations get new numbers, so that every client learns of it with its
- * next request.
+ * Returns the map with the cluster marked as permanently encrypted. All configurations get new numbers, so that every client
+ * learns of the change with its next request.
  * @throws QdfsError as requireMembersEncrypted
  */
 export function withEncryption(map: ClusterMap): ClusterMap {

@@ -13,14 +13,14 @@ export const EVENT_KINDS = {
   "node-up": "note",
   "node-stopped": "note",
   "node-down": "warning",
-  /** A DataNode comes and goes, and is held back until it is steady. */
+  /** A DataNode is flapping, and other nodes are preferred until it is steady. */
   "node-held": "warning",
   "node-steady": "note",
   /** A DataNode is drained, replaced, declared dead, or a member again. */
   "node-standing": "note",
   "node-removed": "note",
   "files-unavailable": "critical",
-  /** The same, but only because DataNodes were stopped on purpose. */
+  /** Files are unavailable, but only because DataNodes were stopped on purpose. */
   "files-stopped": "note",
   "files-available": "note",
   "alarm-raised": "warning",

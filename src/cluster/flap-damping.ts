@@ -23,7 +23,9 @@ export class FlapDamping {
     this.#away = isAway;
   }
 
-  /** The node vanished without saying goodbye. Counted once until it is back. All times here are monotonic. */
+  /**
+   * Records that the node vanished without a clean shutdown. Counted once until the node is back. All times here are monotonic.
+   */
   vanished(nowMs: number): void {
     if (this.#away) return;
     this.#flaps = this.flaps(nowMs) + 1;
@@ -31,7 +33,7 @@ export class FlapDamping {
     this.#away = true;
   }
 
-  /** The node shut down and said so. */
+  /** Records a clean shutdown of the node, which does not count as a flap. */
   left(): void {
     this.#away = true;
   }
@@ -43,7 +45,7 @@ export class FlapDamping {
     this.#backMs = nowMs;
   }
 
-  /** How often it has vanished lately. After FLAP_MEMORY_MS without a flap, the count is 0 again. */
+  /** The number of recent flaps. After FLAP_MEMORY_MS without a flap, the count is 0 again. */
   flaps(nowMs: number): number {
     return nowMs - this.#flappedMs >= FLAP_MEMORY_MS ? 0 : this.#flaps;
   }

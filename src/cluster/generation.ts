@@ -60,9 +60,12 @@ const CONFIGURATIONS_OF_GENERATION = 2 ** 16;
  * that is the end of a change and the beginning of another. An operator can redirect a change several times meanwhile.
  */
 const CONFIGURATIONS_UNHEARD_MAX = 256;
-/** The same for versions of the map. They rise whenever the state of a DataNode changes, too. */
+/**
+ * An upper bound on the map versions that a SuperNode issues without any follower hearing of them. The version also rises
+ * whenever the state of a DataNode changes.
+ */
 const VERSIONS_UNHEARD_MAX = 2 ** 16;
-/** The same for numbers of new DataNodes. */
+/** An upper bound on the new DataNode numbers that a SuperNode assigns without any follower hearing of them. */
 const NODES_UNHEARD_MAX = 16;
 export const GENERATION_MAX = 2 ** 16 - 1;
 

@@ -22,19 +22,21 @@ interface Candidate extends Readonly<Record<Domain, Tally>> {
   readonly node: Node;
   readonly isMember: boolean;
   readonly isSteady: boolean;
-  /** Of the current partition. Lower is better in both. */
+  /** The node's rank and score for the current partition. Lower is better in both. */
   rank: number;
   score: number;
 }
 
-/** Ranks. A node that is down keeps its places, and gets a new one only if no other can take it. */
+/** The ranks of candidates, best first. A node that is down keeps its shards, and gets a new one only if no other node can. */
 const PREFERRED = 0;
-/** A node that was replaced keeps a place that no other can take. If it returns, its shards are where they belong. */
+/** A replaced node keeps a shard position that no other node can take. If it returns, its shards are where they belong. */
 const REPLACED_HOLDER = 1;
 const AWAY = 2;
 const EXCLUDED = 3;
 
-/** The map with the holders that fit its nodes. `before`: a map whose holders fit; if little has changed, they stay. */
+/**
+ * Returns the map with shard holders that suit its nodes. They are recomputed only if something relevant differs from `before`.
+ */
 export function withHolders(map: ClusterMap, before?: ClusterMap): ClusterMap {
   const { storage } = map;
   if (!storage || (storage === before?.storage && basisOf(map) === basisOf(before))) return map;
@@ -49,7 +51,7 @@ export function withHolders(map: ClusterMap, before?: ClusterMap): ClusterMap {
   return Bun.deepEquals(holders, storage.holders) ? map : { ...map, storage: { ...storage, holders } };
 }
 
-/** All that the choice depends on, besides the code and the holders. */
+/** A fingerprint of everything that the choice of holders depends on, besides the erasure code and the current holders. */
 function basisOf(map: ClusterMap): string {
   const nodes = map.nodes.map((node) => [node.number, node.zone, node.hostId, node.weight, standingOf(node), isSteady(node)]);
   return JSON.stringify([map.partitions.length, map.policy.n, promisedCopies(map), nodes]);
@@ -89,7 +91,8 @@ function prepare(candidate: Candidate, partition: number, held: readonly NodeNum
 }
 
 /**
- * A number in (0, 1), by the finalizer of MurmurHash3. A thousand nodes draw a million of them. Another hash would move shards.
+ * A pseudo-random number in (0, 1) for a node and partition, from the MurmurHash3 finalizer. It must be fast, as 1,000 nodes need
+ * a million of them. Changing the hash would move shards.
  */
 function draw(node: NodeNumber, partition: number): number {
   let bits = Math.imul(node, 0x9e3779b1) + partition;
@@ -98,7 +101,7 @@ function draw(node: NodeNumber, partition: number): number {
   return (((bits ^ (bits >>> 16)) >>> 0) + 0.5) / 2 ** 32;
 }
 
-/** Up to `places` nodes. Hosts lie within zones, so no other order would fill more places. */
+/** Greedily picks up to `places` shard holders. Hosts lie within zones, so no other order would find more. */
 function choose(candidates: readonly Candidate[], limits: ShardLimits, places: number): readonly NodeNumber[] {
   const chosen: NodeNumber[] = [];
   while (chosen.length < places) {
@@ -118,7 +121,7 @@ function compare(a: Candidate, b: Candidate): number {
   return a.rank - b.rank || a.zone.shards - b.zone.shards || a.host.shards - b.host.shards || a.score - b.score;
 }
 
-/** Holders keep their places. New ones take the places of those that leave, and then those that have been waiting. */
+/** Assigns shard positions. Holders keep theirs. New holders take those of departing holders first, then unassigned ones. */
 function inPlaces(chosen: readonly NodeNumber[], held: readonly NodeNumber[], places: number): readonly NodeNumber[] {
   const joining = chosen.filter((node) => !held.includes(node));
   return Array.from({ length: places }, (_, place) => held[place] ?? NO_HOLDER)

@@ -68,7 +68,7 @@ export function regarded(map: ClusterMap, number: NodeNumber, standing: Standing
   return { ...(standing === Standing.DEAD ? withoutAccount(map, nodeName(number)) : map), nodes };
 }
 
-/** The map without this member and its key, for ever. It must not be a replica of any partition. */
+/** Returns the map with this DataNode and its key permanently removed. The node must not be a replica of any partition. */
 export function dismissed(map: ClusterMap, { number, diskId }: Node): ClusterMap {
   assert(partitionsOf(map, number).length === 0, "a DataNode that holds partitions is not removed");
   const nodes = map.nodes.filter((node) => node.number !== number);

@@ -10,7 +10,7 @@ export const DAY_MS = 24 * 3_600_000;
 
 export interface LifecycleRule {
   readonly id: string;
-  /** The rule is kept, but not applied. */
+  /** True if the rule is disabled: it is stored, but not applied. */
   readonly isOff?: boolean;
   /** Written by a client of the old API. Such a client looks for the prefix in the rule itself, not in a filter. */
   readonly isOldForm?: boolean;
@@ -24,11 +24,11 @@ export interface LifecycleRule {
   /** Delete files this long after they were written, or from this time on. */
   readonly expireAfterMs?: number;
   readonly expireFromMs?: number;
-  /** Discard a deletion when no version is left before it. */
+  /** Remove a delete marker when no older version is left. */
   readonly expireMarkers?: boolean;
   /** Discard old versions this long after they were replaced. */
   readonly discardAfterMs?: number;
-  /** But always keep this many of them. */
+  /** Always keep this many old versions, whatever `discardAfterMs` says. */
   readonly keepOld?: number;
   /** Abort multipart uploads this long after they began. */
   readonly abortAfterMs?: number;

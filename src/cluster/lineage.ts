@@ -20,7 +20,7 @@ const INCARNATIONS_KEPT_MAX = 64;
 /** How many commits of its old process a DataNode that has moved may lack. Change logs remember erased files for longer (P14). */
 const LACKING_MAX = 1_000;
 
-/** True if a commit holds something that must not be forgotten but is not in the change log. It then raises the commit count. */
+/** True if a commit holds state that must not be lost but is not in the change log. Such a commit raises the commit count. */
 export function isRemembered({ ceiling, map, followed, erasures = [] }: NodeWrites): boolean {
   return ceiling !== undefined || map !== undefined || followed !== undefined || erasures.length > 0;
 }
@@ -71,7 +71,7 @@ export function isAnotherIncarnation({ lives = [] }: ClusterMap, incarnation: st
   return incarnation !== "" && lives.length > 0 && !lives.some(({ id }) => id === incarnation);
 }
 
-/** The same incarnations, after the last one has found that it has moved. */
+/** Returns the incarnations with the last one marked as having moved to another address. */
 export function withMoved(incarnations: readonly Run[]): readonly Run[] {
   return incarnations.map((incarnation, at) => (at === incarnations.length - 1 ? { ...incarnation, moved: true } : incarnation));
 }

@@ -11,13 +11,13 @@ export const LOCK = {
   MODE: "x-amz-object-lock-mode",
   /** An ISO date. */
   UNTIL: "x-amz-object-lock-retain-until-date",
-  /** ON: locked until somebody turns it off. */
+  /** The legal hold. While it is ON, the version is locked without a time limit. */
   HOLD: "x-amz-object-lock-legal-hold",
 } as const;
 
 type Headers = Version["headers"];
 
-/** A copy of a version does not inherit its lock. */
+/** Returns the headers without the object lock, because a copy of a version does not inherit its lock. */
 export function unlocked(headers: Headers): Headers {
   const names: readonly string[] = Object.values(LOCK);
   return Object.fromEntries(Object.entries(headers).filter(([name]) => !names.includes(name)));
@@ -36,7 +36,7 @@ export function isLocked(headers: Headers, nowMs: number, bypass: boolean): bool
   return retainedUntilMs(headers) > nowMs && !(bypass && headers[LOCK.MODE] === "GOVERNANCE");
 }
 
-/** Whether a lock may change like this. Anyone may lock a version for longer, but not in another mode. */
+/** Whether a retention lock may change from `before` to `after`. An active lock can be extended, but only in the same mode. */
 export function mayRelock(before: Headers, after: Headers, nowMs: number, bypass: boolean): boolean {
   if (retainedUntilMs(before) <= nowMs || (bypass && before[LOCK.MODE] === "GOVERNANCE")) return true;
   return after[LOCK.MODE] === before[LOCK.MODE] && retainedUntilMs(after) >= retainedUntilMs(before);

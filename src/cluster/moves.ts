@@ -16,7 +16,7 @@ export interface Move {
   readonly to: ReplicaSet;
 }
 
-/** A change under way that is replaced by another one, or taken back. */
+/** A change of replicas in progress that is replaced by another one, or rolled back. */
 export interface Redirect {
   readonly partition: number;
   readonly next: Configuration;
@@ -68,10 +68,9 @@ export function redirectsOf(map: ClusterMap): readonly Redirect[] {
 }
 
 /**
- * Nodes on which a partition may be placed. Normally a move waits for a node that is down, or keeps vanishing and returning. But
- * a partition that has lost a replica for good does not wait for such a node: it may have died with the same machine, and with
- * W = N the partition takes no writes meanwhile. If there are enough other nodes, they take its place, and hand the share on
- * when the node is steady.
+ * Nodes on which a partition may be placed. Normally a move waits for a node that is down or flapping. But a partition that has
+ * permanently lost a replica does not wait for such a node: it may have died with the same machine, and with W = N the partition
+ * takes no writes meanwhile. If there are enough other nodes, they take its place, and hand the share on when the node is steady.
  */
 function placesFor(map: ClusterMap, nodes: readonly Node[], { nodes: replicas }: ReplicaSet): readonly Node[] {
   const staying = new Set(map.nodes.filter((node) => !isGone(node)).map(({ number }) => number));

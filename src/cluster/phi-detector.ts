@@ -12,7 +12,7 @@
  */
 import { HEARTBEAT_MS } from "../limits.ts";
 
-/** Levels of phi: one silence in a hundred, or in a hundred million, would still end by itself. */
+/** The phi thresholds for "suspect" and "down": a false alarm has a probability of 1 in 100, and of 1 in 100 million. */
 export const SUSPECT_PHI = 2;
 export const DOWN_PHI = 8;
 /** Heartbeat intervals that phi is computed from. With fewer than the minimum, HEARTBEAT_MS is taken instead. */
@@ -32,7 +32,7 @@ interface Usual {
   readonly latenessMs: number;
 }
 
-/** Used until enough heartbeats have arrived. */
+/** The default statistics, used until enough heartbeats have arrived. */
 const AS_AGREED: Usual = { meanMs: HEARTBEAT_MS, latenessMs: PHI_LATENESS_MS_MIN };
 
 export class PhiDetector {
@@ -57,7 +57,7 @@ export class PhiDetector {
     this.#heardMs = nowMs;
   }
 
-  /** Subtracts this much from the silence, because the listener itself was stalled. */
+  /** Subtracts `ms` from the time that the node has been silent, because the observing process was itself stalled. */
   excuse(ms: number): void {
     this.#heardMs += ms;
   }

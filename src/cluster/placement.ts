@@ -27,7 +27,7 @@ export interface PlacementNode {
   readonly zone: string;
   /** Empty or absent: the node has a host of its own. */
   readonly hostId?: string;
-  /** At least 1. Shares are proportional to it, as far as this is possible with one copy per node and partition. */
+  /** The node's weight, at least 1. Its share of partitions is proportional to it, as far as one copy per partition allows. */
   readonly weight: number;
 }
 
@@ -54,7 +54,7 @@ const zoneOf = ({ zone }: PlacementNode): unknown => zone;
 /** Zones may divide a host, for example when racks are tried out on one machine. Then its parts count as separate hosts. */
 export const hostOf = ({ number, zone, hostId = "" }: PlacementNode): unknown => (hostId === "" ? number : `${zone}\n${hostId}`);
 
-/** The first node of every group, then the second of every group, and so on. Within a turn the order stays. */
+/** Interleaves the groups round-robin: the first node of every group, then the second, and so on, otherwise in order. */
 function inTurns(nodes: readonly Scored[], groupOf: (node: PlacementNode) => unknown): readonly Scored[] {
   const sizes = new Map<unknown, number>();
   const turns: Scored[][] = [];
@@ -77,7 +77,7 @@ interface Placement {
 }
 
 /**
- * The latest results, the newest first. The leader plans again after each change of the map, though few changes concern
+ * A cache of the latest placements, newest first. The leader plans again after each map change, though few changes affect
  * placement, and with 1,000 nodes that takes a second.
  */
 const PLACEMENTS: Placement[] = [];

@@ -24,7 +24,7 @@ export interface Position {
 
 /** The reader has seen all that the log of another SuperNode had up to `sequence` (P31). */
 export interface Bookmark {
-  /** The beginning of the log's id. A webhook stores hundreds of positions in one register. */
+  /** A prefix of the log's ID, kept short because a webhook stores hundreds of positions in one register. */
   readonly log: string;
   readonly sequence: number;
 }
@@ -63,7 +63,7 @@ export function parsePosition(text: string): Position {
   return { log, sequence: Number(sequence), base: Number(base), told: Number(told), bookmarks };
 }
 
-/** The same position, as only the SuperNode that gave it out can continue it. */
+/** Strips the bookmarks from a position, so that only the SuperNode that issued it can resume it. */
 export function withoutBookmarks(text: string): string {
   return text.replace(/_.*/s, "");
 }

@@ -23,7 +23,7 @@ const majorityOf = (n: number): number => Math.floor(n / 2) + 1;
 
 export const majority = (n: number): { w: number; r: number } => ({ w: majorityOf(n), r: majorityOf(n) });
 
-/** The quorum follows the load (adaptive-quorum.ts). */
+/** The name of the quorum that adapts to the load (adaptive-quorum.ts). */
 export const ADAPTIVE = "adaptive";
 
 /** The quorum that a name stands for with n replicas. An adaptive quorum starts with these values. */
@@ -60,7 +60,7 @@ export function parseQuorumSpec(spec: string): QuorumSpec {
   return { n, w, r, name: "custom" };
 }
 
-/** Also of `N = 3; W = 2` and `Read_Optimised`. */
+/** Splits a quorum specification into normalized fields. Also accepts spellings such as `N = 3; W = 2` and `Read_Optimised`. */
 function fieldsOf(spec: string): readonly string[] {
   const plain = unquoted(spec)
     .toLowerCase()

@@ -5,7 +5,7 @@
 import { ORPHAN_AGE_DEFAULT_MS, TOMBSTONE_GRACE_DEFAULT_MS } from "../limits.ts";
 import type { Policy } from "../wire/messages.ts";
 
-/** The versions are listed in the file's head, which has to stay small. */
+/** The limit for `keepVersions`. The versions are listed in the file's head, which has to stay small. */
 export const KEEP_VERSIONS_MAX = 1_000;
 
 /** What an operator asks for; undefined fields stay as they are. */
@@ -17,7 +17,7 @@ export interface Retention {
   readonly orphanAgeMs?: number | undefined;
 }
 
-/** Returns the same object if nothing changes. */
+/** Returns the policy with the requested retention, or the same object if nothing changes. */
 export function withRetention(policy: Policy, asked: Retention): Policy {
   const keepVersions = asked.keepVersions ?? policy.keepVersions;
   const graceMs = asked.tombstoneGraceMs ?? tombstoneGraceMs(policy);

@@ -15,13 +15,13 @@ export function placeable(map: ClusterMap): readonly Node[] {
   return map.nodes.filter((node) => standingOf(node) === Standing.MEMBER);
 }
 
-/** True if the node's copies no longer count: it is dead for ever, or was away for so long that other nodes replace it. */
+/** True if the node's copies no longer count: it is permanently dead, or was down for so long that other nodes replace it. */
 export function isGone(node: Node): boolean {
   const standing = standingOf(node);
   return standing === Standing.DEAD || standing === Standing.REPLACED;
 }
 
-/** Nodes that are dead for ever, as an operator vouches. */
+/** The nodes that an operator has declared permanently dead. */
 export function deadOf(map: ClusterMap): ReadonlySet<NodeNumber> {
   return new Set(map.nodes.filter((node) => standingOf(node) === Standing.DEAD).map(({ number }) => number));
 }

@@ -1,4 +1,4 @@
-/** What a way to store chunks costs and survives, and which changes of the cluster a code rules out. Pure. */
+/** The space cost and fault tolerance of a storage policy, and which cluster changes an erasure code rules out. Pure. */
 import { QdfsError } from "../base/errors.ts";
 import { formatMany } from "../base/units.ts";
 import { DATA_SHARDS_MAX, PARITY_SHARDS_MAX } from "../limits.ts";
@@ -30,7 +30,7 @@ export function validateStorage({ k, m, dropCopiesAfterMs }: Wish, code: "BAD_RE
 }
 
 /**
- * The map with this code and its holders, or with copies.
+ * Returns the map with the requested erasure code and its shard holders, or with plain replication if k is 0.
  * @throws QdfsError BAD_REQUEST; CLUSTER_WAITING: the members cannot hold the code; WRONG_STATE: one is too old
  */
 export function withStorage(map: ClusterMap, wish: Wish): ClusterMap {
@@ -45,7 +45,7 @@ export function withStorage(map: ClusterMap, wish: Wish): ClusterMap {
 }
 
 /**
- * Refuses a change after which more places of the code would wait. `what` begins the message, as in "without dn-3".
+ * Refuses a change that would leave more shards unassigned. `what` begins the message, as in "without dn-3".
  * @throws QdfsError CLUSTER_WAITING
  */
 export function requireCodeFits(before: ClusterMap, after: ClusterMap, what: string): void {
@@ -64,7 +64,10 @@ export function requireCodeFits(before: ClusterMap, after: ClusterMap, what: str
   );
 }
 
-/** Heads, small files and the records of stripes have N copies with every code. So none survives more than copies do. */
+/**
+ * Describes the storage policy. Heads, small files and stripe records always have N copies, so no erasure code tolerates more
+ * failures than replication does.
+ */
 export function schemeOf(map: ClusterMap): StorageScheme {
   const { n } = map.policy;
   const { k = 0, m = 0, dropCopiesAfterMs = 0 } = map.storage ?? {};

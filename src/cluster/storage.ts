@@ -1,6 +1,6 @@
 /**
- * Reads from a map how chunks should be stored: as copies, or with an erasure code. This is a wish. Where shards really are, only
- * the stripes at the replicas say (P40). Pure.
+ * Reads from a map how chunks should be stored: as copies, or with an erasure code. This is only the desired state. The stripe
+ * records at the replicas say where the shards really are (P40). The functions here are pure.
  */
 
 import type { NodeNumber } from "../base/ids.ts";
@@ -14,13 +14,13 @@ export type Code = Pick<Stripe, "k" | "m">;
 /** How long a replica keeps its copy beside a complete stripe, unless the operator says otherwise (P41). */
 export const DROP_COPIES_AFTER_MS = 3_600_000;
 
-/** What follows from P40 and P42, for operators. */
+/** The text that tells operators how a DataNode that is down limits erasure coding (P40, P42). */
 export const DOWN_NODE_LIMIT =
   "while a DataNode is down, shards of deleted files stay on the disks and new files stay copies, until it returns or is replaced";
 
-/** Smaller shards cost more requests and flushes than they save bytes. */
+/** The minimum shard size. Smaller shards cost more in requests and flushes than they save in bytes. */
 export const SHARD_BYTES_MIN = 128 * KIB;
-/** With a small chunk size, the least size of a shard is this share of it. So whole chunks are always coded. */
+/** With a small chunk size, the minimum shard size is the chunk size divided by this, so that full chunks are always coded. */
 const SHARDS_PER_CHUNK_MAX = 32;
 
 /** The code of chunks of this size. Undefined: they are stored as copies. */
@@ -33,24 +33,22 @@ export function isSameCode(a: Code, b: Code | null | undefined): boolean {
   return a.k === b?.k && a.m === b.m;
 }
 
-/**
- * The nodes that should hold the shards of a partition's chunks, by place; NO_HOLDER where a place waits. None without a code.
- */
+/** The nodes that should hold a partition's shards, by position; NO_HOLDER if unassigned. Empty without erasure coding. */
 export function shardHoldersOf({ storage }: ClusterMap, partition: number): readonly NodeNumber[] {
   if (!storage) return [];
   const places = storage.k + storage.m;
   return storage.holders.slice(partition * places, (partition + 1) * places);
 }
 
-/** The places of all partitions that no node may take. */
+/** The number of unassigned shard positions in all partitions: those that no DataNode may take. */
 export function waitingPlaces({ storage }: ClusterMap): number {
   return storage?.holders.filter((node) => node === NO_HOLDER).length ?? 0;
 }
 
 /**
- * How many more shards a partition's stripes can lose, if they are where the map wants them and only these nodes answer.
- * Negative: they cannot be read. Infinite without a code. Places that wait are not enough for that: their old holders may keep
- * the shards.
+ * How many more shards a partition's stripes can lose, if they are where the map wants them and only the `live` nodes answer.
+ * Negative if the stripes are unreadable; infinite without erasure coding. Unassigned positions alone do not make the result
+ * negative, because their old holders may still have the shards.
  */
 export function spareShardsOf(map: ClusterMap, partition: number, live: ReadonlySet<NodeNumber>): number {
   if (!map.storage) return Number.POSITIVE_INFINITY;
@@ -67,22 +65,22 @@ export function fewestSpareShards(map: ClusterMap, live: ReadonlySet<NodeNumber>
   return level < 0 ? fewest : Math.min(fewest, level);
 }
 
-/** Stripes that can be read, and lack shards. Those of an earlier code count only if they have none to spare. */
+/** The number of readable stripes that lack shards. Stripes of an earlier code count only if they have no spare shard. */
 export function thinStripes({ m, spares, restoringBytes }: StorageStatus): number {
   return spares.slice(0, restoringBytes > 0 ? 1 : m).reduce((sum, count) => sum + count, 0);
 }
 
-/** As in "4+2"; "copies" for none, and for 0+0. */
+/** Formats an erasure code as in "4+2", or as "copies" if there is none or it is 0+0. */
 export function formatCode(code: Code | null | undefined): string {
   return code?.k ? `${code.k}+${code.m}` : "copies";
 }
 
-/** The free space that a disk keeps while it goes back to copies. */
+/** The free space that a disk must keep while erasure-coded chunks are converted back to copies. */
 export function roomToKeepBytes(usedBytes: number): number {
   return Math.max(LOW_SPACE_BYTES, Math.ceil(usedBytes / 10));
 }
 
-/** What is left to do. */
+/** Describes the remaining work of converting between copies and erasure-coded stripes. */
 export function formatStorageWork({ waitingBytes, restoringBytes, moving, current, waitsFor }: StorageStatus): string {
   const work = [
     ...(restoringBytes > 0 ? [`${formatSize(restoringBytes)} to become copies again`] : []),

@@ -17,11 +17,11 @@ import { superNodeName } from "./supernodes.ts";
 
 /** The highest store level that this program knows. */
 export const STORE_LEVEL = 2;
-/** Versions can have a file id, an owner and a claim, and their attributes can be set one by one. */
+/** The store level from which versions can have a file ID, an owner and a claim, and attributes can be set one by one. */
 export const FILE_SYSTEM_LEVEL = 1;
-/** A file can have a lease, which mounts use for `flock` and `fcntl`. */
+/** The store level from which a file can have leases, which mounts use for `flock` and `fcntl`. */
 export const LEASE_LEVEL = 2;
-/** A put can replace the current version instead of adding one (P49). */
+/** The store level from which a put can replace the current version instead of adding one (P49). */
 export const REPLACING_LEVEL = 2;
 
 /** Of a map: the level in force. Of a server or its message: the highest level that its program knows. */
@@ -40,7 +40,10 @@ export function serversBelow({ nodes, members = [] }: ClusterMap, level: number)
   ];
 }
 
-/** `what` begins the message, as in "a bucket can have a policy". @throws QdfsError WRONG_STATE: a member is too old */
+/**
+ * Throws unless all servers support this store level. `what` begins the message, as in "a bucket can have a policy".
+ * @throws QdfsError WRONG_STATE: a member is too old
+ */
 export function requireMembersKnow(map: ClusterMap, level: number, what: string): void {
   const names = serversBelow(map, level);
   if (names.length === 0) return;

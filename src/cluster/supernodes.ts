@@ -13,7 +13,7 @@ export const FIRST_SUPERNODE = 1;
 const MEMBERS_UNHEARD_MAX = 16;
 
 type Members = Pick<ClusterMap, "members">;
-/** Says something about the member with this number. */
+/** A predicate on a SuperNode, given its member number. */
 type Test = (number: number) => boolean;
 
 export function superNodeName(number: number): string {
@@ -30,7 +30,7 @@ export function hasSeveral({ members = [] }: Members): boolean {
   return members.length > 1;
 }
 
-/** True if a SuperNode that stands by has made this status. It then has nothing from heartbeats. */
+/** True if the status comes from a standby SuperNode, and therefore has no data from heartbeats. */
 export function isLeaderless({ supernodes = [] }: Pick<StatusReply, "supernodes">): boolean {
   return supernodes.length > 0 && !supernodes.some(({ leads }) => leads);
 }
@@ -53,7 +53,7 @@ export function nextMemberOf({ nextMember }: ClusterMap): number {
   return nextMember || FIRST_SUPERNODE + 1;
 }
 
-/** One set, or two while the voters change. */
+/** The sets of voters: one set, or two (old and new) while the voters change. */
 export function votersOf({ voters = [] }: ClusterMap): readonly (readonly number[])[] {
   return voters.length === 0 ? [[FIRST_SUPERNODE]] : voters.map(({ numbers }) => numbers);
 }
@@ -68,12 +68,12 @@ export function isSoleVoter(map: ClusterMap, diskId: string): boolean {
   return votersOf(map).every((set) => set.every((number) => number === own));
 }
 
-/** By how many the members that count exceed a majority, in the set where they are fewest. Negative: they are no majority. */
+/** How many voters that satisfy `counts` there are beyond a majority, in the tightest set. Negative if they are no majority. */
 function marginOf(map: ClusterMap, counts: Test): number {
   return Math.min(...votersOf(map).map((set) => set.filter(counts).length - Math.floor(set.length / 2) - 1));
 }
 
-/** True if the members that count are a majority of each set of voters. */
+/** True if the members that satisfy `counts` are a majority of each set of voters. */
 export function isMajority(map: ClusterMap, counts: Test): boolean {
   return marginOf(map, counts) >= 0;
 }

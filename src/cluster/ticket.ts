@@ -1,7 +1,7 @@
 /** The ticket of a command names the leader that may carry it out, by its incarnation, and the command, by a random id (P46). */
 import type { ClusterMap } from "../wire/messages.ts";
 
-/** For the leader that has issued this map. */
+/** Builds a ticket (idempotency key) that is valid for the leader which issued this map. */
 export function formatTicket({ lives }: ClusterMap, id: string): string {
   return `${lives?.at(-1)?.id ?? ""}.${id}`;
 }

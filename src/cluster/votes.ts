@@ -45,12 +45,12 @@ export function promisedBy({ promised, accepted }: StoredVote, inForce: ClusterM
   return terms.reduce<Term>((highest, term) => (term && compareTerms(term, highest) > 0 ? term : highest), termOf(inForce));
 }
 
-/** The vote with this promise. Undefined: it is refused. */
+/** Returns the vote after promising this term, or undefined if the promise is refused. */
 export function withPromise(vote: StoredVote, inForce: ClusterMap, term: Term): StoredVote | undefined {
   return compareTerms(term, promisedBy(vote, inForce)) > 0 ? { ...vote, promised: term } : undefined;
 }
 
-/** The vote that has accepted this map, which is the same vote if it had before. Undefined: it is refused. */
+/** Returns the vote after accepting this map (the same object if it was already accepted), or undefined if it is refused. */
 export function withAccepted(vote: StoredVote, inForce: ClusterMap, map: ClusterMap): StoredVote | undefined {
   if (compareTerms(termOf(map), promisedBy(vote, inForce)) < 0) return undefined;
   const order = vote.accepted ? compareProposals(map, vote.accepted) : 1;

@@ -110,7 +110,7 @@ export class Acceptor {
     return compareBallots(ballot, accepted.ballot) > 0 && this.#isAboveErased(path, ballot);
   }
 
-  /** Call this when an accept is durable. It covers the promise. */
+  /** Call this when an accept is durable. The accepted ballot then replaces the in-memory promise. */
   accepted(path: Path, ballot: Ballot): void {
     this.#promises.covered(path, ballot);
   }

@@ -47,7 +47,7 @@ export function archivedAt({ older }: Head, index: number): number | undefined {
   return undefined;
 }
 
-/** What a head says of versions that it does not hold. Undefined if there is nothing to say. */
+/** Builds the head's `older` field, which describes versions that the head does not hold. Undefined if there are none. */
 export function olderWith(current: number, last: number, archived: readonly number[], storedBytes: number): Older | undefined {
   if (archived.length > 0) return { last, archived, storedBytes: Math.max(0, storedBytes) };
   return last > current ? { last, archived, storedBytes: 0 } : undefined;

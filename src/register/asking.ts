@@ -2,7 +2,7 @@ import type { NodeNumber } from "../base/ids.ts";
 import type { Configuration } from "../wire/messages.ts";
 import { reaches, readNeed, type Tally } from "./quorum.ts";
 
-/** Whom a read or a phase 1 asks: R replicas of every set, best first, and more if some fail or are late. */
+/** Chooses the replicas for a read or a phase 1: R of every set, best first, and more if some fail or are late. */
 export class Asking {
   /** The replicas that were asked, in the order of asking. */
   readonly asked: NodeNumber[] = [];
@@ -23,7 +23,7 @@ export class Asking {
     return this.asked.length < this.#order.length;
   }
 
-  /** Asks one more, and returns it. Undefined if all have been asked. */
+  /** Asks the next replica, and returns its number. Returns undefined if all have been asked. */
   askNext(): NodeNumber | undefined {
     const node = this.#order[this.asked.length];
     if (node === undefined) return undefined;

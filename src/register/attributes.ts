@@ -21,7 +21,7 @@ export function metadataBytesOf({ contentType, by, metadata }: Version): number 
   return contentType.length + by.length + textBytes(metadata);
 }
 
-/** Locks do not count, because a copy has none. */
+/** Whether two versions have the same attributes. Object locks are ignored, because a copy does not inherit them. */
 export function sameAttributes(a: Version, b: Version): boolean {
   return (
     a.mode === b.mode &&

@@ -2,7 +2,7 @@
 import { checksumOf } from "../base/checksum.ts";
 import type { Version } from "../wire/messages.ts";
 
-/** Other headers describe the bytes of one version, lock it, or make it public. */
+/** The headers that survive a change of content. The others describe the bytes of one version, lock it, or make it public. */
 const LASTING_HEADERS = [
   "cache-control",
   "content-disposition",
@@ -12,13 +12,13 @@ const LASTING_HEADERS = [
   "x-amz-tagging",
 ];
 
-/** Undefined: it has none. */
+/** The version's headers that survive a change of content; undefined if it has none. */
 export function lastingHeaders({ headers }: Version): Version["headers"] | undefined {
   const lasting = Object.entries(headers).filter(([name]) => LASTING_HEADERS.includes(name));
   return lasting.length === 0 ? undefined : Object.fromEntries(lasting);
 }
 
-/** They change in place, so the number of a version does not tell whether a writer has seen the latest ones. This does. */
+/** A checksum of the attributes. They change in place, so the version number cannot show whether a writer saw the latest ones. */
 export function attributesChecksum(version: Version): string {
   const { mode, owner, metadata } = version;
   const sorted = (texts: Version["headers"] = {}) => Object.entries(texts).sort(([a], [b]) => (a < b ? -1 : 1));

@@ -1,7 +1,7 @@
 /** What a version says about its file as a whole: which file it is, and whether it is being moved (P47). */
 import type { Version } from "../wire/messages.ts";
 
-/** 16 hex digits. They stay the same while a file is moved, or changed by puts that pass them on. */
+/** The file's ID: 16 hex digits that stay the same when the file is moved, or changed by puts that pass the ID on. */
 export function fileIdOf({ fileId, operation }: Version): string {
   return fileId || operation.random;
 }
@@ -16,12 +16,12 @@ export function isMoving({ claim }: Version): boolean {
   return Boolean(claim?.to || claim?.from);
 }
 
-/** Only a current version has a claim. */
+/** Returns the version without its claim, because only the current version may have one. */
 export function unclaimed(version: Version): Version {
   return version.claim ? { ...version, claim: null } : version;
 }
 
-/** A copy and a restored version are new files. */
+/** Returns the version without its file ID and claim, because a copy and a restored version count as new files. */
 export function asNewFile(version: Version): Version {
   return version.fileId || version.claim ? { ...version, fileId: undefined, claim: null } : version;
 }

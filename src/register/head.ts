@@ -96,9 +96,9 @@ export function headAlone(version: Version): Head {
   return { current: version, history: [], window: [], forgotten: 0 };
 }
 
-/** Versions that leave a head at a time. */
+/** The usual number of versions that move from a head to the archive at a time. */
 const ARCHIVED_AT_ONCE = 10;
-/** The most that leave at a time, if a head has many more versions than it should. */
+/** The maximum number of versions archived at a time, if a head has many more versions than it should. */
 const ARCHIVED_AT_ONCE_MAX = 100;
 
 /** The newest stamp in the head. When the file is erased, `forgotten` rises to it (P14). */
@@ -128,7 +128,7 @@ export function keptVersion(head: Head, number: number): Version | undefined {
   return head.history.find((version) => version.version === number);
 }
 
-/** What the cluster says when a file is changed. */
+/** The retention settings and the time that apply to a change of a file. */
 export interface Terms {
   /** Earlier versions that a file keeps. */
   readonly keepVersions: number;
@@ -209,7 +209,7 @@ function replacesCurrent({ current }: Head, { put, precondition }: Mutate): bool
   return put.version.by === current.by && put.version.fileId === fileIdOf(current);
 }
 
-/** The count is about the version's own register, so a copy or a restored version does not inherit it. */
+/** Sets the version's `replaced` count. It belongs to the version's own register, so a copy or restore does not inherit it. */
 function withReplaced(version: Version, replaced: number): Version {
   return replaced === (version.replaced ?? 0) ? version : { ...version, replaced: replaced || undefined };
 }

@@ -19,7 +19,7 @@ export class HeardCounter implements LamportCounter {
     this.#heard = counter;
   }
 
-  /** A DataNode says that we have heard too high a counter. */
+  /** Lowers the counter, after a DataNode has reported that it is too high. */
   correct(counter: number): void {
     this.#heard = Math.min(this.#heard, counter);
   }

@@ -7,7 +7,7 @@ import type { Version } from "../wire/messages.ts";
 export const HISTORY_BYTES_MAX = 512 * KIB;
 /** The ten newest versions of the history may be larger, as long as they and the current one stay within this. */
 const RECENT_BYTES_MAX = HEAD_BYTES_MAX - 112 * KIB;
-/** What a version takes besides its extents, if it has no metadata. */
+/** The encoded size in bytes of a version without metadata, not counting its extents. */
 const PLAIN_VERSION_BYTES = 400;
 
 /** An upper estimate of a version's encoded size. */
@@ -28,7 +28,7 @@ export function fitsHistory(count: number, sizeBytes: number, current: Version):
   return count <= KEEP_VERSIONS_DEFAULT && sizeBytes + historyBytes(current) <= RECENT_BYTES_MAX;
 }
 
-/** What the extents of each version may take without pushing others out of the history. `like`: a version of the same file. */
+/** The bytes that a version's extents may take without evicting others from the history. `like` is a version of the same file. */
 export function extentsBytesMax(keepVersions: number, like: Version | undefined): number {
   const shareBytes =
     keepVersions <= KEEP_VERSIONS_DEFAULT ? RECENT_BYTES_MAX / (KEEP_VERSIONS_DEFAULT + 1) : HISTORY_BYTES_MAX / keepVersions;

@@ -47,7 +47,10 @@ export function passesFence({ leases = [] }: Head, { fence = [] }: Mutate): bool
   return fence.every((id) => leases.some((lease) => lease.id === id));
 }
 
-/** WRONG_STATE: the lease is gone, or its file has moved. CONFLICT: another lease blocks it. BAD_USAGE: the head has no room. */
+/**
+ * Why a lease change is refused, if it is. WRONG_STATE: the lease is gone, or its file has moved. CONFLICT: another lease blocks
+ * it. BAD_USAGE: the head has no room.
+ */
 export function leaseRefusal(base: Head, change: SetLease, nowMs: number): ErrorCode | undefined {
   const { lease, release } = change;
   const own = base.leases?.find(({ id }) => id === lease.id);
@@ -59,7 +62,7 @@ export function leaseRefusal(base: Head, change: SetLease, nowMs: number): Error
   const leases = leasesAfterChange(base, change, nowMs);
   const rivals = rivalsIn(leases, lease);
   if (rivals.some((rival) => holdingsConflict(rival, lease))) return "CONFLICT";
-  // While other mounts use the file, only a mapping is a reason to have it alone.
+  // While other mounts use the file, only a memory mapping justifies a new sole lease.
   if (lease.sole && !lease.mapped && !own?.sole && rivals.length > 0) return "CONFLICT";
   const locks = leases.reduce((sum, one) => sum + one.locks.length, 0);
   return leases.length > LEASES_MAX || locks > LEASED_LOCKS_MAX ? "BAD_USAGE" : undefined;
@@ -71,7 +74,10 @@ function hasMovedAway({ current, leases = [] }: Head, { lease, evicted }: SetLea
   return leases.some((one) => one.fileId === lease.fileId && one.movedTo && !evicted.some(({ id }) => id === one.id));
 }
 
-/** Also drops expired leases that nobody would take over: those without locks, and those of files that have lost the name. */
+/**
+ * Returns the leases after a lease change. Also drops expired leases that nobody would take over: those without locks, and those
+ * of files that no longer have this name.
+ */
 export function leasesAfterChange({ current, leases = [] }: Head, change: SetLease, nowMs: number): readonly Lease[] {
   const { lease, release, evicted } = change;
   const isEvicted = (one: Lease): boolean => evicted.some(({ id, serial }) => id === one.id && serial === one.serial);

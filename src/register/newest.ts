@@ -5,9 +5,9 @@ import { ABSENT, compareBallots, isAbsent, sameBallot } from "./ballot.ts";
 /** What a replica says about the value that it has accepted. */
 interface Shown {
   readonly ballot: Ballot;
-  /** It knows that the value is chosen. */
+  /** True if the replica knows that the value is chosen. */
   readonly chosen: boolean;
-  /** If it holds nothing: the newest stamp that was erased there (P14). */
+  /** If the replica has no value for the file: the newest stamp that was erased there (P14). */
   readonly forgotten?: number;
 }
 
@@ -17,7 +17,7 @@ export interface Newest {
   readonly ballot: Ballot;
   /** The replicas that hold exactly this ballot. */
   readonly holders: ReadonlySet<NodeNumber>;
-  /** One of them knows that the value is chosen, or all say that the file is absent. */
+  /** True if a holder knows that the value is chosen, or if all replicas say that the file is absent. */
   readonly isMarked: boolean;
   /** The highest `forgotten` of those that hold nothing; 0: none of them has erased anything. */
   readonly forgottenByAbsent: number;

@@ -19,16 +19,16 @@ import { fullCode, reaches, readNeed, Tally, type Vote, writeNeed } from "./quor
 /** How the proposer reaches the replicas. Calls reject as Session.call does. */
 export interface Replicas {
   call(node: NodeNumber, configuration: number, body: RequestBody, timeoutMs: number): Promise<AnswerBody>;
-  /** Best first, beginning with the proposer's own replica. */
+  /** Sorts the nodes best first, beginning with the proposer's own replica. */
   inOrder(nodes: readonly NodeNumber[]): NodeNumber[];
-  /** Called once for each prepare. */
+  /** Returns the hedging policy. Called once for each prepare. */
   hedging(): Hedging;
 }
 
 export interface Hedging {
-  /** After this time without a promise from a replica, one more may be asked … */
+  /** The hedging delay: after this long without a promise from a replica, one more replica may be asked. */
   readonly afterMs: number;
-  /** … if this allows it for the replicas that have not answered for `waitedMs`. */
+  /** Whether another replica may be asked in place of the `late` ones, which have not answered for `waitedMs`. */
   mayReplace(late: readonly NodeNumber[], waitedMs: number): boolean;
 }
 
@@ -169,7 +169,7 @@ class Preparing {
   }
 }
 
-/** A bug, a wrong cluster, or a map that is older than the others': asking more replicas does not help. */
+/** True for errors that asking more replicas cannot fix: a bug, a wrong cluster, or a map that is older than the others'. */
 function mustSurface(error: unknown): boolean {
   return !(error instanceof QdfsError) || isOvertaken(error) || error.code === "WRONG_CLUSTER";
 }
@@ -186,7 +186,7 @@ function evaluate(configuration: Configuration, promises: ReadonlyMap<NodeNumber
   return { kind: "promised", accepted, head, knownChosen, holders, forgotten, inDoubt };
 }
 
-/** A head that cannot be decoded is in doubt, too. */
+/** Whether the file may have been erased during this round. Also true if the head cannot be decoded. */
 function isInDoubt(bytes: Uint8Array, forgotten: number): boolean {
   const head = readableHead(bytes);
   return head === undefined || mayBeErased(head, forgotten);
@@ -242,7 +242,7 @@ class Proposing {
   readonly #done = Promise.withResolvers<Proposed>();
   /** The highest ballot that a replica has promised to others. */
   #floor: Ballot = ABSENT;
-  /** A replica may have accepted without confirming it. */
+  /** True if a replica may have accepted the value without confirming it. */
   #isUnclear = false;
   /** Replicas that have neither answered nor failed. */
   #open: number;
@@ -323,7 +323,7 @@ class Proposing {
     }
   }
 
-  /** Undefined: the outcome is still open. */
+  /** The result of phase 2, or undefined while it is still open. */
   #outcome(vote: Vote): Proposed | undefined {
     if (vote === "won") return { kind: "chosen", acks: this.#tally.count };
     if (vote === "pending") return undefined;
@@ -334,7 +334,7 @@ class Proposing {
     return { kind: "failed", error: this.#tally.unavailable("write") };
   }
 
-  /** Once another replica has accepted, ours may, too. It waits a little if the others may be enough. */
+  /** Once another replica has accepted, our own may accept too. That is delayed briefly if the others may form a quorum alone. */
   #askOwnInTime(vote: Vote): void {
     if (this.#own === undefined || this.#folding === undefined || this.#tally.count === 0) return;
     const { waitMs, timers } = this.#folding;

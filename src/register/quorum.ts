@@ -55,9 +55,9 @@ export class Tally {
   readonly #need: Need;
   readonly #yes = new Set<NodeNumber>();
   readonly #no = new Map<NodeNumber, string>();
-  /** The nodes in `#no` that deny us access. */
+  /** The nodes in `#no` that answered ACCESS_DENIED. */
   readonly #denying = new Set<NodeNumber>();
-  /** The nodes in `#no` that have no room. */
+  /** The nodes in `#no` whose disks are full. */
   readonly #full = new Set<NodeNumber>();
   /** The node in `#no` that was never asked. */
   #skipped: NodeNumber | undefined;
@@ -114,7 +114,7 @@ export class Tally {
     return won ? "won" : "pending";
   }
 
-  /** The ACCESS_DENIED error. Undefined: the count could still be reached if all others said yes. */
+  /** An ACCESS_DENIED error if the nodes that deny access alone make the quorum impossible; otherwise undefined. */
   #denial(): QdfsError | undefined {
     for (const set of this.#sets) {
       const denying = set.nodes.filter((node) => this.#denying.has(node) && !this.#yes.has(node));
@@ -133,8 +133,8 @@ export class Tally {
   }
 
   /**
-   * The error with the counts of the set that falls shortest: `write needs 2 of 3, got 1 (dn-2: …; dn-3: …)`. If we have no right
-   * to ask, the error says that instead. If room is what is missing, it is STORAGE_FULL, and names the DataNodes that are full.
+   * The error for a missed quorum, with the counts of the set that falls shortest: `write needs 2 of 3, got 1 (dn-2: …; dn-3:
+   * …)`. It is ACCESS_DENIED if denied access is the cause, and STORAGE_FULL, naming the DataNodes, if full disks are.
    */
   unavailable(what: string): QdfsError {
     const denial = this.#denial();

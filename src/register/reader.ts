@@ -42,9 +42,9 @@ export interface RegisterRead {
 
 /** Timing that reads share with each other (routing/replica-choice.ts). */
 export interface ReadPace {
-  /** After this time without an answer from a replica, one more may be asked … */
+  /** The hedging delay: after this long without an answer from a replica, one more replica may be asked. */
   readonly hedgeMs: number;
-  /** … if this allows it for the late replicas: one of them shows no sign of life, or the hedging budget is not used up. */
+  /** Whether to hedge for the `late` replicas: one of them shows no sign of life, or the hedging budget is not used up. */
   mayReplace(late: readonly NodeNumber[]): boolean;
   answered(node: NodeNumber, tookMs: number): void;
   overdue(node: NodeNumber, tookMs: number): void;

@@ -52,7 +52,7 @@ export function spareOf(map: ClusterMap, up: ReadonlySet<NodeNumber>, storage?: 
   return { nodes: worst === undefined ? 0 : Math.max(0, Math.min(least, fewestSpareShards(map, up, storage))), worst };
 }
 
-/** The same by the states in the map. */
+/** How many more DataNodes may fail before some file cannot be read or written, according to the node states in the map. */
 export function failuresTolerated(map: ClusterMap, storage?: StorageStatus | null): number {
   return spareOf(map, upIn(map), storage).nodes;
 }

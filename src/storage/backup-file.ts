@@ -11,10 +11,10 @@ import { fileFailure } from "./files/file-failure.ts";
 import { type KeyFiles, openWith, readKeyFile } from "./files/key-file.ts";
 import { isBackup, mapInBackup, SqliteMapStore } from "./supernode/map-store.ts";
 
-/** Size of a SuperNode's backup. A map fits an answer, and a backup file is not much larger. */
+/** The size limit of a SuperNode's backup. A map fits into one control reply, and a backup file is not much larger. */
 const BACKUP_BYTES_MAX = CONTROL_REPLY_BYTES_MAX;
 
-/** How an encrypted backup begins. The rest is sealed under the name `backup`, with the key in the key file. */
+/** The header of an encrypted backup. The rest is encrypted under the name `backup`, with the key in the key file. */
 const SEALED = Buffer.from("qdfs sealed backup\n");
 const NAME = "backup";
 
@@ -82,7 +82,7 @@ function unsealed(file: string, bytes: Buffer, keyFiles: KeyFiles | undefined): 
   throw new QdfsError("WRONG_KEY", `${file} is damaged, or ${keyFiles.current} is not its key. ${hint}`, { file });
 }
 
-/** Written under a temporary name first, so that the directory never has an incomplete map.db. */
+/** Writes map.db under a temporary name and renames it, so that the directory never has an incomplete map.db. */
 function write(dataDir: DataDir, map: ClusterMap): void {
   const temporary = dataDir.file("map.db-restored");
   const clear = () => {

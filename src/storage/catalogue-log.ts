@@ -25,7 +25,7 @@ interface Step {
   readonly first: number;
 }
 
-/** Steps kept for a file. Whoever is further behind sees some versions again. */
+/** The maximum number of steps kept for a file. A watcher that is further behind sees some versions again. */
 const STEPS_MAX = 8;
 
 /**
@@ -62,12 +62,12 @@ export function noteErased(log: LogDraft, { file, steps }: Logged, { ballot, was
   log.erased = Math.max(log.erased, isUnseen ? log.sequence : sequenceOf(steps));
 }
 
-/** The place of the file in the log; 0: it has none. */
+/** The sequence number of the file's entry in the log; 0 if it has none. */
 export function sequenceOf(steps: Steps | undefined): number {
   return steps?.steps.at(-1)?.sequence ?? 0;
 }
 
-/** If the file has no new version, its steps are the same as before. */
+/** Returns the file's steps after this listing. If the file has no new version, the steps are unchanged. */
 function stepsWith(before: Logged | undefined, file: ListedFile, sequence: number): Steps {
   const { last = file.version } = file;
   const steps = before?.steps;
@@ -101,7 +101,7 @@ export function stepsText({ last, steps }: Steps): string {
   return [last, ...steps.flatMap(({ sequence, first }) => [sequence, first])].join(" ");
 }
 
-/** Undefined: this is not such a text. */
+/** Parses the result of `stepsText`. Returns undefined if the text is malformed. */
 export function parseSteps(text: string): Steps | undefined {
   if (!/^\d{1,15}( \d{1,16} \d{1,15})+$/.test(text)) return undefined;
   const [last = 0, ...numbers] = text.split(" ").map(Number);

@@ -38,7 +38,7 @@ export interface DataDir {
   readonly identity: Identity;
   /** True if the last server on this directory has certainly ended (fingerprint.ts). */
   readonly isAlone: boolean;
-  /** Undefined: the directory is not encrypted. */
+  /** The directory's encryption key; undefined if the directory is unencrypted. */
   readonly key: SealingKey | undefined;
   /** Records that this server uses the directory from now on (fingerprint.ts). */
   saveFingerprint(): void;
@@ -54,7 +54,7 @@ export interface DataDir {
   close(): void;
 }
 
-/** Without this database a server has lost its memory. */
+/** The essential database of each kind of server. If it is missing, the server has lost its state. */
 const DATABASE: Readonly<Record<ServerRole, string>> = { datanode: "node.db", supernode: "map.db" };
 const FORMAT: Readonly<Record<ServerRole, number>> = { datanode: NODE_MIGRATIONS.length, supernode: MAP_MIGRATIONS.length };
 const LOST: Readonly<Record<ServerRole, string>> = {
@@ -62,7 +62,7 @@ const LOST: Readonly<Record<ServerRole, string>> = {
   supernode:
     "this SuperNode has lost its map; use an empty directory and `qdfs supernode --recover-from HOST:PORT,… --data DIR` with the addresses of its DataNodes",
 };
-/** A directory that has data stays as it is. */
+/** Advice on how to get an encrypted directory, because one that already has data cannot be encrypted in place. */
 const HOW_TO_ENCRYPT: Readonly<Record<ServerRole, string>> = {
   datanode: "start a new DataNode with an empty directory, then run `qdfs drain` for the old one",
   supernode: "run `qdfs backup`, then `qdfs restore-backup` with --encrypt and an empty directory",
@@ -73,11 +73,12 @@ const OF_THE_VOLUME = [
   ...["lost+found", ".snapshot", ".snapshots", ".zfs", "@eaDir", "#recycle", "System Volume Information", "$RECYCLE.BIN"],
   ...[".DS_Store", ".fseventsd", ".Spotlight-V100", ".Trashes", "aquota.user", "aquota.group", ".gitkeep", ".keep"],
 ];
-/** These, and the files that an interrupted first start leaves. */
+/** Names that do not make a directory count as non-empty: OF_THE_VOLUME, and the leftovers of an interrupted first start. */
 const NOBODYS = new Set([LOCK, FINGERPRINT_FILE, TEMPORARY_IDENTITY, ...OF_THE_VOLUME]);
 
 /**
- * Opens a server's data directory. Creates it if it is missing or empty. `keyFiles`: it is encrypted, or will be if it is new.
+ * Opens a server's data directory, and creates it if it is missing or empty. `keyFiles` must be given if the directory is
+ * encrypted, and makes a new directory encrypted.
  * @throws QdfsError DATA_DIR_LOCKED (another process uses it), DATA_DIR_UNUSABLE (not a directory, not accessible, not from qdfs,
  * of another role, of a newer format, damaged, incomplete, not encrypted), WRONG_KEY, LOCAL_FILE (the key file), BAD_USAGE (the
  * key file is in the directory), STORAGE_FULL. The directory is left as it was.
@@ -228,7 +229,7 @@ interface Unlocked {
 }
 
 /**
- * The key of a directory. Undefined: it is not encrypted, and is not meant to be.
+ * Unlocks a directory's encryption key. The key is undefined if the directory is unencrypted and no key file was given.
  * @throws QdfsError WRONG_KEY, DATA_DIR_UNUSABLE, LOCAL_FILE
  */
 function withKey(path: string, identity: Identity, keyFiles: KeyFiles | undefined): Unlocked {
@@ -249,7 +250,10 @@ function withKey(path: string, identity: Identity, keyFiles: KeyFiles | undefine
   );
 }
 
-/** The key of a directory that another process may use. @throws QdfsError as openDataDir */
+/**
+ * Reads the encryption key of a directory without locking it, so another process may be using the directory.
+ * @throws QdfsError as openDataDir
+ */
 export function keyOf(path: string, keyFiles: KeyFiles | undefined): SealingKey | undefined {
   const identity = readIdentity(path);
   return identity && withKey(path, identity, keyFiles).key;

@@ -8,7 +8,7 @@ export class JournaledMap<Key, Value extends NonNullable<unknown>> {
     return this.#entries;
   }
 
-  /** Undefined deletes the entry. */
+  /** Sets an entry, or deletes it if `value` is undefined. */
   set(key: Key, value: Value | undefined): void {
     if (this.#journal !== undefined && !this.#journal.has(key)) this.#journal.set(key, this.#entries.get(key));
     if (value === undefined) this.#entries.delete(key);

@@ -4,7 +4,7 @@ import { PATH_BYTES_MAX } from "../limits.ts";
 import type { FoundNames, NamesQuery } from "../supernode-ports.ts";
 import type { NameEntry } from "../wire/messages.ts";
 
-/** It sorts after every name. */
+/** A string that sorts after every valid name. */
 const BEHIND_ALL = LAST_CHARACTER.repeat(PATH_BYTES_MAX / 4 + 1);
 
 /** The names of a page: from `from` on, and before `end`. */
@@ -29,7 +29,7 @@ function groupOf({ prefix, delimiter }: NamesQuery, name: string): string | unde
   return at === -1 ? undefined : name.slice(0, at + delimiter.length);
 }
 
-/** `names`: those of the range, in any order. One name is enough for each common prefix. */
+/** Builds one page from the `names` in the range, given in any order. One name is enough for each common prefix. */
 export function namePage(query: NamesQuery, names: NameEntry[]): FoundNames {
   const entries: NameEntry[] = [];
   let last: string | undefined;

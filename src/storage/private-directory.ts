@@ -1,7 +1,8 @@
 /**
- * A directory that only one process uses, below one that the user has named. That one may hold anything else, and other processes
- * and users may have been given the same. So each process locks the first of PREFIX-1, PREFIX-2, … that is free and belongs to
- * its user. None of them removes such a directory or its lock, because two could then lock different files of the same name.
+ * A directory for the exclusive use of one process, inside a parent directory that the user has named. The parent may hold other
+ * files, and may be shared with other processes and users. Each process therefore locks the first of PREFIX-1, PREFIX-2, … that
+ * is free and belongs to its user. No process removes such a directory or its lock file, because two processes could then lock
+ * different files of the same name.
  */
 import { lstatSync, mkdirSync, readdirSync, rmdirSync, rmSync } from "node:fs";
 import { join, resolve } from "node:path";
@@ -26,13 +27,13 @@ export class PrivateDirectory {
     this.#claim = claim(this.#parent, prefix);
   }
 
-  /** Absolute. */
+  /** The absolute path of the private directory. */
   get path(): string {
     return this.#claim.path;
   }
 
   /**
-   * Takes a new one if somebody has removed it, which is how people clear a cache. True: it had to.
+   * Claims a new directory if someone has removed this one, as people do to clear a cache. Returns true if that was needed.
    * @throws QdfsError LOCAL_FILE
    */
   renew(): boolean {
@@ -43,7 +44,9 @@ export class PrivateDirectory {
     return true;
   }
 
-  /** Calls `visit` with each directory beside it that this user has, and no process. None can take it meanwhile. Best effort. */
+  /**
+   * Calls `visit` with each sibling directory of this user that no process has locked, holding its lock meanwhile. Best effort.
+   */
   forEachAbandoned(visit: (path: string) => void): void {
     for (const name of namesIn(this.#parent, new RegExp(`^${this.#prefix}-\\d+$`))) {
       const path = join(this.#parent, name);
@@ -68,7 +71,7 @@ export class PrivateDirectory {
 
 interface Claim {
   readonly path: string;
-  /** Of its lock. */
+  /** The inode number of the directory's lock file. */
   readonly inode: bigint | undefined;
   release(): void;
 }
@@ -93,7 +96,7 @@ function claim(parent: string, prefix: string): Claim {
   throw new QdfsError("LOCAL_FILE", `cannot use the directory ${parent}: all ${prefix}-N in it are in use`, { path: parent });
 }
 
-/** The names that match. None if the directory cannot be read. */
+/** The names in the directory that match the pattern; empty if the directory cannot be read. */
 export function namesIn(directory: string, pattern: RegExp): readonly string[] {
   try {
     return readdirSync(directory).filter((name) => pattern.test(name));
@@ -102,7 +105,7 @@ export function namesIn(directory: string, pattern: RegExp): readonly string[] {
   }
 }
 
-/** False: it is still there. */
+/** Removes a file. Returns false if that failed. */
 export function removeFile(path: string): boolean {
   try {
     rmSync(path, { force: true });
@@ -112,7 +115,7 @@ export function removeFile(path: string): boolean {
   }
 }
 
-/** False: the name exists already. */
+/** Creates a private directory. Returns false if the name already exists. */
 function makeDirectory(path: string): boolean {
   try {
     mkdirSync(path, { mode: PRIVATE_DIRECTORY });
@@ -137,7 +140,7 @@ function lockInode(path: string): bigint | undefined {
   }
 }
 
-/** Undefined: another process has the lock. */
+/** Locks the directory, and returns the function that unlocks it. Undefined if another process holds the lock. */
 function lock(path: string): (() => void) | undefined {
   try {
     return lockFile(join(path, LOCK));

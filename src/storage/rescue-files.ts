@@ -27,7 +27,7 @@ const KEPT = "kept";
 const KEPT_FILES_MAX = 1_000;
 /** A rescue file has this name until it is finished. */
 const UNFINISHED = /^[0-9a-f]{16}\.rescue$/;
-/** A write up to this offset only renews the header of a journal. That has room even if the journals are full. */
+/** A write up to this offset only rewrites a journal's header, and is allowed even if the journals are at their size limit. */
 const HEADER_BYTES_MAX = 8192;
 /** Journals beyond this many hold no descriptor between writes, so that a mount can have any number of them. */
 const DESCRIPTORS_MAX = 64;
@@ -92,7 +92,7 @@ export class Journals {
     };
   }
 
-  /** Logs the first of a series of failures. */
+  /** Runs a journal write and returns whether it succeeded. Only the first of a series of failures is logged. */
   #attempt(write: () => void): boolean {
     try {
       write();
@@ -146,7 +146,10 @@ function keptIn(directory: string): readonly string[] {
   return namesIn(join(directory, KEPT), /./).filter((name) => !name.endsWith(NOTE_SUFFIX));
 }
 
-/** Nothing in `kept` is ever removed to make room. When it holds `bytesMax`, nothing more is kept. Holes do not count. */
+/**
+ * Creates a rescue file in `kept`. Nothing there is ever removed to make room: once the directory holds `bytesMax`, not counting
+ * holes in sparse files, no more files are kept.
+ */
 export function createRescue(directory: string, name: string, bytesMax: number): RescueFile {
   const kept = join(directory, KEPT);
   const full = (): QdfsError => {
@@ -168,7 +171,7 @@ export function createRescue(directory: string, name: string, bytesMax: number):
     },
     resize: (sizeBytes) => change((file) => ftruncateSync(file, sizeBytes)),
     finish: (note) => {
-      // It ends as the name does, so that programs recognise the type of the file.
+      // Keep the end of the original name, so that programs recognise the file type by its extension.
       const readable = name.replace(/[^\p{L}\p{N}._-]+/gu, "_").replace(/^.*(.{50})$/u, "$1");
       const path = join(kept, `${id.slice(0, 12)}-${readable}`);
       change(fsyncSync);

@@ -21,7 +21,7 @@ import { readAll, shortened, withFile, writeAll } from "./spool-io.ts";
 const PREFIX = "qdfs-spool";
 const SPOOL_FILE = /^[0-9a-f]{16}\.spool$/;
 const MEMORY_BYTES = 64 * MIB;
-/** A file that outgrows the last of these gets a whole chunk. */
+/** The sizes of memory buffers for small files. A file that outgrows the last size gets a buffer for a whole chunk. */
 const SMALL_BUFFERS = [4 * KIB, 32 * KIB, 256 * KIB];
 
 export interface OpenSpool extends Spool {
@@ -60,14 +60,14 @@ function removeSpoolFiles(directory: string): void {
 }
 
 interface Spillable {
-  /** Moves to the disk, and gives its buffer back. */
+  /** Moves the file's content to disk, and releases its memory buffer. */
   spill(): void;
 }
 
 class SpoolMemory {
   readonly #bytesMax: number;
   readonly #pool: BufferPool;
-  /** The one that was written least recently is first. */
+  /** The files that are in memory, least recently written first. */
   readonly #files = new Set<Spillable>();
   #bytes = 0;
 
@@ -76,7 +76,7 @@ class SpoolMemory {
     this.#pool = new BufferPool((bytesMax * 3) / 4);
   }
 
-  /** Makes room at the cost of other files. Undefined: there cannot be enough. */
+  /** Allocates a buffer, spilling other files to disk to make room. Returns undefined if there cannot be enough room. */
   take(sizeBytes: number, taker: Spillable): Uint8Array | undefined {
     if (sizeBytes > this.#bytesMax / 2) return undefined;
     for (const file of this.#files) {
@@ -106,14 +106,14 @@ interface Shared {
 
 const NO_BYTES = new Uint8Array(0);
 
-/** It holds no descriptor between calls, so a mount can have any number of them. */
+/** A spool file in memory or on disk. It keeps no file descriptor between calls, so a mount can have any number of them. */
 class SpillingFile implements SpoolFile, Spillable {
   readonly #shared: Shared;
   readonly #capacityBytes: number;
   #buffer: Uint8Array = NO_BYTES;
-  /** Undefined: it is in memory. */
+  /** The path of the file on disk; undefined while the file is in memory. */
   #path: string | undefined;
-  /** What follows counts as zeros, whatever the buffer holds there. */
+  /** The file's size. Bytes beyond it read as zeros, whatever the buffer holds there. */
   #sizeBytes = 0;
   #isRemoved = false;
 

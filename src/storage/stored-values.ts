@@ -30,7 +30,10 @@ export function followedText({ generation, incarnation, supernode }: Followed): 
   return `${generation} ${incarnation} ${supernode}`;
 }
 
-/** Undefined if there is no such value. @throws QdfsError DATA_DIR_UNUSABLE */
+/**
+ * Parses the stored record of the SuperNode that this DataNode follows. Undefined if none is stored.
+ * @throws QdfsError DATA_DIR_UNUSABLE
+ */
 export function followedIn(value: unknown, database: string): Followed | undefined {
   if (value === undefined) return undefined;
   const [, generation, incarnation, supernode] = FOLLOWED.exec(String(value)) ?? [];
@@ -62,12 +65,12 @@ export function incarnationsIn(value: unknown, movedIds: unknown, database: stri
     });
 }
 
-/** Uses JSON, because the ids were chosen by others. */
+/** Serializes what was heard of other disks. It uses JSON, because the IDs come from other servers. */
 export function heardText(heard: readonly HeardDisk[]): string {
   return JSON.stringify(heard.map(({ node, run, commits, signed = "", diskId }) => [node, run, commits, signed, diskId]));
 }
 
-/** Skips invalid entries: they will be heard again. */
+/** Parses the result of `heardText`. Invalid entries are skipped, because the other DataNodes will report them again. */
 export function heardIn(value: unknown): readonly HeardDisk[] {
   return heardRows(String(value ?? "")).flatMap((row) => {
     const [node, run, commits, signed, diskId] = Array.isArray(row) ? row : [];

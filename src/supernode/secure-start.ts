@@ -28,7 +28,7 @@ import { askInTurn, joinMembers } from "./voting/join.ts";
 const PEM_END = "-----END CERTIFICATE-----";
 
 export interface KeyOptions {
-  /** A new cluster is to be secure: TLS, and callers prove who they are (docs/operations/security.md). */
+  /** True if a new cluster is to be secure, with TLS and authenticated callers (docs/operations/security.md). */
   readonly secure?: boolean | undefined;
   /** An open cluster is to become secure. */
   readonly becomeSecure?: boolean | undefined;
@@ -49,7 +49,7 @@ export interface KeyOptions {
 
 interface StartOptions extends KeyOptions, OwnAddress {
   readonly runtime: Runtime;
-  /** How long a join waits for the leader. */
+  /** Timeout for a join to reach the leader. */
   readonly patienceMs: number;
 }
 
@@ -57,7 +57,7 @@ interface StartOptions extends KeyOptions, OwnAddress {
 export interface KeysAtStart {
   /** The keys in use from now on. Undefined: the cluster is open. */
   readonly keys: ServerKeys | undefined;
-  /** The keys on the disk. */
+  /** The keys that were stored in the data directory before this start. */
   readonly kept: ServerKeys | undefined;
   /** The previous keys, if they must keep working until everybody has new ones. */
   readonly former: ServerKeys | undefined;
@@ -182,7 +182,7 @@ async function sealedKeysOf(
       return typeof recovery === "string" ? [Buffer.from(recovery, "base64")] : [];
     } catch (error) {
       if (codeOf(error) === undefined) throw error;
-      return []; // the recovery itself says what is wrong with this server
+      return []; // the recovery that follows reports what is wrong with this server
     }
   });
   return (await Promise.all(asked)).flat();
@@ -261,7 +261,7 @@ export function signerOf(keys: ServerKeys, former?: ServerKeys): (map: ClusterMa
   return (map) => signedMap(map, sign, map.security?.former ? signAsFormer : undefined);
 }
 
-/** `keys`: the SuperNode's keys. */
+/** Builds the operations that need the cluster key, from the SuperNode's `keys`. */
 export function clusterKeyHolder(keys: ServerKeys, random: Random): ClusterKeyHolder {
   const chain = keys.certificate.slice(keys.certificate.indexOf(PEM_END) + PEM_END.length); // see newSuperNodeKeys
   const certify = async (server: string, tlsKey: Uint8Array): Promise<string> => {

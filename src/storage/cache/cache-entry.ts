@@ -1,6 +1,7 @@
 /**
- * The file of a cached chunk: blocks of 64 KiB, each followed by its proof. So a small read verifies only what it needs. A proof
- * also covers the file's name, which stands for the chunk's id and checksum, and the place of the block.
+ * The file format of a cached chunk: blocks of 64 KiB, each followed by an integrity check (its proof), so that a small read
+ * verifies only what it needs. A proof also covers the block's position and the file's name, which is derived from the chunk's ID
+ * and checksum.
  */
 import { open } from "node:fs/promises";
 import { BufferPool } from "../../base/buffer-pool.ts";
@@ -16,9 +17,9 @@ const scratch = new BufferPool(16 * MIB);
 
 export interface BlockFormat {
   readonly proofBytes: number;
-  /** `stored` is longer than `block` by `proofBytes`. */
+  /** Writes `block` and its integrity check into `stored`, which is longer than `block` by `proofBytes`. */
   encode(place: string, block: Uint8Array, stored: Uint8Array): void;
-  /** Turns the first bytes of `stored` into the block. False: they are damaged. */
+  /** Verifies and decodes `stored` in place, leaving the block in its first bytes. Returns false if the block is damaged. */
   decode(place: string, stored: Uint8Array): boolean;
 }
 
@@ -59,7 +60,7 @@ export interface CacheEntry {
   readonly path: string;
   readonly name: string;
   readonly format: BlockFormat;
-  /** Of the chunk. */
+  /** The size of the chunk, without the integrity checks. */
   readonly sizeBytes: number;
 }
 
@@ -67,7 +68,7 @@ export function storedBytes({ sizeBytes, format }: CacheEntry): number {
   return sizeBytes + Math.ceil(sizeBytes / BLOCK_BYTES) * format.proofBytes;
 }
 
-/** Nothing is flushed: what a crash cuts short fails when it is read. Rejects as the file system does. */
+/** Writes a chunk's cache file without fsync: a file truncated by a crash fails verification. Rejects with file system errors. */
 export async function writeEntry(entry: CacheEntry, chunk: Uint8Array): Promise<void> {
   const { name, format } = entry;
   const stored = scratch.take(storedBytes(entry));
@@ -84,7 +85,9 @@ export async function writeEntry(entry: CacheEntry, chunk: Uint8Array): Promise<
   }
 }
 
-/** Fills `target` with the chunk's bytes from `start` on. False: the file is damaged or cut. Rejects as the file system does. */
+/**
+ * Fills `target` from offset `start` of the chunk. False if the file is damaged or truncated. Rejects with file system errors.
+ */
 export async function readEntry(entry: CacheEntry, start: number, target: Uint8Array): Promise<boolean> {
   const { name, format } = entry;
   const stride = BLOCK_BYTES + format.proofBytes;

@@ -19,18 +19,19 @@ import type { CacheCounts, CacheRead, Log, OpenChunkCache } from "../../ports.ts
 import { DiskCache } from "./disk-cache.ts";
 
 const MEMORY_BYTES = 128 * MIB;
-/** Buffers that wait for their next chunk. */
+/** The total size of the free buffers that are kept for reuse. */
 const SPARE_BYTES = 32 * MIB;
-/** Small chunks count as this, which bounds their number. */
+/** A smaller chunk is accounted as this size, which bounds the number of cached chunks. */
 const ENTRY_BYTES_MIN = 16 * KIB;
 /**
- * How fast chunks are written to the disk while somebody reads much. A write takes as much processor time as a fetch, so writing
- * all would slow a download from a cluster nearby. All is written that comes through a gigabit link, or that small reads fetch.
+ * The rate limit for writing chunks to the disk cache during heavy reading. A write takes as much CPU time as a fetch, so writing
+ * everything would slow a download from a nearby cluster. The limit still lets through everything that arrives over a gigabit
+ * link, or that small reads fetch.
  */
 const STREAMING_BYTES_PER_MS = (128 * MIB) / 1_000;
-/** Streamed chunks that are remembered, so that a second pass is recognised. */
+/** How many streamed chunks are remembered, so that a second pass over them is recognised. */
 const STREAMED_KEYS_MAX = 16 * KIB;
-/** How long a closing cache goes on writing. */
+/** How long `close` keeps writing pending chunks to disk. */
 const CLOSE_MS = 2_000;
 
 export interface CacheSizes {
@@ -39,7 +40,10 @@ export interface CacheSizes {
   readonly diskBytes: number;
 }
 
-/** Without a directory, it is only in memory. @throws QdfsError LOCAL_FILE: the directory cannot be used */
+/**
+ * Opens the chunk cache. Without a directory, the cache is in memory only.
+ * @throws QdfsError LOCAL_FILE: the directory cannot be used
+ */
 export function openChunkCache(directory: string | undefined, sizes: CacheSizes, log: Log): OpenChunkCache {
   const disk = directory === undefined ? undefined : new DiskCache(directory, sizes.diskBytes, log);
   return new TieredCache(sizes.memoryBytes ?? MEMORY_BYTES, disk);
@@ -48,9 +52,9 @@ export function openChunkCache(directory: string | undefined, sizes: CacheSizes,
 /** A chunk in memory. */
 interface Held {
   readonly bytes: Uint8Array;
-  /** The cache itself, the write to the disk, and readers that wait or have borrowed. With the last one, the buffer is free. */
+  /** Reference count: the cache itself, a write to disk, and waiting or borrowing readers. At 0, the buffer is freed. */
   users: number;
-  /** Set on the first pass of a streamed chunk: what has not been read of it yet. */
+  /** Set during the first pass over a streamed chunk: the number of its bytes that have not been read yet. */
   unreadBytes?: number | undefined;
 }
 
@@ -64,16 +68,16 @@ class TieredCache implements OpenChunkCache {
   readonly #bytesMax: number;
   readonly #buffers = new BufferPool(SPARE_BYTES);
   readonly #collector = new HeapCollector({ monotonicMs: () => performance.now() }, () => Bun.gc(true));
-  /** The one that was used least recently is first. */
+  /** The chunks in memory, least recently used first. */
   readonly #held = new Map<string, Held>();
   readonly #fetches = new Map<string, Fetch>();
-  /** A part of #held. */
+  /** The chunks in #held that are still to be written to disk. */
   readonly #unwritten = new Map<string, Held>();
   readonly #streamed = new BoundedCache<string, null>(STREAMED_KEYS_MAX);
   readonly #reads = { memory: { count: 0, bytes: 0 }, disk: { count: 0, bytes: 0 }, miss: { count: 0, bytes: 0 } };
   #disk: DiskCache | undefined;
   #bytes = 0;
-  /** To readers, since the last write to the disk. */
+  /** The bytes served to readers since the last write to disk. */
   #servedBytes = 0;
   #writing: Promise<void> | undefined;
 
@@ -106,7 +110,7 @@ class TieredCache implements OpenChunkCache {
         this.#release(fetched);
         return this.#counted(joined === undefined ? "miss" : "memory", bytes);
       } catch (error) {
-        // The reader that began the fetch has lost interest, but this one has not.
+        // If the reader that began the fetch has aborted it but this reader still wants the chunk, try again.
         if (signal.aborted || !fetch.signal.aborted) throw error;
       }
     }
@@ -209,7 +213,7 @@ class TieredCache implements OpenChunkCache {
   #serve(held: Held, read: CacheRead): Uint8Array {
     const view = held.bytes.subarray(read.start, read.end + 1);
     const bytes = read.mayBorrow ? this.#lend(held, view) : this.#copy(view, read);
-    // A read ahead only asks for the chunk. The reads that follow it use it up.
+    // A read-ahead only prefetches the chunk. Only the reads that follow it count as consuming its bytes.
     if (held.unreadBytes !== undefined && !read.isStreamed) {
       held.unreadBytes -= view.length;
       if (held.unreadBytes <= 0 && this.#held.get(read.key) === held) this.#drop(read.key);

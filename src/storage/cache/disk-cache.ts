@@ -24,18 +24,18 @@ const ENTRY = /^[0-9a-f]{32}\.chunk$/;
 /** The cache leaves this share of its disk free for others, such as the spool, but no more than RESERVE_BYTES_MAX. */
 const RESERVE_SHARE = 1 / 10;
 const RESERVE_BYTES_MAX = 4096 * MIB;
-/** After a write has failed, none is tried for this long. */
+/** After a failed write, the cache attempts no writes for this long. */
 const PAUSE_MS = 10_000;
 
 export class DiskCache {
   readonly #directory: PrivateDirectory;
   readonly #bytesMax: number;
   readonly #log: Log;
-  /** The room that each file takes, by its name. The one that was used least recently is first. */
+  /** The disk space of each cache file, keyed by file name, least recently used first. */
   readonly #entries = new Map<string, number>();
   #bytes = 0;
   #format = CLEAR_BLOCKS;
-  /** Hides what the names of encrypted entries stand for. */
+  /** A salt for the file names of encrypted entries, so that the names do not reveal which chunks are cached. */
   #salt = "";
   #pausedUntilMs = 0;
   #isFailing = false;
@@ -52,7 +52,7 @@ export class DiskCache {
     return this.#bytes;
   }
 
-  /** Whether it has the chunk. That counts as a use. */
+  /** Whether the chunk is in the disk cache. If so, it is marked as recently used. */
   use(key: string): boolean {
     const name = this.#nameOf(key);
     const room = this.#entries.get(name);
@@ -60,7 +60,7 @@ export class DiskCache {
     return room !== undefined;
   }
 
-  /** Fills `target` with the chunk's bytes from `start` on. False: it is damaged or gone. */
+  /** Fills `target` with the chunk's bytes from `start` on. Returns false if the cache file is damaged or missing. */
   async read(key: string, sizeBytes: number, start: number, target: Uint8Array): Promise<boolean> {
     const entry = this.#entryOf(key, sizeBytes);
     try {
@@ -75,7 +75,7 @@ export class DiskCache {
     return false;
   }
 
-  /** One call at a time. `chunk` must stay as it is until the call has ended. */
+  /** Writes a chunk to the disk cache. Calls must not overlap, and `chunk` must not change until the call has ended. */
   async write(key: string, chunk: Uint8Array): Promise<void> {
     let entry = this.#entryOf(key, chunk.length);
     const room = roomFor(storedBytes(entry));
@@ -99,12 +99,12 @@ export class DiskCache {
       removeFile(entry.path);
       this.#noteFailure(error);
       this.#pausedUntilMs = performance.now() + PAUSE_MS;
-      // A quota does not show as a lack of free space.
+      // An exhausted quota does not show in the free space, so shrink the cache when a write runs out of space.
       if (isOutOfSpace(error)) await this.#shrink(this.#bytes * (1 - RESERVE_SHARE));
     }
   }
 
-  /** See OpenChunkCache. */
+  /** Encrypts the entries written from now on, with a random key that exists only in memory. */
   encrypt(): void {
     if (this.#format !== CLEAR_BLOCKS) return;
     this.#format = sealedBlocks(new SealingKey(randomBytes(KEY_BYTES)));
@@ -122,7 +122,7 @@ export class DiskCache {
     this.#directory.release();
   }
 
-  /** Takes over what the directory holds, as far as it fits and can be read. */
+  /** Loads the cache files already in the directory, as far as they are readable and fit the size limit. */
   #load(): void {
     this.#evict(0);
     const found = namesIn(this.#directory.path, ENTRY).flatMap((name) => this.#inspect(name) ?? []);
@@ -187,7 +187,7 @@ export class DiskCache {
   }
 }
 
-/** In whole blocks of the disk. Small files count for more, which bounds their number. */
+/** The disk space accounted for a file, in whole disk blocks. Small files count for more, which bounds their number. */
 function roomFor(fileBytes: number): number {
   return Math.max(BLOCK_BYTES, Math.ceil(fileBytes / 4096) * 4096);
 }

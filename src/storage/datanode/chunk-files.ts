@@ -102,7 +102,7 @@ export class DiskChunkFiles implements ChunkFiles {
     return await this.#reading(chunk, (path) => readSealed(path, key, nameOf(chunk), (bytes) => new Uint8Array(bytes)));
   }
 
-  /** Undefined: there is no file. */
+  /** Runs `read` on the chunk's file. Returns undefined if the file does not exist. */
   async #reading<T>(chunk: ChunkId, read: (path: string) => Promise<T>): Promise<T | undefined> {
     const path = this.#pathOf(chunk);
     try {
@@ -200,7 +200,7 @@ export class DiskChunkFiles implements ChunkFiles {
   }
 }
 
-/** The name under which an encrypted chunk is sealed. So one chunk cannot be substituted for another. */
+/** The name that a chunk's encryption is bound to, so that one chunk cannot be substituted for another. */
 function nameOf(chunk: ChunkId): string {
   return `chunk ${chunk}`;
 }

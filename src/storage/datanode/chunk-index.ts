@@ -36,7 +36,7 @@ export class ChunkIndex {
     return this.#growth(chunk, () => this.#sql.putChunk.run(chunk, owner, sizeBytes, checksum));
   }
 
-  /** Also removes its mark for deletion, and the stripe with the last row. */
+  /** Removes a chunk's row for one owner, and its deletion mark. With the chunk's last row, its stripe is removed too. */
   drop({ chunk, owner }: OwnedChunk): number {
     return this.#growth(chunk, () => {
       this.#sql.dropChunk.run(chunk, owner);

@@ -38,9 +38,9 @@ export interface Totals {
 }
 
 export class NodeCommit implements RowTransaction<VersionRow> {
-  /** The committed values of the files that it changes. Undefined means absent. */
+  /** The committed values of the files that this commit changes. Undefined means absent. */
   readonly before = new Map<Path, CachedRegister | undefined>();
-  /** The names of the rows that it adds to the chunk index. */
+  /** The names of the rows that this commit adds to the chunk index. */
   readonly newChunks: ReadonlySet<string>;
   /** The new values. Null means that the file was dropped. */
   readonly registers = new Map<Path, CachedRegister | null>();
@@ -86,7 +86,7 @@ export class NodeCommit implements RowTransaction<VersionRow> {
     };
   }
 
-  /** Must run within a transaction. */
+  /** Writes the rows of this commit. Must run within a transaction. */
   write(): void {
     const { chunks, meta, garbage, index } = this.#tables;
     const writes = this.#writes;
@@ -102,7 +102,7 @@ export class NodeCommit implements RowTransaction<VersionRow> {
     meta.write(writes);
   }
 
-  /** Undefined drops it. */
+  /** Records a shard's size, or removes the shard if `sizeBytes` is undefined. */
   #setShard(shard: ShardName, sizeBytes: number | undefined): void {
     const { stripes } = this.#tables;
     const before = stripes.shardBytes(shard);

@@ -66,7 +66,7 @@ export class NodeMeta {
     return isCount(sequence) ? sequence : 0; // damaged: read the log from the start again
   }
 
-  /** Runs within a transaction. */
+  /** Writes the metadata of a commit. Must run within a transaction. */
   write(writes: NodeWrites): void {
     const { incarnations, unloggedCommits } = diskStateAfter(this.#committed, writes);
     if (writes.ceiling !== undefined) this.#sql.putMeta.run("ceiling", writes.ceiling);

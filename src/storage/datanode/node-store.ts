@@ -48,9 +48,9 @@ const CHECKPOINT_BYTES_MAX = 7 * MIB;
 const YOUNG_ROWS_MAX = 4 * KIB;
 
 export interface NodeStoreOptions {
-  /** Passed to the path index. */
+  /** How many recent rows the path index keeps in memory; the default is YOUNG_ROWS_MAX. */
   readonly youngMax?: number | undefined;
-  /** Undefined: the directory is not encrypted. */
+  /** The directory's encryption key; undefined if the directory is unencrypted. */
   readonly key?: SealingKey | undefined;
 }
 
@@ -58,7 +58,7 @@ export interface NodeStoreOptions {
 const FLUSH_HERE_ACCEPTS = 2;
 
 const SHRINK_GAIN_BYTES_MIN = 4 * 2 ** 20;
-/** Shrinking copies all rows through memory and the log, and the DataNode answers nothing meanwhile. */
+/** The database is shrunk only if it uses at most this much: that copies all rows, and blocks the DataNode meanwhile. */
 const SHRINK_USED_BYTES_MAX = 64 * 2 ** 20;
 
 export class SqliteNodeStore implements NodeStore {
@@ -70,7 +70,7 @@ export class SqliteNodeStore implements NodeStore {
   readonly #index: PathIndex;
   readonly #garbage: GarbageTables;
   readonly #meta: NodeMeta;
-  /** All of the above, for commits. */
+  /** The tables above, bundled for NodeCommit. */
   readonly #tables: NodeTables;
   readonly #cache = new RegisterCache();
   #totals: Totals;
@@ -78,7 +78,7 @@ export class SqliteNodeStore implements NodeStore {
   readonly #changes: LoggedChanges;
   /** A checkpoint that is not on stable storage yet. */
   #checkpointing: Promise<void> | undefined;
-  /** The length of the log at which the next one is due. */
+  /** The length of the write-ahead log at which the next checkpoint is due. */
   #checkpointBytes = CHECKPOINT_BYTES_MAX;
   /** The commit in progress. Reads must not show it yet. */
   #committing: NodeCommit | undefined;
@@ -269,7 +269,7 @@ export class SqliteNodeStore implements NodeStore {
     if (known) this.#cache.keep(path, { ...known, content: undefined });
   }
 
-  /** The commit is already durable. If the disk has no space for the index now, the commit has not failed. */
+  /** Moves the recent rows to the path index after a commit. The commit is already durable, so a full disk does not fail it. */
   #foldLate(): void {
     if (!this.#index.wantsFold(false)) return;
     try {

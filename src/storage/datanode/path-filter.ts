@@ -75,7 +75,7 @@ function newPart(paths: number): Part {
   return { bits: new Uint32Array((paths * BITS_PER_PATH) / 32), room: paths };
 }
 
-/** Odd, so that the probes of a path hit different bits. Two hashes are as good as many (Kirsch and Mitzenmacher 2006). */
+/** The stride for double hashing (Kirsch and Mitzenmacher 2006). It is odd, so that a path's probes hit different bits. */
 function stepOf(path: Path): number {
   return Bun.hash.xxHash32(path, SEED) | 1;
 }

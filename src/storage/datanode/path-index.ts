@@ -19,7 +19,7 @@ import type { Database } from "../sqlite/sqlite.ts";
 import { storedCount } from "../stored-values.ts";
 import { PathFilter } from "./path-filter.ts";
 
-/** The name in `meta`. Rows up to this sequence are in the table. */
+/** The key in the `meta` table that stores the sequence up to which rows are in the `paths` table. */
 const INDEXED = "indexed";
 /** When the store is idle, a quarter of the young rows is enough for a move to the table. */
 const IDLE_SHARE = 4;
@@ -53,7 +53,7 @@ export class PathIndex {
   /** The rows above `#through`, by file. */
   #young = new JournaledMap<Path, readonly VersionRow[]>();
   #youngRows = 0;
-  /** Holds every file of the table, and some that have left it. */
+  /** A Bloom filter that contains every path in the table, and some that were removed from it. */
   readonly #inTable = new PathFilter();
   /** Number of files when the index was opened. */
   readonly filesAtFirst: number;
@@ -183,7 +183,7 @@ export class PathIndex {
     for (const sequence of Float64Array.from(this.#trimmed.now.keys()).sort().subarray(0, most)) this.#deleteTrimmedRow(sequence);
   }
 
-  /** True if it is time to `fold`. When the store is idle, fewer rows are enough. */
+  /** True if enough recent rows are in memory to move them to the table (`fold`). When the store is idle, fewer are enough. */
   wantsFold(idle: boolean): boolean {
     return this.#youngRows >= (idle ? this.#youngMax / IDLE_SHARE : this.#youngMax);
   }

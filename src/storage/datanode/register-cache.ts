@@ -14,7 +14,7 @@ export interface CachedRegister extends StoredRegister {
   chosen: boolean;
   /** The operation that created the head's current version. */
   readonly operationId: string;
-  /** Its inline bytes. Null means that it has none, undefined that they were not read yet. */
+  /** The current version's inline bytes: null if it has none, undefined if they have not been read yet. */
   readonly content: Uint8Array | null | undefined;
 }
 

@@ -78,7 +78,7 @@ export class StripeTables {
     return this.#sql.shardsAfter.rows(after, limit).map(([shard, sizeBytes]) => ({ shard, sizeBytes }));
   }
 
-  /** Reads the whole table. */
+  /** The number and total size of the shards on this disk. Scans the whole table. */
   shardUsage(): { readonly shards: number; readonly shardBytes: number } {
     const [shards, shardBytes] = this.#sql.shardUsage.row() ?? [0, 0];
     return { shards, shardBytes };
@@ -93,7 +93,7 @@ export class StripeTables {
   }
 }
 
-/** Undefined: it is damaged. The chunk then seems to lack its file, and is repaired from another replica. */
+/** Decodes a stripe row. Undefined if it is damaged: the chunk then appears missing, and is repaired from another replica. */
 function decoded([chunk, copy, recordedAtMs, bytes]: Stored): StripeRow | undefined {
   try {
     const stripe = stripeCodec.decode(bytes);

@@ -29,23 +29,24 @@ import { fileFailure, systemCode } from "./file-failure.ts";
 import type { SealingKey } from "./sealing-key.ts";
 
 const LINE_BREAK = 10;
-/** Readers need whole lines, and read a MiB at a time. */
+/** The maximum text in one encrypted line. Readers need whole lines, and read 1 MiB at a time. */
 const PART_BYTES_MAX = 2 ** 18;
 
 const FILE_BYTES_MAX = 64 * 2 ** 20;
 /** The log consists of at least this many files, so only a small part of it is deleted at a time. */
 const FILES_MIN = 16;
-/** Size of an answer. */
+/** The maximum size of one page of the audit log in a reply. */
 const PAGE_BYTES = 2 ** 20;
 const NAME_DIGITS = 12;
 const NAME = /^(\d{12})\.ndjson$/;
-/** The name under which the text is sealed. */
+/** The name that the encryption of the audit log is bound to. */
 const SEALED_AS = "audit";
 
 const AUDIT_DEFAULTS: AuditOptions = { noted: "writes", sizeBytesMax: 4 * 2 ** 30 };
 
 /**
- * The audit log of a server. `server`: its name; undefined: the cluster is open. Then callers prove nothing, so there is no log.
+ * Opens the audit log of the server with this name. `server` is undefined in an open cluster, which has no audit log because its
+ * callers are not authenticated.
  * @throws QdfsError DATA_DIR_UNUSABLE, STORAGE_FULL, BAD_USAGE
  */
 export function openAuditLog(
@@ -76,12 +77,12 @@ export class DiskAuditFiles implements AuditFiles {
   readonly #directory: string;
   readonly #sizeBytesMax: number;
   readonly #key: SealingKey | undefined;
-  /** Oldest first. */
+  /** The files of the log, oldest first. */
   #files: readonly File[];
-  /** The last file. Undefined: the next batch begins a new one. */
+  /** The file descriptor of the last file. If undefined, the next batch starts a new file. */
   #descriptor: number | undefined;
   #nextBatch = 1;
-  /** The name of the last file may not be durable yet. */
+  /** True while the directory entry of the last file may not be durable yet. */
   #isNew = false;
   readonly #directories = new DirectorySync();
   #flushing: Promise<unknown> = Promise.resolve();
@@ -170,7 +171,7 @@ export class DiskAuditFiles implements AuditFiles {
     if (file === undefined || file.sizeBytes >= sizeBytesMax || !this.#isInPlace(file)) this.close();
   }
 
-  /** Somebody may have deleted or replaced the last file. Then nobody could read what is written to it. */
+  /** Whether the open file still exists under its name. If someone deleted or replaced it, further writes would be lost. */
   #isInPlace({ firstBatch }: File): boolean {
     const there = statSync(this.#pathOf(firstBatch), { throwIfNoEntry: false });
     return this.#descriptor !== undefined && there?.ino === fstatSync(this.#descriptor).ino;
@@ -215,7 +216,7 @@ export class DiskAuditFiles implements AuditFiles {
     return { lines: NO_BYTES, next: "" };
   }
 
-  /** Nothing, if the file was last written to before `sinceMs`, or is gone. */
+  /** Reads a log file from offset `start`. Returns no bytes if the file is missing or was last written before `sinceMs`. */
   async #readFrom(path: string, start: number, sinceMs: number): Promise<Buffer> {
     try {
       const file = await open(path);
@@ -260,7 +261,7 @@ function sealedLines(key: SealingKey, name: string, text: Uint8Array): Buffer {
   return Buffer.from(lines);
 }
 
-/** The text in the whole lines, and their size. Lines that were torn or changed are left out. */
+/** Decrypts the complete lines in `bytes`, and returns their text and stored size. Torn or altered lines are skipped. */
 function openedLines(key: SealingKey, name: string, bytes: Buffer): { readonly text: Buffer; readonly sizeBytes: number } {
   const sizeBytes = bytes.lastIndexOf(LINE_BREAK) + 1;
   const lines = bytes.toString("latin1", 0, sizeBytes).split("\n");

@@ -13,7 +13,7 @@ async function syncDirectory(path: string): Promise<void> {
   }
 }
 
-/** Blocks this thread. Only for the start of a process, when nothing else is waiting. */
+/** Flushes a directory with a blocking fsync. Meant for the start of a process, when nothing else is waiting. */
 export function syncDirectoryNow(path: string): void {
   const directory = openSync(path, "r");
   try {

@@ -9,7 +9,7 @@ export interface DiskSpace {
   readonly freeBytes: number;
 }
 
-/** More than a database writes at once. */
+/** The size of the probe file, which is more than a database writes at once. */
 const PROBE_BYTES = 2 ** 20;
 
 export function diskSpace(path: string): DiskSpace {
@@ -30,7 +30,7 @@ export function refusesBytes(probe: string): boolean {
     try {
       rmSync(probe, { force: true });
     } catch {
-      // The disk fails, which the caller reports.
+      // Any other error means that the disk is failing, which the caller reports.
     }
   }
 }

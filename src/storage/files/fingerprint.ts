@@ -7,7 +7,7 @@ import { readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { systemCode } from "./file-failure.ts";
 
-/** Holds `boot device inode birth` of the lock file. It is not flushed, because it is worthless after a power loss. */
+/** Holds `boot device inode birth` of the lock file. It is not flushed, because the boot ID changes after a power loss anyway. */
 export const FINGERPRINT_FILE = "place";
 
 export function hasSameFingerprint(directory: string, lock: string): boolean {
@@ -27,7 +27,7 @@ function fingerprintOf(file: string): string | undefined {
   return `${boot} ${dev} ${ino} ${birthtimeNs}`;
 }
 
-/** Undefined if this system has none. */
+/** The ID of the current boot of the operating system; undefined if this system provides none. */
 function bootId(): string | undefined {
   const text =
     process.platform === "darwin"

@@ -13,7 +13,7 @@ export interface Identity {
   readonly role: ServerRole;
   /** Empty until a cluster has admitted the server. */
   readonly clusterId: string;
-  /** 0 for a SuperNode, and until the server is admitted. */
+  /** The DataNode's number; 0 for a SuperNode, and until the server is admitted. */
   readonly node: number;
   /** 16 random hex digits, drawn when the directory is created. So a wiped disk is a new node (I2). */
   readonly diskId: string;

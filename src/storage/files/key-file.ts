@@ -1,6 +1,6 @@
 /**
- * The key file of an encrypted data directory. It opens the directory's own key, which is in `identity.json` and never changes.
- * So a new key file only means that this one key is sealed again.
+ * The key file of an encrypted data directory. Its key wraps the directory's own data key, which is stored in `identity.json` and
+ * never changes. Rotating the key file therefore only re-encrypts that one key.
  */
 
 import { randomBytes } from "node:crypto";
@@ -52,8 +52,8 @@ function secretIn(bytes: Buffer): Buffer | undefined {
 }
 
 /**
- * qdfs never makes a key file. Otherwise the key might never be copied, or sit unnoticed on a disk that a restart wipes. With
- * `set -C`, the command overwrites nothing.
+ * Tells the operator how to create a key file. qdfs never creates one itself, because the key might then never be backed up, or
+ * sit unnoticed on a disk that a restart wipes. With `set -C`, the command overwrites nothing.
  */
 function howToMake(path: string): string {
   const make = shellCommand`(set -C; umask 077; head -c ${KEY_BYTES} /dev/urandom > ${path})`;
@@ -66,12 +66,18 @@ export function requireOutside(directory: string, keyFile: string): void {
   throw new QdfsError("BAD_USAGE", `the key file ${keyFile} must not be in the data directory ${directory}`);
 }
 
-/** Opens what was sealed with one of the key files. Undefined: neither file opens it. @throws QdfsError LOCAL_FILE */
+/**
+ * Decrypts bytes with the current key file, or else the old one. Returns undefined if neither works.
+ * @throws QdfsError LOCAL_FILE
+ */
 export function openWith({ current, old }: KeyFiles, name: string, bytes: Uint8Array): Buffer | undefined {
   return readKeyFile(current).open(name, bytes) ?? (old === undefined ? undefined : readKeyFile(old).open(name, bytes));
 }
 
-/** A new key for a directory, as it is stored. @throws QdfsError LOCAL_FILE */
+/**
+ * Generates a data key for a directory, and returns it encrypted with the key file, ready to store.
+ * @throws QdfsError LOCAL_FILE
+ */
 export function newDataKey(files: KeyFiles): string {
   return sealedWith(files, randomBytes(KEY_BYTES));
 }
@@ -81,7 +87,8 @@ function sealedWith({ current }: KeyFiles, secret: Uint8Array): string {
 }
 
 /**
- * The key of a directory. `stored`: what to store instead, because the key file was replaced. Undefined: neither file opens it.
+ * Decrypts a directory's data key; undefined if neither key file works. The returned `stored` is the form to store from now on,
+ * which differs from the given one if the key file was rotated.
  * @throws QdfsError LOCAL_FILE
  */
 export function openDataKey(stored: string, files: KeyFiles): { readonly key: SealingKey; readonly stored: string } | undefined {

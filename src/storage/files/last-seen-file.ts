@@ -29,7 +29,7 @@ export function lastSeenFile(directory: string): LastSeenFile {
   };
 }
 
-/** Undefined: damaged, or of a newer format. */
+/** Parses the file's text. Returns undefined if it is damaged or has a newer format. */
 function lastSeenIn(text: string): LastSeen | undefined {
   const { format, sinceMs, atMs } = Object(JSON.parse(text));
   if (format !== FORMAT || !isTime(sinceMs)) return undefined;

@@ -9,7 +9,7 @@ import { systemCode } from "./file-failure.ts";
 
 /** Direct writes begin and end at a multiple of this, in the file and in memory. No disk has larger blocks. */
 const BLOCK_BYTES = 4096;
-/** Smaller pieces go through the cache. */
+/** The minimum size of a direct write. Smaller pieces go through the page cache. */
 const DIRECT_BYTES_MIN = 2 ** 18;
 const ZEROS = Buffer.alloc(16 * BLOCK_BYTES);
 
@@ -42,7 +42,10 @@ export class NewFile {
     return this.#sizeBytes;
   }
 
-  /** One call at a time, and only before the file is renamed. @throws what `write` throws: ENOSPC, EIO … */
+  /**
+   * Appends a piece. Calls must not overlap, and must come before the file is renamed.
+   * @throws what `write` throws: ENOSPC, EIO …
+   */
   async append(piece: Uint8Array): Promise<void> {
     if (this.#isSparse && isAllZeros(piece)) {
       await resizeInPool(this.#file, this.#sizeBytes + piece.length);
@@ -62,7 +65,7 @@ export class NewFile {
     await flushInPool(this.#file);
   }
 
-  /** Once, and only when no other call is under way. */
+  /** Closes the file. Call this only once, and only when no other call is in progress. */
   close(): void {
     try {
       if (this.#direct !== undefined) closeSync(this.#direct);

@@ -66,7 +66,7 @@ export function withReserve<T>(directory: string, write: () => T): T {
   }
 }
 
-/** False if there was nothing to release. */
+/** Shrinks the reserve file by up to `stepBytes`. Returns false if there was nothing to release. */
 function release(directory: string, stepBytes: number): boolean {
   const path = join(directory, RESERVE_FILE);
   try {
@@ -79,7 +79,7 @@ function release(directory: string, stepBytes: number): boolean {
   }
 }
 
-/** A program that copies a directory may turn the file into a sparse one, which holds no space. */
+/** The disk space that the reserve file holds. This is 0 if a program that copied the directory made the file sparse. */
 function heldBytes(stats: { readonly size: number; readonly blocks: number } | undefined): number {
   return stats === undefined || stats.blocks * STAT_BLOCK_BYTES < stats.size / 2 ? 0 : stats.size;
 }

@@ -1,4 +1,4 @@
-/** Writes and reads files that are sealed as a whole (sealing-key.ts). */
+/** Writes and reads files that are encrypted and authenticated as a whole (sealing-key.ts). */
 import { type FileHandle, open } from "node:fs/promises";
 import { BufferPool } from "../../base/buffer-pool.ts";
 import { QdfsError } from "../../base/errors.ts";
@@ -25,7 +25,7 @@ export async function appendSealed(file: NewFile, sealing: Sealing, piece: Uint8
 }
 
 /**
- * Passes the content on to `take`, which must copy what it keeps.
+ * Decrypts a file, and passes its content to `take`, which must copy whatever it keeps.
  * @throws QdfsError CORRUPT; what `open` and `read` throw
  */
 export async function readSealed<T>(

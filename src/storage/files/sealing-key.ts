@@ -12,7 +12,7 @@ const CIPHER = "aes-256-gcm";
 export const KEY_BYTES = 32;
 const TAG_BYTES = 16;
 const SALT_BYTES = 16;
-/** The number of bytes that sealing adds. */
+/** The number of bytes that encryption adds: the authentication tag and the salt. */
 export const SEAL_BYTES = TAG_BYTES + SALT_BYTES;
 const NONCE = new Uint8Array(12);
 
@@ -37,7 +37,7 @@ export class SealingKey {
     return sealed;
   }
 
-  /** Undefined: the bytes were sealed with another key or under another name, or they are damaged. */
+  /** Decrypts `sealed`. Returns undefined if it is damaged, or was encrypted with another key or under another name. */
   open(name: string, sealed: Uint8Array): Buffer | undefined {
     if (sealed.length < SEAL_BYTES) return undefined;
     const opening = this.opening(name, sealed.subarray(-SEAL_BYTES));
@@ -46,19 +46,19 @@ export class SealingKey {
     return opening.isWhole() ? bytes : undefined;
   }
 
-  /** For bytes that come in pieces. */
+  /** Starts a streaming encryption, for bytes that arrive in pieces. */
   sealing(name: string): Sealing {
     const salt = randomBytes(SALT_BYTES);
     return new Sealing(this.derived(name, salt), salt);
   }
 
-  /** For bytes that come in pieces. `end`: the last SEAL_BYTES of them. */
+  /** Starts a streaming decryption. `end` is the last SEAL_BYTES of the encrypted data: the tag and the salt. */
   opening(name: string, end: Uint8Array): Opening {
     return new Opening(this.derived(name, end.subarray(TAG_BYTES)), end.subarray(0, TAG_BYTES));
   }
 }
 
-/** Larger parts do not fit into the processor's cache. */
+/** The cipher works on parts of this size, because larger parts do not fit into the CPU cache. */
 const PART_BYTES = 2 ** 18;
 
 /**
@@ -82,12 +82,12 @@ export class Sealing {
     this.#salt = salt;
   }
 
-  /** `into`: as long as the piece, or the piece itself. */
+  /** Encrypts `piece` into `into`, which must be as long as the piece and may be the piece itself. */
   update(piece: Uint8Array, into: Uint8Array): void {
     transform(this.#cipher, piece, into);
   }
 
-  /** What follows the encrypted bytes. */
+  /** Finishes the encryption, and returns the trailer to append: the authentication tag and the salt. */
   end(): Buffer {
     this.#cipher.final();
     return Buffer.concat([this.#cipher.getAuthTag(), this.#salt]);
@@ -102,12 +102,12 @@ export class Opening {
     this.#decipher.setAuthTag(tag);
   }
 
-  /** As Sealing.update. Nobody may use the result before `isWhole` has returned true. */
+  /** Decrypts `piece` into `into`. The result is not authenticated, and must not be used, until `isWhole` has returned true. */
   update(piece: Uint8Array, into: Uint8Array): void {
     transform(this.#decipher, piece, into);
   }
 
-  /** To be called once, at the end. */
+  /** Verifies the authentication tag. Call this once, after the last piece. */
   isWhole(): boolean {
     try {
       this.#decipher.final();

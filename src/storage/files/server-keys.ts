@@ -50,7 +50,7 @@ function damaged(path: string): QdfsError {
   return new QdfsError("DATA_DIR_UNUSABLE", `${path} is damaged, or was written by a newer qdfs`, { path });
 }
 
-/** `sealedAs`: the name of the file when it was written. */
+/** Reads a secret file, and decrypts it if necessary. `sealedAs` is the name that the file had when it was encrypted. */
 function read({ path, key }: SecretsDir, name: string, sealedAs = name): string | undefined {
   let bytes: Buffer | undefined;
   try {
@@ -81,7 +81,7 @@ export function writeServerKeys(dir: SecretsDir, keys: ServerKeys): void {
   write(dir, FILE, `${JSON.stringify({ format: FORMAT, ...keys }, null, 2)}\n`);
 }
 
-/** Undefined: this SuperNode has not founded a secure cluster. */
+/** Reads the first administrator token. Undefined if this SuperNode did not create a secure cluster. */
 export function readAdminToken(dir: SecretsDir): string | undefined {
   return read(dir, ADMIN_FILE)?.trim();
 }

@@ -7,9 +7,9 @@ export class MemorySpool implements Spool {
   readonly sizeBytesMax: number;
   /** The rescue files, by name. */
   readonly kept = new Map<string, Uint8Array>();
-  /** Files that were not removed yet. */
+  /** The number of spool files that have not been removed yet. */
   files = 0;
-  /** The same for journals. */
+  /** The number of journals that have not been removed yet. */
   journals = 0;
 
   constructor(sizeBytesMax: number) {
@@ -81,7 +81,7 @@ export class MemorySpool implements Spool {
   }
 }
 
-/** `bytes` if they are enough, otherwise a copy of `sizeBytes`. */
+/** Returns `bytes` if it holds at least `neededBytes`, and otherwise a copy enlarged to `sizeBytes`. */
 function grown(bytes: Uint8Array, neededBytes: number, sizeBytes: number): Uint8Array {
   if (bytes.length >= neededBytes) return bytes;
   const larger = new Uint8Array(sizeBytes);

@@ -40,7 +40,7 @@ function encryptingDriver(): Driver<EncryptedConnection> {
 }
 
 const UsualDriver = usualDriver();
-/** Says that a raw key follows, not a password. */
+/** The prefix that tells the SQLite driver that a raw key follows, not a password. */
 const RAW = Buffer.from("raw:");
 
 /**

@@ -1,4 +1,4 @@
-/** Databases that a server can do without. */
+/** Opens databases that are not essential to a server, and can be recreated empty if they are damaged. */
 import { rmSync } from "node:fs";
 import { QdfsError } from "../../base/errors.ts";
 

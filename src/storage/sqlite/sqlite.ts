@@ -25,12 +25,12 @@ export const WAL_CHECKPOINT_BYTES = 32 * MIB;
 export const WAL_BYTES_MAX = 128 * MIB;
 /** SQLite's page cache. It must be small, because each commit walks its table. The operating system caches the rest. */
 const PAGE_CACHE_BYTES = 16 * MIB;
-/** For small rows in random order: a commit writes nearly one page per row. */
+/** The page size for small rows inserted in random order, where a commit writes nearly one page per row. */
 export const SMALL_PAGE_BYTES = 4096;
 /**
- * For rows of some KiB that arrive in the order of their keys. Three of 4 KiB share a page, and SQLite needs two system calls per
- * page, whatever its size. Compared with small pages, this saves 3 µs per accept in batches of 32, and nothing in batches of 8
- * (contents of 4 KiB).
+ * The page size for rows of some KiB that arrive in key order. Three rows of 4 KiB share a page, and SQLite needs two system
+ * calls per page, whatever its size. Compared with small pages, this saves 3 µs per accept in batches of 32, and nothing in
+ * batches of 8 (contents of 4 KiB).
  */
 export const LARGE_PAGE_BYTES = 16_384;
 
@@ -51,9 +51,9 @@ export interface DatabaseOptions {
   readonly pageBytes: number;
   /** Entry i brings a database from format i to i + 1. There is no way back. Never change an entry that was released. */
   readonly migrations: readonly string[];
-  /** Creates tables if they do not exist. Older programs pass over them, so the format stays. */
+  /** SQL that creates further tables if they do not exist. Older releases ignore these tables, so the format number stays. */
   readonly additions?: string;
-  /** Undefined: the database is not encrypted. */
+  /** The encryption key; undefined if the database is unencrypted. */
   readonly key?: SealingKey | undefined;
 }
 
@@ -62,13 +62,13 @@ const SYNCHRONOUS_LEVEL = { NORMAL: 1, FULL: 2 } as const;
 /** `PRAGMA user_version` is the format of the tables, plus this many times the store level of the map in the database (P45). */
 const FORMATS_PER_LEVEL = 100;
 
-/** Where a database says that it has a write-ahead log, or that it has none (www.sqlite.org/fileformat2.html). */
+/** The offset of the header bytes that say whether a database uses a write-ahead log (www.sqlite.org/fileformat2.html). */
 const MODES_OFFSET = 18;
 const WITHOUT_LOG = 1;
 
 /** SQLite's result codes for a full disk. A write that fails with ENOSPC gives `SQLITE_FULL`. */
 const FULL_CODES = new Set(["SQLITE_FULL", "SQLITE_IOERR_SHMSIZE"]);
-/** What it gives for EDQUOT, but also for a broken disk. The driver does not say which it was. */
+/** SQLite's result codes for an exceeded quota (EDQUOT), but also for a broken disk. The driver does not say which it was. */
 const MAYBE_FULL_CODES = new Set(["SQLITE_IOERR_WRITE", "SQLITE_CANTOPEN"]);
 
 /** Translates a failure of the driver. Other errors are returned unchanged. */
@@ -90,7 +90,7 @@ function storageFailure(error: unknown, path: string): unknown {
   return error;
 }
 
-/** The database has values that cannot be right. */
+/** The error for a database that contains impossible values. */
 export function damaged(path: string, why: string): QdfsError {
   return new QdfsError("DATA_DIR_UNUSABLE", `the database is damaged: ${path} (${why})`, { path, damaged: true });
 }
@@ -126,7 +126,7 @@ export class Database {
   #logBytes = 0;
   #log: number | undefined;
   #file: number | undefined;
-  /** The pages copied by a checkpoint may not be on stable storage yet. */
+  /** True while the pages copied by a checkpoint may not be on stable storage yet. */
   #unflushed = false;
 
   private constructor(path: string, driver: Connection) {
@@ -360,7 +360,7 @@ export class Database {
     this.settleLog();
   }
 
-  /** Further calls throw. A second close does nothing. */
+  /** Closes the database. Further calls throw, but a second `close` does nothing. */
   close(): void {
     if (this.#unflushed && this.#file !== undefined) fdatasyncSync(this.#file); // because SQLite removes the log
     this.#unflushed = false;
@@ -392,7 +392,7 @@ export function lostItsLog(path: string): boolean {
 
 const openMark = (path: string) => `${path}-open`;
 
-/** Becomes durable with the next flush of the directory. */
+/** Creates the marker file that says that the write-ahead log must exist. It is durable after the next directory flush. */
 function markOpen(path: string): void {
   try {
     closeSync(openSync(openMark(path), "a"));

@@ -23,7 +23,7 @@ export function listPage(sql: Statements, query: CatalogueQuery): CataloguePage 
   return { entries: found.slice(0, count), more: found.length > count };
 }
 
-/** What both kinds of listings need. The directory's own marker comes first, and is not in the directory. */
+/** The key range and filters for recursive and flat listings. The directory's own marker sorts first, and is excluded. */
 function rangeOf({ prefix, after, kind, restorable, partitions }: CatalogueQuery) {
   const directory = directoryOf(markerOf(prefix));
   const from = compareUtf8(after, `${directory}/`) > 0 ? after : `${directory}/`;
@@ -57,7 +57,7 @@ function entriesIn(sql: Statements, query: CatalogueQuery): ListEntry[] {
   return [...files, ...directories].sort((a, b) => compareUtf8(a.path, b.path));
 }
 
-/** In the form that catalogue-schema.ts expects: 1 for each of these partitions. */
+/** Encodes a set of partitions for the SQL queries: one byte per partition, which is 1 if the partition is in the set. */
 function maskOf(partitions: ReadonlySet<number>): Uint8Array {
   const mask = new Uint8Array(Math.max(0, ...partitions) + 1);
   for (const partition of partitions) mask[partition] = 1;

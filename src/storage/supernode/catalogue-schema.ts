@@ -32,7 +32,7 @@
 import { type Database, damaged } from "../sqlite/sqlite.ts";
 import { isCount } from "../stored-values.ts";
 
-/** The change logs fill the catalogue again. */
+/** SQL that empties the catalogue, which is then rebuilt from the DataNodes' change logs. */
 const EMPTIED = "DELETE FROM files; DELETE FROM directories; DELETE FROM totals; DELETE FROM cursors;";
 
 export const CATALOGUE_MIGRATIONS = [
@@ -122,7 +122,7 @@ export type FileRow = readonly [
   steps: string,
 ];
 
-/** What listings show of a row. Reading all columns takes half as long again. */
+/** The columns of a row that listings show. Reading all columns would take 50 % longer. */
 export type ListedRow = readonly [
   deleted: number,
   path: string,

@@ -71,7 +71,7 @@ export class SqliteCatalogueStore implements CatalogueStore {
   readonly #totals: Map<number, CatalogueTotals>;
   readonly #cursors: Map<string, number>;
   #log: CatalogueLog;
-  /** This process's leap in sequence numbers is on stable storage. */
+  /** True once the jump in sequence numbers that this process made at its start (SEQUENCE_LEAP) is on stable storage. */
   #hasLeapt = false;
   /**
    * The pages that were read since the last write. Many clients want the same one at once, because their listings waited for the
@@ -237,7 +237,7 @@ export class SqliteCatalogueStore implements CatalogueStore {
     this.#totals.clear();
     this.#cursors.clear();
     this.#log = newLog();
-    this.#database.syncNow(); // the reason for a rebuild may not be seen again
+    this.#database.syncNow(); // a rebuild must survive a crash, because its cause may not be detected again
   }
 
   maintain(): void {

@@ -43,7 +43,7 @@ export class SqliteEventStore implements EventStore {
   #isClosed = false;
 
   /**
-   * A damaged file is deleted. `key`: the directory's key, if it is encrypted.
+   * Opens or creates the event store. A damaged file is replaced. `key` is the directory's key, if it is encrypted.
    * @throws QdfsError DATA_DIR_UNUSABLE (of a newer format), DATA_DIR_LOCKED, STORAGE_FULL
    */
   static open(path: string, key?: SealingKey): SqliteEventStore {

@@ -31,7 +31,7 @@ export const MAP_MIGRATIONS = [
 const CREATE_VOTE = "CREATE TABLE IF NOT EXISTS vote (id INTEGER PRIMARY KEY CHECK (id = 1), vote BLOB NOT NULL) STRICT";
 const voteCodec = codecOf("StoredVote");
 
-/** "qdsb": a qdfs SuperNode's backup. */
+/** The SQLite application ID that marks a SuperNode's backup: "qdsb" in ASCII. */
 const BACKUP_KIND = 0x71_64_73_62;
 /** Offset of the application id in a SQLite file: 32 bits, big-endian (www.sqlite.org/fileformat2.html). */
 const KIND_OFFSET = 68;
@@ -47,7 +47,10 @@ export function isBackup(bytes: Buffer): boolean {
   return bytes.readUInt32BE(KIND_OFFSET) === BACKUP_KIND;
 }
 
-/** The map in a backup, which comes from `file`. Undefined: there is none. @throws QdfsError DATA_DIR_UNUSABLE */
+/**
+ * The map in the bytes of a backup, or undefined if it has none. `file` is the backup's path, for error messages.
+ * @throws QdfsError DATA_DIR_UNUSABLE
+ */
 export function mapInBackup(bytes: Buffer, file: string): ClusterMap | undefined {
   const [format = 0] = rowIn<[number]>(bytes, file, "PRAGMA user_version") ?? [];
   refuseNewerFormat(file, format, MAP_MIGRATIONS.length);
@@ -158,7 +161,7 @@ export class SqliteMapStore implements MapStore, BackupSource {
     return this.#backedUpAtMs;
   }
 
-  /** The time stored inside the backup is that of the previous one. */
+  /** Returns a backup of the database, and records its time. The backup itself contains the time of the previous backup. */
   backup(wallMs: number): Buffer {
     const bytes = this.#database.content();
     bytes.writeUInt32BE(BACKUP_KIND, KIND_OFFSET);

@@ -72,7 +72,7 @@ export async function takeOver(
   map: ClusterMap,
 ): Promise<ClusterMap> {
   const followers = new Followers();
-  /** A refusal from a DataNode that was not authenticated. */
+  /** A refusal from a DataNode of a secure cluster that the signed map of that DataNode does not confirm. */
   let doubtful: QdfsError | undefined;
   /** Addresses where a call has ended, successfully or not. */
   const heard = new Set<string>();

@@ -150,7 +150,7 @@ export class LiveStorage {
     return this.#parts.heard(node)?.heartbeat?.storage?.shardBytes ?? 0;
   }
 
-  /** Why stripes may be lost if this node, which is down, never returns. Empty: all have k shards at nodes that are not down. */
+  /** Explains why stripes may be lost if this node, which is down, never returns. Empty if all keep k reachable shards. */
   lossWithout(map: ClusterMap, node: NodeNumber): string {
     const unreadable = this.status()?.unreadable ?? 0;
     if (unreadable > 0) return `only DataNodes that are down can complete the shards of ${formatMany(unreadable, "chunk")}`;
@@ -165,7 +165,7 @@ export class LiveStorage {
     return `in ${formatMany(losing.length, "partition")}, fewer than ${map.storage?.k} holders of shards are up`;
   }
 
-  /** Another map is in force. */
+  /** Called after a new map was committed. */
   changed(before: ClusterMap): void {
     const { events, maps } = this.#parts;
     const { storage, version } = maps.map;

@@ -25,7 +25,7 @@ export function expectedMs(
 /** Shorter measurements are ignored. */
 const MEASURED_MS_MIN = 2_000;
 
-/** `moved`: the work done in the last `forMs`. A count of 0 says nothing about the possible rate. */
+/** Estimates the rates from the work done in the last `forMs`. A count of 0 says nothing, so the default rate is used. */
 export function ratesOf({ partitions, files, sizeBytes }: Work, forMs: number): Rates {
   const measured = (count: number, otherwise: number): number =>
     forMs >= MEASURED_MS_MIN && count > 0 ? Math.min(otherwise, (1_000 * count) / forMs) : otherwise;

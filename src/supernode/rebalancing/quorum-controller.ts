@@ -56,7 +56,7 @@ export interface AdaptivePace {
 interface Wish {
   readonly to: QuorumSize;
   readonly reason: string;
-  /** The current setting cannot be served, or is not safe. */
+  /** True if the change is required, because the current quorum cannot be served or is not safe. */
   readonly forced: boolean;
 }
 
@@ -105,7 +105,7 @@ export class QuorumController {
     this.#cancel();
   }
 
-  /** Null: the quorum is fixed. */
+  /** The state of the adaptive quorum for `qdfs status`; null if the quorum is fixed. */
   status(): AdaptiveStatus | null {
     if (!this.#isAdaptive()) return null;
     const { w, r } = this.#wish?.to ?? this.#watched.map().policy;
@@ -140,7 +140,7 @@ export class QuorumController {
     if (this.#mayMove(wish, nowMs)) void this.#move(wish, map.policy, nowMs);
   }
 
-  /** Adds the reads and writes since the last review, and lets earlier ones fade. */
+  /** Adds the reads and writes since the last review, and decays the earlier counts exponentially. */
   #count(nowMs: number): void {
     const fading = 0.5 ** ((nowMs - this.#lastReviewMs) / ADAPTIVE_MIX_HALF_LIFE_MS);
     this.#lastReviewMs = nowMs;
@@ -163,7 +163,7 @@ export class QuorumController {
     this.#writes += sum(writes);
   }
 
-  /** Rates: the faded counts equal those of a steady load over this time span. */
+  /** The current request rates. The decayed counts equal those of a steady load over `spanSec`. */
   #load(): Load {
     const spanSec = ADAPTIVE_MIX_HALF_LIFE_MS / Math.LN2 / 1_000;
     return { readsPerSec: this.#reads / spanSec, writesPerSec: this.#writes / spanSec };
@@ -235,7 +235,7 @@ export class QuorumController {
     this.#restUntilMs = clock.monotonicMs() + restMs;
   }
 
-  /** Completes the change in progress, or takes it back. */
+  /** Completes the quorum change in progress, or rolls it back. */
   async #finish({ w, r }: QuorumSize): Promise<void> {
     this.#changing = true;
     this.#reason = `a change to w=${w},r=${r} is in progress`;

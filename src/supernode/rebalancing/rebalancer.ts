@@ -94,7 +94,7 @@ export class Rebalancer {
     this.#arm(REBALANCE_IDLE_MS);
   }
 
-  /** The map has changed, so there may be something to do. */
+  /** Wakes the rebalancer after a change of the map, because there may be partitions to move. */
   poke(): void {
     if (this.#looking) return;
     this.#plan(this.#maps.map);
@@ -195,7 +195,7 @@ export class Rebalancer {
     return changing.some(([partition]) => this.#carried.get(partition)?.done !== true);
   }
 
-  /** The steps are in force: counts what was copied for changes that have ended, and forgets the progress of the others. */
+  /** Called once the steps are committed. Counts what was copied for finished changes, and resets the progress of the others. */
   #stepped({ changes, ended }: Steps): void {
     for (const partition of ended) {
       const { files = 0, chunks = 0, sizeBytes = 0 } = this.#carried.get(partition) ?? {};
@@ -246,8 +246,8 @@ export class Rebalancer {
   }
 
   /**
-   * Why a change could not proceed; undefined: it could. Nothing is moved to a node that comes and goes. But existing replicas
-   * count as long as they are up. Otherwise, with W = N, no dead replica could be replaced until all others are steady.
+   * Why a change could not proceed, or undefined if it could. Nothing is moved to a flapping node, but existing replicas count as
+   * long as they are up. Otherwise, with W = N, no dead replica could be replaced until all others are steady.
    */
   #whyNot(map: ClusterMap, next: Configuration): string | undefined {
     if (next.sets.length === 1) return undefined; // taken back
@@ -320,7 +320,7 @@ function concernedBy(changes: ReadonlyMap<number, Configuration>): readonly Node
   return [...new Set([...changes.values()].flatMap((configuration) => [...replicasOf(configuration)]))];
 }
 
-/** Number of reasons that are shown. */
+/** The maximum number of reasons for waiting that the progress report shows. */
 const WAITS_SHOWN = 5;
 
 /**

@@ -32,9 +32,9 @@ import { mapsAt, refuseIfServed } from "./generation-guard.ts";
 import { recoverMap } from "./recovery.ts";
 
 export interface Joining {
-  /** HOST:PORT of members. */
+  /** HOST:PORT of SuperNodes that are already members of the cluster. */
   readonly addresses: readonly string[];
-  /** The number in its certificate; undefined: it has none. */
+  /** The SuperNode number in this server's certificate; undefined if it has none. */
   readonly number?: number | undefined;
   readonly isEncrypted?: boolean;
   readonly retention?: Retention | undefined;
@@ -52,19 +52,19 @@ export interface BeginParts {
   readonly restored?: boolean | undefined;
   /** For an empty directory: how to become a member of an existing cluster. */
   readonly join?: Joining | undefined;
-  /** The other SuperNodes are gone for ever (P32). */
+  /** True if the other SuperNodes are permanently lost (P32). */
   readonly withoutOthers?: boolean | undefined;
   /** The identities of this SuperNode's disk and of this start. */
   readonly diskId: string;
   readonly incarnation: string;
-  /** The previous process has certainly ended. */
+  /** True if the previous process on this data directory has certainly ended. */
   readonly alone: boolean;
   readonly early: EarlyCalls;
   /** HOST:PORT of this SuperNode. */
   readonly address: string;
   /** Called with maps that a recovery finds. They say who takes part in the cluster. */
   readonly onMap?: ((map: ClusterMap) => void) | undefined;
-  /** How long a recovery waits for enough DataNodes, and a join for the leader. */
+  /** Timeout for a recovery to reach enough DataNodes, and for a join to reach the leader. */
   readonly patienceMs: number;
 }
 
@@ -97,7 +97,7 @@ export async function beginMap(parts: BeginParts): Promise<ClusterMap> {
   return firstMap(maps, quorum, runtime.random);
 }
 
-/** Stores the first map of this incarnation, if this is the only voter. One of several keeps its map, and stands by. */
+/** Stores the first map of this incarnation, if this SuperNode is the only voter. Otherwise it starts as a standby. */
 async function resume(parts: BeginParts, stored: ClusterMap): Promise<void> {
   const { runtime, control, maps, diskId, incarnation, early, address } = parts;
   refuseOlderServer(stored, "this SuperNode", STORE_LEVEL);

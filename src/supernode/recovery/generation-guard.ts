@@ -34,7 +34,7 @@ import { copied, outdated, removed, superseded } from "../membership/replaced.ts
 
 const ELSEWHERE_MAX = 100;
 
-/** This SuperNode as one of several. */
+/** What the guard needs if this SuperNode is one of several. */
 interface Member {
   readonly diskId: string;
   /** Takes a map of another member. */
@@ -106,7 +106,7 @@ export class GenerationGuard {
     if (generation > own.generation) throw superseded(own, generation);
   }
 
-  /** Asks the members now. @throws QdfsError like `check` */
+  /** Asks the DataNodes now whether another SuperNode has replaced this one. @throws QdfsError like `check` */
   async lookNow(): Promise<void> {
     await this.#look();
     this.check();
@@ -125,7 +125,7 @@ export class GenerationGuard {
     this.#elsewhere.clear();
   }
 
-  /** Another server has this map, which was checked. This SuperNode takes it, ends because of it, or knows better. */
+  /** Handles a validated map from another server: this SuperNode adopts it, shuts down because it was replaced, or ignores it. */
   learn(other: ClusterMap): void {
     const own = this.#map();
     if (this.#error !== undefined || other.clusterId !== own.clusterId) return;
@@ -142,7 +142,7 @@ export class GenerationGuard {
     else if (isTaken) member?.take(other);
   }
 
-  /** From now on, this SuperNode answers no calls. */
+  /** Marks this SuperNode as replaced. From now on, it answers no calls. */
   end(error: QdfsError): void {
     if (this.#error !== undefined) return;
     this.#error = error;
@@ -151,7 +151,7 @@ export class GenerationGuard {
 }
 
 /**
- * One of several SuperNodes stands by at its start, and asks nobody. So it would call itself ready, and end a moment later.
+ * Checks at startup that this SuperNode is still a member. Otherwise a removed standby would report ready, and then exit.
  * @throws QdfsError SUPERSEDED: another member has opened a new generation without this one, as `--restored` does
  */
 export async function refuseIfLeftOut(runtime: Runtime, control: ControlDialer, own: ClusterMap, diskId: string): Promise<void> {

@@ -41,7 +41,7 @@ export interface RecoveryParts {
   readonly id: string;
   /** HOST:PORT of this SuperNode. */
   readonly address: string;
-  /** How long to wait for enough DataNodes. */
+  /** Timeout for reaching enough DataNodes. */
   readonly patienceMs: number;
   /** Called with each newer map that is found. */
   readonly onMap?: ((map: ClusterMap) => void) | undefined;
@@ -78,13 +78,13 @@ class Recovery {
   readonly #followers = new Followers();
   /** The disk that answered, by address. */
   readonly #disks = new Map<string, string>();
-  /** The highest generation that made a DataNode refuse ours. */
+  /** The highest generation that a DataNode already follows, and for which it refused ours. */
   #taken = 0;
   /** How often a DataNode refused although enough others followed. */
   #refusals = 0;
   /** Addresses with an unanswered request. */
   readonly #asking = new Set<string>();
-  /** Why an address did not help, by address. */
+  /** The reason why the request to an address failed, keyed by address. */
   readonly #causes = new Map<string, string>();
   /** Set if the operator gave an address of another cluster. */
   #foreign: QdfsError | undefined;
@@ -120,7 +120,8 @@ class Recovery {
       }
       if (runtime.clock.monotonicMs() + RECOVERY_RETRY_MS > endMs) throw this.#failure();
       this.#say(this.#failure().message);
-      const pauseMs = RECOVERY_RETRY_MS * (0.5 + runtime.random.unit() / 2); // random, so that two recoveries fall out of step
+      // Jitter, so that two concurrent recoveries do not keep colliding.
+      const pauseMs = RECOVERY_RETRY_MS * (0.5 + runtime.random.unit() / 2);
       await sleep(runtime.timers, pauseMs);
     }
   }
