@@ -6,7 +6,7 @@
  *
  * The probability comes from the node's own recent heartbeats. Lateness beyond the mean interval is assumed to be
  * exponentially distributed, with the standard deviation of the intervals as its mean. The normal distribution of the
- * paper does not fit real processes, which pause for garbage collection, a busy processor or a slow flush: it makes a
+ * paper does not fit real processes, which pause for garbage collection, a busy CPU or a slow flush: it makes a
  * single late heartbeat look impossible. Mean and deviation are bounded. So even the most regular node is not suspected
  * after one lost heartbeat, and the most irregular one is down after DOWN_AFTER_MS_MAX at the latest.
  */

@@ -72,7 +72,7 @@ function inTurns(nodes: readonly Scored[], groupOf: (node: PlacementNode) => unk
 interface Placement {
   readonly nodes: readonly PlacementNode[];
   readonly n: number;
-  /** By partition. */
+  /** The replicas of each partition, keyed by partition number. */
   readonly replicas: Map<number, readonly NodeNumber[]>;
 }
 

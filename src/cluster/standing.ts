@@ -1,7 +1,7 @@
 /**
  * Whether partitions are placed on a node. This is independent of whether the node is up: a node that is being drained
  * serves until it is empty, and a node that is down keeps its place, because most come back. Also what remains of a
- * replica set if some of its replicas are dead for ever (P18).
+ * replica set if some of its replicas are permanently dead (P18).
  */
 import type { NodeNumber } from "../base/ids.ts";
 import { type ClusterMap, type Node, type ReplicaSet, Standing } from "../wire/messages.ts";

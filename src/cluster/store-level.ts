@@ -24,7 +24,7 @@ export const LEASE_LEVEL = 2;
 /** The store level from which a put can replace the current version instead of adding one (P49). */
 export const REPLACING_LEVEL = 2;
 
-/** Of a map: the level in force. Of a server or its message: the highest level that its program knows. */
+/** The store level in force, given a map; or the highest level that a server supports, given the server or its message. */
 export function storeLevelOf({ storeLevel = 0 }: { readonly storeLevel?: number | undefined }): number {
   return storeLevel;
 }

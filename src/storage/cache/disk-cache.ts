@@ -104,7 +104,7 @@ export class DiskCache {
     }
   }
 
-  /** Encrypts the entries written from now on, with a random key that exists only in memory. */
+  /** Removes the unencrypted entries, and encrypts all further ones with a random key that exists only in memory. */
   encrypt(): void {
     if (this.#format !== CLEAR_BLOCKS) return;
     this.#format = sealedBlocks(new SealingKey(randomBytes(KEY_BYTES)));

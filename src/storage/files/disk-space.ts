@@ -30,7 +30,7 @@ export function refusesBytes(probe: string): boolean {
     try {
       rmSync(probe, { force: true });
     } catch {
-      // Any other error means that the disk is failing, which the caller reports.
+      // If the probe file cannot be removed, the disk is failing, which the caller reports.
     }
   }
 }

@@ -15,7 +15,7 @@ export function hasSameFingerprint(directory: string, lock: string): boolean {
   return fingerprint !== undefined && readText(join(directory, FINGERPRINT_FILE)) === fingerprint;
 }
 
-/** Only called once this server has been admitted. Until then, another process may act for the disk. */
+/** Stores the directory's fingerprint. Call this only after admission: until then, another process may act for the disk. */
 export function saveFingerprint(directory: string, lock: string): void {
   writeFileSync(join(directory, FINGERPRINT_FILE), fingerprintOf(join(directory, lock)) ?? "");
 }

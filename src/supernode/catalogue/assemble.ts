@@ -1,4 +1,4 @@
-/** Builds the parts with which a SuperNode lists and answers `watch`. They are the same whether it leads or stands by. */
+/** Builds the components with which a SuperNode serves listings and `watch`. They are the same on the leader and on a standby. */
 import type { NodeNumber } from "../../base/ids.ts";
 import type { ControlDialer, Runtime } from "../../ports.ts";
 import type { CatalogueStore } from "../../supernode-ports.ts";

@@ -67,8 +67,8 @@ function refuseOld(map: ClusterMap, request: JoinRequest): void {
 }
 
 /**
- * Refuses a removed DataNode for ever, by its number and its disk, which may hold files that were deleted since. A new disk may
- * serve at its address, as a new node. Clients that still look for the old node there notice that the number differs (I2).
+ * Permanently refuses a removed DataNode, by its number and its disk, which may hold files that were deleted since. A new disk
+ * may serve at its address, as a new node. Clients that still look for the old node there notice that the number differs (I2).
  */
 function refuseGone(map: ClusterMap, { number, diskId }: JoinRequest): void {
   const gone = map.gone?.find((one) => one.number === number || one.diskId === diskId);

@@ -27,7 +27,10 @@ export interface Fence {
   readonly isPossible: boolean;
 }
 
-/** The state of the fence around a node's old process. `adopted`: nodes that refuse the old numbers, or are dead for ever. */
+/**
+ * The state of the fence around a node's old process. `adopted` are the nodes that refuse the old configuration numbers, or are
+ * permanently dead.
+ */
 export function fenceOf(map: ClusterMap, node: NodeNumber, adopted: ReadonlySet<NodeNumber>): Fence {
   const waitsFor = new Set<NodeNumber>();
   let isPossible = true;
