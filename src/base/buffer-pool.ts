@@ -1,4 +1,4 @@
-/** The pool is searched from end to end. */
+/** The maximum number of pooled buffers. It is small because `take` searches them linearly. */
 const BUFFERS_MAX = 256;
 
 /**
@@ -7,16 +7,16 @@ const BUFFERS_MAX = 256;
  */
 export class BufferPool {
   readonly #keptBytesMax: number;
-  /** The most recently used one is last. */
+  /** The free buffers, most recently used last. */
   readonly #free: ArrayBuffer[] = [];
   #keptBytes = 0;
 
-  /** `keptBytesMax` bounds the buffers that wait for their next use. One always may. */
+  /** `keptBytesMax` limits the total size of idle buffers. A single buffer is kept even if it is larger. */
   constructor(keptBytesMax: number) {
     this.#keptBytesMax = keptBytesMax;
   }
 
-  /** The buffer still holds the bytes of its last use. */
+  /** Returns a buffer of this size. It is not cleared, so it may hold old bytes. */
   take(sizeBytes: number): Uint8Array<ArrayBuffer> {
     const capacityBytes = capacityFor(sizeBytes);
     const at = this.#free.findLastIndex(({ byteLength }) => byteLength === capacityBytes);

@@ -6,7 +6,7 @@ export function textBytes(texts: Readonly<Record<string, string>>): number {
   return Object.entries(texts).reduce((sum, [key, value]) => sum + Buffer.byteLength(key) + Buffer.byteLength(value), 0);
 }
 
-/** A body of one piece. */
+/** Wraps bytes as a stream with a single piece. */
 export async function* once(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
   yield bytes;
 }

@@ -133,7 +133,7 @@ export function isDefinite(code: ErrorCode): boolean {
 }
 
 const FAULTS: ReadonlySet<Exit> = new Set([Exit.BUG, Exit.UNAVAILABLE, Exit.UNKNOWN, Exit.CORRUPT, Exit.FULL]);
-/** Clients get these whenever the map changes or a server stops, and go on elsewhere. */
+/** Transient errors: clients get these whenever the map changes or a server stops, and retry elsewhere. */
 const PASSING: ReadonlySet<ErrorCode> = new Set(["CONFIGURATION_STALE", "STALE_STAMP", "SHUTTING_DOWN", "CLUSTER_WAITING"]);
 
 /** True if the cluster has failed, and not the caller. Then servers log the id of the operation, and the error has it, too. */

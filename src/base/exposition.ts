@@ -13,7 +13,7 @@ export function metric(name: string, help: string, samples: readonly Sample[]): 
 export type Series = readonly (readonly [labels: string, histogram: Histogram])[];
 
 const MS_PER_SEC = 1_000;
-/** In ms. The range has room for a look-up in memory and for the time limit of an operation. */
+/** The bucket bounds for durations, in ms. They range from an in-memory lookup to an operation's timeout. */
 const DURATIONS = doublings(1 / 8, 32_768);
 const AMOUNTS = doublings(1, 4_096);
 

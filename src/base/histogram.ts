@@ -12,14 +12,14 @@ const PER_UNIT = 64;
 const STEPS_MAX = 2 ** 21;
 export const BUCKETS = bucketOf(STEPS_MAX) + 1;
 
-/** `steps`: whole steps of 1/64 below the value. The first four have a bucket each. */
+/** The bucket for a value given in steps of 1/64. The first four steps have a bucket each. */
 function bucketOf(steps: number): number {
   if (steps < 4) return steps;
   const doubling = 31 - Math.clz32(steps);
   return ((doubling - 1) << 2) + ((steps >> (doubling - 2)) & 3);
 }
 
-/** All values in lower buckets are at most this large, and all others are larger. */
+/** The lower bound of a bucket, which is exclusive. */
 export function floorOf(bucket: number): number {
   return (bucket < 4 ? bucket : (4 + (bucket & 3)) * 2 ** ((bucket >> 2) - 1)) / PER_UNIT;
 }
@@ -48,7 +48,7 @@ export function totalOf(counts: ArrayLike<number>): number {
   return total;
 }
 
-/** The value that this share of all values does not exceed, if they are spread evenly in a bucket. 0: there are none. */
+/** The quantile for `share` (0.99 for p99), interpolated within its bucket. Returns 0 if there are no values. */
 export function quantileOf(counts: ArrayLike<number>, share: number): number {
   const rank = share * totalOf(counts);
   let below = 0;

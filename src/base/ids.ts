@@ -13,8 +13,8 @@ export type Path = string & { readonly [brand]?: "path" };
 export type ChunkId = string;
 
 /**
- * People and services are readers, writers or admins. A gateway also speaks for the owners of S3 keys. A newcomer may only become
- * a DataNode.
+ * People and services are readers, writers or admins. A gateway also acts on behalf of the owners of S3 keys. A newcomer may only
+ * join the cluster as a DataNode.
  */
 export type AccessRole = "reader" | "writer" | "admin" | "gateway" | "datanode" | "supernode" | "newcomer";
 

@@ -11,38 +11,38 @@
 import { MIB } from "../limits.ts";
 import { codeOf } from "./errors.ts";
 
-/** A large, fast copy would be slowed down by a second copy of all its bytes. So a journal may grow only this fast. */
+/** A journal may hold FREE_BYTES, plus BYTES_PER_MS for its age. Journaling every byte would slow down a large, fast copy. */
 const FREE_BYTES = 32 * MIB;
 const BYTES_PER_MS = (8 * MIB) / 1000;
 
 const [HEADER_BYTES, RECORD_BYTES] = [32, 24];
 const [WRITE, RESIZE] = [1, 2];
-/** The log names no more missing ranges. The note beside the rescue file has all. */
+/** The most missing ranges that a log line lists. The note beside the rescue file lists all of them. */
 const LOGGED_RANGES_MAX = 8;
 
 /** The local files that journals need. */
 export interface JournalStore {
-  /** An empty file that outlives the process unless it is removed. */
+  /** Creates an empty journal file, which outlives the process unless it is removed. */
   createJournal(): JournalFile;
-  /** `name` may be any text. @throws QdfsError LOCAL_FILE, STORAGE_FULL */
+  /** Creates an empty rescue file. `name` may be any text. @throws QdfsError LOCAL_FILE, STORAGE_FULL */
   createRescue(name: string): RescueFile;
 }
 
 export interface JournalFile {
-  /** False: the journals are full, or the local disk has failed. Some of the bytes may be written. */
+  /** Returns false if the space for journals is full, or the local disk has failed. Some bytes may have been written. */
   write(offset: number, parts: readonly Uint8Array[]): boolean;
-  /** Fewer bytes only at the end. @throws QdfsError LOCAL_FILE */
+  /** Reads a range, which is short only at the end of the file. @throws QdfsError LOCAL_FILE */
   read(offset: number, sizeBytes: number): Uint8Array;
   remove(): void;
 }
 
-/** A local file for people, with changes that the cluster does not have. It fails as a SpoolFile does. */
+/** A local file from which a user can recover changes that never reached the cluster. It fails as a SpoolFile does. */
 export interface RescueFile {
   write(offset: number, bytes: Uint8Array): void;
   resize(sizeBytes: number): void;
-  /** Makes it durable, with the note beside it. Returns its path. */
+  /** Makes the file durable, writes the note beside it, and returns the file's path. */
   finish(note: string | undefined): string;
-  /** Ends one that is not finished. */
+  /** Deletes an unfinished rescue file. */
   remove(): void;
 }
 
@@ -52,7 +52,7 @@ interface Clock {
 
 export interface Subject {
   readonly path: string;
-  /** 0: nothing of a stored version is left in the file. */
+  /** The stored version that the changes apply to, or 0 if nothing of a stored version is left in the file. */
   readonly version: number;
   readonly sizeBytes: number;
 }
@@ -68,13 +68,13 @@ export interface Rescue {
   readonly subject: Subject;
   readonly file: RescueFile;
   readonly sizeBytes: number;
-  /** Ranges that it lacks, because nobody has changed them. The stored version has them. */
+  /** Ranges that the rescue file lacks because they were not changed. The stored version has them. */
   readonly unchanged: readonly Range[];
-  /** Ranges whose changes it lacks. */
+  /** Ranges that were changed, but whose changes the journal did not record. */
   readonly lost: readonly Range[];
 }
 
-/** No call fails for a fault of the local disk. The journal then only notes which range it lacks. */
+/** Records the changes of one open file. If the local disk fails, writes do not throw: the unrecorded range is noted instead. */
 export class Journal {
   readonly #spool: JournalStore;
   readonly #clock: Clock;
@@ -83,7 +83,7 @@ export class Journal {
   readonly #file: JournalFile;
   #fileBytes = 0;
   #sizeBytes: number;
-  /** Once a change was not recorded, no later one is. This covers all of them. */
+  /** One range that covers all unrecorded changes. After the first of them, no later change is recorded. */
   #lost: Range | undefined;
 
   constructor(spool: JournalStore, clock: Clock, subject: Subject) {
@@ -128,7 +128,7 @@ export class Journal {
     return [doubles(subject.length, from, to, this.#sizeBytes), subject];
   }
 
-  /** @throws QdfsError LOCAL_FILE, STORAGE_FULL */
+  /** Builds a rescue file from the recorded changes. @throws QdfsError LOCAL_FILE, STORAGE_FULL */
   rescue(): Rescue {
     const [subject, sizeBytes] = [this.#subject, this.#sizeBytes];
     const create = (): RescueFile => this.#spool.createRescue(subject.path);
@@ -155,12 +155,14 @@ type Readable = Pick<JournalFile, "read">;
 interface Header {
   readonly subject: Subject;
   readonly lost: Range | undefined;
-  /** Counts only with `lost`. */
+  /** The file's size after the unrecorded changes. Valid only if `lost` is set. */
   readonly sizeBytes: number;
   readonly recordsAt: number;
 }
 
-/** Of the journal of a killed mount. Undefined: it has no header. @throws QdfsError LOCAL_FILE, STORAGE_FULL */
+/**
+ * Builds a rescue file from a killed mount's journal. Undefined if it has no header. @throws QdfsError LOCAL_FILE, STORAGE_FULL
+ */
 export function rescueOf(journal: Readable, createRescue: JournalStore["createRescue"]): Rescue | undefined {
   const [subjectBytes = 0, from = -1, to = -1, sizeBytes = 0] = readDoubles(journal, 0, HEADER_BYTES);
   if (!isCount(subjectBytes) || subjectBytes > MIB || !isCount(sizeBytes)) return undefined;
@@ -246,14 +248,14 @@ export function finishRescue({ subject, file, sizeBytes, unchanged, lost }: Resc
   }
 }
 
-/** Added to the name of a rescue file, it gives that of its note. */
+/** The suffix that turns the name of a rescue file into the name of its note. */
 export const NOTE_SUFFIX = ".missing.txt";
 
 function doubles(...values: readonly number[]): Uint8Array {
   return new Uint8Array(Float64Array.from(values).buffer);
 }
 
-/** None if the file ends before. */
+/** Reads 64-bit floats from the journal. Returns an empty array if the journal is too short. */
 function readDoubles(journal: Readable, offset: number, sizeBytes: number): readonly number[] {
   const bytes = journal.read(offset, sizeBytes);
   return bytes.length < sizeBytes ? [] : [...new Float64Array(Uint8Array.from(bytes).buffer)];

@@ -1,4 +1,4 @@
-/** Undefined if it is not JSON. */
+/** Parses JSON, and returns undefined if the text is invalid. */
 export function parseJson(text: string): unknown {
   try {
     return JSON.parse(text);

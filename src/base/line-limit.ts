@@ -12,7 +12,7 @@ export class LineLimit {
     this.#periodMs = periodMs;
   }
 
-  /** Fields to add to the line: how many were left out before it, if any. Undefined: leave this one out, too. */
+  /** Returns undefined if this line must be suppressed. Otherwise returns log fields with the number suppressed before it. */
   next(nowMs: number): { readonly omitted?: number } | undefined {
     const period = Math.floor(nowMs / this.#periodMs);
     if (period !== this.#period) this.#lines = 0;

@@ -4,7 +4,7 @@ import { oneLine } from "./text.ts";
 
 /** quiet: nothing. warn: problems; the default of servers. info: also what the server does. debug: everything. */
 export type LogLevel = "quiet" | "warn" | "info" | "debug";
-/** error: why a server has ended. */
+/** The level "error" is used only for the line that says why a server has exited. */
 type LineLevel = LogLevel | "error";
 
 export const LOG_FORMATS = ["text", "json"] as const;

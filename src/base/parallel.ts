@@ -1,4 +1,4 @@
-/** Does many things at a time. Their number and their weight are bounded, so memory is bounded for any number of items. */
+/** Runs tasks concurrently. Their number and total weight are limited, so memory is bounded for any number of items. */
 
 export interface Bounds {
   /** Number of items at a time. */
@@ -46,7 +46,7 @@ export async function inParallel<Item>(
   if (failed) throw failure;
 }
 
-/** Runs `work` on every item, on at most `count` at a time. Failures as above. */
+/** Runs `work` on every item, at most `count` at a time. Failures are handled as in `inParallel`. */
 export function several<Item>(items: Iterable<Item>, count: number, work: (item: Item) => Promise<void>): Promise<void> {
   return inParallel(items, { count, weight: 0 }, () => 0, work);
 }

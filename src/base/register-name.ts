@@ -72,7 +72,7 @@ export function isBucket(name: Path): boolean {
   return !name.startsWith("/") && BUCKET.test(name);
 }
 
-/** Whether a full disk still takes changes of this register, so that a bucket can be made to keep less, and a key revoked. */
+/** Whether this register accepts writes on a full disk, so that users can still reduce a bucket's retention or revoke a key. */
 export function isWritableWhenFull(name: Path): boolean {
   return isBucket(name) || name === ACCESS_KEYS;
 }

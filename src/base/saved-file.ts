@@ -1,4 +1,4 @@
-/** Files as people save them. */
+/** Reads files that users supply, allowing for byte order marks, UTF-16 and Windows line endings. */
 import { closeSync, openSync, readSync } from "node:fs";
 
 /**

@@ -21,7 +21,7 @@ export async function pause(
   });
 }
 
-/** Pauses that can be ended early, again and again. */
+/** Sleeps that `end` can interrupt. An instance can be used repeatedly. */
 export class Pauses {
   readonly #timers: { after(delayMs: number, run: () => void): () => void };
   readonly #ends = new Set<() => void>();

@@ -5,8 +5,8 @@ export function andList(words: readonly string[]): string {
 }
 
 /**
- * What a terminal obeys instead of showing it: control characters, and those that change the direction of text or separate lines.
- * The line break is left out. A class such as \p{Cc} takes three times as long.
+ * Characters that a terminal interprets instead of displaying: control characters, and those that change the text direction or
+ * separate lines, but not "\n". A class such as \p{Cc} would take three times as long.
  */
 // biome-ignore lint/suspicious/noControlCharactersInRegex: this finds them in order to escape them
 const CONTROLS = /[\u0000-\u0009\u000b-\u001f\u007f-\u009f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069]/g;
@@ -21,14 +21,14 @@ export function oneLine(text: string): string {
   return harmless(text).replaceAll("\n", "\\n");
 }
 
-/** Escapes all control characters but line breaks, so that a terminal obeys none of them. JSON keeps its meaning. */
+/** Escapes all control characters except line breaks, so that a terminal interprets none of them. JSON stays valid. */
 export function harmless(text: string): string {
   return text.replace(CONTROLS, escaped);
 }
 
 function escaped(character: string): string {
   const inJson = JSON.stringify(character).slice(1, -1);
-  // JSON leaves those above 0x7e as they are.
+  // JSON.stringify does not escape control characters above 0x7e.
   return inJson === character ? `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}` : inJson;
 }
 

@@ -29,7 +29,7 @@ const DURATIONS: ReadonlyMap<string, number> = new Map(
   }).flatMap(([units, ms]) => units.split(" ").map((unit) => [unit, ms] as const)),
 );
 
-/** No size or duration is longer. */
+/** The maximum length of the text of a size or duration. */
 const QUANTITY_CHARS_MAX = 100;
 const NUMBER = /^(?:\d+(?:\.\d+)?|\.\d+)$/;
 
@@ -58,7 +58,7 @@ export function parseSize(text: string): number {
   if (term === undefined || factor === undefined || more.length > 0)
     throw refusal(text, "is not a size; write it as in 4KiB, 100GiB or 4096");
   const bytes = Number(term.number) * factor;
-  // 0.4 would become 0, which often means "no limit". And to some, 1.000 is a thousand.
+  // Refuse fractions of a byte: 0.4 would become 0, which often means "no limit", and some locales read 1.000 as a thousand.
   if (factor === 1 && !/^\d+(\.0)?$/.test(term.number))
     throw refusal(text, "is not a whole number of bytes; add a unit, as in 1.5GiB");
   if (bytes > Number.MAX_SAFE_INTEGER) throw refusal(text, "is too large; a size must be below 8PiB");
@@ -181,9 +181,9 @@ const SUPERNODE_PORT = 7000;
 const ADDRESSES_CHARS_MAX = 65_536;
 
 /**
- * The addresses in `A[,B…]`, each checked and normalised. There is at least one. For a secure cluster, the text is a token, which
- * stays in front of the first address (access/token.ts). Mail may have broken its line.
- * @throws QdfsError BAD_USAGE. The message does not show the token
+ * Parses `A[,B…]` into at least one checked and normalised address. For a secure cluster the text is a token, which stays in
+ * front of the first address. Line breaks in a token, as from an email, are removed. @throws QdfsError BAD_USAGE. The message
+ * does not show the token
  */
 export function parseAddresses(text: string, portDefault = SUPERNODE_PORT): readonly string[] {
   if (text.length > ADDRESSES_CHARS_MAX)

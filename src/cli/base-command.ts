@@ -19,18 +19,18 @@ import { Output } from "./output/output.ts";
 import { within } from "./time-limit.ts";
 import { withTracer } from "./tracing.ts";
 
-/** Three weeks, because timers count milliseconds in 32 bits. */
+/** The longest --timeout: three weeks, because timers count milliseconds in 32 bits. */
 const TIMEOUT_MS_MAX = 21 * 24 * 3_600_000;
 
 export const DEFAULT_SUPERNODE = "127.0.0.1:7000";
 
-/** When --timeout is over, the client library has this long to fail with its own error, which says more than ours. */
+/** After --timeout expires, the client library has this long to fail with its own error, which is more informative. */
 const TIMEOUT_GRACE_MS = 500;
 
 /** Without --wait, a command reports after this long that no SuperNode is running. */
 const ABSENT_MS = 1_000;
 
-/** For a command that needs another client than the usual one. */
+/** Overrides for a command that needs a client with unusual options. */
 export type ClientOptions = NonNullable<Parameters<typeof connect>[0]>;
 
 export abstract class QdfsCommand extends Command<CommandContext> {
@@ -71,7 +71,7 @@ export abstract class ClientCommand extends QdfsCommand {
 
   /** True for commands that change something: after a timeout their outcome is unknown. */
   protected readonly mutates: boolean = false;
-  /** True if what it changes is the cluster, and not files. */
+  /** True if the command changes the cluster's configuration rather than files. */
   protected readonly changesCluster: boolean = false;
 
   /**
@@ -110,7 +110,7 @@ export abstract class ClientCommand extends QdfsCommand {
     };
     const [{ connect }, { realRuntime }] = await Promise.all([import("../client/connect.ts"), import("../runtime/runtime.ts")]);
     if (own.runtime !== undefined) return await connect({ ...options, ...own });
-    // Without --verbose, a command says nothing about a collector that does not answer.
+    // Without --verbose, a command does not report an unreachable trace collector.
     const { tracer } = await withTracer(realRuntime(this.verbose ? "info" : "quiet"), "qdfs");
     const traceparent = () => process.env.TRACEPARENT;
     return await connect({ ...options, runtime: { ...realRuntime(), tracer }, traceparent, ...own });
@@ -131,7 +131,7 @@ export abstract class ClientCommand extends QdfsCommand {
     return await within(timeoutMs + TIMEOUT_GRACE_MS, working, late);
   }
 
-  /** As withClient, for two places, which may be in different clusters. An undefined place is local. */
+  /** Like withClient, for two locations, which may be in different clusters. An undefined location is local. */
   async withClients<Result>(
     a: Location | undefined,
     b: Location | undefined,

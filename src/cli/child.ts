@@ -18,12 +18,12 @@ interface ProcessOptions {
    * Ctrl-C reaches only this process, which then stops its children in order.
    */
   readonly endsWithInput?: boolean;
-  /** An open file, which becomes its descriptor 3. */
+  /** An open file, which becomes descriptor 3 of the child. */
   readonly descriptor?: number | undefined;
 }
 
 export class Child {
-  /** Resolves when it has ended and all its lines were passed on: with `exit code 1`, a signal, or why it could not start. */
+  /** Resolves with the cause (`exit code 1`, a signal or a spawn error) once the child has exited and its output is forwarded. */
   readonly exited: Promise<string>;
   readonly #process: ChildProcess;
 
@@ -47,7 +47,7 @@ export class Child {
     });
   }
 
-  /** Undefined: it could not be started. */
+  /** The child's process id, or undefined if it could not be started. */
   get pid(): number | undefined {
     return this.#process.pid;
   }
@@ -56,12 +56,12 @@ export class Child {
     return this.pid !== undefined && this.#process.exitCode === null && this.#process.signalCode === null;
   }
 
-  /** Null while it runs, and if a signal ended it. */
+  /** The child's exit code. Null while it runs, and if a signal ended it. */
   get exitCode(): number | null {
     return this.#process.exitCode;
   }
 
-  /** Writes a line to its standard input. */
+  /** Writes a line to the child's standard input. */
   tell(line: string): void {
     this.#process.stdin?.write(`${line}\n`);
   }
@@ -70,18 +70,18 @@ export class Child {
     this.#process.stdin?.end();
   }
 
-  /** Sends the signal, if it is running. */
+  /** Sends the signal to the child, if it is running. */
   kill(signal: NodeJS.Signals): void {
     if (this.running) this.#process.kill(signal);
   }
 
-  /** Sends the signal, and waits until it has ended. A suspended process only reacts to SIGKILL. */
+  /** Sends the signal, and waits until the child has exited. A suspended process only reacts to SIGKILL. */
   async stop(signal: NodeJS.Signals): Promise<void> {
     this.kill(signal);
     await this.exited;
   }
 
-  /** Waits until `find` finds something. Undefined: the process has ended before, or the time is up. */
+  /** Polls until `find` returns a value. Returns undefined if the child exits first, or on timeout. */
   async until<Found>(find: () => Found | undefined, limitMs = Number.POSITIVE_INFINITY): Promise<Found | undefined> {
     for (let waitedMs = 0; waitedMs < limitMs && this.running; waitedMs += POLL_MS) {
       const found = find();

@@ -14,7 +14,7 @@ export interface LeaveRow {
   readonly partitions: number;
   readonly files: number;
   readonly sizeBytes: number;
-  /** Its shards, which move or are rebuilt, too. */
+  /** The size of the DataNode's shards, which are also moved or rebuilt. */
   readonly shardBytes: number;
   readonly expectedMs: number;
   readonly remaining: readonly string[];

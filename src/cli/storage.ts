@@ -4,7 +4,7 @@ import { formatStoragePlan, formatStorageStatus } from "../views/storage.ts";
 import type { SetStorageReply, SetStorageRequest } from "../wire/messages.ts";
 import type { Progress } from "./wait.ts";
 
-/** Says what the code saves and survives, and then sets it. @throws QdfsError like Client.setStorage */
+/** Prints the erasure code's space savings and fault tolerance, and then sets it. @throws QdfsError like Client.setStorage */
 export async function setStorage(
   client: Client,
   request: SetStorageRequest,

@@ -41,7 +41,7 @@ export abstract class TwoPathsCommand extends ClientCommand {
     return false;
   }
 
-  /** Called before a directory is carried. It may refuse that, or warn. */
+  /** Called before a directory is copied or moved. It may throw to refuse that, or print a warning. */
   protected async checkTree(_client: Client, _output: Output, _from: Path): Promise<void> {}
 
   /** Copies or moves one file, or the marker of a directory. Resolves with the new version of B. */
@@ -101,7 +101,7 @@ export abstract class TwoPathsCommand extends ClientCommand {
     const source = new ClusterSide(client, from);
     const target = new ClusterSide(client, to, { refusesCollisions: !this.force });
     const found = named(pairs(source.items(failed), target, failed), target);
-    // Without -T, the rest of A would go into a directory inside the new B.
+    // The command for resuming needs -T. Otherwise the rest of A would go into a directory inside the new B.
     const cluster = this.cluster === undefined ? [] : ["-c", this.cluster];
     adviseIfInterrupted(`\`${shellCommand`qdfs ${this.path} -rT ${cluster} ${typedName(from)} ${typedName(to)}`}\` finishes it`);
     try {
@@ -137,7 +137,7 @@ async function* named(found: AsyncIterable<Pair>, target: TreeSide): AsyncIterab
   }
 }
 
-/** `/a@3` can also be the name of a file. */
+/** Decides whether `/a@3` means version 3 of `/a`, or a file with that literal name. */
 async function meant(client: Client, typed: TypedFile): Promise<TypedFile> {
   if (typed.version === 0) return typed;
   return await onVersion(client, typed, (file) => client.get(file.path, { version: file.version }).then(() => file));

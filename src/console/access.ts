@@ -1,6 +1,6 @@
 /**
- * Which requests the page's server answers. An open cluster trusts everybody who reaches it. But any web site that somebody
- * visits could send requests from their browser. These must be refused.
+ * Protects the web console against CSRF and DNS rebinding. A cluster without authentication trusts everybody who can reach it, so
+ * requests that another web site makes through a visitor's browser must be refused.
  */
 import { isIP } from "node:net";
 import { QdfsError } from "../base/errors.ts";
@@ -25,17 +25,16 @@ export function checkHost(request: Request, names: ReadonlySet<string>): void {
 }
 
 /**
- * Browsers say where a request comes from. They leave out Sec-Fetch-Site if the page came over plain HTTP from another machine.
- * But they send Origin with every change, and with whatever another site may read.
- * @throws QdfsError ACCESS_DENIED
+ * Refuses cross-site requests. Browsers omit Sec-Fetch-Site over plain HTTP to another machine, but they send Origin with every
+ * request that changes something, and with any that another site could read. @throws QdfsError ACCESS_DENIED
  */
 export function checkOrigin(request: Request): void {
   const site = request.headers.get("sec-fetch-site");
   const origin = request.headers.get("origin");
   const isReading = methodOf(request) === "GET";
-  // A proxy with TLS may be in front of this server. So only the hosts are compared.
+  // Compare only the hosts, not the schemes, because a reverse proxy may terminate TLS.
   const isOwn = origin === null ? isReading || site === "same-origin" : URL.parse(origin)?.host === new URL(request.url).host;
-  // "none": somebody typed the address.
+  // Sec-Fetch-Site is "none" if the user typed the address.
   if (isOwn && (site === null || site === "same-origin" || (isReading && site === "none"))) return;
   throw new QdfsError(
     "ACCESS_DENIED",

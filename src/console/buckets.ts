@@ -1,4 +1,4 @@
-/** The calls of the page that are about buckets. */
+/** The web console's API calls for buckets. */
 import { QdfsError } from "../base/errors.ts";
 import { applyOptions, optionsOf, parseOptions } from "../buckets/bucket-options.ts";
 import type { Bucket as StoredBucket } from "../buckets/buckets.ts";

@@ -1,8 +1,8 @@
-/** Makes the files that browsers load, compressed: the page, a script, a style sheet and two fonts. */
+/** Builds the compressed files of the web console: the HTML page, a script, a style sheet and two fonts. */
 import { join } from "node:path";
 
 export interface Bundled {
-  /** As in `index.html`. The names of the script and the style sheet contain hashes of the contents. */
+  /** The file name, such as `index.html`. The names of the script and the style sheet contain content hashes. */
   readonly name: string;
   readonly packed: Uint8Array<ArrayBuffer>;
 }
@@ -16,7 +16,7 @@ const FONTS = {
   "mono.woff2": "@fontsource-variable/atkinson-hyperlegible-mono/files/atkinson-hyperlegible-mono-latin-wght-normal.woff2",
 };
 
-/** `publicPath`: where the server has the other files. */
+/** Bundles the web console. `publicPath` is the URL prefix of its assets. */
 export async function bundlePage(publicPath: string): Promise<readonly Bundled[]> {
   const entrypoints = [join(import.meta.dir, "page/index.html")];
   const { outputs } = await Bun.build({ entrypoints, minify: true, publicPath, external: [`${publicPath}*`] });

@@ -1,4 +1,4 @@
-/** The input and output of the calls that the page makes. */
+/** The input and output types of the web console's API calls. */
 
 import type { Buckets } from "../buckets/buckets.ts";
 import type { AccessKey } from "../buckets/open-keys.ts";
@@ -17,10 +17,10 @@ export interface Asked {
   readonly by: string;
 }
 
-/** An object is sent as JSON. */
+/** The handler of one API call. A result that is not a Response is sent as JSON. */
 export type Call = (asked: Asked) => Promise<object>;
 
-/** The gateway that runs beside the page, and the key with which browsers sign in. */
+/** The S3 gateway that runs beside the web console, and the key with which browsers sign in. */
 export interface OwnGateway extends AccessKey {
   readonly endpoint: string;
   readonly region: string;

@@ -1,4 +1,4 @@
-/** The calls of the page, by method and name. */
+/** The web console's API calls, keyed by HTTP method and name. */
 
 import { QdfsError } from "../base/errors.ts";
 import { parseCount } from "../base/units.ts";
@@ -43,7 +43,7 @@ export const CALLS: ReadonlyMap<string, Call> = new Map<string, Call>([
   ["POST link", (asked) => createLink(asked, path(asked.query))],
 ]);
 
-/** @throws QdfsError BAD_REQUEST */
+/** Returns a required query parameter. @throws QdfsError BAD_REQUEST */
 function text(query: URLSearchParams, name: string): string {
   const value = query.get(name);
   if (value === null) throw new QdfsError("BAD_REQUEST", `the request has no ${name}`);
@@ -60,7 +60,7 @@ function bucket(query: URLSearchParams): string {
   return validateBucket(text(query, "name"));
 }
 
-/** @throws QdfsError BAD_PATH */
+/** Returns a path, refusing internal names, which do not begin with "/". @throws QdfsError BAD_PATH */
 function own(name: string): string {
   if (name.startsWith("/")) return name;
   throw new QdfsError("BAD_PATH", `bad path ${JSON.stringify(name)}: it does not begin with "/"`);

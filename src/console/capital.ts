@@ -1,5 +1,5 @@
 /**
- * Makes a sentence of a line that the terminal shows after other words. Names stay as they are, as in `dn-3 does not answer` or
+ * Capitalizes a message that the CLI prints in mid-sentence. Leading names stay as they are, as in `dn-3 does not answer` or
  * `alpha (dn-1 and dn-2): …`.
  */
 export function capital(text: string): string {

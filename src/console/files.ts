@@ -1,4 +1,4 @@
-/** The calls of the page that are about files. They use the same functions as the commands. */
+/** The web console's API calls for files. They use the same functions as the CLI. */
 
 import { codeOf, QdfsError } from "../base/errors.ts";
 import { baseName } from "../base/path.ts";
@@ -20,7 +20,7 @@ import {
   type Removed,
 } from "./model.ts";
 
-/** How many directory entries the page gets at a time, and how many files have their copies compared at a time. */
+/** The page size of directory listings, and the most files whose replicas one request compares. */
 const ENTRIES_MAX = 100;
 const VERSIONS_MAX = 100;
 
@@ -82,7 +82,7 @@ export async function copies(client: Client, paths: readonly string[]): Promise<
   return Object.fromEntries(found.flat());
 }
 
-/** Undefined: the file does not exist, or was deleted meanwhile. */
+/** Resolves to undefined if the file does not exist, or was deleted meanwhile. */
 async function existing<Found>(asked: Promise<Found>): Promise<Found | undefined> {
   try {
     return await asked;
@@ -109,7 +109,10 @@ export async function versions(client: Client, path: string): Promise<readonly F
   });
 }
 
-/** Nothing is kept in a bucket without a trash. With `--keep-versions 0`, only a bucket with versioning keeps anything. */
+/**
+ * Whether deleting or replacing a file would lose it permanently. That is so in a bucket without a trash, or with
+ * `--keep-versions 0`, unless the bucket's versioning keeps it.
+ */
 export async function atStake({ client, buckets }: Pick<Asked, "client" | "buckets">, path: string): Promise<AtStake> {
   const [, bucket] = /^\/([^/]+)\//.exec(path) ?? [];
   const settings = bucket === undefined ? undefined : await buckets.readSettings(bucket);
@@ -119,8 +122,8 @@ export async function atStake({ client, buckets }: Pick<Asked, "client" | "bucke
 }
 
 /**
- * Deletes a file, and looks what is left of it. `toTrash`: the user was not warned, so it must not be deleted for good.
- * @throws QdfsError WRONG_STATE
+ * Deletes a file, and reports whether it is in the trash. `toTrash` means that the user was not warned, so a permanent deletion
+ * is refused. @throws QdfsError WRONG_STATE
  */
 export async function remove(asked: Pick<Asked, "client" | "buckets" | "by">, path: string, toTrash: boolean): Promise<Removed> {
   const { client, by } = asked;
@@ -139,17 +142,14 @@ export async function remove(asked: Pick<Asked, "client" | "buckets" | "by">, pa
   }
 }
 
-/**
- * The content of a file, to be saved. Browsers must never show it by themselves: a stored web page could then do everything that
- * our page can.
- */
+/** Serves a file as a download. Browsers must never render it: a stored HTML page would get the web console's rights (XSS). */
 export async function download(client: Client, path: string, version: number): Promise<Response> {
   const found = await client.get(path, { version });
   const name = encodeURIComponent(baseName(path)).replace(/['()*]/g, (letter) => `%${letter.charCodeAt(0).toString(16)}`);
   return contentAnswer(found.body, { "content-disposition": `attachment; filename*=UTF-8''${name}` });
 }
 
-/** The first bytes of a file. The page itself shows them. */
+/** Serves the first bytes of a file, which the web console renders as a preview. */
 export async function preview(client: Client, path: string, version: number, bytes: string): Promise<Response> {
   const end = parseCount(bytes, "bytes", 1, PREVIEW_BYTES_MAX) - 1;
   const { sizeBytes } = (await client.stat(path, { version })).version;

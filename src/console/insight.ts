@@ -1,4 +1,4 @@
-/** The calls of the page that say how the cluster works and what it does. */
+/** The web console's API calls for diagnostics: events, explained reads, scrubs and latencies. */
 import { codeOf } from "../base/errors.ts";
 import { nodeNamed } from "../base/ids.ts";
 import type { Client } from "../client/client.ts";
@@ -7,14 +7,14 @@ import type { ClusterEvent } from "../wire/messages.ts";
 import { capital } from "./capital.ts";
 import type { AskedReplica, ExplainedRead, QuorumPlan, QuorumTimes, ResponseTimes, Scrub } from "./model.ts";
 
-/** The newest events that the page shows. */
+/** How many of the newest events the web console shows. */
 const EVENTS_MAX = 200;
 
 export async function events(client: Client): Promise<readonly ClusterEvent[]> {
   return (await client.events({ limit: EVENTS_MAX })).map((event) => ({ ...event, words: capital(event.words) }));
 }
 
-/** Reads a file, and says how that went. */
+/** Reads a file, and reports how each replica answered. */
 export async function explain(client: Client, path: string): Promise<ExplainedRead> {
   const { quorum, replicas, steps, read, failure } = await client.explain("get", path);
   const told = replicas.map(
@@ -32,7 +32,7 @@ export async function explain(client: Client, path: string): Promise<ExplainedRe
   };
 }
 
-/** DataNodes that do not answer are left out. All are left out if only an administrator may ask. */
+/** The scrub progress of each DataNode. Nodes that do not answer, or that deny access to non-admins, are left out. */
 export async function scrubs(client: Client): Promise<readonly Scrub[]> {
   const found = await Promise.all(
     client.map.nodes.map(async ({ number }) => {
@@ -48,13 +48,13 @@ export async function scrubs(client: Client): Promise<readonly Scrub[]> {
   return found.flat();
 }
 
-/** Changes nothing. */
+/** Estimates what a quorum change would copy, with a dry run. */
 export async function planQuorum(client: Client, n: number, w: number, r: number): Promise<QuorumPlan> {
   const { partitions, files, sizeBytes, aboutMs } = await client.setQuorum({ n, w, r, name: "custom", dryRun: true });
   return { partitions, files, sizeBytes, aboutMs };
 }
 
-/** `name`: a DataNode, or empty. */
+/** The response times of all DataNodes, or, if `name` is not empty, those concerning that DataNode. */
 export async function responseTimesOf(client: Client, name: string): Promise<readonly ResponseTimes[]> {
   const { nodes } = await client.status({ eventual: true, peers: true });
   return name === "" ? responseTimes(nodes) : timesAsSeenBy(nodes, nodeNamed(name));

@@ -1,4 +1,4 @@
-/** Lets in browsers that know the S3 access key and its secret. For the page of `qdfs up --host`, which others can reach. */
+/** Signs browsers in with the S3 access key and secret. Used for the web console of `qdfs up --host`, which others can reach. */
 import { QdfsError } from "../base/errors.ts";
 import { isSameSecret } from "../base/same-secret.ts";
 import type { AccessKey } from "../buckets/open-keys.ts";
@@ -6,14 +6,14 @@ import type { Clock, Random } from "../ports.ts";
 import { checkOrigin } from "./access.ts";
 import { SECRET_DIGITS, SIGNED_IN_MS, sessionCookie, sessionOf } from "./sign-in.ts";
 
-/** Beyond this, the oldest session ends. */
+/** The maximum number of sessions. A further sign-in ends the oldest one. */
 const SESSIONS_MAX = 1_000;
 
 export class KeySignIn {
   readonly #key: AccessKey;
   readonly #random: Random;
   readonly #clock: Clock;
-  /** When each session ends. They end with the process, too, and so with a change of the key. */
+  /** The expiry time of each session. Sessions live only in memory, so a restart with a new key ends them all. */
   readonly #sessions = new Map<string, number>();
 
   constructor(key: AccessKey, random: Random, clock: Clock) {
@@ -22,7 +22,7 @@ export class KeySignIn {
     this.#clock = clock;
   }
 
-  /** Whom the page shows as signed in. */
+  /** The user name that the web console shows as signed in. */
   get user(): string {
     return this.#key.accessKey;
   }
@@ -39,7 +39,9 @@ export class KeySignIn {
     return Response.json({}, { headers: { "set-cookie": cookie, "cache-control": "no-store" } });
   }
 
-  /** @throws QdfsError ACCESS_DENIED, with the detail that makes the page show its form */
+  /**
+   * Requires a valid session. @throws QdfsError ACCESS_DENIED with `needsKey`, which makes the web console show its sign-in form
+   */
   check(request: Request): void {
     if (this.#clock.monotonicMs() < (this.#sessions.get(sessionOf(request)) ?? 0)) return;
     throw new QdfsError("ACCESS_DENIED", "You are not signed in.", { needsKey: true });

@@ -1,4 +1,4 @@
-/** The calls of the page that are about S3 keys, and the links that they sign. */
+/** The web console's API calls for S3 keys and presigned links. */
 import { codeOf, QdfsError } from "../base/errors.ts";
 import { sleep } from "../base/sleep.ts";
 import { parseDuration } from "../base/units.ts";
@@ -12,7 +12,7 @@ import { validateBucket } from "./buckets.ts";
 import type { Asked } from "./call.ts";
 import type { Keys, Link, NewKey, Sharing } from "./model.ts";
 
-/** An access key and its secret, with every character encoded. */
+/** The size limit of a form: enough for an access key and its secret with every character percent-encoded. */
 export const KEY_FORM_BYTES_MAX = 4_096;
 
 export async function listKeys(asked: Asked): Promise<Keys> {
@@ -52,8 +52,8 @@ function keysOf({ client, runtime }: Asked): S3Keys {
 }
 
 /**
- * A key that has been revoked must not make new ones, not even in the second that OwnKeyWatch takes.
- * @throws QdfsError ACCESS_DENIED
+ * Lists the keys, and checks that the signed-in key is among them. Otherwise a revoked key could create new ones during the
+ * second for which OwnKeyWatch caches its answer. @throws QdfsError ACCESS_DENIED
  */
 async function managedKeys(asked: Asked): Promise<readonly ListedKey[]> {
   const keys = await keysOf(asked).list();
@@ -66,10 +66,10 @@ function revoked(): QdfsError {
   return new QdfsError("ACCESS_DENIED", "The key with which you have signed in has been revoked.");
 }
 
-/** How long it is known that a key exists, and how long a call waits to learn it. */
+/** How long the result of a revocation check is cached, and how long a call waits for a new one. */
 const KNOWN_MS = 1_000;
 
-/** Ends the rights of browsers when their key is revoked. While no SuperNode answers, its last answer stands. */
+/** Denies browsers access once their key is revoked. While no SuperNode answers, the last known result applies. */
 export class OwnKeyWatch {
   readonly #accessKey: string;
   readonly #runtime: Runtime;
@@ -104,7 +104,7 @@ export async function sharing(asked: Asked): Promise<Sharing> {
   return { endpoint: null, region: null, needsKey: await keysOf(asked).canLimit() };
 }
 
-/** The fields are in the body, because addresses end up in logs, and a secret may be among them. */
+/** Creates a presigned link. Its fields are in the request body, because they may include a secret and URLs get logged. */
 export async function createLink({ client, runtime, gateway, body }: Asked, path: string): Promise<Link> {
   const form = await formIn(body);
   const field = (name: string): string => form.get(name)?.trim() ?? "";

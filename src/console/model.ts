@@ -1,9 +1,9 @@
 /**
- * What the page gets from its server, as JSON. Both sides use these types, so nothing is imported here. Times are in ms since
+ * The JSON types of the web console's API. Server and browser both use them, so nothing is imported here. Times are in ms since
  * 1970, sizes in bytes. Null means unknown: no SuperNode answers, or a DataNode does not report.
  */
 
-/** The largest picture of which the page shows a preview. */
+/** The size of the largest image that the web console previews. */
 export const PREVIEW_BYTES_MAX = 16 * 2 ** 20;
 
 /** `critical`: files cannot be read or written. `warning`: something is not as it should be. `note`: nothing is wrong. */
@@ -15,25 +15,28 @@ export interface Status {
   readonly user?: string;
   /** HOST:PORT of the SuperNode that leads. */
   readonly address: string;
-  /** As in `sn-2 leads` and `2 of 3 up, no more may fail`. Null: there is only one, or none answers. */
+  /**
+   * The leader and the failure margin, as in `sn-2 leads` and `2 of 3 up, no more may fail`. Null with one SuperNode or no
+   * answer.
+   */
   readonly superNodes: { readonly severity: Severity; readonly leader: string; readonly margin: string } | null;
   readonly version: string;
   readonly headline: { readonly severity: Severity; readonly short: string; readonly sentence: string };
   readonly quorum: Quorum & { readonly name: string; readonly sinceMs: number | null };
-  /** How many more DataNodes may fail, whichever they are, and the copies of the files that tolerate no more. */
+  /** How many more DataNodes may fail in the worst case, and the replicas of the partition with the smallest margin. */
   readonly spare: { readonly nodes: number; readonly copies: readonly Copy[]; readonly need: number };
-  /** `short`: partitions with an unavailable copy. */
+  /** Partition counts. `short` counts those with an unavailable replica. */
   readonly partitions: { readonly all: number; readonly short: number };
-  /** As in `4+2`, and how far the cluster is with it. Null: there is no code, and no shard. */
+  /** The erasure code, as in `4+2`, and the progress of encoding. Null if there is no code and no shard. */
   readonly storage: { readonly severity: Severity; readonly code: string; readonly words: string } | null;
   readonly stored: { readonly files: number; readonly sizeBytes: number } | null;
   /** When the SuperNode's state was last backed up; 0: never. */
   readonly backedUpAtMs: number | null;
   readonly findings: readonly ShownFinding[];
   readonly nodes: readonly Node[];
-  /** Adds another DataNode. */
+  /** The command that adds another DataNode. */
   readonly addition: Command;
-  /** Null: every partition is where it belongs. */
+  /** The progress of rebalancing, or null if every partition is where it belongs. */
   readonly moves: Moves | null;
 }
 
@@ -52,12 +55,12 @@ export interface ShownFinding {
 
 export interface Command {
   readonly command: string;
-  /** When or where to run it; may be empty. */
+  /** When or where to run the command. May be empty. */
   readonly remark: string;
 }
 
 export interface Node {
-  /** As in `dn-3`. */
+  /** The node's name, such as `dn-3`. */
   readonly id: string;
   readonly address: string;
   readonly zone: string;
@@ -65,15 +68,15 @@ export interface Node {
   /** As in `up` or `no heartbeat for 6 min`. */
   readonly state: string;
   readonly opsPerSec: number | null;
-  /** Changes that it still has to compare with the other replicas. */
+  /** The number of changes that the node still has to compare with the other replicas. */
   readonly behind: number | null;
   readonly usedBytes: number | null;
-  /** What it can hold. */
+  /** How many bytes the node can store. */
   readonly capacityBytes: number | null;
   readonly partitions: number;
-  /** Partitions whose writes it coordinates. */
+  /** The number of partitions whose writes the node coordinates. */
   readonly leads: number | null;
-  /** What would stop or be lost. Null if it does not answer. */
+  /** What would become unavailable or be lost if the node failed. Null if it already does not answer. */
   readonly ifItDied: string | null;
   readonly version: string;
 }
@@ -96,19 +99,19 @@ export interface Copy {
 /** The answer to `GET /api/files` and `GET /api/names`: a part of a directory. */
 export interface Folder {
   readonly entries: readonly Entry[];
-  /** Ask for the entries after this path. Empty: there are no more. */
+  /** The pagination cursor: the path after which the next page starts. Empty on the last page. */
   readonly next: string;
-  /** What may be missing; empty: nothing. */
+  /** Describes what may be missing from the listing. Empty if it is complete. */
   readonly incomplete: string;
 }
 
 export interface Entry {
-  /** As it is stored. */
+  /** The exact stored path. */
   readonly path: string;
   readonly isDirectory: boolean;
   readonly sizeBytes: number;
   readonly version: number;
-  /** In the trash: when it was deleted. */
+  /** The modification time, or for a file in the trash, the time of deletion. */
   readonly changedAtMs: number;
   readonly by: string;
 }
@@ -119,21 +122,21 @@ export type CopiesByPath = Readonly<Record<string, FileCopies>>;
 export interface FileCopies {
   /** What the replicas of the file hold: its versions, and the content of small ones. */
   readonly copies: readonly Copy[];
-  /** The content of large files is in chunks, which have other replicas. Copies of the chunk with the fewest; null: no chunks. */
+  /** The lowest replica count among the file's chunks, which have their own replicas. Null if the file has no chunks. */
   readonly chunkCopies: number | null;
-  /** How many chunks are coded, and the code and the shards within reach of the worst of them. Null: none is coded. */
+  /** The number of erasure-coded chunks, and the code and reachable shards of the worst one. Null if none is coded. */
   readonly shards: { readonly chunks: number; readonly k: number; readonly m: number; readonly fewest: number } | null;
 }
 
 /** The answer to `GET /api/at-stake`. */
 export interface AtStake {
-  /** The file exists, and its content would be lost for good if it were deleted or replaced. */
+  /** The file exists, and its content would be lost permanently if it were deleted or replaced. */
   readonly isLostForGood: boolean;
 }
 
 /** A part of the answer to `POST /api/remove`. */
 export interface Removed {
-  /** Null: it is deleted, but the cluster has not said whether it can be restored. */
+  /** Whether the deleted file can be restored. Null if the cluster could not tell. */
   readonly isInTrash: boolean | null;
 }
 
@@ -154,17 +157,17 @@ export interface ExplainedRead {
   readonly replicas: readonly AskedReplica[];
   /** What happened, one sentence each. */
   readonly steps: readonly string[];
-  /** Null: the read failed. */
+  /** The duration of the read, or null if it failed. */
   readonly elapsedMs: number | null;
   readonly version: number;
   readonly sizeBytes: number;
-  /** Why it failed; empty: it did not. */
+  /** Why the read failed. Empty if it succeeded. */
   readonly failure: string;
 }
 
 export interface AskedReplica {
   readonly node: string;
-  /** When its answer arrived. Null: it was not asked, or did not answer. */
+  /** When the replica's answer arrived. Null if it was not asked, or did not answer. */
   readonly elapsedMs: number | null;
   readonly words: string;
 }
@@ -195,15 +198,15 @@ export interface QuorumPlan {
 export interface ResponseTimes {
   readonly node: string;
   readonly lookUpMs: number | null;
-  /** Until a change is on the disk. */
+  /** The write latency, until a change is on disk. */
   readonly storeMs: number | null;
 }
 
 /** The answer to `GET /api/quorum-times`: what operations would take with `n` copies. Null: not known, or not possible now. */
 export interface QuorumTimes {
-  /** With R = 1, 2, … */
+  /** The expected read latency for R = 1, 2, … */
   readonly readMs: readonly (number | null)[];
-  /** For each R, with W = 1, 2, … */
+  /** The expected write latency for each R, and within that for W = 1, 2, … */
   readonly writeMs: readonly (readonly (number | null)[])[];
 }
 
@@ -215,7 +218,7 @@ export interface Bucket {
   readonly public: "read" | "custom" | "none";
   readonly versions: "on" | "off";
   readonly trash: "on" | "off";
-  /** Null: it may grow. */
+  /** The bucket's quota, or null if it has none. */
   readonly quotaBytes: number | null;
 }
 
@@ -227,7 +230,7 @@ export interface MeasuredBucket extends Bucket {
 
 /** The answer to `GET /api/keys`. */
 export interface Keys {
-  /** False: the cluster is open, and every key may do everything. */
+  /** Whether keys can be restricted. False in a cluster without authentication, where every key may do everything. */
   readonly canLimit: boolean;
   readonly keys: readonly Key[];
 }
@@ -236,14 +239,14 @@ export interface Key {
   readonly name: string;
   readonly accessKey: string;
   readonly mayWrite: boolean;
-  /** Null: all. */
+  /** The buckets that the key may use, or null for all. */
   readonly buckets: readonly string[] | null;
-  /** Null: for ever. */
+  /** When the key expires, or null if it never does. */
   readonly untilMs: number | null;
   readonly seenAtMs: number | null;
-  /** The browser has signed in with it. */
+  /** True if the browser has signed in with this key. */
   readonly isOwn: boolean;
-  /** A gateway was started with it. */
+  /** True if a gateway was started with this key. */
   readonly isOfGateway: boolean;
 }
 
@@ -254,11 +257,11 @@ export interface NewKey {
   readonly secretKey: string;
 }
 
-/** The answer to `GET /api/sharing`: what the server knows of the things that a link needs. */
+/** The answer to `GET /api/sharing`: the S3 endpoint and region for presigned links, as far as the server knows them. */
 export interface Sharing {
   readonly endpoint: string | null;
   readonly region: string | null;
-  /** The server has no S3 key of the person who asks. */
+  /** True if the user must enter an S3 key to sign a link, because the server has none of theirs. */
   readonly needsKey: boolean;
 }
 

@@ -1,4 +1,4 @@
-/** The files of the page. They are inside the executable, compressed (tools/build.ts). */
+/** The static files of the web console. They are embedded in the executable, compressed (tools/build.ts). */
 import type { Bundled } from "./bundle.ts";
 
 export interface PageFile {
@@ -6,13 +6,10 @@ export interface PageFile {
   readonly headers: Readonly<Record<string, string>>;
 }
 
-/** Everything but the page itself has such a path. */
+/** The URL prefix of all static files except index.html. */
 export const PUBLIC_PATH = "/page/";
 
-/**
- * Nothing comes from elsewhere. Previews of pictures are blobs. No other site may show the page in a frame, because its buttons
- * could then be hidden under others.
- */
+/** The Content Security Policy. It allows no other origins, blob URLs for image previews, and no framing (clickjacking). */
 const POLICY = [
   "default-src 'none'",
   "script-src 'self'",
@@ -32,7 +29,7 @@ const TYPES: Readonly<Record<string, string>> = {
   woff2: "font/woff2",
 };
 
-/** The files by their paths. The page itself is "/". */
+/** The static files, keyed by URL path. index.html is at "/". */
 export async function pageFiles(): Promise<ReadonlyMap<string, PageFile>> {
   const inside = await embedded();
   // When qdfs runs from source, the files are built now.

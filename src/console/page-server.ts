@@ -1,6 +1,6 @@
 /**
- * Answers browsers: the page, and the calls that it makes. Everything about the cluster comes from a client, so the page can do
- * what the commands can, and any server can serve it.
+ * Serves the web console and its API. All cluster data comes through an ordinary client, so the console can do what the CLI can,
+ * and any server can host it.
  */
 import { codeOf, messageOf, QdfsError } from "../base/errors.ts";
 import { asQdfsError } from "../buckets/bucket-error.ts";
@@ -16,8 +16,8 @@ import { type PageFile, pageFiles } from "./page-files.ts";
 import { statusOf } from "./status.ts";
 
 /**
- * Pages ask once a second. With many DataNodes, a look at all of them takes longer, so it is repeated less often: a page must not
- * take more than a tenth of the time of the server that shows it.
+ * How long the cluster status is cached. Browsers poll once a second. With many DataNodes, collecting the status takes longer, so
+ * it is cached longer: it should take no more than a tenth of the server's time.
  */
 const STATUS_FRESH_MS = 500;
 const STATUS_FRESH_MS_MAX = 3_000;
@@ -26,7 +26,7 @@ const CALLS_PREFIX = "/api/";
 /** Shorter answers are not compressed. */
 const PACKED_BYTES_MIN = 1_024;
 
-/** Decides which browsers are answered: sign-in.ts or key-sign-in.ts. */
+/** Authenticates browsers. Implemented in sign-in.ts (one-time link) and key-sign-in.ts (S3 key). */
 export interface Entrance {
   /** @throws QdfsError ACCESS_DENIED */
   check(request: Request): void;
@@ -38,16 +38,16 @@ export interface Entrance {
 
 export interface PageServerOptions {
   readonly runtime: Runtime;
-  /** Called when the first page asks. The page server closes the client. */
+  /** Connects to the cluster when a browser first needs it. The PageServer closes the client. */
   readonly connect: () => Promise<Client>;
   /** Receives the body of a request, within the limits of the server. */
   readonly receive: (request: Request, caller: Caller) => AsyncIterable<Uint8Array>;
-  /** Who makes the changes, if not the caller. */
+  /** The author to record for changes. Default: `browser@` and the caller's address. */
   readonly by?: string;
   readonly gateway?: OwnGateway;
-  /** Undefined: everybody is answered. */
+  /** Authenticates browsers. If undefined, no sign-in is required. */
   readonly signIn?: Entrance;
-  /** Names of this server, besides `localhost` and its IP addresses. With a sign-in, any name is safe: it has its own cookies. */
+  /** The allowed Host names, besides `localhost` and IP addresses. "any" is safe with a sign-in, because cookies are per host. */
   readonly names: readonly string[] | "any";
 }
 
@@ -66,7 +66,9 @@ export class PageServer {
     this.#names = options.names === "any" ? undefined : new Set(options.names);
   }
 
-  /** Undefined: this is not for the page. @throws QdfsError, even after a bug, which must not end the page's server */
+  /**
+   * Returns undefined for requests that are not for the web console. @throws QdfsError, even for a bug, so the server survives
+   */
   async answer(request: Request, caller: Caller): Promise<Response | undefined> {
     try {
       return await this.#answer(request, caller);
@@ -113,7 +115,7 @@ export class PageServer {
     if (this.#names) checkHost(request, this.#names);
     const entered = this.#options.signIn?.enter?.(request);
     if (entered !== undefined) return entered;
-    // The page will ask this as soon as it has loaded. If it fails, the page gets the same failure.
+    // Prefetch the status, which the browser requests as soon as it has loaded. That request reports any failure.
     if (pathname === "/" && request.method === "GET") this.#status().catch(() => undefined);
     return packedAnswer(request, file.packed, file.headers);
   }
@@ -134,7 +136,7 @@ export class PageServer {
     }
   }
 
-  /** All pages that are open share one look at the cluster, and a slow look is not repeated before it has ended. */
+  /** Returns the cluster status. All browsers share one cached result, and only one refresh runs at a time. */
   async #status(): Promise<Status> {
     const { clock } = this.#options.runtime;
     if (this.#look === undefined || clock.monotonicMs() >= this.#look.untilMs) {

@@ -1,4 +1,4 @@
-/** Connects the page to the cluster and to the network. */
+/** Connects the web console to the cluster and to the network. */
 
 import { QdfsError } from "../base/errors.ts";
 import { formatAddress } from "../base/units.ts";
@@ -28,7 +28,7 @@ interface PageOptions {
 }
 
 export function openPageServer({ runtime, addresses, names = [], by, signIn, gateway }: PageOptions): PageServer {
-  // If no SuperNode answers, the page should say so at once, and not wait for one.
+  // If no SuperNode answers, the web console should say so at once instead of waiting for one.
   const open = () => connect({ addresses, runtime, cacheDir: null, absentMs: 0 });
   return new PageServer({ runtime, connect: open, receive: receivedPieces, names, by, signIn, gateway });
 }
@@ -39,7 +39,7 @@ export interface ServedConsole {
   drain(): Promise<void>;
 }
 
-/** Serves the page on this machine only, with the rights that `addresses` give. @throws QdfsError ADDRESS_IN_USE */
+/** Serves the web console on loopback only, with the permissions that `addresses` give. @throws QdfsError ADDRESS_IN_USE */
 export function serveConsole(options: PageOptions & { readonly port: number }): ServedConsole {
   const { runtime, port } = options;
   const signIn = new SignIn(runtime.random, runtime.clock);
@@ -61,8 +61,8 @@ interface SharedPageOptions extends Pick<PageOptions, "runtime" | "addresses"> {
 }
 
 /**
- * Serves the page, and nothing else, to everybody who signs in with the gateway's key.
- * @throws QdfsError ADDRESS_IN_USE, BAD_USAGE, LOCAL_FILE
+ * Serves only the web console, to everybody who signs in with the gateway's key. @throws QdfsError ADDRESS_IN_USE, BAD_USAGE,
+ * LOCAL_FILE
  */
 export function serveSharedPage({ runtime, addresses, host, port, gateway, tls }: SharedPageOptions): ServedConsole {
   const signIn = new KeySignIn(gateway, runtime.random, runtime.clock);
@@ -95,7 +95,7 @@ export function serveSharedPage({ runtime, addresses, host, port, gateway, tls }
   const certificate = tls && readCertificate(tls);
   let server = listen(port, certificate);
   const own = server.port ?? port;
-  // A server of Bun keeps its certificate, so a new one takes its place.
+  // A Bun server cannot change its certificate, so a renewal starts a new server on the same port.
   const renew = (renewed: Certificate): void => {
     void server.stop(false);
     server = listen(own, renewed);

@@ -1,6 +1,6 @@
 /**
- * Lets one browser in, with a link that works once. For `qdfs console`, whose page has the rights of the person who runs it:
- * other users of the machine can reach its port, too.
+ * Signs one browser in with a one-time link. `qdfs console` needs this because it acts with the permissions of the person who
+ * runs it, and other users of the machine can reach its port, too.
  */
 import { QdfsError } from "../base/errors.ts";
 import { isSameSecret } from "../base/same-secret.ts";
@@ -11,7 +11,7 @@ export const SIGNED_IN_MS = 12 * 3_600_000;
 const HELP = "Run qdfs console again, and open the link that it prints. A link works once, and for twelve hours";
 
 export class SignIn {
-  /** For the link: `/?key=KEY`. */
+  /** The secret in the sign-in link `/?key=KEY`. */
   readonly key: string;
   readonly #session: string;
   readonly #clock: Clock;
@@ -25,14 +25,14 @@ export class SignIn {
   }
 
   /**
-   * The answer to the link: a cookie, and a redirect to the page. Undefined: this is not the link. The browser that is signed in
-   * may open it again, because people do.
+   * Answers the sign-in link with a cookie and a redirect, or returns undefined for any other request. The browser that is
+   * already signed in may open the link again.
    */
   enter(request: Request): Response | undefined {
     const url = new URL(request.url);
     const key = url.searchParams.get("key");
     if (url.pathname !== "/" || key === null) return undefined;
-    // So the key is not in the browser's history.
+    // Redirect, to keep the key out of the browser's history.
     const headers = { location: "/", "referrer-policy": "no-referrer" };
     if (this.#isSignedIn(request)) return new Response(undefined, { status: 303, headers });
     if (this.#untilMs !== undefined || !isSameSecret(key, this.key))
@@ -66,7 +66,7 @@ export function sessionOf(request: Request): string {
   return cookies.find(([one]) => one === name)?.[1] ?? "";
 }
 
-/** All ports of a host share their cookies. */
+/** The cookie's name includes the port, because browsers share cookies between all ports of a host. */
 function cookieName({ port }: URL): string {
   return `qdfs-${port}`;
 }

@@ -1,4 +1,4 @@
-/** The state of the cluster as the page shows it, from the same observations and functions as `qdfs doctor`. Pure. */
+/** The cluster status for the web console, computed from the same observations and functions as `qdfs doctor`. Pure. */
 
 import { type NodeNumber, nodeName } from "../base/ids.ts";
 import { formatCount, formatMany, formatSize } from "../base/units.ts";
@@ -46,7 +46,7 @@ export function statusOf(observations: Observations): Status {
   };
 }
 
-/** Every view shows the short words, too. They must not say that all is well while there is a problem. */
+/** The short headline appears in every view, so it must not report a healthy cluster while there are problems. */
 function shownHeadline(said: Headline, findings: readonly DoctorFinding[]): Headline {
   const wrong = findings.filter(({ severity }) => severity !== "note");
   const [worst] = wrong;
@@ -83,7 +83,7 @@ function spareCopies({ map, status }: Observations, live: ReadonlySet<NodeNumber
   return { nodes, copies, need: Math.max(worst?.w ?? 0, worst?.r ?? 0) };
 }
 
-/** Only the worst. */
+/** Describes the worst consequence that the failure of a DataNode would have. */
 function formatDeath(exposure: Exposure): string {
   const { mayLose, lost } = exposure;
   const stopping = stoppedBy(exposure);
@@ -112,7 +112,7 @@ function shownNode({ map, nodes, status }: Observations, number: NodeNumber, ifI
   const server = nodes.get(number);
   const answers = server !== undefined && typeof server.answer !== "string";
   const silence = alarmAbout(status, number, "down", "suspect");
-  // Until its first heartbeat, the SuperNode knows neither its disk nor its load.
+  // Until a DataNode's first heartbeat, the SuperNode knows neither its disk usage nor its load.
   const reported = row !== undefined && row.version !== "" ? row : undefined;
   return {
     id: name,

@@ -1,6 +1,6 @@
 /**
- * Uploads. The port of a server takes bodies of up to 64 MiB, and browsers tell a page only afterwards how much of a body was
- * sent. So the page sends larger files in parts, like S3 clients.
+ * Uploads from the web console. A server accepts bodies of up to 64 MiB, and browsers report only afterwards how much of a body
+ * was sent. So the console sends larger files as multipart uploads.
  */
 import { codeOf, QdfsError } from "../base/errors.ts";
 import { parseCount } from "../base/units.ts";
@@ -14,7 +14,7 @@ export async function put({ client, buckets, body, sizeBytes, by }: Asked, path:
   return await client.put(path, body, { by, sizeHintBytes: sizeBytes });
 }
 
-/** Stores one part. The first one begins the upload: it has no `upload` yet. The answer has it for the others. */
+/** Stores one part. A request without an `upload` id starts the upload, and the reply has the id for the later parts. */
 export async function putPart({ client, buckets, query, body, sizeBytes, by }: Asked, path: string): Promise<object> {
   const id = query.get("upload");
   if (id === null) await requireRoom(buckets, path, parseCount(query.get("totalBytes") ?? "0", "totalBytes", 0));
@@ -41,8 +41,8 @@ export async function completeUpload({ client, buckets, query, by }: Asked, path
 }
 
 /**
- * The page offers quotas, so it keeps them. A token for a part of a bucket cannot read its settings, and is not limited.
- * @throws BucketError QuotaExceeded
+ * Enforces the bucket's quota. A token for only a part of a bucket cannot read the quota, and is not limited. @throws BucketError
+ * QuotaExceeded
  */
 async function requireRoom(buckets: Buckets, path: string, sizeBytes: number): Promise<void> {
   const [, bucket, key] = /^\/([^/]+)\/(.+)$/s.exec(path) ?? [];

@@ -16,7 +16,7 @@ export class HedgeBudget {
     this.#left = Math.min(HEDGE_RESERVE, this.#left + HEDGE_SHARE);
   }
 
-  /** True: one hedge may be sent. It has already been counted. */
+  /** Takes one hedged request from the budget. Returns false if the budget is exhausted. */
   spend(): boolean {
     if (this.#left < 1) return false;
     this.#left -= 1;

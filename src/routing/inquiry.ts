@@ -1,6 +1,6 @@
 /**
- * One question to servers that can stand in for each other. The next one is asked when one fails or stays silent. A silent one is
- * not asked again, and its answer still counts if it comes late.
+ * A hedged request to interchangeable servers. The next server is asked when one fails or is slow. A server with a pending
+ * request is not asked again, and its answer still counts if it comes late.
  */
 import type { Runtime } from "../ports.ts";
 import { EventQueue } from "./event-queue.ts";
@@ -33,7 +33,7 @@ export class Inquiry<Answer> {
     this.#outcomes = new EventQueue(parts.runtime.timers);
   }
 
-  /** Asks each address in turn. Undefined: all have failed or were silent for `hedgeMs`, or it is `untilMs` (monotonic). */
+  /** Asks each address in turn. Returns undefined if all failed or exceeded `hedgeMs`, or at the monotonic deadline `untilMs`. */
   async round(addresses: readonly string[], hedgeMs: number, untilMs: number): Promise<Answered<Answer> | undefined> {
     const { runtime, ask } = this.#parts;
     for (const address of addresses) {

@@ -11,7 +11,7 @@ export class PeakEwma {
   #valueMs = 0;
   #observedAtMs = Number.NaN;
 
-  /** Undefined: there are no observations yet. */
+  /** The current latency estimate, or undefined before the first observation. */
   get valueMs(): number | undefined {
     return Number.isNaN(this.#observedAtMs) ? undefined : this.#valueMs;
   }

@@ -30,23 +30,23 @@ export const MEASURE_AGAIN_READS = 100;
 export const MEASURE_AGAIN_MS_MIN = 20;
 /** A request is hedged if it takes longer than this share of the recent ones. */
 export const HEDGE_QUANTILE = 0.98;
-/** Samples needed for that. */
+/** How many latency samples are needed before the hedge delay is derived from them. */
 export const HEDGE_SAMPLES_MIN = 50;
 /** Bounds of the hedge delay: no shorter than timers can measure, and no longer than a person would notice. */
 const HEDGE_MS_MIN = 1;
 export const HEDGE_MS_MAX = 500;
 /** Shorter than any real answer. It keeps the score above 0, so that waiting requests always count. */
 const LATENCY_MS_MIN = 0.01;
-/** "Far longer" in the choice: this many times as long. */
+/** A replica loses a comparison if its last answer took this many times the other replica's expected latency. */
 const FAR_SLOWER = 3;
 /** Number of observations between two updates of the hedge delay. */
 const REVIEW_EVERY = 64;
 
 export interface Candidate {
   readonly node: NodeNumber;
-  /** 0: nothing speaks against the replica. Replicas with a higher rank come after all those with a lower one. */
+  /** 0 for a healthy replica. Replicas with a higher rank come after all those with a lower one. */
   readonly rank: number;
-  /** Our unanswered requests to it, or the requests in progress that it reported, whichever are more. */
+  /** The replica's queue length: our unanswered requests, or the requests in progress that it reported, whichever are more. */
   readonly waiting: number;
 }
 
@@ -55,7 +55,7 @@ interface Scored {
   readonly rank: number;
   /** The latency that is expected without waiting requests. */
   readonly expectedMs: number;
-  /** 0: it has not answered yet. */
+  /** The latency of the replica's last answer, or 0 if it has not answered yet. */
   readonly lastMs: number;
   readonly score: number;
 }
@@ -68,7 +68,7 @@ function isBetter(a: Scored, b: Scored): boolean {
 interface Measured {
   readonly latency: PeakEwma;
   lastMs: number;
-  /** When it was last measured, or a measurement was requested, and the number of reads that had begun by then. */
+  /** When the replica was last measured or probed, and how many reads had begun by then. */
   askedAtMs: number;
   askedAtRead: number;
 }
@@ -198,7 +198,7 @@ export class ReplicaChoice {
     return this.#hedgeMs;
   }
 
-  /** True: a hedge may be sent. It has already been counted. */
+  /** Takes one hedged request from the budget. Returns false if the budget is exhausted. */
   mayHedge(): boolean {
     return this.#budget.spend();
   }

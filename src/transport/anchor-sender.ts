@@ -3,14 +3,14 @@ import { open } from "node:fs/promises";
 
 const SEND_MS = 10_000;
 
-/** Returns a function that sends a line. It rejects if the line has not arrived. */
+/** Returns a function that delivers one line to the destination. That function rejects if delivery fails. */
 export function senderTo(destination: string): (line: string) => Promise<void> {
   return /^https?:\/\//.test(destination) ? (line) => post(destination, line) : (line) => append(destination, line);
 }
 
 async function post(url: string, body: string): Promise<void> {
   const headers = { "content-type": "application/x-ndjson" };
-  // After a redirect, the request would go on as a GET without the line, and a login page would answer with 200.
+  // Do not follow redirects: the request would become a GET without the line, and a login page would answer it with 200.
   const signal = AbortSignal.timeout(SEND_MS);
   const { ok, status } = await fetch(url, { method: "POST", headers, body, redirect: "manual", signal });
   if (!ok) throw new Error(`the answer was ${status}`);

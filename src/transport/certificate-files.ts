@@ -1,4 +1,4 @@
-/** A TLS certificate in files that somebody else renews, as certbot does. */
+/** Loads and reloads a TLS certificate from files that another program, such as certbot, renews. */
 import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
 import { createSecureContext } from "node:tls";
 import { messageOf, QdfsError } from "../base/errors.ts";
@@ -10,13 +10,13 @@ const LOOK_MS = 2_000;
 const FILE_BYTES_MAX = 2 ** 20;
 const DER_KEYS = ["pkcs8", "pkcs1", "sec1"] as const;
 
-/** The names of the files. */
+/** The paths of the certificate file and the private key file. */
 export interface CertificateFiles {
   readonly cert: string;
   readonly key: string;
 }
 
-/** In PEM. `cert`: with the certificates between it and the CA. */
+/** A certificate and its private key in PEM. `cert` includes the intermediate certificates. */
 export interface Certificate {
   readonly cert: string;
   readonly key: string;
@@ -74,7 +74,7 @@ function keyInDer(key: Buffer): KeyObject | undefined {
 
 interface PemBlock {
   readonly label: string;
-  /** As OpenSSL wants it, even if it was indented, or on one line. */
+  /** The block in the format that OpenSSL expects, even if the file had it indented or on one line. */
   readonly pem: string;
   readonly isEncrypted: boolean;
 }
@@ -100,7 +100,7 @@ function readPem(file: string): { readonly bytes: Buffer; readonly blocks: reado
   return { bytes, blocks };
 }
 
-/** Says what the file has instead. */
+/** The error for a file that lacks the wanted certificate or key. It says what the file contains instead. */
 function notThere(file: string, wanted: string, bytes: Buffer, [block]: readonly PemBlock[]): QdfsError {
   const isSwapped = block && /(CERTIFICATE|PRIVATE KEY)$/.test(block.label);
   if (block)
@@ -117,7 +117,7 @@ function unusable(file: string, why: string): QdfsError {
   return new QdfsError("LOCAL_FILE", `${file}: ${why}`, { file });
 }
 
-/** Undefined: OpenSSL refuses it. Its codes say nothing to people. */
+/** Returns undefined if OpenSSL cannot parse the input. Its error codes would mean nothing to users. */
 function attempt<Parsed>(parse: () => Parsed): Parsed | undefined {
   try {
     return parse();
@@ -150,7 +150,7 @@ export function watchCertificate(
     if (why !== undefined && why !== warned.get(message)) log.warn(message, { file: files.cert, why });
     warned.set(message, why);
   };
-  /** Returns why it failed. */
+  /** Reloads the certificate. Returns the reason if that failed. */
   const renew = (): string | undefined => {
     try {
       const found = readCertificate(files);

@@ -1,7 +1,7 @@
 /**
- * Keeps anonymous callers from using up the file descriptors of a server with connections to its HTTP port. The runtime accepts
- * every connection, and shows none before its first request. So when descriptors get scarce, the guard asks the system for the
- * connections, and ends those on which nobody has proved anything, of the busiest addresses first. It works on Linux only.
+ * Keeps unauthenticated clients from exhausting a server's file descriptors with connections to its HTTP port. The runtime
+ * accepts every connection, and exposes none before its first request. So when descriptors run low, the guard lists the
+ * connections through the OS and closes unauthenticated ones, starting with the addresses that have the most. Linux only.
  */
 import { messageOf } from "../base/errors.ts";
 import type { Cancel, Runtime } from "../ports.ts";
@@ -10,13 +10,15 @@ import { OpenLimit } from "./open-limit.ts";
 
 const LOOK_MS = 250;
 const WARN_MS = 60_000;
-/** Descriptors are scarce from half of the limit on, or from this many: each connection costs memory, too. */
+/** Descriptors count as scarce at half of the process limit, or at this many, because each connection also costs memory. */
 const SCARCE_MAX = 16_384;
 
 export class ConnectionGuard {
   readonly #runtime: Runtime;
   readonly #port: number;
-  /** The address that last proved something, by its port. So the size is bounded, although ends of connections are not seen. */
+  /**
+   * The last authenticated address for each remote port. Keying by port bounds the size, since closed connections are not seen.
+   */
   readonly #proved = new Map<number, string>();
   #warnedMs = Number.NEGATIVE_INFINITY;
   #cancel: Cancel = () => {};
@@ -28,7 +30,7 @@ export class ConnectionGuard {
     if (limit !== undefined) this.#arm(limit);
   }
 
-  /** The connection from this address and port belongs to a caller who may use the server. It is never ended. */
+  /** Marks the connection from this address and port as authenticated, so that the guard never closes it. */
   proved(address: string, port: number): void {
     this.#proved.set(port, address);
   }

@@ -22,7 +22,7 @@ export type ControlApi = Handlers<"getMap"> & Partial<Handlers<CallName>>;
 /** A method and the function that serves it. `run` rejects with QdfsError. */
 export interface ServedMethod {
   readonly path: string;
-  /** Its request can be as large as an answer. */
+  /** True if the method's request may be as large as a reply. */
   readonly isLarge: boolean;
   readonly run: (request: Uint8Array, caller: Caller) => Promise<Buffer>;
 }
@@ -52,7 +52,7 @@ function served<Name extends CallName>(name: Name, handler: Handlers<CallName>[N
   };
 }
 
-/** Says what the caller may do. Only servers and admins need to know who else has an account. */
+/** Adds the caller's permissions to a map reply, and removes the accounts for readers, writers and gateways. */
 function shownTo({ grant }: Caller, reply: MapReply): MapReply {
   if (grant === undefined) return reply;
   const { map } = reply;
@@ -69,8 +69,8 @@ export function servedMethods(api: ControlApi): readonly ServedMethod[] {
 }
 
 /**
- * The API of a server that `call` reaches (path, request → answer). Checks every map that it receives. `checkMap`: see
- * Credentials; undefined: the cluster is open.
+ * Builds client stubs for a server's control API on top of `call`, and validates every map received. `checkMap` verifies a map
+ * with the caller's credentials, and is undefined in a cluster without authentication.
  */
 export function calledApi(
   call: (path: string, request: Buffer) => Promise<Uint8Array>,

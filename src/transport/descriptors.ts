@@ -3,10 +3,12 @@ import { closeSync, openSync, readdirSync, readFileSync } from "node:fs";
 import { SocketAddress } from "node:net";
 
 export interface Accepted {
-  /** The other end. */
+  /** The peer's address. */
   readonly address: string;
   readonly port: number;
-  /** Ends the connection. Its owner then sees the end, and closes the descriptor. Call it before anything else runs. */
+  /**
+   * Shuts the socket down, after which its owner closes the descriptor. Call it synchronously, before the descriptor is reused.
+   */
   end(): void;
 }
 
@@ -14,7 +16,7 @@ const [AF_INET, AF_INET6, SHUT_RDWR] = [2, 10, 2];
 /** The size of `struct sockaddr_storage`. */
 const SOCKADDR_BYTES = 128;
 
-/** How many descriptors this process may have; undefined: unknown. The runtime has raised it as far as the system allows. */
+/** The open-file limit of this process, or undefined if unknown. The runtime has raised it as far as the system allows. */
 export function descriptorLimit(): number | undefined {
   try {
     return Number(/^Max open files +(\d+)/m.exec(readFileSync("/proc/self/limits", "latin1"))?.[1]) || undefined;
@@ -56,7 +58,9 @@ export function acceptedAt(ownPort: number, limit: number): readonly Accepted[] 
   libc ??= loadLibc();
   const { getsockname, getpeername, shutdown } = libc;
   const [name, size] = [Buffer.alloc(SOCKADDR_BYTES), new Uint32Array(1)];
-  /** Fills `name`, and returns its port. Undefined: this is no socket of the internet, or it has no such end. */
+  /**
+   * Writes the socket's address into `name`, and returns its port. Undefined if it is not an IP socket, or has no such address.
+   */
   const portBy = (call: typeof getsockname, descriptor: number): number | undefined => {
     size[0] = SOCKADDR_BYTES;
     const isInternet = call(descriptor, name, size) === 0 && [AF_INET, AF_INET6].includes(name.readUInt16LE(0));

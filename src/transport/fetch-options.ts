@@ -10,7 +10,7 @@ export interface Asked {
 /** The TLS options that fetch, WebSocket and sockets have in common. */
 export interface TlsOptions {
   readonly ca?: string;
-  /** The name to verify. */
+  /** The host name that the server's certificate must have. */
   readonly serverName?: string;
   readonly rejectUnauthorized: boolean;
 }

@@ -8,10 +8,10 @@ import { OpenLimit } from "./open-limit.ts";
 /** The first byte of each TLS connection: a handshake follows (RFC 8446 section 5.1). */
 export const TLS = 0x16;
 
-/** And no more than a quarter of the file descriptors. One address can have a quarter of these connections. */
+/** The connection limit, further capped at a quarter of the file descriptors. One address may use a quarter of the limit. */
 const CONNECTIONS_MAX = 8_192;
 
-/** `begin` takes each connection over, with what was already read from it. It must end the time limit of the socket. */
+/** Creates a server that passes each connection to `begin` with its first bytes. `begin` must clear the socket's timeout. */
 export function peekingServer(begin: (socket: Socket, first: Buffer) => void): Server {
   const slots = new OpenLimit(
     "connections",

@@ -7,7 +7,7 @@ import type { Asked, TlsOptions } from "./fetch-options.ts";
 /** Sets a new time limit for the rest of a request. */
 export type Within = (ms: number) => void;
 
-/** The requests of one client that are under way. */
+/** Tracks the HTTP requests that one client has in flight. */
 export class HttpRequests {
   readonly #runtime: Runtime;
   readonly #underWay = new Set<AbortController>();
@@ -85,7 +85,7 @@ const NOT_SENT: ReadonlySet<string> = new Set([
   "ENETUNREACH",
   "FailedToOpenSocket",
 ]);
-/** The same goes for a TLS handshake that failed. */
+/** Error codes of a failed TLS handshake, after which nothing has been sent either. */
 const NOT_TRUSTED = /^(?:ERR_TLS_|ERR_SSL_|CERT_|SELF_SIGNED_|DEPTH_ZERO_|UNABLE_TO_|EPROTO$)/;
 const ERROR_MESSAGES: Readonly<Record<string, string>> = { ECONNREFUSED: "connection refused", ECONNRESET: "connection lost" };
 

@@ -23,7 +23,7 @@ export interface Link {
   readonly http: string;
   /** `http://HOST:PORT`, or `https://HOST:PORT` in a secure cluster. */
   readonly origin: string;
-  /** For every request. They prove who we are. */
+  /** The headers that authenticate every request. */
   readonly headers: Readonly<Record<string, string>>;
   /** The name that TLS verifies, as in "dn-3". Undefined in an open cluster. */
   readonly server?: string;
@@ -49,7 +49,7 @@ export function openLink(http: string): Link {
   return { http, origin: `http://${http}`, headers: {} };
 }
 
-/** `certified`: the name in the server's certificate. Rejects as if TLS had refused it, if it is not to be trusted. */
+/** Creates a TLS link to the server whose certificate has the name `certified`. Throws a TLS-like error if invalid or revoked. */
 export function secureLink(http: string, certified: string, credentials: Credentials): Link {
   const server = partsOf(certified)?.server;
   if (server === undefined || credentials.isRevoked(certified))

@@ -9,7 +9,7 @@ export function listenFailure(error: unknown, host: string, port: number, name =
   return new QdfsError("BAD_USAGE", `cannot listen on ${host}:${port}: ${why}`, { host, port });
 }
 
-/** Listens for a moment. `port` 0 stands for any free one. @throws QdfsError as listenFailure */
+/** Checks that a port is free by binding it briefly. Port 0 always passes. @throws QdfsError as listenFailure */
 export async function requireFree(host: string, port: number, name?: string): Promise<void> {
   if (port === 0) return;
   const server = createServer();

@@ -9,7 +9,7 @@ export class OpenLimit {
   #taken = 0;
   readonly #byAddress = new Map<string, number>();
 
-  /** `what`: their kind, in the plural. */
+  /** `what` is a plural noun for the error message, such as "connections". */
   constructor(what: string, max: number) {
     this.#what = what;
     this.#max = max;

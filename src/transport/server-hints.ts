@@ -9,9 +9,9 @@ import { HTTP_FAILURE_BYTES_MAX, HTTP_HEAD_BYTES_MAX } from "../limits.ts";
 import { fetchFrom, unlessAborted } from "./http-requests.ts";
 import { connectTcp } from "./tcp.ts";
 
-/** A server with keys names itself in this header, where it answers in plain text. */
+/** The header in which a server with TLS gives its name, in unencrypted replies. */
 export const SERVER_HEADER = "x-qdfs-server";
-/** Here, a server with keys introduces itself and its cluster to everybody. */
+/** The path at which a server with TLS gives its name and its CA certificate, without authentication. */
 export const INTRODUCTION_TARGET = "/cluster";
 
 const HTTP = "HTTP/1.";
@@ -22,7 +22,7 @@ export interface HttpPort {
   readonly http: string;
   /** Whether it takes connections without TLS. */
   readonly isPlain: boolean;
-  /** The name that is said to be in its certificate. Undefined: the server has no keys, and so no TLS. */
+  /** The name that the server claims its certificate has. Undefined if the server has no TLS. */
   readonly server?: string | undefined;
 }
 
@@ -59,7 +59,7 @@ export async function introductionOf(http: string, signal: AbortSignal): Promise
 
 /** The beginning of the answer, up to the end of its head if it is HTTP. Empty: the server has closed the connection. */
 async function answerTo(request: string, address: string, signal: AbortSignal): Promise<string> {
-  // Not parseAddress: in the map, a DataNode without an address has port 0. It does not answer, like one that is down.
+  // parseAddress would reject port 0, which the map gives a DataNode without an address. Such a node should just look down.
   const { hostname, port } = new URL(`http://${address}`);
   let answer = "";
   let finish: () => void = () => {};

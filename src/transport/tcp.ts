@@ -6,13 +6,13 @@ import { freeBytes } from "../base/free-bytes.ts";
 import { CONNECT_MS, KIB } from "../limits.ts";
 import type { TlsOptions } from "./fetch-options.ts";
 
-/** Bun reads at most so much at a time. After a shorter piece, nothing more has arrived. */
+/** The most that Bun reads from a socket at once. A shorter read means that no more data has arrived. */
 const PIECE_BYTES_MAX = 512 * KIB;
 
 export interface LinkTls extends TlsOptions {
   readonly ca: string;
   readonly serverName: string;
-  /** Otherwise an environment variable could switch verification off. */
+  /** Always set explicitly, so that no environment variable can turn certificate verification off. */
   readonly rejectUnauthorized: true;
 }
 
@@ -24,7 +24,7 @@ export interface TcpEvents {
    * copies, and returns their number without waiting. It is valid only during this call. The rest goes to `received`.
    */
   readable?(read: (target: Uint8Array) => number): void;
-  /** The socket takes bytes again. */
+  /** Called when the socket is writable again. */
   drained?(): void;
   closed(): void;
   failed(error: Error): void;
@@ -71,7 +71,7 @@ export async function connectTcp(hostname: string, port: number, events: TcpEven
   });
 }
 
-/** Reads past Bun, which keeps no bytes of a connection without TLS. */
+/** Reads directly from the socket's descriptor. That is safe without TLS, because Bun then buffers no bytes itself. */
 function readArrived(socket: Bun.Socket, target: Uint8Array): number {
   if (process.platform === "win32" || !("fd" in socket) || typeof socket.fd !== "number") return 0;
   try {

@@ -13,7 +13,7 @@ import { ClockBounds } from "./clock-bounds.ts";
 import { BENCH_CHILD_ENV, type ChildMessage, type ParentMessage, parseChildMessage } from "./messages.ts";
 import type { Source } from "./records.ts";
 
-/** How often each client process is asked for its clock. The narrowest answer bounds the error of its times. */
+/** How many times each client process's clock is sampled. The fastest replies bound the error of its timestamps. */
 const BENCH_CLOCK_QUESTIONS = 30;
 /** How often the parent checks whether the run is to end early. */
 const STOP_POLL_MS = 50;
@@ -65,7 +65,7 @@ export class BenchChild implements LoadProcess {
     return `client process ${index + 1} of ${of}`;
   }
 
-  /** The record of its operations; undefined: it writes none. */
+  /** The file in which the process records its operations, or undefined if it records none. */
   get source(): Source | undefined {
     const { record } = this.#options;
     return record === undefined ? undefined : { descriptor: record, clock: this.clock };

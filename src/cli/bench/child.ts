@@ -18,7 +18,7 @@ interface Job {
   readonly share: Share;
 }
 
-/** Receives what the parent says. */
+/** Receives the parent process's messages on standard input. */
 export class Parent {
   readonly #job = Promise.withResolvers<Job>();
   readonly #startMs = Promise.withResolvers<number>();

@@ -8,7 +8,7 @@ import { readLines } from "../local/line-file.ts";
 import { localFailure } from "../local/local-failure.ts";
 import type { Output } from "../output/output.ts";
 
-/** A result has a few thousand, but the file may also have a trace. */
+/** The size limit of a result file. A result has a few thousand characters, but the file may also contain a trace. */
 const FILE_CHARACTERS_MAX = 256_000_000;
 
 /** @throws QdfsError LOCAL_FILE, BAD_USAGE */

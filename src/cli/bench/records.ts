@@ -29,7 +29,7 @@ export function namelessFile(): number {
   }
 }
 
-/** Used by the child. Times are those of its own clock. */
+/** Records a child process's operations, with timestamps from the child's own clock. */
 export class Recorder implements Observer {
   readonly #file: LineFile;
 

@@ -41,7 +41,7 @@ export async function startFleet(job: FleetJob, options: FleetOptions): Promise<
       children.push(new BenchChild({ ...options, job, share: { index, of }, record }));
     }
     const begun = await Promise.allSettled(children.map((child) => inTime(child)));
-    // One after the other, so that the answers do not delay each other.
+    // Sample the clocks of the processes one after the other, so that their replies do not delay each other.
     for (const [index, child] of children.entries()) {
       try {
         if (begun[index]?.status === "rejected") throw begun[index].reason;

@@ -31,7 +31,7 @@ function holds(pid: number, link: string): boolean {
   return descriptors.some((descriptor) => readOr("", () => readlinkSync(`${directory}/${descriptor}`)) === link);
 }
 
-/** Processes and descriptors may disappear while they are read. */
+/** Returns `otherwise` if the read fails, because processes and descriptors may disappear from /proc at any time. */
 function readOr<Result>(otherwise: Result, read: () => Result): Result {
   try {
     return read();

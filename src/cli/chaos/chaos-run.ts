@@ -15,7 +15,7 @@ import { ProcessCluster } from "./process-cluster.ts";
 
 /** Each client has its own counters and connections. */
 const CLIENTS = 2;
-/** An operation that is held up by faults ends after this long, so that the next one can start. */
+/** The timeout of an operation that faults hold up, so that the next one can start. */
 const OPERATION_MS = 8_000;
 
 const HISTORY_FILE = "history.ndjson";

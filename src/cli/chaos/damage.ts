@@ -20,7 +20,7 @@ import type { Random } from "../../ports.ts";
 /** Flipped bytes lie within one sector. */
 const FLIPPED_BYTES_MAX = 16;
 const SECTOR_BYTES = 512;
-/** As in storage/datanode/node-schema.ts. The log is never damaged: SQLite treats a bad frame as its end, as after a crash. */
+/** The database's file name. Its WAL is never damaged, because SQLite treats a bad frame as the log's end, as after a crash. */
 const DATABASE = "node.db";
 const DATABASE_FILES = [DATABASE, `${DATABASE}-wal`, `${DATABASE}-shm`];
 

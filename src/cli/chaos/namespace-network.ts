@@ -20,14 +20,14 @@ const BRIDGE = "qdfs";
 const CARD = "eth0";
 const GRPC_PORT = 7000;
 const HTTP_PORT = 7080;
-/** Longer than any machine needs to create an interface. */
+/** The timeout for creating a network interface, generous enough for any machine. */
 const SETUP_PATIENCE_MS = 10_000;
 
 interface Machine {
   readonly party: Party;
   readonly ip: string;
   readonly linkAddress: string;
-  /** The interface through which it reaches all others. */
+  /** The network interface through which this machine reaches all others. */
   readonly device: string;
   readonly commands: IpCommands;
 }

@@ -16,7 +16,7 @@ export interface Host {
   readonly port: number;
   /** The server's flags for the addresses where it listens and is reached. */
   readonly args: readonly string[];
-  /** HOST:PORT at which the others reach its gRPC port. */
+  /** The HOST:PORT at which other processes reach this server's gRPC port. */
   readonly address: string;
 }
 
@@ -27,7 +27,7 @@ export interface Network {
   readonly impossible: ReadonlySet<FaultKind>;
   /** `listening` returns HOST:PORT where the server listens at the moment; undefined: it does not. */
   host(server: ServerName, listening: (port: "grpc" | "http") => string | undefined): Promise<Host>;
-  /** No byte passes in that direction, in existing and new connections. TCP delivers the bytes after the cut is undone. */
+  /** Blocks all bytes on the selected links, in existing and new connections. TCP delivers them after the cut is undone. */
   cut(meets: Meets): Undo;
   /** Delays all bytes by `delayMs`. */
   delay(meets: Meets, delayMs: number): Undo;

@@ -4,7 +4,7 @@
  */
 import { programArguments } from "../entry/long-lived.ts";
 
-/** Set for the process that has been moved. */
+/** The environment variable that marks a process as already running in its own namespaces. */
 const MOVED_ENV = "QDFS_CHAOS_MOVED";
 /** Directories of system programs, which are not on every user's path. */
 const ADMIN_PATH = "/usr/sbin:/sbin";
@@ -24,7 +24,7 @@ export function moveToOwnNamespaces(): string {
   const [unshare, ip] = [path("unshare"), path("ip")];
   if (unshare === null || ip === null || path("nsenter") === null || process.execve === undefined)
     return "this needs Linux with `unshare`, `nsenter` (util-linux) and `ip` (iproute2)";
-  // Tries everything that the run will need.
+  // First check that creating bridges, veth pairs and nested namespaces works here.
   const rehearsal = `${ip} link add name br type bridge && ${ip} link add name va type veth peer name vb && ${unshare} --net true`;
   const { exitCode, stderr } = Bun.spawnSync([unshare, ...OWN_NAMESPACES, "--", "sh", "-c", rehearsal], { env });
   if (exitCode !== 0) return stderr.toString().trim() || `unshare ended with ${exitCode}`;

@@ -23,7 +23,7 @@ import { isMoved } from "./own-namespaces.ts";
 import { ProxyNetwork } from "./proxy-network.ts";
 import { mountSmallDisk, type SmallDisk } from "./small-disk.ts";
 
-/** Enough for more than an hour of chunks. The disk uses memory only as it fills. */
+/** The size of the in-memory disk: enough for more than an hour of chunks. It uses memory only as it fills. */
 const SMALL_DISK_BYTES = 6 * 2 ** 30;
 
 const METRICS_MS = 3_000;
@@ -44,7 +44,7 @@ export interface ProcessClusterOptions {
 interface Member {
   readonly child: ChildServer;
   readonly dataDir: string;
-  /** HOST:PORT at which the others reach it. */
+  /** The HOST:PORT at which other processes reach this server. */
   readonly address: string;
   /** The latest start or kill: the next one waits for it. */
   last: Promise<unknown>;
@@ -80,7 +80,7 @@ export class ProcessCluster implements ClusterUnderTest {
     this.noSmallDisk = "refused" in disk ? disk.refused : "";
     this.#disk = "refused" in disk ? undefined : disk;
     this.fillable = this.#disk === undefined ? [] : [last];
-    // Needed if `stop` is never called: a frozen child does not notice that its parent has ended.
+    // Kill the servers on exit even if `stop` is never called: a suspended child does not notice that its parent has ended.
     process.on("exit", () => {
       for (const pid of this.#pids().values()) process.kill(pid, "SIGKILL");
     });

@@ -24,7 +24,7 @@ interface Rule {
 
 export interface Endpoint {
   readonly server: ServerName;
-  /** HOST:PORT where it listens at the moment; undefined: it does not. */
+  /** The HOST:PORT where the server currently listens, or undefined if it is not listening. */
   readonly target: () => string | undefined;
 }
 
@@ -126,7 +126,7 @@ class Connection {
     caller.on("error", () => undefined);
   }
 
-  /** Passes on what may pass now. */
+  /** Forwards the bytes that the current link rules allow. */
   go(): void {
     if (this.#gone) return;
     for (const pipe of this.#pipes) pipe.pump();

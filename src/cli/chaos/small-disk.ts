@@ -23,7 +23,7 @@ export function mountSmallDisk(path: string, sizeBytes: number): SmallDisk | { r
   const unmount = () => {
     if (Bun.spawnSync(["umount", "-l", path]).exitCode === 0) rmSync(path, { recursive: true });
   };
-  // Needed if the disk is never disposed of: a process that ends must not leave a mount behind.
+  // Unmount on exit even if the disk is never disposed of, so that no mount is left behind.
   process.once("exit", unmount);
   return {
     path,
@@ -48,7 +48,7 @@ export function mountSmallDisk(path: string, sizeBytes: number): SmallDisk | { r
   };
 }
 
-/** Returns why it failed; undefined: done. */
+/** Resizes the tmpfs. Returns an error message, or undefined on success. */
 function resize(path: string, sizeBytes: number): string | undefined {
   const { exitCode, stderr } = Bun.spawnSync(["mount", "-o", `remount,size=${sizeBytes}`, path]);
   return exitCode === 0 ? undefined : stderr.toString().trim();

@@ -7,7 +7,7 @@ import { LeaveStep, NodeState } from "../../wire/messages.ts";
 import { ClientCommand } from "../base-command.ts";
 import type { Output } from "../output/output.ts";
 
-/** A waiting DataNode asks again every second. */
+/** How long to wait for an admitted DataNode to join. It retries every second. */
 const JOINS_MS = 10_000;
 const ASK_EVERY_MS = 100;
 

@@ -124,7 +124,7 @@ function formatAuditEntry({ time, who, from, what, path, source, version, outcom
   return oneLine(parts.filter(Boolean).join(" "));
 }
 
-/** @throws QdfsError LOCAL_FILE; BAD_USAGE: without a single anchor, logs would pass that were compared with nothing */
+/** Reads audit log anchors from a file. @throws QdfsError LOCAL_FILE; BAD_USAGE if it has none, since any log would then pass */
 async function readAnchors(file: string): Promise<Anchors> {
   const anchors = new Anchors();
   let count = 0;

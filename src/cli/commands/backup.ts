@@ -65,7 +65,9 @@ export class BackupCommand extends ClientCommand {
   }
 }
 
-/** Whoever types `qdfs backup /photos` wants the photos saved. @throws QdfsError BAD_USAGE */
+/**
+ * Refuses a backup file name that is a directory in the cluster: that user expects a backup of files. @throws QdfsError BAD_USAGE
+ */
 async function refuseClusterDirectory(client: Client, typed: string): Promise<void> {
   try {
     if (!(await isDirectory(client, parseDirectoryPath(typed)))) return;

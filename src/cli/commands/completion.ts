@@ -59,7 +59,7 @@ complete -c qdfs -a '(__qdfs_words)'`,
 
 const CLUSTER_FLAGS: readonly string[] = ["-c", "--cluster"];
 const CANDIDATES_MAX = 200;
-/** The timeout is short, because the user is waiting. */
+/** The timeout for completing paths. It is short, because the user is waiting. */
 const PATIENCE_MS = 1_000;
 
 export class CompletionCommand extends ClientCommand {
@@ -131,7 +131,7 @@ export class CompletionCommand extends ClientCommand {
   }
 }
 
-/** `home:/docs` is one word, or three as bash splits it. Then only the last one is completed. */
+/** Finds the cluster location being completed. bash splits `home:/docs` into three words, and only the last is completed. */
 function locationAt(
   before: readonly string[],
   word: string,

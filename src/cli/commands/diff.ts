@@ -127,7 +127,7 @@ async function localFile(location: string): Promise<ComparedFile> {
   }));
 }
 
-/** Undefined: it is a directory. */
+/** Looks up a file in the cluster. Returns undefined if the path is a directory. */
 async function clusterFile(client: Client, file: TypedFile): Promise<ComparedFile | undefined> {
   const get = async ({ path, version }: TypedFile) => await client.get(path, { version });
   try {

@@ -99,7 +99,7 @@ async function examineBuckets(client: Client, observations: Observations): Promi
   return { lapsedPolicies: await lapsedPolicies(client, runtime), refusals: await webhookRefusals(client, runtime) };
 }
 
-/** Without its name, a command that mends one cluster would change the default one. Servers have addresses instead. */
+/** Adds `-c NAME` to the suggested commands, which would otherwise change the default cluster. Server commands take addresses. */
 function forCluster(finding: DoctorFinding, cluster: string | undefined): DoctorFinding {
   if (cluster === undefined) return finding;
   const named = () => shellCommand`qdfs -c ${cluster} `;

@@ -63,7 +63,7 @@ export class FindCommand extends ClientCommand {
     const { larger, name, newer, older, smaller, type, versions } = this;
     if (name !== undefined) conditions.push(named(name));
     if (type !== undefined) {
-      // One letter is enough, as with Unix find.
+      // --type also accepts the first letter alone, as Unix find does.
       const wanted = ["file", "dir", "link"].find((one) => one === type || one[0] === type);
       if (wanted === undefined) throw new QdfsError("BAD_USAGE", `--type takes file, dir or link, not ${type}`);
       conditions.push((entry) => typeOf(entry) === wanted);

@@ -124,7 +124,7 @@ async function refuseCommonFiles(tree: ClusterSide, others: readonly ClusterSide
   if (others.length === 0) return;
   const locations = new Map<string, string>();
   for (const side of [...others, tree]) {
-    // Copying reports what cannot be listed.
+    // Ignore listing errors here, because the copy reports them.
     for await (const { name, kind, location } of side.items(() => {})) {
       if (kind === "directory") continue;
       const other = locations.get(foldName(name));

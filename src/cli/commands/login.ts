@@ -40,7 +40,7 @@ export class LoginCommand extends QdfsCommand {
     const clusters = readClusters();
     const name = this.name ?? nameFor(token, clusters);
     const others = [...clusters].filter(([other]) => other !== name);
-    // The token may be older than the other SuperNodes.
+    // Save the addresses of all current SuperNodes, because some may have joined since the token was issued.
     const saved = formatToken({
       ...token,
       addresses: [...new Set([...token.addresses, ...(supernodes.length > 1 ? supernodes : [])])],
@@ -54,7 +54,7 @@ export class LoginCommand extends QdfsCommand {
   }
 }
 
-/** The name of a cluster if the user gives none. Another cluster keeps its name, or its token would be lost. */
+/** The default name for a cluster. A name that another cluster has is never reused, since that would overwrite its token. */
 export function nameFor({ fingerprint }: Token, clusters: Clusters): string {
   for (let number = 1; ; number += 1) {
     const name = number === 1 ? MAIN : `${MAIN}-${number}`;

@@ -22,7 +22,7 @@ import { type Row, show } from "../output/live.ts";
 import { type Output, sayIncomplete } from "../output/output.ts";
 import { hasScreen } from "../output/screen.ts";
 
-/** No screen has more lines. So a large directory need not be listed to its end. */
+/** The most entries to list for a full-screen view. No screen has more lines, so a large directory need not be listed fully. */
 const SCREEN_MAX = 500;
 /** After each listing, --watch pauses for this multiple of its duration, so a large directory cannot hog the SuperNode. */
 const PAUSE_FACTOR = 9;
@@ -236,7 +236,7 @@ class Changes {
     await this.#events.next(); // the first event is only a position; none comes if no server can tell
   }
 
-  /** Resolves when there is something new, and also if no server can tell: the next listing finds out why. */
+  /** Resolves when something has changed, or when the watch fails. In that case the next listing reports the error. */
   async next(): Promise<void> {
     for (;;) {
       const next = await this.#events?.next();

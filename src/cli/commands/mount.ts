@@ -12,9 +12,9 @@ import type { MountSettings } from "../mount/settings.ts";
 import type { Output } from "../output/output.ts";
 
 const TIMEOUT_DEFAULT_MS = 30_000;
-/** Room for a few chunks. */
+/** The minimum spool size: room for a few chunks. */
 const SPOOL_BYTES_MIN = 16 * 2 ** 20;
-/** The kernel takes the next one for "nobody". */
+/** The highest valid uid or gid. The kernel reserves the next value (-1 as a 32-bit number). */
 const ID_MAX = 2 ** 32 - 2;
 
 export class MountCommand extends ClientCommand {
@@ -75,7 +75,7 @@ export class MountCommand extends ClientCommand {
   });
   override readonly logFormat = logFormatOption();
   readonly fsname = Option.String("--fsname", { description: "NAME what `df` and `mount` call it (default: CLUSTER:PATH)" });
-  /** entry/run.ts turns them into flags (mount/fstab.ts). */
+  /** Mount options as in /etc/fstab. They are translated into flags before the command is parsed (mount/fstab.ts). */
   readonly options = Option.Array("-o,--options", { description: "OPTION[,…] flags as /etc/fstab has them, as in ro,uid=1000" });
 
   override addresses(cluster = this.cluster): readonly string[] {

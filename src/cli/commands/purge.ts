@@ -77,7 +77,7 @@ export class PurgeCommand extends ClientCommand {
       requirePurged(purged);
       if (looksLikePattern(this.file))
         output.notice("purge takes no patterns, so only a file or directory of exactly this name is meant");
-      // In other tools, a command of this name deletes a directory.
+      // In other tools, `purge` deletes a directory, so point the user to `rm -r`.
       if (isDefault && path !== ROOT) output.notice("files that exist are not touched: `qdfs rm -r` deletes them");
       return Exit.DONE;
     });
@@ -93,7 +93,7 @@ function parseBucket(name: string, purged: Path): Path {
   throw new QdfsError("BAD_USAGE", `--versioned names ${typedName(bucket)}, but only ${typedName(purged)} is purged`);
 }
 
-/** What stays on purpose, and how to get rid of it. */
+/** Describes what the purge kept on purpose, and how to delete that, too. */
 function formatLeft({ lockedVersions, skipped, unfinishedBytes }: Purged, path: Path, uploads: boolean): readonly string[] {
   const lines = skipped.map((bucket) => `skipped, because it has versioning: ${typedName(bucket)}`);
   if (skipped.length > 0) lines.push("to purge such a bucket, add --versioned BUCKET");

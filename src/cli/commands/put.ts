@@ -157,7 +157,7 @@ export class PutCommand extends ClientCommand {
   }
 }
 
-/** The client checks it against the cluster's N, which is never above REPLICAS_MAX. */
+/** Parses --ack. The client later checks the value against the cluster's N, which is never above REPLICAS_MAX. */
 function parseAck(text: string): number {
   const ack = parseCount(text, "--ack", 1);
   if (ack <= REPLICAS_MAX) return ack;

@@ -103,7 +103,7 @@ async function show(output: Output, client: Client): Promise<void> {
   output.row({ ...quorumRow(status), ...now, rebalance }, words.filter(Boolean).join("\n"));
 }
 
-/** Empty: the DataNodes have not measured enough of each other. */
+/** Describes the expected read and write latency. Empty if the DataNodes have too few measurements. */
 function timesLine(when: "now" | "then", { readMs, writeMs }: QuorumTimes): string {
   if (readMs === null && writeMs === null) return "";
   const words = (ms: number | null) => (ms === null ? "an unknown time" : `about ${formatDuration(ms)}`);

@@ -81,7 +81,7 @@ export class RemoveCommand extends ClientCommand {
     });
   }
 
-  /** --dead is allowed, and changes nothing: a SuperNode holds nothing that must be copied. */
+  /** Removes a SuperNode. --dead is accepted but has no effect, because a SuperNode holds no data that must be copied. */
   async #removeSuperNode(output: Output): Promise<Exit> {
     const { node, dryRun } = this;
     const number = parseSuperNodeName(node);

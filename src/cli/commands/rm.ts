@@ -85,7 +85,7 @@ export class RmCommand extends ClientCommand {
     await manyAtOnce(output, directory, listing, async (entry) => {
       if (entry.directory) return await report.attemptDirectory(entry.path, () => removeMarker(client, entry.path, by));
       await report.attempt(entry.path, async () => {
-        // If somebody else has deleted it, that is what was asked for.
+        // It is not an error if another client has already deleted the file.
         const removed = await ifFound(client.remove(entry.path, { by }));
         if (removed !== undefined) output.row({ path: removed.path, version: removed.version });
       });
@@ -99,7 +99,7 @@ export class RmCommand extends ClientCommand {
   }
 }
 
-/** A directory that only exists because something is in it has no marker. */
+/** Removes a directory's marker. Returns false if there is none, as for a directory that exists only through its contents. */
 async function removeMarker(client: Client, marker: Path, by: string): Promise<boolean> {
   return (await ifFound(client.remove(marker, { by }))) !== undefined;
 }

@@ -12,7 +12,7 @@ import type { Output } from "../output/output.ts";
 import { startProgress } from "../output/progress.ts";
 
 const POLL_MS = 300;
-/** A DataNode that restarts continues its pass. Give up when it has not answered for this long. */
+/** How long to wait for a DataNode that does not answer. One that restarts continues its scrub pass. */
 const AWAY_MS = 60_000;
 
 export class ScrubCommand extends ClientCommand {

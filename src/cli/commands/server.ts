@@ -33,9 +33,9 @@ export class MinioServerCommand extends UpCommand {
     description: "DIR speak HTTPS if public.crt and private.key are there (default: ~/.minio/certs)",
   });
   readonly configDir = Option.String("-C,--config-dir", { description: "DIR the same as --certs-dir DIR/certs" });
-  /** ETags are always those of S3. */
+  /** MinIO's --compat has no effect here, because ETags are always S3-compatible. */
   readonly compat = habitualFlag("--compat");
-  /** A key that was given is never printed. */
+  /** MinIO's --anonymous has no effect here, because a key that the user supplied is never printed. */
   readonly anonymous = habitualFlag("--anonymous");
   override readonly nodes = Option.String("--nodes", {
     description: "K number of DataNodes (default: as at the last start, at first 1)",
@@ -70,7 +70,7 @@ export class MinioServerCommand extends UpCommand {
   }
 }
 
-/** With IPv6, if this machine has it: in many containers, localhost is ::1. */
+/** The wildcard address to listen on. It includes IPv6 if available, because in many containers localhost is ::1. */
 async function everyAddress(): Promise<string> {
   const { createServer } = await import("node:net");
   return await new Promise((resolve) => {

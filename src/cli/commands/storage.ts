@@ -70,7 +70,7 @@ export class StorageCommand extends ClientCommand {
   }
 
   async #show(output: Output, client: Client): Promise<void> {
-    // The first call fails if no SuperNode answers. Later ones wait for it.
+    // Fail at once if no SuperNode answers. Only the later polls of --until-done wait for one.
     const first = await client.status({ eventual: true });
     const status = this.untilDone ? await waitFor(client, output, stored(), STORAGE_PROGRESS) : first;
     const map = await newestMap(client, status);

@@ -23,7 +23,7 @@ import { endWithParent } from "../serve/serving.ts";
 const PORT_DEFAULT = 7000;
 const NODES_MAX = 1_000;
 
-/** Printed on later starts. An address alone does not let anybody in. */
+/** The hint printed when a secure cluster restarts, where an address alone is not enough to connect. */
 const SECURE_HINT = "  its members and clients find it by themselves. New ones need a token: qdfs token create";
 
 function formatFounded({ security: { mode, former }, admin, join, recoveryKey }: Founded): string {
@@ -220,7 +220,10 @@ export class SuperNodeCommand extends ServerCommand {
     return await this.serve(output, "supernode", server, dataDir, words, founded);
   }
 
-  /** A mistake here would found a second cluster, or join one that was to be recovered. @throws QdfsError BAD_USAGE */
+  /**
+   * Rejects conflicting join and recovery flags, which could create a second cluster or join the wrong one. @throws QdfsError
+   * BAD_USAGE
+   */
   #checkWayIn(isUsed: boolean): void {
     const usage = (why: string): QdfsError => new QdfsError("BAD_USAGE", why);
     if (this.recoverFrom !== undefined && this.join !== undefined) throw usage("--join cannot be combined with --recover-from");

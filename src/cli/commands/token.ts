@@ -117,7 +117,7 @@ export class TokenCommand extends ClientCommand {
     return Exit.DONE;
   }
 
-  /** An access key that clients already use. @throws QdfsError BAD_USAGE */
+  /** The existing S3 key pair that the user supplied, if any. @throws QdfsError BAD_USAGE */
   #pair(): AccessKey | undefined {
     const { s3, accessKey, secretKey = (s3 ? secretOfVariable(SECRET_ENV) : undefined) ?? "" } = this;
     if (!s3 && (accessKey ?? this.secretKey) !== undefined)
@@ -166,7 +166,7 @@ async function keysOf(client: Client): Promise<S3Keys> {
   return new S3Keys(client, realRuntime("quiet"));
 }
 
-/** An open cluster has only S3 keys. */
+/** Lists the tokens. A cluster without authentication has only S3 keys. */
 async function tokensOf(client: Client): Promise<readonly Listed[]> {
   const keys = await keysOf(client);
   if (!(await keys.canLimit())) return await keys.list();

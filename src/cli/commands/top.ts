@@ -48,7 +48,7 @@ export class TopCommand extends ClientCommand {
 
 async function look(client: Client): Promise<Top> {
   const status = await client.status({ eventual: true, partitions: true, peers: true });
-  // Only a leader has the history and the events. The rest of the screen is needed most when there is none.
+  // Only a leader has the history and the events. Without one, still show the rest of the screen, which matters most then.
   const [history, events] = isLeaderless(status)
     ? [{ stepMs: 0, endMs: 0, series: [] }, []]
     : await Promise.all([client.history({ spanMs: SPAN_MS, nodes: false }), client.events({ limit: EVENTS_MAX })]);
@@ -57,7 +57,7 @@ async function look(client: Client): Promise<Top> {
   return topOf({ map, failuresTolerated: tolerated, status, history, events, wallMs: Date.now() });
 }
 
-/** Resolves when the user ends it. */
+/** Shows the live view until the user quits. */
 async function watch(client: Client): Promise<void> {
   let order: Order = "name";
   const lines = (top: Top, rows: number) => topLines(top, order, rows).slice(0, rows);

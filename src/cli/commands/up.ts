@@ -38,7 +38,7 @@ import { DataNodeCommand } from "./datanode.ts";
 import { SuperNodeCommand } from "./supernode.ts";
 
 const NODES_DEFAULT = 3;
-/** The other servers listen on the ports after it. */
+/** The highest --port. It leaves room for the other servers, which listen on higher ports. */
 const PORT_MAX = 65_000;
 
 export class UpCommand extends GatewayCommand {
@@ -170,7 +170,7 @@ export class UpCommand extends GatewayCommand {
       superFlags: flagsFor(SuperNodeCommand, passedOn),
       keyFiles,
       storage,
-      // At once, because they are shown only once, and the rest of the start may fail.
+      // Save the secrets at once, because they are reported only once, and the rest of the startup may fail.
       onSuperNode: (ready) => this.secretsFile !== undefined && writeSecrets(this.secretsFile, ready),
       say: (text, server) => output.notice(text, server),
     });
@@ -200,7 +200,9 @@ export class UpCommand extends GatewayCommand {
     return Exit.DONE;
   }
 
-  /** New DataNodes take files from the others for good, so a forgotten --nodes must not add any. */
+  /**
+   * The number of DataNodes, by default as at the last start. Adding DataNodes moves data permanently, so it must be explicit.
+   */
   private nodeCount({ data = DATA_DEFAULT, nodesDefault }: UpFlags): number {
     if (this.nodes !== undefined) return parseCount(this.nodes, "--nodes", 1, NODES_MAX);
     return (this.temp ? undefined : readNodeCount(data)) ?? nodesDefault;
@@ -215,13 +217,13 @@ interface UpFlags extends FrontFlags {
 
 interface Running {
   readonly processes: readonly Ready[];
-  /** With the administrator's token, if the cluster is secure. */
+  /** The cluster's address, including the administrator's token if the cluster is secure. */
   readonly address: string;
   readonly dataDir: string;
   readonly front: Front | undefined;
 }
 
-/** With a file for them, no secrets are printed. */
+/** Prints how to reach the running cluster. Secrets are left out if they go to --secrets-file. */
 function printReady(output: Output, { processes, address, dataDir, front }: Running, secretsFile: string | undefined): void {
   const isShown = secretsFile === undefined;
   const supernode = isShown ? address : addressesIn([address]).join(",");

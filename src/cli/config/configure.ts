@@ -13,11 +13,11 @@ const SWITCHES: ReadonlyMap<string, boolean> = new Map([
   ...["false", "0", "off", "no"].map((word) => [word, false] as const),
 ]);
 
-/** A flag that is not on the command line. */
+/** A flag whose value comes from the environment or the configuration file instead of the command line. */
 export interface Configured {
   readonly flag: string;
   readonly value: boolean | readonly string[];
-  /** The variable, or `FILE:LINE`. */
+  /** Where the value came from: the variable's name, or `FILE:LINE`. */
   readonly origin: () => string;
 }
 
@@ -49,7 +49,7 @@ export function asArguments({ flag, value }: Configured): readonly string[] {
 export function withOrigins(error: unknown, configured: readonly Configured[]): unknown {
   if (!(error instanceof QdfsError) || error.exit !== Exit.USAGE || error.details.origin !== undefined) return error;
   const { code, message, details } = error;
-  // A flag within quoted input is not what the message is about.
+  // Find the flags that the message names, ignoring any inside quoted user input.
   const named: readonly string[] = message.replace(/"(?:[^"\\]|\\.)*"/g, "").match(/--[a-z\d-]+/g) ?? [];
   const isQuoted = (text: string) => message.includes(JSON.stringify(text)) || details.value === text;
   const byName = configured.filter(({ flag, value }) => value !== false && named.includes(flag));
@@ -58,7 +58,7 @@ export function withOrigins(error: unknown, configured: readonly Configured[]): 
   return origins.length === 0 ? error : new QdfsError(code, `${origins.join(", ")}: ${message}`, details);
 }
 
-/** Flags that say the same thing in two ways. If a source has one of them, later sources do not count for the other. */
+/** Maps alternative flags to one setting, so that either form in a higher-priority source overrides both in later ones. */
 function subjectOf(flag: string): string {
   return { "--supernode-file": "--supernode", "--insecure": "--secure", "--temp": "--data" }[flag] ?? flag;
 }
@@ -125,7 +125,7 @@ function fromTable(file: TomlFile, above: readonly string[], table: Table, setti
   });
 }
 
-/** Undefined: it has the wrong type. */
+/** Converts a TOML value for a setting. Returns undefined if it has the wrong type. */
 function valueFor({ kind }: Setting, given: unknown): Configured["value"] | undefined {
   if (kind === "switch") return typeof given === "boolean" ? given : undefined;
   const items: readonly unknown[] = kind === "list" && Array.isArray(given) ? given : [given];

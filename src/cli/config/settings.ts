@@ -7,7 +7,7 @@ import { Cli, type CommandClass } from "clipanion";
 /** The commands that take settings from the environment and from a file. Each has a table in the file. */
 export const SERVERS: readonly string[] = ["up", "server", "supernode", "datanode", "s3"];
 
-/** In a file or in the environment, these flags would apply to every later start, too. */
+/** Flags meant for a single start. They are refused in a file or the environment, where they would apply to every start. */
 const ONE_START: readonly string[] = [
   "--restored",
   "--new-keys",
@@ -28,7 +28,7 @@ export interface Setting {
   readonly kind: "switch" | "value" | "list";
   readonly key: string;
   readonly variable: string;
-  /** It is taken only from the command line. */
+  /** True if the flag is accepted only on the command line. */
   readonly isOneStart: boolean;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Reads a TOML file, and finds the lines of its keys and of its mistakes. Bun's parser reports no positions. But a statement
- * begins right after the longest run of first lines that is valid without it.
+ * Reads a TOML file, and finds the line numbers of its keys and errors. Bun's parser reports no positions, so they are found by
+ * parsing prefixes: a statement begins right after the longest valid prefix that does not contain it.
  */
 import { messageOf, QdfsError } from "../../base/errors.ts";
 import { readSmallFile } from "./small-file.ts";
@@ -30,7 +30,7 @@ export function readTomlFile(file: string): TomlFile {
   try {
     return { root: parse(text), locationOf: (keys) => locationAfter((root) => valueAt(root, keys) === undefined) };
   } catch (error) {
-    // The parser quotes what it has found, and that may be a token.
+    // Strip the input that the parser quotes in its message, because it may be a secret token.
     const why = messageOf(error).replace(/^TOML Parse error: |: ".*$/gs, "");
     const hint = lines.some((line) => UNQUOTED.test(line)) ? 'text needs straight quotes, as in host = "10.0.0.1"' : undefined;
     throw new QdfsError("BAD_USAGE", `${locationAfter(() => true)}: this is not valid TOML: ${why}`, hint ? { hint } : {});

@@ -87,7 +87,7 @@ function apartWithDigits(flag: string): readonly string[] {
   return name === undefined || value === undefined ? [flag] : [name, value];
 }
 
-/** MinIO takes these before `server`. */
+/** Flags that MinIO accepts before the word `server`. */
 const MINIO_FLAGS = ["--anonymous", "--compat", "--no-compat"];
 const MINIO_VALUES = ["-S", "--certs-dir", "-C", "--config-dir"];
 const FLAGS_BEFORE_VERB = new Set(["--json", "-q", "--quiet", "-v", "--verbose", ...MINIO_FLAGS]);

@@ -11,7 +11,7 @@ const WITHOUT_FTL: readonly string[] = ["supernode", "datanode", "bench", "chaos
 
 export const ENGINE_ENV = {
   BUN_JSC_useFTLJIT: "0",
-  // Freed memory goes back to the system after so many ms instead of 100, so that the next chunk finds its pages still there.
+  // Return freed memory to the OS after this many ms instead of 100, so that the next chunk reuses its pages.
   MIMALLOC_PURGE_DELAY: process.env.MIMALLOC_PURGE_DELAY ?? "2000",
   // Bun loads SQLite from a copy in this directory, which fails where /tmp is mounted noexec. On Linux it loads it from memory if
   // it cannot write there, and programs may run from that file system. The executable's own path is always such a place.

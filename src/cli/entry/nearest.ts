@@ -1,4 +1,4 @@
-/** What somebody meant who mistyped a name. */
+/** Suggests the closest name for a mistyped one. */
 
 /** The most similar of the names, if any is similar enough. */
 export function nearestOf(typed: string, names: readonly string[]): string | undefined {

@@ -21,7 +21,7 @@ import { asUsageError } from "./usage-error.ts";
 import type { CommandContext, Verb } from "./verb.ts";
 import { findVerb, VERBS } from "./verbs.ts";
 
-/** Their `http://db:7000` and `db:7000` are addresses, not places in the clusters `http` and `db`. */
+/** Commands whose arguments such as `http://db:7000` and `db:7000` are addresses, not paths in clusters named `http` or `db`. */
 const TAKE_ADDRESSES: readonly string[] = ["cluster", "health", "login"];
 const ASK_VERSION = new Set(["--version", "-V", "-v", "version"]);
 /** Flags that the parser rejects, but that only ask for the default behaviour: readable sizes, and one name per line. */
@@ -102,7 +102,7 @@ async function run(verb: Verb, typed: readonly string[]): Promise<Exit> {
   }
 }
 
-/** `places`: the arguments as they were typed, without flags. */
+/** Parses a command line. `locations` in the result are the arguments as they were typed, without flags. */
 async function parse(verb: Verb, rest: readonly string[]): Promise<{ command: QdfsCommand; locations: readonly string[] }> {
   const cli = await cliOf(verb);
   const definitions = cli.definitions();

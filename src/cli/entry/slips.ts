@@ -1,4 +1,4 @@
-/** What happens to a command line on its way from a web page, a script or a unit file. */
+/** Detects or corrects typical damage to command lines that come from a web page, a script or a systemd unit. */
 import { existsSync } from "node:fs";
 import { homedir } from "node:os";
 import type { Definition } from "clipanion";
@@ -10,9 +10,8 @@ const TAKE_EMPTY: readonly string[] = ["ls", "du", "find", "tree", "trash", "wat
 const IN_CLUSTER: readonly string[] = ["--prefix"];
 
 /**
- * Refuses a flag whose dashes a word processor has replaced. As a file name, it would leave `rm -r /photos —dry-run` to delete.
- * @param typed the words before `--`
- * @throws QdfsError BAD_USAGE
+ * Refuses a flag whose dashes a word processor has replaced. Otherwise `rm -r /photos —dry-run` would take it for a file name,
+ * and really delete. @param typed the words before `--` @throws QdfsError BAD_USAGE
  */
 export function refuseGarbledFlags(typed: readonly string[]): void {
   for (const word of typed) {
@@ -26,7 +25,7 @@ export function refuseGarbledFlags(typed: readonly string[]): void {
   }
 }
 
-/** It is what a shell makes of a variable that is not set. @throws QdfsError BAD_PATH */
+/** Refuses an empty argument, which usually comes from an unset shell variable. @throws QdfsError BAD_PATH */
 export function refuseEmpty(verb: string, locations: readonly string[]): void {
   if (locations.includes("") && !TAKE_EMPTY.includes(verb))
     throw new QdfsError("BAD_PATH", `an argument of ${verb} is empty`, { hint: "is a variable not set?" });

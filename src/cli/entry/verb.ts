@@ -7,12 +7,12 @@ export interface Verb {
   readonly name: string;
   readonly category: Category;
   readonly summary: string;
-  /** Its arguments, if the library cannot name them. */
+  /** The arguments to show in the usage line, if clipanion cannot name them. */
   readonly args?: string;
   readonly load: () => Promise<CommandClass<CommandContext>>;
 }
 
-/** What a running command is told. `help` and `completion` are rows of the table, and describe all others. */
+/** The context of a running command. It has the table of commands, which `help` and `completion` need. */
 export interface CommandContext extends BaseContext {
   readonly verbs: readonly Verb[];
 }

@@ -6,7 +6,7 @@ import { parseSize } from "../../base/units.ts";
 
 const NOTED = ["all", "writes", "off"] as const satisfies readonly AuditOptions["noted"][];
 
-/** Each of the files that make up the log must hold several batches. */
+/** The minimum size of the audit log. Each of its files must hold several batches. */
 const SIZE_BYTES_MIN = 2 ** 20;
 
 /** The flags themselves, as fields of a command. */

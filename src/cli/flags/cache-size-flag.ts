@@ -5,7 +5,7 @@ import { formatRoundSize, parseSize } from "../../base/units.ts";
 import { MIB } from "../../limits.ts";
 
 const CACHE_SIZE_DEFAULT = "1GiB";
-/** Room for a few chunks. Less is a forgotten unit, and would empty a cache that is there. */
+/** The minimum cache size: room for a few chunks. A smaller value probably lacks its unit, and would empty an existing cache. */
 const CACHE_BYTES_MIN = 16 * MIB;
 
 export function cacheSizeOption() {

@@ -23,7 +23,7 @@ interface EncryptionFlags {
   readonly oldKeyFile: string | undefined;
 }
 
-/** Undefined: the directory is not encrypted. @throws QdfsError BAD_USAGE */
+/** The key files that the flags name, or undefined if the directory is not encrypted. @throws QdfsError BAD_USAGE */
 export function keyFilesOf({ encrypt, keyFile, oldKeyFile }: EncryptionFlags): KeyFiles | undefined {
   if (!encrypt && keyFile === undefined && oldKeyFile === undefined) return undefined;
   if (!encrypt || !keyFile)

@@ -6,7 +6,7 @@ export const PORT_MAX = 65_535;
 /** Where a DataNode listens by default. */
 export const DATANODE_PORT = 7101;
 
-/** Flags that people are used to, and that ask for what the command does anyway. The help does not list them. */
+/** A hidden flag that is accepted for compatibility with other tools, and asks for what the command does anyway. */
 export function habitualFlag(names: string) {
   return Option.Boolean(names, false, { hidden: true });
 }

@@ -28,13 +28,13 @@ const CODES = [
 ];
 const EXAMPLES = "4+2 (four data shards and two of parity), 2+2, 2+1 or copies";
 
-/** 0+0 stands for copies. @throws QdfsError BAD_USAGE */
+/** Parses an erasure code. The result 0+0 stands for plain replication. @throws QdfsError BAD_USAGE */
 export function parseCode(text: string): Code {
   const plain = text.trim().toLowerCase().replace(/\s+/g, " ");
   if (COPIES.test(plain)) return { k: 0, m: 0 };
   const [, k, m] = CODES.map((form) => form.exec(plain)).find(Boolean) ?? [];
   if (k !== undefined && Number(k) + Number(m) > 0) return { k: Number(k), m: Number(m) };
-  // MinIO derives the data shards from the number of disks. Here that number changes, and the code must not change with it.
+  // Refuse MinIO's `EC:2` form: it derives the data shards from the number of disks, which can change in qdfs.
   const parity = /^ec ?: ?([1-4])$/.exec(plain)?.[1];
   const why =
     parity === undefined

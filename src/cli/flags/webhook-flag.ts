@@ -29,7 +29,7 @@ export function webhooksOf(typed: readonly string[]): readonly WebhookOptions[] 
     if (parsed.username !== "" || parsed.password !== "")
       throw new QdfsError("BAD_USAGE", `others can see the password in --webhook. Put a token into ${variable} instead`);
     const token = secretOfVariable(variable)?.trim();
-    // Otherwise `fetch` would refuse every request, with the token in its message.
+    // Validate the token here. Otherwise `fetch` would refuse every request, and put the token in its error message.
     if (/[^\t -~]/.test(token ?? "")) throw new QdfsError("BAD_USAGE", `${variable} must be one line of ASCII characters`);
     return { name, url, token };
   });

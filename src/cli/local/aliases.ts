@@ -1,7 +1,6 @@
 /**
- * Many disks take different names for the same: they ignore case, the Unicode form, or dots at the end. An alias is a name under
- * which a disk finds a file that it lists under another. This can differ from directory to directory, so the disk is asked
- * about each name.
+ * Many file systems treat different names as equal: they ignore case, the Unicode form, or trailing dots. An alias is a name that
+ * opens a file which is listed under another name. This can differ between directories, so each name is checked.
  */
 import { lstatSync, readdirSync, renameSync } from "node:fs";
 import { join } from "node:path";
@@ -9,7 +8,7 @@ import { oneLine } from "../../base/text.ts";
 import { asLocalFailure, isMissing, localFailure, systemCodeOf } from "./local-failure.ts";
 import { storedName } from "./local-source.ts";
 
-/** The same for all names, or paths, that some disk confuses. */
+/** Normalizes a name or path, so that names which some file system treats as equal give the same result. */
 export function foldName(name: string): string {
   return name
     .normalize("NFD")
@@ -30,16 +29,16 @@ export function splitName(name: string): readonly [directory: string, last: stri
 
 interface Listing {
   readonly directory: string;
-  /** Undefined: it may not be listed. */
+  /** The names in the directory, or undefined if it may not be listed. */
   readonly names: ReadonlySet<string> | undefined;
-  /** Made when it is first needed. */
+  /** The same names, keyed by `foldName`. Built on first use. */
   byFolded?: ReadonlyMap<string, string>;
 }
 
 /** The aliases in a local tree. Names are paths below its root. It is quickest if they come in order. */
 export class Aliases {
   readonly #root: string;
-  /** Of the directory that was last read, and before it those above it. */
+  /** Cached listings of the most recently read directory (last) and of its ancestors. */
   #listings: Listing[] = [];
 
   constructor(root: string) {
@@ -54,13 +53,13 @@ export class Aliases {
   }
 
   /**
-   * What the disk lists instead of the last part of the name. Undefined: that part is no alias.
-   * @throws QdfsError LOCAL_FILE: it is an alias of nothing that looks like it, such as the short name PROGRA~1
+   * The name under which the file system lists the last segment of `name`, or undefined if that segment is not an alias. @throws
+   * QdfsError LOCAL_FILE: it is an alias of no similar name, as with the short name PROGRA~1
    */
   listedAs(name: string): string | undefined {
     const [directory, last] = splitName(name);
     const file = join(this.#root, name);
-    // The second turn is for names that have appeared since the directory was read.
+    // The second pass reads the directory again, to find names that have appeared since it was cached.
     for (const isFresh of [false, true]) {
       const listing =
         (isFresh ? undefined : this.#listings.findLast((one) => one.directory === directory)) ?? this.#read(directory);
@@ -72,11 +71,11 @@ export class Aliases {
     throw aliasFailure(file, "that of another file");
   }
 
-  /** Makes the disk list a file under its alias. @throws QdfsError LOCAL_FILE */
+  /** Renames the file listed as `listed` to its alias `name`. @throws QdfsError LOCAL_FILE */
   rename(name: string, listed: string): void {
     const [directory] = splitName(name);
     const [from, to] = [join(this.#root, directory, listed), join(this.#root, name)];
-    // Some disks do nothing if both names mean the same file. The detour also proves that they do.
+    // Rename through a temporary name: some file systems ignore a rename between aliases. This also proves that they are aliases.
     const detour = join(this.#root, directory, `qdfs-renamed-${crypto.randomUUID()}`);
     try {
       renameSync(from, detour);
@@ -86,7 +85,7 @@ export class Aliases {
     }
   }
 
-  /** Call it after files have been renamed. */
+  /** Clears the cached listings. Call it after files have been renamed. */
   forget(): void {
     this.#listings = [];
   }
@@ -109,7 +108,7 @@ function namesIn(directory: string): Listing["names"] {
   }
 }
 
-/** If nobody can tell, writing the file says why. */
+/** Whether a file exists. Errors are not reported here, because writing the file will report them. */
 function exists(file: string): boolean {
   try {
     return lstatSync(file, { throwIfNoEntry: false }) !== undefined;
@@ -128,7 +127,7 @@ export class TakenNames {
     this.#directory = directory;
   }
 
-  /** Runs `write`, unless an earlier file is in the place of this name. @throws QdfsError LOCAL_FILE */
+  /** Runs `write`, unless an earlier file has this name or an alias of it. @throws QdfsError LOCAL_FILE */
   async take(name: string, write: () => Promise<void>): Promise<void> {
     const earlier = this.#taken.get(foldName(name)) ?? [];
     const file = join(this.#directory, name);

@@ -5,7 +5,7 @@ import { asLocalFailure, localFailure } from "./local-failure.ts";
 
 export interface Destination {
   readonly file: string;
-  /** It is an existing device or pipe: write into it, replace nothing. */
+  /** The destination is an existing device or pipe, which is written to instead of being replaced. */
   readonly isStream: boolean;
   readonly replaced?: Stats | undefined;
 }
@@ -25,7 +25,7 @@ export function destinationOf(file: string): Destination {
   }
 }
 
-/** Such a file must not be replaced if the output is redirected to it, and nothing else may be printed there. */
+/** Whether a path means standard output. It must then not be replaced, and nothing else may be printed there. */
 export function isStandardOutput(file: string): boolean {
   return ["/dev/stdout", "/dev/fd/1", "/proc/self/fd/1"].includes(file);
 }

@@ -6,7 +6,7 @@ import { formatCount } from "../../base/units.ts";
 import { asLocalFailure, localFailure, systemCodeOf } from "./local-failure.ts";
 
 const BUFFER_CHARACTERS = 256 * 1024;
-/** Room for a listing of a million files in a history. */
+/** The maximum line length: enough for a listing of a million files in a history. */
 const LINE_CHARACTERS_MAX = 64_000_000;
 
 export class LineFile {

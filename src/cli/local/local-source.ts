@@ -11,9 +11,8 @@ import { asLocalFailure, localFailure } from "./local-failure.ts";
 
 export const PERMISSION_BITS = 0o7777;
 /**
- * A file with these bits runs with the rights of its owner or group. A cluster does not store who that was. So no file gets them
- * back: the owner would be whoever gets it, and the program may be from somebody else. (`cp -p` does the same if it cannot set
- * the owner.)
+ * The setuid and setgid bits. They are never restored on downloaded files, because these belong to whoever downloads them, and
+ * may be somebody else's programs. (`cp -p` does the same if it cannot set the owner.)
  */
 export const SET_ID_BITS = 0o6000;
 
@@ -89,7 +88,7 @@ interface Snapshot {
 
 const NS_PER_MS = 1_000_000n;
 
-/** Some file systems have times outside the range of Date. */
+/** Converts a local file's time and mode. Some file systems have times outside the range of Date. */
 export function attributesOf({ modifiedNs, mode }: Pick<Snapshot, "modifiedNs" | "mode">): LocalAttributes {
   const rest = ((modifiedNs % NS_PER_MS) + NS_PER_MS) % NS_PER_MS; // never negative, also before 1970
   const ms = Number((modifiedNs - rest) / NS_PER_MS);

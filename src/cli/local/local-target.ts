@@ -24,7 +24,7 @@ import { keptBeside, orphansOf, replaceFile, replaceFileNow } from "./replace-fi
 /** Where a file of a tree goes. */
 export interface TreeTarget {
   readonly file: string;
-  /** Its directory was created for this tree, so there is nothing to replace in it. */
+  /** The file's directory was just created for this tree, so there is no existing file to replace. */
   readonly inNewDirectory: boolean;
 }
 
@@ -77,14 +77,12 @@ function modeWhileWritten(mode: number): number | undefined {
   return mode === 0 ? undefined : (mode & 0o777) | 0o600;
 }
 
-/**
- * Takes over what an interrupted transfer has left, and returns its size in bytes. If several processes try, only one gets it.
- */
+/** Claims the partial file of an interrupted transfer, and returns its size. If several processes try, only one gets it. */
 function takeKept(kept: string, temporary: string, sizeBytes: number): number {
   try {
     for (const left of [...orphansOf(kept), kept]) if (existsSync(left)) renameSync(left, temporary);
     const left = lstatSync(temporary);
-    // Somebody else may have put a link there.
+    // Accept only a regular file, because somebody else may have put a symbolic link there.
     if (left.isFile() && left.size > 0 && left.size <= sizeBytes) return left.size;
   } catch (error) {
     if (systemCodeOf(error) === undefined) throw error;
@@ -179,7 +177,7 @@ export async function restoreAttributes(file: string, attributes: LocalAttribute
   if (modifiedAt !== undefined) await utimes(file, modifiedAt, modifiedAt);
 }
 
-/** Undefined: unknown, or not possible for a local file. */
+/** The mode and time to set on a local file. A field is undefined if it is unknown or cannot be set. */
 interface RestoredAttributes {
   readonly mode?: number;
   /** Seconds, to a microsecond. The system call loses finer precision. Times before 1970 are a Date, to a millisecond. */

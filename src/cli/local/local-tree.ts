@@ -21,7 +21,7 @@ export function locationBelow(root: string, name: string): string {
   return join(root, name);
 }
 
-/** The directories above a name that are below the deepest known one, from the top. So depth costs nothing twice. */
+/** The ancestors of a name below the deepest known one, from the top. So deep trees are not walked repeatedly. */
 export function directoriesUpTo(name: string, isKnown: (directory: string) => boolean): readonly string[] {
   const found: string[] = [];
   for (let end = name.lastIndexOf("/"); end > 0 && !isKnown(name.slice(0, end)); end = name.lastIndexOf("/", end - 1))
@@ -37,7 +37,7 @@ export class LocalTree {
   readonly #attributes = new Map<string, LocalAttributes>();
   /** The names of the directories that `unlockAbove` has seen. */
   readonly #seen = new Set<string>();
-  /** The directories that it has made writable, and their previous modes. */
+  /** The directories that `unlockAbove` has made writable, and their previous modes. */
   readonly #unlocked = new Map<string, number>();
 
   constructor(root: string) {
@@ -81,7 +81,7 @@ export class LocalTree {
         chmodSync(directory, found.mode | OWNER_WRITES);
         this.#unlocked.set(directory, found.mode);
       } catch (error) {
-        // It is missing, or belongs to somebody else. If that matters, the write says so.
+        // The directory is missing, or belongs to another user. If that matters, the later write reports it.
         if (systemCodeOf(error) === undefined) throw error;
         if (isMissing(error)) return; // and so is everything below it
       }

@@ -24,7 +24,7 @@ export function removeTemporaries(): void {
   temporaries.clear();
 }
 
-/** If the file cannot even be removed or renamed, the earlier error says why. */
+/** Deletes a temporary file, or renames it to `kept`. Failures are ignored, because the original error says more. */
 function discard(temporary: string, kept?: string): void {
   try {
     if (kept === undefined) rmSync(temporary, { force: true });
@@ -94,7 +94,7 @@ export async function replaceFile(file: string, fill: (temporary: string) => Pro
     await rename(temporary, file);
   } catch (error) {
     const failure = systemCodeOf(error) === undefined ? error : asLocalFailure(error, file);
-    // After a disk error, free space is worth more than a faster next try.
+    // After a local disk error, delete the partial file: free space matters more than resuming.
     discard(temporary, codeOf(failure) === "LOCAL_FILE" ? undefined : kept);
     throw failure;
   } finally {

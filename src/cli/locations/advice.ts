@@ -8,10 +8,10 @@ import { OTHER_MEANINGS } from "../entry/other-names.ts";
 import { NAMED, parseLocation, readClusters, TAKE_LOCATIONS } from "./clusters.ts";
 
 const MISTAKES: readonly ErrorCode[] = ["NOT_FOUND", "BAD_PATH", "BAD_USAGE"];
-/** Their arguments may have a colon, as in `EC:2` or HOST:PORT, but are no paths. */
+/** Commands whose arguments may contain a colon, as in `EC:2` or HOST:PORT, but are not paths. */
 const TAKE_NO_PATHS: readonly string[] = ["admit", "drain", "quorum", "remove", "scrub", "storage"];
 
-/** The error, with a hint if there is one. `places`: the arguments as they were typed, without flags. */
+/** Adds a hint to the error, if there is one. `locations` are the arguments as they were typed, without flags. */
 export function withAdvice(error: unknown, verb: string, locations: readonly string[]): unknown {
   if (!(error instanceof QdfsError) || !MISTAKES.includes(error.code) || error.details.hint !== undefined) return error;
   const hint = (error.code === "BAD_USAGE" ? OTHER_MEANINGS[verb] : undefined) ?? adviceOn(verb, locations);

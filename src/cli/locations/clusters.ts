@@ -16,10 +16,10 @@ import { formatRoundSize, parseAddresses } from "../../base/units.ts";
 import { asLocalFailure, localFailure, systemCodeOf } from "../local/local-failure.ts";
 import { writeDurably } from "../local/replace-file.ts";
 
-/** In the order of the file. */
+/** The addresses of each named cluster, in the order of the file. */
 export type Clusters = ReadonlyMap<string, string>;
 
-/** In arguments: the cluster that is used if none is named. */
+/** The name that stands for the default cluster in arguments, as in `qdfs:/path`. */
 const USUAL = "qdfs";
 const NAME = /^[a-z0-9][a-z0-9_.-]*$/i;
 const FILE_BYTES_MAX = 2 ** 20;
@@ -43,9 +43,8 @@ export function readClusters(): Clusters {
 }
 
 /**
- * Not by JSON.parse, which names no line, quotes tokens in its errors, drops the first of two equal names, and puts names that
- * are numbers first. A comma after the last entry does no harm.
- * @throws QdfsError LOCAL_FILE
+ * Parses clusters.json, allowing a trailing comma. JSON.parse is not used because it gives no line numbers, quotes tokens in its
+ * errors, drops the first of two equal names, and reorders numeric names. @throws QdfsError LOCAL_FILE
  */
 export function parseClusters(text: string, file: string): Clusters {
   const words = [...text.matchAll(/"(?:[^"\\\n]|\\.)*"?|\S/g)];
@@ -119,7 +118,7 @@ export function addressesOf(name: string | undefined, clusters = readClusters())
 }
 
 export interface Location {
-  /** Undefined: the cluster that is used if none is named. */
+  /** The cluster's name, or undefined for the default cluster. */
   readonly cluster: string | undefined;
   readonly path: string;
 }

@@ -36,7 +36,7 @@ export async function refuseCollision(client: Client, output: Output, path: Path
   await refuseBelowFile(client, path);
 }
 
-/** Also false if no replica answers: that must not prevent a put elsewhere. */
+/** Whether a file exists. Returns false if no replica answers, because that must not block a put to another path. */
 export async function looksLikeFile(client: Client, path: Path): Promise<boolean> {
   try {
     return await exists(client, path);

@@ -30,7 +30,7 @@ export async function newToken(
   return { account, token };
 }
 
-/** The same seed yields the same access key. */
+/** Derives an S3 key pair from a seed, deterministically. */
 export function drawnPair(seed: Uint8Array): AccessKey {
   const digits = createHmac("sha512", seed).update("S3 access key").digest("hex");
   return { accessKey: `QDFS${digits.slice(0, 16).toUpperCase()}`, secretKey: digits.slice(16, 56) };
@@ -39,7 +39,7 @@ export function drawnPair(seed: Uint8Array): AccessKey {
 /** How long a new DataNode may take to join. */
 const NEWCOMER_MS = 3_600_000;
 
-/** What a token for new DataNodes is for. */
+/** The account settings of a short-lived token with which new DataNodes join. */
 export function forDataNodes(): Omit<Account, "key" | "madeAtMs"> {
   const name = `datanodes-${randomBytes(2).toString("hex")}`;
   return { name, role: "newcomer", prefixes: ["/"], untilMs: Date.now() + NEWCOMER_MS };

@@ -46,7 +46,7 @@ export async function expanded<Item extends { readonly path: Path; readonly isEx
   return all.flat();
 }
 
-/** The file's replicas are asked, too, because a listing can be incomplete. */
+/** Whether a path exists or is in the trash. The file's replicas are asked directly, because a listing can be incomplete. */
 async function isKnownName(client: Client, path: Path): Promise<boolean> {
   if ((await ifFound(client.versions(path, { limit: 1 })))?.length) return true;
   return (await Array.fromAsync(client.trash(path, { limit: 1, withEmpty: true }))).length > 0;

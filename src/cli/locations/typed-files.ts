@@ -20,7 +20,7 @@ export async function onFile<Result>(
   try {
     return await work();
   } catch (error) {
-    // If versions are kept, a file of this name was meant.
+    // If the error lists kept versions, the user meant a file of this name, not a directory.
     const neverExisted = error instanceof QdfsError && error.code === "NOT_FOUND" && error.details.kept === undefined;
     if (!neverExisted || !(await isKnownDirectory(client, path))) throw error;
     throw new QdfsError("BAD_USAGE", `${path} is a directory: ${instead}`, { path });
@@ -32,7 +32,7 @@ export async function versionThen(client: Client, path: Path, atMs: number, inst
   return (await onFile(client, path, () => client.versionAt(path, atMs), instead)).version;
 }
 
-/** Also false if no SuperNode answers: files can be read without one. */
+/** Whether a path is a directory. Returns false if no SuperNode answers, because files can be read without one. */
 async function isKnownDirectory(client: Client, path: Path): Promise<boolean> {
   try {
     return await isDirectory(client, path);
@@ -44,7 +44,7 @@ async function isKnownDirectory(client: Client, path: Path): Promise<boolean> {
 
 export interface TypedFile {
   readonly path: Path;
-  /** 0: no version was named. */
+  /** The requested version, or 0 if none was named. */
   readonly version: number;
 }
 
@@ -63,7 +63,7 @@ export async function onVersion<Result>(
     try {
       return await work({ path: `${path}@${version}`, version: 0 });
     } catch (other) {
-      // BAD_PATH: with the version, the name is too long.
+      // If the literal name is missing, too, or is too long with its `@` suffix, report the original error.
       throw codeOf(other) === "NOT_FOUND" || codeOf(other) === "BAD_PATH" ? error : other;
     }
   }

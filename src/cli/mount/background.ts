@@ -29,7 +29,7 @@ type MountFlags = Readonly<Record<(typeof PASSED_ON)[number], string | boolean |
 export async function startInBackground(output: Output, settings: MountSettings, flags: MountFlags): Promise<Exit> {
   const point = await prepareMountPoint(output, settings);
   const log = requireOutside(point, flags.logFile ?? defaultLogFile(), "--log-file");
-  // Other users of the machine can see arguments, but not the environment.
+  // Pass the token in the environment, because other users of the machine can see arguments.
   const env = { ...process.env, QDFS_SUPERNODE: flags.addresses().join(), QDFS_SUPERNODE_FILE: undefined, [LOG_ENV]: log };
   const passedOn = asFlags({ ...Object.fromEntries(PASSED_ON.map((field) => [field, flags[field]])), fsname: settings.source });
   const descriptor = openLog(log);
@@ -71,7 +71,7 @@ function linesSince(descriptor: number, offset: number): readonly string[] {
   return bytes.toString().split("\n").filter(Boolean);
 }
 
-/** The child's own failure, with its hint. */
+/** Extracts the child's own error, with its hint, from its log lines. */
 function failureIn(lines: readonly string[]): QdfsError | undefined {
   const line = lines.findLast((one) => parseFailureLine(one) !== undefined);
   if (line === undefined) return undefined;

@@ -21,7 +21,7 @@ const VALUES: readonly string[] = [
   ...["at", "uid", "gid", "timeout", "wait", "cache", "cache_size", "spool", "spool_size"],
   ...["cluster", "supernode", "supernode_file", "log_file", "log_format", "fsname"],
 ];
-/** They are for mount(8) or systemd, or ask for what a mount does anyway: it has no devices, and stores no time of access. */
+/** Ignored options. They are meant for mount(8) or systemd, or ask for the default: a mount has no devices and no atime. */
 const WITHOUT_EFFECT: readonly string[] = [
   ...["defaults", "auto", "noauto", "_netdev", "nofail", "user", "users", "nouser", "owner", "group", "comment"],
   ...["dev", "nodev", "async", "dirsync", "default_permissions", "noatime", "nodiratime", "relatime", "norelatime"],
@@ -88,7 +88,7 @@ export function helperCommandLine(argv: readonly string[]): readonly string[] | 
   }
   const flags = flagsOfOptions(options.join(), letters.includes("s"));
   if (letters.includes("f")) return undefined;
-  // `mount -a` knows by the name that it is mounted already.
+  // Set the file system name to the source, by which `mount -a` recognizes that it is already mounted.
   const name = `--fsname=${redacted(places[0] ?? "")}`;
   return ["mount", "--background", letters.includes("v") ? "--verbose" : "--quiet", name, ...flags, "--", ...places];
 }

@@ -14,7 +14,7 @@ export function defaultLogFile(): string {
   return join(process.env.XDG_STATE_HOME || join(process.env.HOME || homedir(), ".local", "state"), "qdfs", "mount.log");
 }
 
-/** From now on, the lines of a large log move to `FILE.1`. The file itself stays, because other mounts may have it open. */
+/** Rotates the log to `FILE.1` whenever it is too large. The file itself stays, because other mounts may have it open. */
 export function keepLogSmall(): void {
   const file = process.env[LOG_ENV];
   if (file === undefined) return;

@@ -1,6 +1,4 @@
-/**
- * The local paths of a mount. A process that touched its own mount would wait for itself, so none may be below the mount point.
- */
+/** Checks the local paths of a mount. None may be below the mount point: a process that accesses its own mount would deadlock. */
 import { closeSync, openSync, readdirSync, readlinkSync, statSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import { QdfsError } from "../../base/errors.ts";
@@ -22,7 +20,9 @@ function realPath(path: string): string {
   }
 }
 
-/** Checks that it can be mounted, and removes a dead mount. Returns the real path. @throws QdfsError BAD_USAGE, LOCAL_FILE */
+/**
+ * Checks that the mount point is usable, and removes a dead mount. Returns its real path. @throws QdfsError BAD_USAGE, LOCAL_FILE
+ */
 export async function prepareMountPoint(output: Output, { mountpoint, allowsSetId }: MountSettings): Promise<string> {
   requireFuse();
   if (allowsSetId && !isRoot()) throw new QdfsError("BAD_USAGE", "only root can mount with --suid");
@@ -62,7 +62,7 @@ export function pathOutside(point: string, path: string): string | undefined {
   return join(real, "/").startsWith(join(point, "/")) ? undefined : real;
 }
 
-/** Returns the real path. `flag` chooses another. @throws QdfsError BAD_USAGE */
+/** Returns the real path, which must be outside the mount point. `flag` is named in the error. @throws QdfsError BAD_USAGE */
 export function requireOutside(point: string, path: string, flag: string): string {
   if (path === "") throw new QdfsError("BAD_USAGE", `${flag} is empty`, { hint: "is a variable not set?" });
   const real = pathOutside(point, path);

@@ -61,10 +61,10 @@ async function serve(output: Output, settings: MountSettings, point: string, par
   const kernel = new Notices();
   const files = await mount({ ...parts, kernel }, { ...settings, by: author(), host: hostname() });
   process.chdir("/"); // so that it keeps no other mount busy
-  // A second signal ends it as a kill does.
+  // A second signal ends the process immediately, as a kill would.
   const stopped = stopSignal(() => {});
   const served = await serveFuse(files, kernel, runtime, { ...settings, point });
-  // No earlier: while an automounter waits for a mount, it lets only its own process group reach the mount point.
+  // Leave the session only now: while an automounter waits for a mount, only its process group may reach the mount point.
   if (process.env[LOG_ENV] !== undefined) leaveSession();
   const { root: path, isReadOnly: readOnly } = settings;
   const ready: MountReady = { event: "ready", role: "mount", path, mountpoint: point, readOnly, pid: process.pid };

@@ -10,7 +10,7 @@ export interface MountSettings extends Omit<MountOptions, "by" | "host">, Omit<A
   readonly spoolBytes: number;
 }
 
-/** The line that is printed when it is mounted. */
+/** The line that is printed when the file system is mounted. */
 export interface MountReady {
   readonly event: "ready";
   readonly role: "mount";
@@ -18,7 +18,7 @@ export interface MountReady {
   readonly mountpoint: string;
   readonly readOnly: boolean;
   readonly pid: number;
-  /** Only in the background. */
+  /** The path of the log file. Only set for a mount in the background. */
   readonly log?: string;
 }
 

@@ -96,7 +96,7 @@ export function reportFailure(error: unknown, format: FailureFormat): Exit {
     const ids = Object.entries({ operation, trace }).flatMap(([what, id]) =>
       typeof id === "string" ? `${what} ${oneLine(id)}` : [],
     );
-    // A read that fails is in no log. Each server only sees its own part of it.
+    // Only changes have an operation id in the server logs. A failed read is in no log, since each server sees only its part.
     const where = operation === undefined ? "" : " in the logs of the servers";
     const id = ids.length === 0 ? undefined : `${ids.join(", ")}${where}`;
     const more = [hint, id].map((text) => (text === undefined ? "" : `  ${harmless(redacted(text))}\n`)).join("");

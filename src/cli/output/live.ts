@@ -84,9 +84,9 @@ export interface Row {
   readonly key: string;
   /** For --json. */
   readonly json: object;
-  /** One line or more. */
+  /** The row's text for people, on one or more lines. */
   readonly words: string;
-  /** While this stays the same, the row is not printed again. Default: all that is shown. */
+  /** The row is printed again only when this value changes. Default: everything that is shown. */
   readonly news?: object;
 }
 

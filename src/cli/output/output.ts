@@ -142,7 +142,7 @@ export class Output {
   }
 }
 
-/** As a line of the log, in JSON. If a child has already written such a line, it only gets the name of the child. */
+/** Formats a notice as a JSON log line. A line that a child already wrote in JSON only gets the child's name added. */
 function noticeLine(text: string, server: string | undefined): string {
   const line = server === undefined ? undefined : parseJson(text);
   if (typeof line === "object" && line !== null) return JSON.stringify({ ...line, server });

@@ -15,15 +15,15 @@ const AHEAD_MAX = 50_000;
 type Unit = "bytes" | "files";
 
 export interface Progress {
-  /** The same items, read ahead of the work. Once all are read, the total is known. */
+  /** Yields the same items, but reads ahead of the work to learn the total. */
   ahead<Item>(items: AsyncIterable<Item>, amountOf: (item: Item) => number): AsyncIterable<Item>;
   /** The same content. Bytes that pass through are counted as done. */
   through(content: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array>;
   through(content: Content): Content;
   advance(amount: number): void;
-  /** This much more is to be done. */
+  /** Adds to the total amount of work. */
   expect(amount: number): void;
-  /** This much of the total need not be done. */
+  /** Subtracts from the total the work that turned out to be unnecessary. */
   spare(amount: number): void;
   stop(): void;
 }
@@ -39,9 +39,9 @@ const NONE: Progress = {
 
 export interface Reached {
   readonly done: number;
-  /** Undefined: unknown. */
+  /** The total amount of work, or undefined if it is unknown. */
   readonly total: number | undefined;
-  /** Since the first byte or file. */
+  /** The time since the first byte or file. */
   readonly elapsedMs: number;
 }
 

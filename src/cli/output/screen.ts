@@ -7,7 +7,7 @@ const [BEGIN, END] = ["\u001b[?2026h", "\u001b[?2026l"]; // terminals that suppo
 const [HOME, CLEAR_LINE, CLEAR_REST] = ["\u001b[H", "\u001b[K", "\u001b[J"];
 const CTRL_C = "\u0003";
 
-/** False with --json, and if there is no terminal. */
+/** Whether a full-screen view is possible: there is a terminal, and --json is not given. */
 export function hasScreen({ options }: Output): boolean {
   return !options.json && process.stdout.isTTY === true && process.stdin.isTTY === true && process.env.TERM !== "dumb";
 }

@@ -13,7 +13,7 @@ let drawing: ReturnType<typeof setInterval> | undefined;
 
 /** Shows the progress line, and renews it until `stopProgress`. */
 export function showProgress(text: () => string): void {
-  // A line that wraps could not be cleared.
+  // Cut the line to the terminal's width, because a wrapped line could not be cleared.
   const show = () => draw(Bun.sliceAnsi(text(), 0, (process.stderr.columns || 80) - 1));
   drawing = setInterval(show, DRAW_MS);
   show();

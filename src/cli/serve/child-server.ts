@@ -13,25 +13,25 @@ import { PARENT_ENV, type ParentKind, type Ready } from "./serving.ts";
 
 export interface ChildOptions {
   readonly role: "supernode" | "datanode";
-  /** Prefix of its lines on stderr, until it has an id. */
+  /** The prefix of the child's lines on stderr, until the child has an id. */
   readonly name: string;
   readonly port: number;
-  /** True: it keeps its ports across restarts. False: it gets `port` each time. */
+  /** True if the child keeps its ports across restarts. Otherwise it is given `port` each time. */
   readonly samePorts: boolean;
   readonly args: readonly string[];
-  /** Further arguments of its first start. */
+  /** Further arguments for the child's first start only. */
   readonly firstArgs?: readonly string[] | undefined;
-  /** Where it joins: addresses or a token. All users of the machine can read a command line, but not this value. */
+  /** The addresses or token with which the child joins. They are not put on the command line, which all users can read. */
   readonly supernode?: string | undefined;
-  /** Prefix of its command line: a program that runs the server in its place. */
+  /** A wrapper command, such as one that enters a network namespace, to put before the server's command line. */
   readonly command?: readonly string[];
   /** Tells the child what kind of parent it has. */
   readonly parent: ParentKind;
   /** More environment variables. */
   readonly env?: Readonly<Record<string, string>>;
-  /** Called with every line that it writes on stderr, and its name. */
+  /** Called with every line that the child writes on stderr, and the child's name. */
   readonly say: (line: string, server: string) => void;
-  /** Called when the server ends by itself. `failure`: why, if it has said so. */
+  /** Called when the server exits unexpectedly. `failure` is the error that it reported, if any. */
   readonly onDeath: (child: ChildServer, how: string, failure?: QdfsError) => void;
 }
 
@@ -131,7 +131,7 @@ export class ChildServer {
     await this.#ended;
   }
 
-  /** Writes a line to its standard input, if it is running. */
+  /** Writes a line to the child's standard input, if it is running. */
   tell(line: string): void {
     this.#process?.tell(line);
   }

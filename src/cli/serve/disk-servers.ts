@@ -12,11 +12,9 @@ import type { Ready } from "./serving.ts";
 /** The pause before a DataNode is started again. It doubles each time, up to the maximum. */
 const PAUSE_MS = 1_000;
 const PAUSE_MS_MAX = 300_000;
-/** After a DataNode has served for this long, its next pause is the shortest again. */
+/** After a DataNode has served for this long, its restart backoff is reset. */
 const STEADY_MS = 600_000;
-/**
- * A DataNode that takes longer than this to stop is killed, because it may wait for a dead disk for ever. Longer than a drain.
- */
+/** A DataNode that takes longer than this to stop is killed, since it may hang on a dead disk. This exceeds the drain timeout. */
 const STOP_MS = DRAIN_MS + 2_000;
 
 /** After these errors a DataNode is not restarted, because only an operator can fix them. */
@@ -33,13 +31,13 @@ export interface Disk {
   readonly dataDir: string;
   /** 0: any free port. */
   readonly port: number;
-  /** Further arguments for its DataNode. */
+  /** Further arguments for this disk's DataNode. */
   readonly args: readonly string[];
 }
 
 export interface DiskServersOptions {
   readonly disks: readonly Disk[];
-  /** Where they join: addresses or a token. */
+  /** The addresses or token with which the DataNodes join the cluster. */
   readonly supernode?: string | undefined;
   /** Called whenever a DataNode serves, for the first time or again. */
   readonly onReady: (ready: Ready) => void;
@@ -51,12 +49,12 @@ export interface DiskServersOptions {
 interface DiskServer {
   readonly disk: Disk;
   child: ChildServer | undefined;
-  /** Undefined until it has served. */
+  /** The DataNode's id, or undefined until it has started serving. */
   id: string | undefined;
   servesSinceMs: number;
   pauseMs: number;
   again: ReturnType<typeof setTimeout> | undefined;
-  /** Why it is not restarted. */
+  /** The error after which the DataNode is not restarted. */
   refused: QdfsError | undefined;
 }
 

@@ -86,7 +86,7 @@ function parseProxies(text: string): (address: string) => boolean {
   );
 }
 
-/** As browsers send it: in lower case, without a slash and without the usual port. @throws QdfsError BAD_USAGE */
+/** Normalizes a CORS origin to the form that browsers send: lower case, no slash, no default port. @throws QdfsError BAD_USAGE */
 function parseOrigin(text: string): string {
   const origin = text
     .trim()

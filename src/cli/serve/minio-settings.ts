@@ -1,4 +1,4 @@
-/** What `qdfs server` makes of MinIO's arguments, variables and directories. */
+/** Translates MinIO's arguments, variables and directories for `qdfs server`. */
 import { existsSync, readdirSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
@@ -12,7 +12,7 @@ import { isMissing, localFailure } from "../local/local-failure.ts";
 import { isOff, MINIO_KEY_VARIABLES, requireRootAccess, withoutImageDefaults } from "./s3-access.ts";
 import { asDataDirFailure, isServerDirectory } from "./up-directory.ts";
 
-/** To start without these would leave data unprotected, or programs waiting. */
+/** MinIO variables that prevent a start, because ignoring them would leave data unprotected, or programs waiting. */
 const REFUSED: readonly (readonly [RegExp, string])[] = [
   [/^MINIO_(KMS|SSE)_/, "qdfs has no key service. --encrypt encrypts its data directory (see docs/operations/encryption.md)"],
   [
@@ -29,7 +29,7 @@ const REFUSED: readonly (readonly [RegExp, string])[] = [
 /** Kubernetes sets these for a Service whose name begins with minio. */
 const SERVICE_LINK = /_SERVICE_(HOST|PORT)|_PORT(_\d+_TCP.*)?$/;
 
-/** Bitnami's policies, and the endings of --bucket. */
+/** Maps the bucket policies of Bitnami's image to the suffixes of --bucket. */
 const POLICIES: ReadonlyMap<string, string> = new Map([
   ["download", "public"],
   ["none", "private"],
@@ -46,7 +46,7 @@ export interface MinioSettings {
   readonly publicMetrics: boolean;
   readonly corsOrigin: string;
   readonly buckets: readonly string[];
-  /** What has another effect here, or none. */
+  /** Notices about MinIO settings that have a different effect in qdfs, or none. */
   readonly notices: readonly string[];
 }
 
@@ -113,7 +113,7 @@ export function parseListenAddress(text: string | undefined, flag: string): { ho
   throw new QdfsError("BAD_USAGE", `${flag} takes :PORT or HOST:PORT, as in :9000, not ${JSON.stringify(text)}`);
 }
 
-/** @throws QdfsError BAD_USAGE: they name several disks or machines */
+/** Returns the single data directory. @throws QdfsError BAD_USAGE if the arguments name several disks or machines */
 export function onlyDirectory(directories: readonly string[]): string | undefined {
   const [first, ...more] = directories;
   if (more.length === 0 && !/\{\w+\.{2,3}\w+\}|^https?:\/\//.test(first ?? "")) return first;

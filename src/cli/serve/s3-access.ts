@@ -35,7 +35,7 @@ export function givenKey({ s3AccessKeyFile, s3SecretKeyFile }: KeyFlags, env: En
   return validKey([KEY_ENV, SECRET_ENV], read(KEY_ENV, s3AccessKeyFile), read(SECRET_ENV, s3SecretKeyFile));
 }
 
-/** MinIO's image sets these, and tools that recreate a container with another image keep them. */
+/** Defaults that MinIO's image sets, and that remain when a tool recreates the container with another image. */
 const IMAGE_FILES: Environment = {
   MINIO_ACCESS_KEY_FILE: "access_key",
   MINIO_SECRET_KEY_FILE: "secret_key",
@@ -45,7 +45,7 @@ const IMAGE_FILES: Environment = {
   MINIO_CONFIG_ENV_FILE: "config.env",
 };
 
-/** The variables of MinIO's image mean nothing as long as their files are missing. */
+/** Removes the default variables of MinIO's image whose secret files do not exist. */
 export function withoutImageDefaults(env: Environment): Environment {
   const isMissing = (file: string) => !existsSync(file) && !existsSync(resolve(DOCKER_SECRETS, file));
   return Object.fromEntries(Object.entries(env).filter(([name, file = ""]) => file !== IMAGE_FILES[name] || !isMissing(file)));

@@ -22,8 +22,8 @@ export function secretsFileOption() {
 }
 
 /**
- * To be called before secrets are made, because they cannot be shown again. The server creates `dataDir` itself.
- * @throws QdfsError LOCAL_FILE
+ * Checks that the secrets file is writable. Call it before creating secrets, because they cannot be shown again. `dataDir` need
+ * not exist, since the server creates it. @throws QdfsError LOCAL_FILE
  */
 export function requireWritable(file: string, dataDir: string): void {
   const directory = dirname(resolve(file));

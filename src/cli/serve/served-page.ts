@@ -1,4 +1,4 @@
-/** The page on the HTTP port of a server. It is loaded when the first browser comes, because most servers never see one. */
+/** The web console on a server's HTTP port. It is loaded at the first browser request, because most servers never get one. */
 import type { PageServer } from "../../console/page-server.ts";
 import type { Caller, Runtime } from "../../ports.ts";
 
@@ -7,13 +7,13 @@ export class ServedPage {
   readonly #names: readonly string[];
   #server: Promise<PageServer> | undefined;
 
-  /** `names`: the hosts under which people may open it. */
+  /** `names` are the host names under which the web console may be opened. */
   constructor(runtime: Runtime, names: readonly string[]) {
     this.#runtime = runtime;
     this.#names = names;
   }
 
-  /** A transport/http/server.ts PageHandler. */
+  /** Handles a browser's request, as the PageHandler of the HTTP server. */
   readonly answer = async (request: Request, caller: Caller, http: string): Promise<Response | undefined> => {
     this.#server ??= import("../../console/serve.ts").then(({ openPageServer }) =>
       openPageServer({ runtime: this.#runtime, addresses: [http], names: this.#names }),
@@ -21,7 +21,7 @@ export class ServedPage {
     return await (await this.#server).answer(request, caller);
   };
 
-  /** Call this before the server drains, or it would wait for our own connections. */
+  /** Closes the web console's client. Call this before the server drains, or the drain would wait for that client. */
   async close(): Promise<void> {
     await (await this.#server)?.close();
   }

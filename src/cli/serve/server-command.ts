@@ -77,7 +77,7 @@ export abstract class ServerCommand extends ServiceCommand {
     await requireFree(host, httpPort, "HTTP port");
   }
 
-  /** Shows the cluster to browsers that open the address of this server. */
+  /** Creates the handler that serves the web console on this server's HTTP port. */
   protected pageFor({ host, advertise, advertiseHttp }: Listening, runtime: Runtime): ServedPage["answer"] {
     const names = [advertise, advertiseHttp].flatMap((address) => (address === undefined ? [] : [parseAddress(address).host]));
     this.#page = new ServedPage(runtime, [host, ...names]);

@@ -11,7 +11,7 @@ import { parseLogFormat } from "../flags/log-format-flag.ts";
 import { withTracer } from "../tracing.ts";
 import { PARENT_ENV } from "./serving.ts";
 
-/** New files and directories are only for the user of this process. */
+/** The umask of a server, which makes new files and directories accessible only to its user. */
 const PRIVATE = 0o077;
 const SHIFT = /^wall-shift-ms (-?\d{1,15})$/;
 
@@ -42,7 +42,7 @@ export async function serverRuntime(flags: LogFlags, role: string): Promise<Runt
   return withShiftedWall(runtime, shiftMs);
 }
 
-/** Returns a function that gives the shift of the latest such line. */
+/** Listens for `wall-shift-ms N` lines, and returns a function that gives the latest clock shift. */
 export function shiftHeard(lines: { on(event: "line", heard: (line: string) => void): unknown }): () => number {
   let shiftMs = 0;
   lines.on("line", (line) => {

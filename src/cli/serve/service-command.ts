@@ -6,13 +6,13 @@ import { logFormatOption } from "../flags/log-format-flag.ts";
 import { asLocalFailure } from "../local/local-failure.ts";
 import type { Output } from "../output/output.ts";
 
-/** Answers 200 while a SuperNode or DataNode serves. */
+/** The route that answers 200 while a SuperNode or DataNode is serving. */
 export const READY_ROUTE = "/readyz";
-/** A gateway answers 200 while every file can be written. */
+/** The route at which a gateway answers 200 while every file can be written. */
 export const CLUSTER_HEALTH_ROUTE = "/minio/health/cluster";
 
 export abstract class ServiceCommand extends QdfsCommand {
-  /** entry/run.ts reads the file. */
+  /** The configuration file. It is read by entry/run.ts before the command runs. */
   readonly config = Option.String("--config", {
     description:
       "FILE take flags from this TOML file. Variables work, too, as in QDFS_PORT (see docs/operations/configuration.md)",
@@ -22,7 +22,7 @@ export abstract class ServiceCommand extends QdfsCommand {
   });
   override readonly logFormat = logFormatOption();
 
-  /** Tells `qdfs health` what to ask. The server can do without, so a failure is only reported. */
+  /** Writes the health check URL to --health-file for `qdfs health`. A failure is reported, but does not stop the server. */
   protected noteHealth(output: Output, address: string, route: string): void {
     if (this.healthFile === undefined) return;
     try {
@@ -33,7 +33,7 @@ export abstract class ServiceCommand extends QdfsCommand {
   }
 }
 
-/** Where this machine reaches a server that may listen on all addresses. The scheme may be missing. */
+/** Replaces a wildcard host in a URL or address with 127.0.0.1. */
 export function localUrl(url: string): string {
   return url.replace(/(?<=^|\/\/)(0\.0\.0\.0|\[::\])(?=:)/, "127.0.0.1");
 }
@@ -43,7 +43,7 @@ export const NOT_FOR_CHILDREN = {
   config: undefined,
   healthFile: undefined,
   secretsFile: undefined,
-  // They get it in their environment, which other users of the machine cannot see.
+  // Children get the cluster's address or token in their environment, which other users of the machine cannot see.
   supernode: undefined,
   supernodeFile: undefined,
 } as const;

@@ -15,7 +15,7 @@ export interface Ready {
   readonly http: string;
   readonly pid: number;
   readonly dataDir: string;
-  /** Only if this start has founded a secure cluster (access/founding.ts). */
+  /** The new secrets, which are only set if this start has created a secure cluster. */
   readonly admin?: string | undefined;
   readonly join?: string | undefined;
   readonly recoveryKey?: string | undefined;
@@ -32,7 +32,7 @@ export interface GatewayReady extends S3Access {
 export interface ConsoleReady {
   readonly event: "ready";
   readonly role: "console";
-  /** Signs one browser in, once. */
+  /** The one-time sign-in link of the web console. */
   readonly link: string;
   readonly pid: number;
 }
@@ -40,7 +40,7 @@ export interface ConsoleReady {
 /** What S3 clients need. */
 export interface S3Access {
   readonly endpoint: string;
-  /** "" in a secure cluster, where each client has a key of its own (`qdfs token create --s3`). */
+  /** Empty in a secure cluster, where each client has its own key (`qdfs token create --s3`). */
   readonly accessKey: string;
   readonly secretKey: string;
   readonly region: string;

@@ -28,7 +28,7 @@ function lostSuperNode(dataDir: string, member: string): QdfsError {
   return new QdfsError("DATA_DIR_UNUSABLE", why, { hint });
 }
 
-/** The cluster's addresses, or its administrator's token if it is secure. A cluster that is open again still has the token. */
+/** The cluster's addresses, or its administrator's token if it is secure. A stored token is unused if security is off again. */
 async function addressOf(supernodes: readonly Ready[], keyFiles: KeyFiles | undefined): Promise<string> {
   const { readAdminToken, writeAdminToken } = await import("../../storage/files/server-keys.ts");
   const { keyOf } = await import("../../storage/data-dir.ts");
@@ -47,7 +47,7 @@ async function addressOf(supernodes: readonly Ready[], keyFiles: KeyFiles | unde
 
 export interface UpClusterOptions {
   readonly nodes: number;
-  /** Undefined: as at the last start, at first one. */
+  /** The number of SuperNodes. Default: as at the last start, or one for a new cluster. */
   readonly supernodes?: number | undefined;
   /** The first SuperNode's port; 0: free ports for all servers. */
   readonly port: number;
@@ -56,7 +56,7 @@ export interface UpClusterOptions {
   /** The keys of all data directories, if they are encrypted. */
   readonly keyFiles: KeyFiles | undefined;
   readonly restart: boolean;
-  /** Is set once all DataNodes serve. Undefined: it stays as it is. */
+  /** The erasure code to set once all DataNodes are serving. Undefined leaves it unchanged. */
   readonly storage?: SetStorageRequest | undefined;
   /** All disks were restored from a snapshot. */
   readonly restored: boolean;
@@ -76,16 +76,14 @@ export class UpCluster {
   #nodes: readonly ChildServer[] = [];
   #stopping = false;
   #address = "";
-  /** Why a server has ended, if it would be refused again. */
+  /** Resolves with the error of a server that has exited, if a restart would fail in the same way. */
   readonly #refusal = Promise.withResolvers<QdfsError>();
 
   constructor(options: UpClusterOptions) {
     this.#options = options;
   }
 
-  /**
-   * Where the cluster is, with a token of its administrator if it is secure. Available once it has started.
-   */
+  /** The cluster's address, with its administrator's token if it is secure. Available after `start`. */
   get address(): string {
     return this.#address;
   }
@@ -100,7 +98,7 @@ export class UpCluster {
     const names = Array.from({ length: nodes }, (_, index) => `dn${index + 1}`);
     const isNew = (name: string): boolean => !existsSync(join(dataDir, name));
     const member = names.find((name) => !isNew(name));
-    // A new one would begin another cluster.
+    // Refuse to start without the SuperNode's directory, because a new SuperNode would create a different cluster.
     if (member !== undefined && superNodeDirectories(dataDir).length === 0) throw lostSuperNode(dataDir, member);
     const planned = await upSuperNodes({ ...this.#options, secure: superFlags.includes("--secure") });
     const [first, ...standbys] = planned.members;
@@ -110,7 +108,7 @@ export class UpCluster {
     };
     const needsMembers = member !== undefined && standbys.length === 0 && (await this.#needsMembers(first));
     const early = needsMembers ? names.filter((name) => !isNew(name)) : [];
-    // --restored would be refused later, while the DataNodes are running.
+    // Pass --restored at the first start only, because it would be refused later, while the DataNodes are running.
     const starting = this.#startSuperNode(first, restored ? ["--restored"] : []);
     this.#nodes = early.map((name) => dataNode(name, `127.0.0.1:${first.port}`));
     const [supernode, others, served] = await Promise.all([
@@ -128,7 +126,7 @@ export class UpCluster {
     // Members may need each other to start, so they start together. New DataNodes start in turn, so that numbers and ports match.
     const ready = await Promise.all([...served, ...members.map((node) => node.start())]);
     for (const node of newcomers) ready.push(await node.start());
-    // After the DataNodes, which must have said that they know of several SuperNodes (P45).
+    // Add SuperNodes after the DataNodes, which must first have reported that they support several SuperNodes (P45).
     const keys = tokenIn([this.#address]) === undefined ? [] : ["--keys-from", supernode.dataDir];
     for (const one of planned.newcomers) supernodes.push(await this.#startSuperNode(one, ["--join", supernode.grpc, ...keys]));
     if (planned.newcomers.length > 0) this.#address = await addressOf(supernodes, keyFiles);

@@ -21,7 +21,9 @@ export function isServerDirectory(name: string): boolean {
   return /^(super\d*|dn\d+)$/.test(name);
 }
 
-/** Docker creates a mounted directory for root, but a container often runs as another user. */
+/**
+ * Adds a `chown` hint to a permission error: Docker creates mounted directories as root, but containers often use another user.
+ */
 export function asDataDirFailure(error: unknown, dataDir: string): unknown {
   const failure = asLocalFailure(error, dataDir);
   if (systemCodeOf(error) !== "EACCES") return failure;
@@ -48,7 +50,7 @@ export function makeDataDir(data: string | undefined, isTemporary: boolean): str
   }
 }
 
-/** How many DataNodes the last start had. Undefined: it is not noted. @throws QdfsError LOCAL_FILE */
+/** How many DataNodes the last start had, or undefined if that was not recorded. @throws QdfsError LOCAL_FILE */
 export function readNodeCount(dataDir: string): number | undefined {
   const file = join(dataDir, NODE_COUNT);
   if (!existsSync(file)) return undefined;
@@ -57,7 +59,7 @@ export function readNodeCount(dataDir: string): number | undefined {
   throw localFailure(file, "it does not hold a number of DataNodes. Start once with --nodes");
 }
 
-/** The cluster also runs without the note, for example on a full disk. */
+/** Records the number of DataNodes. A failure, as on a full disk, does not stop the cluster. */
 export function noteNodeCount(output: Output, dataDir: string, count: number): void {
   const file = join(dataDir, NODE_COUNT);
   const text = `${count}\n`;

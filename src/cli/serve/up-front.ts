@@ -1,4 +1,4 @@
-/** What `qdfs up` puts in front of its cluster: the S3 gateway and, for other machines, the page. */
+/** The front end of `qdfs up`: the S3 gateway and, for other machines, the web console. */
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import { parseCount } from "../../base/units.ts";
 import type { AccessKey } from "../../buckets/open-keys.ts";
@@ -20,7 +20,7 @@ export interface FrontFlags extends GatewayFlags {
   readonly bucket: readonly string[];
   readonly s3Port: string | undefined;
   readonly noS3: boolean;
-  /** Undefined: as `host`. */
+  /** The address on which the web console listens. Default: `host`. */
   readonly consoleHost?: string | undefined;
   readonly consolePort: string | undefined;
   readonly noConsole: boolean;
@@ -28,13 +28,13 @@ export interface FrontFlags extends GatewayFlags {
 
 interface Port {
   readonly number: number;
-  /** False: nobody has asked for it, so the cluster runs without if another program has it. */
+  /** False if the user did not ask for this port. The cluster then runs without the service if the port is in use. */
   readonly isRequired: boolean;
 }
 
 export interface WantedFront {
   readonly s3: UpS3Options;
-  /** Without --host: the key in MinIO's variables, which is valid in addition. A string says why it cannot be used. */
+  /** Without --host, the key from MinIO's variables is accepted as well. A string says why that key cannot be used. */
   readonly extraKey: AccessKey | string | undefined;
   readonly s3Port: Port;
   readonly page: { readonly host: string; readonly port: Port } | undefined;
@@ -43,12 +43,14 @@ export interface WantedFront {
 export interface Front {
   readonly s3: S3Access;
   readonly isKeyGenerated: boolean;
-  /** The URL of the page that has a sign-in. */
+  /** The URL of the web console that requires a sign-in. */
   readonly page: string | undefined;
   drain(): Promise<void>;
 }
 
-/** `port`: that of the SuperNode. Undefined: there is no gateway. @throws QdfsError BAD_USAGE, LOCAL_FILE */
+/**
+ * The front end that the flags ask for, or undefined for none. `port` is the SuperNode's. @throws QdfsError BAD_USAGE, LOCAL_FILE
+ */
 export function frontOf(flags: FrontFlags, port: number): WantedFront | undefined {
   const { host, consolePort } = flags;
   if (host !== undefined) validateHost(host);
@@ -76,7 +78,7 @@ export function frontOf(flags: FrontFlags, port: number): WantedFront | undefine
   };
 }
 
-/** People who move from MinIO have its variables set for other purposes, so these must not stop a local cluster. */
+/** The key in MinIO's variables, or an error message. It never stops a local cluster: the variables may be set for other uses. */
 function minioKeyOrProblem(): AccessKey | string | undefined {
   try {
     return minioKey();
@@ -95,8 +97,8 @@ function acceptExtraKey(gateway: S3Server, key: AccessKey | string, output: Outp
 }
 
 /**
- * `address`: the cluster's address, or its administrator's token. Undefined: another program has the usual port.
- * @throws QdfsError as serveS3
+ * Starts the S3 gateway and the web console. `address` is the cluster's address, or its administrator's token. Returns undefined
+ * if another program has the default port. @throws QdfsError as serveS3
  */
 export async function serveFront(
   wanted: WantedFront,

@@ -24,9 +24,8 @@ export interface UpS3Options extends Partial<Omit<S3Options, "port" | "addresses
 }
 
 /**
- * The buckets exist before the gateway listens, so whoever has waited for it finds them.
- * @param address the cluster's address, or its administrator's token if it is secure
- * @throws QdfsError as serveS3
+ * Starts the S3 gateway. The buckets are created first, so a client that waits for the port finds them. @param address the
+ * cluster's address, or its administrator's token if it is secure @throws QdfsError as serveS3
  */
 export async function serveUpS3(runtime: Runtime, address: string, port: number, options: UpS3Options = {}): Promise<S3Server> {
   const [{ serveS3 }, { connect }] = await Promise.all([import("../../s3/serve.ts"), import("../../client/connect.ts")]);
@@ -52,7 +51,7 @@ export async function serveUpS3(runtime: Runtime, address: string, port: number,
 
 type Notice = NonNullable<UpS3Options["notice"]>;
 
-/** Runs before the new key revokes the former ones, so that a start which fails in between can be repeated. */
+/** Transfers bucket policies to the new key before it revokes the old ones, so that a start which fails can be repeated. */
 async function inheritOpenPolicies(client: Client, runtime: Runtime, { accessKey }: AccessKey, notice: Notice): Promise<void> {
   const former = ((await readOpenKeys(client)) ?? []).filter((key) => !key.isAdded && key.accessKey !== accessKey);
   if (former.length === 0) return;
@@ -82,7 +81,7 @@ async function putAccount(client: Client, runtime: Runtime, gatewayToken: string
     }
   }
   const stored = await keys.put({ ...ALL, name: ACCOUNT, role: "writer", policies: true }, key);
-  // A cluster that has files before its first secure start has been open.
+  // If a cluster has files at its first secure start, it has been running without authentication.
   if (former === undefined && (await client.names("/", { limit: 1 })).entries.length > 0) {
     notice(OPEN_KEYS_ENDED);
     for (const lapsed of (await lapsedPolicies(client, runtime)) ?? []) notice(formatLapsed(lapsed));

@@ -16,23 +16,23 @@ const DIRECTORIES = Array.from({ length: 80 }, (_, index) => (index === 0 ? SUPE
 
 export interface UpSuperNode {
   readonly directory: string;
-  /** 0: any free one. */
+  /** The SuperNode's port, or 0 for any free port. */
   readonly port: number;
 }
 
 export interface UpSuperNodes {
-  /** They start together. Of a new cluster, this is the founder. */
+  /** The existing members, which start together. For a new cluster, this is the first SuperNode. */
   readonly members: readonly [UpSuperNode, ...UpSuperNode[]];
-  /** They join in turn. */
+  /** The new SuperNodes, which join one after the other. */
   readonly newcomers: readonly UpSuperNode[];
-  /** Directories of SuperNodes that are members no more. */
+  /** The directories of SuperNodes that were removed from the cluster. */
   readonly removed: readonly string[];
 }
 
 export interface WantedSuperNodes {
   readonly dataDir: string;
   readonly port: number;
-  /** Undefined: those that are there, or one. */
+  /** The number of SuperNodes. Default: the existing ones, or one for a new cluster. */
   readonly supernodes?: number | undefined;
   readonly keyFiles: KeyFiles | undefined;
   readonly restored: boolean;
@@ -85,7 +85,7 @@ export function planSuperNodes(wanted: WantedSuperNodes, stored: readonly Stored
   const present = map.members?.length ? stored.filter(({ diskId }) => memberWith(map, diskId)) : [newest];
   const count = wanted.supernodes ?? present.length;
   refuseImpossible(wanted, count, present, map);
-  // A SuperNode that starts from a snapshot strikes off the others (P32).
+  // With --restored, keep one SuperNode: one that starts from a snapshot removes the others from the cluster (P32).
   const staying = restored ? [present.includes(newest) ? newest : present[0]].filter((one) => one !== undefined) : present;
   const [first, ...others] = staying.map(({ directory, diskId }) => {
     const address = staying.length > 1 && port === 0 ? memberWith(map, diskId)?.address : undefined;

@@ -26,7 +26,7 @@ export interface ClusterSideOptions {
   readonly atMs?: number;
   /** Refuses to give a file and a directory the same name (collisions.ts). */
   readonly refusesCollisions?: boolean;
-  /** The top must not be a file. */
+  /** Fail if the root of the tree is a file. */
   readonly refusesFile?: boolean;
 }
 
@@ -43,7 +43,7 @@ export class ClusterSide implements TreeSide {
   readonly #root: Path;
   readonly #options: ClusterSideOptions;
   readonly #lookups: OrderedLookups;
-  /** No SuperNode lists the directory, so `find` asks for each file. */
+  /** True if no SuperNode can list the directory, so that `find` must look up each file separately. */
   #isUnlisted = false;
 
   constructor(client: Client, root: Path, options: ClusterSideOptions = {}) {

@@ -30,7 +30,7 @@ async function modeOf(side: TreeSide, item: TreeItem): Promise<number> {
   return item.mode ?? (await side.read(item, async ({ attributes }) => attributes?.mode ?? 0));
 }
 
-/** A cluster knows the checksum, except after a multipart upload. */
+/** A file's checksum. It is computed from the content if the listing has none, as for a local file or a multipart upload. */
 async function checksum(side: TreeSide, item: TreeItem): Promise<string> {
   return item.checksum || (await side.read(item, ({ content }) => checksumOfContent(content)));
 }
@@ -60,13 +60,13 @@ const REFUSALS: readonly ErrorCode[] = ["BAD_PATH", "ALREADY_EXISTS", "LOCAL_FIL
 
 export interface Pair {
   readonly item: TreeItem;
-  /** Undefined: there is none yet. */
+  /** The target's item of the same name, or undefined if there is none yet. */
   readonly existing: TreeItem | undefined;
 }
 
 /**
- * Each item, with the one of the same name in `target`. What `target` cannot take is passed to `refused`.
- * @param obstructed gets the items that have an obstacle. By default, they are refused.
+ * Pairs each item with the item of the same name in `target`. Items that `target` cannot store are passed to `refused`. @param
+ * obstructed gets the items for which a file is in the place of a directory, or the reverse. By default, they are refused.
  */
 export async function* pairs(
   items: AsyncIterable<TreeItem>,
@@ -91,9 +91,9 @@ export async function* pairs(
 }
 
 export interface Difference {
-  /** The path below the tops of both trees. That of a directory ends with "/". */
+  /** The path relative to the roots of both trees. A directory's path ends with "/". */
   readonly name: string;
-  /** Undefined: there is nothing of this name. */
+  /** The item in each tree, or undefined if that tree has nothing of this name. */
   readonly a: TreeItem | undefined;
   readonly b: TreeItem | undefined;
 }
@@ -118,7 +118,7 @@ export async function* differences(a: TreeSide, b: TreeSide, failed: OnFailure):
   }
 }
 
-/** Also true if the comparison fails; the failure is reported. */
+/** Whether two items are equal. If the comparison fails, the failure is reported and the result is true. */
 async function isSame(a: TreeSide, itemA: TreeItem, b: TreeSide, itemB: TreeItem, failed: OnFailure): Promise<boolean> {
   if (itemA.kind === "directory") return true;
   try {

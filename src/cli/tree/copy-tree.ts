@@ -77,7 +77,7 @@ function sourceItems(job: Job): AsyncIterable<TreeItem> {
   return claimed(job, withLocalNames(items, report.onFailure, options.renames ? renamed : undefined));
 }
 
-/** Leaves out the items that would replace an earlier one, because the target takes their names for the same. */
+/** Leaves out items that would overwrite an earlier one, because the target file system treats their names as equal. */
 async function* claimed({ target, options, report, running }: Job, items: AsyncIterable<TreeItem>): AsyncIterable<TreeItem> {
   const claim = { written: () => Promise.allSettled(running), dryRun: options.dryRun === true };
   for await (const item of items) {
@@ -155,7 +155,7 @@ async function mirror(job: Job): Promise<void> {
   if (others.length > 0) await copy(job, pairs(behind(others), target, report.onFailure));
 }
 
-/** Directories go last, when they are empty. */
+/** Deletes the target's items that the source lacks. Directories are deleted last, when they are empty. */
 async function deleteExtras(job: Job, wasSourceEmpty: boolean): Promise<void> {
   const { target, options, writer, report } = job;
   if (options.dryRun && !(await target.exists())) return; // a real run has created it by now
@@ -184,7 +184,7 @@ async function* asNew(items: AsyncIterable<TreeItem>): AsyncIterable<Pair> {
 /** A copy between trees makes all its changes through a writer. In a dry run, the writer does nothing. */
 interface TreeWriter extends Pick<TreeSide, "remove" | "finish"> {
   copyDirectory(item: TreeItem): Promise<unknown>;
-  /** Resolves with what the cluster said; undefined if the source no longer has the file. */
+  /** Copies a file. Resolves with the result for the output, or with undefined if the source no longer has the file. */
   copyFile(item: TreeItem): Promise<object | undefined>;
   /** Gives `existing` the mode and times of `item`. */
   touch(item: TreeItem, existing: TreeItem): Promise<unknown>;

@@ -25,8 +25,8 @@ async function* lackingItems(sides: Sides, wasSourceEmpty: boolean, failed: OnFa
 }
 
 /**
- * Without the local items that stand for something in the source after all: a directory that only exists there because something
- * is in it, and a file that the disk lists under another name than it was given.
+ * Removes from the deletion list the local items that the source does have: a directory that exists there only through its
+ * contents, and a file that the local file system lists under an alias.
  */
 async function withoutListed(
   { source, target }: Sides,
@@ -60,7 +60,7 @@ async function lacks(source: TreeSide, item: TreeItem, failed: OnFailure): Promi
   }
 }
 
-/** Usually a disk is not mounted, or a pattern is wrong. */
+/** The error for an empty source, which usually means that a disk is not mounted, or a pattern is wrong. */
 function emptySource({ source, target }: Sides): QdfsError {
   const code = source.isLocal ? "LOCAL_FILE" : "NOT_FOUND";
   const hint = `if that is right, delete what is in ${target.locationOf("")} yourself`;

@@ -25,7 +25,7 @@ import { REGION_DEFAULT } from "../serve/s3-access.ts";
 
 /** Limits for the objects in flight: their number, and the sum of their bytes. */
 const BOUNDS = { count: 16, weight: 256 * 1024 * 1024 };
-/** Busy services refuse single requests all the time. Only after so many tries does the user need to know why it is slow. */
+/** Retries are reported only after this many tries, because busy services refuse single requests all the time. */
 const TRIES_NOTICED = 4;
 
 interface Source {
@@ -89,12 +89,12 @@ export async function importBucket(client: Client, output: Output, options: Impo
   return report.finish();
 }
 
-/** The versions of an object come one after the other. */
+/** An object's weight is the size of its largest version, because its versions are copied one after the other. */
 function weigh({ versions }: Pair): number {
   return versions.reduce((most, { sizeBytes }) => Math.max(most, sizeBytes), 0);
 }
 
-/** A listing of all versions can skip objects between its pages, as that of SeaweedFS does. The plain listing shows which. */
+/** Copies objects that the version listing skipped between pages, as SeaweedFS can. They are found with a plain listing. */
 async function copyOmitted(job: Job, unlisted: Map<Path, number> | undefined): Promise<void> {
   const { client, remote, report, prefix } = job;
   await inParallel(pairsOf(client, remote.list(prefix, false), job), BOUNDS, weigh, (pair) =>

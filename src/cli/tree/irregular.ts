@@ -1,6 +1,6 @@
 /**
- * What a cluster does not store as it is. Hard links become separate files. Devices, sockets, pipes and unfinished downloads are
- * left out.
+ * Counts local files that a cluster cannot store unchanged. Hard links become separate files. Devices, sockets, pipes and
+ * unfinished downloads are left out.
  */
 import type { Dirent } from "node:fs";
 import { oneLine } from "../../base/text.ts";
@@ -20,14 +20,14 @@ export class Irregular {
   readonly #found = new Map<string, Found>([[HARD_LINK, { count: 0, names: [] }]]);
   readonly #inodes = new Set<string>();
 
-  /** Counts the entry of a directory if it is to be left out. */
+  /** Returns true, and counts the directory entry, if it must be left out. */
   leavesOut(entry: Dirent, name: string): boolean {
     const kind = irregularKind(entry);
     if (kind !== undefined) this.#add(kind, name);
     return kind !== undefined;
   }
 
-  /** Counts the file if an earlier one was the same. `inode` is given for a file with several names. */
+  /** Counts the file as a hard link if its inode was seen before. Call it only for files with several names. */
   file(inode: string, name: string): void {
     if (this.#inodes.has(inode)) this.#add(HARD_LINK, name);
     this.#inodes.add(inode);

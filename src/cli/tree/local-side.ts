@@ -86,7 +86,7 @@ export class LocalSide implements TreeSide {
     const found = this.#itemNamed(item.name);
     if (item.name === "" && found?.kind === "file") throw localFailure(this.#root, "it exists and is not a directory");
     if (found !== undefined && keyOf(found) === keyOf(item)) return found;
-    // If the whole directory has gone, all files are missing. That must not delete anything elsewhere.
+    // Fail if the whole directory has gone. Otherwise all files would look missing, and be deleted from the target.
     if (this.#listed !== undefined && identityOf(this.#root) !== this.#listed)
       throw localFailure(this.#root, "it was moved, replaced or unmounted meanwhile");
     return undefined;
@@ -137,7 +137,7 @@ export class LocalSide implements TreeSide {
     return obstacle;
   }
 
-  /** Whether there is a directory instead of a file, or the other way round. If nobody can tell, `find` says why. */
+  /** Whether a directory exists where a file is wanted, or the reverse. Errors are left for `find` to report. */
   #isOther(name: string, kind: TreeItem["kind"]): boolean {
     try {
       const found = lstatSync(this.locationOf(name), { throwIfNoEntry: false });

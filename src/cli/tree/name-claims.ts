@@ -1,4 +1,4 @@
-/** Gives each item of a copy a local file of its own, under its exact name, also on a disk with aliases (aliases.ts). */
+/** Ensures that each copied item gets its own local file under its exact name, even if the file system ignores case. */
 import { compareUtf8 } from "../../base/utf8-order.ts";
 import { type Aliases, aliasFailure, foldName, splitName } from "../local/aliases.ts";
 
@@ -11,7 +11,7 @@ export interface ClaimOptions {
 interface ClaimedTree {
   readonly aliases: Aliases;
   locationOf(name: string): string;
-  /** Makes the disk list a file under its alias, if that may be done. */
+  /** Renames the file listed as `listed` to its alias `name`, if that is allowed. */
   rename(name: string, listed: string): void;
 }
 

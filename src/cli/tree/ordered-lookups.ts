@@ -1,6 +1,6 @@
 /**
- * Looks up many names in a directory of a cluster, in byte order. It reads a listing along with them. That takes far less
- * time than a request for each name.
+ * Looks up many names in a directory of a cluster, in byte order, by paging through its listing. That is much faster than a
+ * request for each name.
  */
 import type { Path } from "../../base/ids.ts";
 import { isMarker, markerOf, unmarked } from "../../base/register-name.ts";
@@ -72,7 +72,7 @@ export class OrderedLookups {
     return false;
   }
 
-  /** Continues after the last entry, or shortly before `path`: nobody asks for what is in between. */
+  /** Fetches the next page, starting after the last entry or shortly before `path`, since no lookup needs what lies between. */
   async #nextPage(path: Path): Promise<void> {
     const last = this.#page.at(-1)?.path ?? "";
     const near = path.slice(0, -1);

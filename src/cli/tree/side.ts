@@ -7,10 +7,10 @@ import type { LargeFile } from "../local/local-target.ts";
 import type { ClaimOptions } from "./name-claims.ts";
 
 export interface TreeItem {
-  /** The path relative to the top. Empty for the top itself. In a cluster, it can be any text. */
+  /** The path relative to the tree's root, and empty for the root itself. In a cluster, it can be any text. */
   readonly name: string;
   readonly kind: "file" | "directory" | "link";
-  /** Its local file, or its path in the cluster. */
+  /** The item's local path, or its path in the cluster. */
   readonly location: string;
   readonly sizeBytes: number;
   readonly modifiedAtMs: number;
@@ -30,14 +30,14 @@ export interface Read {
   readonly content: Content;
   /** Given if the transfer can continue after an interruption. */
   readonly large?: LargeFile | undefined;
-  /** What the cluster said, for the command's output. */
+  /** The result of the cluster operation, for the command's output. */
   readonly row?: object;
 }
 
 /** A file in the place of a directory, or the other way round. */
 export interface Obstacle {
   readonly name: string;
-  /** What to report if it stays. */
+  /** The error to report if the obstacle is not deleted. */
   readonly failure: QdfsError;
 }
 
@@ -46,13 +46,13 @@ export type OnFailure = (location: string, failure: QdfsError) => void;
 export interface TreeSide {
   readonly isLocal: boolean;
   locationOf(name: string): string;
-  /** Whether the top exists. */
+  /** Whether the root of the tree exists. */
   exists(): Promise<boolean>;
   /** What `items` and `find` may have missed so far; empty: nothing. */
   readonly incomplete: string;
   /** What `items` found that cannot be stored as it is (irregular.ts); empty: nothing. */
   readonly irregular: string;
-  /** The top and everything below it, in byte order of `keyOf`. What cannot be read is reported, and the rest follows. */
+  /** The root and everything below it, in byte order of `keyOf`. Unreadable items are reported to `failed` and skipped. */
   items(failed: OnFailure): AsyncIterable<TreeItem>;
   /** The directories below which `items` has left something out so far. They do not become empty. */
   readonly occupied: ReadonlySet<string>;
@@ -61,7 +61,7 @@ export interface TreeSide {
    * quickest in the order of `items`.
    */
   find(item: TreeItem): Promise<TreeItem | undefined>;
-  /** Whether `find` comes upon something that `items` lists under another name (aliases.ts). */
+  /** Whether `name` opens a file that `items` lists under another name, as on a case-insensitive file system. */
   isAlias(name: string): boolean;
   /**
    * Call it before `find` for each item that is to be written, in order. If the name is an alias, its file is renamed.
@@ -71,7 +71,7 @@ export interface TreeSide {
   /** What must be deleted before the item can be written. Call it right after `find` for the same item. */
   obstacle(item: TreeItem): Obstacle | undefined;
   read<Result>(item: TreeItem, work: (read: Read) => Promise<Result>): Promise<Result>;
-  /** Creates or replaces the item of this name. Nobody ever sees it half written. Resolves with what the cluster said. */
+  /** Atomically creates or replaces the item of this name. Resolves with the cluster's result, for the command's output. */
   write(item: TreeItem, read: Read): Promise<object | undefined>;
   /** Gives a file that has the right content the mode and times of the source. */
   touch(existing: TreeItem, attributes: FileAttributes): Promise<void>;

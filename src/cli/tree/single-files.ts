@@ -24,7 +24,7 @@ const FILES_AT_A_TIME = 16;
 export interface SingleFilesOptions extends GetOptions {
   /** Get each file as it was at this time. */
   readonly atMs?: number;
-  /** What to do with a directory, for the error. */
+  /** The advice for the error message if the path is a directory. */
   readonly instead: string;
 }
 

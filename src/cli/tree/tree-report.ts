@@ -27,7 +27,7 @@ export class TreeReport {
     this.#isDryRun = isDryRun;
   }
 
-  /** `row`: what the cluster said. */
+  /** Counts and reports a copied file. `row` is the result of the cluster operation. */
   copied({ name, location, sizeBytes }: TreeItem, row: object, elapsedMs: number): void {
     const { target } = this.#sides;
     this.#counts.files += 1;
@@ -37,14 +37,14 @@ export class TreeReport {
     else this.#say("put", target.locationOf(name), fields);
   }
 
-  /** For a file whose content was there already. */
+  /** Counts and reports a file whose content the target already had. */
   kept(action: "skip" | "touch", item: TreeItem, existing: TreeItem): void {
     this.#counts.skipped += 1;
     const { location, version, checksum } = this.#sides.target.isLocal ? item : existing;
     this.#say(action, location, { sizeBytes: item.sizeBytes, version, checksum });
   }
 
-  /** For a directory that was not there. */
+  /** Reports a newly created directory. */
   made({ name }: TreeItem): void {
     this.#sayDirectory("mkdir", this.#sides.target.locationOf(name));
   }
@@ -57,7 +57,7 @@ export class TreeReport {
     }
   }
 
-  /** For --json. */
+  /** The totals that --json prints. */
   get totals(): Readonly<Record<string, number>> {
     return { ...this.#counts, failed: this.batch.failed, elapsedMs: roundedMs(performance.now() - this.#beganMs) };
   }
@@ -74,7 +74,7 @@ export class TreeReport {
     return this.batch.finish();
   }
 
-  /** With --json, there are only rows of files. */
+  /** Reports a created or removed directory, but not with --json, which has rows only for files. */
   #sayDirectory(action: "mkdir" | "rmdir", location: string): void {
     const { json, verbose } = this.#output.options;
     const words = lineOf(action, location, this.#sides.target.isLocal);

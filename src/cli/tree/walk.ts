@@ -42,7 +42,7 @@ export interface Named {
   readonly recursive: boolean;
 }
 
-/** As `walk`, but there is no top: everything that was named keeps its name. */
+/** Like `walk`, but without a root: each named file or directory keeps its own name. */
 export async function* walkNamed({ locations, recursive }: Named, options: WalkOptions): AsyncIterable<TreeItem> {
   const found: TreeItem[] = [];
   for (const location of locations) {
@@ -64,7 +64,7 @@ export async function* walkNamed({ locations, recursive }: Named, options: WalkO
 /** A directory that is being walked. */
 interface Walked {
   readonly item: TreeItem;
-  /** The directories above it. With `follow` these are real paths. They show that a link leads back to one of them. */
+  /** The directory's ancestors. With `follow` these are real paths, which are used to detect symbolic link loops. */
   readonly above: readonly string[];
 }
 
@@ -138,7 +138,7 @@ function inOrder(items: readonly TreeItem[]): readonly TreeItem[] {
 }
 
 /**
- * What is at a place. Synchronous, because a thread pool takes several times as long for a tree of small files.
+ * Describes the file at a local path. Synchronous, because a thread pool takes several times as long for many small files.
  * @throws a system error if nothing is there
  */
 export function itemAt(location: string, name: string, follow: boolean): TreeItem {

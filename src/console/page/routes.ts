@@ -1,4 +1,4 @@
-/** Addresses of views, as in `#/files/photos`. The parts of a path are encoded one by one. */
+/** The URL of a view of the web console, such as `#/files/photos`. Each path segment is encoded separately. */
 
 export function routeOf(view: string, path = ""): string {
   return `#/${view}${path.split("/").map(encodeURIComponent).join("/")}`;

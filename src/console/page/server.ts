@@ -1,21 +1,21 @@
-/** Calls to the server of this page. */
+/** The browser's side of the web console's API. */
 import { useEffect, useState } from "preact/hooks";
 
 /** The server refused, or the cluster could not do it. The message is for people. */
 export class Refusal extends Error {}
 
-/** The page must ask for the access key first. */
+/** The user must sign in with the access key first. */
 class NeedsKey extends Refusal {}
 
 export type Query = Readonly<Record<string, string | number>> | readonly (readonly [name: string, value: string])[];
 
-/** The address of a call. */
+/** The URL of an API call. */
 export function addressOf(call: string, query: Query = {}): string {
   const pairs: readonly (readonly [string, string | number])[] = Symbol.iterator in query ? query : Object.entries(query);
   return `/api/${call}?${new URLSearchParams(pairs.map(([name, value]) => [name, String(value)]))}`;
 }
 
-/** @throws Refusal; TypeError: the server does not answer */
+/** Makes an API call. @throws Refusal; TypeError: the server does not answer */
 export async function ask<Answer>(call: string, query?: Query, options: RequestInit = {}): Promise<Answer> {
   const response = await fetch(addressOf(call, query), options);
   const answer = await response.json();
@@ -31,7 +31,7 @@ export function reasonOf(error: unknown): string {
 export interface Asked<Answer> {
   /** The latest answer. */
   readonly answer: Answer | undefined;
-  /** Why there is no newer one. */
+  /** The error of the latest request, if it failed. */
   readonly failure: string | undefined;
   readonly needsKey: boolean;
   /** When the answer came, ms since 1970. */
@@ -49,8 +49,8 @@ interface Told<Answer> {
 }
 
 /**
- * Asks when the component appears, and whenever `key` changes. With `everyMs`, also that long after each answer, while the page
- * is visible.
+ * A hook that fetches data when the component mounts, and whenever `key` changes. With `everyMs`, it also polls at that interval
+ * after each answer, while the browser tab is visible.
  */
 export function useAnswer<Answer>(key: string, question: () => Promise<Answer>, everyMs?: number): Asked<Answer> {
   const [told, tell] = useState<Told<Answer>>({ key, atMs: 0 });

@@ -1,4 +1,4 @@
-/** Who makes a gRPC call. In a secure cluster, callers prove it in the metadata `authorization`, as in HTTP. */
+/** Identifies the caller of a gRPC call. In a secure cluster, callers authenticate with the `authorization` metadata. */
 import type { ServerDuplexStream, ServerUnaryCall } from "@grpc/grpc-js";
 import { QdfsError } from "../../base/errors.ts";
 import type { Caller, Gate } from "../../ports.ts";
@@ -26,7 +26,7 @@ export function authorizationIn({ metadata }: Call): string | undefined {
   return typeof proof === "string" ? proof : undefined;
 }
 
-/** Who opened the stream. Undefined: the caller was refused, and the stream has ended with that error. */
+/** Authenticates the caller of a stream. If access is denied, ends the stream with that error and returns undefined. */
 export function admit<Q, A>(stream: ServerDuplexStream<Q, A>, callerOf: CallerOf): Caller | undefined {
   try {
     return callerOf(stream);

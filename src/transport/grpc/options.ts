@@ -48,7 +48,7 @@ export const SERVER_OPTIONS: ServerOptions = {
   "grpc.keepalive_timeout_ms": KEEPALIVE_TIMEOUT_MS,
 };
 
-/** A client for the gRPC port at `address`. `link`: that server; undefined or open: without TLS. */
+/** Creates a client for the gRPC port at `address`. It uses TLS only if `link` has TLS options. */
 export function clientOf(address: string, link: Link | undefined, options: ChannelOptions = {}): Client {
   const tls = link?.tls;
   const all = { ...CHANNEL_OPTIONS, ...options };
@@ -57,7 +57,7 @@ export function clientOf(address: string, link: Link | undefined, options: Chann
   return new Client(address, trusting, { ...all, "grpc.ssl_target_name_override": tls.serverName });
 }
 
-/** Proves who we are, as the headers of the link do. */
+/** The gRPC metadata that authenticates this process, copied from the link's headers. */
 export function metadataOf(link: Link | undefined): Metadata {
   const metadata = new Metadata();
   for (const [name, value] of Object.entries(link?.headers ?? {})) metadata.set(name, value);

@@ -17,11 +17,11 @@ export interface GrpcPortOptions {
   /** `HOST:PORT` of the HTTP port, or `:PORT` on the host that the client used. Undefined: there is none. */
   readonly http: string | undefined;
   readonly gate: Gate | undefined;
-  /** Takes the connection over. */
+  /** Receives each gRPC connection, and owns it from then on. */
   readonly grpc: (socket: Socket) => void;
 }
 
-/** Rejects with the system's error. */
+/** Starts listening on the gRPC port. Rejects with the operating system's error. */
 export async function listenForGrpc({ host, port, http, gate, grpc }: GrpcPortOptions): Promise<Server> {
   const begin = gate && securely(gate, grpc);
   const server = peekingServer((socket, first) => {

@@ -27,11 +27,11 @@ export interface GrpcServerOptions {
   readonly port: number;
   /** Serves `DataNode.Session`. If undefined, that service is not available. */
   readonly sessions?: SessionService;
-  /** The control calls that it serves. */
+  /** The control calls that this server handles. */
   readonly control?: ControlApi;
   /** Where HTTP/1 requests are redirected to: `HOST:PORT`, or `:PORT` on the same host. */
   readonly http?: string;
-  /** For a secure cluster. Then gRPC is only served over TLS, and callers prove who they are. */
+  /** Set in a secure cluster, where gRPC requires TLS and authentication. */
   readonly gate?: Gate | undefined;
 }
 
@@ -85,7 +85,7 @@ export class GrpcServer {
     this.#health.setServing(serving);
   }
 
-  /** Ends the sessions of callers whom the gate refuses now. To be called when access has changed. */
+  /** Closes the sessions of callers whose access has changed or was revoked. Call it after every change of accounts. */
   recheck(): void {
     if (this.#options.gate !== undefined) this.#sessions?.recheck(this.#options.gate);
   }
@@ -99,7 +99,7 @@ export class GrpcServer {
     this.stop();
   }
 
-  /** Closes at once. */
+  /** Stops the server immediately, without waiting for requests in progress. */
   stop(): void {
     this.#sessions?.stop();
     this.#port?.close();

@@ -11,7 +11,7 @@ import { errorFromStatus, reasonOf } from "./status.ts";
 
 export const SESSION_PATH = "/qdfs.v1.DataNode/Session";
 
-/** `link`: the server at this address; undefined: an older one. */
+/** Opens a session over gRPC. `link` is undefined for an older server, which speaks only gRPC. */
 export function dialGrpc(address: string, events: WireEvents, link?: Link): Wire {
   const client = clientOf(address, link);
   const stream = client.makeBidiStreamRequest(SESSION_PATH, asItIs, asItIs, metadataOf(link), {});

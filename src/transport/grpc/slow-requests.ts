@@ -1,6 +1,6 @@
 /**
- * Limits the gRPC requests that have only partly arrived. grpc-js collects each one, up to MESSAGE_BYTES_MAX, before a handler
- * can refuse it. So anybody could fill the memory with requests that never end. This is not about sessions (session/budget.ts).
+ * Limits the number of partly received gRPC requests. grpc-js buffers each one, up to MESSAGE_BYTES_MAX, before a handler can
+ * refuse it, so anybody could exhaust the memory with requests that never end. Sessions have their own limits.
  */
 import { ServerInterceptingCall, type ServerInterceptingCallInterface, type ServerInterceptor } from "@grpc/grpc-js";
 import type { Runtime } from "../../ports.ts";
@@ -10,7 +10,7 @@ import { statusOf } from "./status.ts";
 
 /** A request that arrives within this time needs no slot. Nearly all do, because they are small. */
 const ARRIVAL_MS = 250;
-/** Together these take up to 128 MiB. */
+/** The maximum number of slow requests. Together they take up to 128 MiB. */
 export const SLOW_REQUESTS_MAX = 32;
 
 export function limitSlowRequests(runtime: Runtime): ServerInterceptor {

@@ -9,7 +9,7 @@ import { OpenLimit } from "../open-limit.ts";
 export const BODIES_WHOLE_BYTES_MAX = 64 * MIB;
 /** Maximum number of large bodies that are received at a time. Each takes up to 2 MiB before it is complete. */
 export const LARGE_BODIES_MAX = 512;
-/** Smaller bodies are always received. So nobody can keep heartbeats out by sending slowly. */
+/** Bodies below this size need no slot, so that slow uploads cannot block heartbeats. */
 export const LARGE_BYTES_MIN = 64 * 2 ** 10;
 const slots = new OpenLimit("large requests in transit", LARGE_BODIES_MAX);
 
@@ -63,7 +63,7 @@ function slotFor(sizeBytes: number, address: string): () => void {
   return () => slots.leave(address);
 }
 
-/** This is an operating failure, not a bug. */
+/** Turns the error of an interrupted body into a QdfsError, so that it is not treated as a bug. */
 function interrupted(error: unknown): unknown {
   return codeOf(error) ? error : new QdfsError("BAD_REQUEST", `the request was interrupted: ${messageOf(error)}`);
 }

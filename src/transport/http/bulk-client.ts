@@ -37,7 +37,7 @@ function traceHeader(trace: string | undefined): string {
   return trace === undefined ? "" : `traceparent: ${trace}\r\n`;
 }
 
-/** @throws QdfsError CORRUPT */
+/** Returns the size of a response if it is within the limit. @throws QdfsError CORRUPT */
 function checkSize(sizeBytes: number, sizeBytesMax: number, http: string, chunk: ChunkId): number {
   if (sizeBytes > sizeBytesMax) throw new QdfsError("CORRUPT", `the answer is too large: ${sizeBytes} bytes`, { http, chunk });
   return sizeBytes;
@@ -52,7 +52,7 @@ export class HttpBulkClient implements BulkClient {
   readonly #connections = new HttpConnections();
   readonly #requests: HttpRequests;
   readonly #credentials: Credentials | undefined;
-  /** The servers with keys by their HTTP addresses, until a connection fails. */
+  /** Caches the TLS link of each secure server by its HTTP address, until a connection fails. */
   readonly #links = new Map<string, Promise<Link>>();
 
   constructor(runtime: Runtime, credentials?: Credentials) {

@@ -44,7 +44,7 @@ export async function answerBulk(
   throw new QdfsError("BAD_REQUEST", `${request.method} is not supported for ${pathname}`);
 }
 
-/** Anyone can have whole chunks read into memory. That is done one at a time. */
+/** Digest and report requests let any caller make the server read a whole chunk into memory, so they run one at a time. */
 const wholeReads = new Semaphore(1);
 
 async function digest(chunk: ChunkId, handler: BulkHandler, caller: Caller): Promise<Response> {
@@ -101,7 +101,7 @@ async function open(chunk: ChunkId, handler: BulkHandler, caller: Caller): Promi
   return opened;
 }
 
-/** A file can be sent as it is, unless it is encrypted. @throws QdfsError CORRUPT */
+/** Decrypts a chunk if it is encrypted. An unencrypted one is sent straight from its file. @throws QdfsError CORRUPT */
 async function readable(blob: Blob | SealedBlob): Promise<Blob> {
   return blob instanceof Blob ? blob : await blob.open();
 }

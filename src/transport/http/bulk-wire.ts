@@ -10,7 +10,7 @@ export const OWNER_HEADER = "x-qdfs-owner";
 export const CHECKSUM_HEADER = "x-qdfs-checksum";
 /** Present if the client reads shards itself. A replica without a copy then answers with STRIPE_STATUS and the stripe. */
 export const ACCEPT_STRIPE_HEADER = "x-qdfs-accept-stripe";
-/** Multiple Choices. */
+/** The HTTP status (Multiple Choices) of a reply that carries a chunk's shard locations instead of its bytes. */
 export const STRIPE_STATUS = 300;
 export const stripeCodec: Codec<Stripe> = codecOf("Stripe");
 

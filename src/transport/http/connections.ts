@@ -103,7 +103,7 @@ export class HttpConnections {
   }
 }
 
-/** Another server may get the same address. It must not receive what is meant for this one. */
+/** The connection pool key. It includes the server's name, because another server may take over the address. */
 function serverOf({ http, server }: Link): string {
   return server === undefined ? http : `${server} at ${http}`;
 }
@@ -232,7 +232,7 @@ class Connection {
   #advance(body: Uint8Array, receivedBytes: number): void {
     this.#filled += receivedBytes;
     if (this.#filled < body.length) return;
-    // A refusal may come before the body has been sent. The server would take the next request for the rest of it.
+    // An error reply may arrive before the body is sent. Close then, or the server would read the next request as that body.
     const isCutOff = this.#unsent.length > 0 || (this.#request?.hasBody === true && this.#status >= 300);
     const request = this.#finish();
     this.#body = undefined;

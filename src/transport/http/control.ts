@@ -17,20 +17,20 @@ import { errorIn } from "./errors.ts";
 /** Size of the request of a control call over HTTP: a repair call with the longest paths takes 110 KB. */
 const CONTROL_REQUEST_BYTES_MAX = 1 * MIB;
 
-/** Well below the ten seconds after which Prometheus gives up a scrape. */
+/** The timeout for fetching a server's metrics, well below the 10 s scrape timeout of Prometheus. */
 const METRICS_MS = 3_000;
 
 /** The paths of all control calls begin like this. */
 export const CONTROL_PREFIX = "/qdfs.v1.";
 const SUPERNODE_PREFIX = `${CONTROL_PREFIX}SuperNode/`;
 
-/** Names the cluster that the caller means. Another one may have been founded at the same address. */
+/** The header that names the expected cluster, because another cluster may have been created at the same address. */
 const CLUSTER_HEADER = "x-qdfs-cluster";
 
 /** Answers one call. @throws QdfsError */
 type ControlHandler = (path: string, request: Request, caller: Caller) => Promise<Response>;
 
-/** `clusterId`: the server's cluster. Empty: none yet. */
+/** Creates the HTTP handler for control calls. `clusterId` returns the server's cluster, or "" if it has none yet. */
 export function controlHandler(api: ControlApi, clusterId = () => ""): ControlHandler {
   const methods = new Map(servedMethods(api).map((method) => [method.path, method]));
   return async (path, request, caller) => {
@@ -42,7 +42,7 @@ export function controlHandler(api: ControlApi, clusterId = () => ""): ControlHa
   };
 }
 
-/** @throws QdfsError WRONG_CLUSTER */
+/** Rejects a request that is meant for another cluster. @throws QdfsError WRONG_CLUSTER */
 function requireOwn(meant: string | null, own: string): void {
   if (!meant || own === "" || meant === own) return;
   const why = `the server belongs to cluster ${own}, not to ${meant}. Was it started with an empty or wrong directory?`;
@@ -58,7 +58,7 @@ class Connection {
   readonly #requests: HttpRequests;
   readonly #credentials: Credentials | undefined;
   readonly #clusterId: () => string;
-  /** Found at the first call, and again after a failure. */
+  /** The transport to the server (HTTP or gRPC). It is detected at the first call, and again after a failure. */
   #exchange: Promise<Exchange> | undefined;
   /** See ControlConnection. */
   server: string | undefined;
@@ -84,7 +84,7 @@ class Connection {
       exchange = await found;
       return await exchange(path, request);
     } catch (error) {
-      // While a cluster becomes secure, a server that was open may have keys now. It has to be found again.
+      // Detect the transport again after a failure or denial: the server may have switched to TLS while the cluster was secured.
       const isAnswer = exchange !== undefined && error instanceof QdfsError && error.code !== "ACCESS_DENIED";
       if (!isAnswer && this.#exchange === found) this.#exchange = undefined;
       if (error instanceof QdfsError) throw error;
@@ -126,7 +126,7 @@ class Connection {
   }
 }
 
-/** Otherwise a compromised DataNode could pose as the SuperNode. @throws QdfsError NOT_ALLOWED */
+/** Refuses to send a SuperNode call to a DataNode, which could otherwise impersonate one. @throws QdfsError NOT_ALLOWED */
 function checkRole({ server }: Link, path: string, address: string): void {
   if (server === undefined || isSuperNode(server) || !path.startsWith(SUPERNODE_PREFIX)) return;
   throw new QdfsError("NOT_ALLOWED", `the server at ${address} is ${server}, not a SuperNode`, { address });
@@ -137,7 +137,7 @@ export class HttpControlDialer implements ControlDialer {
   readonly #credentials: Credentials | undefined;
   readonly #clusterId: () => string;
 
-  /** `credentials`: for a secure cluster. `clusterId`: the intended cluster. Empty: any. */
+  /** `credentials` are needed for a secure cluster. `clusterId` returns the expected cluster, or "" to accept any. */
   constructor(runtime: Runtime, credentials?: Credentials, clusterId = () => "") {
     this.#runtime = runtime;
     this.#credentials = credentials;

@@ -1,6 +1,6 @@
 /**
- * The first thing that somebody with a token requests from a secure cluster: the certificate of its CA. Nobody is trusted yet.
- * The answer counts only if it has the fingerprint that is in the token. Nothing is sent before that.
+ * Fetches the CA certificate of a secure cluster, which is the first request of a client with a token. The server is not trusted
+ * yet, so the certificate is accepted only if it matches the token's fingerprint. No secret is sent before that.
  */
 
 import { certificateIn, otherCluster, type Token } from "../../access/token.ts";
@@ -14,7 +14,7 @@ import { findHttpPort, introductionOf } from "../server-hints.ts";
 export interface Introduction {
   /** The certificate of the cluster's CA, in PEM. */
   readonly ca: string;
-  /** What the server adds (Gate.introduction). Nobody has signed it. */
+  /** Further fields that the server sends (Gate.introduction). They are not authenticated. */
   readonly more: Readonly<Record<string, unknown>>;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Listens on an HTTP port. While a server with keys runs, it can start or stop accepting plain connections: another listener
- * takes the same port, and the first one retires.
+ * Listens on an HTTP port. A running server with TLS can start or stop accepting unencrypted connections: a new listener binds
+ * the same port, and the old one is retired.
  */
 import { HTTP_IDLE_MS } from "../../limits.ts";
 import type { Cancel, Runtime } from "../../ports.ts";
@@ -30,7 +30,7 @@ export class HttpListener {
     this.#begin = begin;
     this.#current = begin(port, false);
     if (!isRenewable) return;
-    // The port must be shared from the start. But then nobody would notice if another process had it. So we first took it alone.
+    // Renewal needs SO_REUSEPORT from the start, but that would hide a port conflict. So the first bind above was exclusive.
     const taken = this.port; // a listener that was stopped does not know it any more
     void this.#current.stop(true);
     this.#current = begin(taken, true);

@@ -27,7 +27,7 @@ import { TlsSniffer } from "./tls-sniffer.ts";
 import { UnsentAnswers } from "./unsent-answers.ts";
 import { SESSION_TARGET } from "./web-socket-session.ts";
 
-/** Answers browsers. `http`: the address of this server. Undefined: this is not for the page. Rejects with QdfsError. */
+/** Serves the web console. `http` is this server's address. Resolves to undefined for other requests. Rejects with QdfsError. */
 export type PageHandler = (request: Request, caller: Caller, http: string) => Promise<Response | undefined>;
 
 export interface HttpServerOptions {
@@ -44,7 +44,9 @@ export interface HttpServerOptions {
   /** What /readyz answers. A server listens before it serves. */
   readonly isServing?: () => boolean;
   readonly page?: PageHandler | undefined;
-  /** For a secure cluster. Then the port speaks only TLS, and callers prove who they are, unless the gate is mixed. */
+  /**
+   * Set in a secure cluster. The port then requires TLS and authentication, unless the cluster is still being secured (mixed).
+   */
   readonly gate?: Gate | undefined;
 }
 
@@ -52,13 +54,13 @@ export interface HttpServer {
   /** `HOST:PORT`. */
   readonly address: string;
   /**
-   * Ends the sessions of callers whom the gate refuses now, and takes the connections that it allows. To be called when access
-   * has changed.
+   * Closes the sessions of callers whose access has changed, and starts or stops accepting unencrypted connections. Call it after
+   * every change of access.
    */
   recheck(): void;
   /** Refuses new requests. Resolves when those in progress have ended, or after DRAIN_MS. */
   drain(): Promise<void>;
-  /** Closes at once. */
+  /** Stops the server immediately, without waiting for requests in progress. */
   stop(): void;
 }
 
@@ -92,7 +94,7 @@ export function startHttpServer(runtime: Runtime, options: HttpServerOptions): H
   const unsent = new UnsentAnswers(runtime.timers, () => listener.openRequests);
   const answer = traced(runtime.tracer, answering({ ...options, metrics }, unsent));
   const isMixed = (): boolean => gate?.isMixed ?? false;
-  /** `behind`: the listener to which it belongs. */
+  /** Starts one Bun server. `behind` returns the listener that owns it. */
   const serve = (place: ListenAddress, isSecure: boolean, behind: () => Listening): Bun.Server<SocketData> =>
     Bun.serve<SocketData>({
       ...place,
@@ -207,10 +209,10 @@ function wireOver(socket: Socket, caller: Caller): ServerWire {
   };
 }
 
-/** What people see when they open the address of a secure server. Browsers do not trust its certificate, and send no proof. */
+/** The text for people who open a secure server in a browser, which neither trusts its certificate nor can authenticate. */
 const SECURE_HINT = "This is a server of a secure qdfs cluster. To see the cluster in your browser, run: qdfs console\n";
 
-/** `identify` checks the proof of the request, and throws QdfsError ACCESS_DENIED. */
+/** Handles one request. `identify` authenticates the caller, and throws QdfsError ACCESS_DENIED. */
 type Answering = (request: Request, from: string, http: string, identify: () => Caller) => Promise<Response>;
 
 /** Requests that carry a `traceparent` are steps of its trace. */
@@ -238,8 +240,8 @@ function answering(options: HttpServerOptions, unsent: UnsentAnswers): Answering
       return isServing?.() === false ? new Response("starting\n", { status: 503 }) : new Response("ok\n");
     if (gate && pathname === INTRODUCTION_TARGET && reading)
       return Response.json({ ...gate.introduction?.(), ca: gate.tls.ca, server: gate.server });
-    // How our clients find out that this server has keys (server-hints.ts). For a while after the cluster has become secure, the
-    // old listener still gets some of these questions.
+    // This header tells our clients that the server uses TLS (server-hints.ts). For a while after the cluster has become secure,
+    // the old listener still gets some of these probes.
     if (gate && pathname === "/" && request.method === "HEAD")
       return new Response(null, { headers: { [SERVER_HEADER]: gate.server } });
     if (gate && pathname === "/" && reading) return new Response(SECURE_HINT);
@@ -269,7 +271,7 @@ function isSession(request: Request): boolean {
   return request.headers.has("upgrade") && URL.parse(request.url)?.pathname === SESSION_TARGET && !isFromWebPage(request);
 }
 
-/** Otherwise any page that somebody looks at could change a cluster that their browser reaches. */
+/** Detects browser requests. They are kept from the cluster API, or any web site could change a reachable cluster (CSRF). */
 function isFromWebPage(request: Request): boolean {
   return request.headers.has("origin");
 }

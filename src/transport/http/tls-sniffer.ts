@@ -1,7 +1,7 @@
 /**
- * Takes TLS and plain connections on one port, while a cluster becomes secure. It looks at the first byte of each connection, and
- * passes the connection on to one of two servers in this process, which only listen on loopback. That copies every byte, so open
- * and secure clusters do without it.
+ * Accepts TLS and unencrypted connections on one port, while a cluster is being secured. It looks at the first byte of each
+ * connection, and proxies it to one of two loopback servers in this process. That copies every byte, so it is used only during
+ * the transition.
  */
 import { connect, type Server, type Socket } from "node:net";
 import { CONNECT_MS } from "../../limits.ts";

@@ -6,7 +6,7 @@
 import { sleep } from "../../base/sleep.ts";
 import type { Timers } from "../../ports.ts";
 
-/** Answers that need more memory wait. */
+/** The memory limit for unsent answers. Further answers wait. */
 export const UNSENT_ANSWERS_BYTES_MAX = 128 * 2 ** 20;
 const POLL_MS = 10;
 
@@ -23,7 +23,7 @@ export class UnsentAnswers {
     this.#openRequests = openRequests;
   }
 
-  /** For requests that may take long: they have no answer while `work` goes on. */
+  /** Runs `work`, and meanwhile counts its request as one that holds no answer in memory. */
   async during<T>(work: () => Promise<T>): Promise<T> {
     this.#working += 1;
     try {

@@ -91,7 +91,7 @@ interface Options {
   readonly credentials?: Credentials | undefined;
 }
 
-/** What is written before there is a connection waits for it. */
+/** Opens a session's wire in the background. Batches written before it is connected are queued. */
 function dial(address: string, events: WireEvents, options: Options): Wire {
   const closing = new AbortController();
   const early: Buffer[] = [];

@@ -6,7 +6,7 @@ import { type ControlApi, calledApi, type ServedMethod, servedMethods } from "..
 import { exchange } from "./exchange.ts";
 import type { MemoryNetwork } from "./network.ts";
 
-/** Like a real server, each one makes its methods once. */
+/** Caches the method table of each simulated server, which a real server also builds only once. */
 const served = new WeakMap<ControlApi, ReadonlyMap<string, ServedMethod>>();
 
 function methodsOf(api: ControlApi): ReadonlyMap<string, ServedMethod> {

@@ -27,7 +27,7 @@ export interface MemoryServices {
   readonly bulk?: BulkHandler;
 }
 
-/** What protects a simulated cluster. */
+/** The access control of a simulated cluster. */
 export interface MemorySecurity {
   /** What a host is allowed to do. */
   grantOf(host: string): Grant;

@@ -57,7 +57,7 @@ export class BatchedSession implements Session {
   readonly #outbox: SessionOutbox;
   readonly #watch: SessionWatch;
   #phase: Phase = { name: "new" };
-  /** Pauses since a connection last worked for a while. Each is longer than the one before. */
+  /** The number of reconnect backoffs since the last stable connection. Each is longer than the one before. */
   #pauses = 0;
   #unusedDials = 0;
 

@@ -1,16 +1,13 @@
 /**
- * What all sessions of a server may use together, on both of its ports: memory, and slots.
- *
- * While there is enough memory, each session may use up to its own limit. Beyond that, only sessions with less than their share
- * go on. So whoever uses most waits first, and small sessions do not notice how many greedy ones there are.
- *
- * Nobody waits for ever: a session that uses nothing may always begin a request. What DataNodes ask each other before they can
- * answer a client (prepare, accept) waits only for a disk. So it ends, and frees its memory.
+ * The memory and session limits that all sessions of a server share, on both of its ports. While there is enough memory, each
+ * session may use up to its own limit. Beyond that, only sessions below their fair share proceed, so the heaviest users wait
+ * first and light ones are unaffected. There is no deadlock: a session that uses nothing may always start a request, and the
+ * requests between DataNodes that clients depend on (prepare, accept) wait only for a disk.
  */
 import { SESSION_BUFFER_BYTES_MAX } from "../../limits.ts";
 import { OpenLimit } from "../open-limit.ts";
 
-/** Requests in progress and their answers, of all sessions together. */
+/** The memory limit for requests in progress and their answers, over all sessions. */
 export const BUDGET_BYTES = 32 * 2 ** 20;
 /** The share of a session: 11 reads of content at a time. It is smaller while more than 42 sessions use memory. */
 export const SHARE_BYTES = 768 * 2 ** 10;

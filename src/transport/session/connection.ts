@@ -15,7 +15,7 @@ export interface SessionOptions {
   readonly counter: LamportCounter;
   readonly hello: () => Hello;
   readonly dial: WireDialer;
-  /** Only DataNodes have one. */
+  /** Checks the disk identities and commit counts of peers. Only DataNodes have this. */
   readonly disks?: DiskWitness | undefined;
 }
 
@@ -99,7 +99,8 @@ export class SessionConnection {
       if (batch.commits && peer) this.#options.disks?.heard(peer, batch.commits, batch.signedCommits);
       this.#events?.received(batch.answers ?? []);
     } catch (error) {
-      // It is the wrong server, or it does not speak our protocol. Any error other than QdfsError is a bug and stops the process.
+      // The peer is the wrong server, or does not speak our protocol. Any error other than QdfsError is a bug and stops the
+      // process.
       if (!(error instanceof QdfsError)) throw error;
       this.#events?.ended(error);
     }

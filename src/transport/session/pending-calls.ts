@@ -10,12 +10,12 @@ export interface PendingCall {
   readonly sizeBytes: number;
   readonly calledAtMs: number;
   readonly deadlineMs: number;
-  /** A long poll is not due before its waiting time is over. */
+  /** How long the server may hold a long poll before its answer counts as overdue. 0 for other calls. */
   readonly patienceMs: number;
   readonly resolve: (body: AnswerBody) => void;
   readonly reject: (error: QdfsError) => void;
   sent: boolean;
-  /** Answered or given up. */
+  /** True once the call has been answered or has failed. */
   done: boolean;
 }
 

@@ -33,7 +33,7 @@ export class SessionPool implements SessionDialer {
     return session;
   }
 
-  /** Operations in progress fail, because later sessions are closed, too. */
+  /** Closes all sessions. Sessions created afterwards are closed immediately, so operations in progress fail. */
   close(): void {
     this.#isClosed = true;
     for (const there of this.#sessions.values()) for (const session of there.values()) session.close();

@@ -26,13 +26,10 @@ const STOPPING = new QdfsError("SHUTTING_DOWN", "the server is stopping");
 const HELLO_MISSING = new QdfsError("BAD_REQUEST", "a session must begin with a hello");
 const KIND_MISSING = new QdfsError("BAD_REQUEST", "this server does not know this kind of request");
 
-/** A batch of a person or a service raises our counter by at most this much. Otherwise they could use up all counters (P4). */
+/** A client's batch raises the Lamport counter by at most this much. Otherwise a client could exhaust the counter (P4). */
 const CLIENT_LEAP_MAX = 1_024;
 
-/**
- * The caller after its hello, which says which DataNode it is.
- * @throws QdfsError ACCESS_DENIED: it has proved to be somebody else
- */
+/** Returns the caller with the node number from its hello. @throws QdfsError ACCESS_DENIED: it authenticated as somebody else */
 function introduced(caller: Caller, { node, storeLevel = 0 }: Hello): Caller {
   const { grant } = caller;
   const isProved = caller.node !== 0 || (grant !== undefined && grant.role !== "datanode");
@@ -62,7 +59,7 @@ export class ServedSession {
   /** What this session uses of the budget. */
   #usedBytes = 0;
   #outbox: Answer[] = [];
-  /** Part of that: answers in the outbox and, while the wire is full, the last batch. */
+  /** The part of `#usedBytes` taken by answers in the outbox and, while the wire is full, by the last batch. */
   #unsentBytes = 0;
   #lastBytes = 0;
   /** We must send a batch, even if there is no answer: our hello, or the echo of a ping. */
@@ -115,7 +112,7 @@ export class ServedSession {
     this.gone();
   }
 
-  /** Called when a working client would have sent its hello. */
+  /** Closes the session if the client has not sent its hello. Called when the connect timeout expires. */
   requireHello(): void {
     if (this.#peer === undefined) this.end(HELLO_MISSING);
   }

@@ -29,9 +29,9 @@ export type WireDialer = (address: string, events: WireEvents) => Wire;
 
 /** The server side. */
 export interface ServerWire {
-  /** Who connected. If `node` is 0, the hello says it. */
+  /** The connected client. If its `node` is 0, the node number is taken from its hello. */
   readonly caller: Caller;
-  /** The header with which the caller proved who it is. Only in a secure cluster. */
+  /** The Authorization header with which the caller authenticated. Only in a secure cluster. */
   readonly authorization?: string | undefined;
   /** Like Wire.write. */
   write(batch: Buffer): boolean;
@@ -48,8 +48,8 @@ export interface SessionService {
   /** Sent in the first batch of every stream. */
   readonly hello: () => Hello;
   readonly counter: LamportCounter;
-  /** Shared by all ports. */
+  /** The memory and session limits, shared by all ports of the server. */
   readonly budget: SessionBudget;
-  /** Only DataNodes have one. */
+  /** Checks the disk identities and commit counts of peers. Only DataNodes have this. */
   readonly disks?: DiskWitness | undefined;
 }
