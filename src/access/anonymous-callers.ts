@@ -1,6 +1,6 @@
 /**
- * Who still comes without a proof, while a cluster becomes secure. An operator needs to know before such callers are refused.
- * Many clients may be at one address, as behind a NAT. The audit log has every request.
+ * Tracks the addresses that still send unauthenticated requests while a cluster becomes secure, so that an operator can find them
+ * before they are rejected. Many clients may share an address, as behind a NAT. The audit log has every request.
  */
 
 /** Long enough for services that work every few minutes. */

@@ -28,7 +28,7 @@ export class AuditAnchor {
     this.#sendLater();
   }
 
-  /** Why the last hash has not arrived. Empty if it has arrived. */
+  /** Why the last hash could not be delivered. Empty if it was delivered. */
   get trouble(): string {
     return this.#trouble;
   }

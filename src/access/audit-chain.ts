@@ -23,7 +23,7 @@ export function isSeal(line: string): boolean {
   return line.startsWith(SEAL_START);
 }
 
-/** Before the first batch. */
+/** The seal that precedes the first batch. */
 export const BEGINNING: Seal = { batch: 0, hash: "" };
 
 /** The lines since the last seal. */
@@ -71,7 +71,7 @@ export function removedLine(time: string, removed: number): string {
   return `${JSON.stringify({ time, removed })}\n`;
 }
 
-/** What is known elsewhere of the seals of each server. */
+/** The seals of each server's log that were recorded elsewhere, against which the log is verified. */
 export class Anchors {
   readonly #hashes = new Map<string, Map<number, string>>();
 
@@ -83,7 +83,7 @@ export class Anchors {
     return true;
   }
 
-  /** Whoever rewrites a log makes new seals with old numbers. So the first one with a number is the true one. */
+  /** Keeps only the first hash for each batch, because a rewritten log has new seals with the old batch numbers. */
   add(server: string, { batch, hash }: Seal): void {
     const known = this.#knownOf(server);
     if (!known.has(batch)) known.set(batch, hash);

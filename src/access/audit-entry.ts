@@ -8,9 +8,9 @@ import { guardedPath } from "./table.ts";
 export interface AuditEntry {
   /** ISO 8601. */
   readonly time: string;
-  /** The server that noted it, as in "dn-3". */
+  /** The server that recorded the entry, as in "dn-3". */
   readonly server: string;
-  /** Empty: an anonymous caller. A server notes under its own name when it starts. */
+  /** The caller's name, or empty for an anonymous caller. A server records its own start under its own name. */
   readonly who: string;
   /** The caller's address. */
   readonly from: string;
@@ -20,7 +20,7 @@ export interface AuditEntry {
   readonly source?: Path | undefined;
   readonly version?: number | undefined;
   readonly outcome: string;
-  /** How often, in the second that began at `time`. */
+  /** How often the event occurred in the second that began at `time`. */
   readonly times: number;
 }
 

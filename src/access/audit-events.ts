@@ -1,4 +1,4 @@
-/** Says what callers do, in the words of the audit log (audit-log.ts). */
+/** Turns requests and their outcomes into events for the audit log (audit-log.ts). */
 import { codeOf } from "../base/errors.ts";
 import { isUpload, isWebhook } from "../base/register-name.ts";
 import type { AuditEvent, Caller } from "../ports.ts";
@@ -6,7 +6,7 @@ import type { Mutate } from "../wire/messages.ts";
 import { type AnswerBody, type RequestBody, Want } from "../wire/messages.ts";
 import { changeIn, kindOf } from "./table.ts";
 
-/** Does what the caller wants, and notes the outcome. Rejects as `work` does. `event`: undefined if there is nothing to note. */
+/** Runs `work`, and records `event`, if there is one, with the outcome. Rejects if `work` does. */
 export async function withAuditEvent<T>(
   { note }: Caller,
   event: Omit<AuditEvent, "outcome"> | undefined,

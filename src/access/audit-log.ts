@@ -22,7 +22,7 @@ import { GatheredReads } from "./audit-reads.ts";
 const BATCH_MS = 1_000;
 /** Maximum number of lines per batch for requests that were refused or failed. */
 const FAILURES_MAX = 20;
-/** The seals of another server are noted at most this often. */
+/** Minimum interval between two recorded seals of another server. */
 const ANCHOR_MS = 10_000;
 const HASH = /^[0-9a-f]{64}$/;
 
@@ -37,13 +37,13 @@ export interface AuditLogParts {
   readonly files: AuditFiles;
   /** The name of this server, as in "dn-3". */
   readonly server: string;
-  /** Whether to note reads, too. */
+  /** Whether reads are logged too. */
   readonly reads: boolean;
 }
 
 export class AuditLog {
   readonly #parts: AuditLogParts;
-  /** Lines to write at the end of this turn. */
+  /** Lines to write at the end of the current event loop iteration. */
   #text = "";
   #batch = new Batch();
   /** The last batch that was written, and the last one that is durable. */
@@ -80,7 +80,7 @@ export class AuditLog {
     return this.#trouble;
   }
 
-  /** Never throws, and never waits. */
+  /** Records an event. Never throws, and never waits. */
   note(caller: Caller, event: AuditEvent): void {
     const { what, version, outcome, isRead } = event;
     // DataNodes read all the time, to repair copies.
@@ -98,7 +98,7 @@ export class AuditLog {
     else this.#failures.add(`${who} ${from} ${what} ${outcome} ${path}`, fields, () => this.#now());
   }
 
-  /** Notes how far the log of another server has come. From then on, nobody can rewrite it undetected. */
+  /** Records the latest seal of another server's log, after which nobody can rewrite that log undetected. */
   anchor(server: string, seal: Seal): void {
     if (!HASH.test(seal.hash)) return; // with a long hash, a compromised DataNode could push out older lines
     const nowMs = this.#parts.runtime.clock.monotonicMs();
@@ -193,7 +193,7 @@ export class AuditLog {
     }
   }
 
-  /** Tries again later. */
+  /** Records a write error and schedules a retry. */
   #failed(error: unknown): void {
     if (!(error instanceof QdfsError)) throw error;
     this.#sealLater();

@@ -11,10 +11,10 @@ import { lineOf } from "./audit-entry.ts";
 
 /** Maximum number of distinct files between two seals. Further files are only counted. */
 const FILES_MAX = 10_000;
-/** So that a line fits into an answer (storage/files/audit-files.ts). */
+/** Maximum number of files per line, so that a line fits into one response (storage/files/audit-files.ts). */
 const FILES_OF_LINE = 100;
 
-/** Somebody who does one thing from one address. */
+/** The reads with the same caller name, address and action. */
 interface Reader {
   /** The time of the first read. */
   readonly time: string;

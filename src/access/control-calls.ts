@@ -29,7 +29,7 @@ interface ControlCall<Request, Answer> {
   readonly paging?: Paging<Request, Answer>;
   /** Only the leader can answer, so the other SuperNodes pass the call on to it. */
   readonly forLeader?: true | ((request: Request) => boolean);
-  /** The request can have a map. */
+  /** The request may be large, because it can contain a cluster map. */
   readonly isLarge?: true;
 }
 
@@ -87,7 +87,7 @@ export const CONTROL_CALLS: { readonly [Name in CallName]: ControlCall<RequestOf
     forLeader: true,
     command: ({ dryRun, number }) => (dryRun ? undefined : `remove ${superNodeName(number)}`),
   },
-  // These two are made by whoever first uses a feature that needs them.
+  // The next two calls are made by whichever client first uses a feature that needs them.
   raiseStoreLevel: {
     roles: [...WRITERS, "gateway"],
     forLeader: true,
@@ -139,7 +139,7 @@ export function audited<Name extends CallName, Answer>(
   work: () => Promise<Answer>,
 ): Promise<Answer> {
   const { audit, command } = CONTROL_CALLS[name];
-  if (name === "watch" && caller.grant?.role === "supernode") return work(); // they ask each other all the time (P31)
+  if (name === "watch" && caller.grant?.role === "supernode") return work(); // SuperNodes watch each other constantly (P31)
   const what = command?.(request);
   return withAuditEvent(caller, what === undefined ? audit?.(request) : { what }, work);
 }

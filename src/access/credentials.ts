@@ -1,8 +1,9 @@
 /**
  * Whom a process trusts, and how it proves who it is.
  *
- * While a cluster gets a new key, only one of the two keys counts for each server. For DataNodes without a new certificate, it is
- * the former one. Whoever has that key can pose as such a DataNode. But the proofs that arrive there are worthless elsewhere.
+ * During a rotation of the cluster key, only one of the two keys is trusted for each server: the former one for DataNodes that
+ * have no new certificate yet. Whoever has that key can pose as such a DataNode, but cannot use the proofs received there with
+ * any other server.
  */
 import { createPrivateKey, type KeyObject } from "node:crypto";
 import type { Credentials } from "../ports.ts";
@@ -15,7 +16,7 @@ import { partsOf } from "./server-names.ts";
 interface Options {
   /** Servers need whole maps, with the accounts. */
   readonly isServer?: boolean;
-  /** See Credentials. Undefined: never. */
+  /** Whether unauthenticated operation is still allowed (see Credentials). Default: never. */
   readonly allowsOpen?: () => boolean;
   /** The SuperNode has the former cluster key, too, for DataNodes that do not know the new one yet. */
   readonly formerKey?: KeyObject | undefined;
@@ -78,7 +79,7 @@ export function serverCredentials(
   return credentialsOf(ca, createPrivateKey(key), { isServer: true, allowsOpen, formerKey });
 }
 
-/** With these, an S3 gateway has the rights of the owner of an S3 key. */
+/** Credentials with which an S3 gateway acts on behalf of the owner of an S3 key. */
 export function speakingFor(owner: string, gateway: Credentials): Credentials {
   return { ...gateway, proofFor: (server) => proofNaming(gateway.proofFor(server), owner) };
 }

@@ -17,7 +17,7 @@ export interface ServerCertificate {
   readonly tlsKey: string;
 }
 
-/** Whoever has these is the SuperNode of the cluster. */
+/** The cluster's CA certificate and private key. Whoever has them can act as its SuperNode. */
 export interface ClusterKeys {
   readonly ca: string;
   readonly key: string;

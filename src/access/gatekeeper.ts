@@ -1,6 +1,6 @@
 /**
- * Knows who calls a server of a secure cluster. The accounts are in the cluster map, so a server keeps using the accounts that it
- * knows while no SuperNode answers. Whoever has the cluster key is the SuperNode.
+ * Authenticates the callers of a server in a secure cluster. The accounts are in the cluster map, so a server keeps using those
+ * that it knows while no SuperNode answers. Whoever has the cluster key counts as the SuperNode.
  *
  * While the cluster is only becoming secure, callers without a proof are let in, too. A wrong proof is refused even then.
  */
@@ -33,9 +33,9 @@ export class Gatekeeper implements Gate {
   readonly #audit: AuditLog | undefined;
   readonly #proofs: ProofChecker;
   readonly #supernode: Known;
-  /** By the id of the key. */
+  /** The accounts that may call, keyed by key ID. */
   #known: ReadonlyMap<string, Known>;
-  /** The owners of S3 keys, by their names. They have no key with which they could call us. */
+  /** The owners of S3 keys, by name. They cannot call a server directly, only through a gateway. */
   #owners: ReadonlyMap<string, Known> = new Map();
   readonly #anonymous = new AnonymousCallers();
   /** How many DataNodes have an account. */
@@ -98,7 +98,7 @@ export class Gatekeeper implements Gate {
     return { recovery: Buffer.from(recovery).toString("base64"), former };
   }
 
-  /** For a server that may lack the newest accounts. `catchUp` resolves when it has them, and `know` was called. */
+  /** Registers a callback for unknown keys, as this server may lack new accounts. It must fetch them and call `know`. */
   onUnknown(catchUp: () => Promise<void>): void {
     this.#catchUp = catchUp;
   }
@@ -115,11 +115,11 @@ export class Gatekeeper implements Gate {
   }
 
   /**
-   * The caller of a call that another SuperNode has passed on. That one has verified the proof, but may have older accounts.
+   * Identifies the caller of a forwarded call. The forwarding SuperNode verified the proof, but its accounts may be outdated.
    * @throws QdfsError ACCESS_DENIED, SUPERSEDED
    */
   async callerBehind(proved: Proved, address: string): Promise<Caller> {
-    // Such a cluster has one SuperNode, and lets in callers without a proof. They must not pose as the holder of a key.
+    // A cluster in transition has one SuperNode and admits unauthenticated callers, who must not be able to pose as a key holder.
     if (this.isMixed) throw new QdfsError("ACCESS_DENIED", "no calls are passed on while a cluster becomes secure or open");
     await this.#catchUpFor(proved);
     return this.#noting(address, () => this.#callerWith(proved, address));

@@ -26,7 +26,7 @@ export interface ServerKeys {
   readonly tlsKey: string;
   /** The private key with which this server proves who it is. A SuperNode has the cluster key. */
   readonly key: string;
-  /** Ids of the tokens with which a DataNode got keys. It uses none twice. */
+  /** IDs of the tokens with which a DataNode has enrolled. It never uses one twice. */
   readonly tokens?: readonly string[];
 }
 
@@ -39,7 +39,7 @@ export const SEED_BYTES = 16;
 
 /** The prefix of the 32 secret bytes of an Ed25519 key in PKCS 8 (RFC 8410). */
 const ED25519 = Buffer.from("302e020100300506032b657004220420", "hex");
-/** The same for a public key in SPKI. Any 32 bytes can follow. */
+/** The prefix of an Ed25519 public key in SPKI. Any 32 bytes can follow. */
 const ED25519_PUBLIC = Buffer.from("302a300506032b6570032100", "hex");
 const ED25519_PUBLIC_BYTES = 44;
 
@@ -72,7 +72,7 @@ export function publicPartOf(key: KeyObject | string): Buffer {
   return createPublicKey(key).export({ format: "der", type: "spki" });
 }
 
-/** 16 hex digits. */
+/** The ID of a public key: the first 16 hex digits of its SHA-256. */
 export function keyIdOf(publicKey: Uint8Array): string {
   return createHash("sha256").update(publicKey).digest("hex").slice(0, 16);
 }
@@ -82,8 +82,8 @@ function hashFor(key: KeyObject): string | null {
 }
 
 /**
- * What a newcomer signs with its own key to get a certificate for `tlsKey`. Public keys are no secret. So without this, it could
- * give the key of somebody else as its own.
+ * The text that a joining DataNode signs with its own key to get a certificate for `tlsKey`. Without this proof of possession, it
+ * could present somebody else's public key as its own.
  */
 export function textForTlsKey(tlsKey: Uint8Array): Buffer {
   return Buffer.concat([Buffer.from("qdfs TLS key\n"), tlsKey]);

@@ -29,7 +29,7 @@ export class RecentCallers {
     this.#waiting.add(keyId);
   }
 
-  /** The next callers to report. `wasHeard`: the last report has arrived. */
+  /** The next callers to report. `wasHeard`: the previous report was delivered. */
   report(wasHeard: boolean): readonly string[] {
     if (wasHeard) for (const keyId of this.#reported) this.#waiting.delete(keyId);
     this.#reported = this.#waiting.size === 0 ? [] : [...this.#waiting].slice(0, REPORTED_MAX);

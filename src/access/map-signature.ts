@@ -24,7 +24,7 @@ function sha256(bytes: Uint8Array): Buffer {
   return createHash("sha256").update(bytes).digest();
 }
 
-/** The cluster key also signs other texts, none of which begins like this. */
+/** The text to sign. Its prefix distinguishes it from everything else that the cluster key signs. */
 function textFor(known: Uint8Array, accounts: Uint8Array): Buffer {
   return Buffer.concat([Buffer.from("qdfs cluster map\n"), sha256(known), accounts]);
 }
@@ -73,7 +73,7 @@ export function checkSignature(map: ClusterMap, isSigned: IsSigned, isWhole: boo
     throw new QdfsError("BAD_REQUEST", "the cluster map is invalid: its accounts are missing, or were changed");
 }
 
-/** Maps without their accounts, by the whole map. Many clients ask for the same one. */
+/** Cache of maps without their accounts, keyed by the full map, because many clients request the same one. */
 const shown = new WeakMap<ClusterMap, ClusterMap>();
 
 /** The same map without its accounts. Its signature stays valid. */

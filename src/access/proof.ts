@@ -80,7 +80,7 @@ export class ProofChecker {
   }
 }
 
-/** For a caller with the unknown key of this id, or with none. */
+/** The error for a caller whose key ID is unknown, or who sent no credentials (`id` is empty). */
 export function keyRefusalOf(id: string): QdfsError {
   const why =
     id === ""

@@ -13,7 +13,7 @@ import { NONCE_BYTES, sealed, unsealed } from "./sealing.ts";
 const DAY_MS = 24 * 3_600_000;
 /** A presigned URL is valid for up to seven days, and signed with the key of the day on which it was made. */
 const PAST_DAYS = 7;
-/** So gateways can go on for a day without a SuperNode. */
+/** Keys for the next day are included, so that gateways keep working for a day without a SuperNode. */
 const FUTURE_DAYS = 1;
 
 /** Visible ASCII, except the characters that delimit the key in a signature. */
@@ -31,11 +31,11 @@ export function dayKeyOf(secretKey: string, day: string): Buffer {
   return createHmac("sha256", `AWS4${secretKey}`).update(day).digest();
 }
 
-/** What the SuperNode does with the secrets. */
+/** Encrypts and decrypts S3 secrets on the SuperNode, and derives the daily signing keys from them. */
 export class S3Secrets {
   readonly #clusterKey: Buffer;
   readonly #random: Random;
-  /** The last answer, and what it is valid for. It stays the same object, so that it is encoded only once. */
+  /** Cache of the last `signingKeys` result and its inputs. Returning the same object means that it is encoded only once. */
   #known: { readonly accounts: readonly Account[]; readonly today: string; readonly keys: readonly SigningKey[] } | undefined;
 
   constructor(clusterKey: KeyObject, random: Random) {
@@ -48,7 +48,7 @@ export class S3Secrets {
     return sealed(secretKey, this.#keyFor(accessKey), Buffer.from(this.#random.hex(2 * NONCE_BYTES), "hex"));
   }
 
-  /** Undefined: somebody has changed the secret, or another cluster key has sealed it. */
+  /** Decrypts a secret. Undefined if it was tampered with, or encrypted under another cluster key. */
   open({ accessKey, secret }: S3Key): string | undefined {
     return unsealed(secret, this.#keyFor(accessKey));
   }

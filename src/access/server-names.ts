@@ -5,7 +5,7 @@
  * new keys, it has another name there, and all others know that the old one is revoked.
  */
 
-/** For each name, also in certificates. Every cluster has its own CA, so all clusters can use the same names. */
+/** The suffix of every server's TLS name. Each cluster has its own CA, so all clusters can use the same names. */
 const DOMAIN = ".qdfs.internal";
 const CERTIFIED = /^((?:dn|sn)-[1-9]\d{0,6})(?:\.([0-9a-f]{16}))?$/;
 

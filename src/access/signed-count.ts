@@ -1,7 +1,7 @@
 /**
- * Proves that a disk was copied or rolled back to an older state (P33, P34). Each DataNode of a secure cluster signs its commit
- * count now and then, and the others keep the latest one. If they refuse its disk later, they show it. So the refused DataNode
- * sees by its own signature that they are right, and a compromised DataNode cannot end another one.
+ * Proves that a disk was cloned or rolled back (P33, P34). Each DataNode of a secure cluster periodically signs its commit count,
+ * and the others keep the latest one. If they later reject its disk, they present that count. The rejected DataNode can verify
+ * its own signature, so a compromised DataNode cannot force another one to shut down.
  */
 import { createPrivateKey } from "node:crypto";
 import type { HeardDisk } from "../wire/messages.ts";
@@ -40,13 +40,13 @@ function textOf({ run, commits, restoredBy }: SignedCount): string {
   return `${run} ${commits} ${restoredBy}`;
 }
 
-/** RUN COMMITS RESTORED-BY SIGNATURE */
+/** Formats a signed count as `RUN COMMITS RESTORED-BY SIGNATURE`. */
 export function signedCount(count: SignedCount, key: CountKey): string {
   const text = textOf(count);
   return `${text} ${key.sign(bytesOf(text)).toString("base64url")}`;
 }
 
-/** Undefined: the key has not signed it. */
+/** Parses a signed count. Returns undefined if it is malformed or its signature is invalid. */
 export function countIn(signed: unknown, isSigned: CountKey["isSigned"]): SignedCount | undefined {
   const [, incarnation = "", commits, restoredBy = "", signature = ""] = SIGNED.exec(String(signed)) ?? [];
   const count = { run: incarnation, commits: Number(commits), restoredBy };

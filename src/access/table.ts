@@ -1,7 +1,7 @@
 /**
- * Who may ask a server for what on sessions, and about chunks; control-calls.ts has the control plane. Each server applies the
- * tables to every request before it does anything. What is not in them is refused. In an open cluster callers prove nothing, so
- * everything is allowed.
+ * The authorization tables for session requests and chunk transfers; control-calls.ts has those of the control plane. Each server
+ * checks every request against them first, and denies whatever they do not list. In an open cluster callers are not
+ * authenticated, so everything is allowed.
  */
 
 import { QdfsError } from "../base/errors.ts";
@@ -25,7 +25,7 @@ export const SUPERNODES = ["supernode"] as const;
 const REQUESTS = {
   read: READERS,
   mutate: WRITERS,
-  "mutate a webhook": [...WRITERS, "gateway"], // gateways remember there what they have delivered
+  "mutate a webhook": [...WRITERS, "gateway"], // gateways store their delivery progress there
   accept: DATANODES,
   prepare: DATANODES,
   changes: SERVERS,
@@ -54,7 +54,7 @@ export type RequestField = Exclude<keyof RequestBody, "trace">;
 type Special = "mutate a webhook" | "settle anew" | "confirm and share";
 export type RequestKind = keyof typeof REQUESTS;
 
-/** For people who have no token, or one that is worthless. */
+/** Advice for callers who have no token, or a revoked or invalid one. */
 export const LOGIN_ADVICE = "Log in with a token: qdfs login TOKEN. An administrator gets one from qdfs token create";
 
 /** Requests about a chunk. Its owners are registers of files. */
@@ -105,7 +105,7 @@ export function kindOf(request: RequestBody): RequestKind | undefined {
 /** Why the caller may not send this request; undefined: it may. */
 export function refusalOf(kind: RequestKind, request: RequestBody, { grant }: Caller, clock: Clock): QdfsError | undefined {
   if (grant === undefined) return undefined;
-  // A session may have begun long ago.
+  // Check the expiry on every request, because a session can outlive its token.
   const why =
     validateExpiry(grant, clock) ??
     validateRole(kind, REQUESTS[kind], grant) ??
@@ -159,7 +159,7 @@ function validateRole(what: string, allowed: readonly AccessRole[], grant: Grant
   if (allowed.includes(role)) return undefined;
   if (role === "newcomer") return `the token ${name} is for \`qdfs datanode\`, and for nothing else. ${LOGIN_ADVICE}`;
   const needed = [...WRITERS, ...ADMINS].find((one) => allowed.includes(one));
-  // What only servers may do is no concern of people.
+  // For operations reserved for servers, no token is suggested.
   const way =
     needed === undefined
       ? ` (${what})`
@@ -172,15 +172,15 @@ function outside({ mutate, read, fetch, settle, confirm, suspect }: RequestBody,
   const about = mutate ?? read ?? fetch ?? settle ?? confirm ?? suspect;
   const problem = about ? validatePathAccess(grant, about.path) : undefined;
   if (problem !== undefined || !mutate) return problem;
-  // Others finish the move that a claim names, with their own rights.
+  // Check the claim's paths too, because other clients may finish the move with their own permissions.
   const claim = claimIn(mutate);
   const others = [mutate.copy?.from, claim?.to, claim?.from];
   return others.map((other) => (other ? validatePathAccess(grant, other) : undefined)).find((one) => one !== undefined);
 }
 
 /**
- * Changing a bucket's policy is a right of its own. A policy grants with the rights of its author, so it can only be put under
- * the caller's own name, or removed. No other change may bring back somebody else's.
+ * Changing a bucket's policy needs a separate permission. A policy grants with its author's permissions, so a caller may only
+ * store one under its own name, or remove it. Other changes are denied, because they could restore somebody else's policy.
  */
 function policyRefusal({ mutate }: RequestBody, grant: Grant): string | undefined {
   if (!mutate || !isPolicy(mutate.path)) return undefined;

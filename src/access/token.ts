@@ -1,7 +1,7 @@
 /**
- * What somebody needs to enter a secure cluster, in one word: `qdfs1-…@HOST:PORT`. It is used wherever a plain address is used
- * for an open cluster. It holds a fingerprint of the cluster key, so that nobody can pose as the cluster, and the seed of a key
- * (keys.ts). People, services and new DataNodes get the same kind.
+ * The token for a secure cluster: `qdfs1-…@HOST:PORT`. It is used wherever an open cluster takes a plain address. It holds a
+ * fingerprint of the cluster key, so that nobody can pose as the cluster, and the seed of the caller's key (keys.ts). Users,
+ * services and new DataNodes all get this kind of token.
  */
 import { createHash, X509Certificate } from "node:crypto";
 import { QdfsError } from "../base/errors.ts";

@@ -1,4 +1,4 @@
-/** What a person or service sees of the catalogue. The SuperNode decides this for each request. */
+/** Which directories a user or service may list. The SuperNode checks this for each request. */
 import { QdfsError } from "../base/errors.ts";
 import type { Path } from "../base/ids.ts";
 import { checkedDirectory, markerOf } from "../base/register-name.ts";
@@ -6,7 +6,7 @@ import type { Grant } from "../ports.ts";
 import { covers } from "./table.ts";
 
 /**
- * The directories in `directory` that lead to those of the grant. Undefined: all of it may be seen.
+ * The subdirectories of `directory` that lead to the grant's prefixes. Undefined if the grant covers all of `directory`.
  * @throws QdfsError BAD_PATH; ACCESS_DENIED: nothing of it may be seen, or it is to be listed with everything below
  */
 export function wayThrough(directory: string, isRecursive: boolean, grant: Grant | undefined): readonly Path[] | undefined {

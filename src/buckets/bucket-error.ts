@@ -14,7 +14,7 @@ const CODES = {
   ServiceUnavailable: "WRONG_STATE",
 } as const;
 
-/** Not a QdfsError: those who handle the NOT_FOUND of an object must not take a missing bucket for it. */
+/** Deliberately not a QdfsError, so that handlers of an object's NOT_FOUND do not also catch a missing bucket. */
 export class BucketError extends Error {
   readonly code: keyof typeof CODES;
   /** As in `{ BucketName: "photos" }`. */
@@ -28,7 +28,7 @@ export class BucketError extends Error {
   }
 }
 
-/** For the command line and the page. Other errors are returned as they are. */
+/** Converts a BucketError for the command line and the web console. Other errors are returned unchanged. */
 export function asQdfsError(error: unknown, bucket?: string): unknown {
   if (!(error instanceof BucketError)) return error;
   return new QdfsError(CODES[error.code], bucket === undefined ? error.message : `${bucket}: ${error.message}`);

@@ -1,4 +1,4 @@
-/** The settings of a bucket that people choose, in the words of the command line and the page. */
+/** The user-facing settings of a bucket, as the command line and the web console name them. */
 import { QdfsError } from "../base/errors.ts";
 import { parseSize } from "../base/units.ts";
 import type { Bucket, Buckets } from "./buckets.ts";
@@ -9,11 +9,11 @@ export interface ShownOptions {
   readonly public: "read" | "custom" | "none";
   readonly versions: "on" | "off";
   readonly trash: "on" | "off";
-  /** Null: the bucket may grow. */
+  /** The quota, or null if the bucket has none. */
   readonly quotaBytes: number | null;
 }
 
-/** Undefined: it stays as it is. */
+/** Changes to a bucket's settings. An undefined field leaves its setting unchanged. */
 export interface BucketOptions {
   readonly publicRead: boolean | undefined;
   readonly isVersioned: boolean | undefined;
@@ -54,7 +54,10 @@ function choice(flag: string, value: string | undefined, yes: string, no: string
   throw new QdfsError("BAD_USAGE", `${flag} takes ${yes} or ${no}`);
 }
 
-/** What is likeliest to be refused comes first, so that nothing else has changed then. @throws BucketError */
+/**
+ * Applies the options, starting with those most likely to be rejected, so that a failure usually changes nothing.
+ * @throws BucketError
+ */
 export async function applyOptions(buckets: Buckets, name: string, options: BucketOptions, by: string): Promise<void> {
   const { publicRead, isVersioned, hasTrash, quotaBytes } = options;
   if (hasTrash !== undefined) await buckets.changeEverywhere(name, () => ({ hasNoTrash: hasTrash ? undefined : true }), by);

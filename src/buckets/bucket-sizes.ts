@@ -6,9 +6,9 @@ import type { Runtime } from "../ports.ts";
 import type { ClusterMap, UsageReply } from "../wire/messages.ts";
 import { Recent } from "./recent.ts";
 
-/** Counting is work for all servers, so it is not done for each write. */
+/** How long a bucket's size is cached. Counting involves all servers, so it is not done for each write. */
 export const SIZE_KNOWN_MS = 5_000;
-/** A write does not wait longer than this. */
+/** How long a write waits for the size of its bucket. */
 export const SIZE_PATIENCE_MS = 1_000;
 
 /** What counts against a quota: the bytes of the objects, and those of their versions if the bucket keeps them. */

@@ -7,9 +7,9 @@
  *
  * `qdfs rm -r` deletes the directory, but not the settings. An S3 client can then create the bucket again.
  *
- * Gateways remember for a second that a bucket exists, so by the third rule a put could bring back one that was just removed. Two
- * looks prevent that. A writer looks again after its write, and takes the write back if the bucket is gone. And who removes a
- * bucket looks again after that second, and puts the bucket back if something has been written.
+ * Gateways cache for a second that a bucket exists, so by the third rule a put could recreate one that was just deleted. Two
+ * checks prevent that. A writer checks again after its write, and undoes the write if the bucket is gone. The client that deletes
+ * a bucket checks again after that second, and restores the bucket if something has been written.
  */
 
 import { codeOf } from "../base/errors.ts";
@@ -41,7 +41,7 @@ import {
 import { lostRace, unchanged } from "./unchanged.ts";
 import { currentVersion, hasBegun, statusOf, storedId, switched } from "./versions.ts";
 
-/** Each time that a change of the settings is tried again, another one has succeeded. */
+/** Retry limit for conflicting changes of the settings. Each conflict means that another change succeeded. */
 const CHANGE_TRIES_MAX = 100;
 
 export interface Bucket extends BucketSettings {
@@ -66,9 +66,9 @@ interface Directory {
 export class Buckets {
   readonly #client: Client;
   readonly #runtime: Pick<Runtime, "clock" | "timers">;
-  /** Undefined: the bucket has no settings, or does not exist. */
+  /** Cache of stored settings. A cached undefined means that the bucket has no settings, or does not exist. */
   readonly #settings: Recent<BucketSettings | undefined>;
-  /** For buckets without stored settings. */
+  /** Cache of the default settings of buckets that exist only as directories. */
   readonly #directories: Recent<BucketSettings>;
   readonly #sizes: BucketSizes;
 
@@ -100,7 +100,7 @@ export class Buckets {
     return (await this.#stored(name))?.settings;
   }
 
-  /** To be called after each write of an object. @throws BucketError NoSuchBucket: the write has been taken back */
+  /** Checks after each write of an object that its bucket still exists. @throws BucketError NoSuchBucket: the write was undone */
   async confirmWrite(name: string, path: string, written: VersionId): Promise<void> {
     const marked = async (): Promise<BucketSettings> => {
       const marker = await currentVersion({ client: this.#client }, markerOf(`/${name}`));
@@ -227,7 +227,7 @@ export class Buckets {
 
   /** The settings of a new bucket. `left`: those of a deleted bucket of that name, whose versions may have to stay. */
   async #firstSettings(name: string, left: BucketSettings | undefined, hasLock: boolean): Promise<BucketSettings> {
-    // A policy that `qdfs rm -r` has left goes on denying.
+    // A policy that `qdfs rm -r` left behind still applies its Deny statements.
     const settings = { ...defaultSettings(this.#runtime.clock.wallMs()), hasDeny: left?.hasDeny };
     const marker = markerOf(`/${name}`);
     const isEmpty = left === undefined || !(await this.hasVersions(left.versioned, marker, marker));
@@ -303,7 +303,7 @@ export class Buckets {
   }
 
   /**
-   * Turning it off ends all that policy and ACLs grant to callers without a key, too.
+   * Turns public read on or off. Turning it off also revokes all anonymous access that the policy and ACLs grant.
    * @throws BucketError NoSuchBucket; AccessDenied: the public access block forbids it
    */
   async setPublicRead(name: string, publicRead: boolean, by: string): Promise<void> {
@@ -316,7 +316,7 @@ export class Buckets {
   }
 
   /**
-   * Takes a second. Removes the bucket's policy, too, which needs that right.
+   * Deletes an empty bucket, which takes a second. Also deletes its policy, which requires the permission to change policies.
    * @throws BucketError NoSuchBucket, BucketNotEmpty
    */
   async remove(name: string, by: string): Promise<void> {
@@ -342,7 +342,7 @@ export class Buckets {
     }
   }
 
-  /** False: somebody has created a new bucket of this name. */
+  /** Restores a deleted bucket. Returns false if somebody has meanwhile created a new bucket with this name. */
   async #putBack(name: string, settings: BucketSettings, by: string): Promise<boolean> {
     await this.makeDirectory(name, by);
     try {
@@ -355,7 +355,7 @@ export class Buckets {
   }
 
   /**
-   * Otherwise they would keep their space, and be part of the next bucket of this name.
+   * Aborts the bucket's multipart uploads, which would otherwise keep using space and reappear in a new bucket of this name.
    * @throws BucketError ServiceUnavailable
    */
   async #abortUploads(marker: string): Promise<void> {
@@ -390,7 +390,7 @@ export class Buckets {
     return (await Promise.all(found)).flat();
   }
 
-  /** All pages. @throws BucketError ServiceUnavailable */
+  /** Yields the names from all pages of a listing. @throws BucketError ServiceUnavailable */
   async *#names(prefix: string, options: NamesOptions): AsyncGenerator<NameEntry, undefined> {
     for (let { after = "" } = options, more = true; more; ) {
       const page = await this.#client.names(prefix, { ...options, after });

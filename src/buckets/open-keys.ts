@@ -10,11 +10,14 @@ export interface AccessKey {
   readonly secretKey: string;
 }
 
-/** The last one is always that of a gateway. A gateway that is given none shows it, and the page of `qdfs up` asks for it. */
+/**
+ * A key of an open cluster. The last in the list is always a gateway's key: a gateway started without a key prints it, and the
+ * web console of `qdfs up` asks for it.
+ */
 export interface OpenKey extends AccessKey {
-  /** It stays when `qdfs up` gets another key. */
+  /** The key is not revoked when `qdfs up` is started with another key. */
   readonly isAdded?: boolean;
-  /** Undefined: a gateway has stored the key at its start. */
+  /** The key's name. Undefined for a key that a gateway stored at startup. */
   readonly name?: string;
   readonly madeAtMs?: number;
 }
@@ -41,7 +44,7 @@ export async function readOpenKeys(client: Client, timeoutMs?: number): Promise<
   return (await read(client, timeoutMs))?.keys;
 }
 
-/** Each time that a change is tried again, another one has succeeded. */
+/** Retry limit for conflicting changes of the keys. Each conflict means that another change succeeded. */
 const CHANGE_TRIES_MAX = 100;
 
 /** Returns the keys after the change. @throws QdfsError CORRUPT, and what `changed` throws */

@@ -3,7 +3,7 @@ import type { Clock } from "../ports.ts";
 
 const KNOWN_MAX = 10_000;
 
-/** Remembers what was read a moment ago. A value counts from the beginning of its read, which callers share. */
+/** A cache with a short TTL, measured from the start of each read. Concurrent callers share one read. */
 export class Recent<Value> {
   readonly #clock: Clock;
   readonly #knownMs: number;

@@ -14,10 +14,10 @@ export type WantedKey = Omit<Account, "key" | "madeAtMs">;
 
 export interface ListedKey extends WantedKey {
   readonly accessKey: string;
-  /** 0: not known. The same goes for `seenAtMs`. */
+  /** The creation time, or 0 if unknown. `seenAtMs` is also 0 if unknown. */
   readonly madeAtMs: number;
   readonly seenAtMs: number;
-  /** A gateway of an open cluster has stored it at its start, so it cannot be revoked. */
+  /** A gateway of an open cluster stored this key at startup, so it cannot be revoked. */
   readonly isOfGateway: boolean;
 }
 

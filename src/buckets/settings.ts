@@ -46,8 +46,8 @@ export interface NotificationRule {
 }
 
 /**
- * What policy and ACLs grant to callers without a key. It all ends when the bucket is made private: the policy and the objects
- * name the id, and later grants get another one.
+ * The anonymous access that the policy and ACLs grant. Making the bucket private revokes all of it: the policy and the objects
+ * refer to `id`, and later grants get a new one.
  */
 export interface PublicGrants {
   readonly id: string;
@@ -58,12 +58,12 @@ export interface PublicGrants {
   readonly isListed?: boolean;
 }
 
-/** As in S3. The first and the third refuse new grants. The others take the effect from those that exist. */
+/** As in S3: the two `block` flags reject new public grants, and the other two disable existing ones. */
 export type PublicAccessBlock = Readonly<
   Record<"blockPublicAcls" | "ignorePublicAcls" | "blockPublicPolicy" | "restrictPublicBuckets", boolean>
 >;
 
-/** Everything has the same owner. So only the first has an effect: it turns ACLs off. */
+/** The ownership settings of S3. Everything has the same owner, so only BucketOwnerEnforced has an effect: it disables ACLs. */
 export const OWNERSHIPS = ["BucketOwnerEnforced", "BucketOwnerPreferred", "ObjectWriter"] as const;
 
 /** Where a website sends a browser. What is undefined stays as it is in the request. */
@@ -73,7 +73,7 @@ export interface Redirect {
   /** Default: 301. */
   readonly status?: number;
   readonly newKey?: string;
-  /** In place of the rule's prefix. */
+  /** Replaces the rule's prefix in the key. */
   readonly newPrefix?: string;
 }
 
@@ -100,7 +100,7 @@ export interface BucketSettings {
   readonly cors: readonly CorsRule[];
   /** When versioning was on. */
   readonly versioned: Periods;
-  /** The DataNodes apply them. */
+  /** The lifecycle rules, which the DataNodes apply. */
   readonly lifecycle: readonly LifecycleRule[];
   readonly notifications: readonly NotificationRule[];
   /** Undefined: versions of the bucket cannot be locked. */
@@ -114,18 +114,18 @@ export interface BucketSettings {
   readonly tags?: readonly (readonly [name: string, value: string])[];
 }
 
-/** 1,000 lifecycle rules with the longest ids, prefixes and tags have less. */
+/** Limit on decompressed lifecycle rules. It exceeds 1,000 rules with the longest IDs, prefixes and tags. */
 const UNPACKED_BYTES_MAX = 16 * 1024 * 1024;
 
 /** Stored for `publicRead` if there are only other public grants. */
 const GRANTED = "granted";
 
-/** Undefined if it is missing or does not fit. */
+/** An optional field that becomes undefined if it is invalid. */
 function maybe<Schema extends v.GenericSchema>(schema: Schema) {
   return v.fallback(v.optional(schema), undefined);
 }
 
-/** The items of a list that fit. */
+/** A list whose invalid items are dropped. */
 function listOf<Schema extends v.GenericSchema>(item: Schema) {
   const fitting = (items: unknown) => (Array.isArray(items) ? items.filter((one) => v.is(item, one)) : []);
   return v.pipe(v.optional(v.unknown(), []), v.transform(fitting), v.array(item));
@@ -276,7 +276,7 @@ export function aclsInForce({ publicGrants, publicAccessBlock, ownership }: Buck
 }
 
 /**
- * One rule that holds many, compressed. It is turned off. So older programs do not apply it, keep it when they change another
+ * Compresses many lifecycle rules into one disabled rule. Older releases do not apply it, keep it when they change another
  * setting, and replace it when they change the rules.
  */
 function packRules(rules: readonly LifecycleRule[]): LifecycleRule & { readonly packed: string } {

@@ -15,7 +15,7 @@ export interface WantedLink {
   readonly endpoint: string;
   readonly region: string;
   readonly lifetimeMs: number;
-  /** Undefined: that of the gateways of an open cluster. */
+  /** The key that signs the link. Undefined: the gateways' key in an open cluster. */
   readonly key: AccessKey | undefined;
 }
 

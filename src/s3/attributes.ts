@@ -24,11 +24,13 @@ const KEPT = ["cache-control", "content-disposition", "content-language", "expir
 /** The content type of S3 objects without one. */
 const TYPE_DEFAULT = "binary/octet-stream";
 const TAGS_MAX = 10;
-/** The tags share the headers of a version with its checksums, its lock and the like. */
+/** Size limit of an object's tags. They share the version's header space with its checksums, object lock and so on. */
 const TAGS_BYTES_MAX = HEADERS_BYTES_MAX - 512;
 
 export const STORAGE_CLASS = "x-amz-storage-class";
-/** Clients do not read an object with the label of an archive. These objects can be read, so they are STANDARD. */
+/**
+ * Storage classes that are stored as STANDARD. That includes the archive classes, because clients refuse to read such objects.
+ */
 const UNLABELLED = ["", "STANDARD", "GLACIER", "DEEP_ARCHIVE"];
 export const REDIRECT = "x-amz-website-redirect-location";
 
@@ -39,12 +41,12 @@ export const PARTS = "x-qdfs-parts";
 export const UPLOAD = "x-qdfs-upload";
 /** `Copy` or `Post`, if one of these requests created a version. Notifications report this. */
 export const MADE_BY = "x-qdfs-made-by";
-/** The object has the ACL public-read, while the public grants of its bucket have this id. */
+/** Marks an object as public-read. It applies only while its value equals the ID of the bucket's public grants. */
 export const PUBLIC_ACL = "x-qdfs-public";
 /** Stored headers that are not sent as they are. */
 const HIDDEN: readonly string[] = ["etag", TAGGING, PARTS, UPLOAD, MADE_BY, PUBLIC_ACL, TIME_SET_AFTER];
 
-/** Without quotes. A file that was not written through S3 has no MD5, so its ETag must not look like one. */
+/** The ETag without quotes. A file that was not written through S3 has no MD5, so its ETag must not look like one. */
 export function etagOf({ headers, checksum, version }: Pick<FileVersion, "headers" | "checksum" | "version">): string {
   return headers.etag ?? `${checksum.replace("xxh3:", "")}-${version}`;
 }
@@ -83,7 +85,7 @@ function modifiedAt(mtime: string | undefined): { readonly modifiedAtMs?: number
   return Math.abs(ms) < DATE_MS_MAX ? { modifiedAtMs: ms } : {};
 }
 
-/** Undefined: the file was modified when it was written. The two clocks may differ slightly. */
+/** The file's own mtime, or undefined if it equals the time of the write, allowing a second for clock skew. */
 export function modifiedBefore({
   modifiedAtMs,
   writtenAtMs,
@@ -107,7 +109,7 @@ export function taggingIn(sent: XmlNode): string {
   return encodeTags(tagsIn(sent.first("TagSet")));
 }
 
-/** Like a query, but letters outside ASCII stay as they are, which takes a third of the space. */
+/** Encodes tags like a query string, but leaves non-ASCII characters unescaped, which takes a third of the space. */
 function encodeTags(tags: Tags): string {
   const encode = (text: string) =>
     text.replace(/[ -~\p{Cc}]+/gu, (ascii) => new URLSearchParams({ "": ascii }).toString().slice(1));
@@ -150,7 +152,7 @@ export function partSizes({ headers, sizeBytes }: Pick<FileVersion, "headers" | 
   return sizes;
 }
 
-/** The checksums among the stored headers, and their type. That of an object which came in one piece is not stored. */
+/** The checksum headers of a version, with their type. The type is not stored for single-part objects: it is FULL_OBJECT. */
 export function checksumHeaders(headers: FileVersion["headers"]): Record<string, string> {
   const checksums = Object.entries(headers).filter(([name]) => algorithmOf(name) !== undefined);
   if (checksums.length === 0) return {};
@@ -168,7 +170,7 @@ export function checksumElements(headers: FileVersion["headers"]): Record<string
   return elements;
 }
 
-/** The headers of an answer that describes a version. `checksums`: those of the bytes that it is about, if they are known. */
+/** The response headers that describe a version. `checksums`: the checksums of the bytes being returned, if known. */
 export function headersOf(
   request: S3Request,
   version: FileVersion,
@@ -205,7 +207,7 @@ export function validatorsOf(request: S3Request, version: FileVersion): Record<s
   return Object.fromEntries(all.filter(([name]) => ["etag", "last-modified", "cache-control", "expires"].includes(name)));
 }
 
-/** `qdfs put` stores no content type, and a browser shows no page without one. Bun knows the types, and opens no file for it. */
+/** The stored content type, or one guessed from the extension, because `qdfs put` stores none. `Bun.file` opens no file here. */
 export function contentTypeOf(key: string, { contentType }: Pick<FileVersion, "contentType">): string {
   if (contentType !== "") return contentType;
   const type = Bun.file(`name${/\.\w{1,16}$/.exec(key)?.[0].toLowerCase() ?? ""}`).type;

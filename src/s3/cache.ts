@@ -1,9 +1,9 @@
-/** The cache of `qdfs s3 --cache`. It holds only chunks. Each request still reads its head, with the rights of its signer. */
+/** The chunk cache of `qdfs s3 --cache`. Each request still reads the object's head, with the permissions of its signer. */
 import { metric } from "../base/exposition.ts";
 import type { CacheRead, Cancel, ChunkCache, OpenChunkCache, Runtime } from "../ports.ts";
 import type { ClusterMap } from "../wire/messages.ts";
 
-/** How often a gateway without requests looks whether it must encrypt. */
+/** How often an idle gateway checks whether the cache must be encrypted. */
 const CHECK_MS = 5_000;
 
 export class GatewayCache implements ChunkCache {
@@ -56,8 +56,8 @@ export class GatewayCache implements ChunkCache {
   }
 
   /**
-   * Encryption is promised for all objects or for none (gateway/encryption.ts), and the read of a head brings the map that says
-   * so. One encrypted DataNode is reason enough, because its operator wants nothing in clear on disks.
+   * Turns on cache encryption once the cluster map shows encryption, which covers all objects or none (gateway/encryption.ts).
+   * One encrypted DataNode is enough, because its operator wants no unencrypted data on disk.
    */
   #checkEncryption(): void {
     if (this.#isEncrypted) return;

@@ -7,9 +7,9 @@ import { xml } from "./xml.ts";
 
 /** The limit of the runtime's HTTP parser, which cannot be configured. */
 export const S3_HEADERS_MAX = 198;
-/** A connection is closed if nothing moves on it for this long. The client has gone, or it reads less than 7 KiB a second. */
+/** A connection without any traffic for this long is closed. The client is gone, or reads less than 7 KiB a second. */
 const STALLED_MS = 10 * 60_000;
-/** A connection is closed at most this fraction of the idle timeout late. */
+/** How often connections are checked per idle timeout, which bounds how late an idle one is closed. */
 const CHECKS_PER_TIMEOUT = 24;
 
 /** `idleMs`: how long a connection may take to send the headers of its next request. */
@@ -18,7 +18,7 @@ export function connectionLimits(idleMs = S3_IDLE_MS): ServerOptions {
     maxHeaderSize: HTTP_HEAD_BYTES_MAX,
     // An upload may take hours, but by default Node ends each request after five minutes.
     requestTimeout: 0,
-    // Without a request timeout, there is no default for this one.
+    // With `requestTimeout` disabled, `headersTimeout` has no default.
     headersTimeout: idleMs,
     keepAliveTimeout: idleMs,
     connectionsCheckingInterval: Math.ceil(idleMs / CHECKS_PER_TIMEOUT),
@@ -53,7 +53,7 @@ export class OpenResponses {
   }
 }
 
-/** If the headers have been sent, the client is not told. It finds the connection closed, as after an idle timeout. */
+/** Closes the connection after this response. If the headers are already sent, the client gets no `Connection: close`. */
 function closeAfter(response: ServerResponse): void {
   const { socket } = response;
   if (response.headersSent) response.once("finish", () => socket?.end());

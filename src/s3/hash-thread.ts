@@ -8,16 +8,16 @@ import { Semaphore } from "../base/semaphore.ts";
 import { KIB } from "../limits.ts";
 import type { Message, Reply } from "./hash-worker.ts";
 
-/** A thread hashes bodies that are larger than this. */
+/** Bodies larger than this are hashed in the worker thread. */
 const INLINE_HASH_BYTES_MAX = 256 * KIB;
-/** The memory that it shares with the main thread. A block takes the largest piece that a socket delivers. */
+/** The block size of the memory shared with the worker. A block holds the largest piece that a socket delivers. */
 const HASH_BLOCK_BYTES = 512 * KIB;
 const HASH_BLOCKS = 16;
 
 export interface BodyHash {
   /** The piece may be overwritten as soon as this resolves. */
   update(piece: Uint8Array): Promise<void>;
-  /** In the order of the algorithms. Must be called at the end, even if the body was cut off. */
+  /** The digests, in the order of the algorithms. Must be called at the end, even if the body was truncated. */
   digests(): Promise<readonly Buffer[]>;
 }
 

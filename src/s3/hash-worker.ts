@@ -4,14 +4,14 @@ import { createHash, type Hash } from "node:crypto";
 /** Messages about one body arrive in order. They have only numbers and strings, which are much cheaper to pass than buffers. */
 interface Block {
   readonly body: number;
-  /** With commas between them. */
+  /** The names of the hash algorithms, separated by commas. */
   readonly algorithms: string;
-  /** The next bytes in the shared memory. None: the body has ended. */
+  /** The offset of the next bytes in the shared memory. A `sizeBytes` of 0 marks the end of the body. */
   readonly start: number;
   readonly sizeBytes: number;
 }
 
-/** The shared memory comes first. */
+/** The first message is the shared memory, and all later ones are blocks. */
 export type Message = SharedArrayBuffer | Block;
 
 /** The start of a block that can be used again, or the result. */

@@ -5,7 +5,7 @@ import type { Client } from "../client/client.ts";
 import { lacksShards, type ObservedMap, writableWith } from "../cluster/health.ts";
 import type { Clock } from "../ports.ts";
 
-/** Anybody may ask, so the DataNodes are not asked again at once. */
+/** How long a result is cached. Health checks are unauthenticated, so they must not each query the DataNodes. */
 const KNOWN_MS = 250;
 
 type Condition = (map: ObservedMap, answering: ReadonlySet<NodeNumber>) => boolean;
@@ -39,14 +39,14 @@ export class Health {
   readonly #isWholeCluster: boolean;
   readonly #looks = new Map<Condition, { readonly holds: Promise<boolean>; untilMs: number }>();
 
-  /** `isWholeCluster`: the cluster ends with this gateway. */
+  /** `isWholeCluster`: the whole cluster runs together with this gateway, and stops with it. */
   constructor(client: Pick<Client, "untilAnswering">, clock: Clock, isWholeCluster: boolean) {
     this.#client = client;
     this.#clock = clock;
     this.#isWholeCluster = isWholeCluster;
   }
 
-  /** Undefined: this is no health check. A signed request is none, so S3 clients can use a bucket called minio. */
+  /** Returns undefined if the request is not a health check. Signed requests are not, so a bucket called minio stays usable. */
   answer(method: string, target: string, authorization: string | undefined): Promise<HealthAnswer> | undefined {
     const [typed = "", query] = target.split("?", 2);
     const path = typed.replace(/\/$/, "");

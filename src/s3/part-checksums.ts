@@ -10,9 +10,9 @@ import { algorithmOf, isChecksum } from "./checksums.ts";
 
 type Headers = FileVersion["headers"];
 
-/** The checksums in the order of the parts, joined, in base64. Gateways that do not know it treat it like a checksum. */
+/** The stored header with the parts' checksums, concatenated in base64. Older gateways treat it like any checksum header. */
 const PART_CHECKSUMS = "x-amz-checksum-parts";
-/** Every read of an object fetches them. That is 1,000 parts with CRC32, 500 with CRC64NVME, or 125 with SHA256. */
+/** A small limit, because every read fetches the header. It fits 1,000 parts with CRC32, 500 with CRC64NVME, 125 with SHA256. */
 const PART_CHECKSUMS_BYTES_MAX = 4_000;
 
 /** The name of the header with the object's checksum. */
@@ -29,7 +29,7 @@ export function withPartChecksums(headers: Headers, parts: readonly { readonly h
   return withinLimit({ ...headers, [PART_CHECKSUMS]: joined.toString("base64") });
 }
 
-/** Whether a version can have these headers. */
+/** Whether these headers fit into the size limit of a version. */
 export function fits(headers: Headers): boolean {
   return textBytes(headers) <= HEADERS_BYTES_MAX;
 }

@@ -14,7 +14,7 @@ import { ALGORITHM, signerOf, timeOf } from "./signature.ts";
 import { signV2 } from "./signature-v2.ts";
 import { xml } from "./xml.ts";
 
-/** Everything before the file in a form. */
+/** Size limit for everything in a form that precedes the file. */
 const FORM_BYTES_MAX = 20 * KIB;
 
 /** In any field, this stands for the name of the file. */
@@ -64,7 +64,10 @@ export async function parsePostForm(
   return { request: put, signed, payload: payloadOf(put, undefined, fileOf(reader, mark, range)) };
 }
 
-/** The result is bounded, because many placeholders and a long name would multiply. @throws S3Error EntityTooLarge */
+/**
+ * Replaces the file name placeholder in all fields, with a size limit, because many placeholders multiply a long name.
+ * @throws S3Error EntityTooLarge
+ */
 function insertFileName(fields: Map<string, string>, fileName: string): void {
   let insertedBytes = 0;
   for (const [name, value] of fields) {
@@ -128,7 +131,7 @@ async function* afterLine(source: AsyncIterable<Uint8Array>): AsyncGenerator<Uin
 interface Fields {
   /** Names in lower case. */
   readonly fields: Map<string, string>;
-  /** Without directories. */
+  /** The name of the uploaded file, without directories. */
   readonly fileName: string;
 }
 

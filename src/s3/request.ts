@@ -6,9 +6,9 @@ export interface S3Request {
   readonly method: string;
   /** Still encoded, exactly as received, because the signature covers it. */
   readonly path: string;
-  /** "": none */
+  /** The bucket name, or "" if the request names none. */
   readonly bucket: string;
-  /** Decoded, but not normalised. "": none */
+  /** The object key, decoded but not normalised, or "" if the request names none. */
   readonly key: string;
   /** Decoded. A name without "=" has the value "". If a name is repeated, the first value counts. */
   readonly query: ReadonlyMap<string, string>;

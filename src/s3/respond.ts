@@ -63,8 +63,8 @@ function isStillSending({ headers, readableEnded }: IncomingMessage): boolean {
 }
 
 /**
- * Waits until the client has sent its body, or has gone. The end of an answer closes the connection of a client that asked for
- * that, as nginx does. With unread bytes this resets the connection, and the client loses the answer.
+ * Waits until the client has sent its body or disconnected. Ending the response closes the connection if the client asked for
+ * that, as nginx does. With unread request data, that causes a TCP reset, and the client loses the response.
  */
 async function bodyEnd(request: IncomingMessage, timers: Timers): Promise<void> {
   const { promise, resolve } = Promise.withResolvers<void>();

@@ -113,7 +113,7 @@ export function noSuchObject(details: S3Details = {}, more: More = {}): S3Error 
   return new S3Error("NoSuchKey", "The specified key does not exist.", details, more);
 }
 
-/** Most clients show only the message, so it says what is not supported. */
+/** The error for an unsupported feature. Most clients show only the message, so it names the feature. */
 export function refused(what: string, hint = ""): S3Error {
   return new S3Error("NotImplemented", `qdfs does not support ${what}.${hint}`);
 }

@@ -6,7 +6,7 @@ import { type S3Details, S3Error } from "./s3-error.ts";
 /** The secret of an access key. In a secure cluster, usually only keys derived from it for certain days (access/s3-keys.ts). */
 export type Secret = string | ReadonlyMap<string, Uint8Array>;
 
-/** `token`: that of temporary credentials. Undefined: there is no such access key. */
+/** Looks up the secret of an access key; undefined if it is unknown. `token`: the session token of temporary credentials. */
 export type Secrets = (accessKey: string, token?: string) => Secret | undefined;
 
 /** Signs the chunks of a body, and their trailer. */
@@ -19,9 +19,9 @@ export interface ChunkSigner {
 
 export interface Signed {
   readonly accessKey: string;
-  /** That of temporary credentials. */
+  /** The session token, for temporary credentials. */
   readonly token: string | undefined;
-  /** These two are named as in the conditions of policies. */
+  /** `algorithm` and `authType` have the values of the policy condition keys s3:signatureversion and s3:authType. */
   readonly algorithm: "AWS4-HMAC-SHA256" | "AWS";
   readonly authType: "REST-HEADER" | "REST-QUERY-STRING" | "POST";
   /** The time that the signature names. Absent for signatures of version 2. */

@@ -33,7 +33,7 @@ import { Webhook, type WebhookOptions } from "./webhooks/webhook.ts";
 
 interface CacheOptions {
   readonly directory: string;
-  /** Of what is on disk. */
+  /** Size limit of the cache on disk. */
   readonly sizeBytes: number;
 }
 
@@ -43,20 +43,20 @@ export interface S3Options {
   readonly port: number;
   /** HOST:PORT of the cluster's servers. */
   readonly addresses: readonly string[];
-  /** What the gateway says when a client asks for its region. */
+  /** The region that the gateway reports to clients. */
   readonly region: string;
   /** The only region that clients may use. By default, any will do, as with MinIO, because it has no meaning here. */
   readonly requiredRegion?: string | undefined;
   readonly domain?: string | undefined;
   /** An access key that clients already use. Only for an open cluster. */
   readonly key?: AccessKey | undefined;
-  /** What `key` is to the cluster. The default is "added". */
+  /** Whether `key` is added to the cluster's keys or replaces earlier ones. The default is "added". */
   readonly keyUse?: KeyUse;
   /** Web pages from these origins may use buckets that have no CORS rules. */
   readonly corsOrigins?: readonly string[];
-  /** Whether a proxy at this address is believed about a client's address and protocol. */
+  /** Whether a reverse proxy at this address is trusted to report a client's address and protocol. */
   readonly isTrustedProxy?: (address: string) => boolean;
-  /** The cluster ends with this gateway. */
+  /** The whole cluster runs together with this gateway, and stops with it. */
   readonly isWholeCluster?: boolean;
   /** If set, the endpoint speaks HTTPS. When the files change, new connections get the new certificate. */
   readonly tls?: CertificateFiles | undefined;
@@ -66,7 +66,7 @@ export interface S3Options {
   readonly webhooks?: readonly WebhookOptions[];
   /** Who may read the metrics of the whole cluster through this gateway. */
   readonly metricsAccess?: MetricsAccess;
-  /** Where chunks are kept that were read. */
+  /** The on-disk cache for chunks that were read. */
   readonly cache?: CacheOptions | undefined;
   readonly runtime: Runtime;
 }
@@ -82,7 +82,7 @@ export interface S3Server extends AccessKey {
   drain(): Promise<void>;
 }
 
-/** No bucket has such a name. */
+/** The path of the gateway's own metrics. It is not a valid bucket name, so it cannot collide with one. */
 const METRICS_TARGET = "/.metrics";
 
 /**

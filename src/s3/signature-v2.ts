@@ -87,7 +87,7 @@ function claimOfHeaders(headers: S3Request["headers"], nowMs: number): Claim {
       "A signed request needs the header x-amz-date or Date, as in Fri, 24 May 2013 00:00:00 GMT.",
     );
   checkSkew(sent, sentMs, nowMs);
-  // x-amz-date is signed among the headers, and Date is then left out. boto3 signs it all the same.
+  // With x-amz-date, the Date header should be signed as empty, but boto3 signs its value anyway.
   return { accessKey, signature, authType: "REST-HEADER", dates: headers.has("x-amz-date") ? ["", date] : [date] };
 }
 
@@ -95,12 +95,12 @@ function claimOfQuery(query: S3Request["query"], nowMs: number): Claim {
   const expires = query.get("Expires") ?? "";
   if (!/^\d{1,11}$/.test(expires)) throw new S3Error("AccessDenied", "Expires must be a Unix time in seconds.");
   if (nowMs > Number(expires) * 1_000) throw new S3Error("AccessDenied", "Request has expired");
-  // Base64 has no space. It is a plus that the client has not encoded.
+  // Base64 has no spaces, so a space is a "+" that the client did not encode.
   const signature = (query.get("Signature") ?? "").replaceAll(" ", "+");
   return { accessKey: query.get("AWSAccessKeyId") ?? "", signature, authType: "REST-QUERY-STRING", dates: [expires] };
 }
 
-/** Of several values, the one that takes effect (withHeadersOfUrl). */
+/** The signed headers, from both headers and query. Of several values, the effective one is used (see withHeadersOfUrl). */
 function signedHeadersOf({ headers, query }: S3Request): ReadonlyMap<string, string> {
   const all = [...[...query].reverse(), ...headers].filter(([name]) => HEADER.test(name));
   return new Map(all.map(([name, value]) => [name.toLowerCase(), value.trim()]));
@@ -119,9 +119,9 @@ function resourcesOf({ path, bucket, key, query }: S3Request, known: ReadonlySet
 }
 
 /**
- * Whoever has a request can add to its query. So a write must be covered in full. A URL is made to be handed on, so it may only
- * have extras without a meaning, like the `?v=2` of a web page. A read that is signed in its headers may have anything: no client
- * signs the prefix of a listing.
+ * Rejects unsigned query parameters, which anybody who has the request could add. A write must be signed in full. A presigned URL
+ * is meant to be shared, so it may have only meaningless extras, like the `?v=2` of a web page. A read that is signed in its
+ * headers may have any parameters, because no client signs the prefix of a listing.
  */
 function requireCovered({ method, key, query }: S3Request, covered: ReadonlySet<string>, authType: Signed["authType"]): void {
   const isRead = method === "GET" || method === "HEAD";

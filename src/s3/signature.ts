@@ -17,7 +17,7 @@ import { isSignedWithV2, verifySignatureV2 } from "./signature-v2.ts";
 export const ALGORITHM = "AWS4-HMAC-SHA256";
 
 /**
- * What a signature takes as one space in a header. Some clients count all of Unicode's, such as U+202F in names of screenshots.
+ * Whitespace that is collapsed in signed headers. Some clients include Unicode spaces, such as U+202F in screenshot names.
  */
 const SPACES = /[ \t]+/g;
 const UNICODE_SPACES = /\s+/g;
@@ -216,7 +216,7 @@ function checkSignedHeaders(headers: ReadonlyMap<string, string>, signed: readon
 }
 
 /**
- * Headers that concern only one connection, with the one value that they can have. A client may sign them, and nginx remove them.
+ * Hop-by-hop headers that a client may sign and a proxy such as nginx may remove, with the only value that each can have.
  */
 const REMOVED_BY_PROXIES: ReadonlyMap<string, string> = new Map([
   ["expect", "100-continue"],

@@ -1,4 +1,4 @@
-/** The elements that an XML document of a request may have. An element that nobody reads would be a request that is ignored. */
+/** The elements allowed in a request's XML. Unknown ones are rejected, because ignoring them would ignore part of the request. */
 import { assert } from "../base/errors.ts";
 import type { XmlNode } from "./parse-xml.ts";
 import { refused, S3Error } from "./s3-error.ts";
@@ -25,7 +25,8 @@ export function xmlShape(notation: string): XmlShape {
 }
 
 /**
- * Clients have different names for a root element. So its name counts only if it is empty, and nothing else shows what it is.
+ * Validates a document against its shape. Clients name root elements differently, so the root's name is checked only if it is
+ * empty.
  * @throws S3Error MalformedXML; NotImplemented: the shape has no such element
  */
 export function validateXml(root: XmlNode, shape: XmlShape): void {

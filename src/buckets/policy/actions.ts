@@ -1,6 +1,6 @@
 /** The actions that a policy can name, without `s3:`. */
 
-/** Their resource is an object. */
+/** The actions whose resource is an object. */
 const OF_OBJECTS = [
   "AbortMultipartUpload",
   "BypassGovernanceRetention",
@@ -28,7 +28,7 @@ const OF_OBJECTS = [
   "PutObjectVersionTagging",
 ] as const;
 
-/** Only a key that may change policies has these. No policy grants them. */
+/** Actions reserved for keys with the permission to change policies. No policy can grant them. */
 export const POLICY_CHANGES = ["PutBucketPolicy", "DeleteBucketPolicy", "PutBucketPublicAccessBlock"] as const;
 
 const OF_BUCKETS = [
@@ -72,7 +72,9 @@ const OF_BUCKETS = [
   "TagResource",
 ] as const;
 
-/** A release accepted these with any resource, because it did not serve them. The policies that it stored must stay valid. */
+/**
+ * An earlier release did not implement these actions and accepted them with any resource. Its stored policies must stay valid.
+ */
 export const SERVED_LATER: readonly Action[] = ["ListenBucketNotification", "TagResource"];
 
 export type Action = (typeof OF_OBJECTS)[number] | (typeof OF_BUCKETS)[number];

@@ -12,7 +12,7 @@ export interface Condition {
   readonly key: string;
   /** `values`: those that the request has for the key. Most keys have one or none. */
   holds(values: readonly string[], userName: string | undefined): boolean;
-  /** It lets in only callers with certain names or addresses, so its statement is not public. */
+  /** True if the condition admits only specific names or addresses, so that its statement does not count as public. */
   readonly isNarrow: boolean;
 }
 
@@ -102,7 +102,7 @@ function decimalOf(text: string): number {
   return /^-?\d+(?:\.\d+)?$/.test(text) ? Number(text) : Number.NaN;
 }
 
-/** Of a Unix time, a day, or a time with its zone. NaN: it is none of them. */
+/** Parses a Unix time, a date, or a time with a zone, to seconds since the epoch. Returns NaN for anything else. */
 function secondsOf(text: string): number {
   const day = /^(\d{4}-\d\d-\d\d)(?:T[\d:.]+(?:Z|[+-]\d\d:?\d\d))?$/.exec(text)?.[1];
   if (day === undefined) return decimalOf(text);

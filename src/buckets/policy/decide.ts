@@ -42,7 +42,7 @@ function applies(statement: Statement, question: Question): boolean {
   const isNamed =
     caller !== undefined && (principals.has(EVERY_KEY) || principals.has(caller.name) || principals.has(caller.accessKey));
   if ((isNamed || principals.has(EVERYBODY)) === isNotPrincipal) return false;
-  // Every request comes this way, for every statement, so it makes no closures.
+  // Hot path: this runs for every statement of every request, so it avoids closures.
   let isInside = false;
   for (const pattern of resources) isInside ||= matches(pattern, resource, caller?.name);
   if (isInside === isNotResource) return false;
@@ -69,12 +69,12 @@ function readingsOf(key: string, values: readonly string[], { caller, action }: 
   return key.startsWith(EXISTING_TAG) && !SEE_EXISTING_TAGS.includes(action) ? [...each, []] : each;
 }
 
-/** Whether it can allow something to a caller without a key. */
+/** Whether the statement can allow anonymous requests. */
 export function allowsAnonymous({ effect, principals }: Statement): boolean {
   return effect === "Allow" && principals.has(EVERYBODY);
 }
 
-/** Whether it allows something to callers of any name and address. The public access block is about these. */
+/** Whether the statement allows access regardless of name and address. The public access block restricts such statements. */
 export function isPublic(statement: Statement): boolean {
   return allowsAnonymous(statement) && !statement.conditions.some(({ isNarrow }) => isNarrow);
 }

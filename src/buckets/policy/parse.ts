@@ -9,7 +9,7 @@ import { matches, type Pattern, parsePattern } from "./pattern.ts";
 
 /** The size of a bucket's policy, as in S3. */
 export const POLICY_BYTES_MAX = 20 * 1024;
-/** As principals: all callers, with or without a key; and all who have one. No key has such a name. */
+/** Special principals: all callers, including anonymous ones, and all authenticated callers. No key can have these names. */
 export const EVERYBODY = "*";
 export const EVERY_KEY = ":root";
 
@@ -20,14 +20,14 @@ export interface Statement {
   readonly effect: "Allow" | "Deny";
   /** Names of keys, access keys, EVERYBODY and EVERY_KEY. */
   readonly principals: ReadonlySet<string>;
-  /** It applies to all but these principals. */
+  /** If true, the statement applies to everybody except `principals`. */
   readonly isNotPrincipal: boolean;
   readonly actions: ReadonlySet<Action>;
-  /** For `bucket` and `bucket/key`. */
+  /** Patterns that are matched against `bucket` or `bucket/key`. */
   readonly resources: readonly Pattern[];
   readonly isNotResource: boolean;
   readonly conditions: readonly Condition[];
-  /** As it was written. */
+  /** The statement as it was written in the policy. */
   readonly source: StatementSource;
 }
 
@@ -45,7 +45,7 @@ const Texts = v.union([Text, v.pipe(v.array(Text), v.minLength(1))], "Expected a
 const Scalar = v.union([Text, v.number(), v.boolean()]);
 const Values = v.union([Scalar, v.pipe(v.array(Scalar), v.minLength(1))], "Expected a value, or a list of at least one");
 const Principals = v.union([v.literal("*"), v.strictObject({ AWS: Texts })], 'Expected "*" or {"AWS": …}');
-/** The library takes a list for a record, and passes over names that mean something to JavaScript. */
+/** Rejects what valibot's `record` mishandles: it accepts arrays, and silently skips keys such as `constructor`. */
 const Plain = v.custom<object>(
   (value) => !Array.isArray(value) && !Object.keys(value ?? {}).some((name) => name in Object.prototype || name === "prototype"),
   "Expected an object with operators or keys",
@@ -129,7 +129,7 @@ export function formatPolicy({ version = "2008-10-17", id, statements }: Policy)
 }
 
 function parseStatement(source: StatementSource, bucket: string | undefined, hasVariables: boolean): Statement {
-  // Catalogs put the rights for other services, such as KMS, into the same session. Nothing here needs them.
+  // Data catalogs put permissions for other services, such as KMS, into the same session policy. Those are ignored.
   const isOurs = (name: string): boolean => bucket !== undefined || !/^(?:arn:aws:)?(?!s3:|arn:)[a-z\d-]+:/i.test(name);
   const actions = actionsOf(listOf(either("Action", source.Action, source.NotAction)).filter(isOurs), source);
   const resources = listOf(either("Resource", source.Resource, source.NotResource)).filter(isOurs);

@@ -8,7 +8,7 @@ export type Pattern = readonly (string | typeof ANY_TEXT | typeof ANY_CHARACTER 
 
 export interface Syntax {
   readonly hasWildcards: boolean;
-  /** Policies of the version 2008-10-17 have none. */
+  /** Whether policy variables are expanded. Policies of version 2008-10-17 have none. */
   readonly hasVariables: boolean;
 }
 
@@ -26,8 +26,8 @@ export function parsePattern(text: string, { hasWildcards, hasVariables }: Synta
 }
 
 /**
- * Without a `userName`, a pattern with that variable matches nothing. Only the last `*` is ever taken back, so the time is at
- * most the product of the two lengths, where a regular expression could take years.
+ * Without a `userName`, a pattern with that variable matches nothing. Only the last `*` backtracks, so the time is at most the
+ * product of the two lengths, whereas a regular expression could backtrack catastrophically.
  */
 export function matches(pattern: Pattern, text: string, userName?: string): boolean {
   let part = 0;

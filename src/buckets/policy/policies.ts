@@ -34,10 +34,10 @@ const PARSED_MAX = 2_000;
 export interface StoredPolicy extends Policy {
   readonly text: string;
   readonly author: Caller;
-  /** What it allows to callers without a key is in force while the bucket's public grants have this id. */
+  /** The policy's anonymous access applies only while the bucket's public grants have this ID. */
   readonly grantsId: string | undefined;
   readonly denies: readonly Statement[];
-  /** All but those that allow something to callers without a key. */
+  /** All statements except those that allow anonymous access. */
   readonly forKeys: readonly Statement[];
   /** Whether a decision needs the tags of the stored object. */
   readonly needsTags: boolean;
@@ -53,7 +53,7 @@ export function isAuthor(author: Caller, key: Caller, mayChangePolicies: boolean
   return key.name === author.name || (author.name === author.accessKey && mayChangePolicies);
 }
 
-/** A Deny outlives the key of its author. An Allow ends with it. */
+/** The statements that currently apply. Once the author's key is revoked, Deny statements still apply, but Allows do not. */
 export function statementsInForce(
   policy: StoredPolicy,
   settings: BucketSettings | undefined,
@@ -76,13 +76,13 @@ export function publicReadStatement(bucket: string): Statement[] {
   return [...parsePolicy(JSON.stringify({ Statement }), bucket).statements];
 }
 
-/** Tools read a policy, change a part of it, and put it back in a layout of their own. */
+/** Whether this is the `--public read` statement. Compares meaning, because tools reformat a policy when they edit it. */
 function isPublicRead(bucket: string, statement: Statement): boolean {
   const meaning = ({ source, ...rest }: Statement) => ({ ...rest, id: source.Sid });
   return publicReadStatement(bucket).some((own) => isDeepStrictEqual(meaning(own), meaning(statement)));
 }
 
-/** What is in force, as one policy. It is the stored text if that says the same. Undefined: nothing is. */
+/** The effective policy that clients are shown: the stored text if it is equivalent. Undefined if no statement applies. */
 export function shownPolicy(bucket: string, settings: BucketSettings, policy: StoredPolicy | undefined, hasAuthor: boolean) {
   const own = policy === undefined ? [] : statementsInForce(policy, settings, hasAuthor);
   const statements = [...own, ...(settings.publicRead ? publicReadStatement(bucket) : [])];
@@ -108,7 +108,7 @@ export class Policies {
     this.#known = new Recent(runtime.clock, SETTINGS_KNOWN_MS);
   }
 
-  /** As of a second ago at most. Never needs the SuperNode. @throws QdfsError CORRUPT, so that no request passes a Deny */
+  /** The bucket's policy, cached for a second. Never needs the SuperNode. @throws QdfsError CORRUPT, rather than miss a Deny */
   of(bucket: string): Promise<StoredPolicy | undefined> {
     return this.#known.get(bucket, async () => {
       const found = await this.#read(bucket);
@@ -179,7 +179,8 @@ export class Policies {
     if (text !== undefined) await this.#client.requireStoreLevel(POLICY_LEVEL, "a bucket can have a policy");
     for (let tries = 1; ; tries += 1) {
       const before = (await this.#read(bucket))?.version;
-      // Older gateways must stop before a Deny is stored, and go on only after it is gone.
+      // `hasDeny` makes older gateways refuse the bucket. Set it before a Deny is stored, and clear it only after the Deny is
+      // gone.
       const prepared = (old: BucketSettings) => ({
         hasDeny: hasDeny ?? old.hasDeny,
         ...(byPolicy && withGrants(old, { byPolicy }, newId)),

@@ -13,7 +13,7 @@ import { KERNEL_MODULE } from "./kernel-module.ts";
 /** The highest bit is the lowest power. */
 export const CRC64_POLYNOMIAL = 0x9a6c9329ac4bc9b5n;
 
-/** The degree of the multiple. */
+/** The degree of the multiple of P that the file header describes. */
 const SPAN_BYTES = 3_953;
 const BLOCK_BYTES = 128 * KIB;
 /** The memory holds the tables, the remainder, at least SPAN_BYTES of zeros, and the block. */

@@ -31,7 +31,7 @@ export function loadAwsProfile(env: Environment, chosen?: string): AwsProfile {
   const config = readSection(variable("AWS_CONFIG_FILE") ?? join(directory, "config"), [`profile ${name}`, name], hasKeys);
   const credentialsFile = variable("AWS_SHARED_CREDENTIALS_FILE") ?? join(directory, "credentials");
   const credentials = hasKeys ? undefined : readSection(credentialsFile, [name], false);
-  // All parts of a key come from one place.
+  // Access key, secret and session token all come from the same source.
   const section = credentials?.has("aws_access_key_id") ? credentials : config;
   const [accessKey, secretKey, sessionToken] = ["aws_access_key_id", "aws_secret_access_key", "aws_session_token"].map((part) =>
     hasKeys ? variable(part.toUpperCase()) : section.get(part),

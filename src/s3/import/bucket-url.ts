@@ -13,7 +13,7 @@ export interface BucketUrlContext {
   /** From the environment or a profile. */
   readonly usualEndpoint?: string | undefined;
   readonly region: string;
-  /** Whether a machine has this name. */
+  /** Whether this name is a known host name. */
   isKnownHost(name: string): Promise<boolean>;
 }
 
@@ -61,7 +61,7 @@ function badUrl(text: string): QdfsError {
   return new QdfsError("BAD_USAGE", `${shown(text)} is not the URL of a bucket; write ${forms}`);
 }
 
-/** Without the keys that other tools take before an `@`. */
+/** The URL for error messages, with any credentials before an `@` removed. */
 function shown(url: string): string {
   return url.replace(/^(\w+:\/\/)?.*@/s, "$1…@");
 }

@@ -1,6 +1,6 @@
 /**
- * Sends signed requests to another S3 service, and repeats those that fail for a passing reason. It uses node:http, because the
- * path must be sent exactly as it was signed. Redirects are never followed.
+ * Sends signed requests to another S3 service, and retries transient failures. It uses node:http, because the path must be sent
+ * exactly as it was signed. Redirects are never followed.
  */
 import { isUtf8 } from "node:buffer";
 import { request as httpRequest, type IncomingMessage } from "node:http";
@@ -27,14 +27,14 @@ export interface ConnectionOptions {
   readonly onRetry?: (failure: QdfsError, tries: number) => void;
 }
 
-/** With these pauses, a service may be away for about 20 seconds. */
+/** With this retry limit and backoff, the import survives an outage of about 20 seconds. */
 const TRIES_MAX = 8;
 const PAUSE_BASE_MS = 250;
 const PAUSE_MS_MAX = 10_000;
 const RETRY_AFTER_MS_MAX = 60_000;
-/** An answer that is complete but wrong seldom gets better, and may be large. */
+/** A lower retry limit for complete but wrong responses, which seldom improve and may be large. */
 const WRONG_ANSWER_TRIES_MAX = 3;
-/** After so many requests in a row have used up their tries, the service is down, and each further one gets a single try. */
+/** After this many requests in a row exhaust their retries, the service counts as down, and requests are no longer retried. */
 const GIVEN_UP_MAX = 16;
 const SILENT_MS_MAX = 2 * 60_000;
 const DOCUMENT_BYTES_MAX = 16 * 1024 * 1024;
@@ -44,7 +44,7 @@ const TRANSIENT_STATUSES: readonly number[] = [408, 429, 500, 502, 503, 504];
 const TRANSIENT_S3_CODES: readonly unknown[] = ["RequestTimeout", "SlowDown", "InternalError", "ServiceUnavailable"];
 const CUT_OFF: readonly unknown[] = ["ECONNRESET", "EPIPE", "ETIMEDOUT"];
 
-/** A failure that another try may not have. */
+/** A failure that a retry may fix. */
 export class TransientError extends QdfsError {
   readonly triesMax: number;
 
@@ -68,7 +68,7 @@ export class Connection {
     this.#options = options;
   }
 
-  /** Repeats `work` while it throws a TransientError. Its own last error is none, so nested calls do not multiply tries. */
+  /** Retries `work` on TransientError. The final error is not transient, so nested calls do not multiply the retries. */
   async retrying<Result>(work: () => Promise<Result>): Promise<Result> {
     const { runtime, onRetry } = this.#options;
     for (let tries = 1; ; tries += 1) {
@@ -172,7 +172,7 @@ export class Connection {
     }
   }
 
-  /** If the other service freezes, or its machine is gone, nothing else ends the connection. */
+  /** Starts an inactivity timeout. Without it, the connection would hang if the other service freezes or its machine dies. */
   #endIfSilent(connection: { destroy(why: Error): unknown }): Cancel {
     const { runtime, endpoint } = this.#options;
     const why = `${endpoint.origin} has sent nothing for ${SILENT_MS_MAX / 60_000} minutes`;

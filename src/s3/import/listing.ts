@@ -25,7 +25,7 @@ export interface Page {
   readonly objects: readonly RemoteObject[];
   /** The query parameters that ask for the next page. Undefined: this is the last one. */
   readonly next: string | undefined;
-  /** The key of which the next page may have more versions. */
+  /** The key whose versions may continue on the next page. */
   readonly openKey?: string | undefined;
 }
 
@@ -85,7 +85,7 @@ function oldestFirst(listed: readonly RemoteObject[]): readonly RemoteObject[] {
   return versions.sort((a, b) => Number(a.isLatest === true) - Number(b.isLatest === true));
 }
 
-/** Without quotes, and without the mark of a proxy that may compress. */
+/** Strips the quotes from an ETag, and the weak prefix `W/` that a compressing proxy may add. */
 export function parseEtag(text = ""): string {
   return text.replace(/^W\//, "").replaceAll('"', "");
 }
@@ -117,7 +117,7 @@ function objectIn(page: XmlNode, node: XmlNode, prefix: string): RemoteObject {
   return { key, sizeBytes: Number(size), etag: parseEtag(node.textOf("ETag")) };
 }
 
-/** Some services ignore the request to encode keys. Their `+` and `%` mean themselves. */
+/** Decodes a key only if the page says that it is URL-encoded. Some services ignore the request to encode keys. */
 function decoded(page: XmlNode, key: string): string {
   if (page.textOf("EncodingType") !== "url") return key;
   try {

@@ -24,12 +24,12 @@ function originOf({ versionId, modifiedAt }: RemoteObject): string | undefined {
  */
 const inOnePart = (etag: string) => `${etag}-1`;
 
-/** Whether these are the ETag and the size of a copy of the object. Without an ETag, nobody can tell. */
+/** Whether a file with this ETag and size is a copy of the object. Always false if the object has no ETag. */
 function isCopy(etag: string | undefined, sizeBytes: number, object: RemoteObject): boolean {
   return object.etag !== "" && sizeBytes === object.sizeBytes && (etag === object.etag || etag === inOnePart(object.etag));
 }
 
-/** The remote version from which a version of the file was made; -1: none of them. */
+/** The index of the remote version from which this stored version was imported, or -1. */
 function sourceOf({ tombstone, headers, sizeBytes }: FileVersion, versions: readonly RemoteObject[]): number {
   if (tombstone) return -1;
   const origin = headers[UPLOAD];
@@ -91,7 +91,7 @@ export async function copyVersion(
   else await remote.read(object, (opened) => store(client, remote, object, opened, path, by));
 }
 
-/** With S3's own keys (AES256) it is; with those of a key service or of the customer it is not. */
+/** Whether the ETag can be an MD5: true without encryption and with SSE-S3, false with SSE-KMS and SSE-C. */
 function isEtagMd5(headers: OpenedObject["headers"]): boolean {
   const encryption = headers.get("x-amz-server-side-encryption") ?? "AES256";
   return encryption === "AES256" && !headers.has("x-amz-server-side-encryption-customer-algorithm");

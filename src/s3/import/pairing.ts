@@ -15,7 +15,7 @@ export interface Scope {
   readonly directory: Path;
 }
 
-/** What keys lose on their way: the whole directories in the prefix. So no name is cut in the middle. */
+/** The part of the prefix that is stripped from keys: everything up to its last slash, so that no name is cut in the middle. */
 export function baseOf(prefix: string): string {
   return prefix.slice(0, prefix.lastIndexOf("/") + 1);
 }
@@ -30,9 +30,9 @@ export function keyOf({ prefix, directory }: Scope, path: Path): string {
 
 export interface Pair {
   readonly path: Path;
-  /** Oldest first, and at least one. */
+  /** The object's versions, oldest first. Never empty. */
   readonly versions: readonly RemoteObject[];
-  /** Undefined: there is none. "unknown": the object came out of order, so the cluster's listing was already past its name. */
+  /** The matching file, if any. "unknown": the object came out of order, so the cluster's listing was already past its name. */
   readonly file: Pick<NameEntry, "etag" | "sizeBytes"> | "unknown" | undefined;
 }
 
@@ -67,7 +67,7 @@ export async function* pairsOf(
   for (; unlisted !== undefined && !file.done; file = await files.next()) unlisted.set(file.value.name, file.value.version);
 }
 
-/** Without the marker of the directory itself. */
+/** The cluster's files in the scope, without the marker of the directory itself. */
 async function* filesIn(client: Client, scope: Scope): AsyncGenerator<NameEntry, undefined> {
   for (let after = markerOf(scope.directory), more = true; more; ) {
     const page = await client.names(pathOf(scope, scope.prefix), { after });

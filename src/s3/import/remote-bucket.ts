@@ -20,7 +20,7 @@ export interface OpenedObject {
   readonly headers: ReadonlyMap<string, string>;
   /** Without quotes. It differs from the listed one if the object has been replaced since. */
   readonly etag: string;
-  /** Throws unless it has the right size. */
+  /** The object's content. The iteration throws if its size is wrong. */
   readonly body: AsyncIterable<Uint8Array>;
 }
 
@@ -33,7 +33,7 @@ const SETTINGS = {
 } as const;
 export type SettingName = keyof typeof SETTINGS;
 
-/** S3 answers with empty pages while it passes over delete markers. */
+/** Limit on consecutive pages with nothing new. S3 returns empty pages while it skips delete markers. */
 const IDLE_PAGES_MAX = 10_000;
 const S3_ETAG = /^[0-9a-f]{32}(-\d+)?$/i;
 
@@ -113,7 +113,7 @@ export class RemoteBucket {
         );
         const etag = parseEtag(answer.headers.etag) || object.etag;
         const isReplaced = etag !== object.etag && object.etag !== "";
-        // A proxy's own page may have an ETag, too.
+        // A proxy's error page may have an ETag too.
         if (isReplaced && !S3_ETAG.test(etag)) throw wrongAnswer("the answer is not the object that was listed");
         const sizeBytes = isReplaced ? Number(answer.headers["content-length"] ?? object.sizeBytes) : object.sizeBytes;
         await work({ headers, etag, body: this.#body(object, answer, sizeBytes) });

@@ -46,7 +46,7 @@ export class SettingsImport {
     const bucket = await this.#bucket();
     await this.#buckets.setVersioning(bucket, true, by);
     const lock = await this.#read("object-lock", "the default lock is not copied");
-    // Settings that were made here stay.
+    // Existing object lock settings of the target bucket are kept.
     if (lock !== undefined) await this.#buckets.setObjectLock(bucket, (own = objectLockIn(lock)) => own, by);
     return true;
   }

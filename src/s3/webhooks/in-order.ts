@@ -1,6 +1,6 @@
 /**
- * Works on several events of a watch at a time, but on the events of one file in order. It remembers how far everything is
- * done: whoever resumes from there misses nothing.
+ * Processes the events of a watch concurrently, but those of one file in order. Tracks the position up to which all events are
+ * done, so that resuming from there misses nothing.
  */
 
 interface Begun {
@@ -10,8 +10,8 @@ interface Begun {
 }
 
 /**
- * Events between the oldest one that is not done and the newest. More would not be faster, and they take memory. After a crash,
- * this many are sent again.
+ * Maximum number of events from the oldest unfinished one to the newest. More would use memory without being faster. After a
+ * crash, up to this many are sent again.
  */
 const BEGUN_MAX = 64;
 

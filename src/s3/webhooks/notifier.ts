@@ -1,4 +1,4 @@
-/** Notifies one webhook of what happens in all buckets that ask for it, whenever it is this gateway's turn. */
+/** Sends one webhook the events of all buckets that subscribe to it, while this gateway holds the webhook's lease (turn.ts). */
 
 import { codeOf } from "../../base/errors.ts";
 import { LineLimit } from "../../base/line-limit.ts";
@@ -42,7 +42,7 @@ export class Notifier {
     return this.#buckets?.refusedCount ?? 0;
   }
 
-  /** Another gateway takes over. */
+  /** Stops sending and releases the lease, so that another gateway can take over. */
   async stop(): Promise<void> {
     this.#stopped.abort();
     await this.#running;
@@ -62,7 +62,7 @@ export class Notifier {
     }
   }
 
-  /** Returns when this gateway's turn is over. */
+  /** Sends notifications until this gateway loses the lease or stops. */
   async #notify(cursors: ProgressByBucket): Promise<void> {
     const { signal } = this.#stopped;
     const buckets = new BucketNotifiers(this.#parts, cursors);
@@ -84,7 +84,7 @@ export class Notifier {
 
 class BucketNotifiers {
   readonly #parts: NotifierParts;
-  /** Where each bucket began. */
+  /** For each bucket, the stored progress from which its notifier started. */
   readonly #cursors: Map<string, Progress>;
   readonly #notifiers = new Map<string, BucketNotifier>();
   /** Limits the warning that there is no room for more buckets. Each waiting bucket is tried again every few seconds. */
@@ -139,7 +139,7 @@ class BucketNotifiers {
     this.#nextMs = nowMs + (nowMs - beganMs) / READING_SHARE;
   }
 
-  /** The list may be outdated. But a bucket whose changes are sent stays in it until its rules are gone. */
+  /** The buckets to check for rules. The listing may be stale, so buckets that are already being notified are always included. */
   async #names(): Promise<ReadonlySet<string>> {
     const names = new Set(this.#cursors.keys());
     try {

@@ -1,6 +1,6 @@
 /**
- * Decides which gateway notifies a webhook, and remembers how far it has got. Both are in one register. Whoever notifies
- * writes it every few seconds. If that stops, another gateway takes over, and resumes at the last position.
+ * Decides which gateway notifies a webhook, and stores its progress. Both are in one register, which acts as a lease: the active
+ * gateway rewrites it every few seconds. If that stops, another gateway takes over, and resumes at the last position.
  *
  * The clocks need not agree: other gateways check only whether the register has changed, by their own clock. A gateway that
  * was frozen may go on for a moment, although another one has taken over. Then the webhook gets some notifications twice. But it
@@ -19,9 +19,9 @@ import { withoutBookmarks } from "../../cluster/position.ts";
 import type { Runtime } from "../../ports.ts";
 import { RefusedObject } from "./refused.ts";
 
-/** How often the register is written, and how often others read it. */
+/** How often the active gateway renews its lease by writing the register, and how often the others read it. */
 export const BEAT_MS = 5_000;
-/** If nobody has written it for this long, another gateway takes over. */
+/** Lease timeout: if the register is unchanged for this long, another gateway takes over. */
 const SILENT_MS = 15_000;
 const GATEWAY_DIGITS = 16;
 /** If the register has no room for all refused objects, it keeps this many of each bucket, for `qdfs doctor`. */
@@ -29,11 +29,13 @@ const EXAMPLES_MAX = 3;
 
 /** How far a webhook has been notified of the changes in a bucket. */
 const Progress = v.object({
-  /** Where it began, as in the rules. After a change of the rules, it may begin anew. */
+  /** The start position from the bucket's rules. If the rules get another one, notifications restart from there. */
   since: v.string(),
   /** The webhook has accepted every change before this position. A gateway that does not know `refused` resumes here. */
   position: v.string(),
-  /** It has also accepted the changes before this later position, except those of `count` objects. `objects` may list fewer. */
+  /**
+   * The webhook has also accepted the changes before this later position, except for `count` objects. `objects` may list fewer.
+   */
   refused: v.optional(v.object({ position: v.string(), count: v.number(), objects: v.array(RefusedObject) })),
 });
 export type Progress = v.InferOutput<typeof Progress>;
@@ -46,11 +48,11 @@ const StoredTurn = v.object({
   ),
 });
 
-/** By bucket. */
+/** The progress of each bucket, keyed by bucket name. */
 export type ProgressByBucket = Readonly<Record<string, Progress>>;
 
 interface Stored {
-  /** Whose turn it is. Empty: the last gateway has stopped. */
+  /** The ID of the gateway that holds the lease. Empty if the last one has released it. */
   readonly gateway: string;
   readonly places: ProgressByBucket;
   readonly version: ExpectedVersion;
@@ -73,7 +75,7 @@ export class Turn {
     this.#gateway = runtime.random.hex(GATEWAY_DIGITS);
   }
 
-  /** Waits until it is this gateway's turn. Undefined: the signal came first. */
+  /** Waits until this gateway has acquired the lease, and returns the stored progress. Undefined if aborted first. */
   async take(signal: AbortSignal): Promise<ProgressByBucket | undefined> {
     const { clock, timers, log } = this.#runtime;
     let seen: string | undefined;
@@ -100,7 +102,7 @@ export class Turn {
     return undefined;
   }
 
-  /** Returns whether it is still this gateway's turn, as far as it knows. */
+  /** Renews the lease and saves the progress. Returns false if another gateway is known to have taken over. */
   async keep(cursors: ProgressByBucket): Promise<boolean> {
     try {
       await this.#write(this.#gateway, cursors, this.#written);
@@ -111,12 +113,12 @@ export class Turn {
     }
   }
 
-  /** Lets another gateway take over at once. */
+  /** Saves the progress and releases the lease, so that another gateway can take over at once. */
   async leave(cursors: ProgressByBucket): Promise<void> {
     try {
       await this.#write("", cursors, this.#written);
     } catch (error) {
-      if (codeOf(error) === undefined) throw error; // otherwise others wait a little longer
+      if (codeOf(error) === undefined) throw error; // on failure, other gateways wait for the lease to expire
     }
   }
 

@@ -1,4 +1,4 @@
-/** An HTTP server that wants to know what happens to objects. The operator of the gateway has chosen its URL. */
+/** An HTTP endpoint that receives event notifications. The gateway's operator configures its URL. */
 import { messageOf, QdfsError } from "../../base/errors.ts";
 import { Histogram } from "../../base/histogram.ts";
 import { Semaphore } from "../../base/semaphore.ts";
