@@ -38,7 +38,7 @@ export class Child {
       for (const output of outputs) if (output !== "pipe") closeSync(output);
     }
     const child = this.#process;
-    child.stdin?.on("error", () => {}); // it has ended, which `exited` reports
+    child.stdin?.on("error", () => {}); // the child has exited, which `exited` reports
     if (child.stdout && typeof stdout === "function") createInterface({ input: child.stdout }).on("line", stdout);
     if (child.stderr && typeof stderr === "function") createInterface({ input: child.stderr }).on("line", stderr);
     this.exited = new Promise((resolve) => {

@@ -84,7 +84,7 @@ export class OwnKeyWatch {
 
   /** @throws QdfsError ACCESS_DENIED */
   async check(client: Client): Promise<void> {
-    if (isOpen(client.map)) return; // there, the key of a gateway cannot be revoked
+    if (isOpen(client.map)) return; // without authentication, the key of a gateway cannot be revoked
     await this.#looks.get(this.#accessKey, () => Promise.race([this.#look(client), sleep(this.#runtime.timers, KNOWN_MS)]));
     if (this.#isRevoked) throw revoked();
   }

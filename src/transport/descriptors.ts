@@ -40,7 +40,7 @@ function openDescriptors(limit: number): Iterable<number> {
   try {
     return readdirSync("/proc/self/fd").map(Number);
   } catch {
-    return Array(limit).keys(); // none is left to read the directory
+    return Array(limit).keys(); // no descriptor is left to read the directory
   }
 }
 

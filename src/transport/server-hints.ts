@@ -33,7 +33,7 @@ export interface HttpPort {
 export async function findHttpPort(address: string, signal: AbortSignal): Promise<HttpPort | undefined> {
   const answer = await answerTo(`HEAD / HTTP/1.1\r\nhost: ${address}\r\nconnection: close\r\n\r\n`, address, signal);
   if (answer === "") {
-    const { server } = await introductionOf(address, signal); // it only speaks TLS, or has just ended
+    const { server } = await introductionOf(address, signal); // the server speaks only TLS, or has just stopped
     return { http: address, isPlain: false, server: String(server) };
   }
   if (!answer.startsWith(HTTP)) return undefined;

@@ -73,7 +73,7 @@ async function refuseClusterDirectory(client: Client, typed: string): Promise<vo
     if (!(await isDirectory(client, parseDirectoryPath(typed)))) return;
   } catch (error) {
     if (codeOf(error) === undefined) throw error;
-    return; // it is no path of the cluster, or no listing is possible now: neither may prevent a backup
+    return; // neither an invalid cluster path nor a failed listing may prevent a backup
   }
   throw new QdfsError(
     "BAD_USAGE",

@@ -51,7 +51,7 @@ export async function withLocalFile<Result>(
 
 async function openRegular(file: string): Promise<FileHandle> {
   try {
-    // Check before opening, because opening a pipe or a device may block for ever or have side effects.
+    // Check before opening, because opening a pipe or a device may block forever or have side effects.
     refuseIrregular(file, await stat(file));
     const handle = await open(file, constants.O_RDONLY | constants.O_NONBLOCK);
     try {

@@ -113,7 +113,7 @@ export class LocalSide implements TreeSide {
   }
 
   #rename(name: string, listed: string): void {
-    if (this.#obstacleAbove(name) !== undefined) return; // it is behind a link
+    if (this.#obstacleAbove(name) !== undefined) return; // a file or link is in the place of a parent directory
     const [directory] = splitName(name);
     const kind = this.#isOther(name, "directory") ? "file" : "directory";
     if (this.#options.ignored?.({ name: directory + listed, kind })) throw aliasFailure(this.locationOf(name), listed);

@@ -61,7 +61,7 @@ export class ChunkChooser {
     this.#countExtent((similar ?? own).chunk);
     if (similar !== undefined) {
       if ((await this.#parts.compare(similar.chunk, bytes)) === "same") return { chunk: similar, isStored: true };
-      this.#shareable.clear(); // its stores may be away, and each further comparison would wait for them
+      this.#shareable.clear(); // the chunk's replicas may be down, and each further comparison would wait for them
     }
     return mayBeStored ? await this.#resumed(index, own, bytes) : { chunk: own, isStored: false };
   }

@@ -155,7 +155,7 @@ export class ChunkStores {
   ): Promise<Uint8Array> {
     const { clock } = this.#runtime;
     if (!this.#holder.map.nodes.some(({ number }) => number === node)) {
-      if (node !== NO_HOLDER) void this.#holder.refresh(); // it may have joined since
+      if (node !== NO_HOLDER) void this.#holder.refresh(); // the node may have joined since we fetched the map
       throw new QdfsError("NODE_UNREACHABLE", "it has no holder in the map");
     }
     const startedMs = clock.monotonicMs();

@@ -113,7 +113,7 @@ export async function* download(
       buffers?.give(bytes);
     }
   } finally {
-    if (fetching.length > 0) abort.abort(); // it costs an exception
+    if (fetching.length > 0) abort.abort(); // only if needed, because aborting creates an exception
     for (const { isAhead } of fetching) if (isAhead) readAhead.give();
   }
 }

@@ -21,7 +21,7 @@ function read(file: string, { fingerprint }: Token): string | undefined {
   try {
     return certificateIn(readFileSync(file, "utf8"), fingerprint);
   } catch {
-    return undefined; // there is none
+    return undefined; // no certificate is cached
   }
 }
 

@@ -259,7 +259,7 @@ class WholeChecksum {
     if (this.#checksum !== undefined) return;
     if (index !== this.#chunks.length || (index === 0 && isShort)) return this.end();
     this.#stream ??= await streamingChecksum();
-    if (this.#checksum !== undefined) return void this.#stream.digest(); // it has ended meanwhile
+    if (this.#checksum !== undefined) return void this.#stream.digest(); // hashing has ended meanwhile
     this.#stream.update(bytes);
     this.#chunks.push(chunk);
   }

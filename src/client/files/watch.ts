@@ -65,7 +65,7 @@ async function olderVersions(ports: ReadPorts, file: WatchedFile, position: stri
   if (first === newest || newest === 1) return [];
   const limit = first === 0 ? newest : newest - first;
   const kept = await versionsOf(ports, path, { below: newest, limit }).catch((error: unknown) => {
-    if (codeOf(error) === "NOT_FOUND") return []; // it was erased just now
+    if (codeOf(error) === "NOT_FOUND") return []; // the file was erased just now
     throw error;
   });
   const events: WatchEvent[] = [];

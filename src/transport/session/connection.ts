@@ -112,7 +112,7 @@ export class SessionConnection {
     const refusal = hello ? this.#options.disks?.met(hello) : undefined;
     if (refusal !== undefined) {
       const { message, details } = refusal;
-      this.write({ refusal: message, refusalProof: String(details.proof ?? "") }); // it may have no other way to learn of it
+      this.write({ refusal: message, refusalProof: String(details.proof ?? "") }); // the peer may not learn of it otherwise
       throw this.#unreachable(message);
     }
     this.#greeting = { hello };

@@ -95,7 +95,7 @@ export class SessionOutbox {
       if (batchBytes >= BATCH_BYTES_MAX) break;
       taken += 1;
       this.#sizeBytes -= call.sizeBytes;
-      if (call.done) continue; // its caller was told that it was not sent
+      if (call.done) continue; // the caller was told that this request was not sent
       call.sent = true;
       batchBytes += call.sizeBytes;
       requests.push(call.request);
