@@ -49,7 +49,7 @@ export function processMetrics(tracer?: Tracer): string {
     ]),
     metric("qdfs_sent_bytes_total", "Bytes of chunks, of S3 objects, and of answers on sessions.", [["", traffic.sentBytes]]),
     metric("process_start_time_seconds", "When the process started, Unix epoch.", [["", startedSec]]),
-    metric("process_cpu_seconds_total", "Processor time used.", [["", (user + system) / 1e6]]),
+    metric("process_cpu_seconds_total", "CPU time used.", [["", (user + system) / 1e6]]),
     metric("process_resident_memory_bytes", "Memory in use.", [["", process.memoryUsage.rss()]]),
     ...(files === undefined ? [] : [metric("process_open_fds", "Open files and connections.", [["", files]])]),
     tracer?.metrics() ?? "",

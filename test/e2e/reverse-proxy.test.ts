@@ -102,7 +102,7 @@ for (const language of ["nginx", "caddyfile"] as const) {
     const signIn = `-H 'Origin: ${web}' -d 'accessKey=my-key&secretKey=my-secret' ${web}/api/sign-in`;
     expect(await client(`curl -f --compressed ${web}/`)).toContain("<title>qdfs");
     expect(await client(`curl -f -i -c cookies ${signIn}`)).toMatch(/set-cookie: .*; Secure/i);
-    await client(`curl -f -b cookies -H 'Origin: ${web}' -T large '${web}/api/file?path=/photos/uploaded'
+    await client(`curl -f -b cookies -H 'Origin: ${web}' -T large '${web}/api/content?path=/photos/uploaded'
       qdfs cat /photos/uploaded | cmp - large`);
   });
 }

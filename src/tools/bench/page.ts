@@ -194,13 +194,13 @@ export function formatPage(run: Run): string {
 }
 
 const LIMITS = [
-  `* **Small files** cost processor time. Operations that arrive together share their messages and their flush, so one process with
+  `* **Small files** cost CPU time. Operations that arrive together share their messages and their flush, so one process with
     many in flight is cheaper than many processes with one each.`,
   `* **One put at a time** waits for four messages and a flush. It also writes whole pages of the database, of 16 KiB each.`,
   `* **Large files** are written N times, past the page cache where that is possible. With an erasure code, too:
     the replicas code them afterwards. A get of a coded chunk asks a replica and then k holders.`,
   `* **S3** adds one process to the way of every byte, and an MD5 to every put.`,
-  `* **Writers of one file** take turns, because versions are numbered without gaps. Up to eleven of them share one round.`,
+  `* **Writers of one file** are serialized, because versions are numbered without gaps. Up to eleven of them share one round.`,
   `* **Overwriting** costs more than creating: the file names its earlier versions, and the bytes of the oldest must be deleted.`,
   `* **TLS and encrypted disks** cost most in gets of large files. Without them, the kernel sends a chunk straight from its file.`,
   `* **A slow DataNode** delays a read only until another replica is asked instead. If R = N, every read waits for it.`,

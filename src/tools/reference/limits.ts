@@ -50,6 +50,9 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     "how long an unfinished upload is kept": time(UPLOAD_KEPT_MS),
   },
   S3: {
+    "an object that is uploaded in one request": size(FILE_BYTES_MAX),
+    // The last chunk of each part is not full. In the worst case, that wastes one chunk in four.
+    "an object that is uploaded in parts": `${(FILE_BYTES_MAX * 0.75) / 2 ** 40} TiB`,
     "parts of a multipart upload": count(PARTS_MAX),
     "how long a presigned URL with signature version 4 is valid; version 2 has no limit": time(S3_PRESIGNED_SEC_MAX * 1000),
     "the difference between the clocks of client and gateway": time(S3_SKEW_MS_MAX),

@@ -9,9 +9,11 @@ const CONCEPTS: readonly Term[] = [
   { name: "DataNode", text: "a server that stores files on one disk" },
   {
     name: "SuperNode",
-    text: `the server that decides which DataNodes store what, and keeps the list of all files. While it is down, files can be
-      read and written, but not listed.`,
+    text: `a server that keeps the list of all files. A cluster has up to five. One is the leader, and decides which DataNodes
+      store what. While all are down, files can be read and written, but not listed.`,
   },
+  { name: "gateway", text: "a stateless server that offers the S3 API (`qdfs s3`)" },
+  { name: "bucket", text: "a top-level directory. S3 clients see its files as objects." },
   { name: "replica", text: "one of the N DataNodes that have a copy of a file" },
   { name: "quorum", text: "how many replicas must answer: W for a write, R for a read. `qdfs quorum` shows N, W and R." },
   {
@@ -45,6 +47,7 @@ const CONCEPTS: readonly Term[] = [
     name: "settle",
     text: "to find out whether an interrupted change counts. The next read or write of the file does it if necessary.",
   },
-  { name: "chunk", text: "a piece of a large file. Files with the same content can share chunks." },
+  { name: "chunk", text: "a piece of a large file. `qdfs cp` shares chunks between copies; there is no deduplication." },
+  { name: "shard", text: "a piece of a chunk, or its parity, under erasure coding (`qdfs help storage`)" },
   { name: "scrub", text: "to read and verify everything that a DataNode stores, so that damage is found early" },
 ];
