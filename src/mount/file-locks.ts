@@ -390,8 +390,16 @@ export class FileLocks {
       const { id } = this.#lease;
       return id === undefined ? Promise.reject(leaseGone(path)) : Promise.resolve([id]);
     }
+    // Another mount has renamed the file, and the lease has followed it. The file can have come back to this name since.
+    if (path === node.path) return this.#lease.read().then(() => this.#checkAfterRename(path));
     const isProtected = protectedNames(node.name).some((name) => path.endsWith(name) && path === node.parent?.pathOf(name));
     return isProtected ? this.#checkLease() : undefined;
+  }
+
+  #checkAfterRename(path: Path): readonly string[] {
+    const { id } = this.#lease;
+    if (this.#loss !== undefined || id === undefined) throw leaseGone(path);
+    return path === this.#lease.path ? [id] : [];
   }
 
   /** A write to a side file cannot be fenced by this lease, so a mount that may have been suspended checks the lease first. */
