@@ -41,7 +41,7 @@ async function cluster(mode: "open" | "mixed" | "secure") {
   return { s3, restart, notices, anybody, [Symbol.asyncDispose]: () => s3[Symbol.asyncDispose]() };
 }
 
-test.concurrent.each(["open", "secure"])("a new key of `qdfs up` takes over the policies of the old one (%s)", async (mode) => {
+test.each(["open", "secure"])("a new key of `qdfs up` takes over the policies of the old one (%s)", async (mode) => {
   await using up = await cluster(mode);
   await up.s3.send("PUT", "/photos?policy", POLICY);
   await up.restart(SECOND);
@@ -49,7 +49,7 @@ test.concurrent.each(["open", "secure"])("a new key of `qdfs up` takes over the 
   expect(up.notices).toEqual([expect.stringContaining("takes over the bucket policies of photos")]);
 });
 
-test.concurrent("a policy of an open cluster is reported until its key is added to the secure one, and then holds", async () => {
+test("a policy of an open cluster is reported until its key is added to the secure one, and then holds", async () => {
   await using up = await cluster("mixed");
   const { s3 } = up;
   await s3.send("PUT", "/photos?policy", POLICY);
@@ -74,21 +74,18 @@ test.concurrent("a policy of an open cluster is reported until its key is added 
   expect([await up.anybody(), await findings()]).toEqual([200, []]);
 });
 
-test.concurrent.each(["open", "secure"])(
-  "an alias works until its gateway ends, and its policy outlasts it (%s)",
-  async (mode) => {
-    await using up = await cluster(mode);
-    const { s3 } = up;
-    const of = FIRST.accessKey;
-    expect([s3.gateway.addAlias({ ...FIRST, secretKey: "another secret", of }), s3.gateway.addAlias({ ...SECOND, of })]).toEqual([
-      false,
-      true,
-    ]);
-    expect((await s3.send("GET", "/photos")).status).toBe(200);
-    s3.gateway = { ...s3.gateway, ...SECOND };
-    expect((await s3.send("PUT", "/photos?policy", POLICY)).status).toBe(204);
-    await up.restart(FIRST);
-    s3.gateway = { ...s3.gateway, ...SECOND };
-    expect([(await s3.send("GET", "/photos")).xml?.textOf("Code"), await up.anybody()]).toEqual(["InvalidAccessKeyId", 200]);
-  },
-);
+test.each(["open", "secure"])("an alias works until its gateway ends, and its policy outlasts it (%s)", async (mode) => {
+  await using up = await cluster(mode);
+  const { s3 } = up;
+  const of = FIRST.accessKey;
+  expect([s3.gateway.addAlias({ ...FIRST, secretKey: "another secret", of }), s3.gateway.addAlias({ ...SECOND, of })]).toEqual([
+    false,
+    true,
+  ]);
+  expect((await s3.send("GET", "/photos")).status).toBe(200);
+  s3.gateway = { ...s3.gateway, ...SECOND };
+  expect((await s3.send("PUT", "/photos?policy", POLICY)).status).toBe(204);
+  await up.restart(FIRST);
+  s3.gateway = { ...s3.gateway, ...SECOND };
+  expect([(await s3.send("GET", "/photos")).xml?.textOf("Code"), await up.anybody()]).toEqual(["InvalidAccessKeyId", 200]);
+});
