@@ -5,6 +5,7 @@
  */
 import { codeOf, messageOf } from "../base/errors.ts";
 import type { Path } from "../base/ids.ts";
+import { LineLimit } from "../base/line-limit.ts";
 import { Semaphore } from "../base/semaphore.ts";
 import { leaseGone } from "../client/files/mutate.ts";
 import { LEASED_LOCKS_MAX } from "../limits.ts";
@@ -64,6 +65,8 @@ export class FileLocks {
   readonly #ports: FileLocksPorts;
   readonly #lease: OwnLease;
   readonly #turn = new Semaphore(1);
+  /** Updates are retried several times a second, so their failure is logged once a minute. */
+  readonly #warnings = new LineLimit(1, 60_000);
   /** The node of the latest call, which provides the file's current name. */
   #node: Node;
   /** The nodes that were open when they were last refreshed to the newest version. */
@@ -325,7 +328,10 @@ export class FileLocks {
     } catch (error) {
       if (error instanceof MountError) return; // the commit has logged it
       if (codeOf(error) === undefined) throw error;
-      this.#ports.runtime.log.warn("the locks of a file could not be updated", { path: this.#lease.path, why: messageOf(error) });
+      const { clock, log } = this.#ports.runtime;
+      const more = this.#warnings.next(clock.monotonicMs());
+      if (more !== undefined)
+        log.warn("the locks of a file could not be updated", { path: this.#lease.path, why: messageOf(error), ...more });
     }
   }
 

@@ -62,18 +62,37 @@ export class Quotas {
     if (settings?.quotaBytes === undefined || node.standing === "unlinked") return;
     const keepsVersions = settings.versioned.length > 0;
     const moreBytes = growthOf(node, sizeBytes, keepsVersions) - pendingBytes(node, keepsVersions);
+    await this.#requireFree(path, settings, moreBytes);
+  }
+
+  /**
+   * With versioning, the old name keeps its version, so a rename adds the file's size to the bucket. Counts it as stored.
+   * @throws MountError EDQUOT
+   */
+  async reserveForRename(to: Path, sizeBytes: number): Promise<void> {
+    const settings = await this.#rules.lastKnown(to);
+    if (settings?.quotaBytes === undefined || settings.versioned.length === 0) return;
+    await this.#requireFree(to, settings, sizeBytes);
+    this.#add(to, sizeBytes);
+  }
+
+  async #requireFree(path: Path, settings: BucketSettings, moreBytes: number): Promise<void> {
+    const { quotaBytes = Number.POSITIVE_INFINITY } = settings;
     if (moreBytes <= 0) return;
     // Before a write is refused, the bucket is counted again, because somebody may just have made room.
-    for (const ageMs of [SIZE_KNOWN_MS, 0])
-      if ((await this.#usedBytes(path, settings, ageMs)) + moreBytes <= settings.quotaBytes) return;
+    for (const ageMs of [SIZE_KNOWN_MS, 0]) if ((await this.#usedBytes(path, settings, ageMs)) + moreBytes <= quotaBytes) return;
     throw new MountError("EDQUOT", `the bucket ${bucketOf(path)} has no room for more of ${path}`);
   }
 
   /** To be called when a commit has stored this size, before the node gets the new version. */
   stored(node: Node, sizeBytes: number): void {
     const size = this.#sizes.get(bucketOf(node.path) ?? "");
+    if (size !== undefined) this.#add(node.path, growthOf(node, sizeBytes, size.keepsVersions));
+  }
+
+  #add(path: Path, addedBytes: number): void {
+    const size = this.#sizes.get(bucketOf(path) ?? "");
     if (size === undefined) return;
-    const addedBytes = growthOf(node, sizeBytes, size.keepsVersions);
     size.usedBytes += addedBytes;
     size.addedBytes += addedBytes;
   }

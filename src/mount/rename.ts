@@ -101,8 +101,8 @@ class Renaming {
     const warning = isDirectory ? await checkBucketRename(ports.client, this.#fromPath) : undefined;
     const [from, to] = isDirectory ? [markerOf(this.#fromPath), markerOf(this.#toPath)] : [this.#fromPath, this.#toPath];
     const isEntering = bucketOf(from) !== bucketOf(to);
-    const { quotaBytes, objectLock } = ((isEntering || isDirectory) && (await buckets.of(to))) || {};
-    if ((isEntering && quotaBytes !== undefined) || (isDirectory && objectLock?.mode !== undefined))
+    const { quotaBytes, objectLock, versioned = [] } = ((isEntering || isDirectory) && (await buckets.of(to))) || {};
+    if ((quotaBytes !== undefined && (isEntering || versioned.length > 0)) || (isDirectory && objectLock?.mode !== undefined))
       throw new MountError("EXDEV");
     if (warning !== undefined) ports.runtime.log.warn(warning);
   }
@@ -132,6 +132,8 @@ class Renaming {
     assert(source !== undefined, "a file is committed before it is moved");
     try {
       const options = { source, by, trash: !isTemporary(node, clock) };
+      // The versions of a temporary name are discarded, so that rename needs no room.
+      if (options.trash) await this.#tree.quotas.reserveForRename(this.#toPath, source.sizeBytes);
       const { version, random } = await this.#move(options);
       this.#moved(node);
       const moved = { ...source, version, operation: { stamp: 0, random }, fileId: fileIdOf(source) };

@@ -2,7 +2,7 @@
 import { codeOf } from "../base/errors.ts";
 import type { Client } from "../client/client.ts";
 import { REPLACING_LEVEL, serversBelow, storeLevelOf } from "../cluster/store-level.ts";
-import type { Clock } from "../ports.ts";
+import type { Clock, Runtime } from "../ports.ts";
 
 /** Timeout for reaching a SuperNode. A close works without one, so it waits only briefly and retries rarely. */
 const REACH_MS = 1_000;
@@ -11,10 +11,13 @@ const RETRY_MS = 10_000;
 export class Replacing {
   readonly #client: Client;
   readonly #clock: Clock;
+  readonly #log: Runtime["log"];
+  #hasWarned = false;
   #raising: Promise<void> | undefined;
   #notBeforeMs = Number.NEGATIVE_INFINITY;
 
-  constructor(client: Client, clock: Clock) {
+  constructor(client: Client, clock: Clock, log: Runtime["log"]) {
+    this.#log = log;
     this.#client = client;
     this.#clock = clock;
   }
@@ -23,7 +26,12 @@ export class Replacing {
   async isPossible(): Promise<boolean> {
     const isInForce = (): boolean => storeLevelOf(this.#client.map) >= REPLACING_LEVEL;
     if (isInForce()) return true;
-    if (serversBelow(this.#client.map, REPLACING_LEVEL).length > 0 || this.#clock.monotonicMs() < this.#notBeforeMs) return false;
+    const older = serversBelow(this.#client.map, REPLACING_LEVEL);
+    if (older.length > 0 && !this.#hasWarned) {
+      this.#hasWarned = true;
+      this.#log.warn("one save can make several versions until all servers are upgraded", { older: older.join(",") });
+    }
+    if (older.length > 0 || this.#clock.monotonicMs() < this.#notBeforeMs) return false;
     this.#raising ??= this.#raise().finally(() => {
       this.#raising = undefined;
     });

@@ -60,7 +60,7 @@ export class Tree {
 
   constructor(ports: TreePorts, root: Found) {
     this.ports = ports;
-    this.replacing = new Replacing(ports.client, ports.clock);
+    this.replacing = new Replacing(ports.client, ports.clock, ports.runtime.log);
     this.buckets = new BucketRules(ports.client, ports.runtime);
     this.quotas = new Quotas(ports.client, ports.runtime, this.buckets, this.open);
     this.retention = new Retention(ports.client, ports.runtime, this.buckets);

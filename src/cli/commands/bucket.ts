@@ -30,7 +30,7 @@ export class BucketCommand extends ClientCommand {
       With --trash off, the bucket keeps neither deleted files nor old versions, as in S3, so their space is freed soon. What it
       keeps of them now is purged. This cannot be combined with versioning, object lock or notifications.
 
-      With --quota 500GiB, gateways and the page refuse an object that would take the bucket over this size.
+      With --quota 500GiB, gateways, mounts and the web console refuse an object that would take the bucket over this size.
       What \`qdfs put\` and \`qdfs import\` write is not limited.
     `,
     examples: [

@@ -57,6 +57,17 @@ describe("the quota of a bucket", () => {
     expect(await errnoOf(scene.a.writeFile("f", "x", "r+"))).toBe("EDQUOT");
   });
 
+  it("counts a rename in a bucket with versioning, because the old name keeps its version", async (scene) => {
+    const { a, client, root, text } = scene;
+    await set(scene, { ...VERSIONED, quotaBytes: 1000 });
+    await client.put(`${root}/f`, Buffer.from(textOf(400)));
+    await a.mkdir("d");
+    await a.rename("f", "g");
+    await set(scene, { ...VERSIONED, quotaBytes: 700 });
+    expect([await errnoOf(a.rename("g", "h")), await errnoOf(a.rename("d", "e"))]).toEqual(["EDQUOT", "EXDEV"]);
+    expect(await text("g")).toBe(textOf(400));
+  });
+
   it("is what df shows, and cannot be avoided with a rename", async (scene) => {
     const { a, mount, root } = scene;
     await a.writeFile("f", textOf(300));
