@@ -63,10 +63,10 @@ export interface DataNodeParts {
   readonly capacityBytes: number;
   /** Every stored byte is read again within this time. */
   readonly scrubPeriodMs: number;
-  /** Only in a secure cluster. */
+  /** The audit log. Only a secure cluster has one. */
   readonly audit?: AuditLog | undefined;
   readonly callers?: RecentCallers | undefined;
-  /** The addresses of clients that came without a proof (access/anonymous-callers.ts). */
+  /** The addresses of clients that have connected without authenticating (access/anonymous-callers.ts). */
   readonly anonymousCallers?: (() => readonly string[]) | undefined;
   /** Whether to compare replicas with each other. Default true. */
   readonly compares?: boolean;
@@ -85,7 +85,7 @@ interface Upward {
   readonly follow: MapDisk["follow"];
   /** This node's requests to its own replica go through the dispatcher, like all others. */
   readonly submit: OwnReplica["submit"];
-  /** What a heartbeat says. */
+  /** Builds the report that a heartbeat carries. */
   readonly report: (wasHeard: boolean) => ReturnType<NodeMetrics["report"]>;
   /** Ends the process, for example because others refuse this disk. */
   readonly end: (error: unknown) => void;

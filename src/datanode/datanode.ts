@@ -97,7 +97,7 @@ export class DataNode implements SessionHandler, Handlers<Exclude<DataNodeCall, 
     return this.#parts.maps.adopt(map);
   }
 
-  /** A new map is in force. Partitions may have other replicas now. */
+  /** Reacts to a newly adopted cluster map in which partitions may have other replicas. */
   #replicasChanged(map: ClusterMap, before: ClusterMap): void {
     if (map.partitions.every(({ number }, partition) => number === before.partitions[partition]?.number)) return;
     this.repairs.freshness.forget();

@@ -1,4 +1,4 @@
-/** What a DataNode looks after every HOUSEKEEPING_MS: its disk, its peers, and whether it may have missed something. */
+/** A DataNode's periodic checks: of its disk, of the connections to its peers, and of whether it may have missed writes. */
 
 import type { AuditLog } from "../access/audit-log.ts";
 import { codeOf } from "../base/errors.ts";
@@ -18,12 +18,12 @@ import type { Stripes } from "./stripes/stripes.ts";
 
 /** How often an idle DataNode checks whether it has missed anything. */
 export const CATCH_UP_EVERY_MS = 60_000;
-/** The same for a busy DataNode. After an absence, it has to examine at most the changes of this period again. */
+/** How often a busy DataNode checks for missed writes. After an outage, it re-examines at most the changes of this period. */
 const CATCH_UP_BUSY_EVERY_MS = 300_000;
 /** How often a DataNode does its housekeeping: free space, checkpoints, peers that returned. */
 export const HOUSEKEEPING_MS = 500;
 
-/** With less free space inside the database, a full disk takes no small files either. */
+/** If the disk is full and the database has fewer reusable bytes than this, small files are refused, too. */
 const REUSABLE_BYTES_MIN = FREE_BYTES_MIN / 8;
 
 export interface HousekeepingParts {
@@ -111,7 +111,7 @@ export class Housekeeping {
     }
   }
 
-  /** Catches up from time to time, and with each peer that is back. */
+  /** Fetches missed writes periodically from all peers, and at once from each peer that has become reachable again. */
   #watchPeers(wasStalled: boolean, nowMs: number): void {
     const { maps, peers, repairs, load } = this.#parts;
     const everyMs = load.perSec() < QUIET_OPERATIONS_PER_SEC ? CATCH_UP_EVERY_MS : CATCH_UP_BUSY_EVERY_MS;

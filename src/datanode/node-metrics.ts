@@ -106,7 +106,7 @@ export class NodeMetrics {
     ];
   }
 
-  /** `wasHeard`: the last report has arrived. */
+  /** The report for the next heartbeat. `wasHeard` says whether the previous heartbeat reached the SuperNode. */
   report(freeBytes: number, wasHeard: boolean): NodeReport {
     return {
       load: {

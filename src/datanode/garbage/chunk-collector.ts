@@ -68,7 +68,7 @@ export interface ChunkCollectorParts {
   readonly onFatal: (error: unknown) => void;
 }
 
-/** Rows of one upload and one owner. */
+/** The rows of the chunk index that belong to one upload and one owning file. */
 export interface Group {
   readonly key: string;
   readonly owner: Path;
@@ -87,11 +87,11 @@ export class ChunkCollector {
   readonly #parts: ChunkCollectorParts;
   readonly rounds: GarbageRounds;
   readonly #pace: Pace;
-  /** By upload and owner. */
+  /** The unreferenced chunks that were found so far, by upload and owner. */
   readonly #orphans = new Map<string, Orphan>();
   /** The keys of the orphans that were seen in the current round. */
   readonly #met = new Set<string>();
-  /** For each upload whose chunks are being collected, those who wait for their turn. */
+  /** A lock for each upload whose chunks are being collected, with the callers that wait for it. */
   readonly #collecting = new Map<string, (() => void)[]>();
   readonly recentPuts: RecentPuts;
   /** What unfinished uploads own: as found in the last round, and so far in the current one. */
@@ -250,11 +250,14 @@ export class ChunkCollector {
     if (!this.#orphans.has(key) && this.#orphans.size >= ORPHANS_WATCHED_MAX) return false;
     this.#orphans.set(key, orphan);
     this.#met.add(key);
-    // Rows that were doomed before a restart have waited long enough.
+    // Rows that were marked for deletion before a restart have already waited long enough.
     return nowMs - orphan.sinceMs >= orphanAgeMs(maps.map.policy) || rows.every((row) => chunks.isDoomed(row));
   }
 
-  /** P22 for these rows, now. @throws QdfsError if the owner cannot be settled; the rows stay doomed then */
+  /**
+   * Marks the rows for deletion, settles their owner, and deletes the rows that it does not reference (P22).
+   * @throws QdfsError if the owner cannot be settled; the rows then stay marked
+   */
   async collect({ key, owner, rows: suspected }: Group): Promise<void> {
     const { chunks, store } = this.#parts;
     if (suspected[0] === undefined) return;
@@ -285,7 +288,7 @@ export class ChunkCollector {
 
 /** Rows of one upload that are looked at together. A chunk can have many owners. */
 const GROUPED_ROWS_MAX = 100_000;
-/** Most uploads have few chunks. */
+/** The page size for reading the index rows of one upload. It is small, because most uploads have few chunks. */
 const UPLOAD_PAGE_ROWS = 32;
 
 function addTo(groups: Map<string, Group>, row: ChunkRow): void {

@@ -15,12 +15,12 @@ import type { Release, Version } from "../../wire/messages.ts";
 import type { Backlog } from "./backlog.ts";
 import type { ChunkCollector, ChunkCollectorParts } from "./chunk-collector.ts";
 
-/** A version that somebody has named and discarded stays this long for those who are reading it. */
+/** The chunks of an explicitly discarded version are kept for this long, so that running reads can finish. */
 const DISCARDED_MS = 10_000;
 /** A version that was replaced or deleted stays this long, plus the time in which a slow reader gets all of it. */
 const REPLACED_MS = 30_000;
 const SLOW_READER_BYTES_PER_SEC = 2 ** 20;
-/** Each store has the owner settled. They take turns, so that they do not compete for ballots. */
+/** Each store of a chunk settles the owning file. The stores start this far apart, so that they do not compete for ballots. */
 const TURN_MS = 50;
 const PARTS_PER_PAGE = 64;
 
@@ -37,7 +37,7 @@ export class ChunkRelease {
     this.#backlog = backlog;
   }
 
-  /** A chosen head has dropped these versions. */
+  /** Tells the stores of these versions' chunks to collect them. A chosen head must have dropped the versions. */
   announce(register: Path, versions: readonly Version[], reason: DropReason): void {
     const { maps, peers, onFatal } = this.#parts;
     const delayMs = delayOf(versions, reason);

@@ -1,4 +1,4 @@
-/** Answers the requests of `qdfs purge`. A step goes on between the requests, and ends when nobody asks any more. */
+/** Answers the requests of `qdfs purge`. A step continues between requests, and is abandoned when the client stops polling. */
 import { codeOf, QdfsError } from "../../base/errors.ts";
 import { checkedName, isOwn, markerOf } from "../../base/register-name.ts";
 import { Pauses } from "../../base/sleep.ts";

@@ -30,7 +30,7 @@ import type { Stripes } from "../stripes/stripes.ts";
 import type { ChunkCollectorParts } from "./chunk-collector.ts";
 import { GarbageRounds } from "./garbage-rounds.ts";
 
-/** Suspects that are watched at a time. The others are found by a later listing. */
+/** The maximum number of unindexed files that are tracked at a time. A later listing finds the others. */
 const SUSPECTS_MAX = 16 * KIB;
 /** The files are listed after every start, and then once in this many orphan ages: by default, once a day. */
 const LIST_EVERY_AGES = 24;
@@ -108,7 +108,7 @@ export class StrayCollector {
     const strays = this.#suspects.filter((name) => this.#isStray(name));
     const strayChunks = new Set(strays.filter((name) => !isShardName(name)));
     const owners: Owners = strayChunks.size === 0 ? new Map() : await this.#ownersOf(strayChunks);
-    // Deletions come first, because the others need room.
+    // Unreferenced files are deleted first, because indexing the others again needs disk space.
     for (const chunk of strayChunks) {
       if (owners.has(chunk) || !this.#isStray(chunk)) continue;
       await chunks.dropCopy(chunk);

@@ -67,7 +67,7 @@ interface Watched {
   readonly writtenAtMs: number;
 }
 
-/** Other replicas wait this many times longer than the home. */
+/** Other replicas wait this many times longer than the file's home before they erase a tombstone. */
 const TAKEOVER_FACTOR = 3;
 
 export class TombstoneCollector {
@@ -79,7 +79,7 @@ export class TombstoneCollector {
   readonly #uploads = new Map<Path, number>();
   /** How far this node's change log was read since the process started. */
   #through = 0;
-  /** What delayed the last round. */
+  /** Why the last round could not erase a tombstone. Empty if nothing blocked it. */
   waitsFor = "";
   erasedCount = 0;
 
@@ -116,7 +116,9 @@ export class TombstoneCollector {
     await this.#removeUploads();
   }
 
-  /** Only the home does this. The others remember the uploads, because one of them may be the home later. */
+  /**
+   * Deletes expired unfinished uploads whose home this node is. The other replicas track them too, in case they become the home.
+   */
   async #removeUploads(): Promise<void> {
     const { maps, coordinator, runtime } = this.#parts;
     const nowMs = runtime.clock.wallMs();

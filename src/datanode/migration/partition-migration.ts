@@ -41,7 +41,7 @@ const MIGRATION_RETRY_MS = 300;
 /** If chunks are still missing after this long, the inventory is taken again. They may have been collected as garbage. */
 const INVENTORY_AGAIN_MS = 5_000;
 
-/** The migration of one partition. */
+/** The progress of copying one partition to its new replicas. */
 interface Job {
   readonly change: Change;
   /** What is still to be copied. Undefined before the first inventory. */

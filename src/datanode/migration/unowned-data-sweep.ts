@@ -104,7 +104,7 @@ export class UnownedDataSweep {
     }
   }
 
-  /** Everything that this node holds of these partitions. */
+  /** All files and chunks that this node holds in the selected partitions. */
   async #held(
     map: ClusterMap,
     of: (partition: number) => boolean,

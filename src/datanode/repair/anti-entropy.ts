@@ -77,7 +77,7 @@ interface Position {
 /** A file or chunk that the peer holds and this node lacks, or holds differently. */
 interface Difference {
   readonly range: HeldRange;
-  /** See FileDifference. */
+  /** Whether this node has read the peer's change log past this entry, so that it should already hold the value. */
   readonly followed: boolean;
 }
 

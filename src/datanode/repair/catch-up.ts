@@ -42,7 +42,7 @@ export class CatchUp {
   readonly #onFetched: (path: Path) => Promise<void>;
   readonly #running = new Map<NodeNumber, Promise<boolean>>();
   readonly #behind = new Map<NodeNumber, number>();
-  /** Peers whose last run failed. */
+  /** Peers whose change log could not be read in the last attempt. */
   readonly #failed = new Set<NodeNumber>();
   #stopped = false;
   /** Whether this node has moved and does not vote yet (P35). */
@@ -139,7 +139,10 @@ export class CatchUp {
     return `${name} has moved. Before it serves, it copies what the others hold (still to do: ${left}). If this does not finish, make sure that the old process of ${name} has ended for good, then run: ${shellCommand`qdfs admit ${name}`}`;
   }
 
-  /** Whether R others were followed. `followed` contains this node, whose old votes do not help (P35), so one more is needed. */
+  /**
+   * Whether the change logs of R other replicas of the set were read. `followed` contains this node, whose old votes do not count
+   * (P35), so one more is needed.
+   */
   #showsAll(set: ReplicaSet, followed: ReadonlySet<NodeNumber>): boolean {
     if (!set.nodes.includes(this.#maps.self)) return true;
     return reachesIn(set, (each) => 1 + readNeed(each), followed);

@@ -104,7 +104,7 @@ export class Scrub {
     return Math.max(this.#bytesTotal, this.#state?.bytes ?? 0);
   }
 
-  /** The serial of this pass's first finding since the process started. */
+  /** The serial number of the first fault that this pass has found since the process started. */
   get since(): number {
     return this.#foundBefore;
   }
@@ -220,7 +220,7 @@ export class Scrub {
     }
   }
 
-  /** Reads on. True when the phase is over. */
+  /** Verifies the next batch of rows, chunks or shards. Returns true when the current phase has reached its end. */
   #read(state: ScrubState): Promise<boolean> {
     if (state.phase === "rows") return this.#rows(state);
     return state.phase === "chunks" ? this.#chunks(state) : this.#shards(state);

@@ -1,4 +1,4 @@
-/** What a replica should do next with a chunk, so that it is stored as the map wants. Pure. */
+/** Decides the next step that brings a chunk to the storage form (copies or shards) that the cluster map asks for. Pure. */
 
 import type { ChunkId, NodeNumber } from "../../base/ids.ts";
 import { chunkPartitionOf } from "../../cluster/map.ts";
@@ -8,7 +8,7 @@ import { roleForChunk } from "../../register/holdings.ts";
 import type { ClusterMap } from "../../wire/messages.ts";
 import { NO_HOLDER } from "../../wire/stripe.ts";
 
-/** The most urgent first. */
+/** The kinds of step, ordered from the most to the least urgent. */
 export const STEPS = ["rebuild", "drop-copy", "move", "code", "restore-copy"] as const;
 export type Step = (typeof STEPS)[number];
 
@@ -21,15 +21,17 @@ export interface Situation {
 
 export interface NextStep {
   readonly step: Step;
-  /** The places that get a shard. */
+  /** The positions in the stripe whose shards the step sends. */
   readonly places: readonly number[];
-  /** The holders that it needs and that are away or full; NO_HOLDER for a place that the map leaves empty. */
+  /**
+   * The holders that block the step because they are down or full. NO_HOLDER stands for a position that the map has not assigned.
+   */
   readonly waitsFor: readonly NodeNumber[];
-  /** How long it has to wait in any case. */
+  /** The time until the step is due, even if no holder blocks it. */
   readonly waitMs: number;
 }
 
-/** Undefined: the chunk is stored as it should be, as far as the map has holders. */
+/** Returns undefined if the chunk is stored as the map asks, apart from shards that the map has not assigned to a holder. */
 export function nextStep(
   situation: Situation,
   chunk: ChunkId,
@@ -55,7 +57,7 @@ export function nextStep(
   if (differing.length > 0) {
     const lacking = differing.filter((place) => !isUp(holders[place] ?? NO_HOLDER));
     const waitsFor = differing.map(wantedAt).filter((node) => !takesShards(node));
-    // Shards that are within reach move all at once. Otherwise two of them could share a domain for long (P43).
+    // Reachable shards move all at once. Otherwise two of them could share a failure domain for a long time (P43).
     if (waitsFor.length === 0) return { step: lacking.length > 0 ? "rebuild" : "move", places: differing, waitsFor, waitMs: 0 };
     const places = lacking.filter((place) => takesShards(wantedAt(place)));
     return places.length > 0
@@ -63,7 +65,7 @@ export function nextStep(
       : { step: "move", places, waitsFor, waitMs: 0 };
   }
   if (!row.hasCopy) return undefined;
-  // If the clock was set back, the time since then counts.
+  // If the wall clock was set back, the size of that jump counts as elapsed time.
   const waitMs = Math.max(0, (map.storage?.dropCopiesAfterMs ?? 0) - Math.abs(wallMs - row.recordedAtMs));
   return { step: "drop-copy", places: [], waitsFor: wanted.filter((node) => !isUp(node)), waitMs };
 }

@@ -28,7 +28,7 @@ import type { Replica } from "../replica/replica.ts";
 import { BackgroundWork } from "./background-work.ts";
 import type { ShardStore } from "./shard-store.ts";
 
-/** Hints beyond this number are replaced by a look at all shards. */
+/** If more shards than this are reported as unneeded, all shards are scanned instead. */
 const HINTS_MAX = 100_000;
 /** How fast all shards are looked at. */
 const SHARDS_PER_SEC = 2_000;
@@ -50,9 +50,9 @@ export class ShardCollector {
   readonly work: BackgroundWork;
   readonly #pace: Pace;
   readonly #hinted = new Set<ShardName>();
-  /** When the next look at all shards is due, monotonic. */
+  /** When the next scan of all shards is due (monotonic). */
   #dueMs = 0;
-  /** The last shard of that look so far. Undefined: none is under way. */
+  /** The cursor of the running scan of all shards. Undefined if none is running. */
   #after: ShardName | undefined;
   collectedBytes = 0;
   /** The replicas that keep shards from being deleted, because they do not answer. */
@@ -64,24 +64,24 @@ export class ShardCollector {
     this.work = new BackgroundWork(() => this.#step(), parts.onFatal);
   }
 
-  /** Whether it is looking for shards to delete, or is about to. */
+  /** Whether the collector is searching for shards to delete, or is about to. */
   get isBusy(): boolean {
     const isDue = this.#dueMs <= this.#parts.runtime.clock.monotonicMs() + AGAIN_MS;
     return isDue || this.#hinted.size + this.#parts.shards.inFlight > 0 || this.#after !== undefined;
   }
 
-  /** A replica does not need these shards any more. */
+  /** Queues shards that a replica has reported as unneeded. They are deleted only if all replicas agree. */
   hint(shards: readonly ShardName[]): void {
     if (this.#hinted.size >= HINTS_MAX) this.lookAgain();
     else for (const shard of shards) this.#hinted.add(shard);
   }
 
-  /** Hints may have been lost, or other replicas are asked now. */
+  /** Schedules a scan of all shards soon, because reports may have been lost or the replicas have changed. */
   lookAgain(): void {
     this.#dueMs = Math.min(this.#dueMs, this.#parts.runtime.clock.monotonicMs() + AGAIN_MS);
   }
 
-  /** False if nothing is left to do now. */
+  /** Collects one batch of reported shards, or else one page of the scan of all shards. Returns false if neither is due. */
   async #step(): Promise<boolean> {
     const { maps, replica, runtime, store } = this.#parts;
     if (this.#hinted.size > 0) {
@@ -131,7 +131,7 @@ export class ShardCollector {
     return shards.filter((shard) => !kept.has(shard));
   }
 
-  /** The shards that this replica needs, or may need. */
+  /** Asks a replica which of the shards it needs. If it does not answer, all of them count as needed. */
   async #keptFor(node: NodeNumber, asked: ReadonlyMap<ShardName, Configuration>): Promise<readonly ShardName[]> {
     const { maps, peers } = this.#parts;
     const shards = [...asked.keys()];

@@ -38,11 +38,11 @@ export interface ShardStoreParts {
 
 export class ShardStore {
   readonly #parts: ShardStoreParts;
-  /** Shards that are being written or deleted. They are not held meanwhile. */
+  /** Shards that are being written or deleted. They are neither served nor confirmed meanwhile. */
   readonly #changing = new Map<ShardName, Promise<unknown>>();
   /** Shards that are damaged or missing, and since when (monotonic). */
   readonly #bad = new Map<ShardName, number>();
-  /** Shards that are deleted unless somebody asks for them first (P42). */
+  /** Shards that are marked for deletion. A replica cancels the mark by asking this node to confirm the shard (P42). */
   readonly #doomed = new Set<ShardName>();
   #onBad: (shard: ShardName) => void = () => undefined;
 
@@ -60,7 +60,7 @@ export class ShardStore {
     return this.#changing.size;
   }
 
-  /** Bad shards that the replicas have had no time to replace. */
+  /** The number of damaged or missing shards that were found too recently to have been replaced. */
   get untried(): number {
     const sinceMs = this.#parts.runtime.clock.monotonicMs() - REPLACEMENT_MS;
     return [...this.#bad.values()].filter((foundMs) => foundMs > sinceMs).length;
@@ -73,7 +73,7 @@ export class ShardStore {
    */
   async put(shard: ShardName, body: AsyncIterable<Uint8Array>): Promise<Receipt> {
     const { alarms, diskId, maps, store } = this.#parts;
-    // Looking at a shard may begin to set it aside.
+    // `#held` may find the shard damaged and start to quarantine it, so the condition is checked again after each wait.
     while (this.#held(shard) === undefined && this.#changing.has(shard)) await this.#changing.get(shard);
     const receipt = { chunk: shard, diskId, checksum: checksumOfShard(shard) };
     if (this.#vouches(shard)) {
@@ -116,7 +116,9 @@ export class ShardStore {
     return sizeBytes;
   }
 
-  /** The indexes of the shards that are not held. The others are not deleted because of what replicas have said so far (P42). */
+  /**
+   * Confirms ("vouches for") the intact shards, which cancels their pending deletion (P42). Returns the indexes of the others.
+   */
   async vouch({ shards, verify }: Vouch): Promise<number[]> {
     if (verify) for (const shard of shards) await this.verify(shard);
     return shards.flatMap((shard, index) => (this.#vouches(shard) ? [] : [index]));
@@ -127,7 +129,7 @@ export class ShardStore {
     return this.#held(shard) !== undefined;
   }
 
-  /** For a reader. Undefined: it is not held. */
+  /** Opens a shard for reading. Returns undefined if this node has no intact copy of it. */
   open(shard: ShardName): OpenedChunk | undefined {
     return this.#held(shard);
   }
@@ -141,12 +143,12 @@ export class ShardStore {
     return undefined;
   }
 
-  /** Undefined if the shard has no committed row, or is bad. */
+  /** The shard's size according to the index. Undefined if the shard has no committed row, is being changed, or is damaged. */
   #indexedBytes(shard: ShardName): number | undefined {
     return this.#changing.has(shard) || this.#bad.has(shard) ? undefined : this.#parts.store.shardBytes(shard);
   }
 
-  /** Reads a shard, and sets it aside if it is damaged. */
+  /** Verifies a shard's checksum, and quarantines the shard if it is damaged. */
   async verify(shard: ShardName): Promise<void> {
     if (this.#bad.has(shard)) this.#onBad(shard); // the first hint may have been lost
     if (this.#held(shard) === undefined) return;
@@ -164,7 +166,7 @@ export class ShardStore {
     const { copyFaults, files, onFatal, runtime } = this.#parts;
     this.#bad.set(shard, runtime.clock.monotonicMs());
     copyFaults.damaged({ what: "shard", path: "", name: shard, why });
-    // A lost disk of shards would leave millions of empty files there.
+    // Missing files are not quarantined, because a lost disk would fill the quarantine with millions of empty files.
     const moving = files.blob(shard) === undefined ? Promise.resolve() : files.quarantine(shard);
     this.#change([shard], moving).catch((error: unknown) => {
       if (codeOf(error) === undefined) onFatal(error);
@@ -198,7 +200,7 @@ export class ShardStore {
     }
   }
 
-  /** The files go first. That frees space on a full disk, and a crash leaves no file that nobody knows of. */
+  /** Deletes the shards' files before their rows. That frees space on a full disk, and a crash leaves no unindexed file. */
   async #delete(shards: readonly ShardName[]): Promise<void> {
     const { files, replica } = this.#parts;
     for (const shard of shards) await files.remove(shard);

@@ -1,7 +1,8 @@
 /**
- * Finds out which shards are not where this replica's stripes say. It empties their places, and the keeper fills them again.
- * Holders and readers say when they miss a shard. A holder cannot know what it has lost with its rows, though. So all holders are
- * asked to vouch for all stripes: after a start, when a DataNode is back, with `qdfs scrub`, and every hour.
+ * Checks that the holders really have the shards that this replica's stripes name. A holder that lacks its shard is removed from
+ * the stripe's record, and the stripe keeper then rebuilds the shard. Holders and readers report missing shards, but a holder
+ * cannot notice a shard that was lost together with its index row. So all stripes are also audited after a start, when a DataNode
+ * returns, with `qdfs scrub`, and every hour.
  */
 import { codeOf } from "../../base/errors.ts";
 import type { ChunkId, NodeNumber } from "../../base/ids.ts";
@@ -22,7 +23,7 @@ const AUDIT_EVERY_MS = 3_600_000;
 /** An audit that has missed a holder is repeated after this time. */
 const AGAIN_MS = 10_000;
 const STRIPES_PER_SEC = 1_000;
-/** Hints beyond this number are replaced by an audit of all stripes. */
+/** If more chunks than this are reported as suspect, all stripes are audited instead. */
 const HINTS_MAX = 100_000;
 const CHECKS_IN_FLIGHT = 32;
 
@@ -43,7 +44,7 @@ export class StripeAudit {
   readonly #hinted = new Set<ChunkId>();
   /** When the next audit of all stripes is due, monotonic. */
   #dueMs = 0;
-  /** The last chunk of that audit so far. Undefined: none is under way. */
+  /** The cursor of the running audit of all stripes. Undefined if none is running. */
   #after: ChunkId | undefined;
 
   constructor(parts: StripeAuditParts) {
@@ -52,7 +53,7 @@ export class StripeAudit {
     this.work = new BackgroundWork(() => this.#step(), parts.onFatal);
   }
 
-  /** Shards of these chunks may be missing. */
+  /** Queues these chunks for a check, because some of their shards may be missing. */
   hint(chunks: readonly ChunkId[]): void {
     if (this.#hinted.size >= HINTS_MAX) this.again();
     else for (const chunk of chunks) this.#hinted.add(chunk);
@@ -63,7 +64,7 @@ export class StripeAudit {
     this.#dueMs = Math.min(this.#dueMs, this.#parts.runtime.clock.monotonicMs() + afterMs);
   }
 
-  /** False if nothing is left to do now. */
+  /** Checks one batch of suspect chunks, or else one page of the audit of all stripes. Returns false if neither is due. */
   async #step(): Promise<boolean> {
     const { maps, replica, runtime, store } = this.#parts;
     if (this.#hinted.size > 0) {

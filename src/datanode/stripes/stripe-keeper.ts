@@ -29,7 +29,7 @@ import type { StripeSteps } from "./stripe-steps.ts";
 
 /** Chunks that are worked on at a time. Each is in memory with its shards. */
 const STEPS_IN_FLIGHT = 4;
-/** The most steps that one survey notes. The most urgent are kept. */
+/** The maximum number of tasks that a survey (a scan of all chunks) keeps. The most urgent ones are kept. */
 const TASKS_MAX = 50_000;
 /** A survey is followed by work or a pause that take this many times as long, so that surveys cost little. */
 const SURVEY_RATIO = 10;
@@ -64,7 +64,7 @@ export interface StripeKeeperParts {
 interface Task {
   readonly chunk: ChunkId;
   readonly step: Step;
-  /** Lower is more urgent. */
+  /** The task's priority. A lower rank is more urgent. */
   readonly rank: number;
   /** Whether this node is the one that sends the shards. */
   readonly isFirst: boolean;
@@ -74,7 +74,7 @@ interface Task {
   retryAtMs: number;
 }
 
-/** What a survey has found. */
+/** The statistics from one scan of all chunks of this replica. */
 export type Survey = Omit<
   StorageReport,
   "shards" | "shardBytes" | "rebuiltBytes" | "collectedBytes" | "collectingWaitsFor" | "stale" | "collecting"
@@ -96,16 +96,18 @@ export class StripeKeeper {
   readonly work: BackgroundWork;
   readonly #pauses: Pauses;
   #tasks = new Map<ChunkId, Task>();
-  /** What the last survey rested on. If that changes, another is due. */
+  /**
+   * A fingerprint of the last survey's inputs: map version, chunk changes and node states. If it changes, another survey is due.
+   */
   #basis = "";
-  /** The same, once that survey has ended. */
+  /** The fingerprint of the inputs of the last survey that has finished. */
   #surveyedBasis = "";
   /** When another survey is due in any case, and when the next may begin. Monotonic. */
   #dueMs = 0;
   #notBeforeMs = 0;
   #workMs = WORK_MS_MIN;
   #failure = "";
-  /** Undefined: this node has nothing to do with stripes, or has not looked yet. */
+  /** The result of the last survey. Undefined if erasure coding is not in use on this node, or no survey has finished yet. */
   survey: Survey | undefined;
 
   constructor(parts: StripeKeeperParts) {
@@ -120,7 +122,7 @@ export class StripeKeeper {
     return stopped;
   }
 
-  /** False if nothing is left to do now. */
+  /** Surveys the chunks if that is due, and then runs the tasks that are due. Returns false if there were none. */
   async #round(): Promise<boolean> {
     const { maps, runtime, stripeRecords } = this.#parts;
     if (!maps.map.storage && stripeRecords.isEmpty) {
@@ -149,7 +151,7 @@ export class StripeKeeper {
     return `${generation} ${version} ${chunks.changes} ${stripeRecords.writes} ${this.#hasRoomForCopies()} ${away}`;
   }
 
-  /** Going back to copies must not fill the disk. */
+  /** Whether the disk has enough free space to turn stripes back into whole copies. */
   #hasRoomForCopies(): boolean {
     const { files, store } = this.#parts;
     return files.freeBytes() > roomToKeepBytes(store.usage().bytes);
@@ -193,12 +195,12 @@ export class StripeKeeper {
     return this.survey !== undefined && this.#surveyedBasis !== this.#currentBasis();
   }
 
-  /** Why the work makes no progress. Empty: nothing holds it up. */
+  /** Why erasure coding makes no progress on this node. Empty if nothing blocks it. */
   get waitsFor(): string {
     return this.survey?.waitsFor || this.#failure;
   }
 
-  /** One row of each chunk. */
+  /** Pages of the chunk index, with one row for each chunk even if it has several owners. */
   async *#pages(): AsyncGenerator<readonly ChunkRow[], undefined> {
     const { replica, store } = this.#parts;
     for (let last: ChunkRow | undefined; !this.work.isStopped; ) {
@@ -210,7 +212,7 @@ export class StripeKeeper {
     }
   }
 
-  /** `spare`: of a stripe that lacks shards, and has no copy here. */
+  /** `spare` is the number of shards that the stripe can still lose. It is set only if shards are missing and no copy is here. */
   #taskFor(chunk: ChunkId, step: Step, spare: number | undefined, { map, isUp }: Situation): Task {
     const { maps, runtime } = this.#parts;
     const isFirst = replicasOf(configurationOf(map, chunkPartitionOf(map, chunk))).find(isUp) === maps.self;
@@ -257,7 +259,7 @@ export class StripeKeeper {
     const mayRun = step !== "restore-copy" || rank < 0 || this.#hasRoomForCopies();
     try {
       if (mayRun) await stripeSteps.take(chunk);
-      // It may have done nothing. If the next survey still finds the step, it is tried again.
+      // The step may have done nothing. If the next survey still finds it, it is tried again.
       task.retryAtMs = runtime.clock.monotonicMs() + RETRY_MS_MIN;
     } catch (error) {
       if (codeOf(error) === undefined) throw error;
@@ -277,7 +279,7 @@ export class StripeKeeper {
   }
 }
 
-/** A survey asks about each node millions of times. */
+/** Caches which nodes are up, because a survey asks that millions of times. */
 function remembering(situation: Situation): Situation {
   const up = new Set<NodeNumber>(situation.map.nodes.map(({ number }) => number).filter(situation.isUp));
   return { ...situation, isUp: (node) => up.has(node) };
@@ -288,7 +290,7 @@ function spareOf({ stripe }: StripeRow, { isUp }: Situation): number {
   return stripe.holders.filter(isUp).length - stripe.k;
 }
 
-/** `spare` is undefined if the chunk has a copy here. */
+/** Adds one chunk to a survey's statistics. `spare` is how many shards it can still lose, or undefined if it has a copy here. */
 function count(counts: Counts, spares: number[], sizeBytes: number, spare: number | undefined, next: NextStep | undefined): void {
   if (next?.step === "move" || next?.step === "rebuild") counts.moving += 1;
   if (spare === undefined) {

@@ -62,7 +62,10 @@ export class StripeSteps {
     });
   }
 
-  /** P40. Every replica encodes its own copy, so none relies on the parity that another has made. */
+  /**
+   * Encodes the chunk, sends its shards and records the stripe (P40). Every replica encodes its own copy, so none relies on
+   * parity that another has computed.
+   */
   async #code(attempt: Attempt, row: ChunkRow): Promise<void> {
     const { chunks, holders, maps } = this.#parts;
     const code = maps.map.storage;
@@ -81,7 +84,10 @@ export class StripeSteps {
     await this.#record(attempt, { ...stripe, holders: wanted }, true);
   }
 
-  /** P41. The home has the holders read their shards. So the last copy goes only if these are really whole. */
+  /**
+   * Deletes the whole copy once all holders confirm their shards (P41). The first replica also makes them verify the checksums,
+   * so the last copy is deleted only if the shards are intact.
+   */
   async #dropCopy(attempt: Attempt, recorded: StripeRow): Promise<void> {
     const { chunks, holders, maps, stripeRecords } = this.#parts;
     const { chunk, stripe } = recorded;
@@ -93,7 +99,7 @@ export class StripeSteps {
       throw silence(stripe.holders[answers.indexOf("silent")]);
   }
 
-  /** P41: the stripe goes only when a verified copy is on disk. */
+  /** Turns a stripe back into a whole copy. The stripe's record is deleted only when a verified copy is on disk (P41). */
   async #restoreCopy(attempt: Attempt, row: ChunkRow, recorded: StripeRow): Promise<void> {
     const { chunks, stripeRecords } = this.#parts;
     const bytes = await this.#read(row, recorded);
@@ -101,7 +107,10 @@ export class StripeSteps {
     else if (!attempt.isVoid) await chunks.restoreCopy(row, bytes);
   }
 
-  /** P43: brings shards to the holders that the map wants, from their old holders or from the chunk. */
+  /**
+   * Sends shards to the holders that the map assigns (P43). A shard is fetched from its old holder, or else rebuilt from the
+   * chunk.
+   */
   async #move(attempt: Attempt, row: ChunkRow, recorded: StripeRow, { places }: NextStep): Promise<void> {
     const { holders } = this.#parts;
     const { chunk, stripe } = recorded;
@@ -123,7 +132,8 @@ export class StripeSteps {
   }
 
   /**
-   * Has the nodes vouch for the shards of these places, and sends those that they lack. Says for which places they have vouched.
+   * Asks the nodes whether they have the shards at these positions of the stripe, and sends the missing ones. Returns the
+   * positions whose shards are confirmed, and the last error.
    */
   async #supply(
     chunk: ChunkId,
@@ -171,8 +181,8 @@ export class StripeSteps {
   }
 
   /**
-   * Asks the holders of a chunk's stripe to vouch again, and empties the places of those that lack their shard. Resolves with the
-   * number of these.
+   * Asks the holders of a chunk's stripe to confirm their shards, and removes those that lack theirs from the stripe's record.
+   * Resolves with the number of removed holders.
    */
   async check(chunk: ChunkId, verify: boolean): Promise<number> {
     const { holders, stripeRecords } = this.#parts;
@@ -213,7 +223,7 @@ export class StripeSteps {
       if (stripe === undefined) return false;
       const answers = await holders.vouchAll(chunk, stripe, stripe.holders);
       const held = stripe.holders.map((node, place) => (answers[place] === "held" ? node : NO_HOLDER));
-      // A silent holder is found again only where the map names it.
+      // A holder that does not answer is left out of the record, and can be found again only if the map assigns it this position.
       const known = holders.wantedFor(chunk, stripe);
       const forgets = stripe.holders.some((node, place) => answers[place] === "silent" && known[place] !== node);
       if (forgets || held.filter((node) => node !== NO_HOLDER).length < stripe.k) return false;
@@ -225,7 +235,7 @@ export class StripeSteps {
     });
   }
 
-  /** What the first other replica that holds the chunk has instead of a copy. */
+  /** The stripe that the first answering replica has recorded for the chunk. Undefined if that replica still has a whole copy. */
   async #stripeOfOthers({ chunk, owner, checksum }: ChunkAt): Promise<Stripe | undefined> {
     const { maps, peers } = this.#parts;
     const configuration = configurationOf(maps.map, chunkPartitionOf(maps.map, chunk));

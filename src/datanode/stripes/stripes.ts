@@ -30,7 +30,7 @@ export class Stripes {
   readonly audit: StripeAudit;
   readonly #collector: ShardCollector;
   readonly #keeper: StripeKeeper;
-  /** The bulk plane: chunks and shards, told apart by their names. */
+  /** The handler of HTTP transfers. It passes each request to the chunk store or the shard store, depending on the name. */
   readonly bulk: BulkHandler;
   /** Stripes that `repair` has reported, and that still lack shards. */
   readonly #reported = new Map<ChunkId, CopyFault>();
@@ -73,7 +73,7 @@ export class Stripes {
     });
   }
 
-  /** Call this regularly. */
+  /** Wakes the workers of erasure coding, and clears the faults of stripes that are complete again. Call this regularly. */
   tick(): void {
     const { chunks, copyFaults, runtime } = this.#parts;
     if (chunks.transfers !== this.#transfers) this.#busyUntilMs = runtime.clock.monotonicMs() + BUSY_MS;
@@ -86,7 +86,7 @@ export class Stripes {
     }
   }
 
-  /** A DataNode is back. It may have lost shards, and may have missed hints. */
+  /** Call this when a DataNode is reachable again. It may have lost shards, and may have missed reports of unneeded ones. */
   peerIsBack(): void {
     this.audit.again();
     this.#collector.lookAgain();
@@ -98,7 +98,7 @@ export class Stripes {
     this.#collector.hint(shards);
   }
 
-  /** For `qdfs repair`: has the holders read the shards of a chunk, and replaces bad ones now. */
+  /** For `qdfs repair`: makes the holders verify the shards of a chunk, and replaces damaged or missing ones now. */
   async repair({ chunk, owner }: ChunkRow): Promise<void> {
     const { copyFaults, stripeRecords } = this.#parts;
     if (stripeRecords.of(chunk) === undefined) return;
@@ -124,12 +124,14 @@ export class Stripes {
     await Promise.all([this.#keeper.stop(), this.audit.work.stop(), this.#collector.work.stop()]);
   }
 
-  /** Whether the last survey has found a chunk with too few shards within reach. */
+  /** Whether the last scan of all chunks found one that cannot be read, because too few of its shards are reachable. */
   get lacksShards(): boolean {
     return (this.#keeper.survey?.unreadable ?? 0) > 0;
   }
 
-  /** Undefined: the map has no code, and this node has no stripe and no shard. */
+  /**
+   * The erasure-coding statistics for heartbeats. Undefined if the map has no erasure code and this node has no stripe or shard.
+   */
   report(): StorageReport | undefined {
     const { maps, store, stripeRecords } = this.#parts;
     const { shards, sizeBytes } = store.shardUsage();
