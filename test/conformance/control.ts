@@ -196,12 +196,14 @@ export function controlConformance(name: string, makeWorld: () => ControlWorld):
       const api = world.dialer().connect(address);
       expect(await world.until(api.getMap())).toEqual({
         map: MAP,
-        loads: [{ number: 1, opsPerSec: 0.5, inFlight: 2 }],
+        loads: [{ number: 1, opsPerSec: 0.5, inFlight: 2, servesClients: false }],
         counter: 9,
         wallMs: 1_700_000_000_123,
         version: "v",
         grant: null,
         lastSeen: null,
+        health: null,
+        gatewayPorts: [],
       });
       expect(await world.until(api.heartbeat(BEAT))).toEqual({ map: null, loads: [] });
       expect((await world.until(api.usage({ prefix: "/" }))).sizeBytes).toBe(2 ** 52);

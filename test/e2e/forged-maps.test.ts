@@ -110,5 +110,7 @@ test("a new SuperNode recovers the genuine map, although the first DataNode that
   const names = namesIn(await mapOf(superNode));
   expect(names).toContain("anna");
   expect(names).not.toContain("mallory");
+  // The read needs dn-3, which has been restarted on another port. The map has that port only once dn-3 has joined again.
+  await until(async () => (await mapOf(superNode)).nodes.some(({ grpc }) => grpc === nodes[2]?.grpc));
   expect(Buffer.from((await client.read("/a")).bytes).toString()).toBe("genuine");
 });
