@@ -8,7 +8,9 @@
  * * The data directory was put back to an older state. Then an incarnation began at a lower count than the one before had already
  *   reported.
  */
+
 import { nodeName } from "../base/ids.ts";
+import { shellCommand } from "../base/shell.ts";
 import type { NodeWrites } from "../datanode-ports.ts";
 import type { Heard } from "../supernode-ports.ts";
 import type { ClusterMap, Node, Run } from "../wire/messages.ts";
@@ -89,5 +91,6 @@ export function formatDiskRefusal({ number, grpc }: Pick<Node, "number" | "grpc"
     problem === "copied"
       ? `is a copy or an old backup. Another process has been started as ${name} since${at}. If that one is running, keep it`
       : `was put back to an older copy. It lacks changes that ${name} has confirmed. If there is a newer directory that was not refused, put it back`;
-  return `${name} is refused: this data directory ${why}. Otherwise, also if both are refused, start with an empty directory: it then joins as a new DataNode, and \`qdfs remove --dead ${name}\` gives it the copies. See \`qdfs help recovery\``;
+  const remove = shellCommand`qdfs remove --dead ${name}`;
+  return `${name} is refused: this data directory ${why}. Otherwise, also if both are refused, start with an empty directory: it then joins as a new DataNode, and \`${remove}\` gives it the copies. See \`qdfs help recovery\``;
 }

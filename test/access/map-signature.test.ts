@@ -69,8 +69,9 @@ describe("a signed map", () => {
     between[2] = between.length - 3 + added.length + end.length - 1; // how far it is from here to the last byte of `end`
     const group = [Buffer.of(0xc3, 0x3e, 122), unknown(122 - signature.length - 2), signature, between, added, end];
     for (const accounts of [encoded.subarray(behind), Buffer.of()]) {
-      const forged = mapCodec.decode(Buffer.concat([encoded.subarray(0, at), ...group, accounts]));
-      expect([refusal(forged), refusal(forged, "person")]).toEqual(["BAD_REQUEST", "BAD_REQUEST"]);
+      // The decoder refuses it, because the group ends with the tag of another field.
+      const forged = Buffer.concat([encoded.subarray(0, at), ...group, accounts]);
+      expect(() => mapCodec.decode(forged)).toThrow("not a ClusterMap message");
     }
   });
 

@@ -1,4 +1,5 @@
 /** Every decoder of wire messages and of stored data returns a value or fails with BAD_REQUEST. */
+
 import { describe, expect } from "bun:test";
 import fc from "fast-check";
 import protobuf from "protobufjs";
@@ -13,6 +14,7 @@ import { codecOf, headCodec, mapCodec } from "../../src/wire/codec.ts";
 import { errorOf, failureOf } from "../../src/wire/failure.ts";
 import { operationsNamed, summarizeHead } from "../../src/wire/head-summary.ts";
 import { type ClusterMap, type Head, Kind } from "../../src/wire/messages.ts";
+import { withHeader } from "../../src/wire/object-labels.ts";
 import { fuzzing, outcomeOf, valueOr } from "./fuzz.ts";
 import {
   anyFields,
@@ -146,7 +148,19 @@ describe("heads", () => {
     const { version, tombstone, sizeBytes, modifiedAtMs, writtenAtMs, checksum, by } = value.current;
     const kind = value.current.kind === Kind.LINK ? Kind.LINK : Kind.FILE; // an unknown kind counts as a file
     const { etag = "" } = value.current.headers;
-    expect(summary?.current).toEqual({ version, tombstone, sizeBytes, modifiedAtMs, writtenAtMs, checksum, by, kind, etag });
+    const labels = Object.entries(value.current.headers).reduce((all, [name, text]) => withHeader(all, name, text), 0);
+    expect(summary?.current).toEqual({
+      version,
+      tombstone,
+      sizeBytes,
+      modifiedAtMs,
+      writtenAtMs,
+      checksum,
+      by,
+      kind,
+      etag,
+      labels,
+    });
   }
 });
 

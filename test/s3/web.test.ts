@@ -44,9 +44,9 @@ test("a load balancer can ask whether a gateway is up, without an access key", a
   expect(await visit("/.healthz/other")).toBe("403 AccessDenied");
 });
 
-test("a request to follow events gets no listing", async () => {
-  await s3.send("PUT", "/followed");
-  expect((await s3.send("GET", "/followed?events=s3:ObjectCreated:*")).xml?.textOf("Code")).toBe("NotImplemented");
+test("a request to follow the events of all buckets gets no listing", async () => {
+  const { status, xml } = await s3.send("GET", "/?events=s3%3AObjectCreated%3A%2A");
+  expect([status, xml?.textOf("Code")]).toEqual([501, "NotImplemented"]);
 });
 
 test("answers about an object say which version is meant, and what is guaranteed", async () => {
