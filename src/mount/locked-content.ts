@@ -68,14 +68,37 @@ export class LockedContent {
     const { kernel } = tree.ports;
     const wasDisplaced = node.standing === "displaced";
     const isCurrent = !wasDisplaced && newest?.operation.random === node.stored?.operation.random;
+    const knownBytes = node.cache.hasCurrentAttributes ? (node.file?.draft.sizeBytes ?? 0) : 0;
     if (!isCurrent) await tree.locked(node, () => this.#catchUp(node));
     // These wait for calls of the kernel, which may wait for the lock on the path. So they are sent without that lock.
     const { generation } = node.cache;
     const isDisplaced = wasDisplaced || node.standing === "displaced";
-    if (isDisplaced || generation > (this.#shown.get(node) ?? 0)) await kernel.invalidate(node.id, true);
+    if (isDisplaced || generation > (this.#shown.get(node) ?? 0)) {
+      await kernel.invalidate(node.id, true);
+      await this.#showGrowth(node, knownBytes);
+    }
     this.#shown.set(node, generation);
     // A program may check with `stat` that the name still belongs to the file that it has locked.
     if (isDisplaced && node.parent !== undefined) await kernel.invalidateName(node.parent.id, node.name);
+  }
+
+  /**
+   * With its old size, the kernel would put a write with RWF_APPEND over what another mount has appended, and send SIGBUS for the
+   * new pages of a mapping. Only a notice with content changes that size, so it gets the last byte.
+   */
+  async #showGrowth(node: Node, knownBytes: number): Promise<void> {
+    const { kernel } = this.#tree.ports;
+    const { file } = node;
+    if (kernel.store === undefined || file === undefined) return;
+    const last = await this.#tree.locked(node, async () => {
+      if (node.file !== file || file.failure !== undefined || file.draft.sizeBytes <= knownBytes) return undefined;
+      const offset = file.draft.sizeBytes - 1;
+      return { offset, bytes: Buffer.concat(await file.draft.read(offset, 1)) };
+    });
+    if (last === undefined) return;
+    await kernel.store(node.id, last.offset, last.bytes);
+    // A program without the lock may have written to that page meanwhile.
+    await kernel.invalidate(node.id, true);
   }
 
   async #catchUp(node: Node): Promise<void> {

@@ -202,4 +202,9 @@ export interface Kernel {
   invalidate(node: NodeId, withPages: boolean): Promise<void>;
   /** Makes it look a name up again. This waits for calls that change the directory. */
   invalidateName(parent: NodeId, name: string): Promise<void>;
+  /**
+   * Puts bytes into its pages of a file, and raises its size of the file to their end. Linux uses that size for appends and for
+   * page faults without asking again, even after `invalidate`. The simulator's model has no such calls.
+   */
+  store?(node: NodeId, offset: number, bytes: Uint8Array): Promise<void>;
 }

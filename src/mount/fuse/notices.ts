@@ -4,7 +4,7 @@
  */
 import { write } from "node:fs";
 import type { Kernel, NodeId } from "../types.ts";
-import { encodeInvalidation, encodeNameInvalidation } from "./replies.ts";
+import { encodeInvalidation, encodeNameInvalidation, encodeStore } from "./replies.ts";
 import { startThread } from "./threads.ts";
 
 export class Notices implements Kernel {
@@ -36,6 +36,11 @@ export class Notices implements Kernel {
   invalidateName(parent: NodeId, name: string): Promise<void> {
     const device = this.#device;
     return device === undefined ? Promise.resolve() : this.#sendFromThread(device, encodeNameInvalidation(parent, name));
+  }
+
+  store(node: NodeId, offset: number, bytes: Uint8Array): Promise<void> {
+    const device = this.#device;
+    return device === undefined ? Promise.resolve() : this.#sendFromThread(device, encodeStore(node, offset, bytes));
   }
 
   #sendFromThread(device: number, notice: Uint8Array): Promise<void> {

@@ -167,6 +167,18 @@ export function encodeInvalidation(node: NodeId, withPages: boolean): Buffer {
   return notice;
 }
 
+export function encodeStore(node: NodeId, offset: number, bytes: Uint8Array): Buffer {
+  const NOTIFY_STORE = 4;
+  const notice = zeros(HEADER_BYTES + 24 + bytes.length);
+  notice.writeUInt32LE(notice.length);
+  notice.writeInt32LE(NOTIFY_STORE, 4);
+  put64(notice, HEADER_BYTES, node);
+  put64(notice, HEADER_BYTES + 8, offset);
+  notice.writeUInt32LE(bytes.length, HEADER_BYTES + 16);
+  notice.set(bytes, HEADER_BYTES + 24);
+  return notice;
+}
+
 export function encodeNameInvalidation(parent: NodeId, name: string): Buffer {
   const NOTIFY_INVAL_ENTRY = 3;
   const nameBytes = Buffer.byteLength(name);

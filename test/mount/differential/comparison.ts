@@ -85,9 +85,10 @@ export class Comparison implements AsyncDisposable {
 
   /** The result of a program's last step on the mount. */
   async resultOf(steps: readonly string[]): Promise<string> {
-    const dir = `${this.#mounts.a.path}/run-${++this.#runs}`;
-    await mkdir(dir);
-    return (await this.#run("mount", dir, dir, [...steps, ...EXITS]))[steps.length - 1].result;
+    const root = `/run-${++this.#runs}`;
+    const [first, second] = [this.#mounts.a.path + root, this.#mounts.b.path + root];
+    await mkdir(first);
+    return (await this.#run("mount", first, second, [...steps, ...EXITS]))[steps.length - 1].result;
   }
 
   async #run(on: "mount" | "reference", dir: string, otherDir: string, program: readonly string[]): Promise<Outcome[]> {

@@ -34,6 +34,13 @@ export const DIFFERENCES: readonly KnownDifference[] = [
     result: "./../1/2/",
   },
   {
+    because: "`RWF_APPEND` then leaves a gap of zeros",
+    program:
+      `${CREATE}; 0 write 0 100; 0 fsync 0; 0 open 1 @a O_RDWR; 0 flock 1 LOCK_EX; 0 ftruncate 1 10; 0 flock 1 LOCK_UN; ` +
+      "0 flock 0 LOCK_EX; 0 pwrite 0 0 5 RWF_APPEND; 0 seek 0 0 SEEK_END",
+    result: "105",
+  },
+  {
     because: "a write with `RWF_NOAPPEND` is still appended",
     program: `${CREATE}|O_APPEND; 0 write 0 10; 0 pwrite 0 2 3 RWF_NOAPPEND; 0 seek 0 0 SEEK_END`,
     result: "13",

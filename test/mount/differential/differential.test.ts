@@ -26,6 +26,11 @@ const REGRESSIONS = {
   "a synchronous write is stored after O_APPEND was switched off":
     "0 open 0 a O_RDWR|O_CREAT|O_APPEND; 0 setfl 0 0; 0 pwrite 0 0 10 RWF_SYNC; 0 write 0 20",
   "a new file that is written and then locked has one version": "0 open 0 a O_RDWR|O_CREAT; 0 write 0 10; 0 flock 0 LOCK_EX",
+  "a lock shows Linux that another mount has made the file longer": [
+    "0 open 0 a O_RDWR|O_CREAT; 0 write 0 100; 0 fsync 0; 0 mmap 0 0 0 9000 PROT_READ MAP_SHARED",
+    "0 open 1 @a O_RDWR; 0 flock 1 LOCK_EX; 0 pwrite 1 100 8900; 0 flock 1 LOCK_UN",
+    "0 flock 0 LOCK_EX; 0 pwrite 0 0 10 RWF_APPEND; 0 load 0 8000 1000",
+  ].join("; "),
   "appends to a large file do not store it again": `0 open 0 a O_RDWR|O_CREAT; 0 write 0 3000000${APPEND.repeat(4)}`,
 };
 

@@ -82,10 +82,14 @@ class Generator {
       ["lock 0 F_SETLK F_WRLCK 0 0", "lock 0 F_SETLK F_UNLCK 0 0"],
       ["lock 0 F_OFD_SETLK F_WRLCK 0 0", "lock 0 F_OFD_SETLK F_UNLCK 0 0"],
     ]);
+    let hasShrunk = false;
     while (steps.length < STEPS) {
       const process = this.#pick(processes);
       const some = Array.from({ length: 1 + this.#below(4) }, () => this.#pick(calls));
       const turn = some.map((call) => (call === "open" ? open(process, this.#pick(SLOTS)).slice(2) : this.#step(process, call)));
+      // Linux learns that another mount has made the file shorter only when it asks (differences.ts).
+      if (hasShrunk && this.#kind === "turns") turn.unshift("fstat 0");
+      hasShrunk ||= some.includes("ftruncate");
       for (const step of this.#kind === "turns" ? [lock, ...turn, unlock] : turn) if (step) steps.push(`${process} ${step}`);
     }
     return steps;
