@@ -152,10 +152,14 @@ export class Comparison implements AsyncDisposable {
   /** Removes steps as long as the same check fails, but only for `budgetMs`. */
   async shorten(steps: readonly string[], found: Difference, budgetMs: number): Promise<[readonly string[], Difference]> {
     const deadlineMs = performance.now() + budgetMs;
+    // Without these steps, two mounts may rightly differ from one disk.
+    const usesBothMounts = steps.some((step) => step.includes("@"));
+    const isNeeded = (step: string) => usesBothMounts && /^\d (open|close|fork|flock|lock|fstat) /.test(step);
     let [shortest, difference] = [steps, found];
     for (let count = Math.ceil(steps.length / 2); count >= 1; count = count > 1 ? Math.ceil(count / 2) : 0)
       for (let end = shortest.length; end > 0 && performance.now() < deadlineMs; end -= count) {
-        const shorter = shortest.toSpliced(Math.max(0, end - count), Math.min(count, end));
+        const shorter = shortest.filter((step, at) => at < end - count || at >= end || isNeeded(step));
+        if (shorter.length === shortest.length) continue;
         const again = await this.compare(shorter);
         if (again?.kind === found.kind) [shortest, difference] = [shorter, again];
       }
