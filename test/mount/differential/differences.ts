@@ -41,6 +41,13 @@ export const DIFFERENCES: readonly KnownDifference[] = [
     result: "105",
   },
   {
+    because: "`fsync` does not keep a version that another mount has stored",
+    program:
+      `${CREATE}; 0 flock 0 LOCK_EX; 0 write 0 10; 0 flock 0 LOCK_UN; 0 open 1 @a O_RDWR; 0 fsync 1; ` +
+      "0 write 0 10; 0 close 0; 0 list .versions/a",
+    result: "./../3/",
+  },
+  {
     because: "a write with `RWF_NOAPPEND` is still appended",
     program: `${CREATE}|O_APPEND; 0 write 0 10; 0 pwrite 0 2 3 RWF_NOAPPEND; 0 seek 0 0 SEEK_END`,
     result: "13",

@@ -26,6 +26,7 @@ interface File {
 interface Open {
   readonly file: File;
   readonly isSync: boolean;
+  readonly isOnSecondMount?: boolean;
 }
 
 interface Process {
@@ -53,7 +54,7 @@ export class History {
 
   constructor(program: readonly string[], outcomes: readonly Outcome[]) {
     for (const [index, { result, contents }] of outcomes.entries()) {
-      const [process, call, ...args] = program[index].replaceAll("@", "").split(" ");
+      const [process, call, ...args] = program[index].split(" ");
       this.#contents = contents;
       if (/^\d/.test(result)) this.#follow(process, call, args, Number.parseInt(result, 10));
       const inUse = [...this.#processes.values()].flatMap(({ fds, mappings }) => [
@@ -82,7 +83,7 @@ export class History {
     else if (call === "close") fds.delete(args[0]);
     else if (call === "mmap") mappings.set(args[0], fds.get(args[1]).open);
     else if (call === "munmap") mappings.delete(args[0]);
-    else if (call === "fsync" || call === "fdatasync") this.#sync(open.file);
+    else if (call === "fsync" || call === "fdatasync") this.#sync(open);
     else if (call === "ftruncate" || call === "fallocate") this.#change(open, 0);
     else if (call === "truncate") this.#change({ file: this.#files.get(args[0]), isSync: false }, 0);
     else if (call === "unlink") this.#remove(args[0]);
@@ -94,14 +95,15 @@ export class History {
       this.#change({ file, isSync: false }, result);
     } else if ((call === "write" || call === "pwrite") && result > 0) {
       this.#change(open, result);
-      if (open.isSync || /SYNC/.test(args[3] ?? "")) this.#sync(open.file);
+      if (open.isSync || /SYNC/.test(args[3] ?? "")) this.#sync(open);
     }
   }
 
-  #open(name: string, flags: string): Open {
+  #open(path: string, flags: string): Open {
+    const name = path.replace("@", "");
     const isNew = !this.#files.has(name);
     if (isNew) this.#files.set(name, { isExclusive: /EXCL/.test(flags), isMapped: false, changedChunks: new Set() });
-    const open = { file: this.#files.get(name), isSync: /SYNC/.test(flags) };
+    const open = { file: this.#files.get(name), isSync: /SYNC/.test(flags), isOnSecondMount: path !== name };
     if (isNew || /TRUNC/.test(flags)) this.#change(open, 0);
     return open;
   }
@@ -119,7 +121,9 @@ export class History {
     }
   }
 
-  #sync(file: File): void {
+  #sync({ file, isOnSecondMount }: Open): void {
+    // It does not end a save of the other mount (differences.ts).
+    if (file.saver !== undefined && Boolean(file.saver.isOnSecondMount) !== isOnSecondMount) return;
     file.saver = undefined;
     if (!file.isMapped) this.#keep(file);
   }
