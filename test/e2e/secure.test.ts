@@ -128,8 +128,8 @@ test("every bad token gets a sentence that says what to do", async () => {
     uses.map(async (args) => {
       const own = args === datanode ? [...args, join(files.path, kind)] : args;
       const { stderr } = await fails(cluster, Exit.DENIED, own, as(token));
-      // A DataNode cannot log in, so it gets other advice.
-      expect(stderr).toContain(args === datanode ? words.replace(" Log in with a token", "").replace(/:.*/, "") : words);
+      // A DataNode cannot log in, so it gets the same cause, but other advice.
+      expect(stderr).toContain(args === datanode ? words.split(". ")[0] : words);
       if (args === datanode) expect(stderr).toContain("qdfs token create --node");
     }),
   );
