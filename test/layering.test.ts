@@ -51,7 +51,7 @@ const ROLES = ["supernode", "datanode", "client"];
 const VERIFY = ["verify/bench", "verify/chaos", "verify/check", "verify/reports", "verify/sim"];
 const ADAPTERS = ["transport", "telemetry", "storage", "runtime"];
 const PORTS = ["ports.ts", "supernode-ports.ts", "datanode-ports.ts"];
-const PURE = ["base", "limits.ts", ...PORTS, "wire", "cluster", "routing", "register", "erasure", "access"];
+const PURE = ["base", "limits.ts", ...PORTS, "wire", "cluster", "routing", "register", "erasure", "access", "workers"];
 
 const BUCKETS = ["buckets", "buckets/settings"];
 
@@ -66,6 +66,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   cluster: ["base", "limits.ts", ...PORTS, "wire"],
   access: ["base", "limits.ts", "ports.ts", "wire", "cluster"],
   erasure: ["base", "limits.ts", "ports.ts", "wire", "routing"],
+  workers: ["base", "ports.ts", "wire"],
   routing: ["base", "limits.ts", "ports.ts"],
   register: ["base", "limits.ts", ...PORTS, "wire", "cluster"],
   doctor: ["base", "limits.ts", "ports.ts", "wire", "cluster", "register"],

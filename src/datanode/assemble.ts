@@ -13,6 +13,7 @@ import type { BulkClient, DiskWitness, LamportCounter, Runtime, SessionDialer } 
 import { BallotCounter } from "../register/counter.ts";
 import { LeapBudget } from "../register/leap-budget.ts";
 import type { ClusterMap, Hello, JoinRequest } from "../wire/messages.ts";
+import { Workers } from "../workers/workers.ts";
 import { ChunkStore } from "./chunks/chunk-store.ts";
 import { Holders } from "./chunks/shard-holders.ts";
 import { StripeRecords } from "./chunks/stripe-records.ts";
@@ -40,6 +41,7 @@ import { ChangeLog } from "./replica/change-log.ts";
 import { Replica } from "./replica/replica.ts";
 import { Witness } from "./replica/witness.ts";
 import { Startup } from "./startup.ts";
+import { stripeTiming } from "./stripes/stripe-timing.ts";
 import { Stripes } from "./stripes/stripes.ts";
 
 export interface DataNodeParts {
@@ -68,10 +70,8 @@ export interface DataNodeParts {
   readonly callers?: RecentCallers | undefined;
   /** The addresses of clients that have connected without authenticating (access/anonymous-callers.ts). */
   readonly anonymousCallers?: (() => readonly string[]) | undefined;
-  /** Whether to compare replicas with each other. Default true. */
-  readonly compares?: boolean;
-  /** The time by which the work on stripes goes. In tests of faults it is faster, so that they meet. Default: `runtime`. */
-  readonly stripesRuntime?: Runtime | undefined;
+  /** Divides the delays of erasure coding in the background, and multiplies its rates. Default: 1. */
+  readonly stripesSpeed?: number | undefined;
   /** Called when an invariant is broken or the disk is unusable. The process must end. */
   readonly onFatal: (error: unknown) => void;
   /** Called with every map that this node adopts. */
@@ -140,27 +140,27 @@ function withRegisters(given: DataNodeParts, { adopt, follow, submit, report, en
 function withUpkeep(below: ReturnType<typeof withRegisters>) {
   const alarms = new Alarms(below.runtime.log);
   const health = { alarms, copyFaults: new CopyFaults(alarms), load: new LoadMeter(below.runtime.clock) };
-  const isBusy = (): boolean => health.load.perSec() > QUIET_OPERATIONS_PER_SEC;
+  const clientLoad = new LoadMeter(below.runtime.clock);
+  // Background work also loads the DataNodes that it reads from, so their clients count, too.
+  const hasClients = (): boolean => clientLoad.perSec() > QUIET_OPERATIONS_PER_SEC || below.heartbeats.clusterHasClients;
+  const workers = new Workers({ runtime: below.runtime, hasClients, onFatal: below.onFatal });
   const holders = new Holders(below);
-  const base = { ...below, ...health, holders, stripeRecords: new StripeRecords({ ...below, holders }) };
+  const base = { ...below, ...health, clientLoad, workers, holders, stripeRecords: new StripeRecords({ ...below, holders }) };
   const chunks = new ChunkStore(base);
-  const stripes = new Stripes({ ...base, runtime: below.stripesRuntime ?? below.runtime, chunks, isBusy });
+  const stripes = new Stripes({ ...base, chunks, stripeTiming: stripeTiming(below.stripesSpeed) });
   const ownHealth = new OwnHealth(
     below.runtime.clock,
     () => alarms.diskFull,
     () => stripes.lacksShards,
   );
-  const node = { ...base, chunks, stripes, ownHealth, clientLoad: new LoadMeter(below.runtime.clock) };
-  // A DataNode that is being filled gets few requests itself, so the DataNodes that it copies from count, too.
-  const hasClients = (): boolean =>
-    node.clientLoad.perSec() > QUIET_OPERATIONS_PER_SEC || below.heartbeats.loads.some(({ servesClients }) => servesClients);
-  const repairs = new Repairs({ ...node, periodMs: node.scrubPeriodMs, isBusy });
+  const node = { ...base, chunks, stripes, ownHealth };
+  const repairs = new Repairs({ ...node, periodMs: node.scrubPeriodMs });
   return {
     ...node,
     repairs,
     garbage: new GarbageCollector({ ...node, chunkRepair: repairs.chunks }, () => repairs.catchUp.all()),
     unownedData: new UnownedDataSweep(node),
-    migration: new PartitionMigration({ ...node, hasClients }),
+    migration: new PartitionMigration(node),
   };
 }
 

@@ -78,8 +78,7 @@ export class DataNode implements SessionHandler, Handlers<Exclude<DataNodeCall, 
     this.#parts.heartbeats.start();
     this.#parts.unownedData.later();
     this.#parts.garbage.start();
-    const caughtUp = this.#parts.housekeeping.catchUp();
-    if (this.#given.compares !== false) void caughtUp.then(() => this.repairs.antiEntropy.begin());
+    void this.#parts.housekeeping.catchUp().then(() => this.repairs.antiEntropy.begin());
   }
 
   /** The greeting that this node sends at the start of every session. */
@@ -137,19 +136,13 @@ export class DataNode implements SessionHandler, Handlers<Exclude<DataNodeCall, 
   /** Finishes the work under way, signs off with the SuperNode, and closes the disk. Nothing may be submitted afterwards. */
   async stop(): Promise<void> {
     this.#parts.dispatcher.stop();
-    this.#parts.housekeeping.stop();
-    this.repairs.stop();
-    this.#parts.unownedData.stop();
-    this.#parts.migration.stop();
-    this.#parts.garbage.stop();
-    const stripesEnded = this.stripes.stop();
-    const patience = sleep(this.#given.runtime.timers, DRAIN_MS);
-    await Promise.race([this.#parts.coordinator.idle(), patience]);
+    this.#parts.workers.stop();
+    const timeout = sleep(this.#given.runtime.timers, DRAIN_MS);
+    await Promise.race([this.#parts.coordinator.idle(), timeout]);
     await this.#parts.heartbeats.stop();
     this.#parts.dialer.close();
     this.#given.bulk.close();
-    const ended = [this.repairs.ended(), this.#parts.migration.idle(), this.#parts.garbage.idle(), stripesEnded];
-    await Promise.race([Promise.all(ended), patience]);
+    await Promise.race([this.#parts.workers.idle(), timeout]);
     try {
       await this.#parts.replica.flush();
     } catch (error) {

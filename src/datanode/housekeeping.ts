@@ -6,7 +6,9 @@ import type { NodeNumber } from "../base/ids.ts";
 import { ADAPTIVE } from "../cluster/quorum-spec.ts";
 import type { ChunkFiles, NodeStore } from "../datanode-ports.ts";
 import { FREE_BYTES_MIN, LOW_SPACE_BYTES, QUIET_OPERATIONS_PER_SEC } from "../limits.ts";
-import type { Cancel, Runtime, SessionState } from "../ports.ts";
+import type { Runtime, SessionState } from "../ports.ts";
+import type { Worker } from "../workers/worker.ts";
+import type { Workers } from "../workers/workers.ts";
 import type { Alarms } from "./health/alarms.ts";
 import type { LoadMeter } from "./health/load-meter.ts";
 import type { OwnHealth } from "./health/own-health.ts";
@@ -39,19 +41,26 @@ export interface HousekeepingParts {
   readonly load: LoadMeter;
   readonly ownHealth: OwnHealth;
   readonly audit?: AuditLog | undefined;
+  readonly workers: Workers;
   readonly onFatal: (error: unknown) => void;
 }
 
 export class Housekeeping {
   readonly #parts: HousekeepingParts;
   readonly #peerStates = new Map<NodeNumber, SessionState>();
-  #cancel: Cancel = () => undefined;
+  readonly #worker: Worker;
   #lastMs = 0;
   #lastCatchUpMs = 0;
   #freeBytes: number;
 
   constructor(parts: HousekeepingParts) {
     this.#parts = parts;
+    this.#worker = parts.workers.add({
+      name: "housekeeping",
+      unit: "rounds",
+      step: async () => this.#round(),
+      intervalMs: () => HOUSEKEEPING_MS,
+    });
     this.#freeBytes = parts.files.freeBytes();
   }
 
@@ -62,11 +71,7 @@ export class Housekeeping {
 
   start(): void {
     this.#lastMs = this.#parts.runtime.clock.monotonicMs();
-    this.#look();
-  }
-
-  stop(): void {
-    this.#cancel();
+    this.#worker.wake();
   }
 
   /** Resolves when this node has caught up with every peer that answers. */
@@ -76,22 +81,17 @@ export class Housekeeping {
     return repairs.catchUp.all().catch(onFatal);
   }
 
-  #look(): void {
-    const { runtime, onFatal } = this.#parts;
+  #round(): void {
+    const { runtime } = this.#parts;
     const nowMs = runtime.clock.monotonicMs();
     // the process was suspended or starved, so it may have missed accepts
     const wasStalled = nowMs - this.#lastMs > 4 * HOUSEKEEPING_MS;
     this.#lastMs = nowMs;
-    try {
-      this.#checkDisk();
-      this.#watchPeers(wasStalled, nowMs);
-      this.#parts.repairs.scrub.tick();
-      this.#parts.stripes.tick();
-    } catch (error) {
-      onFatal(error);
-      return;
-    }
-    this.#cancel = runtime.timers.after(HOUSEKEEPING_MS, () => this.#look());
+    this.#checkDisk();
+    this.#watchPeers(wasStalled, nowMs);
+    this.#parts.repairs.scrub.tick();
+    this.#parts.stripes.tick();
+    this.#worker.advance();
   }
 
   #checkDisk(): void {
@@ -101,7 +101,7 @@ export class Housekeeping {
     const isFull = this.#freeBytes < FREE_BYTES_MIN || replica.full;
     alarms.setDiskFull(isFull, isFull && !replica.full && store.reusableBytes() >= REUSABLE_BYTES_MIN);
     alarms.set("audit", audit?.trouble ?? "");
-    repairs.scrub.look();
+    repairs.scrub.checkDeadline();
     replica.full = false; // the next commit shows whether there is room again
     try {
       store.maintain();
@@ -125,8 +125,8 @@ export class Housekeeping {
       if (connects || isAdaptive) void peers.probe(number, HOUSEKEEPING_MS); // reconnects, and measures
       const isBack = before !== undefined && before !== "ready";
       if (state === "ready" && isBack) {
-        repairs.chunks.hurry();
-        repairs.files.hurry();
+        repairs.chunks.retryNow();
+        repairs.files.retryNow();
         this.#parts.stripes.peerIsBack();
       }
       if (state === "ready" && (isBack || repairs.catchUp.hasFailed(number))) void repairs.catchUp.with(number);

@@ -45,7 +45,7 @@ export class Maintenance implements Handlers<"scrub" | "repair"> {
       pass: state?.pass ?? 0,
       running: state !== undefined && state.finishedAtMs === 0,
       forced: state?.forced ?? false,
-      aside: scrub.isAside,
+      aside: scrub.isPaused,
       startedAtMs: state?.startedAtMs ?? 0,
       finishedAtMs: state?.finishedAtMs ?? 0,
       periodMs: scrub.periodMs,

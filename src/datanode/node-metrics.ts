@@ -6,6 +6,7 @@ import { amounts, durations, metric } from "../base/exposition.ts";
 import type { NodeNumber } from "../base/ids.ts";
 import type { NodeStore } from "../datanode-ports.ts";
 import { QUIET_OPERATIONS_PER_SEC } from "../limits.ts";
+import type { Workers } from "../workers/workers.ts";
 import type { Coordinator } from "./coordinator/coordinator.ts";
 import type { Dispatcher } from "./dispatcher.ts";
 import type { GarbageCollector } from "./garbage/garbage-collector.ts";
@@ -36,6 +37,7 @@ export interface NodeMetricsParts {
   readonly dispatcher: Dispatcher;
   readonly garbage: GarbageCollector;
   readonly stripes: Stripes;
+  readonly workers: Workers;
   readonly audit?: AuditLog | undefined;
   readonly callers?: RecentCallers | undefined;
   readonly anonymousCallers?: (() => readonly string[]) | undefined;
@@ -87,6 +89,7 @@ export class NodeMetrics {
       amounts("qdfs_commit_requests", "Requests that waited for each commit.", [["", commitSizes]]),
       durations("qdfs_flush_duration_seconds", "How long the disk took to flush a commit.", [["", this.#parts.store.flushTimes]]),
       this.#parts.peers.metrics(),
+      this.#parts.workers.metrics(),
       metric(
         "qdfs_proposals_total",
         "Values proposed to the replicas. refused: another DataNode was changing the file.",
@@ -132,6 +135,7 @@ export class NodeMetrics {
       peers: this.#parts.peers.times(),
       garbage: this.#parts.garbage.report(),
       storage: this.#parts.stripes.report(),
+      workers: this.#parts.workers.report(),
       audit: this.#parts.audit?.sealed,
       callers: this.#parts.callers?.report(wasHeard) ?? [],
       strangers: this.#parts.anonymousCallers?.() ?? [],

@@ -65,8 +65,8 @@ export interface DataNodeOptions {
   readonly capacityBytes: number;
   /** Every stored byte is read and verified again within this time. */
   readonly scrubPeriodMs: number;
-  /** See DataNodeParts. */
-  readonly stripesRuntime?: Runtime | undefined;
+  /** Divides the delays of erasure coding in the background, and multiplies its rates. Default: 1. */
+  readonly stripesSpeed?: number | undefined;
   readonly audit?: Partial<AuditOptions>;
   /** Encrypts the directory. */
   readonly keyFiles?: KeyFiles | undefined;
@@ -159,7 +159,7 @@ export async function serveDataNode(options: DataNodeOptions): Promise<ServedDat
       version: VERSION,
       capacityBytes: options.capacityBytes || diskSpace(dataDir.path).sizeBytes,
       scrubPeriodMs: options.scrubPeriodMs,
-      stripesRuntime: options.stripesRuntime,
+      stripesSpeed: options.stripesSpeed,
       audit,
       callers: gate?.callers,
       anonymousCallers: () => gate?.anonymousCallers ?? [],

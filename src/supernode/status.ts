@@ -17,7 +17,7 @@ import { LOW_SPACE_BYTES } from "../limits.ts";
 import { partitionStates } from "../register/redundancy.ts";
 import type { CatalogueTotals } from "../supernode-ports.ts";
 import type { AdaptiveStatus, Alarm, Insecure, NodeStatus, Rebalance, StatusReply, StatusRequest } from "../wire/messages.ts";
-import { type Node, NodeState } from "../wire/messages.ts";
+import { type Node, NodeState, type WorkerReport } from "../wire/messages.ts";
 import type { Contact, Unreached } from "./catalogue/log-follower.ts";
 import { sumOfGarbage } from "./catalogue/reclaimable.ts";
 import type { NodeLiveness } from "./membership/node-liveness.ts";
@@ -79,12 +79,16 @@ export const STANDING_BY: LeaderStatus = {
 };
 
 /** The largest parts of a status are built only on request. */
-type Wanted = Pick<StatusRequest, "partitions" | "peers">;
+type Wanted = Pick<StatusRequest, "partitions" | "peers" | "workers">;
 
-export function statusReply(given: StatusInput, { partitions, peers }: Wanted = {}): StatusReply {
+export function statusReply(given: StatusInput, { partitions, peers, workers }: Wanted = {}): StatusReply {
   const input = { ...given, map: observedMap(given) };
   const { map, incomplete } = input;
-  const nodes = nodeStatuses(input).map((status) => (peers ? { ...status, peers: timesSeenBy(status.node, input) } : status));
+  const nodes = nodeStatuses(input).map((status) => ({
+    ...status,
+    ...(peers && { peers: timesSeenBy(status.node, input) }),
+    ...(workers && { workers: workersOf(status.node, input) }),
+  }));
   const sum = { files: 0, sizeBytes: 0 };
   for (const { files, sizeBytes } of input.totals.values()) {
     sum.files += files;
@@ -140,6 +144,11 @@ function storeLevelAlarms({ number }: Node, { map, liveness }: StatusInput): rea
 /** The latencies to its peers that a node has reported. Empty if the node is not up, because its last report may be stale. */
 function timesSeenBy({ number, state }: Node, { liveness }: StatusInput): NodeStatus["peers"] {
   return (state === NodeState.UP && liveness(number)?.heartbeat?.peers) || [];
+}
+
+/** The background workers in a DataNode's last heartbeat. Returns none if the node is not up, because that report is stale. */
+function workersOf({ number, state }: Node, { liveness }: StatusInput): readonly WorkerReport[] {
+  return (state === NodeState.UP && liveness(number)?.heartbeat?.workers) || [];
 }
 
 /** The map with what this SuperNode knows at first hand about the DataNodes. */

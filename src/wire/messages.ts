@@ -1549,6 +1549,8 @@ export interface HeartbeatRequest {
   readonly health?: NodeHealth | null;
   /** of the chunks that it holds as whole copies */
   readonly copyBytes?: number;
+  /** its background workers */
+  readonly workers?: readonly WorkerReport[];
   /** ids of keys (src/access/keys.ts) that were used here, each about once an hour */
   readonly callers?: readonly string[];
   /**
@@ -1557,6 +1559,19 @@ export interface HeartbeatRequest {
    */
   readonly readTimes?: readonly number[];
   readonly writeTimes?: readonly number[];
+}
+
+/** The state and progress of one background worker of a DataNode. */
+export interface WorkerReport {
+  readonly name: string;
+  /** idle | waiting | running | yielding | stopped */
+  readonly state: string;
+  /** what `done` and `remaining` count, such as "files" or "bytes" */
+  readonly unit: string;
+  /** since the process started */
+  readonly done: number;
+  /** work that is known to be left */
+  readonly remaining: number;
 }
 
 /** A batch of an audit log. */
@@ -1817,6 +1832,8 @@ export interface StatusRequest {
   readonly partitions?: boolean;
   /** also report how quickly the DataNodes answer each other */
   readonly peers?: boolean;
+  /** also report the background workers of the DataNodes */
+  readonly workers?: boolean;
 }
 
 export interface NodeStatus {
@@ -1853,6 +1870,8 @@ export interface NodeStatus {
   readonly health?: NodeHealth | null;
   /** it has some, may get some, or has not said. So it cannot be removed (P43) */
   readonly mayHoldShards?: boolean;
+  /** if requested; empty: it is not up, or its release does not report them */
+  readonly workers?: readonly WorkerReport[];
 }
 
 export interface NodeAlarm {
@@ -2499,6 +2518,7 @@ export interface Messages {
   readonly JoinRequest: JoinRequest;
   readonly JoinReply: JoinReply;
   readonly HeartbeatRequest: HeartbeatRequest;
+  readonly WorkerReport: WorkerReport;
   readonly Seal: Seal;
   readonly AuditRequest: AuditRequest;
   readonly AuditPage: AuditPage;

@@ -16,6 +16,7 @@ import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
 import { MemoryNodeStore } from "../../src/storage/memory/memory-node-store.ts";
 import { batchCodec, headCodec } from "../../src/wire/codec.ts";
 import type { ClusterMap, Compare, Configuration, RequestBody } from "../../src/wire/messages.ts";
+import { Workers } from "../../src/workers/workers.ts";
 import { LONG } from "../long.ts";
 
 const [US, PEER] = [1, 2];
@@ -81,7 +82,7 @@ class Bench {
 
   constructor() {
     const { runtime } = this;
-    const replica = { lookThrough: async <T>(read: () => T) => read() };
+    const replica = { readBetweenCommits: async <T>(read: () => T) => read() };
     const maps = { map: mapOf(1), self: US };
     const bench = this;
     const theirMaps = {
@@ -107,7 +108,7 @@ class Bench {
       maps,
       peers: { call },
       alarms: new Alarms(runtime.log),
-      isBusy: () => false,
+      workers: new Workers({ runtime, hasClients: () => false, onFatal: (error) => Promise.reject(error) }),
       ranges: new RangeDigests({ isDoomed: () => false, runtime, store: this.ours, maps, replica }),
       repair: {
         file: async (difference) => {
@@ -118,9 +119,6 @@ class Bench {
           this.chunks.push(difference);
           return this.repaired;
         },
-      },
-      onFatal: (error) => {
-        throw error;
       },
     });
   }

@@ -30,6 +30,7 @@ import { MemorySessionDialer } from "../../src/transport/memory/session.ts";
 import { SessionBudget } from "../../src/transport/session/budget.ts";
 import { batchCodec, headCodec } from "../../src/wire/codec.ts";
 import type { AnswerBody, ClusterMap, RequestBody } from "../../src/wire/messages.ts";
+import { Workers } from "../../src/workers/workers.ts";
 import { ANYONE } from "../client/fakes.ts";
 import { joinRequest } from "../supernode/scripted-cluster.ts";
 
@@ -227,7 +228,7 @@ test("comparing everything costs a few bytes per thousand files, and a few kilob
   const lost = [0.1, 0.5, 0.9].map((share) => pathOf(Math.floor(share * FILES)));
   await ours.commit({ accepts: [], trims: [], chunks: [], droppedChunks: [], dropped: lost });
   const fake = new FakeRuntime();
-  const replica = { lookThrough: async <T>(read: () => T) => read() };
+  const replica = { readBetweenCommits: async <T>(read: () => T) => read() };
   const part = { runtime: fake, replica };
   const peer = new RangeDigests({ isDoomed: () => false, ...part, store: theirs, maps: { map: MAP, self: 1 } });
   const maps = { map: MAP, self: AWAY };
@@ -246,7 +247,7 @@ test("comparing everything costs a few bytes per thousand files, and a few kilob
     maps,
     peers: { call },
     alarms: new Alarms(fake.log),
-    isBusy: () => false,
+    workers: new Workers({ runtime: fake, hasClients: () => false, onFatal: (error) => Promise.reject(error) }),
     ranges: new RangeDigests({ isDoomed: () => false, ...part, store: ours, maps }),
     repair: {
       file: async ({ path }) => {
@@ -254,9 +255,6 @@ test("comparing everything costs a few bytes per thousand files, and a few kilob
         return { kind: "lost", what: path, sizeBytes: 0 };
       },
       chunk: async () => ({ kind: "none", what: "", sizeBytes: 0 }),
-    },
-    onFatal: (error) => {
-      throw error;
     },
   });
   const before = process.cpuUsage();

@@ -6,6 +6,7 @@ import {
 } from "../../src/datanode/migration/migration-throttle.ts";
 import { MIGRATION_BYTES_PER_SEC, MIGRATION_FILES_PER_SEC } from "../../src/limits.ts";
 import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
+import { Workers } from "../../src/workers/workers.ts";
 
 /** Copies files one after another. Each settle takes `calmMs()`. Returns how many files were copied in `spanMs`. */
 async function copy(runtime: FakeRuntime, throttle: MigrationThrottle, spanMs: number, calmMs: () => number): Promise<number> {
@@ -27,7 +28,7 @@ async function copy(runtime: FakeRuntime, throttle: MigrationThrottle, spanMs: n
 
 test("a migration starts slowly, and reaches the allowed rate if the load does not suffer", async () => {
   const runtime = new FakeRuntime();
-  const throttle = new MigrationThrottle(runtime, () => true);
+  const throttle = throttleOf(runtime, () => true);
   expect(await copy(runtime, throttle, 1_000, () => 0.1)).toBeLessThan(3 * MIGRATION_SHARE_FIRST * MIGRATION_FILES_PER_SEC);
   await copy(runtime, throttle, 20_000, () => 0.1);
   expect(throttle.share).toBe(1);
@@ -35,7 +36,7 @@ test("a migration starts slowly, and reaches the allowed rate if the load does n
 
 test("settles that take more than twice as long slow a migration down to the minimum, and it recovers afterwards", async () => {
   const runtime = new FakeRuntime();
-  const throttle = new MigrationThrottle(runtime, () => true);
+  const throttle = throttleOf(runtime, () => true);
   await copy(runtime, throttle, 10_000, () => 2);
   const before = throttle.share;
   await copy(runtime, throttle, 15_000, () => 5);
@@ -46,7 +47,7 @@ test("settles that take more than twice as long slow a migration down to the min
 
 test("one slow settle in sixteen is chance, not load", async () => {
   const runtime = new FakeRuntime();
-  const throttle = new MigrationThrottle(runtime, () => true);
+  const throttle = throttleOf(runtime, () => true);
   let count = 0;
   await copy(runtime, throttle, 20_000, () => (count++ % 16 === 0 ? 50 : 2));
   expect(throttle.share).toBeGreaterThan(MIGRATION_SHARE_FIRST);
@@ -54,7 +55,7 @@ test("one slow settle in sixteen is chance, not load", async () => {
 
 test("a network that stays slower becomes the new normal after a while", async () => {
   const runtime = new FakeRuntime();
-  const throttle = new MigrationThrottle(runtime, () => true);
+  const throttle = throttleOf(runtime, () => true);
   await copy(runtime, throttle, 5_000, () => 2);
   await copy(runtime, throttle, 15_000, () => 20);
   expect(throttle.share).toBe(MIGRATION_SHARE_MIN);
@@ -65,7 +66,7 @@ test("a network that stays slower becomes the new normal after a while", async (
 test("without clients, slow settles do not slow a migration down, but they do as soon as clients are back", async () => {
   const runtime = new FakeRuntime();
   let hasClients = false;
-  const throttle = new MigrationThrottle(runtime, () => hasClients);
+  const throttle = throttleOf(runtime, () => hasClients);
   await copy(runtime, throttle, 1_000, () => 0.5);
   expect(await copy(runtime, throttle, 10_000, () => 2)).toBeGreaterThan(4_900);
   hasClients = true;
@@ -77,6 +78,12 @@ test("without clients, slow settles do not slow a migration down, but they do as
 
 test("without clients, the chunks of a single large file are copied at the full rate", async () => {
   const runtime = new FakeRuntime();
-  await runtime.until(new MigrationThrottle(runtime, () => false).bytes(MIGRATION_BYTES_PER_SEC));
+  await runtime.until(throttleOf(runtime, () => false).bytes(MIGRATION_BYTES_PER_SEC));
   expect(runtime.clock.monotonicMs()).toBeLessThanOrEqual(1_000);
 });
+
+function throttleOf(runtime: FakeRuntime, hasClients: () => boolean): MigrationThrottle {
+  const worker = new Workers({ runtime, hasClients }).add({ name: "migration", busyShare: () => throttle.busyShare });
+  const throttle = new MigrationThrottle(worker);
+  return throttle;
+}

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { warmUpChecksums } from "../../src/base/checksum.ts";
 import type { Client } from "../../src/client/client.ts";
 import { configurationOf, partitionOf } from "../../src/cluster/map.ts";
-import { GARBAGE_LOOK_MS_MAX } from "../../src/datanode/garbage/garbage-rounds.ts";
+import { ROUND_INTERVAL_MS_MAX } from "../../src/datanode/garbage/scheduling.ts";
 import type { AnswerBody } from "../../src/wire/messages.ts";
 import { ANYONE } from "../client/fakes.ts";
 import { codeFrom } from "../refusal.ts";
@@ -132,7 +132,7 @@ test("an abandoned multipart upload and its parts are removed after a week", asy
   const found = async () => (await cluster.until(client.names(""))).entries.map(({ name }) => name);
   expect(await found()).toEqual(names);
   for (const node of [1, 2, 3]) cluster.skewClock(node, 8 * 24 * 3_600_000);
-  cluster.runtime.advance(2 * GARBAGE_LOOK_MS_MAX);
+  cluster.runtime.advance(2 * ROUND_INTERVAL_MS_MAX);
   expect(await found()).toEqual([]);
 });
 

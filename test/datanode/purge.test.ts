@@ -7,6 +7,7 @@ import { ChunkCollector } from "../../src/datanode/garbage/chunk-collector.ts";
 import { SETTINGS_KNOWN_MS } from "../../src/limits.ts";
 import { absentHead } from "../../src/register/head.ts";
 import { headCodec } from "../../src/wire/codec.ts";
+import { Workers } from "../../src/workers/workers.ts";
 import { LONG } from "../long.ts";
 import { codeFrom } from "../refusal.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
@@ -238,7 +239,8 @@ test("a chunk that is put again while two callers collect it is not lost", async
   const [first, second] = [Promise.withResolvers<object>(), Promise.withResolvers<object>()];
   const settles = [first.promise, second.promise];
   const coordinator = { settledHead: () => settles.shift() };
-  const parts = { runtime: proc, store, chunks: node.chunks, maps: { numberOf: () => 1 }, coordinator };
+  const workers = new Workers({ runtime: proc });
+  const parts = { runtime: proc, workers, store, chunks: node.chunks, maps: { numberOf: () => 1 }, coordinator };
   const collector = new ChunkCollector(parts as never);
   const group = { key: "", owner: "/f", rows };
   const collecting = [collector.collect(group)];

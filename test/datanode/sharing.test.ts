@@ -5,7 +5,7 @@ import { checksumOf, warmUpChecksums } from "../../src/base/checksum.ts";
 import type { ChunkId } from "../../src/base/ids.ts";
 import type { Client } from "../../src/client/client.ts";
 import { configurationOf, partitionOf } from "../../src/cluster/map.ts";
-import { GARBAGE_LOOK_MS_MAX } from "../../src/datanode/garbage/garbage-rounds.ts";
+import { ROUND_INTERVAL_MS_MAX } from "../../src/datanode/garbage/scheduling.ts";
 import { extentsOf } from "../../src/wire/extents.ts";
 import type { AnswerBody, Version } from "../../src/wire/messages.ts";
 import { ANYONE } from "../client/fakes.ts";
@@ -136,7 +136,7 @@ test("an interrupted upload goes on where it was, and leaves nothing behind", as
 test.if(LONG)("the chunks of a finished upload do not count as garbage, and those of a deleted copy count once", async () => {
   const { cluster, client } = await made();
   const orphans = async () => {
-    cluster.runtime.advance(2 * GARBAGE_LOOK_MS_MAX + 2_000);
+    cluster.runtime.advance(2 * ROUND_INTERVAL_MS_MAX + 2_000);
     const { garbage } = await cluster.until(client.status());
     return [garbage?.orphanChunks, garbage?.orphanBytes];
   };
@@ -175,7 +175,7 @@ test.if(LONG)("an interrupted upload with which nobody goes on is removed after 
   }
   const options = { resumeKey: "never again", sizeHintBytes: 8 * CHUNK_BYTES };
   expect(cluster.until(client.put("/a", broken(), options))).rejects.toThrow("pulled the plug");
-  cluster.runtime.advance(GARBAGE_LOOK_MS_MAX + 1_000);
+  cluster.runtime.advance(ROUND_INTERVAL_MS_MAX + 1_000);
   const { length } = chunksIn(cluster);
   expect(length).toBeGreaterThan(0);
   const reported = async () => {

@@ -12,12 +12,14 @@ import { UnownedDataSweep } from "../../src/datanode/migration/unowned-data-swee
 import { ShardCollector } from "../../src/datanode/stripes/shard-collector.ts";
 import { ShardStore } from "../../src/datanode/stripes/shard-store.ts";
 import { StripeSteps } from "../../src/datanode/stripes/stripe-steps.ts";
+import { stripeTiming } from "../../src/datanode/stripes/stripe-timing.ts";
 import { encodeStripe } from "../../src/erasure/encode-stripe.ts";
 import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
 import { MemoryChunkFiles } from "../../src/storage/memory/memory-chunk-files.ts";
 import { MemoryNodeStore } from "../../src/storage/memory/memory-node-store.ts";
 import { Standing } from "../../src/wire/messages.ts";
 import { shardName } from "../../src/wire/stripe.ts";
+import { Workers } from "../../src/workers/workers.ts";
 
 const CHUNK = "0123456789abcdef-0";
 const BYTES = Uint8Array.from({ length: 200 }, (_, at) => at);
@@ -72,7 +74,7 @@ class Cluster {
       numberOfPartition: () => (isReplica(maps.map.partitions[0], self) ? maps.map.partitions[0].number : undefined),
     };
     const replica = {
-      lookThrough: async (read) => read(),
+      readBetweenCommits: async (read) => read(),
       write: async (writes, committed) => {
         await store.commit({ accepts: [], trims: [], chunks: [], droppedChunks: [], ...(writes.call ? writes() : writes) });
         committed?.();
@@ -93,9 +95,12 @@ class Cluster {
         }),
       reportChunk: async () => {},
     };
+    const runtime = new FakeRuntime(self);
     const base = {
       ...{ store, files, maps, replica, bulk },
-      runtime: new FakeRuntime(self),
+      runtime,
+      stripeTiming: stripeTiming(),
+      workers: new Workers({ runtime, hasClients: () => false, onFatal: (error) => Promise.reject(error) }),
       peers: { call, doubtful: () => false, inOrder: (nodes) => nodes },
       alarms: { requireRoom: () => {} },
       copyFaults: { damaged: () => {}, repaired: () => {} },
@@ -119,8 +124,9 @@ class Cluster {
       collect: (place) => {
         const collector = new ShardCollector(parts);
         collector.hint([SHARDS[place]]);
-        collector.work.wake();
-        return collector.work.stop();
+        collector.worker.wake();
+        collector.worker.stop();
+        return collector.worker.idle();
       },
     };
   }
@@ -194,9 +200,9 @@ test("a drained holder deletes its shards soon, although no hint arrives", async
   const cluster = await after(2);
   const holder = cluster.at(4);
   holder.maps.map.nodes[3].standing = Standing.DRAINING;
-  const { work } = new ShardCollector(holder);
+  const { worker } = new ShardCollector(holder);
   const look = () => {
-    work.wake();
+    worker.wake();
     holder.runtime.advance(15_000);
   };
   look();

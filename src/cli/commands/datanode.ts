@@ -81,6 +81,9 @@ export class DataNodeCommand extends ServerCommand {
       "SIZE planned size, as in 100GiB; `qdfs doctor` warns near and above it, but writes go on (default: the size of the disk)",
   });
   readonly scrubPeriod = scrubPeriodOption();
+  readonly stripesSpeed = Option.String("--stripes-speed", "1", {
+    description: `N makes background erasure coding start and retry N times sooner, from 1 to ${STRIPES_SPEED_MAX} (default: 1)`,
+  });
 
   override async run(output: Output): Promise<Exit> {
     const supernode = givenSupernode(this);
@@ -98,7 +101,7 @@ export class DataNodeCommand extends ServerCommand {
     const keyFiles = keyFilesOf(this);
     const listening = this.listening(DATANODE_PORT);
     const scrubPeriodMs = this.scrubPeriod === undefined ? SCRUB_PERIOD_MS : parseScrubPeriod(this.scrubPeriod);
-    const stripesSpeed = parseCount(process.env.QDFS_STRIPES_SPEED || "1", "QDFS_STRIPES_SPEED", 1, STRIPES_SPEED_MAX);
+    const stripesSpeed = parseCount(this.stripesSpeed, "--stripes-speed", 1, STRIPES_SPEED_MAX);
     const dataDirs = (this.data ?? [""]).map(parseDataDir);
     const [dataDir = "", ...more] = dataDirs;
     if (more.length > 0) return await this.#serveDisks(output, this.#disks(dataDirs, listening), supernode, next);
@@ -107,9 +110,17 @@ export class DataNodeCommand extends ServerCommand {
     await this.requirePorts(listening, dataDir);
     const own = { zone: this.zone, hostId: this.hostId, weight, capacityBytes, scrubPeriodMs, audit, existing: this.existing };
     const page = this.pageFor(listening, runtime);
-    const { faster } = await import("../../runtime/faster.ts");
-    const runtimes = { runtime, stripesRuntime: faster(runtime, stripesSpeed) };
-    const server = await serveDataNode({ ...listening, ...own, ...runtimes, dataDir, keyFiles, supernodes, isGuess, page });
+    const server = await serveDataNode({
+      ...listening,
+      ...own,
+      runtime,
+      stripesSpeed,
+      dataDir,
+      keyFiles,
+      supernodes,
+      isGuess,
+      page,
+    });
     return await this.serve(output, "datanode", server, dataDir, next);
   }
 

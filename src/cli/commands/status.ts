@@ -1,4 +1,4 @@
-import { Command } from "clipanion";
+import { Command, Option } from "clipanion";
 import { Exit } from "../../base/errors.ts";
 import { oneLine } from "../../base/text.ts";
 import { formatFiles, formatSize } from "../../base/units.ts";
@@ -18,6 +18,7 @@ import {
 } from "../../views/cluster.ts";
 import { formatStorageStatus } from "../../views/storage.ts";
 import { formatSuperNodes, SUPERNODE_COLUMNS, superNodeNews, superNodeRows } from "../../views/supernodes.ts";
+import { formatWorkers, workerRows } from "../../views/workers.ts";
 import type { ClusterMap, StatusReply } from "../../wire/messages.ts";
 import { ClientCommand } from "../base-command.ts";
 import { watchFlag } from "../flags/options.ts";
@@ -36,25 +37,30 @@ export class StatusCommand extends ClientCommand {
       A store level is shown once a feature is in use that older servers do not know. From then on, no server can go back to an
       older release. With several SuperNodes, it says which of them leads, and how many more may fail while the cluster can still change.
 
+      --workers adds the background workers of each DataNode, such as scrub, repair, migration and garbage collection, with their
+      state and progress.
+
       Without a terminal, --watch prints the state again when a server comes or goes, an alarm rises or falls, or the quorum
       changes. It does not do so for the load or the number of files, which change all the time.
     `,
     examples: [
       ["The cluster at a glance", "$0 status"],
       ["See it change", "$0 status --watch"],
+      ["What runs in the background", "$0 status --workers"],
       ["For scripts", "$0 status --json"],
     ],
   });
 
   readonly watch = watchFlag();
+  readonly workers = Option.Boolean("--workers", false, { description: "also show the background workers of each DataNode" });
 
   override async run(output: Output): Promise<Exit> {
     return await this.withClient(async (client) => {
       const look = async () => {
-        const status = await client.status({ partitions: true, eventual: this.watch });
+        const status = await client.status({ partitions: true, eventual: this.watch, workers: this.workers });
         if (!this.watch) sayIncomplete(output, status); // it is among the alarms, too
         const map = await newestMap(client, status);
-        return { rows: [rowOf(map, status)] };
+        return { rows: [rowOf(map, status, this.workers)] };
       };
       await show(output, { look }, this.watch);
       return Exit.DONE;
@@ -62,7 +68,7 @@ export class StatusCommand extends ClientCommand {
   }
 }
 
-function rowOf(map: ClusterMap, status: StatusReply): Row {
+function rowOf(map: ClusterMap, status: StatusReply, withWorkers: boolean): Row {
   const { clusterId, mapVersion, policy, state, files, bytes, alarms, waitingFor, rebalance, garbage, adaptive } = status;
   const nodes = status.nodes.map(nodeRow);
   const supernodes = superNodeRows(status);
@@ -81,6 +87,7 @@ function rowOf(map: ClusterMap, status: StatusReply): Row {
     ...(nodes.length === 0 ? [] : ["", table(nodes, nodeColumns(nodes))]),
     ...formatBadCopies(nodes),
     ...(supernodes.length < 2 ? [] : ["", table(supernodes, SUPERNODE_COLUMNS)]),
+    ...(withWorkers ? ["", ...formatWorkers(status.nodes)] : []),
     ...(alarms.length === 0 ? [] : ["", ...alarms.map((alarm) => `! ${oneLine(alarm)}`)]),
   ];
   const quorum = quorumRow(status);
@@ -100,6 +107,7 @@ function rowOf(map: ClusterMap, status: StatusReply): Row {
     garbage,
     storeLevel,
     storage: status.storage ?? null,
+    ...(withWorkers && { workers: workerRows(status.nodes) }),
   };
   return {
     key: clusterId,

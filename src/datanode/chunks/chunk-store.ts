@@ -236,7 +236,7 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
    */
   async dropCopy(
     chunk: ChunkId,
-    commit: () => Promise<unknown> = () => this.#parts.replica.lookThrough(() => {}),
+    commit: () => Promise<unknown> = () => this.#parts.replica.readBetweenCommits(() => {}),
   ): Promise<void> {
     await this.#leave([chunk], commit());
   }

@@ -129,7 +129,7 @@ export class StripeRecords {
   /** P42. It answers between two commits, because a crash could undo one that is being flushed. */
   needed({ holder, shards, configurations }: Needs): Promise<Needed> {
     const { maps, replica } = this.#parts;
-    return replica.lookThrough(() => {
+    return replica.readBetweenCommits(() => {
       let unsure = false;
       const unneeded = shards.flatMap((shard, index) => {
         const chunk = chunkOfShard(shard);

@@ -42,17 +42,20 @@ import type { Runtime } from "../../ports.ts";
 import { ownedIn } from "../../register/holdings.ts";
 import { partsOfId } from "../../wire/extents.ts";
 import type { Head } from "../../wire/messages.ts";
-import { type OwnedChunk, rowName } from "../../wire/owned-chunk.ts";
+import type { OwnedChunk } from "../../wire/owned-chunk.ts";
 import { shardBytesOf } from "../../wire/stripe.ts";
+import { RateLimit } from "../../workers/rate-limit.ts";
+import type { Worker } from "../../workers/worker.ts";
+import type { Workers } from "../../workers/workers.ts";
 import type { ChunkStore } from "../chunks/chunk-store.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
 import { anyHead } from "../coordinator/settler.ts";
-import { Pace } from "../health/pace.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
 import type { Replica } from "../replica/replica.ts";
-import { GarbageRounds } from "./garbage-rounds.ts";
+import { chunkPages } from "../replica/store-pages.ts";
 import { RecentPuts } from "./recent-puts.ts";
+import { roundIntervalMs } from "./scheduling.ts";
 
 /** Uploads with unreferenced chunks that a store watches at a time. The others are found in a later round. */
 const ORPHANS_WATCHED_MAX = 16 * KIB;
@@ -65,6 +68,7 @@ export interface ChunkCollectorParts {
   readonly replica: Replica;
   readonly coordinator: Coordinator;
   readonly chunks: ChunkStore;
+  readonly workers: Workers;
   readonly onFatal: (error: unknown) => void;
 }
 
@@ -85,8 +89,8 @@ interface Orphan {
 
 export class ChunkCollector {
   readonly #parts: ChunkCollectorParts;
-  readonly rounds: GarbageRounds;
-  readonly #pace: Pace;
+  readonly worker: Worker;
+  readonly #rate: RateLimit;
   /** The unreferenced chunks that were found so far, by upload and owner. */
   readonly #orphans = new Map<string, Orphan>();
   /** The keys of the orphans that were seen in the current round. */
@@ -102,12 +106,14 @@ export class ChunkCollector {
 
   constructor(parts: ChunkCollectorParts) {
     this.#parts = parts;
-    this.#pace = new Pace(parts.runtime.clock, parts.runtime.timers, GARBAGE_OWNERS_PER_SEC);
-    this.rounds = new GarbageRounds({
-      ...parts,
-      leftAloneMs: () => orphanAgeMs(parts.maps.map.policy),
-      round: () => this.#round(),
+    this.worker = parts.workers.add({
+      name: "chunk-collector",
+      unit: "uploads",
+      step: () => this.#round(),
+      intervalMs: () => roundIntervalMs(orphanAgeMs(parts.maps.map.policy)),
+      remaining: () => this.#orphans.size,
     });
+    this.#rate = new RateLimit(this.worker, GARBAGE_OWNERS_PER_SEC);
     this.recentPuts = new RecentPuts(parts.runtime.clock);
     parts.chunks.onArrival((row) => {
       this.#orphans.delete(keyOf(row)); // its upload is alive
@@ -128,14 +134,11 @@ export class ChunkCollector {
 
   /** The rows here of one upload, or of all if it is "", whose owner is wanted. An upload with many rows has several groups. */
   async *groups(upload: string, isWanted: (owner: Path) => boolean): AsyncGenerator<Group, undefined> {
-    const { store, replica, maps } = this.#parts;
+    const { maps } = this.#parts;
     const pageRows = upload === "" ? SCAN_PAGE_MAX : UPLOAD_PAGE_ROWS;
     const groups = new Map<string, Group>();
     let [current, size] = ["", 0];
-    for (let after: string | undefined = upload; after !== undefined && !this.rounds.isStopped; ) {
-      const from: string = after;
-      const page: readonly ChunkRow[] = await replica.lookThrough(() => store.chunksAfter(from, pageRows));
-      const rows = page.filter(({ chunk }) => chunk.startsWith(upload));
+    for await (const rows of chunkPages(this.#parts, { prefix: upload, pageRows, isStopped: () => this.worker.isStopped })) {
       for (const row of rows) {
         if (!isWanted(row.owner) || maps.numberOfPartition(chunkPartitionOf(maps.map, row.chunk)) === undefined) continue;
         if (uploadOf(row) !== current || size >= GROUPED_ROWS_MAX) {
@@ -146,8 +149,6 @@ export class ChunkCollector {
         size += 1;
         addTo(groups, row);
       }
-      const last = rows.length < page.length ? undefined : rows.at(-1);
-      after = last && rowName(last);
     }
     yield* groups.values();
   }
@@ -162,14 +163,11 @@ export class ChunkCollector {
 
   /** Goes through the chunk index once. The rows of one upload are adjacent, with their owners interleaved. */
   async #round(): Promise<void> {
-    const { store, replica } = this.#parts;
     this.#met.clear();
     this.#unfinishedSoFar = { chunks: 0, sizeBytes: 0 };
     const groups = new Map<string, Group>();
     let [upload, size] = ["", 0];
-    for (let after: string | undefined = ""; after !== undefined && !this.rounds.isStopped; ) {
-      const from: string = after;
-      const page: readonly ChunkRow[] = await replica.lookThrough(() => store.chunksAfter(from, SCAN_PAGE_MAX));
+    for await (const page of chunkPages(this.#parts, { isStopped: () => this.worker.isStopped })) {
       for (const row of page) {
         if (uploadOf(row) !== upload || size >= GROUPED_ROWS_MAX) {
           await this.#lookAll(groups);
@@ -178,11 +176,9 @@ export class ChunkCollector {
         size += 1;
         addTo(groups, row);
       }
-      const last = page.at(-1);
-      after = last && rowName(last);
     }
     await this.#lookAll(groups);
-    if (this.rounds.isStopped) return;
+    if (this.worker.isStopped) return;
     this.unfinished = this.#unfinishedSoFar;
     for (const key of this.#orphans.keys()) if (!this.#met.has(key)) this.#orphans.delete(key);
   }
@@ -207,8 +203,9 @@ export class ChunkCollector {
   async #look({ key, owner, rows: all }: Group, unowned: Set<ChunkRow>): Promise<void> {
     const { maps, chunks, runtime } = this.#parts;
     const rows = all.filter(({ chunk }) => maps.numberOfPartition(chunkPartitionOf(maps.map, chunk)) !== undefined);
-    if (this.rounds.isStopped || rows.length === 0) return; // data of other nodes is dropped elsewhere (unowned-data-sweep.ts)
-    await this.#pace.spend(1);
+    if (this.worker.isStopped || rows.length === 0) return; // data of other nodes is dropped elsewhere (unowned-data-sweep.ts)
+    await this.#rate.spend(1);
+    this.worker.advance();
     try {
       const head = await anyHead(this.#parts, owner);
       if (head === undefined) {

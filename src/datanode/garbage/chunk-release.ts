@@ -12,8 +12,9 @@ import { QUORUM_PATIENCE_MS } from "../../limits.ts";
 import { confirmsOf } from "../../register/holdings.ts";
 import { readableHead } from "../../wire/codec.ts";
 import type { Release, Version } from "../../wire/messages.ts";
-import type { Backlog } from "./backlog.ts";
+import { pathPages } from "../replica/store-pages.ts";
 import type { ChunkCollector, ChunkCollectorParts } from "./chunk-collector.ts";
+import type { CleanupQueue } from "./scheduling.ts";
 
 /** The chunks of an explicitly discarded version are kept for this long, so that running reads can finish. */
 const DISCARDED_MS = 10_000;
@@ -29,12 +30,12 @@ export type DropReason = "purged" | "discarded" | "replaced";
 export class ChunkRelease {
   readonly #parts: ChunkCollectorParts;
   readonly #collector: ChunkCollector;
-  readonly #backlog: Backlog;
+  readonly #queue: CleanupQueue;
 
-  constructor(parts: ChunkCollectorParts, collector: ChunkCollector, backlog: Backlog) {
+  constructor(parts: ChunkCollectorParts, collector: ChunkCollector, queue: CleanupQueue) {
     this.#parts = parts;
     this.#collector = collector;
-    this.#backlog = backlog;
+    this.#queue = queue;
   }
 
   /** Tells the stores of these versions' chunks to collect them. A chosen head must have dropped the versions. */
@@ -58,29 +59,27 @@ export class ChunkRelease {
    * later were aborted. Their registers are in the same partition, and each holds a head that names its chunks.
    */
   announceParts(upload: Path): void {
-    const { replica, store } = this.#parts;
+    const { store } = this.#parts;
     const prefix = partsPrefixOf(upload);
     if (prefix === undefined) return;
-    this.#backlog.add(DISCARDED_MS, async () => {
-      for (let after: Path | undefined = prefix; after !== undefined; ) {
-        const from: Path = after;
-        const page: readonly Path[] = await replica.lookThrough(() => store.pathsAfter(from, PARTS_PER_PAGE));
-        const parts = page.filter((name) => name.startsWith(prefix));
+    const announceAll = async (): Promise<void> => {
+      for await (const parts of pathPages(this.#parts, { prefix, pageRows: PARTS_PER_PAGE })) {
         const versions = parts.flatMap((name) => readableHead(store.current(name)?.content ?? NO_BYTES)?.current ?? []);
         this.announce(upload, versions, "purged");
-        after = parts.length < page.length ? undefined : parts.at(-1);
       }
-    });
+    };
+    this.#queue.add(announceAll, DISCARDED_MS);
   }
 
   /** Collects the rows that the file, its uploads and its archive have of these chunks and no longer need. */
   receive({ path, uploads, afterMs }: Release): void {
     const delayMs = Math.min(afterMs, orphanAgeMs(this.#parts.maps.map.policy));
     for (const upload of uploads) {
-      this.#backlog.add(delayMs, async () => {
+      const collect = async (): Promise<void> => {
         for await (const group of this.#collector.groups(upload, (owner) => fileOf(owner) === path))
           await this.#collector.collect({ ...group, rows: (await this.#collector.unnamedIn(group)).rows });
-      });
+      };
+      this.#queue.add(collect, delayMs);
     }
   }
 }

@@ -6,12 +6,12 @@
  */
 import type { Garbage } from "../../wire/messages.ts";
 import type { ChunkStore } from "../chunks/chunk-store.ts";
-import { Backlog } from "./backlog.ts";
 import { ChunkCollector } from "./chunk-collector.ts";
 import { ChunkRelease } from "./chunk-release.ts";
 import { LifecycleCollector } from "./lifecycle-collector.ts";
 import { NoTrashCollector } from "./no-trash-collector.ts";
 import { PurgeService } from "./purge-service.ts";
+import { cleanupQueue } from "./scheduling.ts";
 import { StrayCollector, type StrayCollectorParts } from "./stray-collector.ts";
 import { TombstoneCollector } from "./tombstone-collector.ts";
 
@@ -21,7 +21,6 @@ export class GarbageCollector {
   readonly #strays: StrayCollector;
   readonly #lifecycle: LifecycleCollector;
   readonly #chunks: ChunkStore;
-  readonly #backlog: Backlog;
   readonly #noTrash: NoTrashCollector;
   readonly release: ChunkRelease;
   readonly purges: PurgeService;
@@ -32,12 +31,11 @@ export class GarbageCollector {
     this.#orphans = new ChunkCollector(parts);
     this.#strays = new StrayCollector(parts);
     this.#chunks = parts.chunks;
-    const backlog = new Backlog(parts);
-    this.#backlog = backlog;
-    this.release = new ChunkRelease(parts, this.#orphans, backlog);
+    const releases = cleanupQueue(parts.workers, "chunk-release");
+    this.release = new ChunkRelease(parts, this.#orphans, releases);
     const purging = { ...parts, orphans: this.#orphans, tombstones: this.#tombstones, release: this.release };
-    this.purges = new PurgeService({ ...purging, backlog, catchUp });
-    this.#noTrash = new NoTrashCollector(purging);
+    this.purges = new PurgeService({ ...purging, releases, catchUp });
+    this.#noTrash = new NoTrashCollector(purging, parts.workers);
     this.#lifecycle = new LifecycleCollector({ ...parts, onNoTrash: (bucket) => this.#noTrash.sweep(bucket) });
     parts.coordinator.onDropped((path, { versions, reason, isErasable }) => {
       if (reason === "upload-ended") this.release.announceParts(path);
@@ -47,26 +45,10 @@ export class GarbageCollector {
   }
 
   start(): void {
-    this.#tombstones.rounds.start();
-    this.#orphans.rounds.start();
-    this.#strays.rounds.start();
-    this.#lifecycle.rounds.start();
-  }
-
-  /** Ends the work under way before the next file. */
-  stop(): void {
-    this.#tombstones.rounds.stop();
-    this.#orphans.rounds.stop();
-    this.#strays.rounds.stop();
-    this.#lifecycle.rounds.stop();
-    this.#backlog.stop();
-    this.#noTrash.stop();
-    this.purges.stop();
-  }
-
-  async idle(): Promise<void> {
-    const rounds = [this.#tombstones, this.#orphans, this.#strays, this.#lifecycle].map((collector) => collector.rounds);
-    await Promise.all([...rounds, this.#backlog, this.#noTrash, this.purges].map((work) => work.idle()));
+    this.#tombstones.worker.start();
+    this.#orphans.worker.start();
+    this.#strays.worker.start();
+    this.#lifecycle.worker.start();
   }
 
   report(): Garbage {

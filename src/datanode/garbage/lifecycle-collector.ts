@@ -10,17 +10,20 @@ import { levelOf, VERSIONS_LEVEL } from "../../cluster/format-level.ts";
 import { concerns, DAY_MS, hasPassed, isExpired, isOutlived, type LifecycleRule } from "../../cluster/lifecycle.ts";
 import { isLocked } from "../../cluster/locks.ts";
 import type { NodeStore } from "../../datanode-ports.ts";
-import { GARBAGE_OWNERS_PER_SEC, OPERATION_BUDGET_MS, SCAN_PAGE_MAX } from "../../limits.ts";
+import { GARBAGE_OWNERS_PER_SEC, OPERATION_BUDGET_MS } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import { archivedAt, archivedCount, newestArchived } from "../../register/archived.ts";
 import { readableHead } from "../../wire/codec.ts";
 import type { Head, Version } from "../../wire/messages.ts";
+import { RateLimit } from "../../workers/rate-limit.ts";
+import type { Worker } from "../../workers/worker.ts";
+import type { Workers } from "../../workers/workers.ts";
 import { bucketOf } from "../coordinator/bucket-settings.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
-import { Pace } from "../health/pace.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Replica } from "../replica/replica.ts";
-import { GarbageRounds } from "./garbage-rounds.ts";
+import { pathPages } from "../replica/store-pages.ts";
+import { roundIntervalMs } from "./scheduling.ts";
 
 export interface LifecycleCollectorParts {
   readonly runtime: Runtime;
@@ -30,7 +33,7 @@ export interface LifecycleCollectorParts {
   readonly coordinator: Coordinator;
   /** Called in each round for each bucket without a trash that has files here. */
   readonly onNoTrash: (bucket: Path) => void;
-  readonly onFatal: (error: unknown) => void;
+  readonly workers: Workers;
 }
 
 /** Old versions of one file that are discarded in one round. */
@@ -40,15 +43,20 @@ const AFTER_SLASH = "0";
 
 export class LifecycleCollector {
   readonly #parts: LifecycleCollectorParts;
-  readonly rounds: GarbageRounds;
-  readonly #pace: Pace;
+  readonly worker: Worker;
+  readonly #rate: RateLimit;
   /** The bucket of the previous file in this round. */
   #reported: Path | undefined;
 
   constructor(parts: LifecycleCollectorParts) {
     this.#parts = parts;
-    this.#pace = new Pace(parts.runtime.clock, parts.runtime.timers, GARBAGE_OWNERS_PER_SEC);
-    this.rounds = new GarbageRounds({ ...parts, leftAloneMs: () => DAY_MS, round: () => this.round() });
+    this.worker = parts.workers.add({
+      name: "lifecycle",
+      unit: "files",
+      step: () => this.round(),
+      intervalMs: () => roundIntervalMs(DAY_MS),
+    });
+    this.#rate = new RateLimit(this.worker, GARBAGE_OWNERS_PER_SEC);
   }
 
   /** Goes through all files of buckets that have rules, and through all multipart uploads. */
@@ -57,31 +65,35 @@ export class LifecycleCollector {
     if (levelOf(maps.map) < VERSIONS_LEVEL) return;
     this.#reported = undefined;
     for (const from of ["/", "multipart /", "part /"]) {
-      for (let after: Path | undefined = from; after !== undefined && !this.rounds.isStopped; )
-        after = await this.#page(from, after);
+      for (let after: Path | undefined = from; after !== undefined && !this.worker.isStopped; )
+        after = await this.#scan(from, after);
     }
   }
 
-  /** Goes through the next names that begin with `from`. Returns where to continue. Undefined: there are no more. */
-  async #page(from: string, after: Path): Promise<Path | undefined> {
-    const { coordinator, replica, store } = this.#parts;
-    const all = await replica.lookThrough(() => store.pathsAfter(after, SCAN_PAGE_MAX));
-    const paths = all.filter((path) => path.startsWith(from));
-    for (const path of paths) {
-      if (this.rounds.isStopped) return undefined;
-      const bucket = bucketOf(fileOf(path));
-      const { rules = [], hasNoTrash = false } = (await coordinator.buckets.of(fileOf(path))) ?? {};
-      if (bucket !== undefined && hasNoTrash && from === "/" && bucket !== this.#reported) this.#parts.onNoTrash(bucket);
-      this.#reported = bucket;
-      if (bucket !== undefined && rules.length === 0) return `${from.slice(0, -1)}${bucket}${AFTER_SLASH}`;
-      if (bucket !== undefined) await this.#apply(path, fileOf(path).slice(bucket.length + 1), rules);
+  /**
+   * Applies the rules to the names that begin with `from`, up to the first bucket without rules. Returns the name after which to
+   * continue, which skips that bucket, or undefined at the end.
+   */
+  async #scan(from: string, after: Path): Promise<Path | undefined> {
+    const { coordinator } = this.#parts;
+    for await (const paths of pathPages(this.#parts, { prefix: from, after, isStopped: () => this.worker.isStopped })) {
+      for (const path of paths) {
+        if (this.worker.isStopped) return undefined;
+        const bucket = bucketOf(fileOf(path));
+        const { rules = [], hasNoTrash = false } = (await coordinator.buckets.of(fileOf(path))) ?? {};
+        if (bucket !== undefined && hasNoTrash && from === "/" && bucket !== this.#reported) this.#parts.onNoTrash(bucket);
+        this.#reported = bucket;
+        if (bucket !== undefined && rules.length === 0) return `${from.slice(0, -1)}${bucket}${AFTER_SLASH}`;
+        if (bucket !== undefined) await this.#apply(path, fileOf(path).slice(bucket.length + 1), rules);
+      }
     }
-    return paths.length < all.length ? undefined : paths.at(-1);
+    return undefined;
   }
 
   async #apply(path: Path, key: string, rules: readonly LifecycleRule[]): Promise<void> {
     const { maps, runtime } = this.#parts;
     if (key === "" || !maps.isHome(path)) return;
+    this.worker.advance();
     try {
       const head = this.#head(path);
       if (head === undefined) return;
@@ -102,7 +114,7 @@ export class LifecycleCollector {
   async #abort(upload: Path, key: string, current: Version, { prefix, abortAfterMs }: LifecycleRule): Promise<void> {
     if (current.tombstone || abortAfterMs === undefined || !key.startsWith(prefix)) return;
     if (!hasPassed(abortAfterMs, current.writtenAtMs, this.#parts.runtime.clock.wallMs())) return;
-    await this.#pace.spend(1);
+    await this.#rate.spend(1);
     await this.#parts.coordinator.remove(upload, OPERATION_BUDGET_MS, current);
   }
 
@@ -112,10 +124,10 @@ export class LifecycleCollector {
     const isLast = current.version > 0 && head.history.length === 0 && newestArchived(head) === 0;
     const isDue = concerns(rule, key, current) && isExpired(rule, current, runtime.clock.wallMs());
     if (!current.tombstone && isDue) {
-      await this.#pace.spend(1);
+      await this.#rate.spend(1);
       await coordinator.remove(path, OPERATION_BUDGET_MS, current);
     } else if (current.tombstone && isLast && (isDue || (rule.expireMarkers && key.startsWith(rule.prefix)))) {
-      await this.#pace.spend(1);
+      await this.#rate.spend(1);
       await coordinator.discard(path, current, OPERATION_BUDGET_MS, current);
     }
     await this.#discardOld(path, key, head, rule);
@@ -135,11 +147,11 @@ export class LifecycleCollector {
           (await coordinator.archive.attributesOf(path, archivedAt(head, index - head.history.length) ?? 0)));
     const mayGo = (old: Version) => concerns(rule, key, old) && !isLocked(old.headers, nowMs, false);
     let version = await at(count - 1);
-    for (let index = count - 1; index >= Math.max(0, count - DISCARDED_MAX) && !this.rounds.isStopped; index -= 1) {
+    for (let index = count - 1; index >= Math.max(0, count - DISCARDED_MAX) && !this.worker.isStopped; index -= 1) {
       const next = await at(index - 1);
       if (next !== undefined && !isOutlived(rule, next.writtenAtMs, index, nowMs)) return;
       if (version !== undefined && next !== undefined && mayGo(version)) {
-        await this.#pace.spend(1);
+        await this.#rate.spend(1);
         // This takes a while. The rule may be gone, or this version may be current again, because newer ones were discarded.
         const rules = (await coordinator.buckets.of(path))?.rules ?? [];
         const current = this.#head(path)?.current;

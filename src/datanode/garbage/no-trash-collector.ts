@@ -6,8 +6,9 @@
 import type { Path } from "../../base/ids.ts";
 import { OPERATION_BUDGET_MS } from "../../limits.ts";
 import { newestArchived } from "../../register/archived.ts";
-import { Backlog } from "./backlog.ts";
+import type { Workers } from "../../workers/workers.ts";
 import { Purge, type PurgeParts } from "./purge.ts";
+import { type CleanupQueue, cleanupQueue } from "./scheduling.ts";
 
 /** A tombstone stays until its client has stopped sending the deletion, so that a repeated one gets its outcome (P12). */
 const TOMBSTONE_KEPT_MS = OPERATION_BUDGET_MS;
@@ -16,16 +17,15 @@ const SWEEP_DELAY_MS = 5_000;
 
 export class NoTrashCollector {
   readonly #parts: PurgeParts;
-  readonly #backlog: Backlog;
+  readonly #queue: CleanupQueue;
   /** The buckets whose sweep waits or runs. */
   readonly #sweeping = new Set<Path>();
-  #stopped = false;
 
-  constructor(parts: PurgeParts) {
+  constructor(parts: PurgeParts, workers: Workers) {
     this.#parts = parts;
-    this.#backlog = new Backlog(parts);
+    this.#queue = cleanupQueue(workers, "no-trash");
     parts.coordinator.buckets.watch(
-      (delayMs, check) => this.#backlog.add(delayMs, check),
+      (delayMs, check) => this.#queue.add(check, delayMs),
       (bucket) => this.sweep(bucket),
     );
   }
@@ -34,18 +34,19 @@ export class NoTrashCollector {
   deleted(path: Path): void {
     const { runtime, tombstones } = this.#parts;
     const deletedAtMs = runtime.clock.wallMs();
-    this.#backlog.add(TOMBSTONE_KEPT_MS, async () => {
+    const erase = async (): Promise<void> => {
       await tombstones.eraseNow(
         path,
         (head) => head.current.writtenAtMs <= deletedAtMs && head.history.length === 0 && newestArchived(head) === 0,
       );
-    });
+    };
+    this.#queue.add(erase, TOMBSTONE_KEPT_MS);
   }
 
   /** Purges the files of the bucket whose home this node is. */
   sweep(bucket: Path): void {
     if (this.#sweeping.has(bucket)) return;
-    const isAdded = this.#backlog.add(SWEEP_DELAY_MS, () => this.#sweep(bucket).finally(() => this.#sweeping.delete(bucket)));
+    const isAdded = this.#queue.add(() => this.#sweep(bucket).finally(() => this.#sweeping.delete(bucket)), SWEEP_DELAY_MS);
     if (isAdded) this.#sweeping.add(bucket);
   }
 
@@ -53,19 +54,10 @@ export class NoTrashCollector {
     const { maps, peers, runtime } = this.#parts;
     const scope = { prefix: `${bucket}/`, trash: true, versions: true, uploads: false, versioned: [], dryRun: false };
     const purgeOf = (beforeMs: number) =>
-      new Purge(this.#parts, { ...scope, beforeMs }, () => this.#stopped, { isAutomatic: true });
+      new Purge(this.#parts, { ...scope, beforeMs }, () => this.#queue.worker.isStopped, { isAutomatic: true });
     const absent = maps.map.nodes.map(({ number }) => number).filter((node) => peers.doubtful(node));
     const nowMs = runtime.clock.wallMs();
     await purgeOf(nowMs).heads(absent);
     await purgeOf(nowMs - TOMBSTONE_KEPT_MS).tombstones(absent);
-  }
-
-  stop(): void {
-    this.#stopped = true;
-    this.#backlog.stop();
-  }
-
-  idle(): Promise<void> {
-    return this.#backlog.idle();
   }
 }

@@ -3,8 +3,10 @@ import { codeOf, QdfsError } from "../../base/errors.ts";
 import { checkedName, isOwn, markerOf } from "../../base/register-name.ts";
 import { Pauses } from "../../base/sleep.ts";
 import { type PurgeReply, type PurgeRequest, PurgeStep } from "../../wire/messages.ts";
-import type { Backlog } from "./backlog.ts";
+import type { Worker } from "../../workers/worker.ts";
+import type { Workers } from "../../workers/workers.ts";
 import { Purge, type PurgeParts } from "./purge.ts";
+import type { CleanupQueue } from "./scheduling.ts";
 
 /** A request is answered with the progress after this long, well within CONTROL_CALL_MS. */
 const ANSWER_MS = 1_000;
@@ -13,7 +15,9 @@ const ABANDONED_MS = 10_000;
 const PURGES_MAX = 16;
 
 export interface PurgeServiceParts extends PurgeParts {
-  readonly backlog: Backlog;
+  readonly workers: Workers;
+  /** The queue in which the chunks of dropped versions are collected. */
+  readonly releases: CleanupQueue;
   /** Fetches the changes that this node has missed. */
   readonly catchUp: () => Promise<void>;
 }
@@ -34,10 +38,11 @@ interface Job {
 export class PurgeService {
   readonly #parts: PurgeServiceParts;
   readonly #jobs = new Map<string, Job>();
-  #stopped = false;
+  readonly #worker: Worker;
 
   constructor(parts: PurgeServiceParts) {
     this.#parts = parts;
+    this.#worker = parts.workers.add({ name: "purge", unit: "steps" });
   }
 
   /**
@@ -68,7 +73,7 @@ export class PurgeService {
   }
 
   #requireRunning(): void {
-    if (this.#stopped) throw new QdfsError("SHUTTING_DOWN", "this DataNode is stopping");
+    if (this.#worker.isStopped) throw new QdfsError("SHUTTING_DOWN", "this DataNode is stopping");
   }
 
   #begin(request: PurgeRequest): Job {
@@ -91,7 +96,7 @@ export class PurgeService {
   }
 
   #hasEnded(job: Job): boolean {
-    job.isAbandoned ||= this.#stopped || this.#parts.runtime.clock.monotonicMs() - job.askedAtMs > ABANDONED_MS;
+    job.isAbandoned ||= this.#worker.isStopped || this.#parts.runtime.clock.monotonicMs() - job.askedAtMs > ABANDONED_MS;
     return job.isAbandoned;
   }
 
@@ -105,11 +110,13 @@ export class PurgeService {
       .finally(() => {
         job.running = undefined;
         job.answers.end();
+        this.#worker.advance();
       });
+    this.#worker.track(job.running);
   }
 
   async #run(purge: Purge, { step, absent, prefix }: PurgeRequest): Promise<void> {
-    const { backlog, catchUp, coordinator } = this.#parts;
+    const { releases, catchUp, coordinator } = this.#parts;
     switch (step) {
       case PurgeStep.BEGIN:
         await catchUp(); // the next steps go by what this node holds
@@ -118,20 +125,12 @@ export class PurgeService {
       case PurgeStep.HEADS:
         return await purge.heads(absent);
       case PurgeStep.CHUNKS:
-        await backlog.idle();
+        await releases.drain();
         await purge.chunks();
-        return await backlog.idle();
+        return await releases.drain();
       case PurgeStep.TOMBSTONES:
         return await purge.tombstones(absent);
     }
-  }
-
-  stop(): void {
-    this.#stopped = true;
-  }
-
-  async idle(): Promise<void> {
-    await Promise.all([...this.#jobs.values()].map(({ running }) => running));
   }
 }
 

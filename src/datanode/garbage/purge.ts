@@ -14,13 +14,14 @@ import { sleep } from "../../base/sleep.ts";
 import { isLocked } from "../../cluster/locks.ts";
 import { replicasOf } from "../../cluster/map.ts";
 import { orphanAgeMs } from "../../cluster/retention.ts";
-import { OPERATION_BUDGET_MS, SCAN_PAGE_MAX } from "../../limits.ts";
+import { OPERATION_BUDGET_MS } from "../../limits.ts";
 import { archivedAt, archivedCount, newestArchived } from "../../register/archived.ts";
 import { isLive } from "../../register/head.ts";
 import { readableHead } from "../../wire/codec.ts";
 import type { Head, Version } from "../../wire/messages.ts";
 import { NOTHING_PURGED, type PurgeCounts, type PurgeScope } from "../../wire/purge.ts";
 import { bucketOf } from "../coordinator/bucket-settings.ts";
+import { pathPages } from "../replica/store-pages.ts";
 import { bytesIn, type ChunkCollector, type ChunkCollectorParts, type Group } from "./chunk-collector.ts";
 import type { ChunkRelease } from "./chunk-release.ts";
 import type { TombstoneCollector } from "./tombstone-collector.ts";
@@ -236,14 +237,7 @@ export class Purge {
 
   /** The registers here whose names begin with `start`, and are longer. */
   async *#namesAfter(start: string): AsyncGenerator<Path, undefined> {
-    const { replica, store } = this.#parts;
-    for (let after: string | undefined = start; after !== undefined && !this.#isStopped(); ) {
-      const from: string = after;
-      const page: readonly Path[] = await replica.lookThrough(() => store.pathsAfter(from, SCAN_PAGE_MAX));
-      const names = page.filter((name) => name.startsWith(start));
-      yield* names;
-      after = names.length < page.length ? undefined : names.at(-1);
-    }
+    for await (const names of pathPages(this.#parts, { prefix: start, isStopped: this.#isStopped })) yield* names;
   }
 
   /** Works on the registers for which this node is the first replica that takes part, with the head that it holds. */

@@ -24,11 +24,12 @@ import { readableHead } from "../../wire/codec.ts";
 import { chunksOf, type NamedChunk } from "../../wire/extents.ts";
 import { type ClusterMap, Want } from "../../wire/messages.ts";
 import { isShardName } from "../../wire/stripe.ts";
-import { Pace } from "../health/pace.ts";
+import { RateLimit } from "../../workers/rate-limit.ts";
+import type { Worker } from "../../workers/worker.ts";
 import type { ChunkRepair } from "../reconciler/chunk-repair.ts";
 import type { Stripes } from "../stripes/stripes.ts";
 import type { ChunkCollectorParts } from "./chunk-collector.ts";
-import { GarbageRounds } from "./garbage-rounds.ts";
+import { roundIntervalMs } from "./scheduling.ts";
 
 /** The maximum number of unindexed files that are tracked at a time. A later listing finds the others. */
 const SUSPECTS_MAX = 16 * KIB;
@@ -47,23 +48,24 @@ type Owners = Map<ChunkId, Map<Path, ChunkRow>>;
 
 export class StrayCollector {
   readonly #parts: StrayCollectorParts;
-  readonly rounds: GarbageRounds;
-  readonly #listing: Pace;
-  readonly #reading: Pace;
+  readonly worker: Worker;
+  readonly #listing: RateLimit;
+  readonly #reading: RateLimit;
   #suspects: readonly ChunkId[] = [];
   /** When the suspects were found (monotonic). */
   #listedMs = Number.NEGATIVE_INFINITY;
 
   constructor(parts: StrayCollectorParts) {
-    const { clock, timers } = parts.runtime;
     this.#parts = parts;
-    this.#listing = new Pace(clock, timers, LISTED_FILES_PER_SEC);
-    this.#reading = new Pace(clock, timers, GARBAGE_OWNERS_PER_SEC);
-    this.rounds = new GarbageRounds({
-      ...parts,
-      leftAloneMs: () => orphanAgeMs(parts.maps.map.policy),
-      round: () => this.#round(),
+    this.worker = parts.workers.add({
+      name: "stray-collector",
+      unit: "files",
+      step: () => this.#round(),
+      intervalMs: () => roundIntervalMs(orphanAgeMs(parts.maps.map.policy)),
+      remaining: () => this.#suspects.length,
     });
+    this.#listing = new RateLimit(this.worker, LISTED_FILES_PER_SEC);
+    this.#reading = new RateLimit(this.worker, GARBAGE_OWNERS_PER_SEC);
   }
 
   async #round(): Promise<void> {
@@ -74,7 +76,7 @@ export class StrayCollector {
       else if (this.#suspects.length > 0 && ages >= 1) await this.#collect();
     } catch (error) {
       if (codeOf(error) === undefined) throw error;
-      if (!this.rounds.isStopped) runtime.log.info("files without an index row are kept for now", { why: messageOf(error) });
+      if (!this.worker.isStopped) runtime.log.info("files without an index row are kept for now", { why: messageOf(error) });
     }
   }
 
@@ -84,6 +86,7 @@ export class StrayCollector {
     for await (const names of files.list()) {
       for (const name of names) {
         await this.#listing.spend(1);
+        this.worker.advance();
         if (this.#isStray(name) && suspects.length < SUSPECTS_MAX) suspects.push(name);
       }
     }
@@ -100,7 +103,7 @@ export class StrayCollector {
   }
 
   #requireRunning(): void {
-    if (this.rounds.isStopped) throw new QdfsError("SHUTTING_DOWN", "this DataNode is stopping");
+    if (this.worker.isStopped) throw new QdfsError("SHUTTING_DOWN", "this DataNode is stopping");
   }
 
   async #collect(): Promise<void> {

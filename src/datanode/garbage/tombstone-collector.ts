@@ -33,12 +33,14 @@ import { newestStamp, sameOperation } from "../../register/head.ts";
 import { headCodec } from "../../wire/codec.ts";
 import { operationsNamed, summarizeHead } from "../../wire/head-summary.ts";
 import type { Ballot, Configuration, Head } from "../../wire/messages.ts";
+import { RateLimit } from "../../workers/rate-limit.ts";
+import type { Worker } from "../../workers/worker.ts";
+import type { Workers } from "../../workers/workers.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
-import { Pace } from "../health/pace.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
 import type { Replica } from "../replica/replica.ts";
-import { GarbageRounds } from "./garbage-rounds.ts";
+import { roundIntervalMs } from "./scheduling.ts";
 
 /** Tombstones that a DataNode watches at a time. The others wait in its change log. */
 const TOMBSTONES_WATCHED_MAX = 64 * KIB;
@@ -54,6 +56,7 @@ export interface TombstoneCollectorParts {
   readonly peers: Peers;
   readonly replica: Replica;
   readonly coordinator: Coordinator;
+  readonly workers: Workers;
   readonly onFatal: (error: unknown) => void;
 }
 
@@ -72,8 +75,8 @@ const TAKEOVER_FACTOR = 3;
 
 export class TombstoneCollector {
   readonly #parts: TombstoneCollectorParts;
-  readonly rounds: GarbageRounds;
-  readonly #pace: Pace;
+  readonly worker: Worker;
+  readonly #rate: RateLimit;
   readonly #watched = new Map<Path, Watched>();
   /** Unfinished uploads, and when they began, by their coordinator's wall clock. */
   readonly #uploads = new Map<Path, number>();
@@ -85,12 +88,14 @@ export class TombstoneCollector {
 
   constructor(parts: TombstoneCollectorParts) {
     this.#parts = parts;
-    this.#pace = new Pace(parts.runtime.clock, parts.runtime.timers, ERASE_FILES_PER_SEC);
-    this.rounds = new GarbageRounds({
-      ...parts,
-      leftAloneMs: () => tombstoneGraceMs(parts.maps.map.policy),
-      round: () => this.#round(),
+    this.worker = parts.workers.add({
+      name: "tombstone-collector",
+      unit: "files",
+      step: () => this.#round(),
+      intervalMs: () => roundIntervalMs(tombstoneGraceMs(parts.maps.map.policy)),
+      remaining: () => this.waiting,
     });
+    this.#rate = new RateLimit(this.worker, ERASE_FILES_PER_SEC);
   }
 
   /** Tombstones here that are not erased yet. */
@@ -102,9 +107,9 @@ export class TombstoneCollector {
     await this.#gather();
     let waitsFor = "";
     for (const [path, watched] of [...this.#watched]) {
-      if (this.rounds.isStopped) return;
+      if (this.worker.isStopped) return;
       if (!this.#isDue(path, watched)) continue;
-      await this.#pace.spend(1);
+      await this.#rate.spend(1);
       try {
         waitsFor = (await this.#erase(path, watched)) ?? waitsFor;
       } catch (error) {
@@ -123,7 +128,7 @@ export class TombstoneCollector {
     const { maps, coordinator, runtime } = this.#parts;
     const nowMs = runtime.clock.wallMs();
     for (const [name, writtenAtMs] of [...this.#uploads]) {
-      if (this.rounds.isStopped) return;
+      if (this.worker.isStopped) return;
       if (nowMs - writtenAtMs < UPLOAD_KEPT_MS) continue;
       if (!maps.isHome(name)) continue;
       try {
@@ -137,8 +142,8 @@ export class TombstoneCollector {
   /** Reads the changes since the last round. If many tombstones are watched already, the rest waits in the log. */
   async #gather(): Promise<void> {
     const { store, replica } = this.#parts;
-    while (!this.rounds.isStopped && this.#watched.size < TOMBSTONES_WATCHED_MAX) {
-      const changes = await replica.lookThrough(() => store.changesAfter(this.#through, CATCH_UP_BATCH));
+    while (!this.worker.isStopped && this.#watched.size < TOMBSTONES_WATCHED_MAX) {
+      const changes = await replica.readBetweenCommits(() => store.changesAfter(this.#through, CATCH_UP_BATCH));
       for (const change of changes) this.#note(change);
       const last = changes.at(-1);
       if (last === undefined) return;
@@ -234,6 +239,7 @@ export class TombstoneCollector {
     }
     this.#watched.delete(path);
     this.erasedCount += 1;
+    this.worker.advance();
     return undefined;
   }
 

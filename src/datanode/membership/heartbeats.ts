@@ -65,6 +65,11 @@ export class Heartbeats {
     return this.loads.find((load) => load.number === number)?.inFlight ?? 0;
   }
 
+  /** Whether the last heartbeat reported that a DataNode is serving clients. False while the SuperNode does not answer. */
+  get clusterHasClients(): boolean {
+    return !this.#lost && this.loads.some(({ servesClients }) => servesClients);
+  }
+
   async #beat(): Promise<void> {
     if (this.#stopped) return;
     await this.send(false);

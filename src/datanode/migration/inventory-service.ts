@@ -29,7 +29,7 @@ export class InventoryService {
 
   answer(scan: Scan, reply: Reply): void {
     this.#replica
-      .lookThrough(() => this.#page(scan))
+      .readBetweenCommits(() => this.#page(scan))
       .catch((error) => {
         if (!(error instanceof QdfsError)) throw error;
         return failureAnswer(error);

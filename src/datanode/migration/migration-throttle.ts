@@ -11,8 +11,8 @@
  * It then runs at the configured limits, as soon as the first window has measured the baseline.
  */
 import { MIGRATION_BYTES_PER_SEC, MIGRATION_FILES_PER_SEC } from "../../limits.ts";
-import type { Runtime } from "../../ports.ts";
-import { Pace } from "../health/pace.ts";
+import { RateLimit } from "../../workers/rate-limit.ts";
+import type { Worker } from "../../workers/worker.ts";
 
 /**
  * Share of the limits per second at which copying begins (25 files per second), and its minimum however slow everything is (8).
@@ -34,42 +34,41 @@ const FORGET = 1.01;
 const BYTES_SHARE_MIN = 1 / 8;
 
 export class MigrationThrottle {
-  readonly #runtime: Runtime;
-  readonly #files: Pace;
-  readonly #bytes: Pace;
-  readonly #hasClients: () => boolean;
+  readonly #worker: Worker;
+  readonly #files: RateLimit;
+  readonly #bytes: RateLimit;
   /** The share of the limits that is used while clients are busy. */
-  #share = MIGRATION_SHARE_FIRST;
+  busyShare = MIGRATION_SHARE_FIRST;
   #shortestMs = Number.POSITIVE_INFINITY;
   #tookMs: number[] = [];
 
-  constructor(runtime: Runtime, hasClients: () => boolean) {
-    this.#hasClients = hasClients;
-    this.#runtime = runtime;
-    this.#files = new Pace(runtime.clock, runtime.timers, MIGRATION_FILES_PER_SEC);
-    this.#bytes = new Pace(runtime.clock, runtime.timers, MIGRATION_BYTES_PER_SEC);
+  /** The worker's `busyShare` must return that of this throttle. */
+  constructor(worker: Worker) {
+    this.#worker = worker;
+    this.#files = new RateLimit(worker, MIGRATION_FILES_PER_SEC, () => this.share);
+    this.#bytes = new RateLimit(worker, MIGRATION_BYTES_PER_SEC, () => Math.max(worker.share, BYTES_SHARE_MIN));
   }
 
   /** The share of the limits that is used now, between MIGRATION_SHARE_MIN and 1. */
   get share(): number {
-    return Number.isFinite(this.#shortestMs) && !this.#hasClients() ? 1 : this.#share;
+    return Number.isFinite(this.#shortestMs) ? this.#worker.share : this.busyShare;
   }
 
   /** Resolves when one more file may be migrated. */
   file(): Promise<void> {
-    return this.#files.spend(1 / this.share);
+    return this.#files.spend(1);
   }
 
   /** Resolves when this many more bytes may be fetched. */
   bytes(count: number): Promise<void> {
-    return this.#bytes.spend(this.#hasClients() ? count / Math.max(this.#share, BYTES_SHARE_MIN) : count);
+    return this.#bytes.spend(count);
   }
 
   /** Runs a settle and measures how long it takes. */
   async settling<T>(settle: () => Promise<T>): Promise<T> {
-    const sinceMs = this.#runtime.clock.monotonicMs();
+    const sinceMs = this.#worker.runtime.clock.monotonicMs();
     const settled = await settle();
-    this.#took(this.#runtime.clock.monotonicMs() - sinceMs);
+    this.#took(this.#worker.runtime.clock.monotonicMs() - sinceMs);
     return settled;
   }
 
@@ -79,11 +78,11 @@ export class MigrationThrottle {
     const sorted = this.#tookMs.sort((a, b) => a - b);
     const [median = 0, calm = 0] = [sorted[WINDOW / 2], sorted[WINDOW * CALM]];
     this.#tookMs = [];
-    const hasClients = this.#hasClients();
+    const { hasClients } = this.#worker;
     // At full speed, the migration's own queues would raise the baseline.
     this.#shortestMs = Math.min(this.#shortestMs * (hasClients ? FORGET : 1), median);
     if (!hasClients) return;
     const factor = calm > STRETCH_MAX * this.#shortestMs ? SLOWER : FASTER;
-    this.#share = Math.min(1, Math.max(MIGRATION_SHARE_MIN, this.#share * factor));
+    this.busyShare = Math.min(1, Math.max(MIGRATION_SHARE_MIN, this.busyShare * factor));
   }
 }

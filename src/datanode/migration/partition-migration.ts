@@ -21,13 +21,14 @@
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName, type Path } from "../../base/ids.ts";
 import { several } from "../../base/parallel.ts";
-import { sleep } from "../../base/sleep.ts";
 import { COMPLETE_MS, OPERATION_BUDGET_MS, QUORUM_PATIENCE_MS, TAKE_CHUNKS_MAX, TAKE_MS } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import { ballotIn, isAbsent } from "../../register/ballot.ts";
 import { reachesIn, writeNeed } from "../../register/quorum.ts";
 import type { AnswerBody, Carried, ChunkAt, Moving, Rescanned } from "../../wire/messages.ts";
 import { rowName } from "../../wire/owned-chunk.ts";
+import type { Worker } from "../../workers/worker.ts";
+import type { Workers } from "../../workers/workers.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
@@ -59,9 +60,7 @@ export interface PartitionMigrationParts {
   readonly maps: AdoptedMap;
   readonly peers: Peers;
   readonly coordinator: Coordinator;
-  /** Whether clients keep a DataNode busy. */
-  readonly hasClients: () => boolean;
-  readonly onFatal: (error: unknown) => void;
+  readonly workers: Workers;
 }
 
 export class PartitionMigration {
@@ -69,19 +68,23 @@ export class PartitionMigration {
   readonly #maps: AdoptedMap;
   readonly #peers: Peers;
   readonly #coordinator: Coordinator;
-  readonly #onFatal: (error: unknown) => void;
   readonly #jobs = new Map<number, Job>();
   readonly #throttle: MigrationThrottle;
-  #running: Promise<void> | undefined;
-  #stopped = false;
+  readonly #worker: Worker;
 
-  constructor({ runtime, maps, peers, coordinator, hasClients, onFatal }: PartitionMigrationParts) {
+  constructor({ runtime, maps, peers, coordinator, workers }: PartitionMigrationParts) {
     this.#runtime = runtime;
     this.#maps = maps;
     this.#peers = peers;
     this.#coordinator = coordinator;
-    this.#onFatal = onFatal;
-    this.#throttle = new MigrationThrottle(runtime, hasClients);
+    this.#worker = workers.add({
+      name: "migration",
+      unit: "items",
+      step: () => this.#round(),
+      busyShare: () => this.#throttle.busyShare,
+      remaining: () => this.#jobs.values().reduce((sum, { left }) => sum + (left ? left.paths.size + left.chunks.size : 0), 0),
+    });
+    this.#throttle = new MigrationThrottle(this.#worker);
   }
 
   /**
@@ -103,30 +106,19 @@ export class PartitionMigration {
       if (this.#jobs.get(partition)?.change.of.number === number) continue;
       this.#jobs.set(partition, { change, left: undefined, files: 0, chunks: 0, sizeBytes: 0, waitsFor: "", inventoryMs: 0 });
     }
-    this.#running ??= this.#run()
-      .catch(this.#onFatal)
-      .finally(() => {
-        this.#running = undefined;
-      });
+    this.#worker.wake();
     return { carried: [...this.#jobs.values()].map(progressOf) };
   }
 
-  stop(): void {
-    this.#stopped = true;
-  }
-
-  /** Resolves when no migration is under way. */
-  async idle(): Promise<void> {
-    await this.#running;
-  }
-
-  async #run(): Promise<void> {
-    for (let open = this.#open(); open.length > 0 && !this.#stopped; open = this.#open()) {
-      const fresh = open.filter((job) => this.#wantsInventory(job));
-      if (fresh.length > 0) await this.#takeInventory(fresh);
-      await this.#copyAll(open);
-      if (this.#open().some((job) => open.includes(job))) await sleep(this.#runtime.timers, MIGRATION_RETRY_MS);
-    }
+  /** Tries once to copy everything that is left. Returns false if nothing was left. */
+  async #round(): Promise<boolean> {
+    const open = this.#open();
+    if (open.length === 0) return false;
+    const fresh = open.filter((job) => this.#wantsInventory(job));
+    if (fresh.length > 0) await this.#takeInventory(fresh);
+    await this.#copyAll(open);
+    if (this.#open().some((job) => open.includes(job))) await this.#worker.pause(MIGRATION_RETRY_MS);
+    return true;
   }
 
   /** The unfinished migrations, without those whose configuration has changed. */
@@ -172,7 +164,7 @@ export class PartitionMigration {
       }
     }
     await several(work, MIGRATION_FILES_IN_FLIGHT, async (step) => {
-      if (!this.#stopped) await step();
+      if (!this.#worker.isStopped) await step();
     });
   }
 
@@ -208,6 +200,7 @@ export class PartitionMigration {
     }
     left?.paths.delete(path);
     job.files += 1;
+    this.#worker.advance();
   }
 
   /** P14: operations from before an erase must not look new to the new set, whichever R of its replicas answer. */
@@ -232,6 +225,7 @@ export class PartitionMigration {
     });
     for (const chunk of chunks) left?.chunks.delete(rowName(chunk));
     job.chunks += chunks.length;
+    this.#worker.advance(chunks.length);
   }
 
   /**

@@ -8,15 +8,17 @@ import { codeOf, messageOf } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
 import { chunkPartitionOf, partitionOf } from "../../cluster/map.ts";
 import type { NodeStore, NodeWrites } from "../../datanode-ports.ts";
-import { LEFT_PARTITION_MS, SCAN_PAGE_MAX } from "../../limits.ts";
-import type { Cancel, Runtime } from "../../ports.ts";
+import { LEFT_PARTITION_MS } from "../../limits.ts";
+import type { Runtime } from "../../ports.ts";
 import type { ClusterMap } from "../../wire/messages.ts";
 import type { OwnedChunk } from "../../wire/owned-chunk.ts";
-import { rowName } from "../../wire/owned-chunk.ts";
+import type { Worker } from "../../workers/worker.ts";
+import type { Workers } from "../../workers/workers.ts";
 import type { ChunkStore } from "../chunks/chunk-store.ts";
 import type { StripeRecords } from "../chunks/stripe-records.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Replica } from "../replica/replica.ts";
+import { chunkPages, pathPages } from "../replica/store-pages.ts";
 
 export interface UnownedDataSweepParts {
   readonly runtime: Runtime;
@@ -25,17 +27,16 @@ export interface UnownedDataSweepParts {
   readonly maps: AdoptedMap;
   readonly chunks: ChunkStore;
   readonly stripeRecords: StripeRecords;
-  readonly onFatal: (error: unknown) => void;
+  readonly workers: Workers;
 }
 
 export class UnownedDataSweep {
   readonly #parts: UnownedDataSweepParts;
-  #cancel: Cancel = () => undefined;
-  #stopped = false;
-  #sweeping = false;
+  readonly #worker: Worker;
 
   constructor(parts: UnownedDataSweepParts) {
     this.#parts = parts;
+    this.#worker = parts.workers.add({ name: "unowned-data", unit: "items", step: () => this.#sweep() });
   }
 
   /**
@@ -65,23 +66,16 @@ export class UnownedDataSweep {
 
   /** Schedules a sweep. Call this at the start, and after every adoption of a map. */
   later(): void {
-    this.#cancel();
-    this.#cancel = this.#parts.runtime.timers.after(LEFT_PARTITION_MS, () => void this.#sweep().catch(this.#parts.onFatal));
-  }
-
-  stop(): void {
-    this.#stopped = true;
-    this.#cancel();
+    this.#worker.schedule(LEFT_PARTITION_MS);
   }
 
   async #sweep(): Promise<void> {
     const { maps, replica, chunks, runtime } = this.#parts;
-    if (this.#stopped || this.#sweeping || maps.map.partitions.length === 0) return;
-    this.#sweeping = true;
+    if (maps.map.partitions.length === 0) return;
     try {
       const left = (partition: number): boolean => maps.numberOfPartition(partition) === undefined;
       const held = await this.#held(maps.map, left);
-      for (let at = 0; at < Math.max(held.paths.length, held.chunks.length) && !this.#stopped; at += DROP_BATCH) {
+      for (let at = 0; at < Math.max(held.paths.length, held.chunks.length) && !this.#worker.isStopped; at += DROP_BATCH) {
         const some = held.chunks.slice(at, at + DROP_BATCH);
         const paths = held.paths.slice(at, at + DROP_BATCH);
         // Decide this only when the write is executed: the node may have joined the partition again.
@@ -90,6 +84,7 @@ export class UnownedDataSweep {
           droppedChunks: some.filter(({ chunk }) => left(chunkPartitionOf(maps.map, chunk))),
         });
         await chunks.drop(some, () => replica.write(writes));
+        this.#worker.advance(paths.length + some.length);
       }
       if (held.paths.length + held.chunks.length > 0)
         runtime.log.info("dropped data that belongs to other nodes now", {
@@ -99,8 +94,6 @@ export class UnownedDataSweep {
     } catch (error) {
       if (codeOf(error) === undefined) throw error;
       runtime.log.warn("data that belongs to other nodes now could not be dropped", { why: messageOf(error) });
-    } finally {
-      this.#sweeping = false;
     }
   }
 
@@ -109,19 +102,11 @@ export class UnownedDataSweep {
     map: ClusterMap,
     of: (partition: number) => boolean,
   ): Promise<{ readonly paths: readonly Path[]; readonly chunks: readonly OwnedChunk[] }> {
-    const { store, replica } = this.#parts;
     const paths: Path[] = [];
-    for (let page = await replica.lookThrough(() => store.pathsAfter("", SCAN_PAGE_MAX)); page.length > 0; ) {
-      paths.push(...page.filter((path) => of(partitionOf(map, path))));
-      const after = page.at(-1) ?? "";
-      page = await replica.lookThrough(() => store.pathsAfter(after, SCAN_PAGE_MAX));
-    }
+    for await (const page of pathPages(this.#parts)) paths.push(...page.filter((path) => of(partitionOf(map, path))));
     const chunks: OwnedChunk[] = [];
-    for (let page = await replica.lookThrough(() => store.chunksAfter("", SCAN_PAGE_MAX)); page.length > 0; ) {
+    for await (const page of chunkPages(this.#parts)) {
       for (const { chunk, owner } of page) if (of(chunkPartitionOf(map, chunk))) chunks.push({ chunk, owner });
-      const last = page.at(-1);
-      const after = last === undefined ? "" : rowName(last);
-      page = await replica.lookThrough(() => store.chunksAfter(after, SCAN_PAGE_MAX));
     }
     return { paths, chunks };
   }

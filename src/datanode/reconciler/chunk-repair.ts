@@ -15,13 +15,14 @@ import type { ChunkRow, NodeStore } from "../../datanode-ports.ts";
 import type { BulkClient, Runtime } from "../../ports.ts";
 import { ownedIn, roleForChunk } from "../../register/holdings.ts";
 import type { ChunkAt } from "../../wire/messages.ts";
+import { WorkQueue } from "../../workers/work-queue.ts";
+import type { Workers } from "../../workers/workers.ts";
 import { faultOf } from "../chunks/bad-copies.ts";
 import type { ChunkStore } from "../chunks/chunk-store.ts";
 import type { Holders } from "../chunks/shard-holders.ts";
 import { anyHead } from "../coordinator/settler.ts";
 import type { Alarms } from "../health/alarms.ts";
 import type { CopyFaults } from "../health/copy-faults.ts";
-import { RetryQueue } from "../health/retry-queue.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
 import type { Replica } from "../replica/replica.ts";
@@ -42,24 +43,24 @@ export interface ChunkRepairParts {
   readonly peers: Peers;
   readonly alarms: Alarms;
   readonly copyFaults: CopyFaults;
-  readonly onFatal: (error: unknown) => void;
+  readonly workers: Workers;
 }
 
 type Taken = "held" | { readonly sizeBytes: number } | "unavailable" | "lost";
 
 export class ChunkRepair {
   readonly #parts: ChunkRepairParts;
-  readonly #queue: RetryQueue<ChunkId>;
+  readonly #queue: WorkQueue<ChunkId>;
   /** A caller that repeats its request waits for the same copy, and only searches itself if none is found. */
   readonly #taking = new Map<ChunkId, Promise<Taken>>();
 
   constructor(parts: ChunkRepairParts) {
     this.#parts = parts;
-    this.#queue = new RetryQueue({
-      runtime: parts.runtime,
+    this.#queue = new WorkQueue(parts.workers, {
+      name: "chunk-repair",
+      unit: "chunks",
       run: (chunk, tries) => this.#replace(chunk, tries),
       inFlight: CHUNK_REPAIRS_IN_FLIGHT,
-      onFatal: parts.onFatal,
     });
     parts.chunks.bad.onNeeded((chunk) => {
       if (!this.#queue.has(chunk)) this.#queue.add(chunk);
@@ -72,18 +73,13 @@ export class ChunkRepair {
   }
 
   /** A peer is back: retries failed repairs at once. */
-  hurry(): void {
-    this.#queue.hurry();
+  retryNow(): void {
+    this.#queue.retryNow();
   }
 
   /** Copies whose first repair has not been tried. */
   get untried(): number {
     return this.#queue.untried;
-  }
-
-  /** Stops repairs. Resolves when none is under way. */
-  async stop(): Promise<void> {
-    await this.#queue.stop();
   }
 
   async #replace(chunk: ChunkId, tries: number): Promise<boolean> {

@@ -13,8 +13,9 @@ import { holdingsOf, roleIn, versionsOf } from "../../register/holdings.ts";
 import { readableHead } from "../../wire/codec.ts";
 import { chunksOf } from "../../wire/extents.ts";
 import { type Configuration, type Head, type Version, Want } from "../../wire/messages.ts";
+import { WorkQueue } from "../../workers/work-queue.ts";
+import type { Workers } from "../../workers/workers.ts";
 import type { CopyFault } from "../health/copy-faults.ts";
-import { RetryQueue } from "../health/retry-queue.ts";
 import type { ChunkRepair } from "./chunk-repair.ts";
 import { otherCopies } from "./other-copies.ts";
 import { RegisterRepair, type RegisterRepairParts } from "./register-repair.ts";
@@ -26,22 +27,23 @@ const CHUNK_LOOKUPS = 256;
 
 export interface FileRepairParts extends RegisterRepairParts {
   readonly chunkRepair: ChunkRepair;
-  readonly onFatal: (error: unknown) => void;
+  readonly workers: Workers;
 }
 
 export class FileRepair {
   readonly #parts: FileRepairParts;
-  readonly #queue: RetryQueue<Path>;
+  readonly #queue: WorkQueue<Path>;
   /** Files that need a deep check, which also reads their chunks and compares their heads. */
   readonly #deep = new Set<Path>();
 
   constructor(parts: FileRepairParts) {
     this.#parts = parts;
-    this.#queue = new RetryQueue({
-      runtime: parts.runtime,
+    this.#queue = new WorkQueue(parts.workers, {
+      name: "file-repair",
+      unit: "files",
       run: (path) => this.#run(path),
       inFlight: FILE_REPAIRS_IN_FLIGHT,
-      onFatal: parts.onFatal,
+      sizeMax: SUSPECTED_FILES_MAX,
     });
   }
 
@@ -49,7 +51,7 @@ export class FileRepair {
    * Reports a file that seems to be missing, outdated or damaged here. It is checked soon, after writes under way have arrived.
    */
   suspect(path: Path): void {
-    if (this.#queue.size < SUSPECTED_FILES_MAX || this.#queue.has(path)) this.#queue.add(path, CATCH_UP_GRACE_MS);
+    this.#queue.add(path, CATCH_UP_GRACE_MS);
   }
 
   /** Call this after the current value of a file was fetched. Its earlier versions may be missing. */
@@ -77,7 +79,7 @@ export class FileRepair {
 
   /** Whether more files can be reported. */
   get hasRoom(): boolean {
-    return this.#queue.size < SUSPECTED_FILES_MAX;
+    return this.#queue.hasRoom;
   }
 
   /**
@@ -110,12 +112,8 @@ export class FileRepair {
   }
 
   /** A peer is back: retries failed repairs at once. */
-  hurry(): void {
-    this.#queue.hurry();
-  }
-
-  stop(): Promise<void> {
-    return this.#queue.stop();
+  retryNow(): void {
+    this.#queue.retryNow();
   }
 
   /** True if nothing is wrong with the register any more. Chunks have their own queue. */

@@ -22,7 +22,6 @@
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName } from "../../base/ids.ts";
 import { several } from "../../base/parallel.ts";
-import { Pauses } from "../../base/sleep.ts";
 import { nodeOf } from "../../cluster/map.ts";
 import type { NodeStore } from "../../datanode-ports.ts";
 import { CONTROL_CALL_MS, KIB, MIB } from "../../limits.ts";
@@ -30,8 +29,10 @@ import type { Runtime } from "../../ports.ts";
 import { ABSENT, ballotIn } from "../../register/ballot.ts";
 import type { Compared, HeldRange } from "../../wire/messages.ts";
 import { parseRowName } from "../../wire/owned-chunk.ts";
+import { RateLimit } from "../../workers/rate-limit.ts";
+import type { Worker } from "../../workers/worker.ts";
+import type { Workers } from "../../workers/workers.ts";
 import type { Alarms } from "../health/alarms.ts";
-import { Pace } from "../health/pace.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
 import type { AntiEntropyRepair, Repaired } from "../reconciler/anti-entropy-repair.ts";
@@ -44,8 +45,8 @@ export const COMPARE_FAN_OUT = 16;
 /** Names per second that a DataNode compares: RETURN once with its peers after a restart, STEADY all the time from then on. */
 const COMPARE_RETURN_PER_SEC = 4_000;
 const COMPARE_STEADY_PER_SEC = 500;
-/** Slowdown while clients are active. 500 names per second double the p99 latency of a light load on five DataNodes. */
-const COMPARE_BUSY_FACTOR = 8;
+/** The share of these rates while clients are active. 500 names per second double the p99 latency of a light load. */
+const COMPARE_BUSY_SHARE = 1 / 8;
 /** A difference is checked again after this long, because the file may just have been written. */
 export const COMPARE_AGAIN_MS = 2_000;
 /** Differences examined at a time, and bytes per second that are fetched to repair them. */
@@ -63,9 +64,7 @@ export interface AntiEntropyParts {
   readonly ranges: RangeDigests;
   readonly repair: Pick<AntiEntropyRepair, "file" | "chunk">;
   readonly alarms: Alarms;
-  /** Whether clients are using this node. */
-  readonly isBusy: () => boolean;
-  readonly onFatal: (error: unknown) => void;
+  readonly workers: Workers;
 }
 
 /** The position of a comparison with a peer. Files come first, then chunks; everything up to `after` is done. */
@@ -90,43 +89,38 @@ export class AntiEntropy {
    * the meantime.
    */
   readonly #returnedTo = new Set<NodeNumber>();
-  readonly #quick: Pace;
-  readonly #slow: Pace;
-  readonly #bytes: Pace;
+  readonly #quick: RateLimit;
+  readonly #slow: RateLimit;
+  readonly #bytes: RateLimit;
   readonly findings: Findings;
-  #running: Promise<void> | undefined;
-  readonly #pauses: Pauses;
-  #stopped = false;
+  readonly worker: Worker;
+  /** Whether a comparison of the last round failed, so that the next round begins sooner. */
+  #wasInterrupted = false;
 
   constructor(parts: AntiEntropyParts) {
     this.#parts = parts;
     const { runtime } = parts;
     this.#runtime = runtime;
-    this.#pauses = new Pauses(runtime.timers);
-    this.#quick = new Pace(runtime.clock, runtime.timers, COMPARE_RETURN_PER_SEC);
-    this.#slow = new Pace(runtime.clock, runtime.timers, COMPARE_STEADY_PER_SEC);
-    this.#bytes = new Pace(runtime.clock, runtime.timers, COMPARE_BYTES_PER_SEC);
+    this.worker = parts.workers.add({
+      name: "anti-entropy",
+      unit: "names",
+      step: () => this.#round(),
+      intervalMs: () => (this.#wasInterrupted ? COMPARE_RETRY_MS : COMPARE_PAUSE_MS) * (0.5 + runtime.random.unit()),
+      busyShare: () => COMPARE_BUSY_SHARE,
+    });
+    this.#quick = new RateLimit(this.worker, COMPARE_RETURN_PER_SEC);
+    this.#slow = new RateLimit(this.worker, COMPARE_STEADY_PER_SEC);
+    this.#bytes = new RateLimit(this.worker, COMPARE_BYTES_PER_SEC, () => 1); // repairs do not yield to clients
     this.findings = new Findings(runtime.log, parts.alarms);
   }
 
-  /** Starts comparing, until `stop`. */
+  /** Begins the first round of comparisons. Call this once. */
   begin(): void {
-    if (this.#stopped || this.#running !== undefined) return;
+    if (this.worker.isStopped) return;
     const { store, maps, ranges } = this.#parts;
     for (const { number } of store.sequence === 0 ? [] : maps.map.nodes)
       if (number !== maps.self && ranges.sharesWith(number)) this.#returnedTo.add(number);
-    this.#running = this.#forEver().catch(this.#parts.onFatal);
-  }
-
-  /** Ends the comparison under way soon. */
-  stop(): void {
-    this.#stopped = true;
-    this.#pauses.end();
-  }
-
-  /** Resolves when no comparison is under way. */
-  async idle(): Promise<void> {
-    await this.#running;
+    this.worker.wake();
   }
 
   /**
@@ -134,19 +128,20 @@ export class AntiEntropy {
    * @throws QdfsError if it is interrupted again
    */
   async with(peer: NodeNumber): Promise<void> {
-    const pace = this.#returnedTo.has(peer) ? this.#quick : this.#slow;
+    const rate = this.#returnedTo.has(peer) ? this.#quick : this.#slow;
     const position = this.#positions.get(peer) ?? { chunks: false, after: "" };
     this.#positions.set(peer, position);
-    while (!this.#stopped) {
+    while (!this.worker.isStopped) {
       const { ranges, end } = await this.#ask(peer, { ...position, through: "" }, COMPARE_PAGE);
       for (const range of ranges) {
         const found = await this.#differences(peer, { ...position, through: range.through }, range, COMPARE_PAGE);
         if (found.length > 0) await this.#repairAll(peer, position.chunks, found);
-        if (this.#stopped) return;
+        if (this.worker.isStopped) return;
         this.findings.compared += range.count;
         position.after = range.through;
-        await this.#pause(pace.owe(this.#parts.isBusy() ? range.count * COMPARE_BUSY_FACTOR : range.count));
-        if (this.#stopped) return;
+        this.worker.advance(range.count);
+        await rate.spend(range.count);
+        if (this.worker.isStopped) return;
       }
       if (!end) continue;
       position.after = "";
@@ -154,25 +149,23 @@ export class AntiEntropy {
       position.chunks = true;
     }
     this.#positions.delete(peer);
-    if (!this.#stopped) this.#returnedTo.delete(peer);
+    if (!this.worker.isStopped) this.#returnedTo.delete(peer);
   }
 
-  async #forEver(): Promise<void> {
-    while (!this.#stopped) {
-      let brokenOff = false;
-      for (const { number } of this.#parts.maps.map.nodes) {
-        if (this.#stopped || number === this.#parts.maps.self || !this.#parts.ranges.sharesWith(number)) continue;
-        try {
-          await this.with(number);
-        } catch (error) {
-          if (codeOf(error) === undefined) throw error;
-          brokenOff = true;
-          this.#runtime.log.debug("comparison interrupted", { with: nodeName(number), why: messageOf(error) });
-        }
+  /** Compares with every peer that shares a partition with this node. */
+  async #round(): Promise<void> {
+    this.#wasInterrupted = false;
+    for (const { number } of this.#parts.maps.map.nodes) {
+      if (this.worker.isStopped || number === this.#parts.maps.self || !this.#parts.ranges.sharesWith(number)) continue;
+      try {
+        await this.with(number);
+      } catch (error) {
+        if (codeOf(error) === undefined) throw error;
+        this.#wasInterrupted = true;
+        this.#runtime.log.debug("comparison interrupted", { with: nodeName(number), why: messageOf(error) });
       }
-      if (!brokenOff) this.findings.roundEnded();
-      await this.#pause((brokenOff ? COMPARE_RETRY_MS : COMPARE_PAUSE_MS) * (0.5 + this.#runtime.random.unit()));
     }
+    if (!this.#wasInterrupted) this.findings.roundEnded();
   }
 
   async #ask(peer: NodeNumber, range: Range, size: number): Promise<Compared> {
@@ -193,7 +186,7 @@ export class AntiEntropy {
     const parts = Math.max(1, Math.floor(size / COMPARE_FAN_OUT));
     const found: Difference[] = [];
     let after = within.after;
-    for (let end = false; !end && !this.#stopped; ) {
+    for (let end = false; !end && !this.worker.isStopped; ) {
       const compared = await this.#ask(peer, { ...within, after }, parts);
       for (const part of compared.ranges) {
         found.push(...(await this.#differences(peer, { ...within, after, through: part.through }, part, parts)));
@@ -211,13 +204,13 @@ export class AntiEntropy {
   }
 
   async #repairAll(peer: NodeNumber, chunks: boolean, found: readonly Difference[]): Promise<void> {
-    await this.#pause(COMPARE_AGAIN_MS);
+    await this.worker.pause(COMPARE_AGAIN_MS);
     await several(found, COMPARE_REPAIRS_IN_FLIGHT, async (one) => {
-      if (this.#stopped) return;
+      if (this.worker.isStopped) return;
       try {
         const repaired = await this.#repairOne(peer, chunks, one);
         this.findings.found(repaired, peer);
-        await this.#pause(this.#bytes.owe(repaired.sizeBytes));
+        await this.#bytes.spend(repaired.sizeBytes);
       } catch (error) {
         if (codeOf(error) === undefined) throw error;
         this.findings.failed(one.range.through, messageOf(error));
@@ -230,10 +223,5 @@ export class AntiEntropy {
     const { through, ballot, chosen = false, owner = "", checksum = "" } = range;
     if (chunks) return repair.chunk({ chunk: parseRowName(through).chunk, peer, owner, checksum });
     return repair.file({ path: through, peer, ballot: ballotIn(ballot ?? ABSENT), chosen, followed });
-  }
-
-  /** Waits for `delayMs`, or until `stop`. */
-  #pause(delayMs: number): Promise<void> {
-    return this.#stopped || delayMs === 0 ? Promise.resolve() : this.#pauses.for(delayMs);
   }
 }

@@ -21,6 +21,8 @@ import { compareBallots, isAbsent } from "../../register/ballot.ts";
 import { reachesIn, readNeed } from "../../register/quorum.ts";
 import { mapCodec } from "../../wire/codec.ts";
 import type { Change, ReplicaSet } from "../../wire/messages.ts";
+import type { Worker } from "../../workers/worker.ts";
+import type { Workers } from "../../workers/workers.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
 import type { Reconciler } from "../reconciler/reconciler.ts";
@@ -44,7 +46,7 @@ export class CatchUp {
   readonly #behind = new Map<NodeNumber, number>();
   /** Peers whose change log could not be read in the last attempt. */
   readonly #failed = new Set<NodeNumber>();
-  #stopped = false;
+  readonly #worker: Worker;
   /** Whether this node has moved and does not vote yet (P35). */
   #isEntering = false;
   /** Files that were fetched before the first vote. Their earlier versions are fetched once this node serves. */
@@ -58,6 +60,7 @@ export class CatchUp {
     replica: Replica;
     reconciler: Reconciler;
     freshness: Freshness;
+    workers: Workers;
     onFetched: (path: Path) => Promise<void>;
   }) {
     this.#runtime = parts.runtime;
@@ -68,6 +71,7 @@ export class CatchUp {
     this.#reconciler = parts.reconciler;
     this.#freshness = parts.freshness;
     this.#onFetched = parts.onFetched;
+    this.#worker = parts.workers.add({ name: "catch-up", unit: "changes", remaining: () => this.behind });
   }
 
   /** Known changes at the peers that are still to be checked; 0 when no run is under way. */
@@ -80,16 +84,6 @@ export class CatchUp {
   /** Whether the last run with that peer failed: the connection seemed to be up, but was not. */
   hasFailed(peer: NodeNumber): boolean {
     return this.#failed.has(peer);
-  }
-
-  /** Ends the runs under way before their next file. */
-  stop(): void {
-    this.#stopped = true;
-  }
-
-  /** Resolves when no run is under way. */
-  async idle(): Promise<void> {
-    await Promise.all(this.#running.values());
   }
 
   /**
@@ -112,7 +106,7 @@ export class CatchUp {
     const followed = new Set<NodeNumber>([this.#maps.self]);
     const warnMs = this.#runtime.clock.monotonicMs() + CONTROL_CALL_MS;
     let hasWarned = false;
-    while (!this.#stopped && this.#mustCopy(followed)) {
+    while (!this.#worker.isStopped && this.#mustCopy(followed)) {
       if (!hasWarned && this.#runtime.clock.monotonicMs() > warnMs) {
         this.#runtime.log.warn("not serving yet", { why: this.#formatEntering(followed) });
         hasWarned = true;
@@ -190,6 +184,7 @@ export class CatchUp {
         this.#behind.delete(peer);
       });
     this.#running.set(peer, run);
+    this.#worker.track(run.catch(() => undefined)); // the caller handles a rejection
     return run;
   }
 
@@ -199,7 +194,7 @@ export class CatchUp {
     let end: number | undefined;
     // A file that could not be fetched holds back the stored cursor, but not the other files. The next run tries it again.
     let taken = Number.POSITIVE_INFINITY;
-    while (!this.#stopped) {
+    while (!this.#worker.isStopped) {
       const request = { changes: { after, limit: CATCH_UP_BATCH, waitMs: 0, heads: false } };
       const askedMs = this.#runtime.clock.monotonicMs();
       const { changes } = await this.#peers.call(peer, 0, request, CONTROL_CALL_MS);
@@ -215,7 +210,8 @@ export class CatchUp {
       end ??= changes.current;
       this.#behind.set(peer, Math.max(0, end - after));
       taken = Math.min(taken, await this.#takeAll(peer, changes.changes));
-      if (this.#stopped) return false;
+      if (this.#worker.isStopped) return false;
+      this.#worker.advance(changes.changes.length);
       const sequence = Math.min(changes.through, taken);
       if (sequence > this.#store.cursor(diskId)) await this.#replica.write({ cursors: [{ diskId, sequence }] });
       after = changes.through;
@@ -237,7 +233,7 @@ export class CatchUp {
     }
     let taken = Number.POSITIVE_INFINITY;
     await several(missed, CATCH_UP_IN_FLIGHT, async (change) => {
-      if (this.#stopped || !this.#missed(change)) return;
+      if (this.#worker.isStopped || !this.#missed(change)) return;
       try {
         await this.#take(peer, change.path);
       } catch (error) {

@@ -58,7 +58,7 @@ export interface RangeDigestsParts {
   readonly runtime: Runtime;
   readonly store: NodeStore;
   readonly maps: Pick<AdoptedMap, "map" | "self">;
-  readonly replica: Pick<Replica, "lookThrough">;
+  readonly replica: Pick<Replica, "readBetweenCommits">;
   /** Rows of the chunk index that are marked for deletion (P22) do not count as held. */
   readonly isDoomed: (row: OwnedChunk) => boolean;
 }
@@ -141,11 +141,11 @@ export class RangeDigests {
   /** Reads the next names of the range, between commits. It blocks the event loop for about a millisecond at a time. */
   async #slice(peer: NodeNumber, range: Range, most = COMPARE_SLICE): Promise<Slice> {
     const { replica } = this.#parts;
-    if (range.chunks) return replica.lookThrough(() => this.#chunks(peer, range, most));
+    if (range.chunks) return replica.readBetweenCommits(() => this.#chunks(peer, range, most));
     const held: Held[] = [];
     let names: { readonly within: readonly Path[]; readonly end: boolean } | undefined;
     for (let at = 0; names === undefined || at < names.within.length; at += COMPARE_TURN) {
-      names = await replica.lookThrough(() => {
+      names = await replica.readBetweenCommits(() => {
         const { within, end } = names ?? this.#names(range, most);
         held.push(...this.#files(peer, within.slice(at, at + COMPARE_TURN)));
         return { within, end };

@@ -41,15 +41,4 @@ export class Repairs {
     this.antiEntropy = new AntiEntropy({ ...parts, ranges: this.ranges, repair });
     this.scrub = new Scrub({ ...parts, fileRepair: this.files });
   }
-
-  /** Ends the work under way before its next file. */
-  stop(): void {
-    this.catchUp.stop();
-    this.antiEntropy.stop();
-  }
-
-  /** Resolves when no work is under way any more. */
-  async ended(): Promise<void> {
-    await Promise.all([this.catchUp.idle(), this.antiEntropy.idle(), this.chunks.stop(), this.files.stop(), this.scrub.stop()]);
-  }
 }

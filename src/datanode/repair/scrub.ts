@@ -11,7 +11,6 @@
 
 import { codeOf, messageOf } from "../../base/errors.ts";
 import type { NodeNumber, Path } from "../../base/ids.ts";
-import { Pauses } from "../../base/sleep.ts";
 import { formatDuration } from "../../base/units.ts";
 import { chunkPartitionOf, configurationOf, partitionOf, replicasOf } from "../../cluster/map.ts";
 import type { ChunkFiles, NodeStore, StoredRow } from "../../datanode-ports.ts";
@@ -22,6 +21,8 @@ import { confirmsOf, versionsOf } from "../../register/holdings.ts";
 import { headCodec, readableHead } from "../../wire/codec.ts";
 import type { Confirm } from "../../wire/messages.ts";
 import { parseRowName, rowName } from "../../wire/owned-chunk.ts";
+import type { Worker } from "../../workers/worker.ts";
+import type { Workers } from "../../workers/workers.ts";
 import type { ChunkStore } from "../chunks/chunk-store.ts";
 import type { Alarms } from "../health/alarms.ts";
 import type { CopyFaults } from "../health/copy-faults.ts";
@@ -49,8 +50,8 @@ const SCRUB_STEP_BYTES = 4 * MIB;
 const SCRUB_CHUNKS = 64;
 /** How often the scrub saves its position. After a crash it reads everything since then again. */
 const SCRUB_SAVE_MS = 10_000;
-/** How long the scrub waits when it yields to client load. */
-const SCRUB_ASIDE_MS = 1_000;
+/** How long the scrub waits while the queue of file repairs is full. */
+const SCRUB_QUEUE_FULL_MS = 1_000;
 
 export interface ScrubParts {
   readonly runtime: Runtime;
@@ -65,9 +66,7 @@ export interface ScrubParts {
   readonly alarms: Alarms;
   readonly copyFaults: CopyFaults;
   readonly periodMs: number;
-  /** Whether clients are using this node. */
-  readonly isBusy: () => boolean;
-  readonly onFatal: (error: unknown) => void;
+  readonly workers: Workers;
 }
 
 export class Scrub {
@@ -78,15 +77,19 @@ export class Scrub {
   #repairedBefore = 0;
   #bytesTotal = 0;
   #savedMs = 0;
-  #running: Promise<void> | undefined;
-  readonly #pauses: Pauses;
-  #stopped = false;
+  readonly #worker: Worker;
   /** Another pass is due as soon as the current one has ended. */
   #isDueAnyway = false;
 
   constructor(parts: ScrubParts) {
     this.#parts = parts;
-    this.#pauses = new Pauses(parts.runtime.timers);
+    this.#worker = parts.workers.add({
+      name: "scrub",
+      unit: "bytes",
+      step: () => this.#pass(),
+      busyShare: () => this.#busyShare(),
+      remaining: () => (this.#state?.finishedAtMs === 0 ? this.bytesTotal - this.#state.bytes : 0),
+    });
     this.#state = parseScrubState(parts.store.diskState.scrub);
   }
 
@@ -118,7 +121,7 @@ export class Scrub {
   }
 
   /** Raises an alarm if the pass did not end within the period, or clears it. */
-  look(): void {
+  checkDeadline(): void {
     const { alarms, periodMs, runtime } = this.#parts;
     const { state } = this;
     const late = state !== undefined && state.finishedAtMs === 0 && runtime.clock.wallMs() - state.startedAtMs >= periodMs;
@@ -128,16 +131,21 @@ export class Scrub {
   }
 
   /** Whether the scrub pauses because clients are using this node. */
-  get isAside(): boolean {
-    const { state } = this;
-    if (state === undefined || state.finishedAtMs > 0 || state.forced || !this.#parts.isBusy()) return false;
-    const elapsedMs = this.#parts.runtime.clock.wallMs() - state.startedAtMs;
-    return elapsedMs >= 0 && elapsedMs < this.#parts.periodMs * SCRUB_AIM_SHARE;
+  get isPaused(): boolean {
+    return this.#state?.finishedAtMs === 0 && this.#worker.share === 0;
+  }
+
+  /** A periodic pass pauses for clients until it would miss its deadline. A pass that an operator has started only slows down. */
+  #busyShare(): number {
+    if (this.#state === undefined) return 1;
+    if (this.#state.forced) return SCRUB_BUSY_SHARE;
+    const elapsedMs = this.#parts.runtime.clock.wallMs() - this.#state.startedAtMs;
+    return elapsedMs >= 0 && elapsedMs < this.#parts.periodMs * SCRUB_AIM_SHARE ? 0 : 1;
   }
 
   /** Call this regularly. It begins a pass when one is due, and continues one that a restart interrupted. */
   tick(): void {
-    if (this.#stopped || this.#running !== undefined) return;
+    if (this.#worker.isStopped || this.#worker.isRunning) return;
     const state = this.#state;
     if (state === undefined || (state.finishedAtMs > 0 && this.#isDue(state))) this.#begin(false);
     else if (state.finishedAtMs === 0) this.#run();
@@ -155,14 +163,8 @@ export class Scrub {
   /** Begins a new pass now, and returns its number. */
   force(): number {
     const state = this.#begin(true);
-    this.#pauses.end();
+    this.#worker.endPauses();
     return state.pass;
-  }
-
-  async stop(): Promise<void> {
-    this.#stopped = true;
-    this.#pauses.end();
-    await this.#running;
   }
 
   #isDue({ startedAtMs }: ScrubState): boolean {
@@ -185,25 +187,22 @@ export class Scrub {
 
   #run(): void {
     this.#bytesTotal = this.#parts.store.usage().bytes;
-    this.#running ??= this.#pass()
-      .catch(this.#parts.onFatal)
-      .finally(() => {
-        this.#running = undefined;
-      });
+    this.#worker.wake();
   }
 
   async #pass(): Promise<void> {
     const { clock } = this.#parts.runtime;
-    while (!this.#stopped) {
+    while (!this.#worker.isStopped) {
       const state = this.#state;
       if (state === undefined || state.finishedAtMs > 0) return;
-      if (this.isAside || !this.#parts.fileRepair.hasRoom) {
-        await this.#pauses.for(SCRUB_ASIDE_MS);
+      if (this.isPaused || !this.#parts.fileRepair.hasRoom) {
+        await this.#worker.pause(this.isPaused ? this.#worker.restMs(0) : SCRUB_QUEUE_FULL_MS);
         continue;
       }
       const beganMs = clock.monotonicMs();
       const before = state.bytes;
       const over = await this.#read(state);
+      this.#worker.advance(state.bytes - before);
       if (over && state.phase === "rows") state.phase = "chunks";
       else if (over && state.phase === "chunks" && this.#parts.store.shardUsage().shards > 0) {
         state.phase = "shards";
@@ -216,7 +215,7 @@ export class Scrub {
       if (clock.monotonicMs() - this.#savedMs > SCRUB_SAVE_MS) await this.#save();
       const nowMs = clock.monotonicMs();
       const dueMs = beganMs + ((state.bytes - before) * 1000) / this.#bytesPerSec(state);
-      await this.#pauses.for(Math.max(1, dueMs - nowMs, this.#politePauseMs(state, nowMs - beganMs)));
+      await this.#worker.pause(Math.max(1, dueMs - nowMs, this.#worker.restMs(nowMs - beganMs)));
     }
   }
 
@@ -226,16 +225,8 @@ export class Scrub {
     return state.phase === "chunks" ? this.#chunks(state) : this.#shards(state);
   }
 
-  /**
-   * Reading and verifying delay the event loop and the disk, which clients need. A forced pass slows down for them, but does not
-   * stop.
-   */
-  #politePauseMs({ forced }: ScrubState, tookMs: number): number {
-    return forced && this.#parts.isBusy() ? tookMs * (1 / SCRUB_BUSY_SHARE - 1) : 0;
-  }
-
   #bytesPerSec({ forced }: ScrubState): number {
-    if (forced) return this.#parts.isBusy() ? SCRUB_RATE_MAX_BYTES : SCRUB_FORCED_RATE_BYTES;
+    if (forced) return this.#worker.hasClients ? SCRUB_RATE_MAX_BYTES : SCRUB_FORCED_RATE_BYTES;
     const wanted = (this.#bytesTotal * 1000) / (this.#parts.periodMs * SCRUB_AIM_SHARE);
     return Math.min(SCRUB_RATE_MAX_BYTES, Math.max(SCRUB_RATE_MIN_BYTES, wanted));
   }
@@ -322,10 +313,10 @@ export class Scrub {
   /** Reads the next chunk files. True when there are no more. */
   async #chunks(state: ScrubState): Promise<boolean> {
     const { chunks, files, maps, replica, store } = this.#parts;
-    const rows = await replica.lookThrough(() => store.chunksAfter(state.afterChunk, SCRUB_CHUNKS));
+    const rows = await replica.readBetweenCommits(() => store.chunksAfter(state.afterChunk, SCRUB_CHUNKS));
     const before = state.bytes;
     for (const row of rows) {
-      if (this.#stopped || state.bytes - before >= SCRUB_STEP_BYTES) break;
+      if (this.#worker.isStopped || state.bytes - before >= SCRUB_STEP_BYTES) break;
       const isNext = parseRowName(state.afterChunk).chunk !== row.chunk; // a chunk is read once, however many owners it has
       state.afterChunk = rowName(row);
       if (!isNext) continue;
@@ -343,10 +334,10 @@ export class Scrub {
   /** Reads the next shards, which count as chunks. True when there are no more. */
   async #shards(state: ScrubState): Promise<boolean> {
     const { replica, store, stripes } = this.#parts;
-    const rows = await replica.lookThrough(() => store.shardsAfter(state.afterChunk, SCRUB_CHUNKS));
+    const rows = await replica.readBetweenCommits(() => store.shardsAfter(state.afterChunk, SCRUB_CHUNKS));
     const before = state.bytes;
     for (const { shard, sizeBytes } of rows) {
-      if (this.#stopped || state.bytes - before >= SCRUB_STEP_BYTES) break;
+      if (this.#worker.isStopped || state.bytes - before >= SCRUB_STEP_BYTES) break;
       state.afterChunk = shard;
       await stripes.shards.verify(shard);
       state.bytes += sizeBytes;

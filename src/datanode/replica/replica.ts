@@ -188,7 +188,7 @@ export class Replica {
    * Calls `read` between two commits and returns its result. The event loop turns first, so that the pages of a long scan do not
    * block it.
    */
-  lookThrough<T>(read: () => T): Promise<T> {
+  readBetweenCommits<T>(read: () => T): Promise<T> {
     return new Promise((resolve, reject) => {
       this.#runtime.timers.soon(() =>
         this.betweenCommits(() => {

@@ -21,19 +21,17 @@ import { CONTROL_CALL_MS, SHARDS_ASKED_MAX } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import { type Configuration, Standing } from "../../wire/messages.ts";
 import { chunkOfShard, type ShardName } from "../../wire/stripe.ts";
-import { Pace } from "../health/pace.ts";
+import { RateLimit } from "../../workers/rate-limit.ts";
+import type { Worker } from "../../workers/worker.ts";
+import type { Workers } from "../../workers/workers.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
 import type { Replica } from "../replica/replica.ts";
-import { BackgroundWork } from "./background-work.ts";
 import type { ShardStore } from "./shard-store.ts";
+import type { StripeTiming } from "./stripe-timing.ts";
 
 /** If more shards than this are reported as unneeded, all shards are scanned instead. */
 const HINTS_MAX = 100_000;
-/** How fast all shards are looked at. */
-const SHARDS_PER_SEC = 2_000;
-/** Shards that could not be asked about are looked at again after this time. */
-const AGAIN_MS = 10_000;
 
 export interface ShardCollectorParts {
   readonly runtime: Runtime;
@@ -42,13 +40,14 @@ export interface ShardCollectorParts {
   readonly maps: AdoptedMap;
   readonly peers: Peers;
   readonly shards: ShardStore;
-  readonly onFatal: (error: unknown) => void;
+  readonly workers: Workers;
+  readonly stripeTiming: StripeTiming;
 }
 
 export class ShardCollector {
   readonly #parts: ShardCollectorParts;
-  readonly work: BackgroundWork;
-  readonly #pace: Pace;
+  readonly worker: Worker;
+  readonly #rate: RateLimit;
   readonly #hinted = new Set<ShardName>();
   /** When the next scan of all shards is due (monotonic). */
   #dueMs = 0;
@@ -60,13 +59,18 @@ export class ShardCollector {
 
   constructor(parts: ShardCollectorParts) {
     this.#parts = parts;
-    this.#pace = new Pace(parts.runtime.clock, parts.runtime.timers, SHARDS_PER_SEC);
-    this.work = new BackgroundWork(() => this.#step(), parts.onFatal);
+    this.worker = parts.workers.add({
+      name: "shard-collector",
+      unit: "shards",
+      step: () => this.#step(),
+      remaining: () => this.#hinted.size,
+    });
+    this.#rate = new RateLimit(this.worker, parts.stripeTiming.collectedShardsPerSec);
   }
 
   /** Whether the collector is searching for shards to delete, or is about to. */
   get isBusy(): boolean {
-    const isDue = this.#dueMs <= this.#parts.runtime.clock.monotonicMs() + AGAIN_MS;
+    const isDue = this.#dueMs <= this.#parts.runtime.clock.monotonicMs() + this.#parts.stripeTiming.recheckMs;
     return isDue || this.#hinted.size + this.#parts.shards.inFlight > 0 || this.#after !== undefined;
   }
 
@@ -78,12 +82,12 @@ export class ShardCollector {
 
   /** Schedules a scan of all shards soon, because reports may have been lost or the replicas have changed. */
   lookAgain(): void {
-    this.#dueMs = Math.min(this.#dueMs, this.#parts.runtime.clock.monotonicMs() + AGAIN_MS);
+    this.#dueMs = Math.min(this.#dueMs, this.#parts.runtime.clock.monotonicMs() + this.#parts.stripeTiming.recheckMs);
   }
 
   /** Collects one batch of reported shards, or else one page of the scan of all shards. Returns false if neither is due. */
   async #step(): Promise<boolean> {
-    const { maps, replica, runtime, store } = this.#parts;
+    const { maps, replica, runtime, store, stripeTiming } = this.#parts;
     if (this.#hinted.size > 0) {
       const hinted = this.#hinted.values().take(SHARDS_ASKED_MAX).toArray();
       for (const shard of hinted) this.#hinted.delete(shard);
@@ -93,16 +97,16 @@ export class ShardCollector {
     const nowMs = runtime.clock.monotonicMs();
     if (this.#after === undefined) {
       if (nowMs < this.#dueMs) return false;
-      this.#dueMs = nowMs + Math.max(AGAIN_MS, orphanAgeMs(maps.map.policy));
+      this.#dueMs = nowMs + Math.max(stripeTiming.recheckMs, orphanAgeMs(maps.map.policy) / stripeTiming.speed);
       this.waitsFor.clear();
       if (store.shardUsage().shards === 0) return false;
       // An operator waits for a drain, so a lost hint must not hold it up for long.
       if (maps.map.nodes.some((node) => node.number === maps.self && standingOf(node) === Standing.DRAINING)) this.lookAgain();
     }
-    const page = await replica.lookThrough(() => store.shardsAfter(this.#after ?? "", SHARDS_ASKED_MAX));
+    const page = await replica.readBetweenCommits(() => store.shardsAfter(this.#after ?? "", SHARDS_ASKED_MAX));
     this.#after = page.at(-1)?.shard;
     await this.#collect(page.map(({ shard }) => shard));
-    await this.#pace.spend(page.length);
+    await this.#rate.spend(page.length);
     return true;
   }
 
@@ -110,6 +114,7 @@ export class ShardCollector {
     try {
       const freedBytes = await this.#parts.shards.collect(candidates, (shards) => this.#findUnneeded(shards));
       this.collectedBytes += freedBytes;
+      this.worker.advance(candidates.length);
     } catch (error) {
       if (codeOf(error) === undefined) throw error;
       this.#parts.runtime.log.warn("shards could not be deleted", { why: messageOf(error) });

@@ -20,6 +20,7 @@ import type { Alarms } from "../health/alarms.ts";
 import type { CopyFaults } from "../health/copy-faults.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Replica } from "../replica/replica.ts";
+import type { StripeTiming } from "./stripe-timing.ts";
 
 /** The replicas usually replace a bad shard within this time. */
 const REPLACEMENT_MS = 10_000;
@@ -33,6 +34,7 @@ export interface ShardStoreParts {
   readonly alarms: Alarms;
   readonly copyFaults: CopyFaults;
   readonly diskId: string;
+  readonly stripeTiming: StripeTiming;
   readonly onFatal: (error: unknown) => void;
 }
 
@@ -62,7 +64,7 @@ export class ShardStore {
 
   /** The number of damaged or missing shards that were found too recently to have been replaced. */
   get untried(): number {
-    const sinceMs = this.#parts.runtime.clock.monotonicMs() - REPLACEMENT_MS;
+    const sinceMs = this.#parts.runtime.clock.monotonicMs() - REPLACEMENT_MS / this.#parts.stripeTiming.speed;
     return [...this.#bad.values()].filter((foundMs) => foundMs > sinceMs).length;
   }
 

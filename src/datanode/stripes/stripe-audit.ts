@@ -12,17 +12,15 @@ import type { NodeStore, StripeRow } from "../../datanode-ports.ts";
 import { SHARDS_ASKED_MAX } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import { shardName } from "../../wire/stripe.ts";
+import { RateLimit } from "../../workers/rate-limit.ts";
+import type { Worker } from "../../workers/worker.ts";
+import type { Workers } from "../../workers/workers.ts";
 import type { Holders } from "../chunks/shard-holders.ts";
-import { Pace } from "../health/pace.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Replica } from "../replica/replica.ts";
-import { BackgroundWork } from "./background-work.ts";
 import type { StripeSteps } from "./stripe-steps.ts";
+import type { StripeTiming } from "./stripe-timing.ts";
 
-const AUDIT_EVERY_MS = 3_600_000;
-/** An audit that has missed a holder is repeated after this time. */
-const AGAIN_MS = 10_000;
-const STRIPES_PER_SEC = 1_000;
 /** If more chunks than this are reported as suspect, all stripes are audited instead. */
 const HINTS_MAX = 100_000;
 const CHECKS_IN_FLIGHT = 32;
@@ -34,13 +32,14 @@ export interface StripeAuditParts {
   readonly maps: AdoptedMap;
   readonly holders: Holders;
   readonly stripeSteps: StripeSteps;
-  readonly onFatal: (error: unknown) => void;
+  readonly workers: Workers;
+  readonly stripeTiming: StripeTiming;
 }
 
 export class StripeAudit {
   readonly #parts: StripeAuditParts;
-  readonly work: BackgroundWork;
-  readonly #pace: Pace;
+  readonly worker: Worker;
+  readonly #rate: RateLimit;
   readonly #hinted = new Set<ChunkId>();
   /** When the next audit of all stripes is due, monotonic. */
   #dueMs = 0;
@@ -49,8 +48,13 @@ export class StripeAudit {
 
   constructor(parts: StripeAuditParts) {
     this.#parts = parts;
-    this.#pace = new Pace(parts.runtime.clock, parts.runtime.timers, STRIPES_PER_SEC);
-    this.work = new BackgroundWork(() => this.#step(), parts.onFatal);
+    this.worker = parts.workers.add({
+      name: "stripe-audit",
+      unit: "stripes",
+      step: () => this.#step(),
+      remaining: () => this.#hinted.size,
+    });
+    this.#rate = new RateLimit(this.worker, parts.stripeTiming.auditedStripesPerSec);
   }
 
   /** Queues these chunks for a check, because some of their shards may be missing. */
@@ -71,19 +75,21 @@ export class StripeAudit {
       const hinted = this.#hinted.values().take(SHARDS_ASKED_MAX).toArray();
       for (const chunk of hinted) this.#hinted.delete(chunk);
       await this.#check(hinted);
+      this.worker.advance(hinted.length);
       return true;
     }
     if (this.#after === undefined) {
       const nowMs = runtime.clock.monotonicMs();
       if (nowMs < this.#dueMs) return false;
-      this.#dueMs = nowMs + AUDIT_EVERY_MS;
+      this.#dueMs = nowMs + this.#parts.stripeTiming.auditIntervalMs;
       if (store.stripesAfter("", 1).length === 0) return false;
     }
-    const page = await replica.lookThrough(() => store.stripesAfter(this.#after ?? "", SHARDS_ASKED_MAX));
+    const page = await replica.readBetweenCommits(() => store.stripesAfter(this.#after ?? "", SHARDS_ASKED_MAX));
     this.#after = page.at(-1)?.chunk;
     const ours = page.filter(({ chunk }) => maps.numberOfPartition(chunkPartitionOf(maps.map, chunk)) !== undefined);
     await this.#check(await this.#incomplete(ours));
-    await this.#pace.spend(page.length);
+    this.worker.advance(page.length);
+    await this.#rate.spend(page.length);
     return true;
   }
 
@@ -98,7 +104,7 @@ export class StripeAudit {
       const asked = all.slice(0, SHARDS_ASKED_MAX); // a node has more only while its places change
       const shards = asked.map(({ shard }) => shard);
       const answers = await holders.vouch(node, shards);
-      if (answers.includes("silent")) this.again(AGAIN_MS);
+      if (answers.includes("silent")) this.again(this.#parts.stripeTiming.recheckMs);
       for (const [at, { chunk }] of all.entries()) if ((answers[at] ?? "missing") === "missing") incomplete.add(chunk);
     };
     const byNode = [...Map.groupBy(places, ({ node }) => node)];
@@ -109,10 +115,10 @@ export class StripeAudit {
   async #check(chunks: readonly ChunkId[]): Promise<void> {
     await several(chunks, CHECKS_IN_FLIGHT, async (chunk) => {
       try {
-        if (!this.work.isStopped) await this.#parts.stripeSteps.check(chunk, false);
+        if (!this.worker.isStopped) await this.#parts.stripeSteps.check(chunk, false);
       } catch (error) {
         if (codeOf(error) === undefined) throw error;
-        this.again(AGAIN_MS);
+        this.again(this.#parts.stripeTiming.recheckMs);
       }
     });
   }

@@ -10,22 +10,22 @@
 import { codeOf, messageOf } from "../../base/errors.ts";
 import { type ChunkId, type NodeNumber, nodeName } from "../../base/ids.ts";
 import { several } from "../../base/parallel.ts";
-import { Pauses } from "../../base/sleep.ts";
 import { chunkPartitionOf, configurationOf, replicasOf } from "../../cluster/map.ts";
 import { roomToKeepBytes } from "../../cluster/storage.ts";
 import type { ChunkFiles, ChunkRow, NodeStore, StripeRow } from "../../datanode-ports.ts";
-import { SCAN_PAGE_MAX } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import type { StorageReport } from "../../wire/messages.ts";
-import { rowName } from "../../wire/owned-chunk.ts";
 import { NO_HOLDER } from "../../wire/stripe.ts";
+import type { Worker } from "../../workers/worker.ts";
+import type { Workers } from "../../workers/workers.ts";
 import type { ChunkStore } from "../chunks/chunk-store.ts";
 import type { StripeRecords } from "../chunks/stripe-records.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Replica } from "../replica/replica.ts";
-import { BackgroundWork } from "./background-work.ts";
+import { chunkPages } from "../replica/store-pages.ts";
 import { type NextStep, nextStep, type Situation, STEPS, type Step } from "./next-step.ts";
 import type { StripeSteps } from "./stripe-steps.ts";
+import type { StripeTiming } from "./stripe-timing.ts";
 
 /** Chunks that are worked on at a time. Each is in memory with its shards. */
 const STEPS_IN_FLIGHT = 4;
@@ -33,19 +33,8 @@ const STEPS_IN_FLIGHT = 4;
 const TASKS_MAX = 50_000;
 /** A survey is followed by work or a pause that take this many times as long, so that surveys cost little. */
 const SURVEY_RATIO = 10;
-/** The least time for work between two surveys. */
-const WORK_MS_MIN = 10_000;
-/** How long a new chunk waits before it is coded. Many are moved or deleted at once. */
-const YOUNG_MS = 2_000;
-/** While clients use this node, it waits for up to this time. */
-const YOUNG_BUSY_MS = 60_000;
-/** The head start of the replica that sends the shards. */
-const HEAD_START_MS = 3_000;
-/** While clients use this node, each step that only saves space is followed by a pause of this many times its duration. */
-const BUSY_PAUSE_RATIO = 9;
-/** A step that has failed is tried again after the first of these times, and then after ever longer ones. */
-const RETRY_MS_MIN = 1_000;
-const RETRY_MS_MAX = 60_000;
+/** While clients are active, steps that only save space take this share of the time. */
+const BUSY_SHARE = 0.1;
 
 export interface StripeKeeperParts {
   readonly runtime: Runtime;
@@ -56,9 +45,10 @@ export interface StripeKeeperParts {
   readonly chunks: ChunkStore;
   readonly stripeRecords: StripeRecords;
   readonly stripeSteps: StripeSteps;
-  /** Whether clients are using this node. */
-  readonly isBusy: () => boolean;
-  readonly onFatal: (error: unknown) => void;
+  /** Whether chunks were uploaded or downloaded recently. Large transfers load a node with only a few requests per second. */
+  readonly hasTransfers: () => boolean;
+  readonly workers: Workers;
+  readonly stripeTiming: StripeTiming;
 }
 
 interface Task {
@@ -93,8 +83,7 @@ const NOTHING_COUNTED: Counts = {
 
 export class StripeKeeper {
   readonly #parts: StripeKeeperParts;
-  readonly work: BackgroundWork;
-  readonly #pauses: Pauses;
+  readonly worker: Worker;
   #tasks = new Map<ChunkId, Task>();
   /**
    * A fingerprint of the last survey's inputs: map version, chunk changes and node states. If it changes, another survey is due.
@@ -105,21 +94,22 @@ export class StripeKeeper {
   /** When another survey is due in any case, and when the next may begin. Monotonic. */
   #dueMs = 0;
   #notBeforeMs = 0;
-  #workMs = WORK_MS_MIN;
+  #workMs = 0;
   #failure = "";
   /** The result of the last survey. Undefined if erasure coding is not in use on this node, or no survey has finished yet. */
   survey: Survey | undefined;
 
   constructor(parts: StripeKeeperParts) {
     this.#parts = parts;
-    this.#pauses = new Pauses(parts.runtime.timers);
-    this.work = new BackgroundWork(() => this.#round(), parts.onFatal);
-  }
-
-  stop(): Promise<void> {
-    const stopped = this.work.stop();
-    this.#pauses.end();
-    return stopped;
+    this.worker = parts.workers.add({
+      name: "stripe-keeper",
+      unit: "chunks",
+      step: () => this.#round(),
+      // Encoding frees space, so it does not yield to clients when the disk is nearly full.
+      busyShare: () => (parts.files.freeBytes() > parts.store.usage().bytes / 4 ? BUSY_SHARE : 1),
+      hasClients: parts.hasTransfers,
+      remaining: () => this.#tasks.size,
+    });
   }
 
   /** Surveys the chunks if that is due, and then runs the tasks that are due. Returns false if there were none. */
@@ -138,7 +128,7 @@ export class StripeKeeper {
       this.#surveyedBasis = basis;
       const pauseMs = SURVEY_RATIO * (runtime.clock.monotonicMs() - beganMs);
       this.#notBeforeMs = beganMs + pauseMs;
-      this.#workMs = Math.max(WORK_MS_MIN, pauseMs);
+      this.#workMs = Math.max(this.#parts.stripeTiming.workMsMin, pauseMs);
     }
     return await this.#work();
   }
@@ -184,7 +174,7 @@ export class StripeKeeper {
       }
       if (tasks.length > 2 * TASKS_MAX) tasks = inOrder(tasks).slice(0, TASKS_MAX);
     }
-    if (this.work.isStopped) return;
+    if (this.worker.isStopped) return;
     this.#tasks = new Map(inOrder(tasks).map((task) => [task.chunk, task]));
     if (!tasks.some(({ failures }) => failures > 0)) this.#failure = "";
     this.survey = { ...counts, spares: Array.from(spares, (stripes = 0) => stripes), waitsFor: [...waitsFor].sort().join(", ") };
@@ -202,13 +192,10 @@ export class StripeKeeper {
 
   /** Pages of the chunk index, with one row for each chunk even if it has several owners. */
   async *#pages(): AsyncGenerator<readonly ChunkRow[], undefined> {
-    const { replica, store } = this.#parts;
-    for (let last: ChunkRow | undefined; !this.work.isStopped; ) {
-      const before = last;
-      const rows = await replica.lookThrough(() => store.chunksAfter(before === undefined ? "" : rowName(before), SCAN_PAGE_MAX));
+    let before: ChunkRow | undefined;
+    for await (const rows of chunkPages(this.#parts, { isStopped: () => this.worker.isStopped })) {
       yield rows.filter(({ chunk }, at) => chunk !== (rows[at - 1] ?? before)?.chunk);
-      last = rows.at(-1);
-      if (last === undefined) return;
+      before = rows.at(-1);
     }
   }
 
@@ -228,53 +215,51 @@ export class StripeKeeper {
   async #work(): Promise<boolean> {
     const { clock } = this.#parts.runtime;
     const endMs = clock.monotonicMs() + this.#workMs;
-    const isPolite = this.#isPolite();
+    const isYielding = this.worker.share < 1;
     const due = this.#tasks
       .values()
-      .filter((task) => this.#isDue(task, isPolite))
+      .filter((task) => this.#isDue(task, isYielding))
       .toArray();
     await several(due, STEPS_IN_FLIGHT, async (task) => {
-      if (!this.work.isStopped && clock.monotonicMs() < endMs) await this.#run(task);
+      if (!this.worker.isStopped && clock.monotonicMs() < endMs) await this.#run(task);
     });
     return due.length > 0;
   }
 
-  /** Whether work that only saves space gives way to clients. It does not when space is short. */
-  #isPolite(): boolean {
-    const { files, isBusy, store } = this.#parts;
-    return isBusy() && files.freeBytes() > store.usage().bytes / 4;
-  }
-
-  #isDue({ step, isFirst, sinceMs, retryAtMs }: Task, isPolite: boolean): boolean {
-    const youngMs = step !== "code" ? 0 : isPolite ? YOUNG_BUSY_MS : YOUNG_MS;
-    const headStartMs = isFirst || step === "drop-copy" || step === "restore-copy" ? 0 : HEAD_START_MS;
-    return this.#parts.runtime.clock.monotonicMs() >= Math.max(retryAtMs, sinceMs + youngMs + headStartMs);
+  #isDue({ step, isFirst, sinceMs, retryAtMs }: Task, isYielding: boolean): boolean {
+    const { busyEncodeDelayMs, encodeDelayMs, headStartMs } = this.#parts.stripeTiming;
+    const delayMs = step !== "code" ? 0 : isYielding ? busyEncodeDelayMs : encodeDelayMs;
+    const lagMs = isFirst || step === "drop-copy" || step === "restore-copy" ? 0 : headStartMs;
+    return this.#parts.runtime.clock.monotonicMs() >= Math.max(retryAtMs, sinceMs + delayMs + lagMs);
   }
 
   async #run(task: Task): Promise<void> {
-    const { runtime, stripeSteps } = this.#parts;
+    const { runtime, stripeSteps, stripeTiming } = this.#parts;
     const { chunk, step, rank } = task;
     const beganMs = runtime.clock.monotonicMs();
     // The disk may have filled up since the survey. A stripe that lacks shards gets its copy anyway.
     const mayRun = step !== "restore-copy" || rank < 0 || this.#hasRoomForCopies();
     try {
       if (mayRun) await stripeSteps.take(chunk);
+      this.worker.advance();
       // The step may have done nothing. If the next survey still finds it, it is tried again.
-      task.retryAtMs = runtime.clock.monotonicMs() + RETRY_MS_MIN;
+      task.retryAtMs = runtime.clock.monotonicMs() + stripeTiming.retryMsMin;
     } catch (error) {
       if (codeOf(error) === undefined) throw error;
       this.#failure = messageOf(error);
       runtime.log.debug("a chunk is not stored as it should be yet", { chunk, step, why: this.#failure });
-      task.retryAtMs = runtime.clock.monotonicMs() + Math.min(RETRY_MS_MAX, RETRY_MS_MIN * 2 ** Math.min(task.failures, 10));
+      task.retryAtMs =
+        runtime.clock.monotonicMs() +
+        Math.min(stripeTiming.retryMsMax, stripeTiming.retryMsMin * 2 ** Math.min(task.failures, 10));
       task.failures += 1;
     }
     this.#dueMs = Math.min(this.#dueMs, task.retryAtMs);
-    if (rank >= 0 && step !== "rebuild" && !this.work.isStopped && this.#isPolite())
-      await this.#pauses.for(Math.min(WORK_MS_MIN, BUSY_PAUSE_RATIO * (runtime.clock.monotonicMs() - beganMs)));
+    if (rank >= 0 && step !== "rebuild" && !this.worker.isStopped)
+      await this.worker.pause(Math.min(stripeTiming.workMsMin, this.worker.restMs(runtime.clock.monotonicMs() - beganMs)));
   }
 
   /** A DataNode is back, so failed steps are tried again now. */
-  hurry(): void {
+  retryNow(): void {
     for (const task of this.#tasks.values()) if (task.failures > 0) task.retryAtMs = 0;
   }
 }

@@ -17,11 +17,8 @@ import { StripeAudit, type StripeAuditParts } from "./stripe-audit.ts";
 import { StripeKeeper, type StripeKeeperParts } from "./stripe-keeper.ts";
 import { StripeSteps, type StripeStepsParts } from "./stripe-steps.ts";
 
-/** A node counts as busy for this time after a client has moved a chunk or a shard. */
-const BUSY_MS = 2_000;
-
 type AllParts = ShardStoreParts & ShardCollectorParts & StripeStepsParts & StripeKeeperParts & StripeAuditParts;
-export type StripesParts = Omit<AllParts, "shards" | "stripeSteps"> & { readonly copyFaults: CopyFaults };
+export type StripesParts = Omit<AllParts, "shards" | "stripeSteps" | "hasTransfers"> & { readonly copyFaults: CopyFaults };
 
 export class Stripes {
   readonly #parts: StripesParts;
@@ -41,13 +38,13 @@ export class Stripes {
     const { chunks, holders, maps, runtime } = parts;
     const shards = new ShardStore(parts);
     const stripeSteps = new StripeSteps(parts);
-    const isBusy = (): boolean => parts.isBusy() || runtime.clock.monotonicMs() < this.#busyUntilMs;
+    const hasTransfers = (): boolean => runtime.clock.monotonicMs() < this.#busyUntilMs;
     this.#parts = parts;
     this.shards = shards;
     this.steps = stripeSteps;
     this.audit = new StripeAudit({ ...parts, stripeSteps });
     this.#collector = new ShardCollector({ ...parts, shards });
-    this.#keeper = new StripeKeeper({ ...parts, stripeSteps, isBusy });
+    this.#keeper = new StripeKeeper({ ...parts, stripeSteps, hasTransfers });
     this.bulk = {
       putChunk: (name, owner, body, checksum) =>
         isShardName(name) ? shards.put(name, body) : chunks.putChunk(name, owner, body, checksum),
@@ -75,10 +72,10 @@ export class Stripes {
 
   /** Wakes the workers of erasure coding, and clears the faults of stripes that are complete again. Call this regularly. */
   tick(): void {
-    const { chunks, copyFaults, runtime } = this.#parts;
-    if (chunks.transfers !== this.#transfers) this.#busyUntilMs = runtime.clock.monotonicMs() + BUSY_MS;
+    const { chunks, copyFaults, runtime, stripeTiming } = this.#parts;
+    if (chunks.transfers !== this.#transfers) this.#busyUntilMs = runtime.clock.monotonicMs() + stripeTiming.transferBusyMs;
     this.#transfers = chunks.transfers;
-    for (const { work } of [this.#keeper, this.audit, this.#collector]) work.wake();
+    for (const { worker } of [this.#keeper, this.audit, this.#collector]) if (!worker.isRunning) worker.wake();
     for (const [chunk, fault] of this.#reported) {
       if (this.#lacksShards(chunk)) continue;
       this.#reported.delete(chunk);
@@ -90,7 +87,7 @@ export class Stripes {
   peerIsBack(): void {
     this.audit.again();
     this.#collector.lookAgain();
-    this.#keeper.hurry();
+    this.#keeper.retryNow();
   }
 
   recheck({ chunks, shards }: Recheck): void {
@@ -117,11 +114,6 @@ export class Stripes {
 
   #lacksShards(chunk: ChunkId): boolean {
     return this.#parts.stripeRecords.of(chunk)?.stripe.holders.includes(NO_HOLDER) ?? false;
-  }
-
-  /** Resolves when no work is under way any more. */
-  async stop(): Promise<void> {
-    await Promise.all([this.#keeper.stop(), this.audit.work.stop(), this.#collector.work.stop()]);
   }
 
   /** Whether the last scan of all chunks found one that cannot be read, because too few of its shards are reachable. */

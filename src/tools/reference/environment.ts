@@ -9,7 +9,6 @@ const GROUPS: Readonly<Record<string, Variables>> = {
     QDFS_SUPERNODE: "the cluster: addresses or a token, as for `--supernode`. The library reads it, too",
     QDFS_SUPERNODE_FILE: "a file that holds the same",
     QDFS_DEBUG: "`1` prints the stack of an error, and makes servers log more",
-    QDFS_STRIPES_SPEED: "for tests: a DataNode's work on erasure codes waits so many times less, 1 to 100",
     "XDG_CONFIG_HOME XDG_CACHE_HOME HOME": "where a client keeps [its files](../internals/formats.md#files-of-a-client)",
     XDG_STATE_HOME: "where a [mount](../guides/mount.md) in the background has its log",
     "USER LOGNAME": "the author of the versions that a command writes to an open cluster",

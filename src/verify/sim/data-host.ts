@@ -6,7 +6,6 @@ import { followedIncarnation, generationOf } from "../../datanode/membership/ado
 import { admit } from "../../datanode/membership/joining.ts";
 import { knownSuperNodes, SuperNodes } from "../../datanode/membership/supernodes.ts";
 import { beginIncarnation } from "../../datanode/replica/witness.ts";
-import { faster } from "../../runtime/faster.ts";
 import { MemoryBulkClient } from "../../transport/memory/bulk.ts";
 import { MemoryControlDialer } from "../../transport/memory/control.ts";
 import type { MemoryNetwork } from "../../transport/memory/network.ts";
@@ -94,10 +93,10 @@ export async function dataNodeOn(boot: DataNodeBoot): Promise<DataNode> {
     version,
     capacityBytes: CAPACITY_BYTES,
     scrubPeriodMs: boot.repairedBy === "comparing" ? Number.POSITIVE_INFINITY : scrubPeriodMs,
-    stripesRuntime: coding && faster(proc, coding.speed),
-    compares: boot.repairedBy !== "scrub",
+    stripesSpeed: coding?.speed,
     onFatal,
   });
+  if (boot.repairedBy === "scrub") node.repairs.antiEntropy.worker.stop();
   await node.open();
   await node.adopt(map);
   await node.enter();

@@ -2968,7 +2968,7 @@ function writeJoinReply(w: DirectWriter, m: Message): void {
   { w.uint32(18).fork(); ClusterMap.write(w, m.map); w.ldelim(); }
 }
 function readHeartbeatRequest(r: StrictReader, outer: number): Message {
-  const m: Message = { clusterId: "", load: null, mapVersion: 0, mapGeneration: 0, usedBytes: 0, capacityBytes: 0, freeBytes: 0, leaving: false, catchingUp: 0, reads: 0, writes: 0, peers: [], badCopiesFound: 0, badCopiesRepaired: 0, alarms: [], version: "", run: "", commits: 0, life: "", format: 0, storeLevel: 0, mapStoreLevel: 0, encrypted: false, mapEncrypted: false, audit: null, strangers: [], garbage: null, storage: null, health: null, copyBytes: 0, callers: [], readTimes: [], writeTimes: [] };
+  const m: Message = { clusterId: "", load: null, mapVersion: 0, mapGeneration: 0, usedBytes: 0, capacityBytes: 0, freeBytes: 0, leaving: false, catchingUp: 0, reads: 0, writes: 0, peers: [], badCopiesFound: 0, badCopiesRepaired: 0, alarms: [], version: "", run: "", commits: 0, life: "", format: 0, storeLevel: 0, mapStoreLevel: 0, encrypted: false, mapEncrypted: false, audit: null, strangers: [], garbage: null, storage: null, health: null, copyBytes: 0, workers: [], callers: [], readTimes: [], writeTimes: [] };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -3002,6 +3002,7 @@ function readHeartbeatRequest(r: StrictReader, outer: number): Message {
       case 482: m.storage = m.storage == null && !r.merges ? readStorageReport(r, r.enter()) : r.merged(tag, m.storage, readStorageReport); break;
       case 562: m.health = m.health == null && !r.merges ? readNodeHealth(r, r.enter()) : r.merged(tag, m.health, readNodeHealth); break;
       case 568: m.copyBytes = r.uint64(); break;
+      case 642: m.workers.push(readWorkerReport(r, r.enter())); break;
       case 250: m.callers.push(r.string()); break;
       case 322: case 320: r.uint64s(tag, m.readTimes); break;
       case 330: case 328: r.uint64s(tag, m.writeTimes); break;
@@ -3046,6 +3047,30 @@ function writeHeartbeatRequest(w: DirectWriter, m: Message): void {
   if (m.storage != null) { w.uint32(482).fork(); writeStorageReport(w, m.storage); w.ldelim(); }
   if (m.health != null) { w.uint32(562).fork(); writeNodeHealth(w, m.health); w.ldelim(); }
   if (m.copyBytes != null) w.uint32(568).uint64(m.copyBytes);
+  if (m.workers != null) for (const value of m.workers) { w.uint32(642).fork(); writeWorkerReport(w, value); w.ldelim(); }
+}
+function readWorkerReport(r: StrictReader, outer: number): Message {
+  const m: Message = { name: "", state: "", unit: "", done: 0, remaining: 0 };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 10: m.name = r.string(); break;
+      case 18: m.state = r.string(); break;
+      case 26: m.unit = r.string(); break;
+      case 32: m.done = r.uint64(); break;
+      case 40: m.remaining = r.uint64(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeWorkerReport(w: DirectWriter, m: Message): void {
+  if (m.name != null) w.uint32(10).string(m.name);
+  if (m.state != null) w.uint32(18).string(m.state);
+  if (m.unit != null) w.uint32(26).string(m.unit);
+  if (m.done != null) w.uint32(32).uint64(m.done);
+  if (m.remaining != null) w.uint32(40).uint64(m.remaining);
 }
 function readSeal(r: StrictReader, outer: number): Message {
   const m: Message = { batch: 0, hash: "" };
@@ -3538,13 +3563,14 @@ function writeBackupReply(w: DirectWriter, m: Message): void {
   if (m.nodes != null) w.uint32(40).uint32(m.nodes);
 }
 function readStatusRequest(r: StrictReader, outer: number): Message {
-  const m: Message = { eventual: false, partitions: false, peers: false };
+  const m: Message = { eventual: false, partitions: false, peers: false, workers: false };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
       case 8: m.eventual = r.bool(); break;
       case 160: m.partitions = r.bool(); break;
       case 168: m.peers = r.bool(); break;
+      case 640: m.workers = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -3555,9 +3581,10 @@ function writeStatusRequest(w: DirectWriter, m: Message): void {
   if (m.eventual != null) w.uint32(8).bool(m.eventual);
   if (m.partitions != null) w.uint32(160).bool(m.partitions);
   if (m.peers != null) w.uint32(168).bool(m.peers);
+  if (m.workers != null) w.uint32(640).bool(m.workers);
 }
 function readNodeStatus(r: StrictReader, outer: number): Message {
-  const m: Message = { node: null, files: 0, bytes: 0, capacityBytes: 0, leads: 0, opsPerSec: 0, catchingUp: 0, usedBytes: 0, partitions: 0, badCopiesFound: 0, badCopiesRepaired: 0, suspicion: 0, flaps: 0, heldForMs: 0, freeBytes: 0, version: "", peers: [], shards: 0, shardBytes: 0, rebuiltBytes: 0, health: null, mayHoldShards: false };
+  const m: Message = { node: null, files: 0, bytes: 0, capacityBytes: 0, leads: 0, opsPerSec: 0, catchingUp: 0, usedBytes: 0, partitions: 0, badCopiesFound: 0, badCopiesRepaired: 0, suspicion: 0, flaps: 0, heldForMs: 0, freeBytes: 0, version: "", peers: [], shards: 0, shardBytes: 0, rebuiltBytes: 0, health: null, mayHoldShards: false, workers: [] };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -3583,6 +3610,7 @@ function readNodeStatus(r: StrictReader, outer: number): Message {
       case 336: m.rebuiltBytes = r.uint64(); break;
       case 402: m.health = m.health == null && !r.merges ? readNodeHealth(r, r.enter()) : r.merged(tag, m.health, readNodeHealth); break;
       case 344: m.mayHoldShards = r.bool(); break;
+      case 642: m.workers.push(readWorkerReport(r, r.enter())); break;
       default: r.skip(tag);
     }
   }
@@ -3613,6 +3641,7 @@ function writeNodeStatus(w: DirectWriter, m: Message): void {
   if (m.rebuiltBytes != null) w.uint32(336).uint64(m.rebuiltBytes);
   if (m.mayHoldShards != null) w.uint32(344).bool(m.mayHoldShards);
   if (m.health != null) { w.uint32(402).fork(); writeNodeHealth(w, m.health); w.ldelim(); }
+  if (m.workers != null) for (const value of m.workers) { w.uint32(642).fork(); writeWorkerReport(w, value); w.ldelim(); }
 }
 function readNodeAlarm(r: StrictReader, outer: number): Message {
   const m: Message = { node: 0, alarm: null };
@@ -4712,6 +4741,7 @@ export const MESSAGES: { readonly [Name in MessageName]: MessageType<Messages[Na
   JoinRequest: { read: readJoinRequest, write: writeJoinRequest },
   JoinReply: { read: readJoinReply, write: writeJoinReply },
   HeartbeatRequest: { read: readHeartbeatRequest, write: writeHeartbeatRequest },
+  WorkerReport: { read: readWorkerReport, write: writeWorkerReport },
   Seal: { read: readSeal, write: writeSeal },
   AuditRequest: { read: readAuditRequest, write: writeAuditRequest },
   AuditPage: { read: readAuditPage, write: writeAuditPage },

@@ -97,7 +97,7 @@ export const STRIPE_BUGS: readonly PlantedBug[] = [
     edits: [
       stripes("this.audit.again(); this.#collector.lookAgain();", "this.#collector.lookAgain();"),
       stripes("!incarnations.has(run?.id))) this.audit.again();", "!incarnations.has(run?.id))) return;"),
-      editIn("datanode/stripes/stripe-audit")("AUDIT_EVERY_MS = 3_600_000", "AUDIT_EVERY_MS = 3_600_000_000"),
+      editIn("datanode/stripes/stripe-timing")("auditIntervalMs: 3_600_000", "auditIntervalMs: 3_600_000_000"),
     ],
     recipe: "shard-loss",
     seed: 4,

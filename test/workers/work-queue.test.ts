@@ -1,11 +1,18 @@
 import { expect, test } from "bun:test";
-import { REPAIR_RETRY_MAX_MS, RetryQueue } from "../../src/datanode/health/retry-queue.ts";
 import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
+import { RETRY_MAX_MS, WorkQueue } from "../../src/workers/work-queue.ts";
+import { Workers } from "../../src/workers/workers.ts";
 
-function queueOf(run: (key: string, tries: number) => Promise<boolean>, inFlight = 2) {
+function queueOf(run: (key: string, tries: number) => Promise<boolean>, inFlight = 2, sizeMax?: number) {
   const runtime = new FakeRuntime(1);
   const fatal: unknown[] = [];
-  return { runtime, fatal, queue: new RetryQueue<string>({ runtime, run, inFlight, onFatal: (error) => fatal.push(error) }) };
+  const workers = new Workers({ runtime, hasClients: () => false, onFatal: (error) => fatal.push(error) });
+  return {
+    runtime,
+    fatal,
+    workers,
+    queue: new WorkQueue<string>(workers, { name: "test", unit: "keys", run, inFlight, sizeMax }),
+  };
 }
 
 test("each item is tried once at a time, a few at a time, and again only if it was added while being tried", () => {
@@ -35,14 +42,14 @@ test("a failed item is tried again after growing pauses, or at once when there i
   runtime.advance(20 * 60_000);
   const pausesMs = atMs.slice(1).map((ms, at) => ms - (atMs[at] ?? 0));
   expect(pausesMs[0]).toBeLessThan(1_001);
-  expect(Math.max(...pausesMs)).toBeLessThanOrEqual(REPAIR_RETRY_MAX_MS);
-  expect(pausesMs.slice(-3).every((ms) => ms >= REPAIR_RETRY_MAX_MS / 2)).toBe(true);
+  expect(Math.max(...pausesMs)).toBeLessThanOrEqual(RETRY_MAX_MS);
+  expect(pausesMs.slice(-3).every((ms) => ms >= RETRY_MAX_MS / 2)).toBe(true);
   const tries = atMs.length;
   queue.add("a"); // suspecting it again does not make it run sooner
   runtime.advance(10);
   expect(atMs.length).toBe(tries);
   helps = true;
-  queue.hurry();
+  queue.retryNow();
   runtime.advance(10);
   expect([atMs.length, queue.size]).toEqual([tries + 1, 0]);
 });
@@ -69,4 +76,39 @@ test("a broken invariant is passed on to the code that ends the process", () => 
   queue.add("a");
   runtime.advance(10);
   expect(String(fatal[0])).toContain("broken");
+});
+
+test("a full queue refuses new keys, and drain waits for the keys that are due but not for delayed ones", async () => {
+  const ended: string[] = [];
+  const run = async (key: string) => {
+    await new Promise<void>((resolve) => runtime.timers.after(10, resolve));
+    return ended.push(key) > 0;
+  };
+  const { runtime, queue } = queueOf(run, 1, 3);
+  expect([queue.add("late", 5_000), queue.add("a"), queue.add("b"), queue.add("c"), queue.add("b")]).toEqual([
+    true,
+    true,
+    true,
+    false,
+    true,
+  ]);
+  await runtime.until(queue.drain(), 1_000);
+  expect(ended).toEqual(["a", "b"]);
+  expect(queue.worker.report()).toMatchObject({ done: 2, remaining: 1 });
+});
+
+test("a stopped queue begins no attempts, and leaves no caller waiting", async () => {
+  const begun: string[] = [];
+  const { runtime, workers, queue } = queueOf(async (key) => {
+    begun.push(key);
+    await new Promise<void>((resolve) => runtime.timers.after(10, resolve));
+    return true;
+  }, 1);
+  const results = [queue.now("a"), queue.now("b")];
+  queue.add("c", 100);
+  runtime.advance(5);
+  workers.stop();
+  expect(await runtime.until(Promise.all([...results, queue.now("d")]), 1_000)).toEqual([true, false, false]);
+  runtime.advance(1_000);
+  expect(begun).toEqual(["a"]);
 });

@@ -1,0 +1,37 @@
+/** When garbage is collected: in periodic rounds, and sooner through queues of delayed clean-up tasks. */
+import { codeOf, messageOf } from "../../base/errors.ts";
+import { WorkQueue } from "../../workers/work-queue.ts";
+import type { Workers } from "../../workers/workers.ts";
+
+const ROUND_INTERVAL_MS_MIN = 200;
+export const ROUND_INTERVAL_MS_MAX = 600_000;
+const TASKS_QUEUED_MAX = 32_768;
+const TASKS_IN_FLIGHT = 8;
+
+/** The pause between two rounds of a collector: a quarter of the time for which its garbage is retained, within bounds. */
+export function roundIntervalMs(retentionMs: number): number {
+  return Math.min(ROUND_INTERVAL_MS_MAX, Math.max(ROUND_INTERVAL_MS_MIN, retentionMs / 4));
+}
+
+export type CleanupQueue = WorkQueue<() => Promise<void>>;
+
+/** A queue of clean-up tasks. A task that fails or does not fit is dropped, because a periodic round finds the same garbage. */
+export function cleanupQueue(workers: Workers, name: string): CleanupQueue {
+  const run = async (task: () => Promise<void>): Promise<boolean> => {
+    try {
+      await task();
+    } catch (error) {
+      if (codeOf(error) === undefined) throw error;
+      queue.worker.runtime.log.debug("garbage is left for a later round", { why: messageOf(error) });
+    }
+    return true;
+  };
+  const queue: CleanupQueue = new WorkQueue(workers, {
+    name,
+    unit: "tasks",
+    run,
+    inFlight: TASKS_IN_FLIGHT,
+    sizeMax: TASKS_QUEUED_MAX,
+  });
+  return queue;
+}
