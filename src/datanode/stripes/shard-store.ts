@@ -114,7 +114,7 @@ export class ShardStore {
       throw error;
     });
     await replica.write({ shards: [{ shard, sizeBytes }] });
-    this.#forgive(shard);
+    this.#clearFault(shard);
     return sizeBytes;
   }
 
@@ -141,7 +141,7 @@ export class ShardStore {
     if (sizeBytes === undefined) return undefined;
     const blob = this.#parts.files.blob(shard);
     if (blob?.size === sizeBytes) return { blob, owners: [], checksum: checksumOfShard(shard), sizeBytes };
-    this.#setAside(shard, blob === undefined ? "its file is missing" : `its file has ${blob.size} bytes, not ${sizeBytes}`);
+    this.#quarantine(shard, blob === undefined ? "its file is missing" : `its file has ${blob.size} bytes, not ${sizeBytes}`);
     return undefined;
   }
 
@@ -161,10 +161,10 @@ export class ShardStore {
         return codeOf(error) === "OVERLOADED" ? undefined : messageOf(error); // too many open files say nothing about this one
       },
     );
-    if (why !== undefined && this.#indexedBytes(shard) !== undefined) this.#setAside(shard, why);
+    if (why !== undefined && this.#indexedBytes(shard) !== undefined) this.#quarantine(shard, why);
   }
 
-  #setAside(shard: ShardName, why: string): void {
+  #quarantine(shard: ShardName, why: string): void {
     const { copyFaults, files, onFatal, runtime } = this.#parts;
     this.#bad.set(shard, runtime.clock.monotonicMs());
     copyFaults.damaged({ what: "shard", path: "", name: shard, why });
@@ -177,7 +177,7 @@ export class ShardStore {
     this.#onBad(shard);
   }
 
-  #forgive(shard: ShardName): void {
+  #clearFault(shard: ShardName): void {
     if (this.#bad.delete(shard)) this.#parts.copyFaults.repaired({ what: "shard", path: "", name: shard });
   }
 
@@ -207,15 +207,15 @@ export class ShardStore {
     const { files, replica } = this.#parts;
     for (const shard of shards) await files.remove(shard);
     await replica.write({ droppedShards: shards });
-    for (const shard of shards) this.#forgive(shard);
+    for (const shard of shards) this.#clearFault(shard);
   }
 
   async #change<T>(shards: readonly ShardName[], work: Promise<T>): Promise<T> {
     const ended = (): void => {
       for (const shard of shards) this.#changing.delete(shard);
     };
-    const quietly = work.then(ended, ended);
-    for (const shard of shards) this.#changing.set(shard, quietly);
+    const settled = work.then(ended, ended);
+    for (const shard of shards) this.#changing.set(shard, settled);
     return await work;
   }
 }

@@ -88,9 +88,9 @@ export class StripeKeeper {
   /**
    * A fingerprint of the last survey's inputs: map version, chunk changes and node states. If it changes, another survey is due.
    */
-  #basis = "";
+  #fingerprint = "";
   /** The fingerprint of the inputs of the last survey that has finished. */
-  #surveyedBasis = "";
+  #surveyedFingerprint = "";
   /** When another survey is due in any case, and when the next may begin. Monotonic. */
   #dueMs = 0;
   #notBeforeMs = 0;
@@ -121,11 +121,11 @@ export class StripeKeeper {
       return false;
     }
     const beganMs = runtime.clock.monotonicMs();
-    const basis = this.#currentBasis();
-    if (beganMs >= this.#notBeforeMs && (basis !== this.#basis || beganMs >= this.#dueMs)) {
-      this.#basis = basis;
+    const fingerprint = this.#currentFingerprint();
+    if (beganMs >= this.#notBeforeMs && (fingerprint !== this.#fingerprint || beganMs >= this.#dueMs)) {
+      this.#fingerprint = fingerprint;
       await this.#survey();
-      this.#surveyedBasis = basis;
+      this.#surveyedFingerprint = fingerprint;
       const pauseMs = SURVEY_RATIO * (runtime.clock.monotonicMs() - beganMs);
       this.#notBeforeMs = beganMs + pauseMs;
       this.#workMs = Math.max(this.#parts.stripeTiming.workMsMin, pauseMs);
@@ -133,7 +133,7 @@ export class StripeKeeper {
     return await this.#work();
   }
 
-  #currentBasis(): string {
+  #currentFingerprint(): string {
     const { chunks, maps, stripeRecords, stripeSteps } = this.#parts;
     const { generation, version, nodes } = maps.map;
     const { isUp } = stripeSteps.situation;
@@ -151,7 +151,7 @@ export class StripeKeeper {
 
   async #survey(): Promise<void> {
     const { chunks, maps, runtime, stripeRecords, stripeSteps } = this.#parts;
-    const situation = remembering(stripeSteps.situation);
+    const situation = withCachedStates(stripeSteps.situation);
     const counts = { ...NOTHING_COUNTED, mapVersion: situation.map.version };
     const spares: number[] = [];
     const waitsFor = new Set<string>();
@@ -182,7 +182,7 @@ export class StripeKeeper {
 
   /** Whether something has changed since the last survey began. */
   get isStale(): boolean {
-    return this.survey !== undefined && this.#surveyedBasis !== this.#currentBasis();
+    return this.survey !== undefined && this.#surveyedFingerprint !== this.#currentFingerprint();
   }
 
   /** Why erasure coding makes no progress on this node. Empty if nothing blocks it. */
@@ -265,7 +265,7 @@ export class StripeKeeper {
 }
 
 /** Caches which nodes are up, because a survey asks that millions of times. */
-function remembering(situation: Situation): Situation {
+function withCachedStates(situation: Situation): Situation {
   const up = new Set<NodeNumber>(situation.map.nodes.map(({ number }) => number).filter(situation.isUp));
   return { ...situation, isUp: (node) => up.has(node) };
 }

@@ -96,7 +96,7 @@ export class StripeSteps {
     if (answers.every((answer) => answer === "held"))
       await chunks.dropCopy(chunk, () => stripeRecords.write(attempt, { stripes: [{ ...recorded, hasCopy: false }] }));
     else if ((await this.#strikeMissing(attempt, recorded, answers)) === 0)
-      throw silence(stripe.holders[answers.indexOf("silent")]);
+      throw noAnswerError(stripe.holders[answers.indexOf("silent")]);
   }
 
   /** Turns a stripe back into a whole copy. The stripe's record is deleted only when a verified copy is on disk (P41). */
@@ -152,7 +152,7 @@ export class StripeSteps {
         const bytes = answer === "missing" && holders.exists(node) ? await shardOf(place) : undefined;
         // The holder refuses bytes that do not match the name (P44).
         if (bytes !== undefined) await holders.send(node, shard, bytes);
-        else if (answer !== "held") throw silence(node);
+        else if (answer !== "held") throw noAnswerError(node);
         vouching.add(place);
       } catch (error) {
         if (codeOf(error) === undefined) throw error;
@@ -258,6 +258,6 @@ export class StripeSteps {
   }
 }
 
-function silence(node: NodeNumber = NO_HOLDER): QdfsError {
+function noAnswerError(node: NodeNumber = NO_HOLDER): QdfsError {
   return new QdfsError("NODE_SILENT", node === NO_HOLDER ? "a place has no holder" : `${nodeName(node)} does not answer`);
 }
