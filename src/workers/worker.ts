@@ -1,6 +1,6 @@
 /**
- * A worker is a named background job of a server, such as the scrub. It runs one step at a time, either periodically or when it is
- * woken. It counts its progress for `qdfs status --workers` and the metrics, and it is stopped with all other workers.
+ * A worker is a named background job of a server, such as the scrub. It runs one step at a time, either periodically or when it
+ * is woken. It counts its progress for `qdfs status --workers` and the metrics, and it is stopped with all other workers.
  *
  * One rule says how background work yields to clients. While no client is active, a worker runs at its full speed. While clients
  * are active, it runs at its `busyShare` of that speed. Full speed is the worker's rate limit (rate-limit.ts), which is low for

@@ -1,4 +1,4 @@
-/** Iterates over a table of the DataNode's store in pages. Each page is read between two commits, so a scan never blocks writes. */
+/** Iterates over a table of the DataNode's store in pages. Pages are read between commits, so a scan never blocks writes. */
 import type { Path } from "../../base/ids.ts";
 import type { ChunkRow, NodeStore } from "../../datanode-ports.ts";
 import { SCAN_PAGE_MAX } from "../../limits.ts";
