@@ -49,6 +49,10 @@ const sources = find("src/**/*.{ts,tsx}")
 const ROLES = ["supernode", "datanode", "client"];
 /** Parts that test and measure qdfs. A running cluster does not use them. */
 const VERIFY = ["verify/bench", "verify/chaos", "verify/check", "verify/reports", "verify/sim"];
+/** The parts of bench and chaos that start real processes. */
+const PROCESSES = ["verify/bench/processes", "verify/chaos/processes"];
+/** Parts that work with the files and processes of this machine. */
+const HOST = ["local", "sync", "supervisor"];
 const ADAPTERS = ["transport", "telemetry", "storage", "runtime"];
 const PORTS = ["ports.ts", "supernode-ports.ts", "datanode-ports.ts"];
 const PURE = ["base", "limits.ts", ...PORTS, "wire", "cluster", "routing", "register", "erasure", "access", "workers"];
@@ -92,9 +96,28 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   "verify/reports": [...PURE, "client", "doctor", "s3", "console"],
   "verify/chaos": [...PURE, "client", "verify/bench", "verify/check", "verify/reports"],
   "verify/sim": [...PURE, "verify/check", "verify/reports", "mount", "supernode", "datanode", "client", ...ADAPTERS],
-  cli: [...BUCKETS, ...PURE, "doctor", "views", "s3", "console", "mount", "mount/fuse", ...VERIFY, ...ROLES, ...ADAPTERS],
+  local: ["base", "limits.ts", "client"],
+  sync: ["base", "limits.ts", "wire", "client", "local"],
+  supervisor: [...PURE, "client", "storage", "transport", "local"],
+  "verify/bench/processes": [...PURE, "client", "runtime", "local", "supervisor", "verify/bench", "verify/check"],
+  "verify/chaos/processes": [...PURE, "client", "runtime", "local", "supervisor", "verify/chaos", "verify/check"],
+  cli: [
+    ...HOST,
+    ...PROCESSES,
+    ...BUCKETS,
+    ...PURE,
+    "doctor",
+    "views",
+    "s3",
+    "console",
+    "mount",
+    "mount/fuse",
+    ...VERIFY,
+    ...ROLES,
+    ...ADAPTERS,
+  ],
   "main.ts": ["base", "cli"],
-  tools: ["base", "limits.ts", "s3", "cluster", "views", "cli", "client", "console", "runtime"],
+  tools: ["base", "limits.ts", "s3", "cluster", "views", "cli", "client", "console", "runtime", "local", "supervisor"],
 };
 
 /** Files that connect the logic of a role to real adapters. */
@@ -111,11 +134,24 @@ const ASSEMBLIES = [
   "datanode/startup-gate",
 ].map((file) => `src/${file}.ts`);
 /** Parts that may use the real clock, timers and randomness. ASSEMBLIES may, too. */
-const WORLDLY = ["runtime", "transport", "telemetry", "storage", "console/page", "mount/fuse", "cli", "main.ts", "tools"];
+const WORLDLY = [
+  ...HOST,
+  ...PROCESSES,
+  "runtime",
+  "transport",
+  "telemetry",
+  "storage",
+  "console/page",
+  "mount/fuse",
+  "cli",
+  "main.ts",
+  "tools",
+];
 
 function partOf(file: string): string {
   const [, part = file, below] = file.split("/");
   if (part === "buckets" && (below === "settings.ts" || below === "bucket-error.ts")) return "buckets/settings";
+  if (PROCESSES.includes(dirname(file).slice("src/".length))) return `${part}/${below}/processes`;
   const inner = `${part}/${below}`;
   return part === "verify" || inner === "console/page" || inner === "mount/fuse" ? inner : part;
 }
@@ -210,8 +246,7 @@ describe("imports", () => {
 
   test("commands load servers, storage and adapters only when they run, so that a client command starts fast", () => {
     const broken = offenders(({ file, loads }) => {
-      // cli/bench and cli/chaos are themselves loaded only when their commands run.
-      if (partOf(file) !== "cli" || file.endsWith("/bench.ts") || /^src\/cli\/(bench|chaos)\//.test(file)) return [];
+      if (!["cli", ...HOST].includes(partOf(file)) || file.endsWith("/bench.ts")) return [];
       return loads.filter(
         (loaded) =>
           ["supernode", "datanode", "verify/bench", ...ADAPTERS].includes(partOf(loaded)) || loaded.endsWith("client/connect.ts"),
@@ -235,6 +270,7 @@ describe("imports", () => {
       "src/cli/entry/topics.ts",
       "src/cli/entry/verbs.ts",
       "src/main.ts",
+      "src/supervisor/own-program.ts",
     ];
     expect([...loaded].filter((file) => file.endsWith(".ts")).sort()).toEqual(few);
     expect(sources.filter(({ file }) => few.includes(file)).flatMap(({ packages }) => packages)).toEqual([]);

@@ -2,7 +2,7 @@
 import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { mountSmallDisk, type SmallDisk } from "../src/cli/chaos/small-disk.ts";
+import { mountSmallDisk, type SmallDisk } from "../src/verify/chaos/processes/small-disk.ts";
 import { LONG } from "./long.ts";
 
 /** Mounts a small disk while `run` uses it. If nothing can be mounted here (no root, no tmpfs), stderr says so instead. */

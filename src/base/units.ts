@@ -272,3 +272,8 @@ export function isoTime(ms: number): string | null {
 export function formatTime(ms: number): string {
   return (isoTime(ms) ?? "-").replace("T", " ").replace(/\.\d+Z$/, "Z");
 }
+
+/** Rounds to microseconds. */
+export function roundedMs(ms: number): number {
+  return Math.round(ms * 1000) / 1000;
+}

@@ -3,20 +3,19 @@
  * description begins with the value's name in capitals; `qdfs help` shows it after the flag.
  */
 
-import { hostname } from "node:os";
 import { Command, Option } from "clipanion";
 import { codeOf, type Exit, QdfsError } from "../base/errors.ts";
 import { parseAddresses, parseSeconds } from "../base/units.ts";
 import type { Client, connect } from "../client/connect.ts";
 import type { ConnectOptions } from "../client/types.ts";
 import { RETRY_MAX_MS } from "../limits.ts";
+import { within } from "../supervisor/time-limit.ts";
 import { supernodeOfVariable } from "./config/token-file.ts";
 import { adviceIfInterrupted } from "./entry/signals.ts";
 import type { CommandContext } from "./entry/verb.ts";
 import { parseLogFormat } from "./flags/log-format-flag.ts";
 import { addressesOf, type Location } from "./locations/clusters.ts";
 import { Output } from "./output/output.ts";
-import { within } from "./time-limit.ts";
 import { withTracer } from "./tracing.ts";
 
 /** The longest --timeout: three weeks, because timers count milliseconds in 32 bits. */
@@ -172,10 +171,4 @@ export abstract class ClientCommand extends QdfsCommand {
       await Bun.sleep(RETRY_MAX_MS);
     }
   }
-}
-
-/** The author that is recorded with changes: `user@host`. */
-export function author(): string {
-  const user = process.env.USER || process.env.LOGNAME || `uid${process.getuid?.() ?? ""}`;
-  return `${user}@${hostname()}`;
 }

@@ -3,23 +3,25 @@
 import { Option } from "clipanion";
 import { codeOf, type Exit, QdfsError } from "../base/errors.ts";
 import type { Path } from "../base/ids.ts";
+import { ifFound } from "../base/if-found.ts";
 import { baseName, parseDirectoryPath, parseFilePath, parseVersionedPath, ROOT, typedName } from "../base/path.ts";
 import { isMarker, markerOf, unmarked } from "../base/register-name.ts";
 import { shellCommand } from "../base/shell.ts";
 import { formatFiles } from "../base/units.ts";
 import type { Client } from "../client/connect.ts";
-import { author, ClientCommand } from "./base-command.ts";
+import { author } from "../local/author.ts";
+import { ClusterSide } from "../sync/cluster-side.ts";
+import { looksLikeFile, refuseCollision } from "../sync/collisions.ts";
+import { type Pair, pairs } from "../sync/compare.ts";
+import { isDirectory } from "../sync/existence.ts";
+import type { OnFailure, TreeSide } from "../sync/side.ts";
+import { ClientCommand } from "./base-command.ts";
 import { adviseIfInterrupted } from "./entry/signals.ts";
-import { looksLikeFile, refuseCollision } from "./locations/collisions.ts";
-import { ifFound, isDirectory } from "./locations/existence.ts";
 import { expanded, typedItems } from "./locations/patterns.ts";
 import { parseTarget, resolveDirectory, resolveTarget } from "./locations/targets.ts";
 import { onVersion, type TypedFile } from "./locations/typed-files.ts";
 import { BatchReport, inTurn, manyAtOnce } from "./output/batch-report.ts";
 import { type Output, sayIncomplete } from "./output/output.ts";
-import { ClusterSide } from "./tree/cluster-side.ts";
-import { type Pair, pairs } from "./tree/compare.ts";
-import type { OnFailure, TreeSide } from "./tree/side.ts";
 
 export abstract class TwoPathsCommand extends ClientCommand {
   readonly asNamed = Option.Boolean("-T,--no-target-directory", false, {

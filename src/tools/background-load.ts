@@ -2,7 +2,7 @@
 
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { Child } from "../cli/child.ts";
+import { Child } from "../supervisor/child.ts";
 import { endWithThisProcess } from "./children.ts";
 import type { LocalCluster } from "./local-cluster.ts";
 import type { LoadResult } from "./timeline.ts";

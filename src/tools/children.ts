@@ -1,6 +1,6 @@
 /** Child processes that must not outlive this one. Whoever starts one registers it here. */
 
-/** A Child (cli/child.ts), or a process of Bun. */
+/** A Child (supervisor/child.ts), or a process of Bun. */
 interface Killable {
   readonly exited: Promise<unknown>;
   kill(signal: NodeJS.Signals): void;

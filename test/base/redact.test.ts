@@ -2,10 +2,11 @@ import { expect, test } from "bun:test";
 import { formatRecoveryKey } from "../../src/access/recovery-key.ts";
 import { formatToken } from "../../src/access/token.ts";
 import { QdfsError } from "../../src/base/errors.ts";
+import { failureLine } from "../../src/base/failure.ts";
 import { logLine } from "../../src/base/log-line.ts";
 import { redacted, redactedUrl } from "../../src/base/redact.ts";
 import { parseAddresses } from "../../src/base/units.ts";
-import { failureLine, failureText } from "../../src/cli/output/failure.ts";
+import { failureText } from "../../src/cli/output/failure.ts";
 
 const token = formatToken({ fingerprint: Buffer.alloc(16, "print"), seed: Buffer.alloc(16, "seed"), addresses: ["db:7000"] });
 const secret = token.slice(30, 45);

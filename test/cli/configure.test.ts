@@ -7,9 +7,9 @@ import { join } from "node:path";
 import { parseAddresses } from "../../src/base/units.ts";
 import { asArguments, configure } from "../../src/cli/config/configure.ts";
 import { SERVERS, settingsOf } from "../../src/cli/config/settings.ts";
-import { readSecretFile, secretOfVariable } from "../../src/cli/config/small-file.ts";
 import { findVerb } from "../../src/cli/entry/verbs.ts";
 import { requireWritable, writeSecrets } from "../../src/cli/serve/secrets-file.ts";
+import { readSecretFile, secretOfVariable } from "../../src/local/small-file.ts";
 import { runCli } from "./run-cli.ts";
 
 const dir = mkdtempSync(join(tmpdir(), "qdfs-configure-"));

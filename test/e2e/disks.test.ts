@@ -3,7 +3,7 @@ import { afterEach, beforeEach, expect, setDefaultTimeout, test } from "bun:test
 import { closeSync, cpSync, ftruncateSync, mkdirSync, openSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { Exit } from "../../src/base/errors.ts";
-import type { Ready } from "../../src/cli/serve/serving.ts";
+import type { Ready } from "../../src/supervisor/child-protocol.ts";
 import type { LocalCluster } from "../../src/tools/local-cluster.ts";
 import { ServerProcess } from "../../src/tools/server-process.ts";
 import { LONG } from "../long.ts";

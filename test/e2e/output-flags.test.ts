@@ -90,7 +90,7 @@ test("commands print only through Output, which applies both flags, unless they 
     "src/cli/commands/cat.ts",
     "src/cli/commands/diff.ts", // a patch, and only without the two flags
     "src/cli/entry/run.ts", // --help and --version
-    "src/cli/tree/single-files.ts", // get FILE -
+    "src/cli/single-files.ts", // get FILE -
   ]);
 });
 

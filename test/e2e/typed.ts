@@ -6,7 +6,8 @@
 import { mkdirSync, readFileSync, symlinkSync } from "node:fs";
 import { createServer } from "node:net";
 import { dirname, join, resolve } from "node:path";
-import type { Ready, S3Access } from "../../src/cli/serve/serving.ts";
+import type { S3Access } from "../../src/cli/serve/serving.ts";
+import type { Ready } from "../../src/supervisor/child-protocol.ts";
 import { endWithThisProcess } from "../../src/tools/children.ts";
 import { BINARY, readLines, scratch, until } from "./harness.ts";
 

@@ -1,6 +1,6 @@
 /** Servers on 0.0.0.0, in a network namespace of their own. Needs root or user namespaces. */
 import { expect, setDefaultTimeout, test } from "bun:test";
-import { OWN_NAMESPACES, withAdminPath } from "../../src/cli/chaos/own-namespaces.ts";
+import { OWN_NAMESPACES, withAdminPath } from "../../src/verify/chaos/processes/own-namespaces.ts";
 import { BINARY, PATIENCE_MS, scratch } from "./harness.ts";
 
 setDefaultTimeout(PATIENCE_MS);

@@ -18,8 +18,8 @@ const OUTSIDE: Readonly<Record<string, readonly string[]>> = {
 };
 /** Classes that start processes. */
 const STARTERS: Readonly<Record<string, string>> = {
-  "cli/serve/up-cluster.ts": "UpCluster",
-  "cli/chaos/chaos-run.ts": "ChaosRun",
+  "supervisor/up-cluster.ts": "UpCluster",
+  "verify/chaos/processes/chaos-run.ts": "ChaosRun",
 };
 const SOURCES = resolve(import.meta.dir, "../../src");
 

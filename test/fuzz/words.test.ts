@@ -14,6 +14,7 @@ import {
   typedName,
 } from "../../src/base/path.ts";
 import { isRegisterName } from "../../src/base/register-name.ts";
+import { nameBelow, segmentsBelow } from "../../src/base/relative-path.ts";
 import {
   formatAddress,
   formatCount,
@@ -28,10 +29,10 @@ import {
 import { compareUtf8 } from "../../src/base/utf8-order.ts";
 import { parseConsistency, parseRange } from "../../src/cli/flags/options.ts";
 import { parseVersionCondition } from "../../src/cli/flags/version-condition.ts";
-import { locationBelow } from "../../src/cli/local/local-tree.ts";
-import { nameBelow, parseTarget, segmentsBelow } from "../../src/cli/locations/targets.ts";
+import { parseTarget } from "../../src/cli/locations/targets.ts";
 import { parseQuorumSpec, QUORUM_DEFAULT } from "../../src/cluster/quorum-spec.ts";
 import { PATH_BYTES_MAX, REPLICAS_MAX } from "../../src/limits.ts";
+import { locationBelow } from "../../src/local/local-tree.ts";
 import { planOf } from "../../src/verify/bench/plan.ts";
 import { fuzzing, outcomeOf, valueOr } from "./fuzz.ts";
 import { anyText, changed, filePath } from "./texts.ts";

@@ -6,9 +6,9 @@ import { closeSync, mkdtempSync, openSync, readFileSync, realpathSync } from "no
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { messageOf } from "../../src/base/errors.ts";
-import { Child } from "../../src/cli/child.ts";
 import { requireFuse } from "../../src/mount/fuse/attach.ts";
 import { mountAt } from "../../src/mount/fuse/mount-table.ts";
+import { Child } from "../../src/supervisor/child.ts";
 import { endWithThisProcess } from "../../src/tools/children.ts";
 import type { LocalCluster } from "../../src/tools/local-cluster.ts";
 

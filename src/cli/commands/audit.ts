@@ -2,13 +2,13 @@ import { Command, Option } from "clipanion";
 import { Anchors } from "../../access/audit-chain.ts";
 import { type AuditEntry, isAbout } from "../../access/audit-entry.ts";
 import { Exit, QdfsError } from "../../base/errors.ts";
+import { worseOf } from "../../base/failure.ts";
 import { parseDirectoryPath, typedName } from "../../base/path.ts";
 import { oneLine } from "../../base/text.ts";
 import { formatMany, formatTime } from "../../base/units.ts";
+import { readLines } from "../../local/line-file.ts";
 import { ClientCommand } from "../base-command.ts";
 import { parseMoment } from "../flags/at-flag.ts";
-import { readLines } from "../local/line-file.ts";
-import { worseOf } from "../output/failure.ts";
 import type { Output } from "../output/output.ts";
 
 const SINCE_DEFAULT = "1h";

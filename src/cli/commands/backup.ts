@@ -6,10 +6,10 @@ import { parseDirectoryPath } from "../../base/path.ts";
 import { shellCommand } from "../../base/shell.ts";
 import { formatMany, formatSize } from "../../base/units.ts";
 import type { Client } from "../../client/connect.ts";
+import { isStandardOutput } from "../../local/destination.ts";
+import { writeDurably } from "../../local/replace-file.ts";
+import { isDirectory } from "../../sync/existence.ts";
 import { ClientCommand } from "../base-command.ts";
-import { isStandardOutput } from "../local/destination.ts";
-import { writeDurably } from "../local/replace-file.ts";
-import { isDirectory } from "../locations/existence.ts";
 import type { Output } from "../output/output.ts";
 
 const NO_FILES = "this backup holds the cluster map and none of your files; `qdfs sync` copies files to another place";

@@ -2,11 +2,11 @@ import { Command, Option } from "clipanion";
 import { type Exit, QdfsError } from "../../base/errors.ts";
 import { KINDS } from "../../verify/bench/mix.ts";
 import { PLAN_DEFAULTS, planOf } from "../../verify/bench/plan.ts";
+import { Parent, serveParent } from "../../verify/bench/processes/child.ts";
+import { compareFiles } from "../../verify/bench/processes/compare-files.ts";
+import { benchRuntime, measure } from "../../verify/bench/processes/measure.ts";
+import { BENCH_CHILD_ENV } from "../../verify/bench/processes/messages.ts";
 import { ClientCommand } from "../base-command.ts";
-import { Parent, serveParent } from "../bench/child.ts";
-import { compareFiles } from "../bench/compare-files.ts";
-import { benchRuntime, measure } from "../bench/measure.ts";
-import { BENCH_CHILD_ENV } from "../bench/messages.ts";
 import { asFlags } from "../entry/arguments.ts";
 import type { Output } from "../output/output.ts";
 

@@ -4,15 +4,15 @@ import { join } from "node:path";
 import { Command, Option } from "clipanion";
 import { Exit, QdfsError } from "../../base/errors.ts";
 import { shellCommand } from "../../base/shell.ts";
+import { asLocalFailure } from "../../local/local-failure.ts";
 import { FAULTS } from "../../verify/chaos/faults.ts";
 import { type ChaosPlan, chaosPlanOf, PLAN_DEFAULTS } from "../../verify/chaos/plan.ts";
+import { isMoved, moveToOwnNamespaces } from "../../verify/chaos/processes/own-namespaces.ts";
 import { reportOf } from "../../verify/chaos/report.ts";
 import { QdfsCommand } from "../base-command.ts";
-import { isMoved, moveToOwnNamespaces } from "../chaos/own-namespaces.ts";
 import { takeSignals } from "../entry/signals.ts";
 import { quorumFor } from "../flags/quorum-flag.ts";
 import { storageFor } from "../flags/storage-flags.ts";
-import { asLocalFailure } from "../local/local-failure.ts";
 import type { Output } from "../output/output.ts";
 
 export class ChaosCommand extends QdfsCommand {
@@ -119,7 +119,7 @@ export class ChaosCommand extends QdfsCommand {
   }
 
   async #runIn(dir: string, plan: ChaosPlan, output: Output): Promise<Exit> {
-    const { ChaosRun } = await import("../chaos/chaos-run.ts");
+    const { ChaosRun } = await import("../../verify/chaos/processes/chaos-run.ts");
     using run = new ChaosRun(dir, plan, (line) => output.notice(line));
     let interrupted = false;
     takeSignals(() => {

@@ -1,14 +1,14 @@
 import { Command, Option } from "clipanion";
 import { codeOf, Exit, messageOf, QdfsError } from "../../base/errors.ts";
 import { formatCount } from "../../base/units.ts";
+import { readLines } from "../../local/line-file.ts";
 import { judgementLines } from "../../verify/check/format.ts";
 import type { RecordedListing, RecordedOperation } from "../../verify/check/history.ts";
 import { parseHistoryLine } from "../../verify/check/history-file.ts";
 import { judge } from "../../verify/check/judge.ts";
+import { failureOf } from "../../verify/check/verdict-failure.ts";
 import { QdfsCommand } from "../base-command.ts";
-import { readLines } from "../local/line-file.ts";
 import type { Output } from "../output/output.ts";
-import { failureOf } from "../output/verdict.ts";
 
 /** Operations and entries of listings that `qdfs check` accepts. They are held in memory, about 300 bytes each. */
 const CHECK_RECORDS_MAX = 5_000_000;

@@ -1,7 +1,8 @@
 import { Command, Option } from "clipanion";
 import type { Exit } from "../../base/errors.ts";
 import { parseCount } from "../../base/units.ts";
-import { author, ClientCommand } from "../base-command.ts";
+import { author } from "../../local/author.ts";
+import { ClientCommand } from "../base-command.ts";
 import { logFormatOption } from "../flags/log-format-flag.ts";
 import { PORT_MAX } from "../flags/options.ts";
 import type { Output } from "../output/output.ts";

@@ -7,19 +7,19 @@ import { isMarker } from "../../base/register-name.ts";
 import { oneLine } from "../../base/text.ts";
 import { formatSize } from "../../base/units.ts";
 import type { Client } from "../../client/connect.ts";
+import { isLocalDirectory, joined, withLocalFile } from "../../local/local-source.ts";
+import { ClusterSide } from "../../sync/cluster-side.ts";
+import { checksumOfContent, differences } from "../../sync/compare.ts";
+import { isDirectory } from "../../sync/existence.ts";
+import { LocalSide } from "../../sync/local-side.ts";
+import type { TreeSide } from "../../sync/side.ts";
 import { ClientCommand } from "../base-command.ts";
 import { habitualFlag } from "../flags/options.ts";
-import { isLocalDirectory, joined, withLocalFile } from "../local/local-source.ts";
 import { type Location, parseLocation } from "../locations/clusters.ts";
-import { isDirectory } from "../locations/existence.ts";
 import { followed } from "../locations/links.ts";
 import { onVersion, type TypedFile } from "../locations/typed-files.ts";
 import { BatchReport } from "../output/batch-report.ts";
 import { type Output, sayIncomplete } from "../output/output.ts";
-import { ClusterSide } from "../tree/cluster-side.ts";
-import { checksumOfContent, differences } from "../tree/compare.ts";
-import { LocalSide } from "../tree/local-side.ts";
-import type { TreeSide } from "../tree/side.ts";
 
 /** Larger files are compared, but their lines are not shown. */
 const TEXT_BYTES_MAX = 16 * 2 ** 20;

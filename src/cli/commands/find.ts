@@ -4,11 +4,11 @@ import { baseName, parseDirectoryPath } from "../../base/path.ts";
 import { unmarked } from "../../base/register-name.ts";
 import { lineOf } from "../../base/table.ts";
 import { parseCount, parseSize } from "../../base/units.ts";
+import { refuseMissing } from "../../sync/existence.ts";
 import { ENTRY_COLUMNS, formatEntryPath } from "../../views/files.ts";
 import type { ListEntry } from "../../wire/messages.ts";
 import { ClientCommand } from "../base-command.ts";
 import { parseMoment } from "../flags/at-flag.ts";
-import { refuseMissing } from "../locations/existence.ts";
 import { entryRow, typeOf } from "../output/file-rows.ts";
 import { type Output, sayIncomplete } from "../output/output.ts";
 

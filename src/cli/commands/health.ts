@@ -1,8 +1,8 @@
 import { existsSync } from "node:fs";
 import { Command, Option } from "clipanion";
 import { Exit, QdfsError } from "../../base/errors.ts";
+import { readSmallFile } from "../../local/small-file.ts";
 import { QdfsCommand } from "../base-command.ts";
-import { readSmallFile } from "../config/small-file.ts";
 import type { Output } from "../output/output.ts";
 import { CLUSTER_HEALTH_ROUTE } from "../serve/service-command.ts";
 

@@ -46,7 +46,7 @@ export class ImportCommand extends ClientCommand {
   protected override readonly mutates = true;
 
   override async run(output: Output): Promise<Exit> {
-    const { importBucket, openSource } = await import("../tree/import-bucket.ts");
+    const { importBucket, openSource } = await import("../import-bucket.ts");
     const source = await openSource(this.url, { endpointUrl: this.endpointUrl, profile: this.profile }, output);
     const directory = parseDirectoryPath(this.target ?? `/${source.bucket}`);
     const options = { ...source, directory, deletes: this.deletes, dryRun: this.dryRun };

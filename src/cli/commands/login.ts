@@ -2,8 +2,8 @@ import { Command, Option } from "clipanion";
 import { formatToken, type Token, tokenIn } from "../../access/token.ts";
 import { Exit, QdfsError } from "../../base/errors.ts";
 import { parseAddresses } from "../../base/units.ts";
+import { readSecretFile, STDIN } from "../../local/small-file.ts";
 import { QdfsCommand } from "../base-command.ts";
-import { readSecretFile, STDIN } from "../config/small-file.ts";
 import { type Clusters, readClusters, writeClusters } from "../locations/clusters.ts";
 import type { Output } from "../output/output.ts";
 

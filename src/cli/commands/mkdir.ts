@@ -2,8 +2,9 @@ import { Command, Option } from "clipanion";
 import { codeOf, type Exit } from "../../base/errors.ts";
 import { parseDirectoryPath, typedName } from "../../base/path.ts";
 import { markerOf } from "../../base/register-name.ts";
-import { author, ClientCommand } from "../base-command.ts";
-import { refuseBelowFile } from "../locations/collisions.ts";
+import { author } from "../../local/author.ts";
+import { refuseBelowFile } from "../../sync/collisions.ts";
+import { ClientCommand } from "../base-command.ts";
 import { inTurn } from "../output/batch-report.ts";
 import type { Output } from "../output/output.ts";
 

@@ -1,5 +1,6 @@
 import { Command, Option } from "clipanion";
 import { Exit, QdfsError } from "../../base/errors.ts";
+import { worseOf } from "../../base/failure.ts";
 import { type NodeNumber, nodeName, type Path } from "../../base/ids.ts";
 import { parseFilePath } from "../../base/path.ts";
 import { formatCount, formatFiles } from "../../base/units.ts";
@@ -7,7 +8,6 @@ import type { Client, NodeRepair } from "../../client/connect.ts";
 import { withOldNames } from "../../client/old-names.ts";
 import { ClientCommand } from "../base-command.ts";
 import { nodesFor } from "../flags/node-flag.ts";
-import { worseOf } from "../output/failure.ts";
 import { formatFinding } from "../output/format-finding.ts";
 import { type Output, sayIncomplete } from "../output/output.ts";
 import { startProgress } from "../output/progress.ts";

@@ -1,13 +1,14 @@
 import { Command, Option } from "clipanion";
 import { type Exit, QdfsError } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
+import { ifFound } from "../../base/if-found.ts";
 import { parseDirectoryPath, parseFilePath, ROOT, typedName } from "../../base/path.ts";
 import { markerOf } from "../../base/register-name.ts";
 import { formatFiles } from "../../base/units.ts";
 import type { Client } from "../../client/connect.ts";
-import { author, ClientCommand } from "../base-command.ts";
+import { author } from "../../local/author.ts";
+import { ClientCommand } from "../base-command.ts";
 import { parseVersionCondition, type VersionCondition } from "../flags/version-condition.ts";
-import { ifFound } from "../locations/existence.ts";
 import { expanded, typedItems } from "../locations/patterns.ts";
 import { onFile } from "../locations/typed-files.ts";
 import { BatchReport, inTurn, manyAtOnce } from "../output/batch-report.ts";

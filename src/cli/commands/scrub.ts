@@ -1,12 +1,12 @@
 import { Command, Option } from "clipanion";
 import { codeOf, Exit, QdfsError } from "../../base/errors.ts";
+import { worseOf } from "../../base/failure.ts";
 import type { NodeNumber } from "../../base/ids.ts";
 import { formatCount, formatDuration, formatFiles, formatMany, formatSize, isoTime } from "../../base/units.ts";
 import type { Client, NodeScrub } from "../../client/connect.ts";
 import { withOldNames } from "../../client/old-names.ts";
 import { ClientCommand } from "../base-command.ts";
 import { nodesFor } from "../flags/node-flag.ts";
-import { worseOf } from "../output/failure.ts";
 import { formatFinding } from "../output/format-finding.ts";
 import type { Output } from "../output/output.ts";
 import { startProgress } from "../output/progress.ts";

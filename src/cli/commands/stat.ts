@@ -5,11 +5,11 @@ import { formatCopies, formatCount, formatMany, formatSize, formatTime, isoTime 
 import { type ChunkHealth, shardsIn } from "../../client/admin/file-health.ts";
 import type { Client } from "../../client/connect.ts";
 import type { Stat } from "../../client/files/stat.ts";
+import { PERMISSION_BITS } from "../../local/local-source.ts";
 import { formatSafety, formatShards } from "../../views/copies.ts";
 import { Kind, type Version } from "../../wire/messages.ts";
 import { ClientCommand } from "../base-command.ts";
 import { consistencyFlag, parseConsistency } from "../flags/options.ts";
-import { PERMISSION_BITS } from "../local/local-source.ts";
 import { expanded, typedItems } from "../locations/patterns.ts";
 import { onVersion } from "../locations/typed-files.ts";
 import { inTurn } from "../output/batch-report.ts";

@@ -3,17 +3,17 @@ import { type Exit, QdfsError } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
 import { parseDirectoryPath, ROOT } from "../../base/path.ts";
 import { markerOf } from "../../base/register-name.ts";
+import { nameBelow } from "../../base/relative-path.ts";
 import type { Client } from "../../client/connect.ts";
+import { ClusterSide, type ClusterSideOptions } from "../../sync/cluster-side.ts";
+import { type Ignored, ignoredBy } from "../../sync/ignored.ts";
+import { LocalSide, type LocalSideOptions } from "../../sync/local-side.ts";
+import type { TreeSide } from "../../sync/side.ts";
 import { ClientCommand } from "../base-command.ts";
 import { habitualFlag } from "../flags/options.ts";
 import { type Location, NAMED, parseLocation } from "../locations/clusters.ts";
-import { nameBelow } from "../locations/targets.ts";
 import type { Output } from "../output/output.ts";
-import { ClusterSide, type ClusterSideOptions } from "../tree/cluster-side.ts";
-import { copyTree } from "../tree/copy-tree.ts";
-import { type Ignored, ignoredBy } from "../tree/ignored.ts";
-import { LocalSide, type LocalSideOptions } from "../tree/local-side.ts";
-import type { TreeSide } from "../tree/side.ts";
+import { copyTree } from "../output/tree-report.ts";
 
 export class SyncCommand extends ClientCommand {
   static override paths = [["sync"]];

@@ -2,11 +2,11 @@ import { Command, Option } from "clipanion";
 import { Exit } from "../../base/errors.ts";
 import { isPlain, parseDirectoryPath, typedName } from "../../base/path.ts";
 import { isMarker } from "../../base/register-name.ts";
+import { segmentsBelow } from "../../base/relative-path.ts";
 import { oneLine } from "../../base/text.ts";
 import { formatFiles, formatSize, parseCount } from "../../base/units.ts";
+import { refuseMissing } from "../../sync/existence.ts";
 import { ClientCommand } from "../base-command.ts";
-import { refuseMissing } from "../locations/existence.ts";
-import { segmentsBelow } from "../locations/targets.ts";
 import { type Output, sayIncomplete } from "../output/output.ts";
 
 /** A file or directory, with everything below it. */

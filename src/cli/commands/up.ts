@@ -6,6 +6,18 @@ import { Exit, QdfsError } from "../../base/errors.ts";
 import { shellCommand } from "../../base/shell.ts";
 import { formatMany, parseCount } from "../../base/units.ts";
 import { SUPERNODES_MAX } from "../../cluster/supernodes.ts";
+import type { Ready } from "../../supervisor/child-protocol.ts";
+import { UpCluster } from "../../supervisor/up-cluster.ts";
+import {
+  DATA_DEFAULT,
+  makeDataDir,
+  NODES_MAX,
+  noteNodeCount,
+  readNodeCount,
+  removeUnused,
+  unstartedNodes,
+} from "../../supervisor/up-directory.ts";
+import { superNodeDirectories } from "../../supervisor/up-supernodes.ts";
 import { flagsFor } from "../entry/arguments.ts";
 import { stopSignal } from "../entry/signals.ts";
 import { auditOf, auditOptions } from "../flags/audit-flags.ts";
@@ -15,25 +27,15 @@ import { quorumFor } from "../flags/quorum-flag.ts";
 import { retentionOf, retentionOptions } from "../flags/retention-flags.ts";
 import { parseScrubPeriod, scrubPeriodOption } from "../flags/scrub-period-flag.ts";
 import { storageFor, storageOptions } from "../flags/storage-flags.ts";
+import { forDataNodes, newToken } from "../locations/new-token.ts";
 import type { Output } from "../output/output.ts";
 import { GatewayCommand } from "../serve/gateway-command.ts";
 import { accessOf, formatAccess } from "../serve/s3-access.ts";
 import { requireWritable, secretsFileOption, writeSecrets } from "../serve/secrets-file.ts";
 import { serverRuntime } from "../serve/server-runtime.ts";
 import { CLUSTER_HEALTH_ROUTE, localUrl, NOT_FOR_CHILDREN, READY_ROUTE } from "../serve/service-command.ts";
-import type { Ready } from "../serve/serving.ts";
-import { UpCluster } from "../serve/up-cluster.ts";
-import {
-  DATA_DEFAULT,
-  makeDataDir,
-  NODES_MAX,
-  noteNodeCount,
-  readNodeCount,
-  removeUnused,
-  unstartedNodes,
-} from "../serve/up-directory.ts";
 import { type Front, type FrontFlags, frontOf, serveFront } from "../serve/up-front.ts";
-import { superNodeDirectories } from "../serve/up-supernodes.ts";
+import { setStorage } from "../storage.ts";
 import { DataNodeCommand } from "./datanode.ts";
 import { SuperNodeCommand } from "./supernode.ts";
 
@@ -169,7 +171,10 @@ export class UpCommand extends GatewayCommand {
       nodeFlags: flagsFor(DataNodeCommand, passedOn),
       superFlags: flagsFor(SuperNodeCommand, passedOn),
       keyFiles,
-      storage,
+      joinToken: async (client, addresses) => (await newToken(client, addresses, forDataNodes())).token,
+      onServing: async (client) => {
+        if (storage !== undefined) await setStorage(client, storage, (text) => output.notice(text));
+      },
       // Save the secrets at once, because they are reported only once, and the rest of the startup may fail.
       onSuperNode: (ready) => this.secretsFile !== undefined && writeSecrets(this.secretsFile, ready),
       say: (text, server) => output.notice(text, server),

@@ -1,10 +1,10 @@
 /** Completes the command line of a server with the settings from its environment and from its configuration file. */
 import { assert, Exit, QdfsError } from "../../base/errors.ts";
 import { unquoted } from "../../base/text.ts";
+import type { Environment } from "../../local/small-file.ts";
 import { nearestOf } from "../entry/nearest.ts";
 import { findVerb } from "../entry/verbs.ts";
 import { SERVERS, type Setting, settingsOf } from "./settings.ts";
-import type { Environment } from "./small-file.ts";
 import { isTable, readTomlFile, type Table, type TomlFile } from "./toml-file.ts";
 
 const CONFIG = "--config";

@@ -3,7 +3,7 @@
 import { tokenIn } from "../../access/token.ts";
 import { QdfsError } from "../../base/errors.ts";
 import { parseAddresses } from "../../base/units.ts";
-import { secretOfVariable } from "./small-file.ts";
+import { secretOfVariable } from "../../local/small-file.ts";
 
 /** `qdfs token create` prints the token within a command, and people save that whole line. */
 const COMMAND = /(?:^|\s)qdfs\s/;

@@ -3,7 +3,7 @@
  * parsing prefixes: a statement begins right after the longest valid prefix that does not contain it.
  */
 import { messageOf, QdfsError } from "../../base/errors.ts";
-import { readSmallFile } from "./small-file.ts";
+import { readSmallFile } from "../../local/small-file.ts";
 
 /** A key whose value is neither in quotes or brackets, nor a whole number or a boolean. */
 const UNQUOTED = /^\s*[\w-]+\s*=\s*(?!(?:\d+|true|false)\s*(?:#|$))[^\s"'[{]/;

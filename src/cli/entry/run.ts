@@ -3,13 +3,13 @@
 import { Cli } from "clipanion";
 import { assert, Exit } from "../../base/errors.ts";
 import { formatVersion } from "../../base/version.ts";
+import { PARENT_ENV } from "../../supervisor/child-protocol.ts";
 import { QdfsCommand } from "../base-command.ts";
 import { SERVERS } from "../config/settings.ts";
 import { withAdvice } from "../locations/advice.ts";
 import { TAKE_LOCATIONS } from "../locations/clusters.ts";
 import { type FailureFormat, failureFormat, reportFailure } from "../output/failure.ts";
 import { StdoutClosed } from "../output/output.ts";
-import { PARENT_ENV } from "../serve/serving.ts";
 import { endTracing } from "../tracing.ts";
 import { arrange, beforeDashes, valueFlagsOf, verbFirst, withoutClusters } from "./arguments.ts";
 import { commandHelp } from "./help.ts";

@@ -1,13 +1,10 @@
 /** SIGINT and SIGTERM end a command at once (130), unless it handles them: servers drain, and bench prints its result so far. */
 import { Exit, QdfsError } from "../../base/errors.ts";
-import { removeTemporaries } from "../local/replace-file.ts";
+import { removeTemporaries } from "../../local/replace-file.ts";
 import { type FailureFormat, reportFailure } from "../output/failure.ts";
 
 export type Stop = "SIGINT" | "SIGTERM";
 const STOPS: readonly Stop[] = ["SIGINT", "SIGTERM"];
-
-/** The advice for commands that can resume after an interruption. */
-export const RUN_AGAIN = "run the same command again to continue";
 
 let advice: string | undefined;
 

@@ -3,8 +3,8 @@
 import { Option } from "clipanion";
 import { QdfsError } from "../../base/errors.ts";
 import { redactedUrl } from "../../base/redact.ts";
+import { secretOfVariable } from "../../local/small-file.ts";
 import type { WebhookOptions } from "../../s3/webhooks/webhook.ts";
-import { secretOfVariable } from "../config/small-file.ts";
 
 export function webhookOption() {
   return Option.Array("--webhook", [], {

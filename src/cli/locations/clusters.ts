@@ -13,8 +13,8 @@ import { redacted } from "../../base/redact.ts";
 import { decodeText, readUpTo } from "../../base/saved-file.ts";
 import { shellCommand } from "../../base/shell.ts";
 import { formatRoundSize, parseAddresses } from "../../base/units.ts";
-import { asLocalFailure, localFailure, systemCodeOf } from "../local/local-failure.ts";
-import { writeDurably } from "../local/replace-file.ts";
+import { asLocalFailure, localFailure, systemCodeOf } from "../../local/local-failure.ts";
+import { writeDurably } from "../../local/replace-file.ts";
 
 /** The addresses of each named cluster, in the order of the file. */
 export type Clusters = ReadonlyMap<string, string>;

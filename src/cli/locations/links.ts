@@ -3,8 +3,8 @@ import { posix } from "node:path";
 import { codeOf, QdfsError } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
 import type { FoundFile } from "../../client/files/get.ts";
+import { joined } from "../../local/local-source.ts";
 import { Kind } from "../../wire/messages.ts";
-import { joined } from "../local/local-source.ts";
 
 /** As many as Linux follows. */
 const LINKS_MAX = 40;

@@ -1,9 +1,9 @@
 /** Patterns such as `/photos/*.jpg`, which mean all files and directories that match. */
 import type { Path } from "../../base/ids.ts";
+import { ifFound } from "../../base/if-found.ts";
 import { isExact, ROOT } from "../../base/path.ts";
 import { isAtOrBelow, unmarked } from "../../base/register-name.ts";
 import type { Client } from "../../client/connect.ts";
-import { ifFound } from "./existence.ts";
 
 const SPECIAL = /[*?[{\\]/;
 

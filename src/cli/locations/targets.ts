@@ -1,11 +1,10 @@
 /** The target of put, cp and mv. As with Unix cp, a file that goes into a directory keeps its name. */
 import { QdfsError } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
-import { baseName, joinPath, parseDirectoryPath, parseFilePath } from "../../base/path.ts";
-import { isMarker, markerOf } from "../../base/register-name.ts";
+import { joinPath, parseDirectoryPath, parseFilePath } from "../../base/path.ts";
 import type { Client } from "../../client/connect.ts";
+import { looksLikeDirectory } from "../../sync/existence.ts";
 import type { Output } from "../output/output.ts";
-import { looksLikeDirectory } from "./existence.ts";
 
 export interface Target {
   readonly path: Path;
@@ -33,21 +32,4 @@ export async function resolveTarget(client: Client, output: Output, target: Targ
 export async function resolveDirectory(client: Client, output: Output, target: Target): Promise<Target> {
   if (target.directory || (await looksLikeDirectory(client, output, target.path))) return { ...target, directory: true };
   throw new QdfsError("BAD_USAGE", `${target.path} is not a directory: for several files, write a / at its end`);
-}
-
-/**
- * The path of a file relative to `directory`; its last segment if both are the same. It can be any text, even "..".
- * @throws QdfsError BAD_PATH if `path` is not below `directory`: the listing is wrong
- */
-export function nameBelow(directory: Path, path: Path): string {
-  if (path === directory) return baseName(path);
-  const prefix = markerOf(directory);
-  if (!path.startsWith(prefix)) throw new QdfsError("BAD_PATH", `${JSON.stringify(path)} is not under ${directory}`);
-  return path.slice(prefix.length);
-}
-
-/** The segments of a path below `directory`. For a marker, the last one is the name of its directory. */
-export function segmentsBelow(directory: Path, path: Path): readonly string[] {
-  const segments = nameBelow(directory, path).split("/");
-  return isMarker(path) ? segments.slice(0, -1) : segments;
 }

@@ -5,7 +5,7 @@ import type { Path } from "../../base/ids.ts";
 import { typedName } from "../../base/path.ts";
 import { shellCommand } from "../../base/shell.ts";
 import type { Client } from "../../client/connect.ts";
-import { isDirectory } from "./existence.ts";
+import { isDirectory } from "../../sync/existence.ts";
 
 /**
  * Runs `work` on one file. If there is only a directory of this name, the error says so.

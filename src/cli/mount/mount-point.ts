@@ -3,8 +3,8 @@ import { closeSync, openSync, readdirSync, readlinkSync, statSync } from "node:f
 import { basename, dirname, join, resolve } from "node:path";
 import { QdfsError } from "../../base/errors.ts";
 import { shellCommand } from "../../base/shell.ts";
+import { asLocalFailure, isMissing, localFailure } from "../../local/local-failure.ts";
 import { isRoot, removeDeadMount, requireFuse } from "../../mount/fuse/attach.ts";
-import { asLocalFailure, isMissing, localFailure } from "../local/local-failure.ts";
 import type { Output } from "../output/output.ts";
 import type { MountSettings } from "./settings.ts";
 

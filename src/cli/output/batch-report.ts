@@ -4,14 +4,16 @@
  */
 
 import { AssertionFailed, Exit, QdfsError } from "../../base/errors.ts";
+import { asFailure, failureLine, worseOf } from "../../base/failure.ts";
 import type { Path } from "../../base/ids.ts";
 import { inParallel } from "../../base/parallel.ts";
 import { isMarker } from "../../base/register-name.ts";
+import type { Batch } from "../../base/reporter.ts";
 import { oneLine } from "../../base/text.ts";
 import { formatCount, formatFiles } from "../../base/units.ts";
 import { FILES_IN_FLIGHT } from "../../limits.ts";
-import { concernsAllFiles } from "../local/local-failure.ts";
-import { asFailure, failureLine, failureText, worseOf } from "./failure.ts";
+import { concernsAllFiles } from "../../local/local-failure.ts";
+import { failureText } from "./failure.ts";
 import { type Output, StdoutClosed } from "./output.ts";
 import { startProgress } from "./progress.ts";
 import { printAside } from "./stderr.ts";
@@ -67,7 +69,7 @@ export async function manyAtOnce<Item extends { readonly path: Path }>(
 /** Further failures are only counted. With --json, all are printed. */
 const SHOWN_MAX = 20;
 
-export class BatchReport {
+export class BatchReport implements Batch {
   readonly #output: Output;
   #done = 0;
   #failed = 0;

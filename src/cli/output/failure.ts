@@ -1,28 +1,11 @@
 /** Reports failures to the user: one line on stderr and an exit code. QDFS_DEBUG=1 adds the stack trace. */
 
-import { ERRORS, type ErrorCode, Exit, isErrorCode, messageOf, QdfsError } from "../../base/errors.ts";
-import { parseJson } from "../../base/json.ts";
+import { ERRORS, type ErrorCode, Exit, type QdfsError } from "../../base/errors.ts";
+import { asFailure, failureLine } from "../../base/failure.ts";
 import { logLine } from "../../base/log-line.ts";
 import { redacted } from "../../base/redact.ts";
 import { harmless, oneLine } from "../../base/text.ts";
 import { stopProgress } from "./stderr.ts";
-
-/** Exit codes, the most serious first. If files of a command fail in different ways, the first of these is reported. */
-const SEVERITY: readonly Exit[] = [
-  Exit.INTERRUPTED,
-  Exit.BUG,
-  Exit.VIOLATION,
-  Exit.CORRUPT,
-  Exit.UNKNOWN,
-  Exit.FULL,
-  Exit.UNAVAILABLE,
-  Exit.DENIED,
-  Exit.LOCAL,
-  Exit.USAGE,
-  Exit.PRECONDITION,
-  Exit.NOT_FOUND,
-  Exit.DONE,
-];
 
 /** What the user can do next, if the message alone does not say it. */
 const HINTS: Partial<Record<ErrorCode, string>> = {
@@ -31,36 +14,6 @@ const HINTS: Partial<Record<ErrorCode, string>> = {
   STORAGE_FULL: "deleted files and old versions still take space: `qdfs du --reclaimable` shows it, and `qdfs purge` frees it",
   BUG: "this is a bug in qdfs: please report it, with the output of the same command under QDFS_DEBUG=1",
 };
-
-/** Turns anything thrown into a QdfsError. An error without a code is a bug in qdfs. */
-export function asFailure(error: unknown): QdfsError {
-  if (error instanceof QdfsError) return error;
-  return new QdfsError("BUG", messageOf(error) || "an error without a message", {
-    name: error instanceof Error ? error.name : typeof error,
-  });
-}
-
-/** The worse of two failures by exit code; the first one when they are equal. */
-export function worseOf(a: QdfsError | undefined, b: QdfsError): QdfsError {
-  if (a === undefined) return b;
-  return SEVERITY.indexOf(b.exit) < SEVERITY.indexOf(a.exit) ? b : a;
-}
-
-/** The line that a failing command prints with --json. */
-export function failureLine(failure: QdfsError): string {
-  const { code, message, retry, details } = failure;
-  return harmless(redacted(JSON.stringify({ error: { code, message, retry, details } })));
-}
-
-/** Parses such a line from a child process; undefined for any other line. */
-export function parseFailureLine(line: string): QdfsError | undefined {
-  const parsed = parseJson(line);
-  const error = typeof parsed === "object" && parsed !== null && "error" in parsed ? parsed.error : undefined;
-  if (typeof error !== "object" || error === null || !("code" in error) || !("message" in error)) return undefined;
-  const { code, message } = error;
-  if (typeof code !== "string" || typeof message !== "string" || !isErrorCode(code)) return undefined;
-  return new QdfsError(code, message);
-}
 
 /** The failure as one line for people. */
 export function failureText(failure: QdfsError): string {

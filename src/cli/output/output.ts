@@ -2,12 +2,14 @@
  * The output of a command. Results go to stdout, as text or as NDJSON; everything else goes to stderr.
  * It is not an error if the reader of stdout goes away (`| head`): `drained` then throws StdoutClosed, and run.ts ends quietly.
  */
+
 import { messageOf, type QdfsError } from "../../base/errors.ts";
 import { parseJson } from "../../base/json.ts";
 import { type LogFormat, logLine } from "../../base/log-line.ts";
+import type { Reporter } from "../../base/reporter.ts";
 import { type Column, tableLines } from "../../base/table.ts";
 import { harmless } from "../../base/text.ts";
-import { localFailure, systemCodeOf } from "../local/local-failure.ts";
+import { localFailure, systemCodeOf } from "../../local/local-failure.ts";
 import { printAside } from "./stderr.ts";
 
 /** Text is written when the buffer has this many characters. A write per line would take most of the time of a long listing. */
@@ -24,7 +26,7 @@ export interface OutputOptions {
   readonly logFormat?: LogFormat;
 }
 
-export class Output {
+export class Output implements Reporter {
   readonly options: OutputOptions;
   #buffer = "";
   #writing: Promise<void> = Promise.resolve();
@@ -158,9 +160,4 @@ export function sayIncomplete(output: Output, listing: { readonly incomplete: st
 /** Formats rows as a table with titles. */
 export function table<Row>(rows: readonly Row[], columns: readonly Column<Row>[]): string {
   return tableLines(rows, columns).join("\n");
-}
-
-/** Rounds to microseconds. */
-export function roundedMs(ms: number): number {
-  return Math.round(ms * 1000) / 1000;
 }

@@ -3,6 +3,7 @@
 import { oneLine } from "../../base/text.ts";
 import { formatCount, formatDuration, formatSize } from "../../base/units.ts";
 import type { Content } from "../../client/types.ts";
+import type { Progress } from "../../sync/progress.ts";
 import type { Output } from "./output.ts";
 import { showProgress, stopProgress } from "./stderr.ts";
 
@@ -13,20 +14,6 @@ const SPEED_MS_MIN = 1_000;
 const AHEAD_MAX = 50_000;
 
 type Unit = "bytes" | "files";
-
-export interface Progress {
-  /** Yields the same items, but reads ahead of the work to learn the total. */
-  ahead<Item>(items: AsyncIterable<Item>, amountOf: (item: Item) => number): AsyncIterable<Item>;
-  /** The same content. Bytes that pass through are counted as done. */
-  through(content: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array>;
-  through(content: Content): Content;
-  advance(amount: number): void;
-  /** Adds to the total amount of work. */
-  expect(amount: number): void;
-  /** Subtracts from the total the work that turned out to be unnecessary. */
-  spare(amount: number): void;
-  stop(): void;
-}
 
 const NONE: Progress = {
   ahead: (items) => items,

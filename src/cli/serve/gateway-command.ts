@@ -3,8 +3,8 @@
 import { Option } from "clipanion";
 import { parseAddressRange } from "../../base/address-range.ts";
 import { QdfsError } from "../../base/errors.ts";
+import { secretOfVariable } from "../../local/small-file.ts";
 import type { S3Options } from "../../s3/serve.ts";
-import { secretOfVariable } from "../config/small-file.ts";
 import { webhookOption, webhooksOf } from "../flags/webhook-flag.ts";
 import { REGION_DEFAULT } from "./s3-access.ts";
 import { ServiceCommand } from "./service-command.ts";

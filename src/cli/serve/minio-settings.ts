@@ -5,12 +5,12 @@ import { join } from "node:path";
 import { QdfsError } from "../../base/errors.ts";
 import { unquoted } from "../../base/text.ts";
 import { isBucketName } from "../../buckets/bucket-name.ts";
-import type { Environment } from "../config/small-file.ts";
+import { isMissing, localFailure } from "../../local/local-failure.ts";
+import type { Environment } from "../../local/small-file.ts";
+import { asDataDirFailure, isServerDirectory } from "../../supervisor/up-directory.ts";
 import { parseBucket } from "../flags/bucket-flag.ts";
 import { PORT_MAX } from "../flags/options.ts";
-import { isMissing, localFailure } from "../local/local-failure.ts";
 import { isOff, MINIO_KEY_VARIABLES, requireRootAccess, withoutImageDefaults } from "./s3-access.ts";
-import { asDataDirFailure, isServerDirectory } from "./up-directory.ts";
 
 /** MinIO variables that prevent a start, because ignoring them would leave data unprotected, or programs waiting. */
 const REFUSED: readonly (readonly [RegExp, string])[] = [

@@ -6,7 +6,7 @@ import { QdfsError } from "../../base/errors.ts";
 import { shellCommand } from "../../base/shell.ts";
 import { unquoted } from "../../base/text.ts";
 import { type AccessKey, isDrawnKey } from "../../buckets/open-keys.ts";
-import { type Environment, readSecretFile, secretOfVariable } from "../config/small-file.ts";
+import { type Environment, readSecretFile, secretOfVariable } from "../../local/small-file.ts";
 import { localUrl } from "./service-command.ts";
 import type { S3Access } from "./serving.ts";
 

@@ -3,9 +3,9 @@ import { accessSync, constants, existsSync, statSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { Option } from "clipanion";
 import { quoted } from "../../base/shell.ts";
-import { readSmallFile } from "../config/small-file.ts";
-import { asLocalFailure, localFailure } from "../local/local-failure.ts";
-import { writeDurably } from "../local/replace-file.ts";
+import { asLocalFailure, localFailure } from "../../local/local-failure.ts";
+import { writeDurably } from "../../local/replace-file.ts";
+import { readSmallFile } from "../../local/small-file.ts";
 
 const NAMES = {
   admin: "QDFS_ADMIN_TOKEN",

@@ -9,13 +9,14 @@ import { type Exit, QdfsError } from "../../base/errors.ts";
 import { formatAddress, parseAddress, parseCount, parseTypedAddress } from "../../base/units.ts";
 import { isWildcard } from "../../cluster/hosts.ts";
 import type { Runtime } from "../../ports.ts";
+import type { Ready } from "../../supervisor/child-protocol.ts";
 import { auditOptions } from "../flags/audit-flags.ts";
 import { encryptionOptions } from "../flags/encryption-flags.ts";
 import { PORT_MAX, validateHost } from "../flags/options.ts";
 import type { Output } from "../output/output.ts";
 import { ServedPage } from "./served-page.ts";
 import { READY_ROUTE, ServiceCommand } from "./service-command.ts";
-import { type Ready, serveUntilStopped } from "./serving.ts";
+import { serveUntilStopped } from "./serving.ts";
 
 /** A server's HTTP port is this much above its gRPC port, unless --http-port says otherwise. */
 const HTTP_PORT_OFFSET = 80;

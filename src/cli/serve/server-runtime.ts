@@ -7,9 +7,9 @@
 import { createInterface } from "node:readline";
 import type { LogLevel } from "../../base/log-line.ts";
 import type { Runtime } from "../../ports.ts";
+import { PARENT_ENV } from "../../supervisor/child-protocol.ts";
 import { parseLogFormat } from "../flags/log-format-flag.ts";
 import { withTracer } from "../tracing.ts";
-import { PARENT_ENV } from "./serving.ts";
 
 /** The umask of a server, which makes new files and directories accessible only to its user. */
 const PRIVATE = 0o077;

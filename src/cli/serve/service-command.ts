@@ -1,9 +1,9 @@
 /** The flags of every command that runs as a service. */
 import { writeFileSync } from "node:fs";
 import { Option } from "clipanion";
+import { asLocalFailure } from "../../local/local-failure.ts";
 import { QdfsCommand } from "../base-command.ts";
 import { logFormatOption } from "../flags/log-format-flag.ts";
-import { asLocalFailure } from "../local/local-failure.ts";
 import type { Output } from "../output/output.ts";
 
 /** The route that answers 200 while a SuperNode or DataNode is serving. */

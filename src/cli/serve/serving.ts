@@ -1,25 +1,12 @@
 /** The life of a server process: it prints the ready line, serves until a signal comes, and drains. */
+
 import { rmdirSync, rmSync } from "node:fs";
 import { dirname } from "node:path";
 import { Exit, messageOf } from "../../base/errors.ts";
 import { DRAIN_MS } from "../../limits.ts";
+import { PARENT_ENV, type Ready } from "../../supervisor/child-protocol.ts";
 import { takeSignals } from "../entry/signals.ts";
 import type { Output } from "../output/output.ts";
-
-/** The line that a server prints when it is ready. */
-export interface Ready {
-  readonly event: "ready";
-  readonly role: "supernode" | "datanode";
-  readonly id: string;
-  readonly grpc: string;
-  readonly http: string;
-  readonly pid: number;
-  readonly dataDir: string;
-  /** The new secrets, which are only set if this start has created a secure cluster. */
-  readonly admin?: string | undefined;
-  readonly join?: string | undefined;
-  readonly recoveryKey?: string | undefined;
-}
 
 /** The ready line of an S3 gateway, which has no data directory. */
 export interface GatewayReady extends S3Access {
@@ -46,13 +33,6 @@ export interface S3Access {
   readonly region: string;
 }
 
-/**
- * Set by a parent command for its children, whose standard input is a pipe from the parent. The pipe closes when the parent ends.
- * `temporary`: the child then deletes its data. `chaos`: the parent can shift the wall clock through the pipe
- * (server-runtime.ts).
- */
-export const PARENT_ENV = "QDFS_PARENT";
-export type ParentKind = "kept" | "temporary" | "chaos";
 /** How long a child may drain after its parent has ended. */
 const ORPHAN_DRAIN_MS = 800;
 

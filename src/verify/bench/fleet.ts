@@ -1,4 +1,4 @@
-/** The client processes that share the load of a run, as the run sees them. cli/bench/start-fleet.ts implements them. */
+/** The client processes that share the load of a run, as the run sees them. processes/start-fleet.ts implements them. */
 import type { QdfsError } from "../../base/errors.ts";
 import type { Emit } from "./meter.ts";
 import type { Observer } from "./observer.ts";

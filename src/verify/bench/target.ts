@@ -1,6 +1,6 @@
 /**
  * The cluster as the bench sees it, through one client that all logical clients share. Implemented with the client library
- * (cli/bench/target.ts) and by a fake in tests. Every call rejects with QdfsError; any other error is a bug.
+ * (verify/bench/processes/target.ts) and by a fake in tests. Every call rejects with QdfsError; any other error is a bug.
  */
 import type { Path } from "../../base/ids.ts";
 import type { Precondition } from "../check/history.ts";

@@ -1,4 +1,4 @@
-/** The cluster of a chaos run: real processes in the executable (cli/chaos), a fake in tests. */
+/** The cluster of a chaos run: real processes in the executable (the folder `processes`), a fake in tests. */
 import type { Random } from "../../ports.ts";
 import type { CLIENT, FaultKind, ServerName } from "./faults.ts";
 

@@ -1,0 +1,58 @@
+/** Connects `qdfs import` to the other service, and prints what the import does. */
+
+import { lookup } from "node:dns/promises";
+import type { Exit, QdfsError } from "../base/errors.ts";
+import { RUN_AGAIN } from "../base/reporter.ts";
+import { oneLine } from "../base/text.ts";
+import { formatCount, formatSize } from "../base/units.ts";
+import type { Client } from "../client/connect.ts";
+import { author } from "../local/author.ts";
+import { loadAwsProfile } from "../s3/import/aws-profile.ts";
+import { parseBucketUrl } from "../s3/import/bucket-url.ts";
+import { copyBucket, type ImportCounts, type ImportOptions, type Source } from "../s3/import/copy-bucket.ts";
+import { RemoteBucket } from "../s3/import/remote-bucket.ts";
+import { adviseIfInterrupted } from "./entry/signals.ts";
+import { BatchReport } from "./output/batch-report.ts";
+import type { Output } from "./output/output.ts";
+import { startProgress } from "./output/progress.ts";
+import { REGION_DEFAULT } from "./serve/s3-access.ts";
+
+/** Retries are reported only after this many tries, because busy services refuse single requests all the time. */
+const TRIES_NOTICED = 4;
+
+/** Sends no request yet. @throws QdfsError BAD_USAGE, LOCAL_FILE */
+export async function openSource(
+  url: string,
+  flags: { readonly endpointUrl: string | undefined; readonly profile: string | undefined },
+  output: Output,
+): Promise<Source> {
+  const { endpointUrl, region = REGION_DEFAULT, ...keys } = loadAwsProfile(process.env, flags.profile);
+  const isKnownHost = (name: string) => lookup(name).then(Boolean, () => false);
+  const context = { chosenEndpoint: flags.endpointUrl, usualEndpoint: endpointUrl, region, isKnownHost };
+  const { endpoint, bucket, prefix } = await parseBucketUrl(url, context);
+  output.explain(`from the bucket ${oneLine(bucket)} at ${endpoint.origin}`);
+  const onRetry = ({ message }: QdfsError, tries: number) =>
+    output[tries === TRIES_NOTICED ? "notice" : "explain"](`${oneLine(message)}; trying again`);
+  const { realRuntime } = await import("../runtime/runtime.ts");
+  const runtime = realRuntime("quiet");
+  return { remote: new RemoteBucket({ endpoint, bucket, ...keys, region, runtime, onRetry }), bucket, prefix, runtime };
+}
+
+/** Imports a bucket with a progress bar, and prints the totals. @throws QdfsError the worst failure */
+export async function importBucket(client: Client, output: Output, options: ImportOptions): Promise<Exit> {
+  adviseIfInterrupted(RUN_AGAIN);
+  const [report, progress] = [new BatchReport(output), startProgress(output, "import", "bytes")];
+  const counts = await copyBucket(client, options, { output, report, progress, by: author() }).finally(progress.stop);
+  sayTotals(output, options, counts, report.failed);
+  return report.finish();
+}
+
+function sayTotals(output: Output, { deletes, dryRun }: ImportOptions, counts: ImportCounts, failed: number): void {
+  const parts = [
+    `${formatCount(counts.copied)} ${dryRun ? "to copy" : "copied"} (${formatSize(counts.copiedBytes)})`,
+    `${formatCount(counts.same)} the same`,
+  ];
+  if (deletes) parts.push(`${formatCount(counts.deleted)} ${dryRun ? "to delete" : "deleted"}`);
+  if (output.options.json) output.row({ event: "done", dryRun, ...counts, failed });
+  else output.notice(parts.join(", "));
+}

@@ -1,0 +1,125 @@
+/** Runs a copy between trees for a command, counts what it does, and tells the user. */
+
+import type { Exit } from "../../base/errors.ts";
+import { typedName } from "../../base/path.ts";
+import { RUN_AGAIN } from "../../base/reporter.ts";
+import { oneLine } from "../../base/text.ts";
+import { formatCount, formatDuration, formatFiles, formatSize, roundedMs } from "../../base/units.ts";
+import type { OnFailure, Sides, TreeItem } from "../../sync/side.ts";
+import { type CopyTreeOptions, syncTree, type TreeObserver } from "../../sync/sync-tree.ts";
+import { adviseIfInterrupted } from "../entry/signals.ts";
+import { BatchReport } from "./batch-report.ts";
+import { type Output, sayIncomplete } from "./output.ts";
+import { startProgress } from "./progress.ts";
+
+type Action = "put" | "get" | "delete" | "skip" | "touch";
+
+/** Copies a tree with a progress bar. The caller finishes the report. */
+export async function copyTree(sides: Sides, output: Output, options: CopyTreeOptions): Promise<TreeReport> {
+  const report = new TreeReport(sides, output, options.dryRun === true);
+  const progress = startProgress(output, sides.target.locationOf(""), "bytes");
+  adviseIfInterrupted(RUN_AGAIN);
+  try {
+    await syncTree(sides, options, report, progress);
+    return report;
+  } finally {
+    adviseIfInterrupted(undefined);
+    progress.stop();
+  }
+}
+
+export class TreeReport implements TreeObserver {
+  /** Runs the work for each item, and collects the failures. */
+  readonly batch: BatchReport;
+  readonly onFailure: OnFailure = (location, failure) => this.batch.fail(location, failure);
+  readonly #sides: Sides;
+  readonly #output: Output;
+  readonly #isDryRun: boolean;
+  /** Directories are not counted. */
+  readonly #counts = { files: 0, bytes: 0, skipped: 0, deleted: 0 };
+  readonly #beganMs = performance.now();
+
+  constructor(sides: Sides, output: Output, isDryRun: boolean) {
+    this.batch = new BatchReport(output);
+    this.#sides = sides;
+    this.#output = output;
+    this.#isDryRun = isDryRun;
+  }
+
+  /** Counts and reports a copied file. `row` is the result of the cluster operation. */
+  copied({ name, location, sizeBytes }: TreeItem, row: object, elapsedMs: number): void {
+    const { target } = this.#sides;
+    this.#counts.files += 1;
+    this.#counts.bytes += sizeBytes;
+    const fields = { sizeBytes, ...row, elapsedMs: roundedMs(elapsedMs) };
+    if (target.isLocal) this.#say("get", location, fields);
+    else this.#say("put", target.locationOf(name), fields);
+  }
+
+  /** Counts and reports a file whose content the target already had. */
+  kept(action: "skip" | "touch", item: TreeItem, existing: TreeItem): void {
+    this.#counts.skipped += 1;
+    const { location, version, checksum } = this.#sides.target.isLocal ? item : existing;
+    this.#say(action, location, { sizeBytes: item.sizeBytes, version, checksum });
+  }
+
+  /** Reports a newly created directory. */
+  made({ name }: TreeItem): void {
+    this.#sayDirectory("mkdir", this.#sides.target.locationOf(name));
+  }
+
+  deleted({ kind, location, sizeBytes }: TreeItem): void {
+    if (kind === "directory") this.#sayDirectory("rmdir", location);
+    else {
+      this.#counts.deleted += 1;
+      this.#say("delete", location, { sizeBytes });
+    }
+  }
+
+  notice(text: string): void {
+    this.#output.notice(text);
+  }
+
+  sourceEnded(): void {
+    sayIncomplete(this.#output, this.#sides.source);
+  }
+
+  /** The totals that --json prints. */
+  get totals(): Readonly<Record<string, number>> {
+    return { ...this.#counts, failed: this.batch.failed, elapsedMs: roundedMs(performance.now() - this.#beganMs) };
+  }
+
+  /** Says how much was done, and ends the command. @throws QdfsError the worst failure */
+  finish(): Exit {
+    const { files, bytes, skipped, deleted } = this.#counts;
+    const { irregular } = this.#sides.source;
+    const parts = [formatFiles(files), formatSize(bytes)];
+    if (skipped > 0) parts.push(`${formatCount(skipped)} unchanged`);
+    if (deleted > 0) parts.push(`${formatCount(deleted)} ${this.#isDryRun ? "to delete" : "deleted"}`);
+    parts.push(formatDuration(performance.now() - this.#beganMs));
+    this.#output.notice(`${this.#isDryRun ? "would be copied: " : ""}${parts.join(", ")}${irregular && `; ${irregular}`}`);
+    return this.batch.finish();
+  }
+
+  /** Reports a created or removed directory, but not with --json, which has rows only for files. */
+  #sayDirectory(action: "mkdir" | "rmdir", location: string): void {
+    const { json, verbose } = this.#output.options;
+    const words = lineOf(action, location, this.#sides.target.isLocal);
+    if (this.#isDryRun && !json) this.#output.row({}, words);
+    else if (verbose) this.#output.explain(words);
+  }
+
+  #say(action: Action, path: string, fields: { readonly sizeBytes: number } & Record<string, unknown>): void {
+    const { json, verbose } = this.#output.options;
+    // The line is built only if it is shown: most files of a sync are unchanged.
+    const words = () =>
+      `${lineOf(action, path, action === "delete" && this.#sides.target.isLocal)}  ${formatSize(fields.sizeBytes)}`;
+    if (json) this.#output.row({ path, action, ...fields });
+    else if (this.#isDryRun && action !== "skip") this.#output.row({}, words());
+    if (verbose && !this.#isDryRun) this.#output.explain(words());
+  }
+}
+
+function lineOf(action: string, location: string, isLocal: boolean): string {
+  return `${action.padEnd(6)}  ${isLocal ? oneLine(location) : typedName(location)}`;
+}

@@ -1,0 +1,104 @@
+/** Gets files that the user has named one by one: the work of `qdfs get` without -r. */
+import type { Exit } from "../base/errors.ts";
+import { baseName, typedName } from "../base/path.ts";
+import { RUN_AGAIN } from "../base/reporter.ts";
+import { formatDuration, formatSize } from "../base/units.ts";
+import type { Client } from "../client/connect.ts";
+import type { FoundFile } from "../client/files/get.ts";
+import type { GetOptions, GetResult } from "../client/types.ts";
+import { TakenNames } from "../local/aliases.ts";
+import { writeLocalFile } from "../local/local-target.ts";
+import { LocalTree } from "../local/local-tree.ts";
+import { largeFile, withProgress } from "../sync/large-file.ts";
+import type { Progress } from "../sync/progress.ts";
+import { getRow } from "../sync/transfer-rows.ts";
+import { adviseIfInterrupted } from "./entry/signals.ts";
+import { followed } from "./locations/links.ts";
+import { onVersion, type TypedFile, versionThen } from "./locations/typed-files.ts";
+import { inTurn } from "./output/batch-report.ts";
+import type { Output } from "./output/output.ts";
+import { startProgress } from "./output/progress.ts";
+import { printAside } from "./output/stderr.ts";
+
+/** Each file in flight holds a chunk in memory, because the sizes of the files are not known yet. */
+const FILES_AT_A_TIME = 16;
+
+export interface SingleFilesOptions extends GetOptions {
+  /** Get each file as it was at this time. */
+  readonly atMs?: number;
+  /** The advice for the error message if the path is a directory. */
+  readonly instead: string;
+}
+
+export class SingleFiles {
+  readonly #client: Client;
+  readonly #output: Output;
+  readonly #options: SingleFilesOptions;
+
+  constructor(client: Client, output: Output, options: SingleFilesOptions) {
+    this.#client = client;
+    this.#output = output;
+    this.#options = options;
+  }
+
+  /** Writes a file to standard output. */
+  async print(file: TypedFile): Promise<void> {
+    const beganMs = performance.now();
+    const { result } = await this.#find(file);
+    for await (const piece of result.passingBody) await this.#output.bytes(piece);
+    if (!this.#output.options.json) return;
+    printAside(JSON.stringify(getRow(result, performance.now() - beganMs)));
+  }
+
+  /** @param isInto `local` is a directory, in which the files keep their names */
+  async save(files: readonly TypedFile[], local: string, isInto: boolean): Promise<Exit> {
+    const [only] = files.length === 1 ? files : [];
+    const progress = startProgress(this.#output, only?.path ?? local, "bytes", only && 0);
+    const taken = new TakenNames(local);
+    const save = async (file: TypedFile): Promise<void> => {
+      const beganMs = performance.now();
+      const { name, result } = await this.#find(file);
+      if (isInto)
+        await taken.take(name, async () => this.#write((await new LocalTree(local).prepare(name)).file, result, progress));
+      else await this.#write(local, result, progress);
+      this.#say(result, performance.now() - beganMs);
+    };
+    try {
+      return await inTurn(this.#output, files, save, FILES_AT_A_TIME);
+    } finally {
+      adviseIfInterrupted(undefined);
+      progress.stop();
+    }
+  }
+
+  async #write(target: string, result: FoundFile, progress: Progress): Promise<void> {
+    const isWhole = this.#options.range === undefined;
+    const large = largeFile(this.#client, result, this.#options);
+    if (large !== undefined) adviseIfInterrupted(RUN_AGAIN);
+    if (isWhole) progress.expect(result.version.sizeBytes);
+    const body = progress.through(result.passingBody);
+    await writeLocalFile(target, body, isWhole ? result.version : undefined, false, withProgress(large, progress));
+  }
+
+  /** Follows symbolic links. `name`: the one that was asked for */
+  async #find(file: TypedFile): Promise<{ readonly name: string; readonly result: FoundFile }> {
+    const { atMs, range, instead, ...options } = this.#options;
+    const find = async ({ path, version }: TypedFile): Promise<FoundFile> => {
+      const then = atMs === undefined ? version : await versionThen(this.#client, path, atMs, instead);
+      const get = (one: TypedFile) => this.#client.get(one.path, { ...options, version: one.version });
+      return await onVersion(this.#client, { path, version: then }, get, instead);
+    };
+    const asked = await find(file);
+    const whole = await followed(asked, (path) => find({ path, version: 0 }));
+    const part = range && (await this.#client.get(whole.path, { ...options, range, version: whole.version.version }));
+    return { name: baseName(asked.path), result: part ?? whole };
+  }
+
+  #say(result: GetResult, elapsedMs: number): void {
+    const { path, version, guarantee, node, ageMs } = result;
+    const age = ageMs === undefined ? "" : `, at most ${formatDuration(ageMs)} old`;
+    const words = `${typedName(path)}@${version.version}  ${formatSize(version.sizeBytes)}  ${version.checksum}  ${guarantee}${age}, ${formatDuration(elapsedMs)}`;
+    this.#output.row(getRow(result, elapsedMs), words);
+    this.#output.explain(`answered by ${node}`);
+  }
+}

@@ -1,0 +1,25 @@
+/** What a server that runs as a child process and its parent tell each other. */
+
+/** The line that a server prints when it is ready. */
+export interface Ready {
+  readonly event: "ready";
+  readonly role: "supernode" | "datanode";
+  readonly id: string;
+  readonly grpc: string;
+  readonly http: string;
+  readonly pid: number;
+  readonly dataDir: string;
+  /** The new secrets, which are only set if this start has created a secure cluster. */
+  readonly admin?: string | undefined;
+  readonly join?: string | undefined;
+  readonly recoveryKey?: string | undefined;
+}
+
+/**
+ * Set by a parent command for its children, whose standard input is a pipe from the parent. The pipe closes when the parent ends.
+ * `temporary`: the child then deletes its data. `chaos`: the parent can shift the wall clock through the pipe
+ * (cli/serve/server-runtime.ts).
+ */
+export const PARENT_ENV = "QDFS_PARENT";
+
+export type ParentKind = "kept" | "temporary" | "chaos";

@@ -1,0 +1,15 @@
+/** The arguments and environment with which qdfs starts another long-lived process of itself. */
+
+export const ENGINE_ENV = {
+  BUN_JSC_useFTLJIT: "0",
+  // Return freed memory to the OS after this many ms instead of 100, so that the next chunk reuses its pages.
+  MIMALLOC_PURGE_DELAY: process.env.MIMALLOC_PURGE_DELAY ?? "2000",
+  // Bun loads SQLite from a copy in this directory, which fails where /tmp is mounted noexec. On Linux it loads it from memory if
+  // it cannot write there, and programs may run from that file system. The executable's own path is always such a place.
+  ...(process.platform === "linux" && { BUN_TMPDIR: process.env.BUN_TMPDIR ?? process.execPath }),
+} as const;
+
+/** Arguments between the executable and the command: none if compiled, else the engine's flags and the main file. */
+export function programArguments(): readonly string[] {
+  return Bun.main.startsWith("/$bunfs/") ? [] : [...process.execArgv, Bun.main];
+}

@@ -1,0 +1,38 @@
+/** Runs the operations of the bench. All logical clients share one client of the library, with one session per node. */
+import { nodeName } from "../../../base/ids.ts";
+import type { Client } from "../../../client/connect.ts";
+import type { PutOptions } from "../../../client/types.ts";
+import { tombstoneGraceMs } from "../../../cluster/retention.ts";
+import type { Precondition } from "../../check/history.ts";
+import type { BenchTarget } from "../target.ts";
+
+export function benchTargetOf(client: Client): BenchTarget {
+  return {
+    put: (path, bytes, precondition) => client.put(path, bytes, precondition && conditionOf(precondition)),
+    remove: (path) => client.remove(path),
+    restore: (path, version) => client.restore(path, version),
+    get: async (path) => {
+      const { version, node, bytes } = await client.read(path);
+      return { version: version.version, node, bytes };
+    },
+    list: async (directory, node, each) => {
+      const listing = client.list(directory, { recursive: true, ...(node === null ? {} : { node }) });
+      for await (const entry of listing) if (!entry.directory) each(entry.path, entry.version);
+      return listing.incomplete === "";
+    },
+    // Uses the map, not the SuperNode's status, so that a bench of puts and gets works without the SuperNode.
+    describe: async () => {
+      const { policy, nodes } = client.map;
+      const { n, w, r, name } = policy;
+      return {
+        quorum: { n, w, r, name },
+        nodes: nodes.map((node) => nodeName(node.number)),
+        tombstoneGraceMs: tombstoneGraceMs(policy),
+      };
+    },
+  };
+}
+
+function conditionOf(precondition: Precondition): PutOptions {
+  return "absent" in precondition ? { ifAbsent: true } : { ifVersion: precondition };
+}
