@@ -10,7 +10,7 @@ const DOCTOR_TOKEN_UNUSED_MS = 90 * 24 * 3_600_000;
 const DOCTOR_TOKEN_ENDS_MS = 14 * 24 * 3_600_000;
 
 export function accessFindings({ accounts = [], gatewayPorts = [] }: Observations): readonly DoctorFinding[] {
-  // Tokens for new DataNodes always expire soon. DataNodes that are down have findings of their own.
+  // Enrollment tokens are skipped, because they always expire soon. DataNodes that are down have separate findings.
   const tokens = accounts.filter(({ role }) => role !== "newcomer" && role !== "datanode");
   const expired = tokens.filter(({ leftMs = 1 }) => leftMs <= 0);
   const valid = tokens.filter((token) => !expired.includes(token));
@@ -39,7 +39,7 @@ function plainHttp(ports: readonly GatewayPort[]): readonly DoctorFinding[] {
   return [finding("plain-http", "note", what, { examples, fix })];
 }
 
-/** In the last tenth of its life. So a token that was made for a day does not "end soon" all day. */
+/** True in the last tenth of a token's lifetime, so that a one-day token is not reported as expiring all day. */
 function endsSoon({ leftMs, untilMs, madeAtMs }: KnownAccount): boolean {
   return leftMs !== undefined && leftMs < Math.min(DOCTOR_TOKEN_ENDS_MS, (untilMs - madeAtMs) / 10);
 }

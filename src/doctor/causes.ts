@@ -26,7 +26,7 @@ export function byCause(findings: readonly DoctorFinding[]): readonly DoctorFind
   return [joined, ...findings.filter((one) => !all.includes(one))];
 }
 
-/** The same command may have different comments. The first one stays. */
+/** Removes duplicate commands, ignoring their trailing comments. The first occurrence is kept. */
 function distinctCommands(lines: readonly string[]): readonly string[] {
   const byCommand = new Map<string, string>();
   for (const line of lines) {

@@ -105,7 +105,7 @@ function awayCopies(
       }),
       fix: [
         ...startHints(observations, away),
-        // Only a SuperNode can list them.
+        // Only a SuperNode can list the affected files.
         ...(observations.status === undefined ? [] : away).map(
           (node) => shellCommand`qdfs ls -r --node ${nodeName(node)}   # names the files that should have a copy there`,
         ),
@@ -168,7 +168,7 @@ function thinFiles({ files }: Observations): readonly DoctorFinding[] {
   return [finding("thin-files", severity, what, { count: thin.length, examples: thin.map(formatThin), fix })];
 }
 
-/** S3 allows that, but no local disk can hold both. */
+/** Reports files with the same name as a directory. S3 allows that, but a local file system cannot hold both. */
 function sameNames({ files }: Observations): readonly DoctorFinding[] {
   const [first, ...more] = files?.sameNames ?? [];
   if (first === undefined) return [];
@@ -197,7 +197,10 @@ function formatExposure(observations: Observations, name: string, outcome: Outco
   return parts.length === 0 ? "" : `${name}: ${parts.join("; ")}`;
 }
 
-/** If all DataNodes answer and have room, this is a property of the chosen quorum: a note. Otherwise it is a danger. */
+/**
+ * Reports nodes whose failure would cause damage. If all DataNodes answer and have free space, this follows from the chosen
+ * quorum and is only a note.
+ */
 function exposed(
   observations: Observations,
   live: ReadonlySet<NodeNumber>,

@@ -17,7 +17,10 @@ import type { ClusterMap, Configuration } from "../wire/messages.ts";
 export interface Outcome {
   readonly unreadable: readonly number[];
   readonly unwritable: readonly number[];
-  /** If the DataNodes that are down never return. `mayLose`: writes that only W replicas have; `lost`: everything. */
+  /**
+   * Partitions that lose data if the DataNodes that are down never return. `mayLose`: writes that only W replicas have; `lost`:
+   * everything.
+   */
   readonly mayLose: readonly number[];
   readonly lost: readonly number[];
   /** Their coded chunks, which belong to large files of all partitions, have fewer than k shards. */
@@ -29,10 +32,10 @@ export interface Exposure extends Outcome {
   readonly node: NodeNumber;
 }
 
-/** What the failure of a machine would add. */
+/** The additional damage that the failure of a machine would cause. */
 export interface HostExposure extends Outcome {
   readonly hostId: string;
-  /** Its DataNodes that are alive. */
+  /** The machine's live DataNodes. */
   readonly nodes: readonly NodeNumber[];
 }
 
@@ -60,13 +63,13 @@ export function stoppedBy({ unreadable, unwritable }: Outcome): number {
   return new Set([...unreadable, ...unwritable]).size;
 }
 
-/** For each live node, what its failure would add. */
+/** For each live node, the additional damage that its failure would cause. */
 export function exposures(map: ClusterMap, live: ReadonlySet<NodeNumber>): readonly Exposure[] {
   const added = additions(map, live);
   return [...live].toSorted((a, b) => a - b).map((node) => ({ node, ...added([node]) }));
 }
 
-/** For each known machine with a live DataNode, what its failure would add. */
+/** For each known machine with a live DataNode, the additional damage that its failure would cause. */
 export function hostExposures(map: ClusterMap, live: ReadonlySet<NodeNumber>): readonly HostExposure[] {
   const added = additions(map, live);
   const hosts = new Map<string, NodeNumber[]>();

@@ -53,7 +53,7 @@ export function headline(
   ];
   const why = causes.join(", and ");
   if (unwritable.length > 0) {
-    // As long as nothing has stopped, it is no news that a DataNode was declared dead.
+    // While all files are still available, a DataNode that was declared dead is not worth a headline.
     const unreplaced = dead.length > 0 ? [`${nodeList(dead)} ${dead.length === 1 ? "is" : "are"} dead and not replaced yet`] : [];
     const cutOff = [...brokenLinks(map, live).keys()];
     const links = cutOff.length > 0 ? [`${nodeList(cutOff)} cannot reach other DataNodes`] : [];

@@ -11,7 +11,7 @@ import { observedSuperNodes } from "./supernodes.ts";
 export interface HealthRow {
   readonly id: string;
   readonly state: string;
-  /** Null means unknown, here and below. */
+  /** In this and the following fields, null means unknown. */
   readonly version: string | null;
   /** How far its clock is ahead of ours, and the margin of error. */
   readonly clockAheadMs: number | null;

@@ -75,7 +75,7 @@ export interface Observations {
   readonly map: ObservedMap;
   readonly superNodes: readonly ServerObservation[];
   readonly nodes: ReadonlyMap<NodeNumber, ServerObservation>;
-  /** What all SuperNodes have heard from gateways. They tell only the admins of a secure cluster. */
+  /** The gateway ports known to any SuperNode. SuperNodes report them only to admins of a secure cluster. */
   readonly gatewayPorts?: readonly GatewayPort[];
   /** Undefined if no SuperNode answers. */
   readonly status: StatusReply | undefined;
@@ -89,7 +89,7 @@ export interface Observations {
   readonly refusals?: readonly WebhookRefusals[] | undefined;
 }
 
-/** The status, if a leader has made it. Only that one hears the DataNodes. */
+/** The status, if it came from the leader. Only the leader receives the DataNodes' heartbeats. */
 export function ledStatus({ status }: Observations): StatusReply | undefined {
   return status && !isLeaderless(status) ? status : undefined;
 }

@@ -137,7 +137,7 @@ function clockFindings(observations: Observations): readonly DoctorFinding[] {
   ];
 }
 
-/** Relative to the doctor's own clock. */
+/** Formats a clock offset relative to the doctor's own clock. */
 export function signed(ms: number): string {
   return `${ms < 0 ? "-" : "+"}${formatDuration(Math.abs(ms))}`;
 }
@@ -196,7 +196,7 @@ function replacement(map: ClusterMap, name: string): string {
   return addition(map, `with an empty directory, in place of ${name}: it gets its files from the others`);
 }
 
-/** Commands that give up these DataNodes for good. This needs a leader, and is refused while fewer than N others are up. */
+/** Commands that permanently remove these DataNodes. This needs a leader, and is refused while fewer than N others are up. */
 export function giveUpHints(observations: Observations, away: readonly NodeNumber[]): readonly string[] {
   if (ledStatus(observations) === undefined) return [];
   const { map } = observations;

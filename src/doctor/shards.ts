@@ -1,4 +1,4 @@
-/** Findings about erasure coding: stripes that lack shards, places that wait, and a code that would save space. */
+/** Findings about erasure coding: stripes that lack shards, unassigned shards, and a code that would save space. */
 import { nodeName } from "../base/ids.ts";
 import { typedName } from "../base/path.ts";
 import { shellCommand } from "../base/shell.ts";
@@ -15,7 +15,7 @@ import { addition, type DoctorFinding, finding, nodeList } from "./finding.ts";
 import { answering, type Observations } from "./observations.ts";
 import { giveUpHints, startHints } from "./servers.ts";
 
-/** A cluster with fewer bytes is not told that a code would fit. */
+/** An erasure code is only suggested for clusters that store at least this many bytes. */
 const WORTH_CODING_BYTES = 10 * 1024 * MIB;
 
 export function shardFindings(observations: Observations): readonly DoctorFinding[] {
@@ -72,7 +72,7 @@ function emptyPlaces({ map }: Observations): readonly DoctorFinding[] {
   ];
 }
 
-/** P42. */
+/** Reports shards that cannot be deleted, because a replica does not answer (P42). */
 function keptShards(observations: Observations): readonly DoctorFinding[] {
   const { map, status } = observations;
   if (!map.storage && !status?.storage) return [];

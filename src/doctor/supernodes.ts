@@ -1,4 +1,6 @@
-/** Findings about the SuperNodes: which of them are away, whether one leads, and whether they would survive a machine. */
+/**
+ * Findings about the SuperNodes: which are down, whether there is a leader, and whether they would survive the loss of a machine.
+ */
 import { shellCommand } from "../base/shell.ts";
 import { andList } from "../base/text.ts";
 import { isLoopback } from "../base/units.ts";
@@ -9,18 +11,16 @@ import type { ClusterMap } from "../wire/messages.ts";
 import { type DoctorFinding, finding, recovery, superNodeStart } from "./finding.ts";
 import { ledStatus, type Observations } from "./observations.ts";
 
-/** The fewest SuperNodes, and machines, of which one may fail. */
+/** The smallest number of SuperNodes, and of machines, that tolerates one failure. */
 const ENOUGH = 3;
-/**
- * Begins the alarms of the SuperNode that has answered. Alarms about DataNodes have a kind, and are judged by it (storage.ts).
- */
+/** Prefix of the answering SuperNode's own alarms. Alarms about DataNodes are classified by their kind (storage.ts). */
 const OWN_ALARM = "SuperNode: ";
 
 export interface ObservedSuperNode {
   readonly number: number;
   readonly name: string;
   readonly address: string;
-  /** Why it has not answered us. Undefined: it has. */
+  /** Why the SuperNode did not answer. Undefined if it did. */
   readonly silence: string | undefined;
 }
 
@@ -112,7 +112,7 @@ function alarmFindings({ status }: Observations): readonly DoctorFinding[] {
   });
 }
 
-/** Advice, where there are enough machines to follow it. Only DataNodes say which machine they run on. */
+/** Advises spreading the SuperNodes over machines, if there are enough. Only DataNodes report which machine they run on. */
 function placementFindings(map: ClusterMap, members: readonly ObservedSuperNode[]): readonly DoctorFinding[] {
   const machines = new Set(map.nodes.flatMap(({ hostId }) => hostId || [])).size;
   if (machines < ENOUGH) return [];

@@ -5,9 +5,9 @@ import { NO_HOLDER, shardBytesOf } from "../wire/stripe.ts";
 import { encodeParity } from "./reed-solomon.ts";
 
 export interface EncodedStripe {
-  /** All its places are empty. */
+  /** The new stripe. No shard has a holder yet. */
   readonly stripe: Stripe;
-  /** By place. Data shards are views into the chunk's bytes, where they can be. */
+  /** The shards, indexed by place. Where possible, data shards are views into the chunk's bytes. */
   readonly shards: readonly Uint8Array[];
 }
 

@@ -16,13 +16,13 @@ type Allocate = (sizeBytes: number) => Uint8Array;
 
 export interface ShardSource {
   readonly timers: Timers;
-  /** If no shard has arrived for so long, the late ones are replaced. */
+  /** If no shard arrives for this long, other shards are requested in place of the late ones. */
   readonly hedgeMs: number;
   /** The shard of a place, in memory from `allocate`. Rejects with NOT_FOUND or CORRUPT only if it is certainly not there. */
   readonly fetch: (place: number, allocate: Allocate, signal: AbortSignal) => Promise<Uint8Array>;
-  /** Whether the place will probably not answer. It is asked last. */
+  /** Whether the holder of this place is unlikely to answer. Such holders are asked last. */
   readonly isDoubtful: (place: number) => boolean;
-  /** The shard of this place is missing or damaged. */
+  /** Called when the shard of this place is missing or damaged. */
   readonly onBad: (place: number) => void;
   /** Memory for k shards. After a failure, or if the result is elsewhere, late transfers may still write to it. */
   readonly allocate?: Allocate | undefined;
@@ -94,7 +94,7 @@ export async function readStripe(chunk: ChunkId, stripe: Stripe, source: ShardSo
     throw new QdfsError(code, `chunk ${chunk} needs ${k} shards, and ${good.size} were read (${causes.join("; ")})`, { chunk });
   }
 
-  if ([...pending].some((place) => place < k)) whole = new Uint8Array(k * shardBytes); // a late transfer may write to the other
+  if ([...pending].some((place) => place < k)) whole = new Uint8Array(k * shardBytes); // use fresh memory, because a late transfer may still write to the first buffer
   const lacking = new Map<number, Uint8Array>();
   for (let place = 0; place < k; place += 1) {
     const [bytes, part] = [good.get(place), partOf(place)];

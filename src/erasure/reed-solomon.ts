@@ -23,12 +23,12 @@ const over = (a: number, b: number): number => (a === 0 ? 0 : (POWERS[logarithm(
 
 type Row = readonly number[];
 
-/** The factors with which the k data shards make the shard of this place. */
+/** The coefficients that compute the shard of this place from the k data shards. */
 function rowOf(k: number, place: number): Row {
   return Array.from({ length: k }, (_, j) => (place < k ? Number(j === place) : over(255 ^ j, (255 - (place - k)) ^ j)));
 }
 
-/** For each data shard, the factors with which the shards of these k places make it. By Gauss-Jordan elimination. */
+/** For each data shard, the coefficients that compute it from the shards of these k places. Uses Gauss-Jordan elimination. */
 function inverseOf(places: readonly number[]): readonly Row[] {
   const k = places.length;
   let rows = places.map((place, at) => [...rowOf(k, place), ...rowOf(k, at)]);

@@ -1,6 +1,6 @@
 /**
- * The deterministic twin of runtime.ts. Time only advances when told to, randomness follows from a seed, and log lines are kept.
- * The same seed and the same calls give the same run. Promises settle between any two timers, as in reality.
+ * The deterministic counterpart of runtime.ts. Time only advances when told to, randomness follows from a seed, and log lines are
+ * kept. The same seed and the same calls give the same run. Promises settle between any two timers, as in reality.
  */
 import { drainMicrotasks } from "bun:jsc";
 import { assert } from "../base/errors.ts";

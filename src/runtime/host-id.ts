@@ -17,7 +17,7 @@ const MACHINE_ID_FILES: readonly string[] = ["/etc/machine-id", "/var/lib/dbus/m
 const MACHINE_ID = /^[0-9a-f]{32}$/;
 const MAC_UUID = /"IOPlatformUUID" = "([0-9A-Fa-f-]{36})"/;
 const MAC_UUID_MS = 2_000;
-/** Names that many machines have. */
+/** Host names that are too common to identify a machine. */
 const ANYONE = /^(localhost(\..*)?|\(none\)|)$/;
 const LABEL_CHARS_MAX = 40;
 const HASH_DIGITS = 12;
@@ -39,7 +39,7 @@ export function hostIdOf(name: string, machine: string): string {
   return `${label.replaceAll(/[^\w-]/g, "").slice(0, LABEL_CHARS_MAX) || "host"}-${hash}`;
 }
 
-/** Empty if there is none, as in many containers. */
+/** Reads the system's machine id. Empty if there is none, as in many containers. */
 function machineId(): string {
   for (const file of MACHINE_ID_FILES) {
     try {

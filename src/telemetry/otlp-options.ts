@@ -9,7 +9,7 @@ import type { OtlpOptions } from "./otlp-tracer.ts";
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
-/** A share of the traces is chosen by these last digits of their ids, which are random. So all programs pick the same ones. */
+/** Sampling uses this many trailing digits of a trace id. They are random, and all programs sample the same traces. */
 const CHOOSING_DIGITS = 13;
 
 /**
@@ -60,7 +60,10 @@ function decoded(value: string): string {
   }
 }
 
-/** They hold keys. So the warning shows none of them, and `fetch`, whose error would, gets none that it refuses. */
+/**
+ * Parses the collector's headers. They may contain secrets, so invalid ones are dropped without being logged or passed to
+ * `fetch`, whose error would quote them.
+ */
 function headersIn(text: string | undefined, log: Log): Readonly<Record<string, string>> {
   const valid = pairsIn(text).filter(([name, value], index) => {
     if (/^[\w!#$%&'*+.^`|~-]+$/.test(name) && /^[\t -~]*$/.test(value)) return true;

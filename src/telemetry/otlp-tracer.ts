@@ -14,13 +14,13 @@ import type { Cancel, Runtime, Span, Step, Tracer } from "../ports.ts";
 
 const QUEUE_MAX = 4_096;
 const BATCH_MAX = 512;
-/** Spans wait this long for others. */
+/** How long finished spans are batched before they are sent. */
 const PAUSE_MS = 1_000;
 const PAUSE_MS_MAX = 30_000;
 const ANSWER_MS = 10_000;
 /** How long an exiting process may wait for the collector. */
 const CLOSE_MS = 500;
-/** The wall clock shows whole ms. If it differs by more, it was changed. */
+/** The wall clock has a resolution of 1 ms. A larger difference from the monotonic clock means that it was adjusted. */
 const CLOCK_SLACK_MS = 2;
 
 const KINDS = { internal: 1, server: 2, client: 3 } as const satisfies Record<Step["kind"], number>;
@@ -39,7 +39,7 @@ export interface OtlpOptions {
   readonly headers: Readonly<Record<string, string>>;
   /** Describes this process, as in `{ "service.name": "qdfs" }`. */
   readonly resource: Readonly<Record<string, string | number>>;
-  /** Whether to record a trace. `isParentSampled`: what the caller has decided; undefined: it begins here. */
+  /** Whether to record a trace. `isParentSampled` is the caller's decision, or undefined if the trace starts here. */
   readonly samples: (traceId: string, isParentSampled: boolean | undefined) => boolean;
 }
 
@@ -71,7 +71,10 @@ export class OtlpTracer implements Tracer {
   #sending: Promise<void> | undefined;
   #cancelPause: Cancel | undefined;
   #isClosed = false;
-  /** The time of the wall clock when the monotonic one began. So spans of one process keep their order, also within a ms. */
+  /**
+   * The wall-clock time at which the monotonic clock was zero. Span times are derived from it, so they stay ordered within a
+   * millisecond.
+   */
   #originMs = 0;
 
   constructor(runtime: Runtime, options: OtlpOptions, requests: TimedRequests) {

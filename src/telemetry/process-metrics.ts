@@ -9,7 +9,7 @@ import { traffic } from "./traffic.ts";
 const startedSec = Date.now() / 1_000 - process.uptime();
 const LOOK_MS = 200;
 
-/** Each server does nearly everything in one thread. So whatever keeps that thread busy delays all requests. */
+/** Measures event loop delay. A server does nearly all its work in one thread, so blocking that thread delays all requests. */
 export class EventLoopWatch {
   readonly #runtime: Runtime;
   readonly #delays = new Histogram();
@@ -56,7 +56,7 @@ export function processMetrics(tracer?: Tracer): string {
   ].join("");
 }
 
-/** Undefined: this system does not report it. */
+/** The number of open file descriptors. Undefined if this system does not report it. */
 function openFiles(): number | undefined {
   try {
     return readdirSync("/proc/self/fd").length;

@@ -70,7 +70,9 @@ export async function compile(outfile: string, flags: readonly string[]): Promis
   }
 }
 
-/** Writes the files of the page (console/page-files.ts). The compiler gets their paths, and puts them into the executable. */
+/**
+ * Writes the files of the web console (console/page-files.ts). The compiler gets their paths, and embeds them in the executable.
+ */
 async function writePage(directory: string): Promise<readonly string[]> {
   return (await bundlePage(PUBLIC_PATH)).map(({ name, packed }) => {
     const path = join(directory, `${name}.gz`);

@@ -9,7 +9,7 @@ import { ROOT } from "./repository.ts";
 export const LICENSES_FILE = "THIRD-PARTY-LICENSES.txt";
 
 const RULE = "=".repeat(80);
-/** The page loads them as files, so no bundler lists them. */
+/** The web console loads its fonts as files, so no bundler lists them. */
 const FONTS = Object.keys(devDependencies).filter((name) => name.startsWith("@fontsource"));
 
 /** The licences of the packages to which these files belong. Throws if a package has none. */
@@ -18,7 +18,7 @@ export function formatLicenses(files: readonly string[]): string {
   return [...new Set(folders)].sort().map(formatPackage).join("");
 }
 
-/** The licences of everything in the executable: Bun, the packages of the program and of the page, and the fonts. */
+/** The licences of everything in the executable: Bun, the packages of the program and of the web console, and the fonts. */
 export async function formatExecutableLicenses(): Promise<string> {
   const builds = await Promise.all([
     Bun.build({ entrypoints: ENTRY_POINTS.map((file) => join(ROOT, file)), target: "bun", metafile: true }),

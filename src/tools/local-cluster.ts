@@ -72,7 +72,7 @@ export class LocalCluster {
   readonly dir: string;
   /** The environment of servers and commands. In a secure cluster, commands have the token of its administrator. */
   env: Readonly<Record<string, string>>;
-  /** The first of them. */
+  /** The first SuperNode. */
   readonly supernode: ServerProcess;
   readonly supernodes: ServerProcess[] = [];
   readonly nodes: ServerProcess[] = [];
@@ -212,8 +212,8 @@ export class LocalCluster {
   }
 
   /**
-   * Resolves with the first status that meets the condition. It uses one client for all polls. A command per poll would keep a
-   * processor busy while a test waits.
+   * Resolves with the first status that meets the condition. It uses one client for all polls, because a command per poll would
+   * keep a CPU busy while a test waits.
    */
   async waitFor(
     condition: (status: ClusterStatus) => boolean,

@@ -1,4 +1,4 @@
-/** `npm run picture`: makes the picture of the page in README.md, from a real cluster with a DataNode that was killed. */
+/** `npm run picture`: takes the README's screenshot of the web console, from a real cluster with a DataNode that was killed. */
 import { join } from "node:path";
 import { chromium } from "playwright-core";
 import { LocalCluster } from "./local-cluster.ts";

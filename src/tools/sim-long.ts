@@ -1,9 +1,7 @@
 /**
- * `npm run sim:long [SEEDS] [FIRST]`: simulates 100,000 clusters on all processors, in pieces of a few minutes. Each
- * finished piece is a line of JSON in build/sim-long.jsonl, so an interrupted run continues when it is started again. Pieces
- * count as long as the simulated code is the same.
- *
- * Prints a summary as a line of JSON. Exits with 11 if any seed found a violation.
+ * `npm run sim:long [SEEDS] [FIRST]`: simulates 100,000 clusters on all CPUs, in pieces of a few minutes. Each finished piece is
+ * a line of JSON in build/sim-long.jsonl, so an interrupted run continues when it is started again. Pieces count as long as the
+ * simulated code is the same. Prints a summary as a line of JSON. Exits with 11 if any seed found a violation.
  */
 import { appendFileSync, existsSync, mkdirSync, readFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
@@ -13,7 +11,7 @@ import { Exit } from "../base/errors.ts";
 import { ROOT } from "./repository.ts";
 
 const PIECE = 2_000;
-/** Long runs are faster with the last compiler tier. Garbage collection gets no threads, because no processor is free. */
+/** Long runs are faster with the highest JIT tier. Garbage collection gets no threads, because no CPU is free. */
 const ENGINE = { BUN_JSC_useFTLJIT: "1", BUN_JSC_useConcurrentGC: "0", BUN_JSC_numberOfGCMarkers: "1" };
 const BINARY = join(ROOT, "dist/qdfs");
 const RECIPE = "all";

@@ -16,21 +16,21 @@ const ALL_MINUTES_MAX = 88;
 
 interface Part {
   readonly name: string;
-  /** Its share of that time, on two processors that do nothing else. It may also use what is left of the others' shares. */
+  /** The part's time limit on two otherwise idle CPUs. It may also use time that other parts left unused. */
   readonly minutesMax: number;
   /** Directories and files in test/. */
   readonly tests: readonly string[];
 }
 
 const PARTS: readonly Part[] = [
-  // Those come first that a change is most likely to break.
+  // The parts that a change is most likely to break come first.
   { name: "simulator", minutesMax: 16, tests: ["verify"] },
   { name: "clusters", minutesMax: 23, tests: ["e2e"] },
   { name: "s3", minutesMax: 6, tests: ["s3"] },
   { name: "mount", minutesMax: 3, tests: ["mount"] },
-  // Its time varies most, from five to nine minutes.
+  // This part's duration varies most, from five to nine minutes.
   { name: "power", minutesMax: 9, tests: ["power"] },
-  // It compiles qdfs five times, downloads a Debian, and waits for Kubernetes.
+  // This part compiles qdfs five times, downloads a Debian system, and waits for Kubernetes.
   { name: "install", minutesMax: 20, tests: ["install"] },
   { name: "fuzz", minutesMax: 7, tests: ["fuzz"] },
 ];
@@ -49,9 +49,9 @@ interface Counts {
 
 /** Counts the results in the output of `bun test`. */
 class Tally {
-  /** From the closing lines, which are the ones that count. */
+  /** Counts from the summary lines of `bun test`, which take precedence. */
   readonly #closing: Counts = { pass: 0, fail: 0, skip: 0 };
-  /** From the tests' own lines, for a run that did not get to its end. */
+  /** Counts from the lines of single tests, used if the run ended before its summary. */
   readonly #seen: Counts = { pass: 0, fail: 0, skip: 0 };
   #isClosed = false;
 

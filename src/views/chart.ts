@@ -1,10 +1,10 @@
 /**
- * Line charts as SVG text: for the page that `qdfs bench` writes, and for the page of the servers. Colours are CSS classes, which
- * each page defines for light and dark mode.
+ * Line charts as SVG text, for the HTML report of `qdfs bench` and for the web console. Colours are CSS classes, which each page
+ * defines for light and dark mode.
  */
 
 export interface Axis {
-  /** Empty: none. */
+  /** The axis label, or empty for none. */
   readonly label: string;
   /** `age`: seconds before now, as negative numbers. */
   readonly scale: "linear" | "log" | "percentile" | "age";
@@ -12,7 +12,7 @@ export interface Axis {
 
 export interface Line {
   readonly name: string;
-  /** 0 … COLOURS - 1. */
+  /** Index of the line's colour, 0 … COLOURS - 1. */
   readonly colour: number;
   readonly dashed?: boolean;
   /** Null: there is no value here, so the line has a gap. */
@@ -24,7 +24,7 @@ export interface Chart {
   readonly x: Axis;
   readonly y: Axis;
   readonly lines: readonly Line[];
-  /** Something that happened, which the lines may show. */
+  /** Events that are marked on the chart, because they may explain its lines. */
   readonly events?: readonly { readonly x: number; readonly name: string }[];
   /** Where the cursor is; null: nowhere. Undefined: the chart has no cursor, and its points show their values. */
   readonly cursor?: number | null;
@@ -120,7 +120,7 @@ function lineSvg({ name, colour, dashed, points }: Line, { chart, x, y, leftOf, 
     const [left, top] = [leftOf(px), topOf(py)];
     const [before, after] = [points[index - 1]?.[1] ?? null, points[index + 1]?.[1] ?? null];
     path += `${before === null ? "M" : "L"}${left},${top}`;
-    const isAlone = before === null && after === null; // no line leads to it
+    const isAlone = before === null && after === null; // an isolated point needs a marker, because no line leads to it
     if (!isAlone && (chart.cursor !== undefined || points.length > MARKED_POINTS_MAX)) return;
     const says = `${name}: ${y.text(py)} ${chart.y.label} at ${x.text(px)} ${chart.x.label}`;
     marks.push(

@@ -23,11 +23,11 @@ export interface NodeRow {
   readonly grpc: string;
   readonly http: string;
   readonly zone: string;
-  /** The machine that it runs on; empty: unknown. */
+  /** The machine that the DataNode runs on; empty if unknown. */
   readonly hostId: string;
   readonly weight: number;
   readonly state: string;
-  /** Whether partitions are placed on it: member, draining, replaced (while it is away), dead. */
+  /** Whether partitions are placed on the DataNode: member, draining, replaced (while it is down), dead. */
   readonly standing: string;
   /** Partitions of which it is a replica; while it drains, what is left to move. */
   readonly partitions: number;
@@ -44,7 +44,7 @@ export interface NodeRow {
   readonly badCopiesRepaired: number;
   /** Phi, the suspicion level: a heartbeat that is this late still arrives in 1 of 10^phi cases. */
   readonly suspicion: number;
-  /** How often it went away recently. */
+  /** How often the DataNode has gone down recently. */
   readonly flaps: number;
   /** How long it has to stay up until it is no longer held back; 0: it is not held back. */
   readonly heldForMs: number;
@@ -89,8 +89,8 @@ export function nodeRow(status: NodeStatus): NodeRow {
 }
 
 /**
- * What somebody who is waiting for a DataNode wants to know: that it is back, complete, repaired or empty. Load, space and
- * suspicion change all the time.
+ * The fields of a DataNode's row whose changes are worth reporting to a watcher. Load, space and suspicion are left out, because
+ * they change all the time.
  */
 export function nodeNews(row: NodeRow): object {
   const { id, grpc, state, standing, partitions, catchingUp, heldForMs, badCopiesFound, badCopiesRepaired, version } = row;
@@ -98,7 +98,10 @@ export function nodeNews(row: NodeRow): object {
   return { id, grpc, state, standing, copies, isHeld: heldForMs > 0, version };
 }
 
-/** As nodeNews, for the whole cluster. The words of alarms contain times, so their kinds are compared. */
+/**
+ * The fields of the cluster's status whose changes are worth reporting to a watcher. Alarms are compared by kind, because their
+ * text contains times.
+ */
 export function clusterNews({ policy, state, waitingFor, rebalance, nodes, raised, alarms, storage }: StatusReply): object {
   const { n, w, r, name, sinceMs } = policy;
   return {
@@ -185,7 +188,7 @@ export function formatAdaptive({ w, r }: Policy, adaptive: AdaptiveStatus): stri
   return `the quorum ${wish} (${reason}); ${rates}; ${tries.join(", ")}`;
 }
 
-/** What is still to be deleted; empty: nothing. */
+/** Describes the garbage that is still to be deleted. Empty if there is none. */
 export function formatGarbage(garbage: Garbage | null | undefined): readonly string[] {
   if (!garbage || garbage.tombstones + garbage.orphanChunks + garbage.doomedChunks === 0) return [];
   const { tombstones, orphanChunks, orphanBytes, waitsFor } = garbage;

@@ -4,7 +4,7 @@ import { formatCount, formatMany } from "../base/units.ts";
 interface FoundCopies {
   /** What the replicas of the file hold. */
   readonly copies: readonly { readonly state: string }[];
-  /** Large files are in chunks, which have other replicas. Copies of the chunk with the fewest; null: no chunks. */
+  /** The number of copies of the file's chunk with the fewest copies. Null if the file has no chunks. */
   readonly chunkCopies: number | null;
   readonly shards?: FoundShards | null | undefined;
 }

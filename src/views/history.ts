@@ -11,7 +11,7 @@ const MS_PER_SEC = 1_000;
 export interface HistoryRow {
   /** When the step ended. */
   readonly time: string;
-  /** Null: the whole cluster. */
+  /** The DataNode's name, or null for the whole cluster. */
   readonly node: string | null;
   readonly readsPerSec: number;
   readonly writesPerSec: number;

@@ -16,7 +16,7 @@ export interface ResponseTimes {
   readonly node: string;
   /** The response time of requests that need no disk. */
   readonly lookUpMs: number | null;
-  /** Until a change is on the disk. */
+  /** The time until a change is on disk. */
   readonly storeMs: number | null;
 }
 
@@ -56,7 +56,7 @@ export interface QuorumTimes {
   readonly writeMs: number | null;
 }
 
-/** This many partitions are a representative sample. */
+/** The estimate samples this many partitions. */
 const PARTITIONS_ASKED = 32;
 
 /** What reads and writes take with any quorum of `n` copies, as the adaptive quorum expects it (cluster/adaptive-quorum.ts). */
@@ -68,7 +68,7 @@ export function timesWith(map: ClusterMap, nodes: Nodes, n: number): (quorum: Qu
   const sets = assigned.flatMap((configuration) => configuration.sets.map((set) => set.nodes.filter((node) => up.has(node))));
   const times = new Map(nodes.map(({ node, peers }) => [node.number, new Map(peers.map((one) => [one.number, one]))]));
   const seen: TimesSeen = (by, of): PeerTimes | undefined => times.get(by)?.get(of);
-  // The page shows only one of the two times for each quorum, and each is slow to compute.
+  // The web console shows only one of the two times for each quorum, and each is slow to compute.
   return (quorum) => ({
     get readMs() {
       return costMs({ ...quorum, w: 1 }, { readsPerSec: 1, writesPerSec: 0 }, sets, seen) ?? null; // a read needs no W

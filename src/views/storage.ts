@@ -1,4 +1,4 @@
-/** Copies and erasure codes in words: what they cost and survive, and how far the cluster is. */
+/** Describes replication and erasure codes: their space overhead, their fault tolerance, and the progress of recoding. */
 import { nodeName } from "../base/ids.ts";
 import { andList } from "../base/text.ts";
 import { formatCopies, formatCount, formatDuration, formatMany, formatSize } from "../base/units.ts";
@@ -59,7 +59,7 @@ export function formatStoragePlan(
   ];
 }
 
-/** Nothing if the cluster has no code and no shards. */
+/** Describes the state of erasure coding. Empty if the cluster has no code and no shards. */
 export function formatStorageStatus(storage: StorageStatus | null | undefined): readonly string[] {
   if (!storage) return [];
   const { copyBytes, shardBytes, settled, waitsFor, collectingWaitsFor, unreadable, spares } = storage;

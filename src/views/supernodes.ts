@@ -11,12 +11,12 @@ export interface SuperNodeRow {
   readonly grpc: string;
   readonly state: "up" | "down";
   readonly leads: boolean;
-  /** False: it only lists. */
+  /** False if the SuperNode is not a voter and only serves listings. */
   readonly votes: boolean;
   readonly leaving: boolean;
-  /** For how long one that is down has not been heard. */
+  /** If the SuperNode is down, the time since it was last heard. */
   readonly silentMs: number;
-  /** Empty: unknown. */
+  /** The program version; empty if unknown. */
   readonly version: string;
 }
 
@@ -34,7 +34,7 @@ export function superNodeRows({ supernodes = [] }: Known): readonly SuperNodeRow
   }));
 }
 
-/** As nodeNews. */
+/** The fields of the SuperNodes' rows whose changes are worth reporting to a watcher. */
 export function superNodeNews(status: Known): readonly object[] {
   return superNodeRows(status).map(({ silentMs: _, ...row }) => row);
 }

@@ -19,7 +19,7 @@ export interface TopInput {
   /** With the response times of the DataNodes. */
   readonly status: StatusReply;
   readonly history: HistoryReply;
-  /** The oldest first. */
+  /** Recent events, oldest first. */
   readonly events: readonly ClusterEvent[];
   readonly wallMs: number;
 }
@@ -29,10 +29,10 @@ export interface TopNode {
   readonly zone: string;
   readonly state: string;
   readonly opsPerSec: number;
-  /** How long the others wait until it has stored a change. Null: not measured. */
+  /** The DataNode's write latency as measured by the others. Null if it was not measured. */
   readonly storeMs: number | null;
   readonly usedBytes: number;
-  /** What it can hold. */
+  /** The DataNode's capacity. */
   readonly capacityBytes: number;
   readonly catchingUp: number;
   /** Partitions that could not be read or written if it failed, too. Null: it is down. */
@@ -48,7 +48,7 @@ export interface Top {
   readonly quorum: { readonly n: number; readonly w: number; readonly r: number };
   readonly files: number;
   readonly bytes: number;
-  /** The last minutes, the oldest first. */
+  /** The load of the last minutes, oldest first. */
   readonly load: readonly HistoryRow[];
   readonly nodes: readonly TopNode[];
   readonly rebalance: Rebalance | null;
@@ -119,7 +119,7 @@ export function topLines(top: Top, order: Order, rows: number): readonly string[
   return latest.length === 0 || rows - lines.length < 3 ? lines : [...lines, "", "lately", ...latest.toReversed()];
 }
 
-/** Empty if some files are already unavailable. */
+/** Says how many more DataNodes may fail. Empty if some files are already unavailable. */
 function formatSpare({ headline: { severity }, failuresTolerated: count }: Top): string {
   if (severity === "critical") return "";
   return ` ${count === 0 ? "No" : formatCount(count)} more may fail.`;

@@ -6,7 +6,7 @@
  */
 import type { MessageType } from "./interned.ts";
 
-/** For types with a field `signature`. */
+/** Wraps the codec of a message type with a `signature` field, so that a decoded message is encoded to its original bytes. */
 export function asReceived<T extends object>({ read, write }: MessageType<T>): MessageType<T> {
   const received = new WeakMap<T, Uint8Array>();
   return {

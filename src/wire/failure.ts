@@ -31,7 +31,10 @@ export function failureAnswer(error: QdfsError): AnswerBody {
   return { failure: failureOf(error) };
 }
 
-/** The reverse. An unknown or missing code becomes BUG, which says nothing about whether the operation was done. */
+/**
+ * Converts a failure from the wire to a QdfsError. An unknown or missing code becomes BUG, which says nothing about whether the
+ * operation was done.
+ */
 export function errorOf(failure: Failure): QdfsError {
   const details = parseDetails(failure.details);
   if (isErrorCode(failure.code)) return new QdfsError(failure.code, failure.message, details);

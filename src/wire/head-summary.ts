@@ -17,9 +17,9 @@ export interface VersionSummary {
   checksum: string;
   by: string;
   kind: Kind;
-  /** The header of that name; empty: it has none. */
+  /** The ETag header; empty if the version has none. */
   etag: string;
-  /** See object-labels.ts. */
+  /** The storage class and checksum kind, packed into one number by object-labels.ts. */
   labels: number;
 }
 

@@ -27,7 +27,7 @@ interface PageRequest {
 /** Both sides of a call whose answers are tagged pages. */
 export interface Paging<Request, Page> {
   readonly encoder: (codec: Codec<Page>) => (page: Page, request: Request) => Buffer;
-  /** One for each connection. */
+  /** Creates the client's page cache. Each connection needs its own. */
   readonly cache: () => { readonly ask: (request: Request, call: (request: Request) => Promise<Page>) => Promise<Page> };
 }
 
@@ -53,7 +53,7 @@ export function pageEncoder<Page extends TaggedPage>(codec: Codec<Page>): (page:
   };
 }
 
-/** The pages that a client has. */
+/** A client's cache of pages, so that the server need not send unchanged entries again. */
 export class KnownPages<Request extends PageRequest, Page extends TaggedPage> {
   readonly #pages = new PageCache<Page>();
 

@@ -52,7 +52,9 @@ export interface Version {
   readonly sizeBytes: number;
   /** modification time of the source file, Unix epoch */
   readonly modifiedAtMs: number;
-  /** The writer's wall clock, Unix epoch. People see it, and it decides how long old versions and deleted files are kept. */
+  /**
+   * The writer's wall clock, Unix epoch. It is shown to users, and determines how long old versions and deleted files are kept.
+   */
   readonly writtenAtMs: number;
   /** "xxh3:" and 16 hex digits, over the whole content. Empty if the content was assembled from parts (format level 3). */
   readonly checksum: string;
@@ -93,7 +95,8 @@ export interface Owner {
 }
 
 /**
- * The mark of a move in progress (P47). With `to` or `from`, it is on the marker of a directory, and is about all that is below.
+ * Marks a move in progress (P47). A claim with `to` or `from` is stored on a directory's marker, and covers everything in that
+ * directory.
  */
 export interface Claim {
   /** 16 hex digits. A mover shows that it is alive by replacing its claim */
@@ -106,7 +109,7 @@ export interface Claim {
   readonly atMs: number;
 }
 
-/** What one mount holds of the `flock` and `fcntl` locks of a file (P50, store level 2). */
+/** The `flock` and `fcntl` locks that one mount holds on a file (P50, store level 2). */
 export interface Lease {
   /** 16 hex digits */
   readonly id: string;
@@ -144,7 +147,7 @@ export interface Outcome {
   readonly version: number;
 }
 
-/** What a file still knows of versions that are not in its head (format level 4). */
+/** A file's record of the versions that are no longer in its head (format level 4). */
 export interface Older {
   /** the highest number that a version of the file ever had */
   readonly last: number;
@@ -323,8 +326,7 @@ export interface Precondition {
   /** with `version`: the operation that created it, because an erased file may be created again */
   readonly random: string;
   /**
-   * With `version`: a checksum of its attributes (src/register/file-attributes.ts). DataNodes below store level 1 may pass over
-   * it.
+   * With `version`: a checksum of its attributes (src/register/file-attributes.ts). DataNodes below store level 1 may ignore it.
    */
   readonly attributes?: string;
 }
@@ -355,10 +357,11 @@ export interface Put {
   /** the coordinator fills in its number and operation */
   readonly version: Version;
   readonly content: Uint8Array;
-  /** The register of the upload that owns the chunks so far; empty: the file owns them. */
+  /** The register of the upload that currently owns the chunks. Empty if the file owns them. */
   readonly upload?: Path;
   /**
-   * The new version takes the place of the current one, if that is the writer's own and nothing keeps it (P49; store level 2).
+   * The new version replaces the current one, if the same writer created that one and no rule requires keeping it (P49; store
+   * level 2).
    */
   readonly replaces?: boolean;
 }
@@ -425,14 +428,14 @@ export interface Amend {
   readonly attributes?: Attributes | null;
 }
 
-/** What a file system knows of a file besides its name and content. The fields are as in Version. */
+/** The file system attributes of a file. The fields have the same meaning as in Version. */
 export interface Attributes {
   readonly modifiedAtMs: number;
   readonly modifiedNs: number;
   readonly mode: number;
 }
 
-/** Changes what is given of the current version, in place (store level 1). */
+/** Updates the given attributes of the current version, in place (store level 1). */
 export interface SetAttributes {
   readonly mode?: Mode | null;
   readonly modified?: Modified | null;
@@ -476,7 +479,7 @@ export interface Evicted {
   readonly serial: number;
 }
 
-/** Deletes version `version`, which operation `random` created, for good (format level 4). */
+/** Permanently deletes version `version`, which operation `random` created (format level 4). */
 export interface Discard {
   readonly version: number;
   readonly random: string;
@@ -512,7 +515,7 @@ export interface Changes {
 }
 
 export interface Sequence {
-  /** A DataNode. The answer also says what the receiver has heard of its disk (P34). */
+  /** If set, the answer also reports what the receiver last heard about this DataNode's disk (P34). */
   readonly about?: NodeNumber;
 }
 
@@ -522,7 +525,8 @@ export interface Suspect {
 }
 
 /**
- * Lists what a replica holds of these partitions, page by page: files or chunks. It must have adopted these very configurations.
+ * Lists, page by page, the files or chunks that a replica holds in these partitions. The replica must have adopted exactly these
+ * configurations.
  */
 export interface Scan {
   readonly of: readonly Moving[];
@@ -558,7 +562,7 @@ export interface Rescan {
   readonly of: readonly Moving[];
 }
 
-/** Tells a replica that joins a partition what was forgotten of its absent files (P14). */
+/** Tells a replica that joins a partition the newest stamp that was erased along with files of that partition (P14). */
 export interface Remember {
   readonly of: Moving;
   readonly forgotten: number;
@@ -628,7 +632,10 @@ export interface RecordedStripe {
   readonly hasCopy: boolean;
 }
 
-/** Asks a holder whether it has these shards on disk. It then keeps them until it has asked the replicas anew (P40, P42). */
+/**
+ * Asks a holder to confirm that it has these shards on disk. The holder then keeps them until it has asked the replicas again
+ * (P40, P42).
+ */
 export interface Vouch {
   readonly shards: readonly string[];
   /** read them first */
@@ -640,7 +647,7 @@ export interface Vouched {
   readonly missing: readonly number[];
 }
 
-/** A holder asks a replica whether it needs these shards there (P42). */
+/** A holder asks a replica whether the replica's stripes still need these shards on that holder (P42). */
 export interface Needs {
   readonly holder: NodeNumber;
   readonly shards: readonly string[];
@@ -754,7 +761,7 @@ export interface Mutated {
   readonly version: Version | null;
   /** replicas that are known to have it on disk */
   readonly acks: number;
-  /** The outcome is final. It is not yet if the answer came before W replicas of every set had accepted it (Mutate.ack). */
+  /** True if the outcome is final. False if the answer was sent before W replicas of every set had accepted it (Mutate.ack). */
   readonly chosen: boolean;
 }
 
@@ -819,7 +826,7 @@ export interface SequenceAt {
   readonly full?: boolean;
 }
 
-/** The latest news of another node's disk (P34). */
+/** The latest information that this node has about another node's disk (P34). */
 export interface HeardDisk {
   readonly node: NodeNumber;
   /** two disks can have the same number for a while, if a lost SuperNode had given it to the first */
@@ -908,7 +915,10 @@ export interface HeldRange {
   readonly checksum?: string;
 }
 
-/** `ready`: it holds exactly that tombstone, or holds nothing and will take nothing at or below its ballot. */
+/**
+ * `ready`: the replica holds exactly that tombstone, or it holds nothing and will accept nothing at or below the tombstone's
+ * ballot.
+ */
 export interface Erased {
   readonly ready: boolean;
 }
@@ -950,9 +960,7 @@ export interface Node {
   readonly run?: Run | null;
   /** it moved in the map of this version and does not vote yet (P35); 0: it votes */
   readonly entering?: number;
-  /**
-   * It keeps vanishing and returning: it serves, but other nodes are preferred until it is steady (src/cluster/flap-damping.ts).
-   */
+  /** The node is flapping: it still serves, but other nodes are preferred until it is stable (src/cluster/flap-damping.ts). */
   readonly held?: boolean;
   /** Its disk is full: it serves reads and deletes, but other nodes are preferred for new data. */
   readonly full?: boolean;
@@ -968,7 +976,7 @@ export interface Node {
   readonly hostId?: string;
 }
 
-/** A DataNode that was removed. Its number and its disk are refused for ever. */
+/** A DataNode that was removed. Its number and its disk are permanently refused. */
 export interface Gone {
   readonly number: NodeNumber;
   readonly diskId: string;
@@ -999,7 +1007,10 @@ export interface ReplicaSet {
   readonly nodes: readonly NodeNumber[];
   readonly w: number;
   readonly r: number;
-  /** For each node, the configuration with which it joined without data (P15). None: all were there from the start. */
+  /**
+   * For each node, the number of the configuration in which it joined without data (P15). Empty if all nodes were in the set from
+   * the start.
+   */
   readonly since?: readonly number[];
 }
 
@@ -1007,7 +1018,7 @@ export interface Configuration {
   readonly number: number;
   /** one; two while joint, and then every count is needed in both */
   readonly sets: readonly ReplicaSet[];
-  /** Joint, and found by a recovery (P17): it ends in the second set and is never taken back. */
+  /** This joint configuration was found during a recovery (P17). It always ends in the second set and is never rolled back. */
   readonly recovered?: boolean;
 }
 
@@ -1037,9 +1048,12 @@ export interface ClusterMap {
   readonly format?: number;
   /** absent: the cluster is open, and callers prove nothing */
   readonly security?: Security | null;
-  /** The incarnation of the SuperNode that restored them. Two restores of one snapshot begin the same generation. */
+  /**
+   * The incarnation of the SuperNode that restored the disks from a snapshot. It tells apart two restores of one snapshot, which
+   * begin the same generation.
+   */
   readonly restoredBy?: string;
-  /** The SuperNodes, by number (store level 1). None: there is one, sn-1, which never had others. */
+  /** The SuperNodes, sorted by number (store level 1). Empty if the cluster has only ever had one SuperNode, sn-1. */
   readonly members?: readonly SuperNodeMember[];
   /** who has issued the map; absent without `members` */
   readonly leader?: Leader | null;
@@ -1053,13 +1067,13 @@ export interface ClusterMap {
   readonly encrypted?: boolean;
   /** the erasure code (store level 1); absent: chunks are stored as copies */
   readonly storage?: Storage | null;
-  /** Only in a secure cluster. It covers the fields before it, which have lower numbers. */
+  /** Present only in a secure cluster. The signature covers all fields with lower field numbers. */
   readonly signature?: MapSignature | null;
   /** who may use a secure cluster. Readers and writers get the map without them */
   readonly accounts?: readonly Account[];
 }
 
-/** How chunks should be stored. This is a wish: where shards really are, only the stripes at the replicas say (P40). */
+/** The desired storage scheme for chunks. The actual locations of shards are recorded only in the replicas' stripes (P40). */
 export interface Storage {
   /** data shards of a chunk */
   readonly k: number;
@@ -1075,7 +1089,7 @@ export interface SetStorageRequest {
   /** k and m are 0 for copies */
   readonly k: number;
   readonly m: number;
-  /** absent: as it is, or an hour */
+  /** if absent, the current value stays; the default is one hour */
   readonly dropCopiesAfterMs?: number;
   /** only report the consequences */
   readonly dryRun?: boolean;
@@ -1099,7 +1113,10 @@ export interface SetStorageReply {
   readonly diskBytes?: number;
 }
 
-/** What copies or a code cost and survive in this cluster, once all chunks are stored that way. */
+/**
+ * The space overhead and fault tolerance of replication or of an erasure code in this cluster, once all chunks are stored that
+ * way.
+ */
 export interface StorageScheme {
   /** k and m are 0 for copies */
   readonly k: number;
@@ -1115,7 +1132,8 @@ export interface StorageScheme {
 }
 
 /**
- * What a DataNode has of erasure coding. As a replica, it counts chunks in a survey from time to time. A chunk has N replicas.
+ * A DataNode's erasure-coding statistics. It counts the chunks of which it is a replica in a periodic survey. Each chunk has N
+ * replicas.
  */
 export interface StorageReport {
   /** of the map in the last survey; 0: there was none yet */
@@ -1171,7 +1189,7 @@ export interface StorageStatus {
   readonly moving: number;
   /** places in partitions that no DataNode may take */
   readonly waitingPlaces: number;
-  /** what holds the work up, as text */
+  /** what blocks the recoding work, as text */
   readonly waitsFor: readonly string[];
   /** as in StorageReport */
   readonly collectingWaitsFor: readonly NodeNumber[];
@@ -1183,7 +1201,7 @@ export interface StorageStatus {
   readonly ageMs: number;
 }
 
-/** A SuperNode of the cluster. Like a DataNode, it is its disk. */
+/** A SuperNode of the cluster. Like a DataNode, it is identified by its disk. */
 export interface SuperNodeMember {
   /** never reused; shown as "sn-<number>" */
   readonly number: number;
@@ -1217,7 +1235,7 @@ export interface Security {
   /** former keys of DataNodes. Nobody trusts the certificates that name them */
   readonly revoked?: readonly Uint8Array[];
   /**
-   * The certificate of the former cluster key, in PEM. While it is here, accounts and DataNodes from before the change go on
+   * The certificate of the former cluster key, in PEM. While it is set, accounts and DataNodes from before the key rotation keep
    * working.
    */
   readonly former?: string;
@@ -1233,7 +1251,7 @@ export interface MapSignature {
   readonly former?: Uint8Array;
 }
 
-/** Whether servers demand TLS, and a proof from every caller. */
+/** Whether servers require TLS and authentication from every caller. */
 export const SecurityMode = {
   /** yes */
   SECURE: 0,
@@ -1252,14 +1270,14 @@ export interface SetSecurityRequest {
 
 export type SetSecurityReply = Readonly<Record<never, never>>;
 
-/** Puts at least this store level in force (P45). It is refused unless all servers know the level. */
+/** Raises the store level to at least this value (P45). The request is refused unless all servers support the level. */
 export interface RaiseStoreLevelRequest {
   readonly level: number;
 }
 
 export type RaiseStoreLevelReply = Readonly<Record<never, never>>;
 
-/** Sets ClusterMap.encrypted, for good. It is refused unless all DataNodes are encrypted. */
+/** Permanently sets ClusterMap.encrypted. The request is refused unless all DataNodes are encrypted. */
 export type RequireEncryptionRequest = Readonly<Record<never, never>>;
 
 export type RequireEncryptionReply = Readonly<Record<never, never>>;
@@ -1310,7 +1328,7 @@ export interface AccountReply {
   readonly account: Account;
 }
 
-/** A newcomer asks to be a DataNode. */
+/** A new server's request to be enrolled as a DataNode. */
 export interface EnrollRequest {
   /** the public key for its account, in SPKI, DER */
   readonly key: Uint8Array;
@@ -1324,7 +1342,7 @@ export interface EnrollRequest {
   readonly proof: Uint8Array;
 }
 
-/** The newcomer's name, and its certificate in PEM. */
+/** The enrolled DataNode's name, and its certificate in PEM. */
 export interface EnrollReply {
   readonly server: string;
   readonly certificate: string;
@@ -1484,7 +1502,7 @@ export interface JoinRequest {
   readonly hostId?: string;
   /** as in Node */
   readonly format: number;
-  /** it joins again after greeting the other DataNodes, if the map lacks its incarnation (P33) */
+  /** if the map lacks its incarnation, the DataNode greets the other DataNodes and then joins again (P33) */
   readonly tentative?: boolean;
   /** as in Node */
   readonly storeLevel?: number;
@@ -1541,7 +1559,7 @@ export interface HeartbeatRequest {
   readonly mapEncrypted?: boolean;
   /** the last batch of its audit log that is on disk; absent: it keeps none */
   readonly audit?: Seal | null;
-  /** addresses of clients that prove nothing, while the cluster becomes secure */
+  /** addresses of unauthenticated clients, while the cluster is becoming secure */
   readonly strangers?: readonly string[];
   readonly garbage?: Garbage | null;
   /** absent: its map has no code, and it has no stripe and no shard */
@@ -1554,8 +1572,8 @@ export interface HeartbeatRequest {
   /** ids of keys (src/access/keys.ts) that were used here, each about once an hour */
   readonly callers?: readonly string[];
   /**
-   * How many reads and changes took how long, since the process started: the counts of src/base/histogram.ts. As these are not
-   * increments, a heartbeat that is lost or arrives twice does no harm.
+   * Latency histograms of reads and changes since the process started, as bucket counts (src/base/histogram.ts). The counts are
+   * cumulative, so a lost or duplicated heartbeat does no harm.
    */
   readonly readTimes?: readonly number[];
   readonly writeTimes?: readonly number[];
@@ -1749,7 +1767,9 @@ export interface NamePage {
   readonly entries: readonly NameEntry[];
   /** ask again with `after` set to the last name */
   readonly more: boolean;
-  /** What may be missing, as text. Empty: every acknowledged put is included, or the request was `eventual`. */
+  /**
+   * Describes what may be missing from the page. Empty if every acknowledged put is included, or if the request was `eventual`.
+   */
   readonly incomplete: string;
   /**
    * With `times`: when a name in the directory last appeared, disappeared or was given to another file. Microseconds since the
@@ -1772,7 +1792,9 @@ export interface WatchRequest {
 export interface WatchedFile {
   readonly path: Path;
   readonly version: number;
-  /** The versions from this one on are new; 0: all that are kept, because nothing was promised about earlier ones. */
+  /**
+   * The first new version. 0 means that all kept versions count as new, because nothing is known about what the watcher has seen.
+   */
   readonly first: number;
   readonly deleted: boolean;
   readonly sizeBytes: number;
@@ -1807,7 +1829,7 @@ export interface UsageReply {
   readonly reclaimable?: readonly Reclaimable[];
 }
 
-/** Bytes of all copies that are only kept for a while, or are about to be freed. `why`, `when`: text. */
+/** Bytes, counting all copies, that are kept only temporarily or are about to be freed. `why` and `when` are text for people. */
 export interface Reclaimable {
   readonly why: string;
   readonly count: number;
@@ -1915,7 +1937,10 @@ export interface StatusReply {
   readonly storage?: StorageStatus | null;
   /** absent: the cluster is open or secure, and not between the two */
   readonly insecure?: Insecure | null;
-  /** Also a sole one. An older SuperNode sends none. If none of them leads, this status has nothing from heartbeats. */
+  /**
+   * All SuperNodes, even if there is only one. Older releases leave this empty. If there is no leader, the status has no data
+   * from heartbeats.
+   */
   readonly supernodes?: readonly SuperNodeStatus[];
   /** how many more voters may fail while the map can still change */
   readonly supernodesMayFail?: number;
@@ -1939,7 +1964,7 @@ export interface SuperNodeStatus {
   readonly leaving: boolean;
 }
 
-/** Who has no keys, or only old ones, and would be locked out of a secure cluster. */
+/** The DataNodes and clients that have no keys or only old ones, and would be locked out of a secure cluster. */
 export interface Insecure {
   /** DataNodes without keys, or with old ones */
   readonly nodes: readonly NodeNumber[];
@@ -1971,7 +1996,7 @@ export interface AdaptiveStatus {
   readonly failed: number;
 }
 
-/** What the cluster has done lately. The SuperNode remembers it only as long as it runs. */
+/** Requests the cluster's recent load. The SuperNode keeps this history in memory only. */
 export interface HistoryRequest {
   /** how far back. Up to 15 minutes: in steps of 5 seconds. Up to a day: in steps of a minute */
   readonly spanMs: number;
@@ -1995,7 +2020,7 @@ export interface Series {
   readonly reads: readonly number[];
   /** changes that ended in this step */
   readonly writes: readonly number[];
-  /** half of the reads took at most this long at their DataNode; 0: there was none */
+  /** median read latency at the DataNodes; 0 if there were no reads */
   readonly readP50Us: readonly number[];
   readonly readP99Us: readonly number[];
   readonly writeP50Us: readonly number[];
@@ -2011,7 +2036,7 @@ export interface EventsRequest {
   readonly limit: number;
 }
 
-/** The oldest first. */
+/** Events, oldest first. */
 export interface EventsReply {
   readonly events: readonly ClusterEvent[];
 }
@@ -2031,7 +2056,7 @@ export interface ClusterEvent {
   readonly severity: string;
 }
 
-/** Steps for a DataNode that leaves, or stays after all. */
+/** The steps of removing a DataNode from the cluster, or of cancelling its removal. */
 export const LeaveStep = {
   DRAIN: 0,
   CANCEL: 1,
@@ -2049,7 +2074,7 @@ export interface LeaveRequest {
   readonly dryRun: boolean;
   /** with REMOVE_DEAD: continue although acknowledged writes may be lost */
   readonly acceptLoss: boolean;
-  /** INCARNATION.ID: only the leader with this incarnation carries it out, and only once (P46) */
+  /** INCARNATION.ID: only the leader with this incarnation executes the request, and at most once (P46) */
   readonly ticket?: string;
 }
 
@@ -2085,7 +2110,7 @@ export interface Rebalance {
   readonly chunks: number;
   /** bytes copied */
   readonly sizeBytes: number;
-  /** what delays it, as text */
+  /** what delays the rebalancing, as text */
   readonly waitsFor: readonly string[];
 }
 
@@ -2126,14 +2151,14 @@ export interface SetQuorumReply {
   readonly aboutMs: number;
 }
 
-/** One try of a SuperNode to lead (P25). Terms are ordered by these fields. */
+/** One attempt of a SuperNode to become leader (P25). Terms are ordered by these fields. */
 export interface Term {
   readonly generation: number;
   readonly round: number;
   readonly incarnation: string;
 }
 
-/** What a voter must not forget. An on-disk format, too. */
+/** The durable state of a voter. This is also an on-disk format. */
 export interface StoredVote {
   /** absent: none yet */
   readonly promised: Term | null;
@@ -2160,7 +2185,7 @@ export interface VoteRequest {
   readonly term: Term | null;
 }
 
-/** The leader calls all members twice a second, and whenever the map changes. */
+/** The leader's heartbeat. It is sent to all members twice a second, and whenever the map changes. */
 export interface LeadRequest {
   readonly sender: Sender;
   readonly term: Term;
@@ -2170,7 +2195,7 @@ export interface LeadRequest {
   readonly inForce?: ClusterMap | null;
   /** the sender leads no more */
   readonly resigning?: boolean;
-  /** They replace the member's events from the first of these serial numbers on. */
+  /** These events replace the member's own, starting at the first one's serial number. */
   readonly events?: readonly ClusterEvent[];
   /** sent if it has changed */
   readonly lastSeen?: LastSeen | null;
@@ -2178,7 +2203,7 @@ export interface LeadRequest {
   readonly backedUpAtMs?: number;
 }
 
-/** The answer to both. */
+/** The reply to a VoteRequest or a LeadRequest. */
 export interface VoteReply {
   readonly granted: boolean;
   /** the highest term that the member knows */
@@ -2232,7 +2257,7 @@ export interface ForwardReply {
   readonly reply: Uint8Array;
 }
 
-/** A SuperNode asks to be a member. A member sends it at each start, for its flags. */
+/** A SuperNode's request to become a member. Existing members also send it at each start, to report their flags. */
 export interface JoinSuperNodeRequest {
   /** with number 0, it takes any number */
   readonly member: SuperNodeMember;
@@ -2351,7 +2376,7 @@ export interface PurgeRequest {
   /** directories of buckets that are purged although they have versioning */
   readonly versioned: readonly Path[];
   readonly dryRun: boolean;
-  /** DataNodes that do not take part. The next replica sees to the files whose home they are. */
+  /** DataNodes that do not take part. The next replica handles the files whose home they are. */
   readonly absent: readonly NodeNumber[];
 }
 

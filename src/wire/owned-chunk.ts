@@ -11,7 +11,7 @@ export interface OwnedChunk {
   readonly owner: Path;
 }
 
-/** After every path. */
+/** Sorts after every path. */
 const LAST_OWNER = "\u{10ffff}";
 
 export function rowName({ chunk, owner }: OwnedChunk): string {

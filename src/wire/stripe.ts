@@ -10,7 +10,7 @@ import type { Stripe } from "./messages.ts";
 
 export type ShardName = string;
 
-/** In `Stripe.holders` and `Storage.holders`: no node has this place. */
+/** In `Stripe.holders` and `Storage.holders`: this shard is not assigned to any node. */
 export const NO_HOLDER = 0;
 
 const DIGEST_DIGITS = 32;

@@ -4,7 +4,7 @@ module acceptor {
   import words.* from "./words"
   import checks.* from "./checks"
 
-  /// How far ahead the ceiling is raised.
+  /// How far above the counter a replica raises its durable ceiling.
   pure val CEILING_STEP = 1
 
   /// An empty disk. Configuration 0 means that the node belongs to none yet.
@@ -21,7 +21,7 @@ module acceptor {
   pure def wouldPromise(replica: Replica, b: Ballot): bool =
     configurationOf(b) == replica.configuration and counterOf(b) >= replica.ceilingAtStart and b > floor(replica)
 
-  /// A counter is heard, promised or issued. The ceiling is raised above it first (P3).
+  /// Before a replica hears, promises or issues a counter, it raises its durable ceiling above that counter (P3).
   pure def underCeiling(replica: Replica, counter: int): Replica = {
     ...replica,
     counter: max(replica.counter, counter),
@@ -83,7 +83,7 @@ module acceptor {
   pure def learn(replica: Replica, from: Replica): Replica =
     store(underCeiling(replica, counterOf(from.accepted)), from.accepted, from.head, true, "")
 
-  /// Absent counts as chosen.
+  /// The replica's answer to a prepare or a read. An absent file counts as chosen.
   pure def shown(replica: Replica): Shown =
     { ballot: replica.accepted, head: replica.head, chosen: replica.chosen or replica.accepted == ABSENT }
 }

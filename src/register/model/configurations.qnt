@@ -18,13 +18,13 @@ module configurations {
   pure def oldSet(s: State): ReplicaSet =
     survivorsOf(s.rules.configurations.get(1).fold({ nodes: Set(), w: 0, r: 0 }, (_, group) => group), s.rules.dead)
 
-  /// A replica dies for good. Nothing that it or its coordinator had in memory or on disk is ever seen again.
+  /// A replica dies permanently. Everything that it or its coordinator had in memory or on disk is lost.
   pure def dies(s: State, n: Node): State =
     { ...s,
       replicas: s.replicas.setBy(n, replica => { ...replica, configuration: DEAD }),
       coordinators: s.coordinators.set(n, FREE) }
 
-  /// The operator vouches that they are dead. Only then is the joint configuration issued.
+  /// The joint configuration is issued only after the operator has declared these replicas dead.
   pure def areDead(s: State): bool =
     s.rules.dead.forall(n => s.replicas.get(n).configuration == DEAD) or s.rules.planted == "dead-lives"
 
@@ -54,14 +54,15 @@ module configurations {
     if (replica.accepted != ABSENT or replica.head.log.length() >= memory.log.length()) replica
     else { ...replica, head: memory, diskHead: memory }
 
-  /// R replicas of the old set were scanned. They meet every W, and every N-R+1 that decided a read.
+  /// R replicas of the old set were scanned. They intersect every write quorum, and every set of N-R+1 replicas that decided a
+  /// read.
   pure def scannedEnough(s: State): bool = {
     val group = oldSet(s)
     s.move.scanned.size() >= (if (s.rules.planted == "scans-one-replica" or s.rules.planted == "survivors-too-few") 1 else group.r)
   }
 
-  /// The new set may stand alone. The file was nowhere, or W of both sets hold it because of a settle in the joint configuration.
-  /// And W of the new set know what was forgotten of it.
+  /// The joint configuration may end if the file existed nowhere, or if a settle in the joint configuration stored it at W
+  /// replicas of both sets. Also, W replicas of the new set must know the file's forgotten stamp.
   pure def mayFinish(s: State): bool = and {
     s.move.issued == 2,
     scannedEnough(s),

@@ -168,7 +168,7 @@ module coordinator {
   pure def withMemory(s: State, value: Head): State =
     if (value.log.length() <= s.move.memory.log.length()) s else { ...s, move: { ...s.move, memory: value, told: Set() } }
 
-  /// The answer that counts. Of several absent ones, this is the one that remembers most (P14).
+  /// Selects the answer with the highest ballot. Among absent answers, it selects the one with the newest forgotten stamp (P14).
   pure def highest(answers: Node -> Shown): Shown =
     answers.keys().fold({ ballot: ABSENT, head: NO_HEAD, chosen: true }, (best, r) => {
       val a = answers.get(r)
@@ -265,7 +265,7 @@ module coordinator {
     }
   }
 
-  /// The operation's time is over. If nothing was proposed, it certainly failed, and the client is told so if the answer arrives.
+  /// The operation times out. If nothing was proposed, it certainly failed, and the client is told so if the answer arrives.
   pure def giveUp(s: State, n: Node, heard: bool): State = {
     val c = s.coordinators.get(n)
     finish(if (heard and not(c.proposed) and c.op > 0) endDefinitely(s, c.op) else s, n)

@@ -28,7 +28,7 @@ module erasing {
     else { ...sworn, head: memory, diskHead: memory, eraseFloor: max(replica.eraseFloor, t) }
   }
 
-  /// What is remembered of an absent file: the newest stamp. The ghost stays.
+  /// The head that remains after erasing: only the newest stamp, and the ghost log for the checks.
   pure def forgetting(value: Head, planted: str): Head = {
     val newest = value.window.fold(value.forgotten, (high, o) => max(high, o.stamp))
     { ...NO_HEAD, log: value.log, forgotten: if (planted == "erase-forgets-nothing") 0 else newest }

@@ -226,7 +226,7 @@ module register {
 
   action stopErasing = all { s.erasing.ballot != ABSENT, s' = { ...s, erasing: NOT_ERASING } }
 
-  // A repeated alternative is more likely. It helps runs to make progress.
+  // Listing an alternative several times makes it more likely, which helps runs to make progress.
 
   action write = any {
     send, send, beginTry, beginTry, beginTry, tryAgain, answerPrepare, answerPrepare, answerPrepare,

@@ -51,7 +51,7 @@ module scenarios {
     moving({ nodes: Set(1, 2, 3), w: 3, r: 1 }, { nodes: Set(1, 2, 3), w: 1, r: 3 }),
     moving({ nodes: Set(1), w: 1, r: 1 }, { nodes: Set(2), w: 1, r: 1 }))
 
-  /// Node 3 dies for good and 4 takes its place (P18). This covers every W and R of three and of four replicas with which one
+  /// Node 3 dies permanently and node 4 replaces it (P18). This covers every W and R of three and of four replicas with which one
   /// death cannot hide a value.
   pure def replacing(before: ReplicaSet, after: ReplicaSet): int -> Configuration =
     Map(1 -> Set(before), 2 -> Set(survivorsOf(before, Set(3)), after), 3 -> Set(after))

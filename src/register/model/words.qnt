@@ -26,7 +26,7 @@ module words {
   /// One set, or two while the configuration is joint (P10).
   type Configuration = Set[ReplicaSet]
 
-  /// The configuration of a replica that died for good. No ballot belongs to it, so the replica answers nothing.
+  /// The configuration of a replica that died permanently. No ballot belongs to it, so the replica answers nothing.
   pure val DEAD = -1
 
   /// A DataNode as a replica. On disk: the accepted ballot and head (`disk…` is what a crash falls back to), the ceiling, the
@@ -40,7 +40,7 @@ module words {
     everPromised: Ballot, everErased: Ballot
   }
 
-  /// What a promise or a read shows of a replica.
+  /// A replica's state as reported in a promise or in the answer to a read.
   type Shown = { ballot: Ballot, head: Head, chosen: bool }
 
   type Phase = Idle | Preparing | Accepting
@@ -84,7 +84,7 @@ module words {
     // `fold`: P24 is in use. `ahead`: its base may also be a value that the coordinator saw chosen, before its own replica has
     // it. `carry`: P7 is in use.
     fold: bool, ahead: bool, carry: bool,
-    // P18: replicas of the old set that die for good. The change begins when they are declared dead.
+    // P18: replicas of the old set that die permanently. The change begins when they are declared dead.
     dead: Set[Node],
     // P34: operators save disks, and put them back later.
     backups: bool,

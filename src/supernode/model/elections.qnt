@@ -26,7 +26,7 @@ module elections {
   val dataNodesKnow = DATANODES.exists(node => s.dataNodes.get(node) == newestShown)
     and inRole(s, Proposing).forall(m => not(maySign(s, m)))
 
-  /// The member has heard the promise of some other one.
+  /// A member starts an election. It has heard which term some other member has promised.
   action tryToLead = {
     nondet m = inRole(s, StandingBy).oneOf()
     nondet other = members.oneOf()
@@ -100,21 +100,22 @@ module elections {
     s' = { ...s, saved: s.saved.set(m, s.disks.get(m)) }
   }
 
-  /// All members are stopped for it. A leader that went on could count the same voter twice.
+  /// An operator restores a member's old directory. All members are stopped first, because a running leader could count the same
+  /// voter twice.
   action putDirectoryBack = {
     nondet m = members.filter(n => s.saved.get(n) != s.disks.get(n)).oneOf()
     val stopped = running(s, members).fold(s, (t, n) => standBy(t, n))
     s' = note(withDisk({ ...stopped, accepted: Map() }, m, s.saved.get(m)), true, "put back")
   }
 
-  /// The others are down at that moment. They may come back when a DataNode has heard of it.
+  /// A member continues without the others, which are down at that moment (P32). They may return once a DataNode has the new map.
   action withoutOthers = all {
     not(s.happened.contains("alone")), version(newestShown) > 1, dataNodesKnow,
     nondet m = running(s, members).oneOf()
     s' = goOnAlone(running(s, members).fold(s, (t, n) => standBy(t, n)), m)
   }
 
-  // A repeated alternative is more likely. It helps runs to make progress.
+  // Listing an alternative several times makes it more likely, which helps runs to make progress.
 
   action lead = any { collectPromises, collectPromises, sendProposal, sendProposal, sendProposal, command, command }
 

@@ -70,7 +70,7 @@ module voting {
       { ...lost, inForce: s.inForce.union(Set(m)) }
     }
 
-  /// A member takes a signed map from anybody. It ends if the map does not list it.
+  /// A member adopts a signed map from any sender. The member exits if the map does not list it.
   pure def learn(s: State, m: Member, signed: ClusterMap): State = {
     val disk = s.disks.get(m)
     if (version(signed) <= version(disk.known)) s
@@ -179,7 +179,7 @@ module voting {
     promise({ ...t, nextId: s.nextId + 1 }, m, m)
   }
 
-  /// The map to go on from: the latest among the newest map in force and the votes that continue it.
+  /// The map on which a new leader builds: the latest among the newest map in force and the votes that continue it.
   pure def baseOf(s: State, m: Member): ClusterMap = {
     val known = s.disks.get(m).known
     s.processes.get(m).found.filter(vote => continues(vote, known)).fold(known, (best, vote) =>
@@ -196,7 +196,8 @@ module voting {
     process.role == Trying and isMajority(process.answered, if (weak(s, "only-old-voters-asked")) s.disks.get(m).known else base)
   }
 
-  // P29: old, both, new. The first map of a term changes nothing, and each further one waits until the last is in force.
+  // P29: voters change from the old set, through both sets, to the new set. The first map of a term changes nothing, and each
+  // later map waits until the previous one is in force.
 
   pure def ended(m: ClusterMap): ClusterMap = { ...m, voters: Set(m.target) }
 
@@ -207,7 +208,7 @@ module voting {
   pure def takeOver(s: State, m: Member): State =
     propose(s, m, if (weak(s, "voters-changed-by-a-first-map")) ended(baseOf(s, m)) else baseOf(s, m))
 
-  // P32: a take-over without promises, which strikes off the others.
+  // P32: a member becomes leader without promises, and removes the other members.
 
   pure def goOnAlone(s: State, m: Member): State = {
     val asked = if (weak(s, "alone-from-its-own-map")) s else askDataNodes(s, m, s.dataNodes.keys())

@@ -13,11 +13,11 @@ const MEDIUM_OBJECTS = 16;
 export interface LargeSettings {
   readonly largeBytes: number;
   readonly rounds: number;
-  /** Of each load of medium objects in a round. */
+  /** Duration of each load of medium objects in a round. */
   readonly durationMs: number;
 }
 
-/** Speeds are in MiB/s, and processor times in ms for each MiB. */
+/** Speeds are in MiB/s, and CPU times in ms per MiB. */
 export type LargeFigure =
   | "putMib"
   | "getQuarter"
@@ -82,7 +82,7 @@ class LargeLoads {
     await cluster.client.putInParts("large", this.#contents.large());
     await this.#settle();
     this.#note("diskRatio", ((await diskBytes(dataDir)) - beforeBytes) / this.#settings.largeBytes);
-    await this.#getLarge(); // into the page cache
+    await this.#getLarge(); // warm the page cache
   }
 
   /** Ends when the store is idle again, so that the next one has the machine to itself. */

@@ -2,12 +2,12 @@
 import { randomBytes } from "node:crypto";
 import { type Client, eventually, type StorageNode } from "./store.ts";
 
-/** More objects of one size than a store takes in a run. */
+/** An upper bound on the objects of one size that a store can write in a run. */
 const OBJECTS_MAX = 2 ** 24;
 /** An operation that takes longer has failed. */
 const OPERATION_MS = 60_000;
 
-/** Contents that are random, because some stores compress, and all different, because some keep equal blocks once. */
+/** Generates contents that are random, because some stores compress, and all different, because some deduplicate. */
 export function contentsOf(sizeBytes: number): () => Uint8Array {
   const bytes = randomBytes(sizeBytes + OBJECTS_MAX);
   let count = 0;
@@ -65,7 +65,10 @@ export type Fault = (typeof FAULTS)[number];
 const BEFORE_FAULT_MS = 300;
 /** Time for the node to join again. */
 const AFTER_FAULT_MS = 1000;
-/** A put without an answer is sent again after this time, so that its time limit does not matter. The first answer counts. */
+/**
+ * An unanswered put is sent again after this time, so that the client's timeout does not affect the result. The first answer
+ * counts.
+ */
 export const AGAIN_MS = 200;
 
 /** Puts one object after the other. Resolves with the longest time without an acknowledged put while the node is away. */

@@ -1,4 +1,4 @@
-/** What the machine is, and what servers use of it. Only Linux says all of this. */
+/** Describes the machine and measures the servers' resource usage. Some figures are only available on Linux. */
 import { closeSync, fdatasyncSync, openSync, readFileSync, rmSync, writeSync } from "node:fs";
 import { availableParallelism, cpus, machine, totalmem } from "node:os";
 import { join } from "node:path";
@@ -12,7 +12,7 @@ export interface Machine {
   readonly processor: string;
   readonly memoryBytes: number;
   readonly fileSystem: string;
-  /** To append 4 KiB to a file and flush it. */
+  /** Time to append 4 KiB to a file and flush it. */
   readonly flushMs: number;
 }
 
@@ -45,7 +45,7 @@ function sumOf(pids: readonly number[], file: string, field: string): number {
   return pids.reduce((sum, pid) => sum + Number(pattern.exec(readFileSync(`/proc/${pid}/${file}`, "utf8"))?.[1]), 0);
 }
 
-/** Without mapped files, such as executables and databases: the kernel can drop those. */
+/** The processes' memory, excluding mapped files such as executables and databases, which the kernel can evict. */
 export function memoryMib(pids: readonly number[]): number {
   return sumOf(pids, "status", "RssAnon") / 1024;
 }
@@ -58,7 +58,7 @@ export function writtenBytes(pids: readonly number[]): number {
 /** The unit of times in /proc. */
 const TICK_MS = 10;
 
-/** The processor time that the processes have used, in user and in kernel mode. */
+/** The CPU time that the processes have used, in user and in kernel mode. */
 export function processorMs(pids: readonly number[]): number {
   const ticks = pids.flatMap((pid) =>
     readFileSync(`/proc/${pid}/stat`, "utf8")
@@ -69,7 +69,7 @@ export function processorMs(pids: readonly number[]): number {
   return TICK_MS * ticks.reduce((sum, each) => sum + Number(each), 0);
 }
 
-/** Of the blocks that files and directories take. `du` complains of files that vanish meanwhile, but counts the rest. */
+/** Disk usage of a directory in allocated bytes. `du` complains about files that vanish meanwhile, but counts the rest. */
 export async function diskBytes(dir: string): Promise<number> {
   const { stdout } = await runCommand("du", ["-sk", dir]);
   return Number.parseInt(stdout.toString(), 10) * 1024;

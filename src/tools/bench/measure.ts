@@ -17,11 +17,11 @@ export interface ObjectSize {
 }
 
 export interface Settings {
-  /** The first is that of small objects. */
+  /** The object sizes to measure. The first one is the size of small objects. */
   readonly sizes: readonly [ObjectSize, ...ObjectSize[]];
-  /** Rounds that count. */
+  /** Number of measured rounds. */
   readonly rounds: number;
-  /** Of each load in a round. */
+  /** Duration of each load in a round. */
   readonly durationMs: number;
   /** How long a node is killed or frozen. */
   readonly awayMs: number;
@@ -66,7 +66,7 @@ export async function measureStores(all: readonly Competitor[], settings: Settin
     await measureSize(isSmall ? all : all.filter(({ smallOnly }) => !smallOnly), size, settings, isSmall);
     if (isSmall) for (const { cluster, result } of all) result.memoryMib.loaded = memoryMib(cluster.pids());
   }
-  // A store has the turns of all others to recover from its first fault.
+  // Each store can recover from its first fault while the other stores are measured.
   for (const fault of FAULTS) {
     say(`a node is ${fault}`);
     for (const { cluster, result } of all) {

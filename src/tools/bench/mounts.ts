@@ -10,7 +10,7 @@ import { startServers } from "./stores/qdfs.ts";
 import { startFiler } from "./stores/seaweedfs.ts";
 
 export interface MountSettings {
-  /** Of the tree. The repository and the directory that rsync copies have a tenth of them. */
+  /** Number of files in the test tree. The repository and the directory that rsync copies have a tenth as many. */
   readonly files: number;
   readonly largeBytes: number;
   readonly rounds: number;

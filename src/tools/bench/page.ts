@@ -28,7 +28,7 @@ interface Row {
   readonly better: "more" | "less";
   /** Undefined or not finite: not measured. */
   value(store: StoreResult): number | undefined;
-  /** Values from here on are only known to be at least this. */
+  /** Values at or above this ceiling are only lower bounds. */
   readonly ceiling?: number;
 }
 
@@ -206,7 +206,7 @@ const LIMITS = [
   `* **A slow DataNode** delays a read only until another replica is asked instead. If R = N, every read waits for it.`,
 ];
 
-/** For the README. */
+/** The headline figures for the README. */
 export function formatHeadlines(run: Run): readonly string[] {
   const { machine, settings } = run;
   const [small, large = small] = [settings.sizes[0], settings.sizes.at(-1)];

@@ -21,7 +21,7 @@ export async function executableOf({ name, condaPackage }: Program, say: (text: 
   return join(prefix, "bin", name);
 }
 
-/** What the program says, else the version of its package: conda-forge's build of Garage knows only its commit. */
+/** The version that the program prints, or else that of its package: conda-forge's build of Garage only reports its commit. */
 export async function versionOf(program: Program, executable: string): Promise<string> {
   const { stdout } = await runCommand(executable, program.versionArgs);
   const printed = program.versionPattern.exec(stdout.toString())?.[1];

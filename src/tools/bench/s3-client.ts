@@ -4,7 +4,7 @@ import { freeBytes } from "../../base/free-bytes.ts";
 import { type Client, eventually } from "./store.ts";
 
 const BUCKET = "bench";
-/** For all stores. Garage takes only keys of this form. */
+/** The credentials used for all stores. Garage accepts only keys of this form. */
 export const ACCESS = { accessKey: `GK${"0".repeat(24)}`, secretKey: "1".repeat(64), region: "us-east-1" } as const;
 const CREDENTIALS = { accessKeyId: ACCESS.accessKey, secretAccessKey: ACCESS.secretKey };
 

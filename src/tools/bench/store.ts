@@ -27,16 +27,16 @@ export interface Program {
   readonly name: string;
   readonly condaPackage: string;
   readonly versionArgs: readonly string[];
-  /** Its group matches the version in what the program prints. */
+  /** The first group matches the version in the program's output. */
   readonly versionPattern: RegExp;
 }
 
 export interface Store<Through extends Client = Client> extends StoreDescription {
-  /** Undefined for qdfs. */
+  /** The store's executable. Undefined for qdfs. */
   readonly program?: Program;
-  /** True if it is not made for objects of a megabyte and more. */
+  /** True if the store is not designed for objects of a megabyte or more. */
   readonly smallOnly?: boolean;
-  /** Resolves when it accepts puts. */
+  /** Starts the store. Resolves when it accepts puts. */
   start(setup: Setup): Promise<Cluster<Through>>;
 }
 

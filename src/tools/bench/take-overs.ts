@@ -14,14 +14,14 @@ import { Daemon } from "./daemon.ts";
 import { FAULTS, type Fault } from "./load.ts";
 import { eventually, type Setup } from "./store.ts";
 
-/** A drain needs one more than there are copies. */
+/** Draining a DataNode needs one more node than there are copies. */
 const NODES = 4;
 const BUCKET = "bench";
 const PAUSE_MS = 50;
-/** How long the cluster may take to be whole again, and the webhook to get the last notification. */
+/** Timeout for the cluster to become healthy again, and for the webhook to receive the last notification. */
 const PATIENCE_MS = 30_000;
 
-/** Each of the last three changes the map. */
+/** The commands that are timed during a failover. Each of the last three changes the map. */
 export const COMMANDS = {
   ls: ["ls", `/${BUCKET}`],
   drain: ["drain", `dn-${NODES}`, "--no-wait"],
@@ -39,7 +39,7 @@ export interface Answer {
   readonly command: string;
   /** From the fault to the end of the command. */
   readonly ms: number;
-  /** It has failed, or the listing was not complete. */
+  /** True if the command failed, or the listing was incomplete. */
   readonly failed: boolean;
 }
 
@@ -49,7 +49,7 @@ export interface Counts {
 }
 
 export interface TakeOvers {
-  /** Of each kind of fault. */
+  /** Number of faults of each kind. */
   readonly count: number;
   readonly answers: readonly Answer[];
   readonly requests: Readonly<Record<"put" | "get" | "list", Counts>>;
@@ -108,7 +108,7 @@ async function takeOver(
   return answers;
 }
 
-/** Waits until any one SuperNode may fail. */
+/** Waits until the cluster can tolerate the failure of any one SuperNode, and returns the leader. */
 async function leaderOfWhole(cluster: LocalCluster, admin: Client): Promise<ServerProcess> {
   for (const endMs = performance.now() + PATIENCE_MS; performance.now() < endMs; await Bun.sleep(PAUSE_MS)) {
     const { supernodes = [], supernodesMayFail } = await admin.status({ eventual: true });
@@ -121,7 +121,7 @@ async function leaderOfWhole(cluster: LocalCluster, admin: Client): Promise<Serv
 }
 
 interface Load {
-  /** Of the last put that was acknowledged. */
+  /** The key of the last acknowledged put. */
   readonly newestKey: string;
   end(): Promise<Pick<TakeOvers, "requests" | "notifications">>;
 }

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { ROOT } from "../repository.ts";
 
 export interface Source {
-  /** From the top of the repository. */
+  /** Path relative to the top of the repository. */
   readonly file: string;
   readonly text: string;
 }

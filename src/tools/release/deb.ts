@@ -8,7 +8,7 @@ import { run } from "../run-command.ts";
 import { manPage } from "./man-page.ts";
 
 const CONFIGURATION = "etc/qdfs/qdfs.toml";
-/** The maintainer scripts name them, too. */
+/** The systemd units. The maintainer scripts also list them. */
 const UNITS = [
   { name: "qdfs", command: "up", description: "on one machine" },
   { name: "qdfs-supernode", command: "supernode", description: "SuperNode" },

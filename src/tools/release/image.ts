@@ -25,7 +25,7 @@ export function bootstrapDebian(outfile: string, packages: readonly string[]): v
   run([
     ...["mmdebstrap", "--variant=apt", `--include=${["passwd", ...packages]}`],
     ...[...leftOut, "--dpkgopt=path-include=/usr/share/doc/*/copyright"],
-    // They are copies of this machine's.
+    // These files were copied from the build machine, so they are removed.
     '--customize-hook=rm "$1/etc/hostname" "$1/etc/resolv.conf"',
     ...["bookworm", outfile],
   ]);

@@ -18,7 +18,7 @@ export interface BenchCheck extends Judgement {
 
 export interface HistoryBounds {
   readonly operationsMax: number;
-  /** For all listings together. */
+  /** Maximum number of entries, summed over all listings. */
   readonly entriesMax: number;
 }
 

@@ -1,4 +1,4 @@
-/** The result as tables. Every row of figures also shows its conditions, so that it can be quoted. */
+/** Formats the result as tables. Every row of figures also shows its conditions, so that it can be quoted. */
 import { columnsOf, tableLines } from "../../base/table.ts";
 import { formatCount, formatSize } from "../../base/units.ts";
 import { judgementLines } from "../check/format.ts";

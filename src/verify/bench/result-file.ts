@@ -72,7 +72,7 @@ function resultFigures(result: Readonly<Record<string, unknown>>): ResultFigures
     if (said !== undefined) conditions.set(name, formatValue(said));
   }
   const seconds = result.durationSec;
-  // This is measured, so it always differs by some milliseconds.
+  // The duration is measured, so it always differs by some milliseconds.
   if (typeof seconds === "number") conditions.set("durationSec", String(Math.round(seconds)));
   return { conditions, figures: [...totalOf(result), ...KINDS.flatMap((kind) => figuresOf(kind, result))] };
 }

@@ -28,11 +28,11 @@ export interface Origin {
 
 export interface BenchResult extends Origin {
   readonly mix: string;
-  /** Over all processes. */
+  /** Number of logical clients, summed over all processes. */
   readonly clients: number;
   /** Number of client processes. */
   readonly procs: number;
-  /** Per client. */
+  /** Concurrent operations per client. */
   readonly inFlight: number;
   /** The requested rate. Null for a closed loop. */
   readonly ratePerSec: number | null;

@@ -5,7 +5,7 @@ import { KINDS, type OperationKind } from "./mix.ts";
 
 /** One interval of the run, merged from all processes. */
 export interface Interval {
-  /** Since measuring began. */
+  /** Start of the interval, in seconds since measuring began. */
   readonly fromSec: number;
   readonly durationSec: number;
   readonly counts: LoadCounts;
@@ -24,7 +24,7 @@ export interface SeriesRow {
   readonly fromSec: number;
   /** Duration of the interval. The last one may be shorter or longer than the others. */
   readonly durationSec: number;
-  /** Over all kinds. */
+  /** Operations per second, summed over all kinds. */
   readonly perSec: number;
   readonly errors: number;
   /** Only kinds with operations that were done or failed. */

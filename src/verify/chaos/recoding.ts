@@ -1,4 +1,4 @@
-/** The erasure code of a chaos run. It is set first, gives way to another scheme again and again, and holds at the end. */
+/** The erasure code of a chaos run. It is set at the start, repeatedly swapped with another scheme, and set again at the end. */
 import { codeOf, messageOf } from "../../base/errors.ts";
 import { sleep } from "../../base/sleep.ts";
 import type { Client } from "../../client/client.ts";
@@ -11,14 +11,14 @@ const DROP_COPIES_AFTER_MS = 500;
 const POLL_MS = 200;
 const COPIES: Code = { k: 0, m: 0 };
 
-/** By this factor, DataNodes under test hasten their work on stripes. Otherwise it would wait for the load to end. */
+/** DataNodes under test speed up erasure coding by this factor. Otherwise that work would wait for the load to end. */
 export const STRIPES_SPEED = 50;
 
 export interface RecodingResult {
   readonly code: string;
   /** How often another scheme came into force. */
   readonly changes: number;
-  /** On all disks, at the end. */
+  /** Bytes of shards on all disks at the end of the run. */
   readonly shardBytes: number;
 }
 
@@ -57,7 +57,7 @@ export class Recoding {
     }
   }
 
-  /** Tries once. Faults may be in the way. */
+  /** Tries once to set the code. Faults may make it fail. */
   async change(code: Code): Promise<void> {
     try {
       await this.#set(code);

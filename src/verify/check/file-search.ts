@@ -28,7 +28,7 @@ export interface SearchOptions {
 
 export interface SearchResult {
   readonly found: "order" | "no order" | "gave up";
-  /** Not counting one per operation. */
+  /** Number of search steps, not counting one per operation. */
   readonly steps: number;
 }
 

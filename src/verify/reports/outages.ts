@@ -79,7 +79,7 @@ class Faults {
     const { n, w } = client.map.policy;
     await this.#hitSuperNodes(kind === "lost-majority" ? 0 : random.unit());
     if (kind === "cut-links") return this.#cutLinks();
-    // Mostly one DataNode more than writes can do without, otherwise exactly as many.
+    // Usually fails one more DataNode than writes can tolerate, otherwise exactly as many as they can.
     const count = Math.max(1, n - w + (random.unit() < 0.75 ? 1 : 0));
     const nodes = shuffled(cluster.nodes, random);
     const full = kind === "full-disks" ? nodes.filter((node) => cluster.fillable.includes(node)).slice(0, count) : [];

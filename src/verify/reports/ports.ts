@@ -1,4 +1,4 @@
-/** What the check of reports needs from its surroundings. The simulator and `qdfs chaos` each provide it. */
+/** The interfaces that the check of reports needs. The simulator and `qdfs chaos` each implement them. */
 import type { Client } from "../../client/client.ts";
 import type { Random, Runtime } from "../../ports.ts";
 

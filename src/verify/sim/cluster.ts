@@ -208,7 +208,7 @@ export class SimCluster {
     return host;
   }
 
-  /** Removes a DataNode and its disk for good. */
+  /** Permanently removes a DataNode and its disk. */
   bury(host: DataHost): void {
     this.kill(host, "power");
     this.dataHosts.splice(this.dataHosts.indexOf(host), 1);
@@ -225,7 +225,7 @@ export class SimCluster {
   // ---------------------------------------------------------------------------------------------------- processes
 
   startDataNode(host: DataHost): void {
-    if (!this.dataHosts.includes(host)) return; // buried
+    if (!this.dataHosts.includes(host)) return; // the host was removed
     const { proc, disk } = { proc: this.#begin(host), disk: host.disk };
     proc.onDeath(() => {
       host.node = undefined;
@@ -419,7 +419,7 @@ export class SimCluster {
     const hasRecovered = host.maps.map !== undefined && !host.maps.isBackup;
     const isSame = other?.maps.map?.generation === host.maps.map?.generation;
     if (other !== undefined && !this.#hasSeveral && (isSame || !hasRecovered)) {
-      host.isCopy = isSame; // from now on, the other one counts
+      host.isCopy = isSame; // from now on, the other SuperNode is the current one
       if (host === this.superHost) {
         this.superHost = other;
         if (other.superNode !== undefined) this.#observer.detection?.begins(other.superNode.map);

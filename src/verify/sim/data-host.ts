@@ -20,7 +20,7 @@ const CAPACITY_BYTES = 1e9;
 export const SCRUB_PERIOD_MS = 20_000;
 /** Runs with an erasure code are shorter. */
 const CODED_SCRUB_PERIOD_MS = 5_000;
-/** In these, a DataNode looks for work on stripes after this time at most. */
+/** In runs with an erasure code, a DataNode looks for work on stripes at least this often. */
 const STRIPES_TICK_MS = 150;
 
 export interface DataNodeBoot {
@@ -104,7 +104,7 @@ export async function dataNodeOn(boot: DataNodeBoot): Promise<DataNode> {
   return node;
 }
 
-/** At random moments, so that the steps of different DataNodes meet in every order. */
+/** Triggers stripe work at random moments, so that the steps of different DataNodes interleave in every order. */
 function keepTicking(proc: SimProcess, node: DataNode): void {
   proc.timers.after(STRIPES_TICK_MS * proc.random.unit(), () => {
     node.stripes.tick();

@@ -83,7 +83,7 @@ export class Departures {
     });
   }
 
-  /** A disk is lost for good. Its operator reports this later, and repeats it until it is accepted. */
+  /** A disk is lost permanently. Its operator reports this later, and repeats the report until it is accepted. */
   die(host: DataHost, sayAfterMs: number): void {
     const { number } = host.disk;
     const { map } = this.#cluster;
@@ -176,14 +176,14 @@ export class Departures {
       return;
     }
     const unanswered = (): void => {
-      if (step === LeaveStep.CANCEL) this.#drained.delete(number); // it may have been carried out
+      if (step === LeaveStep.CANCEL) this.#drained.delete(number); // the request may have been executed
       again();
     };
     let answered = false;
     const look = (): void => {
       if (answered) return;
       if (this.#cluster.superHost.superNode === superNode) this.#later(ASK_AGAIN_MS, look);
-      else unanswered(); // it has died, or another one leads
+      else unanswered(); // the SuperNode has died, or another one is the leader
     };
     this.#later(ASK_AGAIN_MS, look);
     superNode.leave({ node: number, step, dryRun: false, acceptLoss: false }).then(

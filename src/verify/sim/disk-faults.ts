@@ -49,7 +49,7 @@ export class DiskFaults {
     this.#processes = parts.processes;
   }
 
-  /** Disks whose contents are lost for good. */
+  /** Number of disks whose contents are permanently lost. */
   get lost(): number {
     return this.wipes + this.#parts.departures.dead.size;
   }
@@ -135,8 +135,8 @@ export class DiskFaults {
   }
 
   /**
-   * How many disks may be gone for good under all these quorums. Losing N - max(R, W) still leaves quorums. More may be gone if
-   * the operator declares them all dead: then one replica of every write quorum must live, and one of any N-R+1 that decided a
+   * How many disks may be permanently lost under all these quorums. Losing N - max(R, W) still leaves quorums. More may be lost
+   * if the operator declares them all dead: then one replica of every write quorum must live, and one of any N-R+1 that decided a
    * read. A SuperNode that recovers its map knows of no declaration, and needs quorums.
    */
   mayLose(quorums: readonly Quorum[]): number {

@@ -56,7 +56,7 @@ export interface MountShape {
   readonly cacheBytes: number;
   /** The first size of the file that is changed in place. */
   readonly tableBytes: number;
-  /** Share of the kernel's requests and answers that wait for a processor. */
+  /** Share of the kernel's requests and answers that are delayed, as if waiting for a CPU. */
   readonly delayedShare: number;
   /** How long appended bytes wait for their write-back. */
   readonly writeBackMs: number;
@@ -67,16 +67,16 @@ export interface MountShape {
 export interface Coding {
   /** The codes that operators set. */
   readonly codes: readonly Code[];
-  /** The first of them is set before the operations begin. */
+  /** True if the first code is set before the operations begin. */
   readonly isSetFirst: boolean;
   readonly dropCopiesAfterMs: number;
-  /** The work on stripes goes this many times as fast as in reality, so that it meets the faults. */
+  /** Speed-up factor for erasure-coding work, so that faults hit steps in progress. */
   readonly speed: number;
   /** The run ends without the minutes in which left partitions are dropped, and flapping DataNodes are held back. */
   readonly isShort: boolean;
 }
 
-/** Holders look at all their shards this often. It is the age of orphans, which goes by their faster time. */
+/** Interval at which holders check all their shards. It is set through the orphan age, which runs on the sped-up clock. */
 const ALL_SHARDS_EVERY_MS = 4_000;
 
 /** The initial disk of a member of the first map. */

@@ -68,7 +68,7 @@ export class NetworkFaults {
     return this.#cluster.hostNames.filter((other) => other !== name);
   }
 
-  /** Cuts links for this fault's own reason, so that undoing it restores no link that another fault cut. */
+  /** Cuts links under this fault's own key, so that undoing the fault does not restore links that another fault cut. */
   #cutting(fault: PlannedFault, cut: (reason: string) => void): Heal {
     const reason = `fault ${fault.index}`;
     cut(reason);

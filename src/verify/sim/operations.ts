@@ -172,7 +172,7 @@ async function readFile({ kind, budgetMs }: PlannedOperation, { path, of = 0 }: 
       if (path !== COPY) return { version: version.version, valueId };
       // An eventual read may return a version that was never chosen. Another copy then has its number.
       if (consistency === "strong") checkCopy(version.version, valueId, context);
-      return { version: version.version, valueId: null }; // for the checker, no two puts write the same value
+      return { version: version.version, valueId: null }; // the checker assumes that no two puts write the same value
     }
   }
 }

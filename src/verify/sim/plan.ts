@@ -351,7 +351,7 @@ function faultsOf(seed: number, recipe: Recipe, lastsMs: number): PlannedFault[]
   const kindOf = (own: Random): FaultKind => weighted(weights, ([, weight]) => weight, own)[0];
   const faults = Array.from({ length: count }, (_, index) => planned(index, kindOf));
   if (recipe.superNodes) return faults; // the mistakes below are made with a single SuperNode
-  if (recipe.mounts) return faults; // and may take the quorum away for longer than a mount waits
+  if (recipe.mounts) return faults; // the mistakes below may also take the quorum away for longer than a mount's timeout
   const mistake = stream(seed, "mistake");
   return mistake.unit() < MISTAKE_SHARE ? [...faults, planned(count, () => pick(COPY_FAULTS, mistake.unit()))] : faults;
 }

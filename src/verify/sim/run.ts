@@ -158,7 +158,7 @@ class Run {
         this.#faults.voters.voted();
       },
       refused: (host) => this.#faults.copied.refused(host),
-      // Each leader counts flaps anew.
+      // Each new leader counts flaps from zero, so this check needs a single SuperNode.
       ...(!hasSeveral && { detection: new DetectionInvariants(this.#violations, this.#runtime.clock) }),
       fatal: (host, error) => this.#violations.found("bug", `${host} ended: ${messageOf(error)}`),
     });
@@ -471,7 +471,7 @@ function firstWrong(looks: readonly Look[], view: DiskView, paths: readonly Path
 /** If files are erased, versions begin at 1 again. Then only contents and the existence of files are checked. */
 function withoutVersion(operation: RecordedOperation): readonly RecordedOperation[] {
   const { kind, version, valueId } = operation;
-  if (kind === "get" && version !== null && valueId === null) return []; // without its version, it says nothing
+  if (kind === "get" && version !== null && valueId === null) return []; // without its version, this read constrains nothing
   return [{ ...operation, version: null }];
 }
 

@@ -13,7 +13,7 @@ import type { Random } from "../../ports.ts";
 import type { ClusterKeyHolder } from "../../supernode/membership/accounts.ts";
 import { type Account, type ClusterMap, SecurityMode } from "../../wire/messages.ts";
 
-/** Nobody proves anything with it, so all have the same one. */
+/** The key is never used for authentication, so all servers share it. */
 const KEY = keyFromSeed(NO_BYTES);
 const PUBLIC_KEY = createPublicKey(KEY).export({ format: "der", type: "spki" });
 

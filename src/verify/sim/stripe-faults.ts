@@ -1,4 +1,4 @@
-/** Faults of erasure coding: operators who change the code, shards that are harmed, and failures in the middle of a step. */
+/** Faults of erasure coding: operators who change the code, damaged shards, and failures in the middle of a step. */
 import { codeOf } from "../../base/errors.ts";
 import type { ChunkId } from "../../base/ids.ts";
 import type { Code } from "../../cluster/storage.ts";
@@ -11,18 +11,18 @@ import type { ProcessFaults } from "./process-faults.ts";
 import type { Trace } from "./trace.ts";
 
 const COPIES: Code = { k: 0, m: 0 };
-/** An ambush waits for one of so many next steps. */
+/** A fault that is aimed at a stripe step fires at one of this many next steps. */
 const STEPS_AWAITED_MAX = 30;
-/** A process that is ambushed dies at one of so many next uses of a port. */
+/** A process that is killed during a stripe step dies at one of this many next uses of a port. */
 const USES_AWAITED_MAX = 8;
-/** Shards that one fault harms at most, each of another chunk. */
+/** Maximum number of shards that one fault damages, each of a different chunk. */
 const HARMED_MAX = 6;
 
 interface StripeFaultsParts {
   readonly cluster: SimCluster;
   readonly trace: Trace;
   readonly processes: ProcessFaults;
-  /** How many disks are lost for good. */
+  /** Number of disks that are permanently lost. */
   readonly lostDisks: () => number;
   /** Carries out a fault of another kind now. */
   readonly carryOut: (fault: PlannedFault) => void;
@@ -65,7 +65,7 @@ export class StripeFaults {
         return undefined;
       }
       this.#set(COPIES);
-      // With the same code again, replicas want the very shards that their holders are about to delete.
+      // If the same code is set again, replicas need exactly the shards that their holders are about to delete.
       return how < 0.7 ? () => this.#set(code) : undefined;
     },
     "shard-loss": (fault) => this.#harm(fault),
@@ -123,7 +123,7 @@ export class StripeFaults {
     this.#ambushes = this.#ambushes.filter(({ stepsLeft }) => stepsLeft > 0);
   }
 
-  /** That DataNode or another one dies, freezes or is cut off. */
+  /** Kills, freezes or isolates the DataNode that took the step, or another one. */
   #spring(disk: Disk, fault: PlannedFault): void {
     const { carryOut, cluster, processes } = this.#parts;
     const { dataHosts, runtime } = cluster;

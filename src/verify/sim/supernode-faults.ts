@@ -122,7 +122,7 @@ export class SuperNodeFaults {
    */
   replaceBrokenOff(): void {
     const { superHosts, superHost, dataHosts } = this.#cluster;
-    // its generation will be above all that it finds
+    // the recovering SuperNode will choose a generation above all that it finds
     if (superHosts.some(({ proc, superNode }) => proc !== undefined && superNode === undefined)) return;
     const { generation = 0, lives = [] } = superHost.maps.map ?? {};
     const isElsewhere = ({ disk }: DataHost): boolean => {

@@ -12,9 +12,9 @@ const CHECKSUMS = 32;
 /** The sweep's access to the real world. */
 export interface SweepPorts {
   readonly clock: Clock;
-  /** Processor time of this process so far, including its helper threads. */
+  /** CPU time of this process so far, including its helper threads. */
   readonly cpuMs: () => number;
-  /** Lets the event loop turn, so that errors left by a run show up. */
+  /** Yields to the event loop, so that errors left by a run show up. */
   pause(): Promise<void>;
   /** Uncaught errors since the last call. */
   strays(): readonly unknown[];

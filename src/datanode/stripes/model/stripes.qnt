@@ -7,12 +7,12 @@ module stripes {
   /// The holder of each place. Without places: no stripe, or no code.
   type Holders = Place -> Node
 
-  /// `since` has the replicas of all sets, each with the number of the configuration with which it joined (P15).
+  /// `since` maps each replica of every set to the number of the configuration in which it joined (P15).
   type ClusterMap = { number: int, since: Node -> int, joining: Set[Node], wish: Holders }
   type Step = Idle | Code | DropCopy | Move | TakeOver
   type Attempt = { step: Step, asked: Holders, vouched: Set[Place], isVoid: bool }
   type Replica = { row: bool, copy: bool, stripe: Holders, attempt: Attempt }
-  /// A shard that its holder asks about. `waits` has the replicas that have not said no.
+  /// A shard that its holder wants to delete. `waits` has the replicas that have not yet answered that they do not need it.
   type Doom = { holder: Node, place: Place, number: int, waits: Set[Node] }
 
   type State = {
@@ -63,7 +63,8 @@ module stripes {
     issue({ ...newest, number: number, since: newest.since.put(r, number), joining: Set(r) })
   }
 
-  /// The change is taken back, or ends behind the barrier (P16): an old replica and the new one have adopted it.
+  /// The change of replicas is rolled back, or it completes after the barrier (P16): an old replica and the new one have adopted
+  /// it.
   action endJoining = {
     nondet stays = Set(newest.joining, newest.since.keys().exclude(newest.joining)).oneOf()
     all {
@@ -73,7 +74,7 @@ module stripes {
     }
   }
 
-  /// A replica that joins drops what it has (P15), and its attempt writes nothing (P40).
+  /// A joining replica drops its data (P15), and its coding attempt in progress writes nothing (P40).
   action adoptAt(nodes: Set[Node]): bool = {
     nondet node = nodes.filter(n => mapOf(n) != newest).oneOf()
     val joins = isReplica(newest, node) and mapOf(node).number < newest.since.get(node)
@@ -88,7 +89,7 @@ module stripes {
   val idle = members.filter(r => at(r).attempt.step == Idle)
   val attempting = REPLICAS.filter(r => at(r).attempt.step != Idle)
 
-  /// P40: the attempt of a replica whose row comes or goes.
+  /// P40: what happens to a replica's coding attempt when its chunk row is added or removed.
   def disturbed(r: Node): Attempt = if (breaks("attempt-outlasts-its-row")) at(r).attempt else voided(at(r).attempt)
 
   action putCopy = {
@@ -101,7 +102,7 @@ module stripes {
     s' = having(r, { ...EMPTY, attempt: disturbed(r) })
   }
 
-  /// P41: the copy comes first.
+  /// P41: a replica restores its full copy before it drops its stripe.
   action restoreCopy = {
     nondet r = idle.filter(r => at(r).stripe != NONE and mapOf(r).wish == NONE).oneOf()
     val copy = at(r).copy or not(breaks("stripe-dropped-first"))
@@ -123,14 +124,15 @@ module stripes {
     s' = having(r, { ...at(r), attempt: { ...IDLE, step: nextStep(r), asked: mapOf(r).wish } })
   }
 
-  /// P43: the other replica answers in the same configuration.
+  /// P43: a replica adopts another replica's stripe only if both are in the same configuration.
   action beginTakeOver = {
     nondet r = idle.filter(r => not(at(r).row)).oneOf()
     nondet other = members.filter(o => at(o).row and not(at(o).copy) and mapOf(o).number == mapOf(r).number).oneOf()
     s' = having(r, { ...at(r), attempt: { ...IDLE, step: TakeOver, asked: at(other).stripe } })
   }
 
-  /// The holder cancels the doom (P42). If it lacks the shard, it may be sent one where its own map names it (P43).
+  /// The holder cancels its planned deletion (P42). If it lacks the shard, it accepts one only if its own map names it as the
+  /// holder (P43).
   action vouch = {
     nondet r = attempting.oneOf()
     val a = at(r).attempt
@@ -152,7 +154,7 @@ module stripes {
     else if (a.step == Move and breaks("moved-unasked")) true
     else a.vouched == PLACES
 
-  /// Places of silent holders stay empty in a stripe that is taken over.
+  /// When a stripe is taken over, the places of holders that did not answer stay empty.
   action finish = {
     nondet r = attempting.filter(r => mayFinish(at(r).attempt)).oneOf()
     val a = at(r).attempt
@@ -165,7 +167,7 @@ module stripes {
       else having(r, { ...ended, stripe: a.asked }).noting(if (a.step == Move) "moved" else "coded")
   }
 
-  /// A process forgets its attempts and dooms. The same happens when a call times out.
+  /// A crash loses the process's attempts and planned deletions. A call that times out has the same effect.
   action crash = {
     nondet node = attempting.union(s.dooms.map(d => d.holder)).oneOf()
     val t = if (REPLICAS.contains(node)) having(node, { ...at(node), attempt: IDLE }) else s

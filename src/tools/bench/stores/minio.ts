@@ -6,7 +6,7 @@ import type { Cluster, Setup, Store } from "../store.ts";
 const VARIABLES = {
   MINIO_ROOT_USER: ACCESS.accessKey,
   MINIO_ROOT_PASSWORD: ACCESS.secretKey,
-  // Otherwise it refuses directories on the disk of the operating system.
+  // Without this, MinIO refuses directories on the operating system's disk.
   MINIO_ROOTDRIVE_THRESHOLD_SIZE: "1",
   MINIO_BROWSER: "off",
   MINIO_UPDATE: "off",

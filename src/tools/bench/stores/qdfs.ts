@@ -25,7 +25,7 @@ async function withGateway(setup: Setup, servers: LocalCluster): Promise<Cluster
 export interface CodedCluster extends Cluster<S3Client> {
   /** Resolves when all chunks have been coded, and their copies are gone. */
   settle(): Promise<void>;
-  /** Kills a DataNode for good. `replace` resolves when its shards have been rebuilt. */
+  /** Permanently kills a DataNode. `replace` resolves when its shards have been rebuilt. */
   loseDisk(): Promise<{ readonly shardBytes: number; readonly replace: () => Promise<void> }>;
 }
 
@@ -34,7 +34,7 @@ type StorageStatus = NonNullable<Awaited<ReturnType<Library["status"]>>["storage
 const CODE = { k: 4, m: 2 };
 const SETTLE_MS = 10 * 60_000;
 const POLL_MS = 250;
-/** The status knows of a put after the next heartbeats. */
+/** The status reflects a put only after the next heartbeats, which arrive within this time. */
 const REPORT_MS = 2000;
 
 /** Six DataNodes with 4+2, through S3. */
@@ -88,7 +88,7 @@ export const qdfsWithLibrary: Store = {
 };
 
 export async function startServers({ executable, dataDir, cleanup }: Setup, nodes = 3): Promise<LocalCluster> {
-  const dataDirs = Array.from({ length: nodes + 1 }, (_, index) => join(dataDir, `dn${index + 1}`)); // one may be replaced
+  const dataDirs = Array.from({ length: nodes + 1 }, (_, index) => join(dataDir, `dn${index + 1}`)); // one extra directory for a replacement node
   return cleanup.use(await LocalCluster.start({ binary: executable, superDataDir: join(dataDir, "super"), nodes, dataDirs }));
 }
 

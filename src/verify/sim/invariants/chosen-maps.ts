@@ -63,7 +63,7 @@ export class ChosenMaps {
   }
 
   #isChosen({ voters = [], members = [] }: ClusterMap, hash: bigint): boolean {
-    if (voters.length <= 1 && (voters[0]?.numbers.length ?? 1) === 1) return true; // the one voter has issued it
+    if (voters.length <= 1 && (voters[0]?.numbers.length ?? 1) === 1) return true; // a sole voter needs no other votes
     const disks = this.#accepted.get(hash);
     const has = (voter: number): boolean => members.some(({ number, diskId }) => number === voter && disks?.has(diskId));
     return voters.every(({ numbers }) => 2 * numbers.filter(has).length > numbers.length);
@@ -78,7 +78,7 @@ export class ChosenMaps {
     this.#violations.check(isStep, "P29", () => `in ${nameOf(map)}, voters ${was.join(" and ")} become ${is.join(" and ")}`);
   }
 
-  /** A member has gone on alone with this map. `before`: the newest map until then. */
+  /** Called when a member has issued this map without the other members. `before` is the newest map until then. */
   wentOnAlone(before: ClusterMap, map: ClusterMap): void {
     const kept = map.partitions.findIndex(({ number }, partition) => number <= (before.partitions[partition]?.number ?? 0));
     this.#violations.check(kept === -1, "P32", () => `partition ${kept} has no new number in ${nameOf(map)}`);

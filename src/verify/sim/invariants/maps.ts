@@ -26,12 +26,12 @@ interface Known {
 
 export class MapInvariants {
   readonly #violations: Violations;
-  /** By generation, version and incarnation. */
+  /** Hashes of maps, by generation, version and incarnation. */
   readonly #maps = new Map<string, bigint>();
-  /** By partition and number. */
+  /** Configurations, by partition and configuration number. */
   readonly #configurations = new Map<string, string>();
   readonly #disks = new Map<string, Known>();
-  /** By generation and node. */
+  /** Disk ids of members, by generation and node. */
   readonly #members = new Map<string, string>();
 
   constructor(violations: Violations) {
@@ -97,7 +97,7 @@ export class MapInvariants {
   }
 }
 
-/** Without a share, a DataNode has no vote. */
+/** Whether a DataNode is a replica of some partition. Otherwise it has no vote. */
 function hasShare({ nodes, partitions }: ClusterMap, diskId: string): boolean {
   const number = nodes.find((node) => node.diskId === diskId)?.number;
   return number !== undefined && partitions.some(({ sets }) => sets.some((set) => set.nodes.includes(number)));

@@ -1,4 +1,4 @@
-/** What must hold for stripes some time after the faults: chunks are stored as the map wishes, and no other shard is left. */
+/** What must hold for stripes some time after the faults: chunks are stored as the map specifies, and no other shard is left. */
 import { checksumOf } from "../../../base/checksum.ts";
 import { type ChunkId, nodeName } from "../../../base/ids.ts";
 import { chunkPartitionOf, configurationOf, replicasOf } from "../../../cluster/map.ts";
@@ -26,7 +26,9 @@ export function validateStripe(view: DiskView, chunk: ChunkId, stripe: Stripe, c
   return whole < stripe.k ? `a stripe of ${whole} shards` : undefined;
 }
 
-/** Describes a chunk that a replica does not store as the map wishes. That may wait for a holder that is lacking or gone. */
+/**
+ * Describes a chunk that a replica does not store as the map specifies. A chunk may stay so while a holder is unassigned or gone.
+ */
 export function notAsWished(view: DiskView): string | undefined {
   const { map } = view;
   for (const { number } of map.nodes) {

@@ -12,7 +12,7 @@ export interface Description {
   readonly flags: OpenFlags;
   /** The file and the directories above it. */
   readonly held: readonly Inode[];
-  /** False: the kernel does not report its closes. */
+  /** False if the kernel sends no FLUSH when a descriptor is closed. */
   readonly isFlushed: boolean;
   readonly descriptors: Set<Descriptor>;
   position: number;
@@ -70,7 +70,7 @@ export class Descriptor {
     return this.#kernel.attributes(this.#open.inode);
   }
 
-  /** Stops at the size that the kernel believes. */
+  /** Reads up to the file size that the kernel has cached. */
   async read(offset: number, sizeBytes: number): Promise<Buffer> {
     const kernel = this.#kernel;
     const { pageBytes } = kernel;
@@ -134,7 +134,7 @@ export class Descriptor {
     return enter(first);
   }
 
-  /** Without an offset, it goes on after the last such write. An appending descriptor ignores the offset. */
+  /** Without an offset, the write continues at the descriptor's position. An appending descriptor ignores the offset. */
   async write(content: Uint8Array | string, offset?: number): Promise<void> {
     const kernel = this.#kernel;
     const description = this.#writable;

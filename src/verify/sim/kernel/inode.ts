@@ -2,17 +2,17 @@
 import { Semaphore } from "../../../base/semaphore.ts";
 import type { Stat } from "../../../mount/types.ts";
 
-/** A name in a directory. It holds its inode. */
+/** A name in a directory. It keeps a reference to its inode. */
 export interface Dentry {
   readonly inode: Inode;
   validUntilMs: number;
 }
 
-/** More than there are ever at a time. */
+/** An upper bound on concurrent holders of the shared lock. */
 const READERS_MAX = 1 << 20;
 
 export class Inode {
-  /** As the kernel believes them. It changes the size itself when it writes. */
+  /** The kernel's cached attributes. The kernel updates the size itself when it writes. */
   stat: Stat;
   validUntilMs = Number.NEGATIVE_INFINITY;
   /** A write outdates only the size and the times. The mode and the owner still serve to check permissions. */
@@ -23,10 +23,10 @@ export class Inode {
   isResizing = false;
   /** The references that `forget` must give back. */
   references = 0;
-  /** Names, open files and running calls. The kernel forgets the node with the last one. */
+  /** References from names, open files and running calls. The kernel forgets the node when the last one is released. */
   holds = 0;
   readonly entries = new Map<string, Dentry>();
-  /** By index. Each is a whole page, with zeros after the end of the file. */
+  /** Cached pages by index. Each is a whole page, with zeros after the end of the file. */
   readonly pages = new Map<number, Promise<Uint8Array>>();
   /** Reads and writes of pages that the mount has not answered yet. */
   readonly transfers = new Set<Promise<unknown>>();

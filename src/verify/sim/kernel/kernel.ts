@@ -22,7 +22,7 @@ import { Inode } from "./inode.ts";
 export interface KernelOptions {
   /** Default: 4,096. */
   readonly pageBytes?: number;
-  /** Waited for before each request and after each answer, as a thread waits for a processor. */
+  /** Awaited before each request and after each answer, to simulate a thread waiting for a CPU. */
   readonly pause?: () => Promise<void>;
   /** The mount runs in a PID namespace of its own, and cannot see the ids of its callers. */
   readonly hidesPids?: boolean;
@@ -33,13 +33,13 @@ export interface Call {
   readonly caller: Caller;
   /** The first try has ended with ESTALE, so every name is looked up again. */
   readonly isRetry: boolean;
-  /** What it has used, to be released at its end. */
+  /** The inodes that the call holds, which are released when it ends. */
   readonly held: Inode[];
 }
 
 export class ModelKernel implements Kernel {
   readonly pageBytes: number;
-  /** Renames between directories take turns. */
+  /** Serializes renames between directories. */
   readonly renames = new Semaphore(1);
   readonly #clock: Pick<Clock, "monotonicMs">;
   readonly #pause: (() => Promise<void>) | undefined;
@@ -60,7 +60,7 @@ export class ModelKernel implements Kernel {
     this.#hidesPids = hidesPids;
   }
 
-  /** The id that the mount sees. */
+  /** The process id as the mount sees it. */
   pidOf(pid: number): number {
     return this.#hidesPids ? UNKNOWN_PID : pid;
   }
@@ -84,12 +84,12 @@ export class ModelKernel implements Kernel {
     return root;
   }
 
-  /** The nodes that it has not forgotten, without the root. */
+  /** Number of inodes that the kernel has not forgotten, excluding the root. */
   get nodeCount(): number {
     return this.#inodes.size - 1;
   }
 
-  /** To be read before a request whose answer has attributes. */
+  /** The attribute version counter. Read it before sending a request whose answer has attributes. */
   get counter(): number {
     return this.#counter;
   }
@@ -110,7 +110,7 @@ export class ModelKernel implements Kernel {
     return owner;
   }
 
-  /** Nobody waits for `work`, except `idle`. */
+  /** Runs `work` in the background. Only `idle` waits for it. */
   later(work: Promise<void>): void {
     const ended = work.finally(() => this.#background.delete(ended));
     this.#background.add(ended);
@@ -150,7 +150,7 @@ export class ModelKernel implements Kernel {
     await notice().finally(() => this.#notices.give());
   }
 
-  /** Forgets all that is not in use, as under pressure on memory. */
+  /** Evicts all unused cache entries, as under memory pressure. */
   dropCaches(directory = this.root): void {
     for (const [name, { inode }] of [...directory.entries]) {
       this.dropCaches(inode);
@@ -184,7 +184,7 @@ export class ModelKernel implements Kernel {
     if (this.#clock.monotonicMs() >= inode.modeValidUntilMs) await this.attributes(inode);
   }
 
-  /** The attributes, asked for if they have run out. */
+  /** Returns the cached attributes, or requests them if they have expired. */
   async attributes(inode: Inode): Promise<Stat> {
     if (this.#clock.monotonicMs() < inode.validUntilMs) return inode.stat;
     const askedAt = this.#counter;
@@ -196,8 +196,8 @@ export class ModelKernel implements Kernel {
   // ------------------------------------------------------------------------------------------------------ names
 
   /**
-   * What a name stands for. `isLocked`: the caller has the directory's lock. `isForced`: a name that has not run out is looked
-   * up, too. That a name is missing is never kept.
+   * Resolves a name to its inode. `isLocked`: the caller holds the directory's lock. `isForced`: look the name up even if its
+   * cache entry has not expired. Missing names are never cached.
    */
   async entry(
     call: Call,
@@ -239,7 +239,7 @@ export class ModelKernel implements Kernel {
     }
   }
 
-  /** Enters a name from an answer that counts a reference. */
+  /** Caches a name from an answer that increments the lookup count. */
   link(directory: Inode, name: string, stat: Stat, askedAt: number): Inode {
     const inode = this.#inodes.get(stat.node) ?? new Inode(stat);
     this.#inodes.set(stat.node, inode);
@@ -265,7 +265,7 @@ export class ModelKernel implements Kernel {
     if (dentry !== undefined) this.release(dentry.inode);
   }
 
-  /** The name is looked up when it is next used. */
+  /** Expires a cached name, so that it is looked up on its next use. */
   expire(directory: Inode, name: string): void {
     const dentry = directory.entries.get(name);
     if (dentry !== undefined) dentry.validUntilMs = Number.NEGATIVE_INFINITY;

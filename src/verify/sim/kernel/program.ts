@@ -235,7 +235,7 @@ export class Program {
     kernel.dropName(from.directory, from.name);
   }
 
-  /** A request that takes names from inodes. The caller has the locks of the directories. */
+  /** Sends a request that unlinks or renames entries. The caller must hold the locks of the directories. */
   async #change(
     places: readonly Place[],
     inodes: readonly Inode[],
@@ -306,7 +306,7 @@ export class Program {
     if (name === undefined) throw new MountError("EBUSY");
     let directory = kernel.root;
     const way = [directory];
-    await kernel.attributes(directory); // for the permissions
+    await kernel.attributes(directory); // the permission check needs the attributes
     for (const step of names) {
       const inode = await kernel.entry(call, directory, step);
       if (inode === undefined) throw new MountError("ENOENT");

@@ -1,8 +1,7 @@
 /**
- * Checks the promises of a mount. Opens and closes, exclusive creations, removals and renames go to the checker of histories as
- * the gets, puts and removals of registers. What is no operation of a register is checked here.
- *
- * As on a local disk, a program may see what another one on the same mount is still writing. Such a reading says less.
+ * Checks the guarantees of a mount. Opens and closes, exclusive creations, removals and renames go to the linearizability checker
+ * as gets, puts and removals of registers. Everything else is checked here. As on a local disk, a program may see what another
+ * program on the same mount is still writing, so such a read is checked less strictly.
  */
 import type { Violations } from "../violation.ts";
 import type { Change, Ledger, Listed, Reading } from "./ledger.ts";
@@ -66,7 +65,7 @@ export class Judge {
     return this.#of(reading.step.name).filter((change) => isBeside(change) && isOpenFile(change) && overlap(change, reading));
   }
 
-  /** A file is what one close has left, and never a mixture. */
+  /** A read must return the content of exactly one close, never a mixture. */
   #checkReading(reading: Reading): void {
     const { step, text, hasFollowed, callNs, returnNs } = reading;
     const beside = this.#beside(reading);
@@ -92,7 +91,7 @@ export class Judge {
     this.#violations.check(isWhole && (this.#files.get(LOG) ?? "").startsWith(text), "append", words);
   }
 
-  /** A change in place whose close has returned is never overwritten by one that has not seen it. */
+  /** An in-place change whose close has returned must never be overwritten by a change that did not see it. */
   #checkTable(): void {
     const byText = new Map(this.#of(TABLE).map((change) => [change.text, change]));
     const line = new Set<Change>();
@@ -120,7 +119,7 @@ export class Judge {
     }
   }
 
-  /** A rename that has returned has moved everything. One that was broken off may leave both names, but never none. */
+  /** A rename that returned must have moved everything. An interrupted rename may leave both names, but never neither. */
   #checkJobs(): void {
     const takes = this.#ledger.changes.filter(({ step, kind }) => step.kind === "take" && kind === "put");
     for (const [job, all] of Map.groupBy(takes, ({ step }) => step.name)) {
@@ -153,7 +152,10 @@ export class Judge {
   }
 }
 
-/** Every line is whole, and there once. One whose close has returned is there, after those that had returned before it. */
+/**
+ * Every appended line must be complete and appear once. A line whose close returned must be present, after the lines whose closes
+ * returned earlier.
+ */
 function validateLog(log: string, appends: readonly Change[]): string | undefined {
   const placed: Change[] = [];
   for (const line of log.match(/[^\n]*\n|[^\n]+/g) ?? []) {
@@ -172,7 +174,7 @@ function overlap(a: Span, b: Span): boolean {
   return a.callNs < b.returnNs && b.callNs < a.returnNs;
 }
 
-/** Whether it is made by writing to the file under its own name. */
+/** Whether the change writes to the file under its final name, rather than renaming another file. */
 function isOpenFile({ step: { kind } }: Change): boolean {
   return kind === "write" || kind === "patch" || kind === "append";
 }

@@ -6,7 +6,7 @@ import type { Step } from "./steps.ts";
 /** A change of a name. Until it has ended, its outcome is unknown. That stays so if its mount dies. */
 export interface Change {
   readonly step: Step;
-  /** The process that has made it. */
+  /** The process that made the change. */
   readonly host: string;
   readonly kind: "put" | "rm";
   readonly name: string;
@@ -17,7 +17,7 @@ export interface Change {
   readonly base?: string;
   readonly callNs: number;
   returnNs: number;
-  /** `conflict`: its close has returned ESTALE. `failed`: it was not made, for a reason that says nothing about this name. */
+  /** `conflict`: the close returned ESTALE. `failed`: the change was not made, for a reason unrelated to this name. */
   outcome: "unknown" | "ok" | "conflict" | "failed" | Refusal;
 }
 
@@ -27,7 +27,10 @@ export interface Reading {
   readonly host: string;
   /** Undefined: the file is missing. */
   readonly text: string | undefined;
-  /** Meanwhile, an open file of its mount has moved on to a newer version, as for `tail -f`. So it may have parts of both. */
+  /**
+   * True if an open file of the same mount switched to a newer version during the read, as for `tail -f`. The text may then mix
+   * both versions.
+   */
   readonly hasFollowed: boolean;
   readonly callNs: number;
   readonly returnNs: number;

@@ -19,9 +19,12 @@ import { TABLE } from "./steps.ts";
 
 /** A quarter of a chunk. */
 const PAGE_BYTES = 64;
-/** A thread that has to wait for a processor does so for up to this long. */
+/** Maximum simulated delay of a thread that waits for a CPU. */
 const SCHEDULING_MS = 3;
-/** A mount waits long for an answer on a connection that stays. So its links must not lose one, as real ones do not. */
+/**
+ * A mount waits a long time for an answer on an open connection. So simulated links resend lost messages after this time, as TCP
+ * does.
+ */
 const RESEND_MS = 200;
 /** Shorter than many freezes and cuts, so that live holders lose their locks. */
 const LEASE_MS = 1_000;
@@ -29,7 +32,7 @@ const LEASE_MS = 1_000;
 export class Machine {
   readonly host: ClientHost;
   readonly proc: SimProcess;
-  /** Undefined: it has no mount. */
+  /** Undefined if this machine has no mount. */
   readonly kernel: ModelKernel | undefined;
   /** How often the mount has told the kernel to drop the pages of an open file. */
   notices = 0;
@@ -40,7 +43,7 @@ export class Machine {
   readonly #spool: MemorySpool;
   readonly #locks = new Map<string, Semaphore>();
 
-  /** `ready` is called when programs can run. If it cannot start, it dies. */
+  /** `ready` is called when programs can run. If the process cannot start, the machine is killed. */
   constructor(
     { cluster, violations }: { readonly cluster: SimCluster; readonly violations: Violations },
     shape: MountShape,
@@ -117,7 +120,7 @@ export class Machine {
     this.#cluster.runtime.timers.after(2 * LEASE_MS, () => this.#cluster.thaw(this.host));
   }
 
-  /** As with a lock that holds within one mount. Without it, two writers would share their pages. */
+  /** Runs `work` under a lock that is local to this mount. Without it, two writers would share their cached pages. */
   async locked<T>(name: string, work: () => Promise<T>): Promise<T> {
     const lock = this.#locks.get(name) ?? new Semaphore(1);
     this.#locks.set(name, lock);
@@ -125,13 +128,13 @@ export class Machine {
     return await work().finally(() => lock.give());
   }
 
-  /** What the mount still holds after the kernel has forgotten everything. For when its programs have ended. */
+  /** Describes what the mount still holds after the kernel has forgotten everything. Call it after all programs have ended. */
   async leak(): Promise<string | undefined> {
     const { kernel } = this;
     if (kernel === undefined) return undefined;
     await kernel.idle();
     kernel.dropCaches();
-    // Nodes are numbered as they come, so this is the highest.
+    // Nodes are numbered sequentially, so a new node has the highest number.
     const { node: last } = await new Program(kernel).stat(TABLE);
     kernel.dropCaches();
     if (kernel.nodeCount > 0) throw new Error("the kernel forgets all that is not in use");

@@ -47,7 +47,7 @@ abstract class Performance {
     return ledger.begin({ step, host: machine.host.name, kind, name: step.name, text: undefined, ...more });
   }
 
-  /** Ends a change as its call does. `answers`: what the errors that are answers mean. */
+  /** Records the outcome of a change from the result of its call. `answers` maps the expected errors to outcomes. */
   protected async settle(
     change: Change,
     call: Promise<unknown>,
@@ -87,7 +87,7 @@ abstract class Performance {
   }
 }
 
-/** By a program that uses the library. It reads instead of what only mounts do. */
+/** Performs a step through the client library. Steps that only mounts can do are replaced by reads. */
 export class PlainPerformance extends Performance {
   readonly #client: Client;
 
@@ -233,7 +233,10 @@ export class MountedPerformance extends Performance {
     return undefined;
   }
 
-  /** In two pieces, which may come in the wrong order. Sometimes it begins as a shell does for `> file`, or with a child. */
+  /**
+   * Writes a file in two pieces, possibly out of order. Sometimes it begins as a shell does for `> file`, or with a child
+   * process.
+   */
   async #write(): Promise<Ending> {
     const { name, index, sizeBytes, choice } = this.step;
     const text = textOf(index, sizeBytes);
@@ -318,7 +321,7 @@ export class MountedPerformance extends Performance {
     const answers: Partial<Record<Errno, Ending>> =
       step.kind === "take" ? { ENOENT: "not-found" } : put.precondition ? { EEXIST: "exists" } : {};
     const ending = await this.answer(this.#program.rename(from, put.name, put.precondition === undefined), answers);
-    // Others take a mover for dead if it is held up for this long. It may then leave a second copy (P47).
+    // Other mounts consider a mover dead if it is delayed for this long. The move may then leave a second copy (P47).
     if (step.kind === "take" && clock.monotonicMs() - startedMs >= CLAIM_WATCHED_MS) return ending;
     ledger.end(removal, ending === "exists" ? "failed" : ending);
     ledger.end(put, ending === "not-found" ? "failed" : ending);

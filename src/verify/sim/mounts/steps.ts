@@ -4,13 +4,13 @@
  */
 import { between, type Plan, type PlannedOperation, pick, stream, weighted } from "../plan.ts";
 
-/** Written as a whole, replaced by renames, and removed. */
+/** Files that are written as a whole, replaced by renames, and removed. */
 export const FILES = ["file-a", "file-b"];
-/** Only appended to. */
+/** A file that is only appended to. */
 export const LOG = "log";
-/** Only changed in place. */
+/** A file that is only changed in place. */
 export const TABLE = "table";
-/** Created exclusively, and removed. */
+/** A file that is created exclusively, and removed. */
 const LOCK = "lock";
 const LOCK_DIRECTORY = "lock.d";
 /** So many operations in a row rename the same job, each to a name of its own. */
@@ -37,7 +37,7 @@ const WEIGHTS = {
 export type StepKind = keyof typeof WEIGHTS;
 const KINDS = Object.keys(WEIGHTS) as readonly StepKind[];
 
-/** The calls that must have one winner seldom meet by chance. */
+/** Share of the steps of each kind that get a concurrent rival, because calls that must have one winner seldom race by chance. */
 const RIVAL_SHARES: Partial<Readonly<Record<StepKind, number>>> = {
   lock: 0.4,
   "lock-by-rename": 0.7,
@@ -49,7 +49,7 @@ const RIVAL_SHARES: Partial<Readonly<Record<StepKind, number>>> = {
 };
 /** Added to the index of a step, it gives the index and the program of its rival. */
 const RIVAL_FROM = 100_000;
-/** The same for a child process. */
+/** Added to the index of a step, it gives the id of the step's child process. */
 const CHILD_FROM = 200_000;
 
 /** The machine of each program. 0 has the library, and no mount. */
@@ -80,7 +80,7 @@ export function stepsOf({ options: { seed }, operations }: Plan): readonly Step[
     const file = pick(files, random.unit());
     const any = pick(used, random.unit());
     const hasRival = random.unit() < (RIVAL_SHARES[kind] ?? 0);
-    // Half of the races to create a name have one that is sure to be free.
+    // Half of the races to create a name use a fresh name, which is certainly free.
     const isOwn = hasRival && choice < 0.5 && (kind === "lock" || kind === "lock-by-rename" || kind === "mkdir");
     const name = nameOf(kind, index, file, FILES.includes(any) ? file : any) + (isOwn ? `-${index}` : "");
     const holdMs = random.unit() < 0.02 ? 1_200 : pick([0, 0, 2, 20], random.unit());
@@ -140,7 +140,7 @@ export function filesOfJob(job: string): ReadonlyMap<string, string> {
   return new Map(rests.map((rest) => [rest, textOf(job + rest, rest === "/small" ? 20 : 300)]));
 }
 
-/** Every part of it says who wrote it, and where it belongs. */
+/** Generates content in which every part identifies its writer and its offset. */
 export function textOf(writer: number | string, sizeBytes: number): string {
   let text = "";
   while (text.length < sizeBytes) text += `${writer}.${text.length}|`;

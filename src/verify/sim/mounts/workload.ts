@@ -19,10 +19,10 @@ import { FILES, filesOfJob, LOG, rivalOf, type Step, stepsOf, TABLE, textOf } fr
 
 /** A process that has died is started again after this time. */
 const RESTART_MS = 100;
-/** For what happens before the faults, and for each part of what happens after them. */
+/** Time limit for the setup before the faults, and for each phase of the checks after them. */
 const CALM_MS_MAX = 40_000;
 const LISTING_PAUSE_MS = 200;
-/** Longer than an attempt goes on after its client has given it up. */
+/** Longer than an attempt can continue after its client has abandoned it. */
 const LEFTOVERS_MS = 5_000;
 
 export class MountWorkload {
@@ -32,7 +32,7 @@ export class MountWorkload {
   readonly #lockSteps: LockSteps;
   readonly #steps: readonly Step[];
   readonly #waiting = new Set<number>();
-  /** Those that are ready, by number. */
+  /** The machines that are ready, by number. */
   readonly #machines = new Map<number, Machine>();
 
   constructor(parts: WorkloadParts, shape: MountShape) {
@@ -135,7 +135,7 @@ export class MountWorkload {
         violations.check(error.errno === "EIO" && this.#shape.mayFail, "failure", () => `${describe(step)} got ${words}`);
       else if (kernel !== undefined || codeOf(error) === undefined)
         violations.found("bug", `${describe(step)} threw ${error instanceof Error ? error.stack : words}`);
-      // A close would commit a part of the file, about which nothing is promised.
+      // A close would commit a partly written file, for which there is no guarantee.
       if (thrown instanceof BrokenOff) machine.kill();
     }
   }

@@ -20,7 +20,7 @@ import type { Trace } from "../trace.ts";
 import type { Violations } from "../violation.ts";
 
 const PAUSE_MS_MAX = 600;
-/** With these, nobody has decided, and a command may still be carried out later. */
+/** After these errors the outcome is unknown: the command may still be executed later. */
 const UNDECIDED: ReadonlySet<string | undefined> = new Set([
   "CLUSTER_UNREACHABLE",
   "CLUSTER_WAITING",

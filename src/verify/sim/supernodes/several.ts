@@ -15,7 +15,7 @@ import { Operator } from "./operator.ts";
 import { Watcher } from "./watcher.ts";
 
 const GROWTH_MS = 10_000;
-/** Lost calls time out. Then members that were struck off end and join again, and the voters change twice. */
+/** Time for lost calls to time out, for removed members to exit and join again, and for the voters to change twice. */
 const SETTLING_MS = 20_000;
 /** A reader whose position no member knows waits for a minute before it is told of a gap. */
 const WATCHING_MS = 75_000;

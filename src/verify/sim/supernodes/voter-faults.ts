@@ -21,7 +21,7 @@ const LOOK_MS = 20;
 const VOTES_MAX = 12;
 /** Long enough for a start and a take-over. */
 const CALM_MS = 4_000;
-/** A new SuperNode may end with these, and is started again. */
+/** Errors with which a joining SuperNode may exit. It is then started again. */
 const NOT_ADMITTED: ReadonlySet<string | undefined> = new Set(["CLUSTER_UNREACHABLE", "WRONG_STATE", "STORAGE_FULL"]);
 
 export interface VoterFaultsParts {
@@ -42,9 +42,11 @@ export class VoterFaults {
   readonly #off = new Set<SuperHost>();
   /** The disks of members that were removed, as the operator was told. */
   readonly #removed = new Set<string>();
-  /** A removal may make any member the only voter, until it has ended. So no disk may be lost meanwhile. */
+  /**
+   * Number of removals in progress. A removal may temporarily make any member the only voter, so no disk may be lost meanwhile.
+   */
   #removals = 0;
-  /** A directory is about to be put back, or the majority is lost. Then the operator does nothing else to members. */
+  /** True while a directory is being restored or the majority is lost. The operator then does nothing else to members. */
   #isBusy = false;
   #over = false;
   readonly #onVote = new Set<() => void>();
@@ -110,7 +112,7 @@ export class VoterFaults {
     else this.#later(LOOK_MS, () => this.#when(holds, run));
   }
 
-  /** It is killed, loses power or its catalogue, dies at any await, or says good-bye. */
+  /** The SuperNode is killed, loses power or its catalogue, dies at an arbitrary await, or shuts down cleanly. */
   #crash({ index, forMs, choices: [whom, how, when] }: PlannedFault): Heal | undefined {
     const cluster = this.#cluster;
     const host = this.#host(whom);
@@ -129,7 +131,7 @@ export class VoterFaults {
     return () => this.#restart(host);
   }
 
-  /** From everybody, from the other members, or from one of them, perhaps in one direction only. */
+  /** Cuts a SuperNode off from all hosts, from the other members, or from one of them, possibly in one direction only. */
   #cut({ name }: SuperHost, { index, choices: [, how, which, way] }: PlannedFault): Heal | undefined {
     const { cuts, superHosts } = this.#cluster;
     const members = superHosts.map((host) => host.name).filter((other) => other !== name);
@@ -213,7 +215,7 @@ export class VoterFaults {
     return () => this.#restart(host);
   }
 
-  /** What P26 and P32 need when votes are lost: a DataNode that answers has the newest map. */
+  /** True if a reachable DataNode has the newest map, which P26 and P32 require when votes are lost. */
   #dataNodeKnows(): boolean {
     const { newest } = this.#parts.maps;
     return this.#cluster.dataHosts.some(({ node, disk: { store } }) => {
@@ -253,7 +255,7 @@ export class VoterFaults {
         done();
         if (this.#over) return;
         this.#parts.trace.event(`${host.name} gets an older copy of its directory`);
-        // A leader that ran on could count the forgetful voter for a term that is over, and so could a candidate.
+        // A leader or candidate that kept running could count the restored voter for a term that is over.
         const { superHost: leader } = cluster;
         this.#off.add(leader);
         for (const one of cluster.superHosts) cluster.kill(one, "kill");
@@ -318,7 +320,7 @@ export class VoterFaults {
     this.#restart(host);
   }
 
-  /** A SuperNode has ended by itself. Only one that is no member may do so. */
+  /** Called when a SuperNode has exited on its own. Only a non-member may do so. */
   ended(host: SuperHost, error: unknown): void {
     const { maps, violations } = this.#parts;
     const code = codeOf(error);
@@ -327,12 +329,15 @@ export class VoterFaults {
     } else if (code !== "SUPERSEDED" || memberWith(maps.newest, host.diskId) !== undefined) {
       violations.found("liveness", `${host.name} has ended: ${messageOf(error)}`);
     } else if (this.#isBusy) {
-      this.#cluster.wipeSuperNode(host); // it was struck off
+      this.#cluster.wipeSuperNode(host); // it was removed from the members
       this.#later(RESTART_MS, () => this.#restart(host));
     } else this.#bury(host);
   }
 
-  /** If a new SuperNode was told to join only such as are gone now, the operator starts it again with other addresses. */
+  /**
+   * Removes a SuperNode's machine. If a new SuperNode was only given addresses that are now gone, the operator restarts it with
+   * others.
+   */
   #bury(gone: SuperHost): void {
     const cluster = this.#cluster;
     cluster.burySuperNode(gone);

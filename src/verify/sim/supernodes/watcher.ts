@@ -13,7 +13,7 @@ import { DIRECTORY } from "../operations.ts";
 import type { Trace } from "../trace.ts";
 import type { Violations } from "../violation.ts";
 
-/** Share of the events after which it begins again. */
+/** Share of the events after which the watcher restarts. */
 const RESTART_SHARE = 0.1;
 const NOT_KEPT = /^versions? (\d+)(?: to (\d+))? of (\S+) (?:is|are) not kept any more$/;
 
@@ -21,10 +21,10 @@ export class Watcher {
   readonly host: ClientHost;
   readonly #cluster: SimCluster;
   readonly #trace: Trace;
-  /** As in "/d/a@3". */
+  /** The versions that the watcher was told of, as in "/d/a@3". */
   readonly #told = new Set<string>();
   #position: string | undefined;
-  /** It was told that no SuperNode knows its position. Then only the versions that are kept follow. */
+  /** True if the watcher was told that no SuperNode knows its position. It then only gets the versions that are still kept. */
   #startedOver = false;
 
   constructor(cluster: SimCluster, violations: Violations, trace: Trace) {
@@ -66,7 +66,7 @@ export class Watcher {
     for (let version = Number(first); version <= Number(last); version += 1) this.#told.add(`${path}@${version}`);
   }
 
-  /** A version of which it has heard nothing. Undefined if there is none. The replicas must agree. */
+  /** Returns a version that the watcher missed, or undefined if there is none. The replicas must have converged. */
   missed(paths: readonly Path[]): string | undefined {
     for (const path of paths) {
       const head = agreedHead(this.#cluster, path);
