@@ -31,7 +31,7 @@ function runOf(...stores: StoreResult[]): Run {
   };
 }
 
-const betterRows = (run: Run) => /## Where others are better\n\n(.*?)\n\n/s.exec(formatPage(run))?.[1]?.split("\n");
+const betterRows = (run: Run) => formatPage(run).match(/^\|.*\*\*.*$/gm);
 
 test("the page has the median of the rounds, and large objects in MiB/s", () => {
   const page = formatPage(runOf(store("qdfs", "s3", [9000, 1234, 100]), store("Other", "s3", [20])));
@@ -40,17 +40,17 @@ test("the page has the median of the rounds, and large objects in MiB/s", () => 
   expect(page).toContain("| put 64 MiB, 1 at a time, MiB/s | – | – |");
 });
 
-test("others are better with a higher rate or a lower cost, through the same interface", () => {
+test("others are bold with a higher rate or a lower cost, through the same interface", () => {
   const others = [
     store("Fast", "s3", [200]),
     store("Small", "s3", [50], { memoryMib: { idle: 10 } }),
     store("Own", "own", [300]),
   ];
-  expect(betterRows(runOf(store("qdfs", "s3", [100]), store("qdfs", "own", [400]), ...others))?.slice(2)).toEqual([
-    "| S3: put 4 KiB, 32 at a time, per second | 100 | Fast 200 |",
-    "| S3: memory when idle, MiB | 50 | Small 10 |",
+  expect(betterRows(runOf(store("qdfs", "s3", [100]), store("qdfs", "own", [400]), ...others))).toEqual([
+    "| put 4 KiB, 32 at a time, per second | 100 | **200** | 50 |",
+    "| memory when idle, MiB | 50 | 50 | **10** |",
   ]);
-  expect(betterRows(runOf(store("qdfs", "s3", [100]), store("Equal", "s3", [100])))).toEqual(["In no row of this run."]);
+  expect(betterRows(runOf(store("qdfs", "s3", [100]), store("Equal", "s3", [100])))).toBeNull();
 });
 
 test("the page says when operations failed, and when a writer waited until the node was back", () => {

@@ -102,26 +102,18 @@ function rowsOf(settings: Settings): readonly Row[] {
 
 const qdfsOf = ({ stores }: Run, api: Api) => stores.find((store) => store.api === api && store.name === "qdfs");
 
+/** The figures of all stores with this interface. Those that are better than the figure of qdfs are bold. */
 function figuresTable(run: Run, api: Api): readonly string[] {
   const stores = run.stores.filter((store) => store.api === api);
-  const rows = rowsOf(run.settings).map((row) => [row.title, ...stores.map((store) => formatCell(row, store))]);
+  const cell = (row: Row, store: StoreResult): string =>
+    isBetter(row, store, qdfsOf(run, api)) ? `**${formatCell(row, store)}**` : formatCell(row, store);
+  const rows = rowsOf(run.settings).map((row) => [row.title, ...stores.map((store) => cell(row, store))]);
   return markdownTable(["", ...stores.map(({ name }) => name)], rows);
 }
 
-/** The rows in which another store beats qdfs through the same kind of interface. */
-function othersBetter(run: Run): readonly (readonly string[])[] {
-  return (["s3", "own"] as const).flatMap((api) =>
-    rowsOf(run.settings).flatMap((row) => {
-      const qdfs = qdfsOf(run, api);
-      const ours = measured(row, qdfs);
-      const better = run.stores.filter((store) => {
-        const theirs = store.api === api ? measured(row, store) : undefined;
-        return ours !== undefined && theirs !== undefined && (row.better === "more" ? theirs > ours : theirs < ours);
-      });
-      const others = better.map((store) => `${store.name} ${formatCell(row, store)}`).join("; ");
-      return better.length === 0 ? [] : [[`${API_NAMES[api]}: ${row.title}`, formatCell(row, qdfs), others]];
-    }),
-  );
+function isBetter(row: Row, store: StoreResult, qdfs: StoreResult | undefined): boolean {
+  const [theirs, ours] = [measured(row, store), measured(row, qdfs)];
+  return ours !== undefined && theirs !== undefined && (row.better === "more" ? theirs > ours : theirs < ours);
 }
 
 function formatFailures({ stores }: Run): string {
@@ -134,17 +126,15 @@ function formatFailures({ stores }: Run): string {
 
 export function formatPage(run: Run): string {
   const { machine, settings, stores, commands } = run;
-  const better = othersBetter(run);
   const blocks: readonly Block[] = [
     ["# Performance", "", "<!-- `npm run bench` writes this page. Its text is in src/tools/bench/page.ts. -->"],
     wrap(`All figures are from one run of \`npm run bench\` on one Linux machine with ${machine.cores} cores (${machine.processor}) and
       ${formatRoundSize(machine.memoryBytes)} of memory. Its disk has ${machine.fileSystem}, and flushes 4 KiB in
-      ${formatNumber(machine.flushMs)} ms. All servers and the client share these cores and this disk, and talk without TLS. So the
-      figures compare what an operation costs; a cluster of several machines has more of everything, and a network in between.
+      ${formatNumber(machine.flushMs)} ms. All servers and the client share these cores and this disk, and communicate without TLS. So the figures compare the cost of an operation. A cluster of several machines has more CPUs and disks, but also network latency.
       Measure your own with \`qdfs bench\`.`),
     ["## The stores"],
     wrap(
-      "They do not promise the same. A store that flushes nothing has less to do, and can lose acknowledged writes when the power fails.",
+      "The stores give different durability guarantees. A store that flushes nothing has less to do, and can lose acknowledged writes when the power fails.",
     ),
     markdownTable(
       ["store", "version", "through", "processes", "copies", "flushed before a put is answered"],
@@ -152,19 +142,17 @@ export function formatPage(run: Run): string {
     ),
     ["## Through S3"],
     wrap(
-      "The client is Bun's. It talks to one gateway or server, and sends each object in one request. MinIO is a single server here: it sends nothing to others, and has no node that could fail.",
+      "Bold figures are better than those of qdfs. The client is Bun's S3 client. It talks to one gateway or server, and sends each object in one request. MinIO is a single server here: it does not replicate over the network, and has no node that could fail.",
     ),
     figuresTable(run, "s3"),
     ["## With their own clients"],
-    wrap(`The clients are what a TypeScript program gets: the library of qdfs, and \`@grpc/grpc-js\` for etcd, whose client for Go may be faster. All gets are
-      linearizable. etcd is not made for large values, and gets none.`),
+    wrap(`Bold figures are better than those of qdfs. The clients are those for TypeScript: the library of qdfs, and \`@grpc/grpc-js\` for etcd, whose client for Go may be faster. All gets are
+      linearizable. etcd is not designed for large values, so it is not measured with them.`),
     figuresTable(run, "own"),
-    ["## Where others are better"],
-    better.length === 0 ? ["In no row of this run."] : markdownTable(["", "qdfs", "better"], better),
     ...(run.largeObjects ? largeObjectBlocks(run.largeObjects) : []),
     ...(run.mounts ? mountBlocks(run.mounts) : []),
     ["## Commands"],
-    wrap(`From the start of the process to its end. The directory has ${formatNumber(settings.treeFiles)} files of
+    wrap(`Each time is measured from the start of the process to its exit. The directory has ${formatNumber(settings.treeFiles)} files of
       ${formatRoundSize(settings.sizes[0].bytes)}.`),
     markdownTable(
       ["command", "ms"],
@@ -174,8 +162,8 @@ export function formatPage(run: Run): string {
     ["## Method"],
     [
       `* Rates and times are medians of ${settings.rounds} rounds, in which the stores take turns. A load lasts
-        ${formatNumber(settings.durationMs / 1000)} s, and then until its last answer. Small differences are noise. ${formatFailures(run)}`,
-      `* Each put makes a new object with random bytes of its own. Gets read objects that are in the page cache. After each load of
+        ${formatNumber(settings.durationMs / 1000)} s, plus the time until its last response. Small differences are noise. ${formatFailures(run)}`,
+      `* Each put makes a new object with unique random content. Gets read objects that are in the page cache. After each load of
         puts the file system is flushed, outside the measured time.`,
       `* About 20 a second, one at a time, is what TCP's delayed acknowledgement of 40 ms allows. A store with such a figure is
         probably waiting for that, with this client on loopback, and may be much faster in your setup.`,
@@ -197,9 +185,8 @@ const LIMITS = [
   `* **Small files** cost CPU time. Operations that arrive together share their messages and their flush, so one process with
     many in flight is cheaper than many processes with one each.`,
   `* **One put at a time** waits for four messages and a flush. It also writes whole pages of the database, of 16 KiB each.`,
-  `* **Large files** are written N times, past the page cache where that is possible. With an erasure code, too:
-    the replicas code them afterwards. A get of a coded chunk asks a replica and then k holders.`,
-  `* **S3** adds one process to the way of every byte, and an MD5 to every put.`,
+  `* **Large files** are written N times, bypassing the page cache where possible. This also holds with erasure coding, because the replicas encode the chunks afterwards. A get of a coded chunk asks a replica and then k holders.`,
+  `* **S3** routes every byte through one more process, and computes an MD5 for every put.`,
   `* **Writers of one file** are serialized, because versions are numbered without gaps. Up to eleven of them share one round.`,
   `* **Overwriting** costs more than creating: the file names its earlier versions, and the bytes of the oldest must be deleted.`,
   `* **TLS and encrypted disks** cost most in gets of large files. Without them, the kernel sends a chunk straight from its file.`,
