@@ -127,6 +127,16 @@ export function codeOf(error: unknown): ErrorCode | undefined {
   return error instanceof QdfsError ? error.code : undefined;
 }
 
+/** For `promise.catch(ignoreFailure)`: an operating failure becomes undefined, and a bug is thrown again. */
+export function ignoreFailure(error: unknown): undefined {
+  if (codeOf(error) === undefined) throw error;
+}
+
+/** True if a conditional write has failed because another writer came first. Nothing was done, so it can be retried. */
+export function lostRace(error: unknown): boolean {
+  return codeOf(error) === "VERSION_DIFFERS" || codeOf(error) === "ALREADY_EXISTS";
+}
+
 /** True for codes that guarantee that nothing was done and nothing will be. */
 export function isDefinite(code: ErrorCode): boolean {
   return ERRORS[code].retry !== "check" && code !== "BUG";

@@ -12,14 +12,13 @@
  * a bucket checks again after that second, and restores the bucket if something has been written.
  */
 
-import { codeOf } from "../base/errors.ts";
+import { codeOf, lostRace } from "../base/errors.ts";
 import { ROOT } from "../base/path.ts";
 import { bucketName, fileOf, markerOf, multipartIdOf, policyName } from "../base/register-name.ts";
 import { shellCommand } from "../base/shell.ts";
 import { sleep } from "../base/sleep.ts";
 import type { Client } from "../client/client.ts";
 import type { NamesOptions, VersionId } from "../client/objects.ts";
-import type { FileVersion } from "../client/types.ts";
 import { VERSIONS_LEVEL } from "../cluster/format-level.ts";
 import { storeLevelOf } from "../cluster/store-level.ts";
 import type { Periods } from "../cluster/versioning.ts";
@@ -38,7 +37,7 @@ import {
   type ObjectLock,
   trashNeededBy,
 } from "./settings.ts";
-import { lostRace, unchanged } from "./unchanged.ts";
+import { StoredValue } from "./stored-value.ts";
 import { currentVersion, hasBegun, statusOf, storedId, switched } from "./versions.ts";
 
 /** Retry limit for conflicting changes of the settings. Each conflict means that another change succeeded. */
@@ -50,12 +49,6 @@ export interface Bucket extends BucketSettings {
 
 /** Gets the settings before the change, and returns the settings that change. */
 type Change = (before: BucketSettings) => Partial<BucketSettings>;
-
-/** The settings in their register. */
-interface Stored {
-  readonly settings: BucketSettings;
-  readonly version: FileVersion;
-}
 
 interface Directory {
   /** The default settings, with the time of the directory. */
@@ -97,7 +90,7 @@ export class Buckets {
 
   /** As `settings`, but not from the cache. */
   async readSettings(name: string): Promise<BucketSettings | undefined> {
-    return (await this.#stored(name))?.settings;
+    return (await this.#stored(name).read())?.value;
   }
 
   /** Checks after each write of an object that its bucket still exists. @throws BucketError NoSuchBucket: the write was undone */
@@ -122,22 +115,13 @@ export class Buckets {
     return (await this.settings(name))?.versioned ?? [];
   }
 
-  async #stored(name: string): Promise<Stored | undefined> {
-    try {
-      const { bytes, version } = await this.#client.read(bucketName(`/${name}`));
-      return { settings: decodeSettings(bytes), version };
-    } catch (error) {
-      if (codeOf(error) === "NOT_FOUND") return undefined;
-      throw error;
-    }
-  }
-
-  /** Stores settings in place of `before`. Fails if another client has changed them since (lostRace). */
-  async #store(name: string, settings: BucketSettings, before: Stored | undefined, by: string): Promise<void> {
-    const { bytes, isPacked } = encodeSettings(settings);
-    if (isPacked) await this.#client.requireStoreLevel(1, "a bucket can have so many rules");
-    await this.#client.put(bucketName(`/${name}`), bytes, { ...unchanged(before?.version), by });
-    this.#settings.forget(name);
+  #stored(name: string): StoredValue<BucketSettings> {
+    const encode = async (settings: BucketSettings): Promise<Uint8Array> => {
+      const { bytes, isPacked } = encodeSettings(settings);
+      if (isPacked) await this.#client.requireStoreLevel(1, "a bucket can have so many rules");
+      return bytes;
+    };
+    return new StoredValue(this.#client, bucketName(`/${name}`), { encode, decode: decodeSettings });
   }
 
   /** The settings of a bucket that was made as a directory. @throws BucketError NoSuchBucket */
@@ -212,12 +196,13 @@ export class Buckets {
       );
     if ((await this.#directory(name)) !== undefined) throw alreadyOwned(name);
     if (hasLock) await this.#requireLevel();
-    const left = await this.#stored(name);
-    const settings = await this.#firstSettings(name, left?.settings, hasLock);
+    const left = await this.#stored(name).read();
+    const settings = await this.#firstSettings(name, left?.value, hasLock);
     try {
       // The directory comes first, so that a crash in between leaves a bucket that is listed.
       await this.#client.makeDirectory(`/${name}`, { by });
-      await this.#store(name, { ...settings, ...more }, left, by);
+      await this.#stored(name).replace(left, { ...settings, ...more }, by);
+      this.#settings.forget(name);
     } catch (error) {
       // Another client created it at the same time, or the directory has only just become visible.
       throw lostRace(error) ? alreadyOwned(name) : error;
@@ -287,19 +272,16 @@ export class Buckets {
 
   /** Other gateways see the change within a second. @throws BucketError NoSuchBucket, InvalidRequest: too many rules */
   async change(name: string, changed: Change, by: string): Promise<BucketSettings> {
-    for (let tries = 1; ; tries += 1) {
-      const before = await this.#stored(name);
-      const settings = before?.settings ?? (await this.require(name));
+    const next = async (before: BucketSettings | undefined): Promise<BucketSettings> => {
+      const settings = before ?? (await this.require(name));
       const after = { ...settings, ...changed(settings) };
       requireTrashIfNeeded(name, settings, after);
-      try {
-        await this.#store(name, after, before, by);
-        return after;
-      } catch (error) {
-        if (!lostRace(error)) throw error;
-        if (tries === CHANGE_TRIES_MAX) throw new BucketError("ServiceUnavailable", "Too many others are changing the bucket.");
-      }
-    }
+      return after;
+    };
+    const exhausted = () => new BucketError("ServiceUnavailable", "Too many others are changing the bucket.");
+    const stored = await this.#stored(name).update(next, { by, limit: CHANGE_TRIES_MAX, exhausted });
+    this.#settings.forget(name);
+    return stored;
   }
 
   /**
@@ -346,7 +328,8 @@ export class Buckets {
   async #putBack(name: string, settings: BucketSettings, by: string): Promise<boolean> {
     await this.makeDirectory(name, by);
     try {
-      await this.#store(name, settings, undefined, by);
+      await this.#stored(name).replace(undefined, settings, by);
+      this.#settings.forget(name);
       return true;
     } catch (error) {
       if (!lostRace(error)) throw error;
@@ -384,7 +367,7 @@ export class Buckets {
     for await (const { path, directory } of listing) if (directory && !path.includes("/", 1)) names.push(path.slice(1));
     requireComplete(listing.incomplete);
     const found = names.map(async (name): Promise<readonly Bucket[]> => {
-      const { settings } = (await this.#stored(name)) ?? (await this.#directory(name)) ?? {};
+      const settings = (await this.readSettings(name)) ?? (await this.#directory(name))?.settings;
       return settings === undefined ? [] : [{ name, ...settings }];
     });
     return (await Promise.all(found)).flat();

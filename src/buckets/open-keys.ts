@@ -1,9 +1,10 @@
 /** The access keys of an open cluster. A register holds them for all gateways. Each key may do everything. */
-import { codeOf, QdfsError } from "../base/errors.ts";
+
+import * as v from "valibot";
 import { ACCESS_KEYS } from "../base/register-name.ts";
 import type { Client } from "../client/client.ts";
 import type { Random } from "../ports.ts";
-import { lostRace, unchanged } from "./unchanged.ts";
+import { json, StoredValue } from "./stored-value.ts";
 
 export interface AccessKey {
   readonly accessKey: string;
@@ -39,52 +40,27 @@ export function isSameKey(a: AccessKey, b: AccessKey): boolean {
   return a.accessKey === b.accessKey && a.secretKey === b.secretKey;
 }
 
-/** Undefined: no gateway has run yet. @throws QdfsError CORRUPT */
-export async function readOpenKeys(client: Client, timeoutMs?: number): Promise<readonly OpenKey[] | undefined> {
-  return (await read(client, timeoutMs))?.keys;
+const Key = v.object({ accessKey: v.string(), secretKey: v.string() });
+/** `v.custom` returns each key as it is stored, with any fields of a newer release. */
+const StoredKeys = v.object({ keys: v.pipe(v.array(v.custom<OpenKey>((key) => v.is(Key, key))), v.readonly()) });
+
+function storedKeys(client: Client) {
+  return new StoredValue(client, ACCESS_KEYS, json(StoredKeys, "the stored access keys"));
 }
 
-/** Retry limit for conflicting changes of the keys. Each conflict means that another change succeeded. */
-const CHANGE_TRIES_MAX = 100;
+/** Undefined: no gateway has run yet. @throws QdfsError CORRUPT */
+export async function readOpenKeys(client: Client, timeoutMs?: number): Promise<readonly OpenKey[] | undefined> {
+  return (await storedKeys(client).read(timeoutMs))?.value.keys;
+}
 
 /** Returns the keys after the change. @throws QdfsError CORRUPT, and what `changed` throws */
 export async function changeOpenKeys(
   client: Client,
   changed: (before: readonly OpenKey[] | undefined) => readonly OpenKey[],
 ): Promise<readonly OpenKey[]> {
-  for (let tries = 1; ; tries += 1) {
-    const stored = await read(client);
-    const keys = changed(stored?.keys);
-    if (JSON.stringify(keys) === JSON.stringify(stored?.keys)) return keys;
-    try {
-      await client.put(ACCESS_KEYS, new TextEncoder().encode(JSON.stringify({ keys })), unchanged(stored?.version));
-      return keys;
-    } catch (error) {
-      if (!lostRace(error) || tries === CHANGE_TRIES_MAX) throw error;
-    }
-  }
-}
-
-async function read(client: Client, timeoutMs?: number) {
-  try {
-    const { bytes, version } = await client.read(ACCESS_KEYS, timeoutMs === undefined ? {} : { timeoutMs });
-    return { keys: parseKeys(new TextDecoder().decode(bytes)), version };
-  } catch (error) {
-    if (codeOf(error) === "NOT_FOUND") return undefined;
-    throw error;
-  }
-}
-
-function parseKeys(text: string): readonly OpenKey[] {
-  const parsed: unknown = JSON.parse(text);
-  if (typeof parsed === "object" && parsed !== null && "keys" in parsed && Array.isArray(parsed.keys)) {
-    const keys: readonly unknown[] = parsed.keys;
-    if (keys.every(isKey)) return keys;
-  }
-  throw new QdfsError("CORRUPT", "the stored access keys cannot be read");
-}
-
-function isKey(value: unknown): value is AccessKey {
-  if (typeof value !== "object" || value === null || !("accessKey" in value) || !("secretKey" in value)) return false;
-  return typeof value.accessKey === "string" && typeof value.secretKey === "string";
+  const after = await storedKeys(client).update((before) => {
+    const keys = changed(before?.keys);
+    return before && JSON.stringify(keys) === JSON.stringify(before.keys) ? before : { keys };
+  });
+  return after.keys;
 }

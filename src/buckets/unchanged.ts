@@ -1,5 +1,4 @@
 /** Writes that depend on what was read before them. If another writer comes in between, they fail, and can be repeated. */
-import { codeOf } from "../base/errors.ts";
 import type { FileVersion, PutOptions } from "../client/types.ts";
 import { storedId } from "./versions.ts";
 
@@ -9,9 +8,4 @@ export type Condition = Pick<PutOptions, "ifAbsent" | "ifVersion">;
 export function unchanged(current: FileVersion | undefined): Condition {
   if (current === undefined) return { ifAbsent: true };
   return { ifVersion: storedId(current) };
-}
-
-/** Whether a write has failed because another one came first. */
-export function lostRace(error: unknown): boolean {
-  return codeOf(error) === "VERSION_DIFFERS" || codeOf(error) === "ALREADY_EXISTS";
 }

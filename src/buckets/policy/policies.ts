@@ -8,8 +8,9 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { BoundedCache } from "../../base/bounded-cache.ts";
-import { codeOf, QdfsError } from "../../base/errors.ts";
+import { codeOf, lostRace, QdfsError } from "../../base/errors.ts";
 import { policyName } from "../../base/register-name.ts";
+import { retry } from "../../base/retry.ts";
 import { sleep } from "../../base/sleep.ts";
 import type { Client } from "../../client/client.ts";
 import type { FileVersion } from "../../client/types.ts";
@@ -20,7 +21,7 @@ import { BucketError } from "../bucket-error.ts";
 import type { Buckets } from "../buckets.ts";
 import { Recent } from "../recent.ts";
 import { type BucketSettings, withGrants } from "../settings.ts";
-import { lostRace, unchanged } from "../unchanged.ts";
+import { unchanged } from "../unchanged.ts";
 import { storedId } from "../versions.ts";
 import { allowsAnonymous, type Caller, isPublic } from "./decide.ts";
 import { formatPolicy, needsExistingTags, type Policy, parsePolicy, type Statement } from "./parse.ts";
@@ -177,7 +178,7 @@ export class Policies {
     if (publicAccessBlock?.blockPublicPolicy && all.some(isPublic))
       throw new BucketError("AccessDenied", "The public access block of the bucket forbids a public policy.");
     if (text !== undefined) await this.#client.requireStoreLevel(POLICY_LEVEL, "a bucket can have a policy");
-    for (let tries = 1; ; tries += 1) {
+    await retry({ limit: TRIES_MAX, on: lostRace }, async () => {
       const before = (await this.#read(bucket))?.version;
       // `hasDeny` makes older gateways refuse the bucket. Set it before a Deny is stored, and clear it only after the Deny is
       // gone.
@@ -186,23 +187,18 @@ export class Policies {
         ...(byPolicy && withGrants(old, { byPolicy }, newId)),
       });
       const { publicGrants } = await this.#buckets.change(bucket, prepared, author.accessKey);
-      try {
-        const metadata = { accessKey: author.accessKey, ...(byPolicy && publicGrants && { grantsId: publicGrants.id }) };
-        const by = author.name;
-        if (text !== undefined)
-          await this.#client.put(policyName(`/${bucket}`), Buffer.from(text), { ...unchanged(before), metadata, by });
-        else if (before !== undefined) await this.#client.remove(policyName(`/${bucket}`), { ifVersion: storedId(before), by });
-      } catch (error) {
-        if (!lostRace(error) || tries === TRIES_MAX) throw error;
-        continue;
-      }
-      await this.#buckets.change(
-        bucket,
-        (old) => ({ publicRead, hasDeny, ...withGrants(old, { byPolicy }, newId) }),
-        author.accessKey,
-      );
-      this.#known.forget(bucket);
-      return await sleep(this.#runtime.timers, SETTINGS_KNOWN_MS);
-    }
+      const metadata = { accessKey: author.accessKey, ...(byPolicy && publicGrants && { grantsId: publicGrants.id }) };
+      const by = author.name;
+      if (text !== undefined)
+        await this.#client.put(policyName(`/${bucket}`), Buffer.from(text), { ...unchanged(before), metadata, by });
+      else if (before !== undefined) await this.#client.remove(policyName(`/${bucket}`), { ifVersion: storedId(before), by });
+    });
+    await this.#buckets.change(
+      bucket,
+      (old) => ({ publicRead, hasDeny, ...withGrants(old, { byPolicy }, newId) }),
+      author.accessKey,
+    );
+    this.#known.forget(bucket);
+    await sleep(this.#runtime.timers, SETTINGS_KNOWN_MS);
   }
 }

@@ -1,6 +1,7 @@
 /** Completes a multipart upload: the parts become one object. */
 
-import { lostRace, unchanged } from "../../buckets/unchanged.ts";
+import { lostRace } from "../../base/errors.ts";
+import { unchanged } from "../../buckets/unchanged.ts";
 import { recentVersions, storedId } from "../../buckets/versions.ts";
 import type { Part } from "../../client/files/multipart.ts";
 import type { FileVersion } from "../../client/types.ts";

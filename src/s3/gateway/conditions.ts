@@ -1,9 +1,9 @@
 /** Conditional requests: If-Match and similar headers, for reads and changes. */
 
-import { backoffMs } from "../../base/backoff.ts";
+import { lostRace } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
-import { sleep } from "../../base/sleep.ts";
-import { type Condition, lostRace, unchanged } from "../../buckets/unchanged.ts";
+import { backoff, retry } from "../../base/retry.ts";
+import { type Condition, unchanged } from "../../buckets/unchanged.ts";
 import { currentVersion } from "../../buckets/versions.ts";
 import type { FileVersion } from "../../client/types.ts";
 import { etagOf, validatorsOf } from "../attributes.ts";
@@ -114,7 +114,7 @@ function preconditionFailed(Condition: string): S3Error {
 
 /** Retry limit for write conflicts. Each conflict means that another writer succeeded. The backoff totals about ten seconds. */
 const RACE_TRIES_MAX = 30;
-const RACE_PAUSE_BASE_MS = 4;
+const RACE_PAUSE_BASE_MS = 8;
 const RACE_PAUSE_MAX_MS = 500;
 
 /**
@@ -122,14 +122,7 @@ const RACE_PAUSE_MAX_MS = 500;
  * @throws S3Error SlowDown
  */
 export async function untilUnchanged<Result>({ runtime, random }: Call, work: () => Promise<Result>): Promise<Result> {
-  for (let tries = 1; ; tries += 1) {
-    try {
-      return await work();
-    } catch (error) {
-      if (!lostRace(error)) throw error;
-      if (tries === RACE_TRIES_MAX)
-        throw new S3Error("SlowDown", "Too many other requests are changing the object. Please try again.");
-      await sleep(runtime.timers, backoffMs(random, RACE_PAUSE_BASE_MS, tries, RACE_PAUSE_MAX_MS));
-    }
-  }
+  const between = backoff({ timers: runtime.timers, random }, RACE_PAUSE_BASE_MS, RACE_PAUSE_MAX_MS);
+  const exhausted = () => new S3Error("SlowDown", "Too many other requests are changing the object. Please try again.");
+  return await retry<Result>({ limit: RACE_TRIES_MAX, on: lostRace, between, exhausted }, work);
 }

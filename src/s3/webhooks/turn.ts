@@ -8,10 +8,10 @@
  */
 
 import * as v from "valibot";
-import { codeOf, QdfsError } from "../../base/errors.ts";
+import { codeOf, ignoreFailure, lostRace } from "../../base/errors.ts";
 import { webhookName } from "../../base/register-name.ts";
 import { pause } from "../../base/sleep.ts";
-import { lostRace } from "../../buckets/unchanged.ts";
+import { json, StoredValue } from "../../buckets/stored-value.ts";
 import { storedId } from "../../buckets/versions.ts";
 import type { Client } from "../../client/client.ts";
 import type { ExpectedVersion } from "../../client/types.ts";
@@ -115,11 +115,8 @@ export class Turn {
 
   /** Saves the progress and releases the lease, so that another gateway can take over at once. */
   async leave(cursors: ProgressByBucket): Promise<void> {
-    try {
-      await this.#write("", cursors, this.#written);
-    } catch (error) {
-      if (codeOf(error) === undefined) throw error; // on failure, other gateways wait for the lease to expire
-    }
+    // If the write fails, other gateways wait for the lease to expire.
+    await this.#write("", cursors, this.#written).catch(ignoreFailure);
   }
 
   /** Whether the register has changed only because an earlier write succeeded, although there was no answer. */
@@ -144,15 +141,8 @@ export class Turn {
 
 /** Undefined: no gateway has notified this webhook yet. @throws QdfsError CORRUPT, and as a read does */
 export async function readTurn(client: Client, webhook: string): Promise<Stored | undefined> {
-  try {
-    const { bytes, version } = await client.read(webhookName(webhook), { timeoutMs: BEAT_MS });
-    const parsed = v.safeParse(v.pipe(v.string(), v.parseJson(), StoredTurn), new TextDecoder().decode(bytes));
-    if (!parsed.success) throw new QdfsError("CORRUPT", "the state of a webhook cannot be read");
-    return { ...parsed.output, version: storedId(version) };
-  } catch (error) {
-    if (codeOf(error) === "NOT_FOUND") return undefined;
-    throw error;
-  }
+  const stored = await new StoredValue(client, webhookName(webhook), json(StoredTurn, "the state of a webhook")).read(BEAT_MS);
+  return stored && { ...stored.value, version: storedId(stored.version) };
 }
 
 /** Ways to make the register smaller, in the order in which they are tried. None loses a notification, but some repeat them. */
