@@ -3,6 +3,7 @@ import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { syntaxOf } from "../src/cli/entry/help.ts";
+import { runnablesOf } from "../src/cli/entry/subcommands.ts";
 import { VERBS } from "../src/cli/entry/verbs.ts";
 import { DESCRIBED_VARIABLES } from "../src/tools/reference/environment.ts";
 import { metricsIn } from "../src/tools/reference/metrics.ts";
@@ -66,7 +67,9 @@ test("the reference has no variable that the source does not name", () => {
 test("every command that a document shows exists, and has the flags that it is given there", async () => {
   const flagsOf = new Map<string, string[]>();
   for (const verb of VERBS) {
-    const names = syntaxOf(verb, await verb.load()).flags.flatMap(({ name }) => name.match(/--[\w-]+/g) ?? []);
+    const names = (await runnablesOf(verb))
+      .flatMap((one) => syntaxOf(one).flags)
+      .flatMap(({ name }) => name.match(/--[\w-]+/g) ?? []);
     flagsOf.set(verb.name, [...names, "--help"]);
   }
   const documents = ["{README,ARCHITECTURE,CONTRIBUTING,SECURITY}.md", "docs/{start,guides,operations,internals}/*.md"].flatMap(

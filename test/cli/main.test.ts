@@ -42,7 +42,7 @@ describe("help", () => {
     const { exit, stdout } = await runCli([name, "--help"]);
     expect(exit).toBe(0);
     expect(stdout).toContain(`qdfs ${name}`);
-    expect(stdout).toContain("Flags");
+    expect(stdout).toMatch(/^(Flags|Subcommands)$/m);
     expect(stdout).toMatch(/Examples\n {2}# .+\n {2}.*qdfs /);
     expect(stdout).not.toContain("#0");
     expect((await runCli(["help", name])).stdout).toBe(stdout);

@@ -40,8 +40,17 @@ async function surveyHelp({ commands, flags, "exit-codes": exits }: Surface, bin
   for (const [, name] of (await help()).matchAll(/^ {2}([a-z][a-z\d-]*) {2}/gm)) {
     const text = await help(name);
     commands.add(text.startsWith(`qdfs ${name}:`) ? name : `help ${name}`);
-    for (const [, names, value] of text.matchAll(/^ {2}(-[\w,-]+)( \S)?/gm))
-      for (const flag of names.split(",")) flags.add(`${name} ${flag}${value === undefined ? "" : " VALUE"}`);
+    const noteFlags = (owner: string, from: string) => {
+      for (const [, names, value] of from.matchAll(/^ {2}(-[\w,-]+)( \S)?/gm))
+        for (const flag of names.split(",")) flags.add(`${owner} ${flag}${value === undefined ? "" : " VALUE"}`);
+    };
+    noteFlags(name, text);
+    // The help of older releases lists the flags of all subcommands under their group.
+    for (const [, subcommand] of (/^Subcommands\n(.*?)\n\n/ms.exec(text)?.[1] ?? "").matchAll(/^ {2}(\S+)/gm)) {
+      const own = await help(name, subcommand);
+      commands.add(`${name} ${subcommand}`);
+      for (const owner of [name, `${name} ${subcommand}`]) noteFlags(owner, own);
+    }
   }
   let exit = "";
   for (const [, number, code] of (await help("exit-codes")).matchAll(/^ +(\d*) +([A-Z][A-Z_]+) /gm)) {

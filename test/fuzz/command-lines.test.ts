@@ -3,10 +3,10 @@ import { afterAll, beforeAll, describe, expect } from "bun:test";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { Cli } from "clipanion";
 import fc from "fast-check";
 import { ERRORS, Exit, isErrorCode } from "../../src/base/errors.ts";
 import { arrange, valueFlagsOf } from "../../src/cli/entry/arguments.ts";
+import { definitionsOf, lastWordOf, runnablesOf } from "../../src/cli/entry/subcommands.ts";
 import { VERBS } from "../../src/cli/entry/verbs.ts";
 import type { CommandEnd, CommandLine } from "./cli-child.ts";
 import { fuzzing } from "./fuzz.ts";
@@ -70,13 +70,14 @@ async function run(line: CommandLine): Promise<CommandEnd> {
 
 /** For each command: flags that stand alone, and flags that take a value. */
 const flagsOf = new Map<string, { readonly alone: readonly string[]; readonly valued: readonly string[] }>();
+const subcommandsOf = new Map<string, readonly string[]>();
 for (const verb of VERBS) {
-  const cli = new Cli();
-  cli.register(await verb.load());
-  const valued = valueFlagsOf(cli.definitions());
-  const all = cli
-    .definitions()
-    .flatMap(({ options }) => options.flatMap(({ definition }) => definition.split(" ")[0]?.split(",") ?? []));
+  const runnables = await runnablesOf(verb);
+  if (runnables[0].name !== verb.name) subcommandsOf.set(verb.name, runnables.map(lastWordOf));
+  const valued = valueFlagsOf(definitionsOf(runnables));
+  const all = definitionsOf(runnables).flatMap(({ options }) =>
+    options.flatMap(({ definition }) => definition.split(" ")[0]?.split(",") ?? []),
+  );
   flagsOf.set(verb.name, { alone: all.filter((flag) => !valued.has(flag)), valued: [...valued] });
 }
 
@@ -136,7 +137,13 @@ function argumentsOf(verb: string): fc.Arbitrary<readonly string[]> {
 
 const anyVerb = fc.constantFrom(...VERBS.map(({ name }) => name));
 const commandLine = anyVerb.chain((verb) =>
-  fc.tuple(fc.constantFrom([], ["--json"], ["-q"]), argumentsOf(verb)).map(([first, rest]) => [...first, verb, ...rest]),
+  fc
+    .tuple(
+      fc.constantFrom([], ["--json"], ["-q"]),
+      fc.subarray([...(subcommandsOf.get(verb) ?? [])], { maxLength: subcommandsOf.has(verb) ? 1 : 0 }),
+      argumentsOf(verb),
+    )
+    .map(([first, subcommand, rest]) => [...first, verb, ...subcommand, ...rest]),
 );
 const environment = fc.record(
   {

@@ -8,6 +8,7 @@ import { oneLine } from "../../base/text.ts";
 import { formatMany, formatTime } from "../../base/units.ts";
 import { readLines } from "../../local/line-file.ts";
 import { ClientCommand } from "../base-command.ts";
+import type { CommandGroup } from "../entry/verb.ts";
 import { parseMoment } from "../flags/at-flag.ts";
 import type { Output } from "../output/output.ts";
 
@@ -15,62 +16,40 @@ const SINCE_DEFAULT = "1h";
 /** After this many entries, the command waits for the reader of stdout. */
 const DRAIN_EVERY = 1_000;
 
-export class AuditCommand extends ClientCommand {
-  static override paths = [["audit"]];
+class AuditShowCommand extends ClientCommand {
+  static override paths = [["audit", "show"]];
   static override usage = Command.Usage({
     details: `
-      Shows who did what in a secure cluster, from where, and with which outcome. Only administrators can see it. Every server has
-      an audit log in its data directory. It notes each change of a file, each command that manages the cluster, and what was
-      refused. With --audit all on the DataNodes and the SuperNodes, it also notes who has read which files.
+      Shows who did what, from which address, and with which outcome.
 
-      Each change has its own line. Refusals and reads are gathered for a second. Equal ones share a line, and if there are more
-      than 20 different refusals, the others are only counted. Commands do not ask a server for directories that their token is
-      not for, so such attempts are only noted if somebody makes them with another program.
+      Each change has its own line. Denied requests and reads are aggregated for a second: identical ones share a line, and beyond
+      20 different denials, the others are only counted. qdfs commands do not ask a server for directories outside their token's
+      prefixes, so such attempts are logged only if somebody makes them with another program.
 
-      If a server is killed, its log can lack the refusals and reads of the last second. A power loss can lose everything from the
-      last two seconds. If the log cannot be written, for example because the disk is full, the server goes on, raises an alarm,
-      and later notes how many lines are missing. Beyond --audit-size, the oldest lines are removed.
-
-      \`qdfs audit verify\` finds out whether somebody has changed, removed, added or moved lines. Each second of a log ends with a
-      hash that covers everything before. The leading SuperNode notes the hashes of the others every ten seconds, so nobody can
-      rewrite their logs. To stop even the SuperNode's operator from doing so, run each SuperNode with --audit-anchor. It then
-      sends its last hash elsewhere every minute, and --anchors FILE compares the log with what arrived there. Exit code 11 if
-      something is wrong.
-
-      Whoever controls a server can still delete the oldest lines, and claim that the log was too large. So \`qdfs audit verify\`
-      says when that was.
+      If a server is killed, its log can lack the denials and reads of the last second. A power loss can lose the last two seconds.
+      If the log cannot be written, for example because the disk is full, the server continues, raises an alarm, and later records
+      how many lines are missing. When the log exceeds --audit-size, the oldest lines are removed.
     `,
     examples: [
-      ["The last hour", "$0 audit"],
+      ["Show the last hour", "$0 audit"],
       ["Who changed something in /photos this week?", "$0 audit --prefix /photos --since 7d"],
       ["What did anna do?", "$0 audit --who anna --since 30d --json"],
-      ["Was a log changed?", "$0 audit verify"],
     ],
   });
 
-  readonly who = Option.String("--who", { description: "NAME only what this person, service or server did" });
-  readonly prefix = Option.String("--prefix", { description: "DIR only what is about this directory, or something below it" });
+  readonly who = Option.String("--who", { description: "NAME only entries of this user, service or server" });
+  readonly prefix = Option.String("--prefix", { description: "DIR only entries about this directory or paths below it" });
   readonly since = Option.String("--since", {
     description: `TIME how far back to look, as in 7d or 2026-12-01 (default: ${SINCE_DEFAULT})`,
   });
-  readonly anchors = Option.String("--anchors", {
-    description: "FILE with verify: the hashes that --audit-anchor has sent there",
-  });
-  readonly action = Option.String({ name: "verify", required: false });
 
   override async run(output: Output): Promise<Exit> {
-    if (this.action !== undefined && this.action !== "verify") throw new QdfsError("BAD_USAGE", "audit takes verify, or nothing");
-    return this.action === "verify" ? await this.#verify(output) : await this.#show(output);
-  }
-
-  async #show(output: Output): Promise<Exit> {
-    if (this.anchors !== undefined) throw new QdfsError("BAD_USAGE", "--anchors needs `qdfs audit verify`");
     const { who } = this;
     const prefix = this.prefix === undefined ? undefined : parseDirectoryPath(this.prefix);
     const sinceMs = Math.max(0, parseMoment(this.since ?? SINCE_DEFAULT, "--since"));
     await this.withClient(async (client) => {
       const entries = client.audit(sinceMs, (server, { message }) =>
-        output.warning(`what ${server} has noted is missing: ${message}`, { server, message }),
+        output.warning(`the audit log of ${server} is missing: ${message}`, { server, message }),
       );
       let count = 0;
       for await (const entry of entries) {
@@ -83,10 +62,30 @@ export class AuditCommand extends ClientCommand {
     });
     return Exit.DONE;
   }
+}
 
-  async #verify(output: Output): Promise<Exit> {
-    if ((this.who ?? this.prefix ?? this.since) !== undefined)
-      throw new QdfsError("BAD_USAGE", "`qdfs audit verify` checks whole logs, so it takes no --who, --prefix or --since");
+class AuditVerifyCommand extends ClientCommand {
+  static override paths = [["audit", "verify"]];
+  static override usage = Command.Usage({
+    details: `
+      Detects whether lines of the audit logs were changed, removed, added or reordered, and exits with code 11 if so.
+
+      Each second of a log ends with a hash of everything before it. The leading SuperNode records the hashes of the other servers
+      every ten seconds, so that nobody can rewrite their logs. To protect against the SuperNode's operator as well, run each
+      SuperNode with --audit-anchor. It then sends its latest hash elsewhere every minute, and --anchors FILE compares the log with
+      the hashes that arrived there.
+
+      Whoever controls a server can still delete the oldest lines, and claim that the log was too large. The command therefore shows
+      when lines were last removed.
+    `,
+    examples: [["Check all logs for tampering", "$0 audit verify"]],
+  });
+
+  readonly anchors = Option.String("--anchors", {
+    description: "FILE the hashes that --audit-anchor has sent",
+  });
+
+  override async run(output: Output): Promise<Exit> {
     const anchors = this.anchors === undefined ? new Anchors() : await readAnchors(this.anchors);
     return await this.withClient(async (client) => {
       let worst: QdfsError | undefined;
@@ -109,6 +108,23 @@ export class AuditCommand extends ClientCommand {
     });
   }
 }
+
+export const AUDIT_COMMANDS: CommandGroup = {
+  details: `
+    Every server of a secure cluster keeps an audit log in its data directory. It records each change of a file, each
+    administrative command, and denied requests. With --audit all on the servers, it also records reads. Only
+    administrators can see it.
+  `,
+  examples: [
+    ["Show the last hour", "$0 audit"],
+    ["Check all logs for tampering", "$0 audit verify"],
+  ],
+  subcommands: [
+    { name: "audit show", summary: "show who did what", command: AuditShowCommand },
+    { name: "audit verify", summary: "check that no audit log was tampered with", command: AuditVerifyCommand },
+  ],
+  byDefault: "audit show",
+};
 
 function formatAuditEntry({ time, who, from, what, path, source, version, outcome, times }: AuditEntry): string {
   const parts = [

@@ -4,105 +4,182 @@ import { parseDirectoryPath } from "../../base/path.ts";
 import { markerOf } from "../../base/register-name.ts";
 import { formatSize, formatTime, isoTime } from "../../base/units.ts";
 import { asQdfsError } from "../../buckets/bucket-error.ts";
-import type { ShownOptions } from "../../buckets/bucket-options.ts";
-import type { Bucket } from "../../buckets/buckets.ts";
+import { applyOptions, type BucketOptions, optionsOf, parseOptions, type ShownOptions } from "../../buckets/bucket-options.ts";
+import { type Bucket, Buckets } from "../../buckets/buckets.ts";
 import type { Client } from "../../client/connect.ts";
 import { author } from "../../local/author.ts";
 import { ClientCommand } from "../base-command.ts";
+import type { CommandGroup } from "../entry/verb.ts";
 import { warnOfLapsedPolicies } from "../output/lapsed-policies.ts";
 import { type Output, table } from "../output/output.ts";
 import { formatPurged } from "../output/purged.ts";
 
-export class BucketCommand extends ClientCommand {
-  static override paths = [["bucket"]];
-  static override usage = Command.Usage({
-    details: `
-      Manages top directories as S3 buckets. \`qdfs bucket ls\` lists them, \`qdfs bucket create NAME\` makes one, and
-      \`qdfs bucket set NAME\` changes one. Both take the flags below. Gateways apply a change within a second.
-      \`qdfs bucket rm NAME\` deletes a bucket that has neither objects nor versions, with its settings and its policy.
+const SETTINGS_HELP = `
+  With --public read, anybody who can reach a gateway can read the objects without an access key. Listing them still needs one.
+  A URL that ends with a slash returns the index.html there, so a bucket can host a static website. --public none also removes
+  anonymous access that a policy or an ACL grants, which the list shows as custom.
 
-      With --public read, anybody who can reach a gateway can read the objects without an access key. Listing them still
-      needs one. For a URL that ends with a slash they get the index.html there, so a bucket can be a website. --public none
-      also ends what a policy or an ACL grants to everybody, which the list shows as custom.
+  With --versions on, the bucket keeps every new version until somebody deletes exactly that version, for example with
+  \`qdfs rm --discard\`. With --versions off, it keeps new versions as any other directory does.
 
-      With --versions on, the bucket keeps every new version until somebody deletes exactly that version, for example with
-      \`qdfs rm --discard\`. With --versions off, it keeps new versions as any other directory does.
+  With --trash off, the bucket keeps neither deleted files nor old versions, as in S3, so their space is freed soon. Those that it
+  has now are permanently deleted. This cannot be combined with versioning, object lock or notifications.
 
-      With --trash off, the bucket keeps neither deleted files nor old versions, as in S3, so their space is freed soon. What it
-      keeps of them now is purged. This cannot be combined with versioning, object lock or notifications.
+  With --quota 500GiB, gateways, mounts and the web console reject an object that would take the bucket over this size. The quota
+  does not limit \`qdfs put\` and \`qdfs import\`.
+`;
 
-      With --quota 500GiB, gateways, mounts and the web console refuse an object that would take the bucket over this size.
-      What \`qdfs put\` and \`qdfs import\` write is not limited.
-    `,
-    examples: [
-      ["List the buckets", "$0 bucket ls"],
-      ["Make one", "$0 bucket create photos"],
-      ["Let everybody read the objects of one", "$0 bucket set photos --public read"],
-      ["Keep all their versions", "$0 bucket set photos --versions on"],
-      ["Keep nothing that is deleted or replaced", "$0 bucket set cache --trash off"],
-      ["Limit its size", "$0 bucket set photos --quota 500GiB"],
-      ["Delete an empty one", "$0 bucket rm cache"],
-    ],
-  });
-
-  readonly action = Option.String({ name: "ls|create|set|rm" });
-  readonly bucket = Option.String({ name: "NAME", required: false });
-  readonly public = Option.String("--public", { description: "read|none what is allowed without an access key" });
-  readonly versions = Option.String("--versions", { description: "on|off whether to keep every version" });
-  readonly trash = Option.String("--trash", {
-    description: "on|off whether deleted files and old versions are kept for a while",
-  });
-  readonly quota = Option.String("--quota", { description: "SIZE|off how large the bucket may become" });
-
+abstract class BucketCommand extends ClientCommand {
   protected override readonly mutates = true;
 
-  override async run(output: Output): Promise<Exit> {
-    const { action } = this;
-    const bucket = this.bucket === undefined ? undefined : parseDirectoryPath(this.bucket).slice(1);
-    const [{ Buckets }, { applyOptions, optionsOf, parseOptions }, { realRuntime }] = await Promise.all([
-      import("../../buckets/buckets.ts"),
-      import("../../buckets/bucket-options.ts"),
-      import("../../runtime/runtime.ts"),
-    ]);
-    const options = parseOptions(this);
-    const changes = Object.values(options).some((option) => option !== undefined);
-    const isValid =
-      bucket === undefined ? action === "ls" && !changes : action === "create" || action === (changes ? "set" : "rm");
-    if (!isValid)
-      throw new QdfsError(
-        "BAD_USAGE",
-        "bucket takes ls, create NAME, rm NAME, or set NAME with --public read|none, --versions on|off, --trash on|off or --quota SIZE|off",
-      );
-    if (bucket === "" || bucket?.includes("/"))
-      throw new QdfsError("BAD_USAGE", `${this.bucket} is not a bucket: only top directories are, such as /photos`);
-    const rowOf = (one: Bucket): Row => ({ name: one.name, createdAt: isoTime(one.createdAtMs), ...optionsOf(one) });
+  /** Connects, and translates the errors of buckets. `name` is the bucket that the work is about, if there is one. */
+  protected async withBuckets(
+    name: string | undefined,
+    work: (buckets: Buckets, client: Client) => Promise<void>,
+  ): Promise<Exit> {
+    const { realRuntime } = await import("../../runtime/runtime.ts");
     return await this.withClient(async (client) => {
-      const buckets = new Buckets(client, realRuntime("quiet"));
       try {
-        if (bucket === undefined) {
-          const rows = (await buckets.list()).map(rowOf);
-          list(output, rows);
-          // A bucket still shows as `custom` when its policy no longer allows anything.
-          if (rows.some((row) => row.public === "custom")) await warnOfLapsedPolicies(client, output);
-        } else if (action === "rm") {
-          await buckets.remove(bucket, author());
-          output.notice(`the bucket ${bucket} is deleted`);
-          output.row({ name: bucket, removed: true });
-        } else {
-          if (action === "create") await buckets.create(bucket, author());
-          await applyOptions(buckets, bucket, options, author());
-          // To MinIO, 0 means no quota.
-          if (options.quotaBytes === 0)
-            output.notice("with a quota of 0, the bucket cannot grow. For no quota, write --quota off");
-          if (options.hasTrash === false) await emptyTrash(client, output, bucket);
-          list(output, [rowOf({ ...(await buckets.require(bucket)), name: bucket })]);
-        }
+        await work(new Buckets(client, realRuntime("quiet")), client);
       } catch (error) {
-        throw asQdfsError(error, bucket);
+        throw asQdfsError(error, name);
       }
       return Exit.DONE;
     });
   }
+}
+
+/** The arguments that `create` and `set` share. */
+abstract class BucketSettingsCommand extends BucketCommand {
+  readonly bucket = Option.String({ name: "NAME" });
+  readonly public = Option.String("--public", { description: "read|none anonymous access, without an access key" });
+  readonly versions = Option.String("--versions", { description: "on|off versioning: whether to keep every version" });
+  readonly trash = Option.String("--trash", {
+    description: "on|off whether deleted files and old versions are kept for a while",
+  });
+  readonly quota = Option.String("--quota", { description: "SIZE|off maximum size of the bucket" });
+
+  /** Applies the options to an existing bucket, and prints its row. */
+  protected async apply(buckets: Buckets, client: Client, output: Output, name: string, options: BucketOptions): Promise<void> {
+    await applyOptions(buckets, name, options, author());
+    // To MinIO, 0 means no quota.
+    if (options.quotaBytes === 0) output.notice("with a quota of 0, the bucket cannot grow. For no quota, write --quota off");
+    if (options.hasTrash === false) await emptyTrash(client, output, name);
+    list(output, [rowOf({ ...(await buckets.require(name)), name })]);
+  }
+}
+
+class BucketLsCommand extends BucketCommand {
+  static override paths = [["bucket", "ls"]];
+  static override usage = Command.Usage({
+    examples: [["List the buckets and their settings", "$0 bucket ls"]],
+  });
+
+  override async run(output: Output): Promise<Exit> {
+    return await this.withBuckets(undefined, async (buckets, client) => {
+      const rows = (await buckets.list()).map(rowOf);
+      list(output, rows);
+      // A bucket still shows as `custom` when its policy no longer allows anything.
+      if (rows.some((row) => row.public === "custom")) await warnOfLapsedPolicies(client, output);
+    });
+  }
+}
+
+class BucketCreateCommand extends BucketSettingsCommand {
+  static override paths = [["bucket", "create"]];
+  static override usage = Command.Usage({
+    details: `
+      Creates a bucket, which is a top-level directory, and applies the settings that you give.
+
+      ${SETTINGS_HELP}
+    `,
+    examples: [
+      ["Create a bucket", "$0 bucket create photos"],
+      ["Create one that keeps nothing that is deleted or overwritten", "$0 bucket create cache --trash off"],
+    ],
+  });
+
+  override async run(output: Output): Promise<Exit> {
+    const [name, options] = [parseBucketName(this.bucket), parseOptions(this)];
+    return await this.withBuckets(name, async (buckets, client) => {
+      await buckets.create(name, author());
+      await this.apply(buckets, client, output, name, options);
+    });
+  }
+}
+
+class BucketSetCommand extends BucketSettingsCommand {
+  static override paths = [["bucket", "set"]];
+  static override usage = Command.Usage({
+    details: `
+      Changes the settings that you give, and keeps the others. Gateways apply a change within a second.
+
+      ${SETTINGS_HELP}
+    `,
+    examples: [
+      ["Let everybody read the objects", "$0 bucket set photos --public read"],
+      ["Keep all versions", "$0 bucket set photos --versions on"],
+      ["Keep nothing that is deleted or overwritten", "$0 bucket set cache --trash off"],
+      ["Limit the size", "$0 bucket set photos --quota 500GiB"],
+    ],
+  });
+
+  override async run(output: Output): Promise<Exit> {
+    const [name, options] = [parseBucketName(this.bucket), parseOptions(this)];
+    if (Object.values(options).every((option) => option === undefined))
+      throw new QdfsError("BAD_USAGE", "bucket set needs a setting: --public, --versions, --trash or --quota");
+    return await this.withBuckets(name, (buckets, client) => this.apply(buckets, client, output, name, options));
+  }
+}
+
+class BucketRmCommand extends BucketCommand {
+  static override paths = [["bucket", "rm"]];
+  static override usage = Command.Usage({
+    details: `
+      Deletes a bucket with its settings and its policy. The bucket must have neither objects nor versions.
+    `,
+    examples: [["Delete an empty bucket", "$0 bucket rm cache"]],
+  });
+
+  readonly bucket = Option.String({ name: "NAME" });
+
+  override async run(output: Output): Promise<Exit> {
+    const name = parseBucketName(this.bucket);
+    return await this.withBuckets(name, async (buckets) => {
+      await buckets.remove(name, author());
+      output.notice(`the bucket ${name} is deleted`);
+      output.row({ name, removed: true });
+    });
+  }
+}
+
+export const BUCKET_COMMANDS: CommandGroup = {
+  details: `
+    Every top-level directory is an S3 bucket. These commands manage buckets and their settings: anonymous access, versioning,
+    trash and quota.
+  `,
+  examples: [
+    ["List the buckets", "$0 bucket ls"],
+    ["Create one", "$0 bucket create photos"],
+    ["Let everybody read its objects", "$0 bucket set photos --public read"],
+  ],
+  subcommands: [
+    { name: "bucket ls", summary: "list the buckets and their settings", command: BucketLsCommand },
+    { name: "bucket create", summary: "create a bucket", command: BucketCreateCommand },
+    { name: "bucket set", summary: "change the settings of a bucket", command: BucketSetCommand },
+    { name: "bucket rm", summary: "delete an empty bucket", command: BucketRmCommand },
+  ],
+};
+
+/** @throws QdfsError BAD_USAGE, BAD_PATH */
+function parseBucketName(typed: string): string {
+  const name = parseDirectoryPath(typed).slice(1);
+  if (name !== "" && !name.includes("/")) return name;
+  throw new QdfsError("BAD_USAGE", `${typed} is not a bucket: only top directories are, such as /photos`);
+}
+
+function rowOf(bucket: Bucket): Row {
+  return { name: bucket.name, createdAt: isoTime(bucket.createdAtMs), ...optionsOf(bucket) };
 }
 
 /** The DataNodes would do this by themselves, but only when they next read the settings. */

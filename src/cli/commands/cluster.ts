@@ -3,49 +3,78 @@ import { tokenIn } from "../../access/token.ts";
 import { Exit, QdfsError } from "../../base/errors.ts";
 import { parseAddresses } from "../../base/units.ts";
 import { QdfsCommand } from "../base-command.ts";
+import type { CommandGroup } from "../entry/verb.ts";
 import { addressesOf, type Clusters, readClusters, writeClusters } from "../locations/clusters.ts";
 import { type Output, table } from "../output/output.ts";
 
-export class ClusterCommand extends QdfsCommand {
-  static override paths = [["cluster"]];
+class ClusterLsCommand extends QdfsCommand {
+  static override paths = [["cluster", "ls"]];
   static override usage = Command.Usage({
-    details: `
-      Gives names to clusters, so that you need not type addresses. \`-c NAME\` chooses one for a command, and so does a path
-      as in NAME:/docs/a.txt. Without a name, QDFS_SUPERNODE decides, and then the first cluster of the list.
-
-      \`qdfs cluster ls\` lists them, \`qdfs cluster add NAME HOST:PORT[,…]\` adds or changes one, and \`qdfs cluster rm NAME\`
-      forgets one. Nothing happens to the clusters themselves.
-    `,
-    examples: [
-      ["Name a cluster", "$0 cluster add home 10.0.0.9:7000,10.0.0.1:7101"],
-      ["Use it", "$0 ls home:/docs"],
-    ],
+    examples: [["List the saved clusters", "$0 cluster ls"]],
   });
 
-  readonly action = Option.String({ name: "ls|add|rm" });
-  readonly cluster = Option.String({ name: "NAME", required: false });
-  readonly addresses = Option.String({ name: "HOST:PORT[,…]", required: false });
+  override async run(output: Output): Promise<Exit> {
+    return list(output, readClusters());
+  }
+}
+
+class ClusterAddCommand extends QdfsCommand {
+  static override paths = [["cluster", "add"]];
+  static override usage = Command.Usage({
+    details: `
+      Saves the addresses of a cluster under a name, and replaces any that were saved under it.
+    `,
+    examples: [["Name a cluster", "$0 cluster add home 10.0.0.9:7000,10.0.0.1:7101"]],
+  });
+
+  readonly cluster = Option.String({ name: "NAME" });
+  readonly addresses = Option.String({ name: "HOST:PORT[,…]" });
 
   override async run(output: Output): Promise<Exit> {
-    const { action, cluster, addresses } = this;
     const clusters = readClusters();
-    if (action === "ls" && cluster === undefined) return list(output, clusters);
-    if (action === "add" && cluster !== undefined && addresses !== undefined) {
-      const parsed = parseAddresses(addresses);
-      tokenIn(parsed); // refuses a damaged one
-      writeClusters(new Map(clusters).set(cluster, parsed.join(",")));
-      output.row(rowOf(cluster, parsed));
-    } else if (action === "rm" && cluster !== undefined && addresses === undefined) {
-      const others = new Map(clusters);
-      if (!others.delete(cluster)) throw new QdfsError("NOT_FOUND", `there is no cluster called ${cluster}`);
-      writeClusters(others);
-      output.row({ name: cluster, removed: true });
-    } else {
-      throw new QdfsError("BAD_USAGE", "cluster takes ls, add NAME HOST:PORT, or rm NAME");
-    }
+    const parsed = parseAddresses(this.addresses);
+    tokenIn(parsed); // Throws if the addresses contain a damaged token.
+    writeClusters(new Map(clusters).set(this.cluster, parsed.join(",")));
+    output.row(rowOf(this.cluster, parsed));
     return Exit.DONE;
   }
 }
+
+class ClusterRmCommand extends QdfsCommand {
+  static override paths = [["cluster", "rm"]];
+  static override usage = Command.Usage({
+    details: `
+      Removes a name from the list on this machine. The cluster itself is not changed.
+    `,
+    examples: [["Forget a cluster", "$0 cluster rm home"]],
+  });
+
+  readonly cluster = Option.String({ name: "NAME" });
+
+  override async run(output: Output): Promise<Exit> {
+    const others = new Map(readClusters());
+    if (!others.delete(this.cluster)) throw new QdfsError("NOT_FOUND", `there is no cluster called ${this.cluster}`);
+    writeClusters(others);
+    output.row({ name: this.cluster, removed: true });
+    return Exit.DONE;
+  }
+}
+
+export const CLUSTER_COMMANDS: CommandGroup = {
+  details: `
+    Saves clusters under names, so that you need not type their addresses. \`-c NAME\` selects a cluster for one command, and so
+    does a path such as NAME:/docs/a.txt. Without a name, commands use QDFS_SUPERNODE, or else the first cluster in the list.
+  `,
+  examples: [
+    ["Name a cluster", "$0 cluster add home 10.0.0.9:7000,10.0.0.1:7101"],
+    ["Use the name", "$0 ls home:/docs"],
+  ],
+  subcommands: [
+    { name: "cluster ls", summary: "list the saved clusters", command: ClusterLsCommand },
+    { name: "cluster add", summary: "save or change the addresses of a cluster", command: ClusterAddCommand },
+    { name: "cluster rm", summary: "forget a cluster", command: ClusterRmCommand },
+  ],
+};
 
 function rowOf(name: string, addresses: readonly string[]) {
   const token = tokenIn(addresses); // must not be shown

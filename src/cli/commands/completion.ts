@@ -1,12 +1,13 @@
-import { Cli, Command, Option } from "clipanion";
+import { Command, Option } from "clipanion";
 import { Exit, QdfsError } from "../../base/errors.ts";
 import { nodeName } from "../../base/ids.ts";
 import type { Client } from "../../client/connect.ts";
 import { formatEntryPath } from "../../views/files.ts";
 import { ClientCommand } from "../base-command.ts";
 import { arrange, valueFlagsOf, verbFirst } from "../entry/arguments.ts";
+import { definitionsOf, lastWordOf, runnablesOf, select } from "../entry/subcommands.ts";
 import { TOPICS } from "../entry/topics.ts";
-import type { CommandContext, Verb } from "../entry/verb.ts";
+import type { Runnable } from "../entry/verb.ts";
 import { type Location, parseLocation, readClusters, TAKE_LOCATIONS } from "../locations/clusters.ts";
 import type { Output } from "../output/output.ts";
 
@@ -60,13 +61,13 @@ complete -c qdfs -a '(__qdfs_words)'`,
 const CLUSTER_FLAGS: readonly string[] = ["-c", "--cluster"];
 const CANDIDATES_MAX = 200;
 /** The timeout for completing paths. It is short, because the user is waiting. */
-const PATIENCE_MS = 1_000;
+const PATHS_TIMEOUT_MS = 1_000;
 
 export class CompletionCommand extends ClientCommand {
   static override paths = [["completion"]];
   static override usage = Command.Usage({
     details: `
-      Prints a script that lets your shell complete commands, flags, DataNodes, names of clusters, and paths in the cluster.
+      Prints a script that lets your shell complete commands, subcommands, flags, DataNodes, names of clusters, and paths in the cluster.
     `,
     examples: [
       ["bash: add this to ~/.bashrc", 'eval "$($0 completion bash)"'],
@@ -99,20 +100,26 @@ export class CompletionCommand extends ClientCommand {
     const flag = before.at(-1) ?? "";
     if (CLUSTER_FLAGS.includes(flag)) return starting([...readClusters().keys()]);
     if (name === undefined || name.startsWith("-")) return starting(verbs.map((verb) => verb.name));
-    if (name === "help") return starting([...verbs, ...TOPICS].map((one) => one.name));
+    if (name === "help") {
+      if (words.length === 0) return starting([...verbs, ...TOPICS].map((one) => one.name));
+      const group = words.length === 1 ? await verbs.find((one) => one.name === words[0])?.load() : undefined;
+      return group !== undefined && "subcommands" in group ? starting(group.subcommands.map(lastWordOf)) : [];
+    }
     const verb = verbs.find((one) => one.name === name);
     if (verb === undefined) return [];
-    if (flag === "--node") return starting(await this.#nodes());
-    const { flags, valueFlags } = await flagsOf(verb);
+    const { group, runnable, rest } = await select(verb, words);
+    const { flags, valueFlags } = flagsOf(runnable === undefined ? await runnablesOf(verb) : [runnable]);
+    if (flag === "--node" && valueFlags.has(flag)) return starting(await this.#nodes());
     if (valueFlags.has(flag)) return [];
     if (word.startsWith("-")) return starting(flags);
+    if (group !== undefined && runnable === undefined) return starting(group.subcommands.map(lastWordOf));
     if (["drain", "remove", "admit"].includes(name)) return starting(await this.#nodes());
-    const isFirst = !arrange(words, valueFlags).includes("--");
+    const isFirst = !arrange(rest, valueFlags).includes("--");
     if (name === "mount" && !isFirst) return [];
     const { location, prefix } = locationAt(before, word);
     if (location !== undefined) return (await this.#remotePaths(location.path, location.cluster)).map((path) => prefix + path);
     const isLocal = TAKE_LOCATIONS.includes(name) || (name === "put" && isFirst) || (name === "get" && !isFirst);
-    if (word.startsWith("/") || (word === "" && verb.category === "Files" && !isLocal))
+    if (word.startsWith("/") || (word === "" && ["Files", "Versions and trash"].includes(verb.category) && !isLocal))
       return await this.#remotePaths(
         word || "/",
         words.find((_, index) => CLUSTER_FLAGS.includes(words[index - 1] ?? "")),
@@ -126,7 +133,7 @@ export class CompletionCommand extends ClientCommand {
 
   /** Files and directories whose path begins with `word`. */
   async #remotePaths(word: string, cluster: string | undefined): Promise<readonly string[]> {
-    const late = () => Bun.sleep(PATIENCE_MS).then(() => []);
+    const late = () => Bun.sleep(PATHS_TIMEOUT_MS).then(() => []);
     return await this.withClient((client) => Promise.race([pathsFrom(client, word), late()]), cluster);
   }
 }
@@ -141,14 +148,12 @@ function locationAt(
   return { location: parseLocation(`${split.at(-2)}:${word === ":" ? "" : word}`), prefix: "" };
 }
 
-async function flagsOf(verb: Verb) {
-  const cli = new Cli<CommandContext>({ binaryName: "qdfs" });
-  cli.register(await verb.load());
-  const definitions = cli.definitions();
+function flagsOf(runnables: readonly Runnable[]) {
+  const definitions = definitionsOf(runnables);
   const flags = definitions.flatMap(({ options }) =>
     options.flatMap(({ definition }) => definition.split(" ")[0]?.split(",") ?? []),
   );
-  return { flags, valueFlags: valueFlagsOf(definitions) };
+  return { flags: [...new Set(flags)], valueFlags: valueFlagsOf(definitions) };
 }
 
 async function pathsFrom(client: Client, word: string): Promise<readonly string[]> {

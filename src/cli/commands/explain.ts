@@ -1,52 +1,82 @@
 import { Command, Option } from "clipanion";
-import { Exit, QdfsError } from "../../base/errors.ts";
+import { Exit } from "../../base/errors.ts";
 import { parseFilePath, parseVersionedPath, typedName } from "../../base/path.ts";
 import type { Column } from "../../base/table.ts";
 import { formatCount, formatDuration } from "../../base/units.ts";
 import type { ExplainedReplica, Explanation } from "../../client/admin/explain.ts";
+import type { Client } from "../../client/connect.ts";
 import { explanationRow } from "../../client/old-names.ts";
 import { ClientCommand } from "../base-command.ts";
+import type { CommandGroup } from "../entry/verb.ts";
 import { onVersion } from "../locations/typed-files.ts";
 import { type Output, table } from "../output/output.ts";
 
-export class ExplainCommand extends ClientCommand {
-  static override paths = [["explain"]];
+class ExplainGetCommand extends ClientCommand {
+  static override paths = [["explain", "get"]];
   static override usage = Command.Usage({
     details: `
-      \`explain get\` reads PATH, and shows how that went: which replicas were asked, what each of them answered and how soon, and
-      what the result guarantees. If the file does not exist, add -v to see the answers.
-
-      \`explain put\` writes nothing. It shows which replicas a put would need, and why.
+      Reads PATH, and shows which replicas were asked, the answer and the latency of each, and what the result guarantees. If the
+      file does not exist, add -v to see the answers.
     `,
-    examples: [
-      ["Why is this file slow to read?", "$0 explain get /photos/1.jpg"],
-      ["Which DataNode would coordinate this put?", "$0 explain put /photos/1.jpg"],
-    ],
+    examples: [["Why is this file slow to read?", "$0 explain get /photos/1.jpg"]],
   });
 
-  readonly operation = Option.String({ name: "get|put" });
   readonly remote = Option.String({ name: "PATH[@V]" });
 
   override async run(output: Output): Promise<Exit> {
-    const { operation } = this;
-    if (operation !== "get" && operation !== "put") {
-      throw new QdfsError("BAD_USAGE", `explain takes get or put, not ${JSON.stringify(operation)}`);
-    }
-    // A put always makes a new version, so a suffix that looks like a version is part of the name.
-    const file = operation === "get" ? parseVersionedPath(this.remote) : { path: parseFilePath(this.remote), version: 0 };
-    return await this.withClient(async (client) => {
-      const explanation = await onVersion(client, file, async ({ path, version }) => {
-        const explained = await client.explain(operation, path, version);
-        if (explained.failure?.code !== "NOT_FOUND") return explained;
-        output.explain(formatExplanation(explained));
-        throw explained.failure;
-      });
-      const { failure } = explanation;
-      output.row(explanationRow(explanation), formatExplanation(explanation));
-      if (failure !== undefined) throw failure;
-      return Exit.DONE;
-    });
+    const file = parseVersionedPath(this.remote);
+    return await this.withClient((client) => explain(client, output, "get", file));
   }
+}
+
+class ExplainPutCommand extends ClientCommand {
+  static override paths = [["explain", "put"]];
+  static override usage = Command.Usage({
+    details: `
+      Shows which replicas a put of PATH would need, and why. Nothing is written.
+    `,
+    examples: [["Which DataNode would coordinate this put?", "$0 explain put /photos/1.jpg"]],
+  });
+
+  readonly remote = Option.String({ name: "PATH" });
+
+  override async run(output: Output): Promise<Exit> {
+    // A put always makes a new version, so a suffix that looks like a version is part of the name.
+    const file = { path: parseFilePath(this.remote), version: 0 };
+    return await this.withClient((client) => explain(client, output, "put", file));
+  }
+}
+
+export const EXPLAIN_COMMANDS: CommandGroup = {
+  details: `
+    Shows the replicas of a file, and the steps of the quorum protocol for one read or write.
+  `,
+  examples: [
+    ["Why is this file slow to read?", "$0 explain get /photos/1.jpg"],
+    ["Which DataNode would coordinate this put?", "$0 explain put /photos/1.jpg"],
+  ],
+  subcommands: [
+    { name: "explain get", summary: "read a file, and show what each replica answered", command: ExplainGetCommand },
+    { name: "explain put", summary: "show which replicas a put would use", command: ExplainPutCommand },
+  ],
+};
+
+async function explain(
+  client: Client,
+  output: Output,
+  operation: "get" | "put",
+  file: Parameters<typeof onVersion>[1],
+): Promise<Exit> {
+  const explanation = await onVersion(client, file, async ({ path, version }) => {
+    const explained = await client.explain(operation, path, version);
+    if (explained.failure?.code !== "NOT_FOUND") return explained;
+    output.explain(formatExplanation(explained));
+    throw explained.failure;
+  });
+  const { failure } = explanation;
+  output.row(explanationRow(explanation), formatExplanation(explanation));
+  if (failure !== undefined) throw failure;
+  return Exit.DONE;
 }
 
 function formatExplanation(explanation: Explanation): string {

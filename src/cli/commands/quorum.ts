@@ -1,5 +1,5 @@
 import { Command, Option } from "clipanion";
-import { Exit, QdfsError } from "../../base/errors.ts";
+import { Exit } from "../../base/errors.ts";
 import { formatCopies, formatDuration, formatFiles, formatMany, formatSize } from "../../base/units.ts";
 import { quorumInForce } from "../../client/admin/goals.ts";
 import type { Client } from "../../client/connect.ts";
@@ -8,6 +8,7 @@ import { formatQuorumStatus, formatRebalance, quorumRow } from "../../views/clus
 import { type QuorumTimes, timesWith } from "../../views/response-times.ts";
 import type { SetQuorumReply } from "../../wire/messages.ts";
 import { ClientCommand } from "../base-command.ts";
+import type { CommandGroup } from "../entry/verb.ts";
 import { newestMap } from "../newest-map.ts";
 import type { Output } from "../output/output.ts";
 import { type Progress, waitFor } from "../wait.ts";
@@ -17,56 +18,61 @@ const PROGRESS: Progress = {
   shownBy: "qdfs quorum",
 };
 
-export class QuorumCommand extends ClientCommand {
-  static override paths = [["quorum"]];
+class QuorumShowCommand extends ClientCommand {
+  static override paths = [["quorum", "show"]];
   static override usage = Command.Usage({
     details: `
-      \`qdfs quorum\` shows which quorum is in force, since when, and any change in progress. \`qdfs quorum set SPEC\`
-      changes the quorum while the cluster is running.
-
-      SPEC is n=3,w=2,r=2, or majority, read-optimized (r=1, w=n), write-optimized (w=1, r=n) or adaptive. Each name can
-      have a number of copies, as in majority,n=5.
-
-      The cluster first records the new quorum, then changes the partitions, some at a time. While a partition
-      changes, it needs both quorums. Reads and writes continue, and no acknowledged write is lost. Some changes scan
-      all files first, for example a larger W or a smaller R. If N grows, files are also copied to more DataNodes. A
-      quorum that needs more DataNodes than there are is refused. \`--dry-run\` also says how long reads and writes
-      would take. That is estimated from how quickly the DataNodes answer each other now.
-
-      The command waits and reports the progress on stderr. You can interrupt it: the change continues, even if servers
-      fail. A second \`set\` replaces the first one at any time. To undo a change, set the previous quorum again.
+      Shows the current quorum, since when it has applied, the expected latencies, and any change in progress.
     `,
-    examples: [
-      ["The quorum, and any change in progress", "$0 quorum"],
-      ["Show what a change to five copies would take", "$0 quorum set n=5,w=3,r=3 --dry-run"],
-      ["Reads from one replica", "$0 quorum set read-optimized"],
-      ["Start a change, and do not wait for it", "$0 quorum set n=3,w=2,r=2 --no-wait"],
-    ],
-  });
-
-  readonly action = Option.String({ name: "show|set", required: false });
-  readonly spec = Option.String({ name: "SPEC", required: false });
-  readonly dryRun = Option.Boolean("--dry-run", false, { description: "set: show what would change, and change nothing" });
-  readonly noWait = Option.Boolean("--no-wait", false, {
-    description: "set: return when the change is recorded, not when it is in force",
+    examples: [["Show the quorum", "$0 quorum"]],
   });
 
   protected override readonly mutates = true;
   protected override readonly changesCluster = true;
 
   override async run(output: Output): Promise<Exit> {
-    const { action = "show", spec } = this;
-    if (action !== "show" && action !== "set")
-      throw new QdfsError("BAD_USAGE", `quorum takes show or set, not ${JSON.stringify(action)}`);
-    if (action === "show" && (spec !== undefined || this.dryRun || this.noWait))
-      throw new QdfsError("BAD_USAGE", "quorum show takes no SPEC, --dry-run or --no-wait");
-    if (action === "set" && spec === undefined) throw new QdfsError("BAD_USAGE", "quorum set needs a SPEC, as in n=3,w=2,r=2");
-    const wanted = spec === undefined ? undefined : parseQuorumSpec(spec);
-    return await this.withClient(async (client) => {
-      if (wanted === undefined) await show(output, client);
-      else await this.#set(output, client, wanted);
-      return Exit.DONE;
-    });
+    await this.withClient((client) => show(output, client));
+    return Exit.DONE;
+  }
+}
+
+class QuorumSetCommand extends ClientCommand {
+  static override paths = [["quorum", "set"]];
+  static override usage = Command.Usage({
+    details: `
+      Changes the replication factor (N) and the write and read quorums (W and R) while the cluster is running.
+
+      SPEC is n=3,w=2,r=2, or majority, read-optimized (r=1, w=n), write-optimized (w=1, r=n) or adaptive. Each name can be
+      followed by a replication factor, as in majority,n=5. A quorum that needs more DataNodes than the cluster has is refused.
+
+      The cluster first records the new quorum, and then changes the partitions in batches. While a partition changes, it needs
+      both quorums. Reads and writes continue, and no acknowledged write is lost. Some changes, such as a larger W or a smaller R,
+      scan all files first. If N grows, files are also copied to more DataNodes. --dry-run also estimates the read and write
+      latency, from the current round-trip times between the DataNodes.
+
+      The command waits, and reports the progress on stderr. If you interrupt it, the change continues, even if servers fail. A
+      second \`set\` replaces the first one at any time. To undo a change, set the previous quorum again.
+    `,
+    examples: [
+      ["Show what a change to five replicas would take", "$0 quorum set n=5,w=3,r=3 --dry-run"],
+      ["Read from one replica", "$0 quorum set read-optimized"],
+      ["Start a change, and do not wait for it", "$0 quorum set n=3,w=2,r=2 --no-wait"],
+    ],
+  });
+
+  readonly spec = Option.String({ name: "SPEC" });
+  readonly dryRun = Option.Boolean("--dry-run", false, { description: "show what would change, and change nothing" });
+  readonly noWait = Option.Boolean("--no-wait", false, {
+    description: "return when the change is recorded, not when it has taken effect",
+  });
+
+  protected override readonly mutates = true;
+  protected override readonly changesCluster = true;
+
+  override async run(output: Output): Promise<Exit> {
+    const wanted = parseQuorumSpec(this.spec);
+    await this.withClient((client) => this.#set(output, client, wanted));
+    return Exit.DONE;
   }
 
   async #set(output: Output, client: Client, wanted: QuorumSpec): Promise<void> {
@@ -94,6 +100,22 @@ export class QuorumCommand extends ClientCommand {
     output.row({ ...fields, dryRun: false, inForce: true, elapsedMs }, words);
   }
 }
+
+export const QUORUM_COMMANDS: CommandGroup = {
+  details: `
+    Each file has N replicas. A write needs W of them, and a read needs R. All three numbers can be changed while the cluster is
+    running.
+  `,
+  examples: [
+    ["Show the quorum, and any change in progress", "$0 quorum"],
+    ["Keep five replicas", "$0 quorum set majority,n=5"],
+  ],
+  subcommands: [
+    { name: "quorum show", summary: "show the quorum, and any change in progress", command: QuorumShowCommand },
+    { name: "quorum set", summary: "change the quorum while the cluster is running", command: QuorumSetCommand },
+  ],
+  byDefault: "quorum show",
+};
 
 async function show(output: Output, client: Client): Promise<void> {
   const status = await client.status({ eventual: true, peers: true });

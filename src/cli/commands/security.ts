@@ -3,62 +3,109 @@ import { Exit, QdfsError } from "../../base/errors.ts";
 import { andList } from "../../base/text.ts";
 import { OPEN_KEYS_ENDED } from "../../buckets/open-keys.ts";
 import type { Client } from "../../client/connect.ts";
-import { SECURITY_MODES } from "../../cluster/accounts.ts";
 import { SecurityMode } from "../../wire/messages.ts";
 import { ClientCommand } from "../base-command.ts";
+import type { CommandGroup } from "../entry/verb.ts";
 import { warnOfLapsedPolicies } from "../output/lapsed-policies.ts";
 import type { Output } from "../output/output.ts";
 
-const MODE_DESCRIPTIONS: Readonly<Record<SecurityMode, string>> = {
-  [SecurityMode.SECURE]: "From now on, nobody can use the cluster without a token",
-  [SecurityMode.MIXED]: "From now on, everybody who reaches the cluster can use it, with or without a token",
-  [SecurityMode.OPEN]: "From now on, tokens are not used. Restart the servers one after the other: they then stop using TLS",
-};
+/** Changes the mode, and warns of what stops working when the cluster becomes secure. */
+async function setMode(client: Client, output: Output, mode: SecurityMode): Promise<void> {
+  const before = client.map.security?.mode;
+  await client.setSecurity(mode);
+  if (mode !== SecurityMode.SECURE || before === mode) return;
+  output.notice(OPEN_KEYS_ENDED);
+  await warnOfLapsedPolicies(client, output);
+}
 
-export class SecurityCommand extends ClientCommand {
-  static override paths = [["security"]];
+class SecuritySecureCommand extends ClientCommand {
+  static override paths = [["security", "secure"]];
   static override usage = Command.Usage({
     details: `
-      Makes a running cluster secure, or open again, step by step. People can go on using it if you follow the order in
-      docs/operations/security.md.
+      Makes a mixed cluster secure: it then rejects every client without a token. All DataNodes must have keys first. \`qdfs status\`
+      and \`qdfs doctor\` show which DataNodes have none yet, and which clients still connect without a token.
 
-      A secure cluster uses TLS, and refuses everybody who has no token. An open one lets in everybody who reaches it. In
-      between, a cluster is mixed: its servers use TLS among themselves, and clients may come with or without a token.
-
-      An open cluster becomes mixed when you restart its only SuperNode with --secure. \`qdfs status\` and \`qdfs doctor\` then say
-      which DataNodes have no keys yet, and which clients come without a token. The cluster cannot become secure until all
-      DataNodes have keys.
-
-      If you have replaced the keys, because somebody else may have the old ones (\`qdfs help recovery\`),
-      \`qdfs security secure\` makes the old ones worthless.
+      If you have replaced the cluster's keys because they may be compromised (see \`qdfs help recovery\`), this command revokes the
+      old ones.
     `,
-    examples: [
-      ["Refuse everybody who has no token", "$0 security secure"],
-      ["Let them in again", "$0 security mixed"],
-    ],
+    examples: [["Require a token from every client", "$0 security secure"]],
   });
 
   readonly lockOut = Option.Boolean("--lock-out", false, {
-    description: "secure: even if some clients came without a token in the last 10 minutes",
+    description: "proceed even if some clients connected without a token in the last 10 minutes",
   });
-  readonly mode = Option.String({ name: "secure|mixed|open" });
 
   override async run(output: Output): Promise<Exit> {
-    const mode = Object.hasOwn(SECURITY_MODES, this.mode) ? SECURITY_MODES[this.mode] : undefined;
-    if (mode === undefined)
-      throw new QdfsError("BAD_USAGE", `security takes secure, mixed or open, not ${JSON.stringify(this.mode)}`);
     await this.withClient(async (client) => {
-      const before = client.map.security?.mode;
-      if (mode === SecurityMode.SECURE && !this.lockOut) await requireLogins(client);
-      await client.setSecurity(mode);
-      if (mode !== SecurityMode.SECURE || before === mode) return;
-      output.notice(OPEN_KEYS_ENDED);
-      await warnOfLapsedPolicies(client, output);
+      if (!this.lockOut) await requireLogins(client);
+      await setMode(client, output, SecurityMode.SECURE);
     });
-    output.row({ mode: this.mode }, MODE_DESCRIPTIONS[mode]);
+    output.row({ mode: "secure" }, "From now on, nobody can use the cluster without a token");
     return Exit.DONE;
   }
 }
+
+class SecurityMixedCommand extends ClientCommand {
+  static override paths = [["security", "mixed"]];
+  static override usage = Command.Usage({
+    details: `
+      Lets clients of a secure cluster connect with or without a token. The servers still use TLS among themselves.
+    `,
+    examples: [["Accept clients without a token again", "$0 security mixed"]],
+  });
+
+  override async run(output: Output): Promise<Exit> {
+    await this.withClient((client) => setMode(client, output, SecurityMode.MIXED));
+    output.row({ mode: "mixed" }, "From now on, everybody who reaches the cluster can use it, with or without a token");
+    return Exit.DONE;
+  }
+}
+
+class SecurityOpenCommand extends ClientCommand {
+  static override paths = [["security", "open"]];
+  static override usage = Command.Usage({
+    details: `
+      Turns authentication off in a mixed cluster. Restart the servers one at a time afterwards, so that they stop using TLS.
+    `,
+    examples: [["Stop using tokens and TLS", "$0 security open"]],
+  });
+
+  override async run(output: Output): Promise<Exit> {
+    await this.withClient((client) => setMode(client, output, SecurityMode.OPEN));
+    output.row(
+      { mode: "open" },
+      "From now on, tokens are not used. Restart the servers one after the other: they then stop using TLS",
+    );
+    return Exit.DONE;
+  }
+}
+
+export const SECURITY_COMMANDS: CommandGroup = {
+  details: `
+    Turns TLS and authentication on or off in a running cluster. There is no downtime if you follow the order in
+    docs/operations/security.md.
+
+    A secure cluster uses TLS, and rejects clients without a token. An open cluster accepts every client that can reach it. In
+    between, a cluster is mixed: its servers use TLS among themselves, and clients may connect with or without a token. An open
+    cluster becomes mixed when you restart its only SuperNode with --secure.
+
+    The S3 port and the web console of a gateway use HTTPS only if you start it with --tls-cert.
+  `,
+  examples: [
+    ["Require a token from every client", "$0 security secure"],
+    ["Accept clients without a token again", "$0 security mixed"],
+  ],
+  subcommands: [
+    { name: "security secure", summary: "require a token from every client", command: SecuritySecureCommand },
+    {
+      name: "security mixed",
+      summary: "accept clients with or without a token",
+      command: SecurityMixedCommand,
+      ignoredFlags: ["--lock-out"],
+    },
+    { name: "security open", summary: "stop using tokens and TLS", command: SecurityOpenCommand, ignoredFlags: ["--lock-out"] },
+  ],
+};
 
 /** @throws QdfsError WRONG_STATE: some clients would be locked out */
 async function requireLogins(client: Client): Promise<void> {

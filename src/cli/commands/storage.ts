@@ -9,64 +9,37 @@ import { fittingCode, schemeOf } from "../../cluster/storage-plan.ts";
 import { formatDropTime, formatScheme, formatStoragePlan, formatStorageStatus, schemeRow } from "../../views/storage.ts";
 import type { SetStorageReply, SetStorageRequest } from "../../wire/messages.ts";
 import { ClientCommand } from "../base-command.ts";
+import type { CommandGroup } from "../entry/verb.ts";
 import { storageOf, storageOptions } from "../flags/storage-flags.ts";
 import { newestMap } from "../newest-map.ts";
 import type { Output } from "../output/output.ts";
 import { STORAGE_PROGRESS, setStorage } from "../storage.ts";
 import { waitFor } from "../wait.ts";
 
-export class StorageCommand extends ClientCommand {
-  static override paths = [["storage"]];
+function untilDoneFlag() {
+  return Option.Boolean("--until-done", false, { description: "wait until all files are stored with the configured scheme" });
+}
+
+class StorageShowCommand extends ClientCommand {
+  static override paths = [["storage", "show"]];
   static override usage = Command.Usage({
     details: `
-      \`qdfs storage\` shows whether large files are stored as copies or with an erasure code, what that survives, and any change
-      in progress. \`qdfs storage set CODE\` changes it while the cluster is running, for old files as well as new ones.
-
-      CODE is copies, or K+M: each chunk is cut into K shards, and M more are added, each on another DataNode. Any K of them give
-      the chunk. 4+2 takes half the space of three copies, and needs six DataNodes. 2+2 needs four, and 2+1 three.
-
-      \`set\` first says what the code saves and survives. A code is refused if too many shards would share a host or a zone. One
-      that survives fewer disks than copies do, or fewer than M, needs --accept-risk. Copies are refused if there is no room
-      for them.
-
-      The DataNodes do the work in the background, and files stay readable and writable. --until-done (or --wait without a
-      value) returns when everything is stored as it should be, and the old copies and shards are gone. That takes at least the
-      time of --drop-copies-after, and does not end while large files are being written. See docs/operations/erasure-coding.md.
+      Shows whether large files are stored as copies or erasure-coded, which failures that survives, and any conversion in progress.
     `,
     examples: [
-      ["How files are stored", "$0 storage"],
-      ["Show what a code would save and survive", "$0 storage set 4+2 --dry-run"],
-      ["Half the space, with six DataNodes or more", "$0 storage set 4+2"],
-      ["Go back, and wait for the end", "$0 storage set copies --until-done"],
+      ["Show how files are stored", "$0 storage"],
+      ["Wait for a conversion to finish", "$0 storage --until-done"],
     ],
   });
 
-  /** A CODE may be several words, because people type `4 + 2`. */
-  readonly words = Option.Rest();
-  readonly dryRun = Option.Boolean("--dry-run", false, { description: "set: show what would change, and change nothing" });
-  readonly acceptRisk = storageOptions.acceptRisk();
-  readonly dropCopiesAfter = storageOptions.dropCopiesAfter();
-  readonly untilDone = Option.Boolean("--until-done", false, { description: "return when everything is stored as it should be" });
+  readonly untilDone = untilDoneFlag();
 
   protected override readonly mutates = true;
   protected override readonly changesCluster = true;
 
   override async run(output: Output): Promise<Exit> {
-    const [action = "show", ...code] = this.words;
-    if (action !== "show" && action !== "set")
-      throw new QdfsError("BAD_USAGE", `storage takes show or set, not ${JSON.stringify(action)}, as in: qdfs storage set 4+2`);
-    if (action === "show" && (code.length > 0 || this.dryRun || this.acceptRisk || this.dropCopiesAfter !== undefined))
-      throw new QdfsError("BAD_USAGE", "storage show takes no CODE, --dry-run, --accept-risk or --drop-copies-after");
-    if (action === "set" && code.length === 0) throw new QdfsError("BAD_USAGE", "storage set needs a CODE, as in 4+2 or copies");
-    if (this.dryRun && this.untilDone)
-      throw new QdfsError("BAD_USAGE", "--dry-run changes nothing to wait for: leave out --until-done");
-    const wanted = action === "set" ? storageOf(code.join(" "), this) : undefined;
-    return await this.withClient(async (client) => {
-      if (wanted === undefined) await this.#show(output, client);
-      else if (this.dryRun) await this.#plan(output, client, wanted);
-      else await this.#set(output, client, wanted);
-      return Exit.DONE;
-    });
+    await this.withClient((client) => this.#show(output, client));
+    return Exit.DONE;
   }
 
   async #show(output: Output, client: Client): Promise<void> {
@@ -85,6 +58,50 @@ export class StorageCommand extends ClientCommand {
     ];
     const fields = { settled: isSettled(status), status: status.storage ?? null, fits: fitting ? formatCode(fitting) : null };
     output.row({ ...schemeRow(scheme), ...fields }, words.join("\n"));
+  }
+}
+
+class StorageSetCommand extends ClientCommand {
+  static override paths = [["storage", "set"]];
+  static override usage = Command.Usage({
+    details: `
+      Changes how large files are stored, both existing and new ones, while the cluster is running.
+
+      CODE is copies, or an erasure code K+M: each chunk is split into K data shards, M parity shards are added, and each shard is
+      stored on a different DataNode. Any K shards are enough to read the chunk. 4+2 takes half the space of three copies, and
+      needs six DataNodes. 2+2 needs four, and 2+1 needs three.
+
+      The command first shows how much space the code saves, and which failures it survives. A code is refused if too many shards
+      would share a host or a zone. One that survives fewer disk failures than copies do, or fewer than M, needs --accept-risk.
+      Copies are refused if there is not enough space for them.
+
+      The DataNodes convert the files in the background, and the files stay readable and writable. --until-done (or --wait without
+      a value) returns when all files are converted, and the old copies and shards are deleted. That takes at least the time of
+      --drop-copies-after, and does not end while large files are being written. See docs/operations/erasure-coding.md.
+    `,
+    examples: [
+      ["Show what a code would save and survive", "$0 storage set 4+2 --dry-run"],
+      ["Use half the space, with six DataNodes or more", "$0 storage set 4+2"],
+      ["Return to copies, and wait for the conversion", "$0 storage set copies --until-done"],
+    ],
+  });
+
+  /** A CODE may be several words, because people type `4 + 2`. */
+  readonly words = Option.Rest({ name: "CODE", required: 1 });
+  readonly dryRun = Option.Boolean("--dry-run", false, { description: "show what would change, and change nothing" });
+  readonly acceptRisk = storageOptions.acceptRisk();
+  readonly dropCopiesAfter = storageOptions.dropCopiesAfter();
+  readonly untilDone = untilDoneFlag();
+
+  protected override readonly mutates = true;
+  protected override readonly changesCluster = true;
+
+  override async run(output: Output): Promise<Exit> {
+    if (this.dryRun && this.untilDone)
+      throw new QdfsError("BAD_USAGE", "--dry-run changes nothing to wait for: leave out --until-done");
+    const wanted = storageOf(this.words.join(" "), this);
+    await this.withClient((client) => (this.dryRun ? this.#plan(output, client, wanted) : this.#set(output, client, wanted)));
+    return Exit.DONE;
   }
 
   async #plan(output: Output, client: Client, wanted: SetStorageRequest): Promise<void> {
@@ -107,6 +124,22 @@ export class StorageCommand extends ClientCommand {
     output.row({ ...fields, settled: true, elapsedMs }, `everything is stored as ${code} after ${formatDuration(elapsedMs)}`);
   }
 }
+
+export const STORAGE_COMMANDS: CommandGroup = {
+  details: `
+    Large files are stored as full copies, or with erasure coding, which needs less space. You can change between the two while
+    the cluster is running. See docs/operations/erasure-coding.md.
+  `,
+  examples: [
+    ["Show how files are stored", "$0 storage"],
+    ["Show what a code would save and survive", "$0 storage set 4+2 --dry-run"],
+  ],
+  subcommands: [
+    { name: "storage show", summary: "show how large files are stored", command: StorageShowCommand },
+    { name: "storage set", summary: "change to copies or to an erasure code", command: StorageSetCommand, args: "<CODE>" },
+  ],
+  byDefault: "storage show",
+};
 
 function rowOf({ before, after, risk, sizeBytes, chunkBytes = 0, diskBytes = 0 }: SetStorageReply): object {
   return { from: schemeRow(before), to: schemeRow(after), risk, sizeBytes, chunkBytes, diskBytes };

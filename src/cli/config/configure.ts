@@ -66,7 +66,9 @@ function subjectOf(flag: string): string {
 async function settingsFor(server: string): Promise<readonly Setting[]> {
   const verb = findVerb(server);
   assert(verb !== undefined, "every server is a command");
-  return settingsOf(await verb.load());
+  const command = await verb.load();
+  assert(!("subcommands" in command), "a server has no subcommands");
+  return settingsOf(command);
 }
 
 function fromEnvironment(settings: readonly Setting[], env: Environment): readonly Configured[] {

@@ -1,32 +1,62 @@
 /** The help of commands, and the layout of all texts of `qdfs help`. */
-import { Cli, type CommandClass } from "clipanion";
-import type { Verb } from "./verb.ts";
+import type { Usage } from "clipanion";
+import { assert } from "../../base/errors.ts";
+import { shellCommand } from "../../base/shell.ts";
+import { definitionsOf, lastWordOf, type Selection } from "./subcommands.ts";
+import type { CommandGroup, Runnable, Verb } from "./verb.ts";
 
 const WIDTH = 100;
 const TERM_WIDTH_MAX = 28;
 
 /** How a command is called, and its flags. */
-export function syntaxOf(verb: Verb, command: CommandClass): { readonly usage: string; readonly flags: readonly Term[] } {
-  const cli = new Cli({ binaryName: "qdfs" });
-  cli.register(command);
-  const [definition] = cli.definitions();
+export function syntaxOf(runnable: Runnable): { readonly usage: string; readonly flags: readonly Term[] } {
+  const { name, args } = runnable;
+  const [definition] = definitionsOf([runnable]);
   return {
-    usage: (verb.args === undefined ? definition?.usage : undefined) ?? `qdfs ${verb.name} ${verb.args ?? ""}`.trim(),
+    usage: (args === undefined ? definition?.usage : undefined) ?? `qdfs ${name} ${args ?? ""}`.trim(),
     flags: (definition?.options ?? []).map((option) => flagLine(option.definition, option.description ?? "")),
   };
 }
 
+/** The help of the selected command, or of its group if no subcommand is selected. */
+export function helpOf(verb: Verb, { group, runnable }: Selection): string {
+  if (runnable !== undefined) return commandHelp(runnable);
+  assert(group !== undefined, "a verb is a command or a group");
+  return groupHelp(verb, group);
+}
+
 /** The help of one command: usage, details, flags and examples, all from its class. */
-export async function commandHelp(verb: Verb): Promise<string> {
-  const command = await verb.load();
-  const { usage, flags } = syntaxOf(verb, command);
-  const lines = [`qdfs ${verb.name}: ${verb.summary}`, "", `  ${usage} [FLAGS]`];
-  const { details = "", examples = [] } = command.usage ?? {};
+function commandHelp(runnable: Runnable): string {
+  const { usage, flags } = syntaxOf(runnable);
+  const lines = [`qdfs ${runnable.name}: ${runnable.summary}`, "", `  ${usage} [FLAGS]`];
+  const { details = "", examples = [] } = runnable.command.usage ?? {};
   if (details !== "") lines.push("", ...paragraphs(details));
-  lines.push("", "Flags", ...termList(flags));
-  if (examples.length > 0) lines.push("", "Examples");
-  for (const [what, how] of examples) lines.push(`  # ${what}`, `  ${how.replaceAll("$0", "qdfs")}`);
-  return lines.join("\n");
+  return [...lines, "", "Flags", ...termList(flags), ...exampleLines(examples)].join("\n");
+}
+
+function groupHelp({ name, summary }: Verb, { details, examples, subcommands, byDefault }: CommandGroup): string {
+  const terms = subcommands.map((one) => ({
+    name: lastWordOf(one),
+    text: one.name === byDefault ? `${one.summary} (default)` : one.summary,
+  }));
+  return [
+    `qdfs ${name}: ${summary}`,
+    "",
+    `  qdfs ${name} ${byDefault === undefined ? "<SUBCOMMAND>" : "[SUBCOMMAND]"} [FLAGS]`,
+    "",
+    ...paragraphs(details),
+    "",
+    "Subcommands",
+    ...termList(terms),
+    ...exampleLines(examples),
+    "",
+    `\`${shellCommand`qdfs help ${name} SUBCOMMAND`}\` shows its flags and more examples.`,
+  ].join("\n");
+}
+
+function exampleLines(examples: NonNullable<Usage["examples"]>): string[] {
+  const lines = examples.flatMap(([what, how]) => [`  # ${what}`, `  ${how.replaceAll("$0", "qdfs")}`]);
+  return lines.length === 0 ? [] : ["", "Examples", ...lines];
 }
 
 export interface Term {

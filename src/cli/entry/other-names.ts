@@ -41,6 +41,8 @@ export const OTHER_NAMES: readonly OtherName[] = [
   { names: ["alias", "config", "remote"], use: "`qdfs cluster add home HOST:PORT`", note: "`qdfs help cluster` says more" },
   { names: ["remotes", "listremotes"], use: "`qdfs cluster ls`" },
   { names: ["about", "admin", "df", "ping"], use: "`qdfs status`" },
+  { names: ["ui", "web", "webui", "gui", "dashboard"], use: "`qdfs console`", note: "it opens the web console" },
+  { names: ["keys", "accesskey", "svcacct"], use: "`qdfs key`" },
   { names: ["stats", "monitor"], use: "`qdfs top`", note: "`qdfs history` has the last day" },
   { names: ["start", "init", "format"], use: "`qdfs up`" },
   { names: ["fsck", "verify", "cryptcheck"], use: "`qdfs scrub`" },

@@ -5,7 +5,7 @@ import { CATEGORIES, VERBS } from "./verbs.ts";
 
 export function overview(): string {
   const lines = [
-    `qdfs ${VERSION}: a quorum-replicated, versioned, distributed file system`,
+    `qdfs ${VERSION}: a quorum-replicated, versioned, distributed file system and S3-compatible object store`,
     "",
     "  qdfs COMMAND [ARGUMENTS] [--json] [-q] [-v] [--supernode HOST:PORT[,…]] [--timeout 30s]",
   ];
@@ -23,7 +23,7 @@ export function overview(): string {
     "  echo hello | qdfs put - /hello.txt  in another terminal",
     "  qdfs cat /hello.txt",
     "",
-    "`qdfs help COMMAND` shows flags and examples.",
+    "`qdfs help COMMAND [SUBCOMMAND]` shows flags and examples.",
   );
   return lines.join("\n");
 }

@@ -12,13 +12,14 @@ import { type FailureFormat, failureFormat, reportFailure } from "../output/fail
 import { StdoutClosed } from "../output/output.ts";
 import { endTracing } from "../tracing.ts";
 import { arrange, beforeDashes, valueFlagsOf, verbFirst, withoutClusters } from "./arguments.ts";
-import { commandHelp } from "./help.ts";
+import { helpOf } from "./help.ts";
 import { unknownCommand } from "./other-names.ts";
 import { overview } from "./overview.ts";
 import { watchSignals } from "./signals.ts";
 import { refuseEmpty, refuseGarbledFlags, withBareHost, withHome } from "./slips.ts";
+import { definitionsOf, requireRunnable, select } from "./subcommands.ts";
 import { asUsageError } from "./usage-error.ts";
-import type { CommandContext, Verb } from "./verb.ts";
+import type { CommandContext, Runnable, Verb } from "./verb.ts";
 import { findVerb, VERBS } from "./verbs.ts";
 
 /** Commands whose arguments such as `http://db:7000` and `db:7000` are addresses, not paths in clusters named `http` or `db`. */
@@ -72,29 +73,31 @@ async function dispatch(argv: readonly string[], flags: readonly string[]): Prom
   const verb = findVerb(name);
   if (verb === undefined) throw unknownCommand(name, VERBS);
   const habitual = HABITUAL[name] ?? [];
-  if (flags.includes("--help") || (flags.includes("-h") && !habitual.includes("-h"))) return print(await commandHelp(verb));
-  const current = withoutOldFlags(name, rest);
+  const selection = await select(verb, withoutOldFlags(name, rest));
+  if (flags.includes("--help") || (flags.includes("-h") && !habitual.includes("-h"))) return print(helpOf(verb, selection));
+  const runnable = requireRunnable(verb, selection);
+  const current = selection.rest;
   const end = beforeDashes(current).length;
   const typed = current.filter((word, index) => index >= end || !habitual.includes(word));
   // A child process gets all its flags from its parent.
-  return await (SERVERS.includes(verb.name) && process.env[PARENT_ENV] === undefined ? runServer : run)(verb, typed);
+  return await (SERVERS.includes(verb.name) && process.env[PARENT_ENV] === undefined ? runServer : run)(verb, runnable, typed);
 }
 
-async function runServer(verb: Verb, typed: readonly string[]): Promise<Exit> {
+async function runServer(verb: Verb, runnable: Runnable, typed: readonly string[]): Promise<Exit> {
   const { asArguments, configure, withOrigins } = await import("../config/configure.ts");
-  const flags = beforeDashes(arrange(typed, valueFlagsOf((await cliOf(verb)).definitions())));
+  const flags = beforeDashes(arrange(typed, valueFlagsOf(definitionsOf([runnable]))));
   const configured = await configure(verb.name, flags, process.env);
   const added = configured.flatMap(asArguments);
   flagsInForce = [...added, ...flagsInForce];
   try {
-    return await run(verb, [...added, ...typed]);
+    return await run(verb, runnable, [...added, ...typed]);
   } catch (error) {
     throw withOrigins(error, configured);
   }
 }
 
-async function run(verb: Verb, typed: readonly string[]): Promise<Exit> {
-  const { command, locations } = await parse(verb, typed);
+async function run(verb: Verb, runnable: Runnable, typed: readonly string[]): Promise<Exit> {
+  const { command, locations } = await parse(verb, runnable, typed);
   try {
     return await command.execute();
   } catch (error) {
@@ -103,8 +106,12 @@ async function run(verb: Verb, typed: readonly string[]): Promise<Exit> {
 }
 
 /** Parses a command line. `locations` in the result are the arguments as they were typed, without flags. */
-async function parse(verb: Verb, rest: readonly string[]): Promise<{ command: QdfsCommand; locations: readonly string[] }> {
-  const cli = await cliOf(verb);
+async function parse(
+  verb: Verb,
+  runnable: Runnable,
+  rest: readonly string[],
+): Promise<{ command: QdfsCommand; locations: readonly string[] }> {
+  const cli = Cli.from<CommandContext>(runnable.command, { binaryName: "qdfs" });
   const definitions = cli.definitions();
   const valueFlags = valueFlagsOf(definitions);
   const named = beforeDashes(rest).filter((_, index) => !valueFlags.has(rest[index - 1] ?? ""));
@@ -115,21 +122,15 @@ async function parse(verb: Verb, rest: readonly string[]): Promise<{ command: Qd
     definitions,
   );
   const locations = arranged.slice(beforeDashes(arranged).length + 1);
-  refuseEmpty(verb.name, locations);
+  refuseEmpty(runnable.name, locations);
   const words = [...TAKE_LOCATIONS, ...TAKE_ADDRESSES].includes(verb.name) ? arranged : withoutClusters(arranged);
   try {
-    const command = cli.process([verb.name, ...words], { verbs: VERBS });
+    const command = cli.process([...runnable.name.split(" "), ...words], { verbs: VERBS });
     assert(command instanceof QdfsCommand, "every command is a QdfsCommand");
     return { command, locations };
   } catch (error) {
-    throw asUsageError(error, verb.name, rest, definitions[0]);
+    throw asUsageError(error, runnable.name, rest, locations, definitions[0]);
   }
-}
-
-async function cliOf(verb: Verb): Promise<Cli<CommandContext>> {
-  const cli = new Cli<CommandContext>({ binaryName: "qdfs" });
-  cli.register(await verb.load());
-  return cli;
 }
 
 async function print(text: string): Promise<Exit> {

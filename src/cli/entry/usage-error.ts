@@ -3,6 +3,7 @@
 import type { Definition } from "clipanion";
 import { messageOf, QdfsError } from "../../base/errors.ts";
 import { shellCommand } from "../../base/shell.ts";
+import { nearestOf } from "./nearest.ts";
 import { OTHER_FLAGS, OTHER_MEANINGS } from "./other-names.ts";
 
 /** The hint for a missing target. */
@@ -17,13 +18,20 @@ const ONLY_SYNC: readonly string[] = ["--exclude", "--include", "--dry-run", "--
 
 /**
  * Rewords clipanion's error for `qdfs NAME` followed by `typed`. Other errors are returned as they are.
+ * @param positionals those of the typed words that are not flags or their values
  * @param definition of the command
  */
-export function asUsageError(error: unknown, name: string, typed: readonly string[], definition?: Definition): unknown {
+export function asUsageError(
+  error: unknown,
+  name: string,
+  typed: readonly string[],
+  positionals: readonly string[],
+  definition?: Definition,
+): unknown {
   if (!(error instanceof Error) || !("clipanion" in error)) return error;
   const [first = ""] = messageOf(error).split("\n");
   const refused = (message: string, ...hints: readonly (string | undefined)[]): QdfsError => {
-    const hint = [`see \`${shellCommand`qdfs help ${name}`}\``, ...hints, OTHER_MEANINGS[name]]
+    const hint = [`see \`${shellCommand`qdfs help ${name.split(" ")}`}\``, ...hints, OTHER_MEANINGS[name]]
       .filter((one) => one !== undefined)
       .join("; ");
     return new QdfsError("BAD_USAGE", message, { hint });
@@ -39,14 +47,33 @@ export function asUsageError(error: unknown, name: string, typed: readonly strin
   const names = definition?.options.flatMap((one) => one.definition.replace(/ .*/, "").split(",")) ?? [];
   const unknown = flags.find((flag) => /^--[a-z]/i.test(flag) && !names.includes(flag));
   if (unknown === undefined && /^(command not found|not enough positional)/i.test(first))
-    return refused(`wrong number of arguments. Usage: ${definition?.usage}`, typed.length > 0 ? WITHOUT_TARGET[name] : undefined);
+    return refused(
+      wrongCount(name, positionals, definition?.usage ?? "", names),
+      typed.length > 0 ? WITHOUT_TARGET[name] : undefined,
+    );
   const option = /^(?:Unsupported|Invalid) option name \("([^=]*).*"\)/s.exec(first)?.[1] ?? unknown;
   if (option === undefined)
     return refused(`${name}: ${first.replace(/\.$/, "").replace(/^./, (letter) => letter.toLowerCase())}`);
   if (COPY_ALL.includes(name) && ONLY_SYNC.includes(option))
     return refused(`${name} has no option ${option}: use \`qdfs sync\`, which has it`);
+  const longNames = names.filter((one) => one.startsWith("--")).map((one) => one.slice(2));
+  const near = option.length > 3 ? nearestOf(option.replace(/^-+/, ""), longNames) : undefined;
+  if (near !== undefined && `--${near}` !== option) return refused(`${name} has no option ${option}: did you mean --${near}?`);
   return refused(
     `${name} has no option ${option}`,
     option.startsWith("--") ? undefined : "if this is a file name, write it after --",
   );
+}
+
+/** Names the argument that is missing, or the first surplus one. `usage` has `<REQUIRED>` and `[OPTIONAL]` arguments. */
+function wrongCount(name: string, positionals: readonly string[], usage: string, flags: readonly string[]): string {
+  const expected = usage.split(" ").filter((word) => /^[<[]/.test(word));
+  const missing = expected.filter((word) => word.startsWith("<")).slice(positionals.length);
+  // With a list of arguments, it is not clear which of them is missing.
+  const isAmbiguous = usage.includes("...") && expected.length > 1;
+  if (missing.length > 0 && !isAmbiguous)
+    return `${name} needs ${missing.map((word) => word.slice(1, -1)).join(" and ")}. Usage: ${usage}`;
+  if (expected.length === 0 && positionals.length === 1 && flags.includes("--name"))
+    return `${name} takes the name as a flag: ${shellCommand`--name ${positionals}`}`;
+  return `wrong number of arguments. Usage: ${usage}`;
 }

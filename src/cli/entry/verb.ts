@@ -1,15 +1,42 @@
-/** A row of the table of commands (verbs.ts). */
-import type { BaseContext, CommandClass } from "clipanion";
+/** The types of the table of commands (verbs.ts). */
+import type { BaseContext, CommandClass, Usage } from "clipanion";
 
-export type Category = "Files" | "Cluster" | "Servers" | "Measuring" | "Help";
+export type Category =
+  | "Files"
+  | "Versions and trash"
+  | "S3"
+  | "Monitoring"
+  | "Maintenance"
+  | "Access"
+  | "Servers"
+  | "Testing"
+  | "Help";
 
-export interface Verb {
+interface Described {
   readonly name: string;
-  readonly category: Category;
   readonly summary: string;
   /** The arguments to show in the usage line, if clipanion cannot name them. */
   readonly args?: string;
-  readonly load: () => Promise<CommandClass<CommandContext>>;
+}
+
+/** The first word of a command line. It stands for one command, or for a group of subcommands. */
+export interface Verb extends Described {
+  readonly category: Category;
+  readonly load: () => Promise<CommandClass<CommandContext> | CommandGroup>;
+}
+
+/** A command that can be run. Its name is the complete path, as in `put` or `token create`. */
+export interface Runnable extends Described {
+  readonly command: CommandClass<CommandContext>;
+  /** Flags of other subcommands of the group that a release accepted here without effect. They are dropped before parsing. */
+  readonly ignoredFlags?: readonly string[];
+}
+
+/** Subcommands, and the help text that they share. See commands/cluster.ts for a short example. */
+export interface CommandGroup extends Required<Pick<Usage, "details" | "examples">> {
+  readonly subcommands: readonly Runnable[];
+  /** The name of the subcommand that runs if the command line names none. */
+  readonly byDefault?: string;
 }
 
 /** The context of a running command. It has the table of commands, which `help` and `completion` need. */

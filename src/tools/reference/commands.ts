@@ -1,13 +1,15 @@
 /** All commands and their flags, from their classes. */
 import { SERVERS, settingsOf } from "../../cli/config/settings.ts";
 import { syntaxOf, type Term } from "../../cli/entry/help.ts";
+import { runnablesOf } from "../../cli/entry/subcommands.ts";
 import { TOPICS } from "../../cli/entry/topics.ts";
-import type { Verb } from "../../cli/entry/verb.ts";
+import type { Runnable, Verb } from "../../cli/entry/verb.ts";
 import { CATEGORIES, VERBS } from "../../cli/entry/verbs.ts";
 import { type Block, code, escapeText, markdownTable, wrap } from "../markdown.ts";
 
 interface Command {
   readonly verb: Verb;
+  readonly runnable: Runnable;
   readonly usage: string;
   readonly flags: readonly Term[];
   /** Only for servers: the variable of each flag that has one, by its long name. */
@@ -15,7 +17,9 @@ interface Command {
 }
 
 export async function commandsPage(): Promise<readonly Block[]> {
-  const commands = await Promise.all(VERBS.map(describe));
+  const commands = (
+    await Promise.all(VERBS.map(async (verb) => (await runnablesOf(verb)).map((one) => describe(verb, one))))
+  ).flat();
   const countOf = (flag: Term) => commands.filter(({ flags }) => includes(flags, flag)).length;
   const first = commands[0]?.flags ?? [];
   const ofAll = first.filter((flag) => countOf(flag) === commands.length);
@@ -24,11 +28,14 @@ export async function commandsPage(): Promise<readonly Block[]> {
   return [
     ["# Commands and flags"],
     wrap(`\`qdfs help COMMAND\` adds details and examples. \`qdfs help\` also has these topics:
-      ${TOPICS.map(({ name }) => code(name)).join(", ")}. A server takes its flags from
+      ${TOPICS.map(({ name }) => code(name)).join(", ")}. Every \`ls\` subcommand is also called \`list\`. A server takes its flags from
       [variables and a file](../operations/configuration.md), too.`),
     markdownTable(
       ["for", "commands"],
-      inCategories.map(({ name, members }) => [name, members.map(({ verb }) => `[${verb.name}](#qdfs-${verb.name})`).join(", ")]),
+      inCategories.map(({ name, members }) => [
+        name,
+        members.map(({ runnable: { name } }) => `[${name}](#qdfs-${name.replaceAll(" ", "-")})`).join(", "),
+      ]),
     ),
     ["## Flags of all commands"],
     flagTable(ofAll, undefined),
@@ -41,11 +48,10 @@ export async function commandsPage(): Promise<readonly Block[]> {
   ];
 }
 
-async function describe(verb: Verb): Promise<Command> {
-  const command = await verb.load();
-  const settings = SERVERS.includes(verb.name) ? settingsOf(command).filter(({ isOneStart }) => !isOneStart) : undefined;
+function describe(verb: Verb, runnable: Runnable): Command {
+  const settings = SERVERS.includes(verb.name) ? settingsOf(runnable.command).filter(({ isOneStart }) => !isOneStart) : undefined;
   const variables = settings && new Map(settings.map(({ flag, variable }) => [flag, variable]));
-  return { verb, ...syntaxOf(verb, command), variables };
+  return { verb, runnable, ...syntaxOf(runnable), variables };
 }
 
 function includes(flags: readonly Term[], { name, text }: Term): boolean {
@@ -53,7 +59,7 @@ function includes(flags: readonly Term[], { name, text }: Term): boolean {
 }
 
 function section(
-  { verb, usage, flags, variables }: Command,
+  { runnable, usage, flags, variables }: Command,
   ofAll: readonly Term[],
   ofClients: readonly Term[],
 ): readonly Block[] {
@@ -61,8 +67,8 @@ function section(
   const own = flags.filter((flag) => !includes(ofAll, flag) && !(isClient && includes(ofClients, flag)));
   const more = isClient ? " It takes the [flags of clients](#flags-of-clients)." : "";
   return [
-    [`### qdfs ${verb.name}`],
-    wrap(`\`${usage}\`: ${escapeText(verb.summary)}.${more}`),
+    [`### qdfs ${runnable.name}`],
+    wrap(`\`${usage}\`: ${escapeText(runnable.summary)}.${more}`),
     ...(own.length === 0 ? [] : [flagTable(own, variables)]),
   ];
 }

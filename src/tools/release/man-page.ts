@@ -2,6 +2,7 @@
 import { ERRORS } from "../../base/errors.ts";
 import { VERSION } from "../../base/version.ts";
 import { syntaxOf, type Term } from "../../cli/entry/help.ts";
+import { runnablesOf } from "../../cli/entry/subcommands.ts";
 import { CATEGORIES, VERBS } from "../../cli/entry/verbs.ts";
 
 /** Escapes text for roff, in which a backslash begins an escape, and a line that begins with "." or "'" is a request. */
@@ -19,7 +20,7 @@ function item({ name, text }: Term): string {
 }
 
 export async function manPage(): Promise<string> {
-  const commands = await Promise.all(VERBS.map(async (verb) => ({ verb, usage: syntaxOf(verb, await verb.load()).usage })));
+  const commands = await Promise.all(VERBS.map(async (verb) => ({ verb, runnables: await runnablesOf(verb) })));
   const byExit = Map.groupBy(Object.values(ERRORS), ({ exit }) => exit);
   return [
     `.TH QDFS 1 "" "qdfs ${VERSION}" "User Commands"`,
@@ -34,7 +35,7 @@ export async function manPage(): Promise<string> {
       `.SS ${escaped(category)}`,
       ...commands
         .filter(({ verb }) => verb.category === category)
-        .map(({ verb, usage }) => item({ name: usage, text: verb.summary })),
+        .flatMap(({ runnables }) => runnables.map((one) => item({ name: syntaxOf(one).usage, text: one.summary }))),
     ]),
     ".SH EXIT STATUS",
     item({ name: "0", text: "success" }),
