@@ -58,7 +58,7 @@ export class Housekeeping {
     this.#worker = parts.workers.add({
       name: "housekeeping",
       unit: "rounds",
-      step: async () => this.#round(),
+      step: () => this.#round(),
       intervalMs: () => HOUSEKEEPING_MS,
     });
     this.#freeBytes = parts.files.freeBytes();

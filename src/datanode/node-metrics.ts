@@ -6,7 +6,7 @@ import { amounts, durations, metric } from "../base/exposition.ts";
 import type { NodeNumber } from "../base/ids.ts";
 import type { NodeStore } from "../datanode-ports.ts";
 import { QUIET_OPERATIONS_PER_SEC } from "../limits.ts";
-import type { Workers } from "../workers/workers.ts";
+import { type Workers, workerMetrics } from "../workers/workers.ts";
 import type { Coordinator } from "./coordinator/coordinator.ts";
 import type { Dispatcher } from "./dispatcher.ts";
 import type { GarbageCollector } from "./garbage/garbage-collector.ts";
@@ -89,7 +89,7 @@ export class NodeMetrics {
       amounts("qdfs_commit_requests", "Requests that waited for each commit.", [["", commitSizes]]),
       durations("qdfs_flush_duration_seconds", "How long the disk took to flush a commit.", [["", this.#parts.store.flushTimes]]),
       this.#parts.peers.metrics(),
-      this.#parts.workers.metrics(),
+      workerMetrics(this.#parts.workers.report()),
       metric(
         "qdfs_proposals_total",
         "Values proposed to the replicas. refused: another DataNode was changing the file.",

@@ -13,6 +13,7 @@ import { PROBE_MS } from "../limits.ts";
 import type { ControlDialer, Credentials, LamportCounter, Runtime, SessionDialer } from "../ports.ts";
 import type { CatalogueStore, MapStore } from "../supernode-ports.ts";
 import type { ClusterMap, HeartbeatRequest } from "../wire/messages.ts";
+import { Workers } from "../workers/workers.ts";
 import { assembleCatalogue } from "./catalogue/assemble.ts";
 import type { ClusterKeyHolder } from "./membership/accounts.ts";
 import { KnownMap } from "./membership/known-map.ts";
@@ -95,8 +96,9 @@ export function assemble(parts: SuperNodeParts, leader: () => Leading | undefine
     await Promise.all(known.map.nodes.map(({ number }) => ask(number)));
   };
 
+  const workers = new Workers({ runtime, onFatal });
   const lists = assembleCatalogue({
-    ...{ runtime, store, nodes, control, generationGuard, learn },
+    ...{ runtime, workers, store, nodes, control, generationGuard, learn },
     others: () => peers.others().map(({ address }) => address),
     heartbeat: (node) => leader()?.lastHeartbeat(node),
     onMaintenance: () => leader()?.lookAtChanges(),
@@ -106,5 +108,5 @@ export function assemble(parts: SuperNodeParts, leader: () => Leading | undefine
     parts.onMap?.(known.map);
     lists.followMap();
   });
-  return { known, nodes, generationGuard, peers, askDataNodes, lists };
+  return { known, nodes, generationGuard, peers, askDataNodes, workers, lists };
 }

@@ -9,6 +9,7 @@ import { isUntouched } from "../cluster/snapshot.ts";
 import { upIn } from "../cluster/up-nodes.ts";
 import type { Caller } from "../ports.ts";
 import type { ClusterMap, HeartbeatReply, HeartbeatRequest, JoinReply, JoinRequest } from "../wire/messages.ts";
+import { Workers } from "../workers/workers.ts";
 import type { Assembled, SuperNodeParts } from "./assemble.ts";
 import { Accounts, enrolledAs } from "./membership/accounts.ts";
 import { Admission } from "./membership/admission.ts";
@@ -37,6 +38,8 @@ export class Leader {
   readonly leaving: Leaving;
   readonly liveQuorum: LiveQuorum;
   readonly liveStorage: LiveStorage;
+  /** The background workers of this term. */
+  readonly workers: Workers;
   readonly #given: SuperNodeParts;
   readonly #shared: Assembled;
   readonly #leadership: Leadership;
@@ -77,18 +80,21 @@ export class Leader {
     });
     this.#snapshot = new SnapshotAge(runtime.log);
 
-    const rebalancer = new Rebalancer({ runtime, nodes, maps, ...given.rebalance, isHeard });
+    const workers = new Workers({ runtime, onFatal });
+    this.workers = workers;
+    const rebalancer = new Rebalancer({ runtime, workers, nodes, maps, ...given.rebalance, isHeard });
     this.#rebalancer = rebalancer;
     const planned = { runtime, maps, totals: () => catalogue.totals(), rates: () => rebalancer.rates() };
     this.liveStorage = new LiveStorage({ ...planned, events, heard: (node) => membership.liveness(node), tellAll });
     this.leaving = new Leaving({
       ...planned,
+      workers,
       members: membership,
       storage: this.liveStorage,
       replaceAfterMs: given.replaceAfterMs,
     });
     this.liveQuorum = new LiveQuorum({ ...planned, progress: () => rebalancer.progress() });
-    this.#quorumController = new QuorumController(runtime, { map: () => maps.map, heartbeat }, this.liveQuorum, given.adaptive);
+    this.#quorumController = new QuorumController(workers, { map: () => maps.map, heartbeat }, this.liveQuorum, given.adaptive);
   }
 
   start(): void {
@@ -103,10 +109,8 @@ export class Leader {
    * Stops the leader's components. Pending map changes fail with `error`, which is undefined when the process is shutting down.
    */
   stop(error?: QdfsError): void {
-    this.#rebalancer.stop();
-    this.leaving.stop();
+    this.workers.stop();
     this.liveQuorum.stop();
-    this.#quorumController.stop();
     this.membership.stop();
     this.maps.stop(error);
   }

@@ -60,7 +60,9 @@ import type {
   VoteRequest,
   WatchReply,
   WatchRequest,
+  WorkerReport,
 } from "../wire/messages.ts";
+import { workerMetrics } from "../workers/workers.ts";
 import { type Assembled, assemble, type SuperNodeParts } from "./assemble.ts";
 import type { SuperNodeCalls } from "./front.ts";
 import { Leader } from "./leader.ts";
@@ -294,7 +296,7 @@ export class SuperNode implements SuperNodeCalls {
       },
       request,
     );
-    return withSuperNodes(status, map, peers, this.leads);
+    return withSuperNodes(status, map, peers, this.leads, request?.workers ? this.#workerReports() : []);
   }
 
   /** Removes, drains or admits a DataNode. @throws QdfsError like Leaving.leave */
@@ -396,6 +398,10 @@ export class SuperNode implements SuperNodeCalls {
 
   /** The text of /metrics. */
   metrics(): string {
-    return gauges(this.#status(""), this.map, this.#parts.lists.catalogue.pendingFiles);
+    return gauges(this.#status(""), this.map, this.#parts.lists.catalogue.pendingFiles) + workerMetrics(this.#workerReports());
+  }
+
+  #workerReports(): readonly WorkerReport[] {
+    return [...this.#parts.workers.report(), ...(this.#leader?.workers.report() ?? [])];
   }
 }

@@ -1,11 +1,12 @@
-/** The background workers of the DataNodes, as `qdfs status --workers` shows them. */
+/** The background workers of the servers, as `qdfs status --workers` shows them. */
 import { nodeName } from "../base/ids.ts";
 import { type Column, tableLines } from "../base/table.ts";
 import { formatSize } from "../base/units.ts";
-import type { NodeStatus, WorkerReport } from "../wire/messages.ts";
+import { superNodeName } from "../cluster/supernodes.ts";
+import type { StatusReply, WorkerReport } from "../wire/messages.ts";
 
 export interface WorkerRow extends WorkerReport {
-  /** The DataNode's name, such as "dn-1". */
+  /** The server's name, such as "dn-1" or "sn-1". */
   readonly node: string;
 }
 
@@ -17,23 +18,19 @@ const COLUMNS: readonly Column<WorkerRow>[] = [
   { title: "REMAINING", cell: ({ remaining, unit }) => (remaining === 0 ? "" : formatAmount(remaining, unit)) },
 ];
 
-export function workerRows(nodes: readonly NodeStatus[]): readonly WorkerRow[] {
-  return nodes.flatMap(({ node, workers = [] }) =>
-    workers.map(({ name, state, unit, done, remaining }) => ({
-      node: nodeName(node.number),
-      name,
-      state,
-      unit,
-      done,
-      remaining,
-    })),
-  );
+export function workerRows({ nodes, supernodes = [] }: StatusReply): readonly WorkerRow[] {
+  const rowsOf = (node: string, workers: readonly WorkerReport[] = []): readonly WorkerRow[] =>
+    workers.map(({ name, state, unit, done, remaining }) => ({ node, name, state, unit, done, remaining }));
+  return [
+    ...supernodes.flatMap(({ number, workers }) => rowsOf(superNodeName(number), workers)),
+    ...nodes.flatMap(({ node, workers }) => rowsOf(nodeName(node.number), workers)),
+  ];
 }
 
 /** A table of all workers, and a line that names the DataNodes without a report. */
-export function formatWorkers(nodes: readonly NodeStatus[]): readonly string[] {
-  const rows = workerRows(nodes);
-  const silent = nodes.filter(({ workers = [] }) => workers.length === 0).map(({ node }) => nodeName(node.number));
+export function formatWorkers(status: StatusReply): readonly string[] {
+  const rows = workerRows(status);
+  const silent = status.nodes.filter(({ workers = [] }) => workers.length === 0).map(({ node }) => nodeName(node.number));
   return [
     ...(rows.length === 0 ? [] : tableLines(rows, COLUMNS)),
     ...(silent.length === 0

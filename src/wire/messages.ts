@@ -1579,7 +1579,7 @@ export interface HeartbeatRequest {
   readonly writeTimes?: readonly number[];
 }
 
-/** The state and progress of one background worker of a DataNode. */
+/** The state and progress of one background worker of a server. */
 export interface WorkerReport {
   readonly name: string;
   /** idle | waiting | running | yielding | stopped */
@@ -1854,7 +1854,7 @@ export interface StatusRequest {
   readonly partitions?: boolean;
   /** also report how quickly the DataNodes answer each other */
   readonly peers?: boolean;
-  /** also report the background workers of the DataNodes */
+  /** also report the background workers of the servers */
   readonly workers?: boolean;
 }
 
@@ -1962,6 +1962,8 @@ export interface SuperNodeStatus {
   readonly mapVersion: number;
   /** it is being removed */
   readonly leaving: boolean;
+  /** if requested, and only for the SuperNode that answers */
+  readonly workers?: readonly WorkerReport[];
 }
 
 /** The DataNodes and clients that have no keys or only old ones, and would be locked out of a secure cluster. */

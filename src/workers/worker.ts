@@ -16,8 +16,8 @@ const PAUSED_CHECK_MS = 1_000;
 /** What all workers of a server have in common. */
 export interface WorkerContext {
   readonly runtime: Runtime;
-  /** Whether clients are active. */
-  readonly hasClients: () => boolean;
+  /** Whether clients are active. Without it, the server's workers never yield. */
+  readonly hasClients?: () => boolean;
   /** Called if a step or a task rejects. The process must end, so workers handle expected failures themselves. */
   readonly onFatal: (error: unknown) => void;
 }
@@ -28,7 +28,7 @@ export interface WorkerOptions {
   /** What the progress counts, in the plural, such as "files". */
   readonly unit: string;
   /** Does a piece of work. If it resolves with true, the next step follows at once. Without it, the worker only tracks tasks. */
-  readonly step?: () => Promise<boolean> | Promise<void>;
+  readonly step?: (() => Promise<boolean> | Promise<void>) | (() => void);
   /** The pause after each step of a periodic worker. Without it, the worker waits until it is woken. */
   readonly intervalMs?: () => number;
   /** The share of its full speed, from 0 to 1, at which the worker runs while clients are active. Default: 1. */
@@ -140,7 +140,8 @@ export class Worker {
       let hasMore: unknown;
       do {
         this.#isWoken = false;
-        hasMore = await this.#options.step?.();
+        const result: unknown = this.#options.step?.();
+        hasMore = result instanceof Promise ? await result : false; // a synchronous step is rescheduled synchronously
       } while ((hasMore === true || this.#isWoken) && !this.#isStopped);
     } finally {
       this.#isStepping = false;
@@ -151,7 +152,7 @@ export class Worker {
   // ------------------------------------------------------------------------------------------------------------ pacing
 
   get hasClients(): boolean {
-    return this.#context.hasClients() || (this.#options.hasClients?.() ?? false);
+    return this.#context.hasClients?.() === true || this.#options.hasClients?.() === true;
   }
 
   /** The share of its full speed at which the worker may run now, from 0 to 1. */

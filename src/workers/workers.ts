@@ -31,19 +31,18 @@ export class Workers {
   report(): readonly WorkerReport[] {
     return this.#all.map((worker) => worker.report());
   }
+}
 
-  /** The workers' metrics, in the Prometheus exposition format. */
-  metrics(): string {
-    const reports = this.report();
-    const states = reports.flatMap(({ name, state }) =>
-      WORKER_STATES.map((one) => [`{worker="${name}",state="${one}"}`, one === state ? 1 : 0] as const),
-    );
-    const counts = (field: "done" | "remaining") =>
-      reports.map((report) => [`{worker="${report.name}",unit="${report.unit}"}`, report[field]] as const);
-    return [
-      metric("qdfs_worker_state", "1 for the state that a background worker is in, and 0 for its other states.", states),
-      metric("qdfs_worker_done_total", "Units of work that a background worker has done.", counts("done")),
-      metric("qdfs_worker_remaining", "Units of work that a background worker knows to be left.", counts("remaining")),
-    ].join("");
-  }
+/** The metrics of these workers, in the Prometheus exposition format. */
+export function workerMetrics(reports: readonly WorkerReport[]): string {
+  const states = reports.flatMap(({ name, state }) =>
+    WORKER_STATES.map((one) => [`{worker="${name}",state="${one}"}`, one === state ? 1 : 0] as const),
+  );
+  const counts = (field: "done" | "remaining") =>
+    reports.map((report) => [`{worker="${report.name}",unit="${report.unit}"}`, report[field]] as const);
+  return [
+    metric("qdfs_worker_state", "1 for the state that a background worker is in, and 0 for its other states.", states),
+    metric("qdfs_worker_done_total", "Units of work that a background worker has done.", counts("done")),
+    metric("qdfs_worker_remaining", "Units of work that a background worker knows to be left.", counts("remaining")),
+  ].join("");
 }

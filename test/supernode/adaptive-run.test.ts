@@ -6,12 +6,14 @@
  * takes CHANGE_MS. Meanwhile every operation costs as much as with the more expensive of the two settings, because a joint
  * configuration needs the quorums of both.
  */
+
 import { beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { warmUpChecksums } from "../../src/base/checksum.ts";
 import type { QuorumSize } from "../../src/cluster/adaptive-quorum.ts";
 import { ADAPTIVE, formatQuorum } from "../../src/cluster/quorum-spec.ts";
 import { ADAPTIVE_CALM_MS, QuorumController } from "../../src/supernode/rebalancing/quorum-controller.ts";
 import type { HeartbeatRequest } from "../../src/wire/messages.ts";
+import { Workers } from "../../src/workers/workers.ts";
 import { LONG } from "../long.ts";
 import { SlowedCluster } from "../routing/slowed-cluster.ts";
 
@@ -106,8 +108,14 @@ async function compare(setting: Setting, phaseMs = PHASE_MS): Promise<Outcome> {
     const moved = partitions.map(({ number, sets }) => ({ number, sets: sets.map((set) => ({ ...set, ...current })) }));
     return { ...others, policy: { ...policy, ...current }, partitions: moved };
   };
-  const controller = new QuorumController(
+  const workers = new Workers({
     runtime,
+    onFatal: (error) => {
+      throw error;
+    },
+  });
+  const controller = new QuorumController(
+    workers,
     { map, heartbeat: (number) => beats.get(number) },
     {
       change: async (to) => {
@@ -137,7 +145,7 @@ async function compare(setting: Setting, phaseMs = PHASE_MS): Promise<Outcome> {
       }
     }
   }
-  controller.stop();
+  workers.stop();
   const fixedMs = new Map([...fixed].map(([name, sum]) => [name, sum / operations]));
   return { adaptiveMs: adaptiveMs / operations, fixedMs, moves };
 }

@@ -1,4 +1,5 @@
 /** The catalogues of several SuperNodes over scripted DataNodes. Each has the map that the test gives it. */
+
 import { describe, expect, test } from "bun:test";
 import { QdfsError } from "../../src/base/errors.ts";
 import { parsePosition } from "../../src/cluster/position.ts";
@@ -8,6 +9,7 @@ import { assembleCatalogue } from "../../src/supernode/catalogue/assemble.ts";
 import { ABSENT_MEMBER_MS, BOOKMARK_MS } from "../../src/supernode/catalogue/bookmarks.ts";
 import { DialedNodes } from "../../src/supernode/membership/nodes.ts";
 import { mapCodec } from "../../src/wire/codec.ts";
+import { Workers } from "../../src/workers/workers.ts";
 import { codeFrom } from "../refusal.ts";
 import { ballot, EVERYTHING, head, names, ScriptedCluster } from "./scripted-cluster.ts";
 
@@ -41,6 +43,12 @@ async function several(count = 3, quorum = "n=3,w=2,r=2") {
       member,
       assembleCatalogue({
         ...{ runtime, store, learn, control: { connect }, nodes: new DialedNodes(map, dialer, runtime) },
+        workers: new Workers({
+          runtime,
+          onFatal: (error) => {
+            throw error;
+          },
+        }),
         others: () => ADDRESSES.filter((other) => other !== address),
         generationGuard: { heard: () => {} },
         heartbeat: () => ({}),

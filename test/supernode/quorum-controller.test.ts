@@ -12,6 +12,7 @@ import {
 import type { QuorumChangeEnd, QuorumChanger } from "../../src/supernode-ports.ts";
 import type { AdaptiveStatus, HeartbeatRequest } from "../../src/wire/messages.ts";
 import { type ClusterMap, NodeState, SecurityMode } from "../../src/wire/messages.ts";
+import { Workers } from "../../src/workers/workers.ts";
 import { testMap, testNode } from "../client/fakes.ts";
 import { heartbeat } from "./scripted-cluster.ts";
 
@@ -57,7 +58,13 @@ class Scene {
       return this.end;
     };
     const watched = { map: () => this.map, heartbeat: (number: number) => this.#beats.get(number) };
-    this.controller = new QuorumController(this.runtime, watched, changer ?? { change });
+    const workers = new Workers({
+      runtime: this.runtime,
+      onFatal: (error) => {
+        throw error;
+      },
+    });
+    this.controller = new QuorumController(workers, watched, changer ?? { change });
     this.controller.start();
     this.#beat({ reads: 0, writes: 0 });
   }

@@ -3,7 +3,7 @@ import { sleep } from "../../src/base/sleep.ts";
 import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
 import { formatWorkers } from "../../src/views/workers.ts";
 import { RateLimit } from "../../src/workers/rate-limit.ts";
-import { Workers } from "../../src/workers/workers.ts";
+import { Workers, workerMetrics } from "../../src/workers/workers.ts";
 
 function server() {
   const runtime = new FakeRuntime(1);
@@ -57,8 +57,8 @@ test("a worker runs at full speed without clients and at its share with them, an
   runtime.advance(10_000);
   expect(worker.report()).toMatchObject({ state: "yielding", done: 110 });
   expect(worker.restMs(10)).toBe(90);
-  expect(workers.metrics()).toContain('qdfs_worker_state{worker="test",state="yielding"} 1\n');
-  expect(workers.metrics()).toContain('qdfs_worker_done_total{worker="test",unit="files"} 110\n');
+  expect(workerMetrics(workers.report())).toContain('qdfs_worker_state{worker="test",state="yielding"} 1\n');
+  expect(workerMetrics(workers.report())).toContain('qdfs_worker_done_total{worker="test",unit="files"} 110\n');
   workers.stop();
   await workers.idle(); // no time passes, so this shows that stopping ends the pause
 });
@@ -72,7 +72,9 @@ test("a step that rejects is fatal", () => {
 
 test("the status lists each worker, and names the DataNodes that report none", () => {
   const workers = [{ name: "file-repair", state: "waiting", unit: "files", done: 1, remaining: 2 }];
-  const [, row, note] = formatWorkers([{ node: { number: 1 }, workers }, { node: { number: 2 } }]);
+  const supernodes = [{ number: 1, workers: [{ name: "rebalancer", state: "idle", unit: "partitions", done: 0, remaining: 0 }] }];
+  const [, first, row, note] = formatWorkers({ supernodes, nodes: [{ node: { number: 1 }, workers }, { node: { number: 2 } }] });
+  expect(first).toMatch(/^sn-1 +rebalancer +idle +0 partitions *$/);
   expect(row).toMatch(/^dn-1 +file-repair +waiting +1 file +2 files$/);
   expect(note).toStartWith("no workers reported by dn-2 ");
 });

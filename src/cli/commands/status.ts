@@ -37,8 +37,8 @@ export class StatusCommand extends ClientCommand {
       A store level is shown once a feature is in use that older servers do not know. From then on, no server can go back to an
       older release. With several SuperNodes, it says which of them leads, and how many more may fail while the cluster can still change.
 
-      --workers adds the background workers of each DataNode, such as scrub, repair, migration and garbage collection, with their
-      state and progress.
+      --workers adds the background workers of each DataNode and of the SuperNode that answers, such as scrub, repair, rebalancing
+      and garbage collection, with their state and progress.
 
       Without a terminal, --watch prints the state again when a server comes or goes, an alarm rises or falls, or the quorum
       changes. It does not do so for the load or the number of files, which change all the time.
@@ -52,7 +52,7 @@ export class StatusCommand extends ClientCommand {
   });
 
   readonly watch = watchFlag();
-  readonly workers = Option.Boolean("--workers", false, { description: "also show the background workers of each DataNode" });
+  readonly workers = Option.Boolean("--workers", false, { description: "also show the background workers and their progress" });
 
   override async run(output: Output): Promise<Exit> {
     return await this.withClient(async (client) => {
@@ -87,7 +87,7 @@ function rowOf(map: ClusterMap, status: StatusReply, withWorkers: boolean): Row 
     ...(nodes.length === 0 ? [] : ["", table(nodes, nodeColumns(nodes))]),
     ...formatBadCopies(nodes),
     ...(supernodes.length < 2 ? [] : ["", table(supernodes, SUPERNODE_COLUMNS)]),
-    ...(withWorkers ? ["", ...formatWorkers(status.nodes)] : []),
+    ...(withWorkers ? ["", ...formatWorkers(status)] : []),
     ...(alarms.length === 0 ? [] : ["", ...alarms.map((alarm) => `! ${oneLine(alarm)}`)]),
   ];
   const quorum = quorumRow(status);
@@ -107,7 +107,7 @@ function rowOf(map: ClusterMap, status: StatusReply, withWorkers: boolean): Row 
     garbage,
     storeLevel,
     storage: status.storage ?? null,
-    ...(withWorkers && { workers: workerRows(status.nodes) }),
+    ...(withWorkers && { workers: workerRows(status) }),
   };
   return {
     key: clusterId,

@@ -7,9 +7,10 @@ import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import type { NodeNumber } from "../../base/ids.ts";
 import { storeLevelOf } from "../../cluster/store-level.ts";
 import { HEARTBEAT_MS } from "../../limits.ts";
-import type { Cancel, Runtime } from "../../ports.ts";
+import type { Runtime } from "../../ports.ts";
 import { SUPERNODE_HEDGE_MS } from "../../routing/inquiry.ts";
 import type { HeartbeatRequest, JoinRequest, NodeLoad } from "../../wire/messages.ts";
+import { Worker } from "../../workers/worker.ts";
 import type { AdoptedMap } from "./adopted-map.ts";
 import { advised } from "./enrollment.ts";
 import { isForeignServer, type SuperNodes } from "./supernodes.ts";
@@ -28,17 +29,17 @@ export class Heartbeats {
   readonly #maps: AdoptedMap;
   readonly #joined: JoinRequest;
   readonly #report: (wasHeard: boolean) => NodeReport;
-  readonly #onRefused: (error: QdfsError) => void;
-  #cancel: Cancel | undefined;
-  #stopped = false;
+  readonly #onFatal: (error: unknown) => void;
+  /** This worker is not stopped with the DataNode's other workers, because heartbeats go on while operations drain. */
+  readonly #worker: Worker;
   #lost = false;
   #askingPeer = false;
   /** The loads of the other nodes, from the last heartbeat. */
   loads: readonly NodeLoad[] = [];
 
   /**
-   * `joined`: this node's request to join. `report` is told whether the last heartbeat has arrived. `onRefused` is called when a
-   * SuperNode refuses this node's disk or key.
+   * `joined` is the request with which this node joined. `report` is told whether the previous heartbeat reached a SuperNode.
+   * `onFatal` is called when a SuperNode refuses this node's disk or key, or when a heartbeat hits a bug.
    */
   constructor(
     runtime: Runtime,
@@ -46,18 +47,22 @@ export class Heartbeats {
     maps: AdoptedMap,
     joined: JoinRequest,
     report: (wasHeard: boolean) => NodeReport,
-    onRefused: (error: QdfsError) => void,
+    onFatal: (error: unknown) => void,
   ) {
     this.#runtime = runtime;
     this.#supernodes = supernodes;
     this.#maps = maps;
     this.#joined = joined;
     this.#report = report;
-    this.#onRefused = onRefused;
+    this.#onFatal = onFatal;
+    this.#worker = new Worker(
+      { runtime, onFatal },
+      { name: "heartbeat", unit: "heartbeats", step: () => this.send(false), intervalMs: () => HEARTBEAT_MS },
+    );
   }
 
   start(): void {
-    void this.#beat();
+    this.#worker.wake();
   }
 
   /** Operations in progress at another node, from the last heartbeat; 0 if unknown. */
@@ -68,12 +73,6 @@ export class Heartbeats {
   /** Whether the last heartbeat reported that a DataNode is serving clients. False while the SuperNode does not answer. */
   get clusterHasClients(): boolean {
     return !this.#lost && this.loads.some(({ servesClients }) => servesClients);
-  }
-
-  async #beat(): Promise<void> {
-    if (this.#stopped) return;
-    await this.send(false);
-    if (!this.#stopped) this.#cancel = this.#runtime.timers.after(HEARTBEAT_MS, () => void this.#beat());
   }
 
   /** Sends one heartbeat now, and adopts the map in the answer. Never rejects. */
@@ -108,7 +107,7 @@ export class Heartbeats {
       this.#lost = false;
     } catch (error) {
       if (!(error instanceof QdfsError)) throw error;
-      if (isExpelled(error)) this.#onRefused(error);
+      if (isExpelled(error)) this.#onFatal(error);
       if (error.code === "NOT_ALLOWED" && !leaving) void this.announceIncarnation();
       if (this.#lost && !leaving) void this.#askPeer();
       if (!this.#lost) this.#runtime.log.warn("the heartbeat to the SuperNode failed", { why: messageOf(advised(error)) });
@@ -134,7 +133,7 @@ export class Heartbeats {
       await this.#joinAgain();
     } catch (error) {
       if (!(error instanceof QdfsError)) throw error;
-      if (error.code === "DISK_REFUSED") this.#onRefused(error);
+      if (error.code === "DISK_REFUSED") this.#onFatal(error);
       else this.#runtime.log.debug("could not join again", { why: error.message });
     }
   }
@@ -175,8 +174,7 @@ export class Heartbeats {
   }
 
   async stop(): Promise<void> {
-    this.#stopped = true;
-    this.#cancel?.();
+    this.#worker.stop();
     await this.send(true);
     this.#supernodes.close();
   }

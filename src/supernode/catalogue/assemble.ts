@@ -3,6 +3,7 @@ import type { NodeNumber } from "../../base/ids.ts";
 import type { ControlDialer, Runtime } from "../../ports.ts";
 import type { CatalogueStore } from "../../supernode-ports.ts";
 import type { ClusterMap, HeartbeatRequest } from "../../wire/messages.ts";
+import type { Workers } from "../../workers/workers.ts";
 import type { Nodes } from "../membership/nodes.ts";
 import type { GenerationGuard } from "../recovery/generation-guard.ts";
 import { Bookmarks } from "./bookmarks.ts";
@@ -17,6 +18,7 @@ import { Watching } from "./watching.ts";
 
 export interface CatalogueParts {
   readonly runtime: Runtime;
+  readonly workers: Workers;
   readonly store: CatalogueStore;
   readonly nodes: Nodes;
   /** Reaches the other SuperNodes, whose addresses `others` gives. */
@@ -31,7 +33,7 @@ export interface CatalogueParts {
 }
 
 export function assembleCatalogue(parts: CatalogueParts) {
-  const { runtime, store, nodes, control, others, generationGuard, heartbeat, onMaintenance } = parts;
+  const { runtime, workers, store, nodes, control, others, generationGuard, heartbeat, onMaintenance } = parts;
   const map = (): ClusterMap => nodes.map();
   const catalogue = new Catalogue(runtime, store, map);
   const freshness = new Freshness(runtime.clock, catalogue, map);
@@ -43,7 +45,7 @@ export function assembleCatalogue(parts: CatalogueParts) {
   const watching = new Watching({ runtime, catalogue, store, freshness, bookmarks });
   const isHeard = (node: NodeNumber): boolean => heartbeat(node) !== undefined;
   const followers = new LogFollowers({ runtime, nodes, catalogue, listingWait, generationGuard, isHeard });
-  const housekeeping = new Housekeeping({ runtime, store, catalogue, settler, listingWait, followers, onMaintenance });
+  const housekeeping = new Housekeeping({ runtime, workers, store, catalogue, settler, listingWait, followers, onMaintenance });
 
   /** Called with every new map. */
   const followMap = (): void => {

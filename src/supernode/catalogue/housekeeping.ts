@@ -1,8 +1,10 @@
 /** The regular work of a SuperNode: it lists what the change logs reported, has old changes settled, and stores the progress. */
 import { codeOf, messageOf } from "../../base/errors.ts";
 
-import type { Cancel, Runtime } from "../../ports.ts";
+import type { Runtime } from "../../ports.ts";
 import type { CatalogueStore } from "../../supernode-ports.ts";
+import type { Worker } from "../../workers/worker.ts";
+import type { Workers } from "../../workers/workers.ts";
 import type { Catalogue } from "./catalogue.ts";
 import type { CatalogueSettler } from "./catalogue-settler.ts";
 import type { ListingWait } from "./listing-wait.ts";
@@ -15,6 +17,7 @@ const SWEEP_MS = 100;
 
 export interface HousekeepingParts {
   readonly runtime: Runtime;
+  readonly workers: Workers;
   readonly store: CatalogueStore;
   readonly catalogue: Catalogue;
   readonly settler: CatalogueSettler;
@@ -26,23 +29,35 @@ export interface HousekeepingParts {
 
 export class Housekeeping {
   readonly #parts: HousekeepingParts;
-  #cancelSweep: Cancel = () => undefined;
-  #cancelMaintenance: Cancel = () => undefined;
+  readonly #sweeper: Worker;
+  readonly #maintainer: Worker;
 
   constructor(parts: HousekeepingParts) {
     this.#parts = parts;
+    this.#sweeper = parts.workers.add({
+      name: "catalogue-sweep",
+      unit: "rounds",
+      step: () => this.#sweep(),
+      intervalMs: () => SWEEP_MS,
+    });
+    this.#maintainer = parts.workers.add({
+      name: "catalogue-checkpoint",
+      unit: "rounds",
+      step: () => this.#maintain(),
+      intervalMs: () => SUPERNODE_MAINTENANCE_MS,
+    });
     parts.listingWait.onWait(() => this.#hurry());
   }
 
   start(): void {
-    this.#armSweep();
-    this.#armMaintenance();
+    this.#sweeper.start();
+    this.#maintainer.start();
   }
 
-  /** Stops the timers, and stores the cursors one last time. */
+  /** Stops the workers, and stores the cursors one last time. */
   stop(): void {
-    this.#cancelSweep();
-    this.#cancelMaintenance();
+    this.#sweeper.stop();
+    this.#maintainer.stop();
     this.#storeProgress();
   }
 
@@ -54,22 +69,17 @@ export class Housekeeping {
     settler.sweep(true);
   }
 
-  #armSweep(): void {
-    const { runtime, catalogue, settler, listingWait } = this.#parts;
-    this.#cancelSweep = runtime.timers.after(SWEEP_MS, () => {
-      this.#armSweep();
-      this.#progress(() => catalogue.commitWhenDue());
-      settler.sweep(listingWait.hurried);
-    });
+  #sweep(): void {
+    const { catalogue, settler, listingWait } = this.#parts;
+    this.#progress(() => catalogue.commitWhenDue());
+    settler.sweep(listingWait.hurried);
+    this.#sweeper.advance();
   }
 
-  #armMaintenance(): void {
-    const { runtime, onMaintenance } = this.#parts;
-    this.#cancelMaintenance = runtime.timers.after(SUPERNODE_MAINTENANCE_MS, () => {
-      this.#armMaintenance();
-      this.#storeProgress();
-      onMaintenance();
-    });
+  #maintain(): void {
+    this.#storeProgress();
+    this.#parts.onMaintenance();
+    this.#maintainer.advance();
   }
 
   #storeProgress(): void {

@@ -10,7 +10,7 @@ import { shellCommand } from "../../base/shell.ts";
 import { dismissed, leavePlan, regarded, requireMember, type Transfer, withoutEmptyDead } from "../../cluster/leave.ts";
 import { placeable, standingOf } from "../../cluster/standing.ts";
 import { REPLACE_AFTER_MS } from "../../limits.ts";
-import type { Cancel, Runtime } from "../../ports.ts";
+import type { Runtime } from "../../ports.ts";
 import type { CatalogueTotals } from "../../supernode-ports.ts";
 import {
   type ClusterMap,
@@ -21,6 +21,8 @@ import {
   NodeState,
   Standing,
 } from "../../wire/messages.ts";
+import type { Worker } from "../../workers/worker.ts";
+import type { Workers } from "../../workers/workers.ts";
 import { type MapInForce, storedOrLogged } from "../membership/map-in-force.ts";
 import type { Membership } from "../membership/membership.ts";
 import type { LiveStorage } from "./live-storage.ts";
@@ -31,6 +33,7 @@ const LEAVING_LOOK_MS = 1_000;
 
 export interface LeavingParts {
   readonly runtime: Runtime;
+  readonly workers: Workers;
   readonly maps: MapInForce;
   readonly members: Membership;
   readonly storage: LiveStorage;
@@ -42,25 +45,30 @@ export interface LeavingParts {
 
 export class Leaving {
   readonly #parts: LeavingParts;
-  #cancel: Cancel = () => undefined;
+  readonly #worker: Worker;
 
   constructor(parts: LeavingParts) {
     this.#parts = parts;
-  }
-
-  start(): void {
-    const { runtime, maps } = this.#parts;
-    this.#cancel = runtime.timers.after(LEAVING_LOOK_MS, () => {
-      this.start();
-      void storedOrLogged(
-        runtime.log,
-        maps.change((map) => ({ map: this.#withoutLost(withoutEmptyDead(map)) })),
-      );
+    this.#worker = parts.workers.add({
+      name: "node-replacement",
+      unit: "checks",
+      step: () => this.#check(),
+      intervalMs: () => LEAVING_LOOK_MS,
     });
   }
 
-  stop(): void {
-    this.#cancel();
+  start(): void {
+    this.#worker.start();
+  }
+
+  /** Replaces the DataNodes that have been down for too long, and removes dead ones that hold nothing any more. */
+  async #check(): Promise<void> {
+    const { runtime, maps } = this.#parts;
+    await storedOrLogged(
+      runtime.log,
+      maps.change((map) => ({ map: this.#withoutLost(withoutEmptyDead(map)) })),
+    );
+    this.#worker.advance();
   }
 
   /**

@@ -16,9 +16,11 @@ import { ADAPTIVE } from "../../cluster/quorum-spec.ts";
 import { distinctSets } from "../../cluster/replica-sets.ts";
 import { upIn } from "../../cluster/up-nodes.ts";
 
-import type { Cancel, Runtime } from "../../ports.ts";
+import type { Runtime } from "../../ports.ts";
 import type { QuorumChangeEnd, QuorumChanger } from "../../supernode-ports.ts";
 import type { AdaptiveStatus, ClusterMap, HeartbeatRequest } from "../../wire/messages.ts";
+import type { Worker } from "../../workers/worker.ts";
+import type { Workers } from "../../workers/workers.ts";
 
 /** How often the controller checks the load, and the half-life of the shares of reads and writes that it uses. */
 const ADAPTIVE_REVIEW_MS = 1_000;
@@ -82,27 +84,26 @@ export class QuorumController {
   #movedAtMs: number[] = [];
   #moves = 0;
   #failed = 0;
-  #cancel: Cancel = () => undefined;
+  readonly #worker: Worker;
 
-  constructor(runtime: Runtime, watched: Watched, changer: QuorumChanger, { calmMs, dwellMs }: AdaptivePace = {}) {
+  constructor(workers: Workers, watched: Watched, changer: QuorumChanger, { calmMs, dwellMs }: AdaptivePace = {}) {
     this.#calmMs = calmMs ?? ADAPTIVE_CALM_MS;
     this.#dwellMs = dwellMs ?? ADAPTIVE_DWELL_MS;
-    this.#runtime = runtime;
+    this.#worker = workers.add({
+      name: "adaptive-quorum",
+      unit: "moves",
+      step: () => this.#review(),
+      intervalMs: () => ADAPTIVE_REVIEW_MS,
+    });
+    this.#runtime = this.#worker.runtime;
     this.#watched = watched;
     this.#changer = changer;
-    this.#lastReviewMs = runtime.clock.monotonicMs();
+    this.#lastReviewMs = this.#runtime.clock.monotonicMs();
     this.#troubledAtMs = this.#lastReviewMs;
   }
 
   start(): void {
-    this.#cancel = this.#runtime.timers.after(ADAPTIVE_REVIEW_MS, () => {
-      this.start();
-      this.#review();
-    });
-  }
-
-  stop(): void {
-    this.#cancel();
+    this.#worker.start();
   }
 
   /** The state of the adaptive quorum for `qdfs status`; null if the quorum is fixed. */
@@ -250,6 +251,7 @@ export class QuorumController {
     switch (end.kind) {
       case "done":
         this.#moves += 1;
+        this.#worker.advance();
         this.#wish = undefined;
         log.info("the quorum has changed", fields);
         return;

@@ -21,9 +21,11 @@ import { begun, finished, joiningIn, type Move, movesOf, type Redirect, redirect
 import { deadOf, placeable } from "../../cluster/standing.ts";
 import { steadyIn, upIn, writableIn } from "../../cluster/up-nodes.ts";
 import { PARTITIONS_CHANGING_MAX, QUORUM_PATIENCE_MS, REBALANCE_LOOK_MS } from "../../limits.ts";
-import type { Cancel, Runtime } from "../../ports.ts";
+import type { Runtime } from "../../ports.ts";
 import { barrierNeed, reachesIn, readNeed, writeNeed } from "../../register/quorum.ts";
 import type { Carried, ClusterMap, Configuration, Rebalance, ReplicaSet } from "../../wire/messages.ts";
+import type { Worker } from "../../workers/worker.ts";
+import type { Workers } from "../../workers/workers.ts";
 import type { MapInForce } from "../membership/map-in-force.ts";
 import type { Nodes } from "../membership/nodes.ts";
 import { type Rates, ratesOf } from "./move-rates.ts";
@@ -37,6 +39,7 @@ const REBALANCE_STEP_MS = 5_000;
 
 export interface RebalancerParts {
   readonly runtime: Runtime;
+  readonly workers: Workers;
   readonly nodes: Nodes;
   readonly maps: MapInForce;
   /** True if the node has sent a heartbeat. */
@@ -75,11 +78,11 @@ export class Rebalancer {
   #movingSinceMs: number;
   /** When configurations last changed in the map. */
   #steppedMs = Number.NEGATIVE_INFINITY;
-  #cancel: Cancel = () => undefined;
-  #looking = false;
-  #stopped = false;
+  readonly #worker: Worker;
+  /** Whether the last step left partitions changing, so that the next step follows sooner. */
+  #isMoving = false;
 
-  constructor({ runtime, nodes, maps, isHeard, calmMs, changingMax }: RebalancerParts) {
+  constructor({ runtime, workers, nodes, maps, isHeard, calmMs, changingMax }: RebalancerParts) {
     this.#calmMs = calmMs ?? REBALANCE_CALM_MS;
     this.#changingMax = changingMax ?? PARTITIONS_CHANGING_MAX;
     this.#runtime = runtime;
@@ -87,24 +90,24 @@ export class Rebalancer {
     this.#nodes = nodes;
     this.#maps = maps;
     this.#isHeard = isHeard;
+    this.#worker = workers.add({
+      name: "rebalancer",
+      unit: "partitions",
+      step: () => this.#step(),
+      intervalMs: () => (this.#isMoving ? REBALANCE_LOOK_MS : REBALANCE_IDLE_MS),
+      remaining: () => this.#moves.length + changingIn(maps.map).length,
+    });
   }
 
   start(): void {
-    this.#cancel();
-    this.#arm(REBALANCE_IDLE_MS);
+    this.#worker.start();
   }
 
   /** Wakes the rebalancer after a change of the map, because there may be partitions to move. */
   poke(): void {
-    if (this.#looking) return;
+    if (this.#worker.isRunning) return;
     this.#plan(this.#maps.map);
-    this.#cancel();
-    this.#arm(Math.min(this.#calmMs, REBALANCE_IDLE_MS));
-  }
-
-  stop(): void {
-    this.#stopped = true;
-    this.#cancel();
+    this.#worker.schedule(Math.min(this.#calmMs, REBALANCE_IDLE_MS));
   }
 
   /** The state of all moves, for people; null: every partition is where it belongs. */
@@ -134,29 +137,21 @@ export class Rebalancer {
     return ratesOf(this.#moved, this.#runtime.clock.monotonicMs() - this.#movingSinceMs);
   }
 
-  #arm(delayMs: number): void {
-    if (this.#stopped) return;
-    this.#cancel = this.#runtime.timers.after(delayMs, () => {
-      this.#looking = true;
-      const looked = this.#look().finally(() => {
-        this.#looking = false;
-      });
-      looked.then(
-        (busy) => this.#arm(busy ? REBALANCE_LOOK_MS : REBALANCE_IDLE_MS),
-        (error) => {
-          if (codeOf(error) === undefined) throw error;
-          this.#runtime.log.warn("partitions could not be moved, and will be tried again", { error: messageOf(error) });
-          this.#arm(REBALANCE_IDLE_MS);
-        },
-      );
-    });
+  async #step(): Promise<void> {
+    this.#isMoving = false;
+    try {
+      this.#isMoving = await this.#look();
+    } catch (error) {
+      if (codeOf(error) === undefined) throw error;
+      this.#runtime.log.warn("partitions could not be moved, and will be tried again", { error: messageOf(error) });
+    }
   }
 
   /** One step for all partitions. Returns true while a change is in progress. */
   async #look(): Promise<boolean> {
     const before = changingIn(this.#maps.map);
     if (before.length > 0) await this.#order(before);
-    if (this.#stopped) return false;
+    if (this.#worker.isStopped) return false;
     const steps = await this.#maps.change((map) => {
       const next = this.#nextSteps(map);
       if (next.changes.size === 0) return { map, ...next };
@@ -197,6 +192,7 @@ export class Rebalancer {
 
   /** Called once the steps are committed. Counts what was copied for finished changes, and resets the progress of the others. */
   #stepped({ changes, ended }: Steps): void {
+    this.#worker.advance(ended.length);
     for (const partition of ended) {
       const { files = 0, chunks = 0, sizeBytes = 0 } = this.#carried.get(partition) ?? {};
       this.#moved = {

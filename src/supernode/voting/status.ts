@@ -3,11 +3,20 @@ import { andList } from "../../base/text.ts";
 import { formatDuration } from "../../base/units.ts";
 import { VERSION } from "../../base/version.ts";
 import { isMajority, isVoter, leaderOf, mayFail, superNodeName, superNodesOf } from "../../cluster/supernodes.ts";
-import type { ClusterMap, StatusReply, SuperNodeStatus } from "../../wire/messages.ts";
+import type { ClusterMap, StatusReply, SuperNodeStatus, WorkerReport } from "../../wire/messages.ts";
 import type { Peers } from "./peers.ts";
 
-/** Adds this SuperNode's view of all SuperNodes to a status reply. `isLeader` is true if it believes that it is the leader. */
-export function withSuperNodes(status: StatusReply, map: ClusterMap, peers: Peers, isLeader: boolean): StatusReply {
+/**
+ * Adds this SuperNode's view of all SuperNodes to a status reply. `isLeader` is true if it believes that it is the leader.
+ * `workers` are its own background workers; it does not know those of the other SuperNodes.
+ */
+export function withSuperNodes(
+  status: StatusReply,
+  map: ClusterMap,
+  peers: Peers,
+  isLeader: boolean,
+  workers: readonly WorkerReport[],
+): StatusReply {
   const hasMajority = isMajority(map, peers.isUp);
   // A standby hears only from the leader, so the other members may have been up until the leader fell silent.
   const watchedMs = isLeader || peers.isUp(leaderOf(map)) ? Infinity : peers.silentMs(leaderOf(map));
@@ -19,7 +28,17 @@ export function withSuperNodes(status: StatusReply, map: ClusterMap, peers: Peer
       : (peers.lastReply(number) ?? {});
     const role = { leads: isOwn && isLeader && hasMajority, votes: isVoter(map, number) };
     const silentMs = up ? 0 : Math.round(Math.min(peers.silentMs(number), watchedMs));
-    return { number, address, ...role, up, silentMs, version, mapVersion, leaving };
+    return {
+      number,
+      address,
+      ...role,
+      up,
+      silentMs,
+      version,
+      mapVersion,
+      leaving,
+      ...(isOwn && workers.length > 0 && { workers }),
+    };
   });
   const ofMembers = supernodes.flatMap(({ number, up, silentMs }) => {
     const alarms = up ? (peers.lastReply(number)?.alarms ?? []) : [`down, no answer for ${formatDuration(silentMs)}`];

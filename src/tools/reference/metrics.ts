@@ -10,6 +10,7 @@ const HISTOGRAMS = ["durations", "amounts"];
 const SERVERS = [
   { title: "SuperNode", folder: "src/supernode/" },
   { title: "DataNode", folder: "src/datanode/" },
+  { title: "SuperNode and DataNode", folder: "src/workers/" },
   { title: "S3 gateway", folder: "src/s3/" },
 ];
 

@@ -3724,7 +3724,7 @@ function writeStatusReply(w: DirectWriter, m: Message): void {
   if (m.storage != null) { w.uint32(322).fork(); writeStorageStatus(w, m.storage); w.ldelim(); }
 }
 function readSuperNodeStatus(r: StrictReader, outer: number): Message {
-  const m: Message = { number: 0, address: "", leads: false, votes: false, up: false, silentMs: 0, version: "", mapVersion: 0, leaving: false };
+  const m: Message = { number: 0, address: "", leads: false, votes: false, up: false, silentMs: 0, version: "", mapVersion: 0, leaving: false, workers: [] };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -3737,6 +3737,7 @@ function readSuperNodeStatus(r: StrictReader, outer: number): Message {
       case 58: m.version = r.string(); break;
       case 64: m.mapVersion = r.uint64(); break;
       case 72: m.leaving = r.bool(); break;
+      case 642: m.workers.push(readWorkerReport(r, r.enter())); break;
       default: r.skip(tag);
     }
   }
@@ -3753,6 +3754,7 @@ function writeSuperNodeStatus(w: DirectWriter, m: Message): void {
   if (m.version != null) w.uint32(58).string(m.version);
   if (m.mapVersion != null) w.uint32(64).uint64(m.mapVersion);
   if (m.leaving != null) w.uint32(72).bool(m.leaving);
+  if (m.workers != null) for (const value of m.workers) { w.uint32(642).fork(); writeWorkerReport(w, value); w.ldelim(); }
 }
 function readInsecure(r: StrictReader, outer: number): Message {
   const m: Message = { nodes: [], clients: [], former: false };
