@@ -27,7 +27,7 @@ export function statusOf(observations: Observations): Status {
   const { n, w, r, name, sinceMs } = map.policy;
   const incomplete = map.partitions.flatMap((configuration, partition) => (lacksReplicas(map, configuration) ? [partition] : []));
   const findings = byCause(diagnose(observations));
-  const died = new Map(exposures(map, live).map((exposure) => [exposure.node, formatDeath(exposure)]));
+  const died = new Map(exposures(map, live).map((exposure) => [exposure.node, formatDeath(exposure, map.partitions.length)]));
   return {
     address: map.supernodes[0] ?? "",
     superNodes: shownSuperNodes(observations),
@@ -84,13 +84,14 @@ function spareCopies({ map, status }: Observations, live: ReadonlySet<NodeNumber
 }
 
 /** Describes the worst consequence that the failure of a DataNode would have. */
-function formatDeath(exposure: Exposure): string {
+function formatDeath(exposure: Exposure, partitions: number): string {
   const { mayLose, lost } = exposure;
   const stopping = stoppedBy(exposure);
+  if (lost.length > 0 && lost.length === partitions) return "no copy of any file would be left";
   if (lost.length > 0) return `${formatMany(lost.length, "partition")} would have no copy left`;
   if (exposure.fewShards.length > 0) return "large files would have too few shards";
-  if (stopping > 0) return `${formatMany(stopping, "partition")} would stop`;
-  return mayLose.length > 0 ? `${formatMany(mayLose.length, "partition")} may lose writes` : "nothing would stop";
+  if (stopping > 0) return `${formatMany(stopping, "partition")} would be unavailable`;
+  return mayLose.length > 0 ? `${formatMany(mayLose.length, "partition")} may lose writes` : "no outage";
 }
 
 const COMMENT = "   # ";

@@ -28,7 +28,7 @@ test("a dead DataNode: what is wrong once, what it costs, and the commands witho
   expect(status.spare).toMatchObject({ nodes: 0, need: 2 });
   expect(status.spare.copies.map(({ state }) => state)).toEqual(["current", "current", "unreachable"]);
   const [first, second] = status.nodes;
-  expect(first).toMatchObject({ id: "dn-1", severity: "note", state: "up", ifItDied: "2 partitions would stop" });
+  expect(first).toMatchObject({ id: "dn-1", severity: "note", state: "up", ifItDied: "2 partitions would be unavailable" });
   expect(second).toMatchObject({ severity: "warning", state: "down, no heartbeat for 9 s", opsPerSec: null, ifItDied: null });
 });
 
@@ -46,7 +46,11 @@ test("all is well only if nothing is wrong", () => {
 });
 
 test("what would stop includes files that cannot be written now, and could not be read then", () => {
-  expect(statusOf(observationsOf({ full: [1], dead: [2] })).nodes[2]?.ifItDied).toBe("3 partitions would stop");
+  expect(statusOf(observationsOf({ full: [1], dead: [2] })).nodes[2]?.ifItDied).toBe("3 partitions would be unavailable");
+});
+
+test("the failure of the only DataNode that is left is described without partitions", () => {
+  expect(statusOf(observationsOf({ nodes: 3, dead: [2, 3] })).nodes[0]?.ifItDied).toBe("no copy of any file would be left");
 });
 
 test("names of machines are not changed", () => {

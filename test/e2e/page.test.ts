@@ -118,13 +118,13 @@ describe.if(BROWSER !== undefined)("the page", () => {
     const asked = page.waitForEvent("dialog");
     const other = { name: "a.txt", mimeType: "text/plain", buffer: Buffer.from("second") };
     await page.getByRole("complementary", { name: "a.txt" }).getByLabel("Replace").last().setInputFiles(other);
-    expect((await asked).message()).toContain("Replace a.txt for good?");
+    expect((await asked).message()).toContain("Replace a.txt permanently?");
     await (await asked).dismiss();
     await page.getByRole("button", { name: "Delete a.txt" }).click();
     await page.getByText("cannot be restored").waitFor();
     expect(await textOf(cluster, "/scratch/a.txt")).toBe("first");
-    await page.getByRole("button", { name: "Delete for good" }).click();
-    await page.getByRole("status").getByText("a.txt is deleted for good").waitFor();
+    await page.getByRole("button", { name: "Delete permanently" }).click();
+    await page.getByRole("status").getByText("a.txt is permanently deleted").waitFor();
     await page.context().close();
     await cluster.ok(["bucket", "rm", "scratch"]);
   });
@@ -139,7 +139,7 @@ describe.if(BROWSER !== undefined)("the page", () => {
     await page.goto(page.url().replace(/#.*/, "#/nodes/dn-1"));
     await page.getByRole("row", { name: /^dn-2 .* ms$/ }).waitFor();
     await page.keyboard.type("gq");
-    await page.getByText("Stored for good after").waitFor();
+    await page.getByText("Durable after").waitFor();
     await page.getByRole("button", { name: "Fast reads" }).click();
     await page.getByText("qdfs quorum set n=3,w=3,r=1").waitFor();
     await page.context().close();
@@ -187,7 +187,7 @@ describe.if(BROWSER !== undefined)("the page", () => {
     await page.getByRole("status").getByText("é.txt is in the trash").waitFor();
     await page.getByRole("link", { name: "Trash" }).click();
     await page.getByRole("button", { name: "Restore /uploads/é.txt" }).click();
-    await page.getByRole("status").getByText("is back").waitFor();
+    await page.getByRole("status").getByText("is restored").waitFor();
     expect(await textOf(cluster, "/uploads/é.txt")).toBe("first");
     expect(browser.complaints).toEqual([]);
   });
@@ -337,17 +337,17 @@ describe.if(BROWSER !== undefined)("the page of one machine", () => {
       await until(async () => (await anonymous()) === 200, "the bucket is public");
 
       await page.getByLabel("Access").selectOption("none");
-      await page.getByLabel("Versions").selectOption("on");
+      await page.getByLabel("Versioning").selectOption("on");
       await save();
       await until(async () => (await anonymous()) === 403, "the bucket is private");
       expect((await s3.send("GET", "/photos?versioning")).text).toContain("Enabled");
       // The page shows it rounded, and must not have stored that.
       expect((await s3.send("PUT", "/photos/large", "x".repeat(1_234_568))).text).toContain("<QuotaBytes>1234567<");
       await press("Delete photos");
-      await press("Delete for good");
+      await press("Delete permanently");
       await page.getByRole("alert").getByText("still has objects").waitFor();
 
-      await page.getByRole("link", { name: "Show its files" }).click();
+      await page.getByRole("link", { name: "Browse files" }).click();
       const files = [2_000_000, LARGE_BYTES].map((size) => ({
         name: `${size}`,
         mimeType: "text/plain",
@@ -359,9 +359,9 @@ describe.if(BROWSER !== undefined)("the page of one machine", () => {
       await press("Share");
       for (const [ttl, seconds] of Object.entries({ "7d": "604800", "10m": "600" })) {
         await page.getByLabel("Valid for").selectOption(ttl);
-        expect(await page.getByRole("link", { name: "Try it" }).count()).toBe(0);
-        await press("Make a link");
-        const url = new URL((await page.getByRole("link", { name: "Try it" }).getAttribute("href")) ?? "");
+        expect(await page.getByRole("link", { name: "Open link" }).count()).toBe(0);
+        await press("Create link");
+        const url = new URL((await page.getByRole("link", { name: "Open link" }).getAttribute("href")) ?? "");
         expect([url.origin, url.searchParams.get("X-Amz-Expires")]).toEqual([s3.gateway.endpoint, seconds]);
         expect(await (await fetch(url)).text()).toBe("meow");
       }
@@ -372,7 +372,7 @@ describe.if(BROWSER !== undefined)("the page of one machine", () => {
       await page.getByRole("row", { name: /^photos Private on .* 1\.2 MiB$/ }).waitFor();
       await page.getByRole("link", { name: "empty" }).click();
       await press("Delete empty");
-      await press("Delete for good");
+      await press("Delete permanently");
       await page.getByRole("heading", { name: "New bucket" }).waitFor();
       expect((await s3.send("HEAD", "/empty")).status).toBe(404);
     },
@@ -393,7 +393,7 @@ describe.if(BROWSER !== undefined)("the page of one machine", () => {
     for (const secret of [secretKey, s3.gateway.secretKey]) expect(listed + (await page.content())).not.toContain(secret);
     await press("Revoke camera");
     await expectUsable();
-    await press("Revoke for good");
+    await press("Revoke permanently");
     await until(async () => (await statusOf("GET", "photos")) === 403, "the gateway refuses the key");
   });
 
@@ -403,10 +403,10 @@ describe.if(BROWSER !== undefined)("the page of one machine", () => {
     for (const path of ["/photos/a", "/other/a"]) await s3.client.put(path, Buffer.from("a"));
     await page.getByRole("link", { name: "S3 keys" }).click();
     await page.getByLabel("Bucket").selectOption("photos");
-    await page.getByLabel("Lifetime").selectOption("30d");
+    await page.getByLabel("Expires after").selectOption("30d");
     await expectUsable();
     const { statusOf } = await createKey("anna");
-    await page.getByText(/^Reads photos\. Ends /).waitFor();
+    await page.getByText(/^Reads photos\. Expires /).waitFor();
     await until(async () => (await statusOf("GET", "photos")) === 200, "the gateway knows the key");
     expect([await statusOf("PUT", "photos"), await statusOf("GET", "other")]).toEqual([403, 403]);
     expect(await page.getByRole("button", { name: /^Revoke/ }).count()).toBe(1);

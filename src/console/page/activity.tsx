@@ -12,7 +12,7 @@ const AGAIN_MS = 5_000;
 interface Job {
   readonly title: string;
   readonly words: string;
-  /** 0 … 1; undefined: unknown. */
+  /** Progress from 0 to 1, or undefined if it is unknown. */
   readonly done?: number;
 }
 
@@ -27,7 +27,7 @@ export function Activity({ status: { moves, nodes } }: { readonly status: Status
       </header>
       <section>
         <h2>Running</h2>
-        {jobs.length === 0 && <p class="soft">Nothing is being moved, repaired or verified.</p>}
+        {jobs.length === 0 && <p class="soft">No rebalancing, repair or scrub is running.</p>}
         <ul>
           {jobs.map(({ title, words, done }) => (
             <li class="job" key={title}>
@@ -51,19 +51,19 @@ export function Activity({ status: { moves, nodes } }: { readonly status: Status
   );
 }
 
-/** What is being done at the moment. */
+/** The background jobs that are running now. */
 function jobsOf(moves: Moves | null, nodes: readonly Node[], scrubs: readonly Scrub[]): readonly Job[] {
   const late = nodes.filter(({ behind }) => behind !== null && behind > 0);
   return [
     ...late.map(({ id, behind }) => ({
-      title: `${id} catches up`,
+      title: `${id} is catching up`,
       words: `${formatMany(behind ?? 0, "change")} to compare with its peers`,
     })),
     ...(moves === null ? [] : [moving(moves)]),
     ...scrubs
       .filter(({ isRunning }) => isRunning)
       .map(({ node, sizeBytes, sizeBytesTotal, found, repaired }) => ({
-        title: `${node} verifies all that it holds`,
+        title: `${node} is scrubbing its disk`,
         words: `${formatSize(sizeBytes)} of ${formatSize(sizeBytesTotal)}; ${formatFound(found, repaired)}`,
         done: sizeBytesTotal === 0 ? 1 : sizeBytes / sizeBytesTotal,
       })),
@@ -77,24 +77,24 @@ function moving({ moving, waiting, moved, sizeBytes, waitsFor }: Moves): Job {
     `${formatSize(sizeBytes)} copied`,
   ];
   return {
-    title: "Partitions move to where they belong",
+    title: "Rebalancing partitions",
     words: [...parts, ...waitsFor].join("; "),
     done: all === 0 ? 0 : moved / all,
   };
 }
 
 function formatFound(found: number, repaired: number): string {
-  return found === 0 ? "nothing bad found" : `${badCopies(found)} found, ${formatCount(repaired)} repaired`;
+  return found === 0 ? "no damage found" : `${badCopies(found)} found, ${formatCount(repaired)} repaired`;
 }
 
-/** When the DataNodes last read all of their disks. Nodes without a finding share a line. */
+/** The result of each DataNode's last complete scrub. Nodes without a finding share a line. */
 function Verified({ scrubs }: { readonly scrubs: readonly Scrub[] }) {
   const done = scrubs.filter(({ finishedAtMs }) => finishedAtMs > 0);
   if (done.length === 0) return null;
   const clean = done.filter(({ found }) => found === 0);
   return (
     <section>
-      <h2>Verified</h2>
+      <h2>Last scrub</h2>
       <ul class="list">
         {clean.length > 0 && (
           <li>
@@ -119,7 +119,7 @@ function Verified({ scrubs }: { readonly scrubs: readonly Scrub[] }) {
   );
 }
 
-const SHOWN = { all: "Everything", warnings: "Warnings" };
+const SHOWN = { all: "All events", warnings: "Warnings" };
 
 function Events({ events }: { readonly events: readonly ClusterEvent[] }) {
   const [shown, show] = useState("all");
@@ -128,7 +128,7 @@ function Events({ events }: { readonly events: readonly ClusterEvent[] }) {
   return (
     <section>
       <div class="row apart">
-        <h2>What happened</h2>
+        <h2>Events</h2>
         <select aria-label="Show" value={shown} onChange={(event) => show(event.currentTarget.value)}>
           {Object.entries(SHOWN).map(([value, words]) => (
             <option value={value} key={value}>
@@ -137,7 +137,7 @@ function Events({ events }: { readonly events: readonly ClusterEvent[] }) {
           ))}
         </select>
       </div>
-      {wanted.length === 0 && <p class="soft">Nothing yet.</p>}
+      {wanted.length === 0 && <p class="soft">No events yet.</p>}
       {[...days].map(([day, ofDay]) => (
         <section key={day}>
           <h3>{day}</h3>

@@ -19,7 +19,7 @@ export function Buckets() {
     <>
       <header>
         <h1>Buckets</h1>
-        <p class="soft">S3 clients see each top folder as a bucket.</p>
+        <p class="soft">S3 clients see each top-level folder as a bucket.</p>
       </header>
       {failure !== undefined && <p class="banner warning">{failure}</p>}
       {buckets?.length === 0 && <p>There are no buckets yet.</p>}
@@ -29,7 +29,7 @@ export function Buckets() {
             <tr>
               <th>Name</th>
               <th>Access</th>
-              <th>Versions</th>
+              <th>Versioning</th>
               <th class="wide">Created</th>
               <th class="number">Quota</th>
             </tr>
@@ -74,14 +74,14 @@ export function OneBucket({ name }: { readonly name: string }) {
   return (
     <>
       <header>
-        <nav aria-label="Above">
+        <nav aria-label="Breadcrumb">
           <a href="#/buckets">All buckets</a>
         </nav>
         <h1>{name}</h1>
         {bucket !== undefined && (
           <p class="soft">
-            {bucket.usedBytes !== null && `It holds ${formatSize(bucket.usedBytes)}. `}
-            <a href={routeOf("files", `/${name}`)}>Show its files</a>
+            {bucket.usedBytes !== null && `${formatSize(bucket.usedBytes)} used. `}
+            <a href={routeOf("files", `/${name}`)}>Browse files</a>
           </p>
         )}
       </header>
@@ -91,7 +91,7 @@ export function OneBucket({ name }: { readonly name: string }) {
           <Settings bucket={bucket} onChange={again} />
           <section>
             <h2>Delete the bucket</h2>
-            <p class="soft">It must have neither files nor kept versions.</p>
+            <p class="soft">The bucket must be empty, including old versions.</p>
             <Confirmed
               action="Delete"
               subject={name}
@@ -117,7 +117,7 @@ function Settings({ bucket, onChange }: { readonly bucket: Bucket; readonly onCh
     await ask("change-bucket", [["name", name], ...query], { method: "POST" }).finally(onChange);
     say("Saved. Gateways apply it within a second.");
   };
-  const custom = access === "custom" ? [["custom", "Custom: as its policy or ACLs say"] as const] : [];
+  const custom = access === "custom" ? [["custom", "Custom: set by its policy or ACLs"] as const] : [];
   return (
     <section>
       <h2>Settings</h2>
@@ -127,22 +127,26 @@ function Settings({ bucket, onChange }: { readonly bucket: Bucket; readonly onCh
           label="Access"
           name="public"
           first={access}
-          options={[["none", "Private: only with a key or a link"], ["read", "Public: anybody may read its files"], ...custom]}
+          options={[
+            ["none", "Private: requires a key or a presigned URL"],
+            ["read", "Public: anybody may read its files"],
+            ...custom,
+          ]}
         />
         <Choice
           key={versions}
-          label="Versions"
+          label="Versioning"
           name="versions"
           first={versions}
           options={[
-            ["off", bucket.trash === "on" ? "Keep old versions for a while" : "Keep no old versions"],
-            ["on", "Keep every version"],
+            ["off", bucket.trash === "on" ? "Off: old versions expire" : "Off: keep no old versions"],
+            ["on", "On: keep every version"],
           ]}
         />
         <label key={`quota ${shown.quota}`}>
           Quota
           <input name="quota" defaultValue={shown.quota} placeholder="none" autocomplete="off" />
-          <small>As in 500 GiB. It limits S3 clients and uploads on this page, but not qdfs put.</small>
+          <small>For example 500 GiB. The quota limits S3 clients and uploads in the web console, but not qdfs put.</small>
         </label>
       </Form>
       <p role="status">{said}</p>

@@ -6,16 +6,16 @@ import { Race } from "./race.tsx";
 import { routeOf } from "./routes.ts";
 import { ask, useAnswer } from "./server.ts";
 
-/** Reads a file now, and shows how that went. */
+/** Reads a file, and shows when each replica answered and which steps the read took. */
 export function Explain({ path }: { readonly path: string }) {
   const { answer, failure, again } = useAnswer(path, () => ask<ExplainedRead>("explain", { path }));
   return (
     <>
       <header>
-        <nav aria-label="Above">
+        <nav aria-label="Breadcrumb">
           <a href={routeOf("file", path)}>{path}</a>
         </nav>
-        <h1>{failure ?? (answer === undefined ? "Reading it …" : sentenceAbout(answer))}</h1>
+        <h1>{failure ?? (answer === undefined ? "Reading the file …" : sentenceAbout(answer))}</h1>
       </header>
       {answer !== undefined && (
         <>
@@ -23,16 +23,16 @@ export function Explain({ path }: { readonly path: string }) {
             <Race
               runners={answer.replicas.map(({ node, elapsedMs, words }) => ({ name: node, ms: elapsedMs, words }))}
               need={answer.need}
-              done={`${answer.need} answered: done`}
+              done={`Quorum of ${answer.need} reached`}
             />
             <div>
               <button type="button" onClick={again}>
-                Read it again
+                Read again
               </button>
             </div>
           </section>
           <section>
-            <h2>What happened</h2>
+            <h2>Steps</h2>
             <ol class="steps">
               {answer.steps.map((step) => (
                 <li key={step}>{step}</li>
@@ -42,7 +42,7 @@ export function Explain({ path }: { readonly path: string }) {
         </>
       )}
       <section>
-        <h2>The same in a terminal</h2>
+        <h2>Equivalent command</h2>
         <Command>{shellCommand`qdfs explain get ${path}`}</Command>
       </section>
     </>

@@ -1,4 +1,4 @@
-/** One file: its beginning, its copies, its versions, and what can be done with it. */
+/** The details of one file: a preview, its copies, its versions, and its actions. */
 import { useEffect, useState } from "preact/hooks";
 import { formatCopies, formatMany, formatSize } from "../../base/units.ts";
 import { formatSafety, formatShards } from "../../views/copies.ts";
@@ -15,7 +15,7 @@ interface OneFileProps {
   readonly path: string;
   readonly need: number;
   readonly onReplace: Uploads["start"];
-  /** Something was changed. */
+  /** Called after the file was changed, so that the listing can be reloaded. */
   readonly onChange: () => void;
 }
 
@@ -50,7 +50,7 @@ export function OneFile({ path, need, onReplace, onChange }: OneFileProps) {
   const remove = async (how: { readonly toTrash?: string }): Promise<void> => {
     const { isInTrash } = await ask<Removed>("remove", { path, ...how }, { method: "POST" });
     setGone(isInTrash === false);
-    changed(`${name} ${isInTrash ? "is in the trash" : isInTrash === null ? "is deleted" : "is deleted for good"}.`);
+    changed(`${name} ${isInTrash ? "is in the trash" : isInTrash === null ? "is deleted" : "is permanently deleted"}.`);
   };
   const moveToTrash = (): Promise<void> => remove({ toTrash: "" }).catch((error: unknown) => changed(reasonOf(error)));
   const banner = said !== "" && (
@@ -67,7 +67,7 @@ export function OneFile({ path, need, onReplace, onChange }: OneFileProps) {
       <header class="row apart">
         <h2>{name}</h2>
         {current.isDeletion ? (
-          <button type="button" onClick={() => restore(0, `${name} is back.`)}>
+          <button type="button" onClick={() => restore(0, `${name} is restored.`)}>
             Restore
           </button>
         ) : (
@@ -114,7 +114,7 @@ export function OneFile({ path, need, onReplace, onChange }: OneFileProps) {
                   type="button"
                   class="bare"
                   aria-label={`Restore version ${version}`}
-                  onClick={() => restore(version, `Version ${version} is current again, as a new version.`)}
+                  onClick={() => restore(version, `Version ${version} is restored as a new version.`)}
                 >
                   Restore
                 </button>
@@ -138,14 +138,12 @@ function CopyList({ found, need, path }: CopyListProps) {
     <section>
       <div>
         <h3>{formatSafety(found, need)}</h3>
-        <a href={routeOf("explain", path)}>Explain a read of it</a>
+        <a href={routeOf("explain", path)}>Explain a read</a>
         {found.chunkCopies !== null && (
           <p class="soft">
             Its content is spread over all nodes.{" "}
-            {found.shards === null
-              ? `Every part of it has at least ${formatCopies(found.chunkCopies)}`
-              : formatShards(found.shards)}
-            . These nodes know its versions:
+            {found.shards === null ? `Every chunk has at least ${formatCopies(found.chunkCopies)}` : formatShards(found.shards)}.
+            These nodes store its metadata:
           </p>
         )}
       </div>
@@ -164,7 +162,7 @@ function CopyList({ found, need, path }: CopyListProps) {
 }
 
 const TEXT_BYTES = 2_048;
-/** SVG is not among them: it can contain programs. */
+/** Image types that get a preview, by file extension. SVG is excluded, because it can contain scripts. */
 const PICTURES: Readonly<Record<string, string>> = {
   png: "image/png",
   jpg: "image/jpeg",
@@ -192,7 +190,7 @@ function Preview({ path, version: { version, sizeBytes } }: { readonly path: str
   );
 }
 
-/** Undefined: this is not text. The last character may be cut off. */
+/** Decodes UTF-8, or returns undefined for binary content. The last character may be cut off. */
 function textIn(bytes: ArrayBuffer): string | undefined {
   const text = new TextDecoder().decode(bytes, { stream: true });
   return /[\0\ufffd]/.test(text) ? undefined : text;

@@ -1,4 +1,4 @@
-/** A directory, and beside it the file that was chosen. */
+/** The file browser: a directory listing, and the details of the selected file beside it. */
 
 import { useState } from "preact/hooks";
 import { shellCommand } from "../../base/shell.ts";
@@ -24,7 +24,7 @@ interface FilesProps {
 export function Files({ path, isFile, need }: FilesProps) {
   const directory = isFile ? directoryOf(path) : path;
   const [wanted, want] = useState("");
-  /** Where this page and those before it begin. */
+  /** The listing cursors of the current page and of all earlier pages. */
   const [pages, turnTo] = useState<readonly string[]>([""]);
   const after = pages.at(-1) ?? "";
   const { answer, failure, again } = useAnswer(after, () => ask<Folder>("files", { path: directory, after }), AGAIN_MS);
@@ -33,14 +33,14 @@ export function Files({ path, isFile, need }: FilesProps) {
   const found = useAnswer(begin, async () => (begin === "" ? undefined : await ask<Folder>("names", { path: directory, begin })));
   const { uploads, start } = useUploads(again);
   const add = (files: readonly File[]): void => {
-    // Some systems decompose letters such as é. Names as people type them are composed.
+    // Some systems store letters such as é decomposed (NFD), but users type them composed (NFC).
     void start(files.map((file) => [`${directory === "/" ? "" : directory}/${file.name.normalize("NFC")}`, file]));
   };
   useDrop(add);
   const hasWanted = ({ path }: Entry): boolean => nameOf(path).toLowerCase().includes(wanted.toLowerCase());
   const entries = found.answer?.entries ?? answer?.entries.filter(hasWanted) ?? [];
   const isSearched = answer !== undefined && (begin === "" || found.answer !== undefined);
-  const hint = isLarge ? "Find by the first letters" : "Find in this folder";
+  const hint = isLarge ? "Search by prefix" : "Search this folder";
   return (
     <>
       <header>
@@ -62,19 +62,25 @@ export function Files({ path, isFile, need }: FilesProps) {
       </header>
       <UploadList uploads={uploads} />
       {failure !== undefined && <p class="banner warning">{failure}</p>}
-      {answer?.incomplete ? <p class="banner warning">Something may be missing here: {answer.incomplete}.</p> : null}
+      {answer?.incomplete ? <p class="banner warning">This list may be incomplete: {answer.incomplete}.</p> : null}
       {answer?.entries.length === 0 ? (
         <Empty directory={directory} />
       ) : (
         <div class={isFile ? "browser" : ""}>
           <div class="scroll">
             <Entries entries={entries} chosen={isFile ? path : ""} need={need} />
+            {entries.some(({ isDirectory }) => !isDirectory) && (
+              <p class="copies-legend soft">
+                Each square is a copy: filled if current, half filled if outdated, empty if missing, and crossed out if
+                unreachable. The line below the squares marks a quorum.
+              </p>
+            )}
             {isSearched && entries.length === 0 && (
               <p class="soft">
                 {isLarge ? `No name here begins with “${wanted}”.` : `Nothing here has “${wanted}” in its name.`}
               </p>
             )}
-            {found.answer?.next ? <p class="soft">There are more. Type more of the name.</p> : null}
+            {found.answer?.next ? <p class="soft">There are more matches. Type more of the name.</p> : null}
             {isLarge && wanted === "" && (
               <div class="row turn">
                 <button type="button" disabled={pages.length === 1} onClick={() => turnTo(pages.slice(0, -1))}>
@@ -93,11 +99,11 @@ export function Files({ path, isFile, need }: FilesProps) {
   );
 }
 
-/** The directories above this one. */
+/** Breadcrumb links to the parent directories. */
 function Above({ directory }: { readonly directory: string }) {
   const parts = directory.split("/").slice(1, -1);
   return (
-    <nav aria-label="Folders above" class="row">
+    <nav aria-label="Breadcrumb" class="row">
       <a href="#/files/">All files</a>
       {parts.map((name, index) => {
         const path = `/${parts.slice(0, index + 1).join("/")}`;
@@ -116,7 +122,7 @@ function Empty({ directory }: { readonly directory: string }) {
   return (
     <div class="empty">
       <h2>No files yet</h2>
-      <p class="soft">Drop files here, or store a folder from a terminal:</p>
+      <p class="soft">Drop files here, or upload a folder from a terminal:</p>
       <Command>{shellCommand`qdfs put -r photos ${`${directory === "/" ? "" : directory}/photos`}`}</Command>
     </div>
   );
@@ -124,7 +130,7 @@ function Empty({ directory }: { readonly directory: string }) {
 
 interface EntriesProps {
   readonly entries: readonly Entry[];
-  /** The path of a file; empty: none. */
+  /** The path of the selected file, or empty if none is selected. */
   readonly chosen: string;
   readonly need: number;
 }
@@ -139,7 +145,7 @@ function Entries({ entries, chosen, need }: EntriesProps) {
         <tr>
           <th>Name</th>
           <th class="number">Size</th>
-          <th class="wide">Changed</th>
+          <th class="wide">Modified</th>
           <th>Copies</th>
         </tr>
       </thead>
@@ -152,6 +158,7 @@ function Entries({ entries, chosen, need }: EntriesProps) {
                 href={routeOf(isDirectory ? "files" : "file", path)}
                 aria-current={path === chosen ? "true" : undefined}
               >
+                {isDirectory && <FolderIcon />}
                 {nameOf(path)}
                 {isDirectory ? "/" : ""}
               </a>
@@ -165,6 +172,14 @@ function Entries({ entries, chosen, need }: EntriesProps) {
         ))}
       </tbody>
     </table>
+  );
+}
+
+function FolderIcon() {
+  return (
+    <svg class="folder" width="14" height="12" viewBox="0 0 14 12" aria-hidden="true">
+      <path d="M0 1h5l1.5 2H14v8H0Z" fill="currentColor" />
+    </svg>
   );
 }
 
@@ -184,7 +199,7 @@ function CountedCopies({ found, need: copiesNeeded }: { readonly found: FileCopi
   );
 }
 
-/** The arrow keys go from name to name. */
+/** Moves the focus to the next or previous row when an arrow key is pressed. */
 function moveFocus(event: KeyboardEvent & { readonly currentTarget: HTMLElement }): void {
   const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
   if (step === undefined) return;

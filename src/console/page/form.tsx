@@ -1,4 +1,4 @@
-/** Forms and buttons that change something. They wait for the server, and say why it refused. */
+/** Forms and buttons that send a change to the server, wait for the answer, and show its error. */
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { reasonOf } from "./server.ts";
@@ -6,7 +6,7 @@ import { reasonOf } from "./server.ts";
 export type Fields = Readonly<Record<string, string>>;
 
 interface FormProps {
-  /** The text of its button. */
+  /** The label of the submit button. */
   readonly action: string;
   readonly onSubmit: (fields: Fields, form: HTMLFormElement) => Promise<void>;
   readonly onInput?: () => void;
@@ -35,9 +35,9 @@ export function Form({ action, onSubmit, onInput, children }: FormProps) {
 interface ChoiceProps {
   readonly label: string;
   readonly name: string;
-  /** Values, and their texts. */
+  /** Pairs of a value and its label. */
   readonly options: readonly (readonly [string, string])[];
-  /** Default: the first. */
+  /** The value that is selected initially. The default is the first option. */
   readonly first?: string;
 }
 
@@ -59,13 +59,13 @@ export function Choice({ label, name, options, first }: ChoiceProps) {
 
 interface ConfirmedProps {
   readonly action: string;
-  /** The name of what is changed. */
+  /** The name of the file, bucket or key that the action applies to. */
   readonly subject: string;
   readonly warning: string;
   readonly onConfirm: () => Promise<void>;
 }
 
-/** A button for what cannot be undone. It asks first. */
+/** A button for an action that cannot be undone. It asks for confirmation. */
 export function Confirmed({ action, subject, warning, onConfirm }: ConfirmedProps) {
   const [isAsking, setAsking] = useState(false);
   const { run, isBusy, failure } = useChange();
@@ -81,7 +81,7 @@ export function Confirmed({ action, subject, warning, onConfirm }: ConfirmedProp
       {isAsking && (
         <>
           <button type="button" class="main" aria-disabled={isBusy} onClick={() => run(onConfirm)}>
-            {action} for good{isBusy ? " …" : ""}
+            {action} permanently{isBusy ? " …" : ""}
           </button>
           <p role="alert">{failure || warning}</p>
         </>
@@ -90,7 +90,7 @@ export function Confirmed({ action, subject, warning, onConfirm }: ConfirmedProp
   );
 }
 
-/** A second click does nothing while the first is at work. The button is not disabled, because it would lose the focus. */
+/** Runs one change at a time, and ignores clicks meanwhile. Disabling the button instead would make it lose the focus. */
 function useChange() {
   const [isBusy, setBusy] = useState(false);
   const [failure, fail] = useState("");

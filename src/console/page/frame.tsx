@@ -1,4 +1,4 @@
-/** What surrounds every view: links to the other views, and the state of the cluster in a few words. */
+/** The layout around every view: the navigation sidebar, with a short status of the cluster. */
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { Status } from "../model.ts";
@@ -6,10 +6,10 @@ import { State } from "./parts.tsx";
 import { SignOut } from "./sign-in.tsx";
 
 interface View {
-  /** The first part of its address. */
+  /** The first segment of the view's route, after `#/`. */
   readonly id: string;
   readonly title: string;
-  /** Pressed after `g`. */
+  /** The keyboard shortcut: `g`, followed by this key, opens the view. */
   readonly key: string;
 }
 
@@ -25,7 +25,7 @@ export const VIEWS: readonly View[] = [
 
 interface FrameProps {
   readonly status: Status;
-  /** The id of a view. */
+  /** The id of the view that is highlighted in the sidebar. */
   readonly view: string;
   readonly children: ComponentChildren;
 }
@@ -56,7 +56,7 @@ export function Frame({ status: { address, version, headline, nodes, user }, vie
           </ul>
         </nav>
         <div class="about">
-          <Colours />
+          <Theme />
           <span>qdfs {version}</span>
           <span>
             <kbd>?</kbd> for shortcuts
@@ -85,7 +85,7 @@ export function Frame({ status: { address, version, headline, nodes, user }, vie
             <dt>
               <kbd>↑</kbd> <kbd>↓</kbd>
             </dt>
-            <dd>Next file</dd>
+            <dd>Previous or next file</dd>
           </div>
         </dl>
         <button type="button" onClick={() => keys.current?.close()}>
@@ -96,19 +96,19 @@ export function Frame({ status: { address, version, headline, nodes, user }, vie
   );
 }
 
-const COLOURS = ["auto", "light", "dark"];
+const THEMES = ["auto", "light", "dark"];
 
-function Colours() {
-  const [colours, choose] = useState(() => localStorage.getItem("colours") ?? "auto");
+function Theme() {
+  const [theme, choose] = useState(() => localStorage.getItem("colours") ?? "auto");
   useEffect(() => {
-    document.documentElement.dataset.theme = colours;
-    localStorage.setItem("colours", colours);
-  }, [colours]);
+    document.documentElement.dataset.theme = theme;
+    localStorage.setItem("colours", theme);
+  }, [theme]);
   return (
     <label>
-      Colours
-      <select value={colours} onChange={(event) => choose(event.currentTarget.value)}>
-        {COLOURS.map((one) => (
+      Theme
+      <select value={theme} onChange={(event) => choose(event.currentTarget.value)}>
+        {THEMES.map((one) => (
           <option key={one}>{one}</option>
         ))}
       </select>
@@ -116,7 +116,7 @@ function Colours() {
   );
 }
 
-/** The field is in the view of files, which may still have to open. */
+/** Focuses the search field, and opens the Files view first if necessary. */
 function findFile(): void {
   const field = (): HTMLElement | null => document.querySelector("input[type=search]");
   if (field() === null) location.hash = "#/files/";

@@ -25,7 +25,7 @@ export function KeysView() {
     <>
       <header>
         <h1>S3 keys</h1>
-        <p class="soft">Give each program a key of its own, so that you can revoke it alone.</p>
+        <p class="soft">Give each program its own key, so that you can revoke each one separately.</p>
       </header>
       {failure !== undefined && <p class="banner warning">{failure}</p>}
       {said !== "" && (
@@ -49,13 +49,13 @@ export function KeysView() {
                 <label>
                   Name
                   <input name="name" autocomplete="off" autocapitalize="off" spellcheck={false} required />
-                  <small>Who uses it, in one word.</small>
+                  <small>The user or program that will use the key, in one word.</small>
                 </label>
                 {answer.canLimit ? (
                   <Limits />
                 ) : (
                   <p class="banner">
-                    The key may read, change and delete all buckets until you revoke it. Keys with limits need a secure cluster,
+                    The key may read, change and delete all buckets until you revoke it. Restricted keys need a secure cluster,
                     which is started with <code>--secure</code>.
                   </p>
                 )}
@@ -72,7 +72,7 @@ function OneKey({ listed, onRevoke }: { readonly listed: Key; readonly onRevoke:
   const { name, accessKey, mayWrite, buckets, untilMs, seenAtMs, isOwn, isOfGateway } = listed;
   const details = [
     `${mayWrite ? "Reads and writes" : "Reads"} ${buckets?.join(", ") ?? "all buckets"}`,
-    untilMs !== null && `${untilMs < Date.now() ? "Ended" : "Ends"} ${when(untilMs)}`,
+    untilMs !== null && `${untilMs < Date.now() ? "Expired" : "Expires"} ${when(untilMs)}`,
     seenAtMs !== null && `Last used ${when(seenAtMs)}`,
   ];
   return (
@@ -83,9 +83,14 @@ function OneKey({ listed, onRevoke }: { readonly listed: Key; readonly onRevoke:
         <small>{details.filter(Boolean).join(". ")}.</small>
       </span>
       {isOwn || isOfGateway ? (
-        <small>{isOwn ? "signed in" : "of a gateway"}</small>
+        <small>{isOwn ? "used by this session" : "used by an S3 gateway"}</small>
       ) : (
-        <Confirmed action="Revoke" subject={name} warning="Its programs and its links stop working." onConfirm={onRevoke} />
+        <Confirmed
+          action="Revoke"
+          subject={name}
+          warning="Clients and presigned URLs that use this key stop working."
+          onConfirm={onRevoke}
+        />
       )}
     </li>
   );
@@ -96,29 +101,29 @@ function Limits() {
   return (
     <>
       <Choice
-        label="Rights"
+        label="Permissions"
         name="role"
         options={[
-          ["reader", "Read"],
+          ["reader", "Read only"],
           ["writer", "Read and write"],
         ]}
       />
       <Choice label="Bucket" name="bucket" options={[["", "All buckets"], ...buckets.map(({ name }) => [name, name] as const)]} />
       <Choice
-        label="Lifetime"
+        label="Expires after"
         name="ttl"
         options={[
-          ["", "Until it is revoked"],
-          ["1d", "A day"],
+          ["", "Never"],
+          ["1d", "1 day"],
           ["30d", "30 days"],
-          ["1y", "A year"],
+          ["1y", "1 year"],
         ]}
       />
     </>
   );
 }
 
-/** The button that had the focus is gone. */
+/** Moves the focus to the new secret's banner, because the Create button that had the focus is gone. */
 function focus(element: HTMLElement | null): void {
   element?.focus();
 }

@@ -1,4 +1,4 @@
-/** The page begins here. An address such as `#/nodes/dn-3` names the view and its subject. */
+/** The entry point of the web console. A route such as `#/nodes/dn-3` names the view and its subject. */
 import { render } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import type { Status } from "../model.ts";
@@ -30,14 +30,14 @@ function Page() {
   if (status === undefined)
     return (
       <main class="view">
-        <h1>{failure ?? "Asking the cluster …"}</h1>
+        <h1>{failure ?? "Connecting to the cluster …"}</h1>
       </main>
     );
   return (
     <Frame status={status} view={BELOW[view] ?? view}>
       {failure !== undefined && (
         <p class="banner warning" role="status">
-          <strong>{failure}</strong> What you see is from {timeOfDay(atMs)}. This page tries again every second.
+          <strong>{failure}</strong> The data shown is from {timeOfDay(atMs)}. Retrying every second.
         </p>
       )}
       <View status={status} view={view} about={rest.join("/")} />
@@ -45,7 +45,7 @@ function Page() {
   );
 }
 
-/** Views that belong to another one in the rail. */
+/** For each view without a link in the sidebar, the view whose link is highlighted instead. */
 const BELOW: Readonly<Record<string, string>> = { file: "files", trash: "files", explain: "files" };
 
 function View({ status, view, about }: { readonly status: Status; readonly view: string; readonly about: string }) {

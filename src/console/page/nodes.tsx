@@ -14,7 +14,7 @@ function useResponseTimes(node = ""): readonly ResponseTimes[] {
 }
 
 function milliseconds(ms: number | null | undefined): string {
-  return ms ? formatDuration(ms) : "not known";
+  return ms ? formatDuration(ms) : "unknown";
 }
 
 export function Nodes({ status: { nodes, addition } }: { readonly status: Status }) {
@@ -32,10 +32,10 @@ export function Nodes({ status: { nodes, addition } }: { readonly status: Status
               <th>State</th>
               <th class="wide">Zone</th>
               <th class="number wide">Operations/s</th>
-              <th class="number">Stores in</th>
-              <th class="number wide">Behind</th>
+              <th class="number">Write latency</th>
+              <th class="number wide">Replication lag</th>
               <th class="wide">Disk</th>
-              <th>If it died now</th>
+              <th>Impact if it fails</th>
             </tr>
           </thead>
           <tbody>
@@ -50,7 +50,7 @@ export function Nodes({ status: { nodes, addition } }: { readonly status: Status
                 <td class="wide">{node.zone}</td>
                 <td class="number wide">{node.opsPerSec === null ? "" : formatCount(Math.round(node.opsPerSec))}</td>
                 <td class="number">{milliseconds(times.get(node.id)?.storeMs)}</td>
-                <td class="number wide">{node.behind === null ? "not known" : formatCount(node.behind)}</td>
+                <td class="number wide">{node.behind === null ? "unknown" : formatMany(node.behind, "change")}</td>
                 <td class="wide">
                   <Disk {...node} />
                 </td>
@@ -83,7 +83,7 @@ export function OneNode({ status, id }: { readonly status: Status; readonly id: 
   return (
     <>
       <header>
-        <nav aria-label="Above">
+        <nav aria-label="Breadcrumb">
           <a href="#/nodes">Nodes</a>
         </nav>
         <div class="row">
@@ -94,17 +94,17 @@ export function OneNode({ status, id }: { readonly status: Status; readonly id: 
       </header>
       <dl class="facts">
         <div>
-          <dt>If it died now</dt>
+          <dt>Impact if it fails</dt>
           <dd>
             {ifItDied ?? "it is already down"}
-            <small>on top of what is down already</small>
+            <small>in addition to current failures</small>
           </dd>
         </div>
         <div>
-          <dt>Holds</dt>
+          <dt>Replica of</dt>
           <dd>
             {formatMany(partitions, "partition")}
-            {leads !== null && <small>writes of {formatCount(leads)} go through it</small>}
+            {leads !== null && <small>coordinates writes for {formatCount(leads)} of them</small>}
           </dd>
         </div>
         <div>
@@ -114,10 +114,10 @@ export function OneNode({ status, id }: { readonly status: Status; readonly id: 
           </dd>
         </div>
         <div>
-          <dt>Behind</dt>
+          <dt>Replication lag</dt>
           <dd>
             {formatBehind(behind)}
-            <small>against its peers</small>
+            <small>compared with its peers</small>
           </dd>
         </div>
       </dl>
@@ -133,14 +133,14 @@ function Peers({ node }: { readonly node: string }) {
   if (times.length === 0) return null;
   return (
     <section>
-      <h2>How quickly it answers its peers</h2>
+      <h2>Latency measured by its peers</h2>
       <div class="scroll">
         <table class="peers">
           <thead>
             <tr>
-              <th>Asked by</th>
-              <th class="number">Look-up</th>
-              <th class="number">Write to its disk</th>
+              <th>Peer</th>
+              <th class="number">Read latency</th>
+              <th class="number">Write latency</th>
             </tr>
           </thead>
           <tbody>
@@ -163,10 +163,10 @@ function Peers({ node }: { readonly node: string }) {
 function Leaving({ node: { id, partitions } }: { readonly node: Node }) {
   return (
     <section>
-      <h2>Take it out of service</h2>
+      <h2>Drain this node</h2>
       <p class="soft">
-        Its {formatMany(partitions, "partition")} move to the other nodes first, and stay readable and writable meanwhile. See
-        what it would take:
+        Its {formatMany(partitions, "partition")} move to the other nodes first, and stay readable and writable meanwhile. Preview
+        the drain with:
       </p>
       <Command>{shellCommand`qdfs drain ${id} --dry-run`}</Command>
     </section>

@@ -45,7 +45,7 @@ export function Overview({ status }: { readonly status: Status }) {
       </section>
       {notes.length > 0 && (
         <details>
-          <summary>{formatMany(notes.length, "note")}: nothing is wrong, but good to know</summary>
+          <summary>{formatMany(notes.length, "note")}: for information only</summary>
           <Findings findings={notes} label="Notes" />
         </details>
       )}
@@ -54,23 +54,11 @@ export function Overview({ status }: { readonly status: Status }) {
 }
 
 function Summary({ status }: { readonly status: Status }) {
-  const { headline, spare, partitions, quorum, superNodes, storage, stored, backedUpAtMs } = status;
+  const { partitions, quorum, superNodes, storage, stored, backedUpAtMs } = status;
   const { n } = quorum;
   return (
     <dl class="facts">
-      {partitions.all > 0 && (
-        <div>
-          <dt>Can lose</dt>
-          <dd class={spare.nodes === 0 && headline.severity !== "note" ? headline.severity : ""}>
-            {spare.nodes === 0 ? "no more nodes" : formatMany(spare.nodes, "node")} <Copies {...spare} />
-            <small>
-              {spare.nodes === 0
-                ? `some files have no ${storage === null ? "copy" : "copy or shard"} to spare`
-                : `every file has ${storage === null ? "copies" : "copies or shards"} to spare`}
-            </small>
-          </dd>
-        </div>
-      )}
+      {partitions.all > 0 && <FaultTolerance status={status} />}
       <div>
         <dt>Copies</dt>
         <dd>
@@ -99,14 +87,14 @@ function Summary({ status }: { readonly status: Status }) {
       <div>
         <dt>Stored</dt>
         <dd>
-          {stored === null ? "not known" : formatSize(stored.sizeBytes)}
+          {stored === null ? "unknown" : formatSize(stored.sizeBytes)}
           <small>{stored === null ? "no SuperNode answers" : formatFiles(stored.files)}</small>
         </dd>
       </div>
       <div>
         <dt>Last backup</dt>
         <dd>
-          {backedUpAtMs === null ? "not known" : backedUpAtMs === 0 ? "never" : when(backedUpAtMs)}
+          {backedUpAtMs === null ? "unknown" : backedUpAtMs === 0 ? "never" : when(backedUpAtMs)}
           <small>of the SuperNode's state</small>
         </dd>
       </div>
@@ -114,9 +102,25 @@ function Summary({ status }: { readonly status: Status }) {
   );
 }
 
+/** How many more DataNodes can fail before a file becomes unavailable. */
+function FaultTolerance({ status: { headline, spare, quorum, storage } }: { readonly status: Status }) {
+  const isSingleCopy = quorum.n === 1 && storage === null;
+  const atLimit = isSingleCopy ? "One copy; no redundancy" : "No further failure";
+  const why = isSingleCopy ? "keep a backup of your files" : "one more would stop reads or writes";
+  return (
+    <div>
+      <dt>Fault tolerance</dt>
+      <dd class={spare.nodes === 0 && headline.severity !== "note" ? headline.severity : ""}>
+        {spare.nodes === 0 ? atLimit : formatMany(spare.nodes, "node failure")} {!isSingleCopy && <Copies {...spare} />}
+        <small>{spare.nodes === 0 ? why : "all files would stay available"}</small>
+      </dd>
+    </div>
+  );
+}
+
 function formatShortPartitions({ all, short }: Status["partitions"]): string {
   if (all === 0) return "as soon as there are enough nodes";
-  return short === 0 ? "all of them are there" : `${formatCount(short)} of ${formatCount(all)} partitions have fewer now`;
+  return short === 0 ? "all copies are available" : `${formatCount(short)} of ${formatCount(all)} partitions are degraded`;
 }
 
 function Findings({ findings, label }: { readonly findings: readonly ShownFinding[]; readonly label: string }) {
@@ -155,20 +159,20 @@ function NodeCard({ node }: { readonly node: Node }) {
       </span>
       <dl>
         <dt>Load</dt>
-        <dd>{opsPerSec === null ? "not known" : `${formatMany(Math.round(opsPerSec), "operation")}/s`}</dd>
-        <dt>Behind</dt>
+        <dd>{opsPerSec === null ? "unknown" : `${formatMany(Math.round(opsPerSec), "operation")}/s`}</dd>
+        <dt>Replication lag</dt>
         <dd>{formatBehind(behind)}</dd>
         <dt>Disk</dt>
         <dd>
           <Disk {...node} />
         </dd>
       </dl>
-      {ifItDied !== null && <span class="death">If it died now: {ifItDied}</span>}
+      {ifItDied !== null && <span class="death">If it fails: {ifItDied}</span>}
     </a>
   );
 }
 
 export function formatBehind(behind: number | null): string {
-  if (behind === null) return "not known";
+  if (behind === null) return "unknown";
   return behind === 0 ? "up to date" : formatMany(behind, "change");
 }

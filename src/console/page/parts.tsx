@@ -1,10 +1,10 @@
-/** What several views have in common. */
+/** Small components that several views share. */
 import type { ComponentChildren } from "preact";
 import { useRef, useState } from "preact/hooks";
 import { formatSize } from "../../base/units.ts";
 import type { Copy, FileCopies, Severity } from "../model.ts";
 
-/** Each severity has its own shape, so nobody needs the colour. */
+/** Each severity has its own shape, so that it can be recognized without its colour. */
 const SHAPES: Readonly<Record<Severity, string>> = {
   note: "M6 1.5a4.5 4.5 0 1 0 0 9 4.5 4.5 0 0 0 0-9Z",
   warning: "M6 .8 11.6 10.8H.4Z",
@@ -57,7 +57,7 @@ export function Command({ children }: { readonly children: string }) {
   );
 }
 
-/** `done`: 0 … 1. It stands beside a text that says the same. */
+/** A progress bar, with `done` from 0 to 1. Screen readers skip it, because the text beside it has the same value. */
 export function Gauge({ done, isFull = false }: { readonly done: number; readonly isFull?: boolean }) {
   return (
     <span class={`gauge${isFull ? " full" : ""}`} aria-hidden="true">
@@ -70,7 +70,7 @@ export function Gauge({ done, isFull = false }: { readonly done: number; readonl
 const NEARLY_FULL = 0.85;
 
 export function Disk({ usedBytes, capacityBytes }: { readonly usedBytes: number | null; readonly capacityBytes: number | null }) {
-  if (usedBytes === null || capacityBytes === null) return <span>not known</span>;
+  if (usedBytes === null || capacityBytes === null) return <span>unknown</span>;
   const done = usedBytes / Math.max(1, capacityBytes);
   const isFull = done >= NEARLY_FULL;
   return (
@@ -92,7 +92,7 @@ const INSIDE: Readonly<Record<Copy["state"], string>> = {
   unreachable: "M1 1L10 10",
 };
 
-/** A square for each copy: filled, half (an older version), empty or crossed (away). The needed number is underlined. */
+/** A square for each copy: filled, half (outdated), empty (missing) or crossed (unreachable). A quorum is underlined. */
 export function Copies({ copies, need }: { readonly copies: readonly Copy[]; readonly need: number }) {
   const words = copies.map((copy) => `${copy.node} ${copy.words}`).join("; ");
   const widthOf = (count: number): number => count * (SQUARE + GAP) - GAP;
@@ -110,17 +110,21 @@ export function Copies({ copies, need }: { readonly copies: readonly Copy[]; rea
   );
 }
 
-/** The copies of the file, or of its content if that has fewer, or its shards if some are away. */
+/** The least redundant part of a file: its shards if some are unavailable, else its chunks or its head, whichever has fewer copies. */
 export function worstCopies({ copies, chunkCopies, shards }: FileCopies): readonly Copy[] {
   if (shards !== null && shards.fewest < shards.k + shards.m)
     return Array.from({ length: shards.k + shards.m }, (_, index): Copy => {
       const isThere = index < shards.fewest;
-      return { node: `shard ${index + 1}`, state: isThere ? "current" : "unreachable", words: isThere ? "is there" : "is away" };
+      return {
+        node: `shard ${index + 1}`,
+        state: isThere ? "current" : "unreachable",
+        words: isThere ? "is available" : "is unavailable",
+      };
     });
   if (chunkCopies === null || chunkCopies >= copies.filter(({ state }) => state === "current").length) return copies;
   return copies.map((_, index): Copy => {
     const isThere = index < chunkCopies;
-    const words = isThere ? "of its content is there" : "of a part of its content is away";
+    const words = isThere ? "of its content is available" : "of at least one chunk is unavailable";
     return { node: `copy ${index + 1}`, state: isThere ? "current" : "unreachable", words };
   });
 }

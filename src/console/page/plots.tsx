@@ -1,4 +1,4 @@
-/** The load of the last 15 minutes: one quantity in each plot, with a common cursor, and lines where something happened. */
+/** The load of the last 15 minutes: one quantity in each plot, with a common cursor, and vertical lines at events. */
 import { useEffect, useRef, useState } from "preact/hooks";
 import { nodeName } from "../../base/ids.ts";
 import { formatCount } from "../../base/units.ts";
@@ -20,7 +20,7 @@ interface Quantity {
   readonly unit: string;
   /** Shown if there is no value. */
   readonly none?: string;
-  /** Null: there was no value in this step, so there is a gap. */
+  /** Returns null if the step has no value, which leaves a gap in the line. */
   readonly valueIn: (series: Series, step: number, stepMs: number) => number | null;
 }
 
@@ -30,9 +30,14 @@ const perSecond = (count: number | undefined, stepMs: number): number => ((count
 const QUANTITIES: readonly Quantity[] = [
   { title: "Reads", unit: "/s", valueIn: ({ reads }, step, stepMs) => perSecond(reads[step], stepMs) },
   { title: "Writes", unit: "/s", valueIn: ({ writes }, step, stepMs) => perSecond(writes[step], stepMs) },
-  { title: "Reads, 99 % within", unit: " ms", none: "no reads", valueIn: ({ readP99Us }, step) => milliseconds(readP99Us[step]) },
   {
-    title: "Writes, 99 % within",
+    title: "p99 read latency (ms)",
+    unit: " ms",
+    none: "no reads",
+    valueIn: ({ readP99Us }, step) => milliseconds(readP99Us[step]),
+  },
+  {
+    title: "p99 write latency (ms)",
     unit: " ms",
     none: "no writes",
     valueIn: ({ writeP99Us }, step) => milliseconds(writeP99Us[step]),
@@ -46,7 +51,7 @@ export function Plots({ node = "" }: { readonly node?: string }) {
   const { answer, failure } = useAnswer(node, look, AGAIN_MS);
   /** The step under the cursor, which all plots share. */
   const [pointed, point] = useState<number | null>(null);
-  const [history, events] = (failure === undefined && answer) || []; // no SuperNode answers, so this would be old
+  const [history, events] = (failure === undefined && answer) || []; // after a failure, the last answer is stale
   const series = history?.series.find((one) => (one.node === 0 ? "" : nodeName(one.node)) === node);
   if (history === undefined || events === undefined || series === undefined || series.reads.length === 0) return null;
   const { stepMs, endMs } = history;
@@ -118,7 +123,7 @@ function Plot({ title, unit, none = "none", ages, values, endMs, marks, pointed,
         class="chart"
         onPointerMove={follow}
         onPointerLeave={() => point(null)}
-        // All text in it is escaped.
+        // chartSvg escapes all text.
         dangerouslySetInnerHTML={{ __html: width === 0 ? "" : chartSvg(chart, frame) }}
       />
     </figure>

@@ -35,7 +35,7 @@ export function QuorumView({ status: { quorum: now, stored, nodes } }: { readonl
         <h1>Quorum</h1>
         <p class="soft">
           How many copies each file has, how many of them a write waits for, and how many a read asks.{" "}
-          {now.sinceMs === null ? "It is not in force everywhere yet." : `In force since ${when(now.sinceMs)}.`}
+          {now.sinceMs === null ? "This quorum is not in effect everywhere yet." : `In effect since ${when(now.sinceMs)}.`}
         </p>
       </header>
       <div class="choose">
@@ -49,20 +49,20 @@ export function QuorumView({ status: { quorum: now, stored, nodes } }: { readonl
           </div>
           <div>
             <Stepper
-              label="Copies of each file"
+              label="Replication factor"
               short="N"
               value={n}
               most={Math.min(REPLICAS_MAX, Math.max(nodes.length, now.n))}
               onChange={(value) => change({ n: value })}
             />
-            <Stepper label="A write waits for" short="W" value={w} most={n} onChange={(value) => change({ w: value })} />
-            <Stepper label="A read asks" short="R" value={r} most={n} onChange={(value) => change({ r: value })} />
+            <Stepper label="Write quorum" short="W" value={w} most={n} onChange={(value) => change({ w: value })} />
+            <Stepper label="Read quorum" short="R" value={r} most={n} onChange={(value) => change({ r: value })} />
           </div>
           <Overlap quorum={chosen} />
           {isSound ? (
             <p class="soft">
-              Whichever {w} a write reached and whichever {r} a read asks, at least {w + r - n} {w + r - n === 1 ? "is" : "are"}{" "}
-              the same. So a read always sees the newest write.
+              Every write quorum of {w} and every read quorum of {r} share at least {formatCopies(w + r - n)}, so a read always
+              sees the newest write.
             </p>
           ) : (
             <p class="banner critical" role="status">
@@ -78,7 +78,7 @@ export function QuorumView({ status: { quorum: now, stored, nodes } }: { readonl
   );
 }
 
-/** What operations take with `n` copies, for all W and R. Without `n`, nothing is asked. */
+/** Estimated latencies with `n` copies, for every W and R. Without `n`, no request is sent. */
 function useTimes(n?: number): QuorumTimes | undefined {
   const question = async () => (n === undefined ? undefined : await ask<QuorumTimes>("quorum-times", { n }));
   return useAnswer(`times ${n}`, question, AGAIN_MS).answer;
@@ -92,23 +92,23 @@ function writeMs(times: QuorumTimes | undefined, { w, r }: Quorum): number | nul
   return times?.writeMs[r - 1]?.[w - 1] ?? null;
 }
 
-/** When each number of copies has answered, averaged over all files, because each has its own nodes. */
+/** The time until 1, 2, … N replicas have answered, averaged over all files, because each file has its own replicas. */
 function Races({ quorum, times }: { readonly quorum: Quorum; readonly times: QuorumTimes }) {
   const { n, w, r } = quorum;
   const counts = Array.from({ length: n }, (_, index) => index + 1);
   const runners = (msOf: (count: number) => number | null): readonly Runner[] =>
-    counts.map((count) => ({ name: formatCopies(count), ms: msOf(count), words: msOf(count) === null ? "not known now" : "" }));
+    counts.map((count) => ({ name: formatCopies(count), ms: msOf(count), words: msOf(count) === null ? "unknown" : "" }));
   return (
     <section class="races">
       <section>
-        <h2>A write</h2>
-        <Race runners={runners((count) => writeMs(times, { n, w: count, r }))} need={w} done="Stored for good" />
+        <h2>Write latency</h2>
+        <Race runners={runners((count) => writeMs(times, { n, w: count, r }))} need={w} done="Durable" />
       </section>
       <section>
-        <h2>A read</h2>
+        <h2>Read latency</h2>
         <Race runners={runners((count) => readMs(times, { n, w, r: count }))} need={r} done="Answered" />
       </section>
-      <p class="soft">Estimated from how quickly the nodes answer each other now.</p>
+      <p class="soft">Estimated from the current latencies between the nodes.</p>
     </section>
   );
 }
@@ -178,24 +178,26 @@ interface ConsequencesProps {
 
 function Consequences({ now, chosen, timesNow, times, storedBytes }: ConsequencesProps) {
   const timesOf = (quorum: Quorum) => (quorum === chosen ? times : timesNow);
-  const about = (ms: number | null): string => (ms === null ? "not known" : formatDuration(ms));
+  const about = (ms: number | null): string => (ms === null ? "unknown" : formatDuration(ms));
   const down = (count: number): string => (count === 0 ? "no node down" : `${formatMany(count, "node")} down`);
   const rows: readonly (readonly [title: string, words: (quorum: Quorum) => string])[] = [
-    ["Reads go on with", ({ n, r }) => down(n - r)],
-    ["Writes go on with", ({ n, w }) => down(n - w)],
-    ["A write is safe on", ({ w }) => formatCopies(w)],
-    ["A write takes about", (quorum) => about(writeMs(timesOf(quorum), quorum))],
-    ["A read takes about", (quorum) => about(readMs(timesOf(quorum), quorum))],
-    ...(storedBytes === undefined ? [] : [["Disk for all copies", ({ n }: Quorum) => formatSize(n * storedBytes)] as const]),
+    ["Reads tolerate", ({ n, r }) => down(n - r)],
+    ["Writes tolerate", ({ n, w }) => down(n - w)],
+    ["A write is acknowledged with", ({ w }) => formatCopies(w)],
+    ["Estimated write latency", (quorum) => about(writeMs(timesOf(quorum), quorum))],
+    ["Estimated read latency", (quorum) => about(readMs(timesOf(quorum), quorum))],
+    ...(storedBytes === undefined
+      ? []
+      : [["Disk space for all copies", ({ n }: Quorum) => formatSize(n * storedBytes)] as const]),
   ];
   return (
     <div class="scroll">
       <table class="compare">
         <thead>
           <tr>
-            <th>What follows</th>
-            <th>Now</th>
-            <th>As chosen</th>
+            <th>Effect</th>
+            <th>Current</th>
+            <th>Selected</th>
           </tr>
         </thead>
         <tbody>
@@ -212,15 +214,15 @@ function Consequences({ now, chosen, timesNow, times, storedBytes }: Consequence
   );
 }
 
-/** What the change would take. The cluster works it out, and changes nothing. */
+/** The cost of the quorum change, from a dry run in the cluster. */
 function Plan({ quorum: { n, w, r } }: { readonly quorum: Quorum }) {
   const { answer, failure } = useAnswer("plan", () => ask<QuorumPlan>("quorum", { n, w, r }));
   return (
     <section>
-      <h2>Change it</h2>
+      <h2>Apply this quorum</h2>
       {answer !== undefined && (
         <p class="soft">
-          {formatMany(answer.partitions, "partition")} would change, with {formatFiles(answer.files)} to look through and about{" "}
+          {formatMany(answer.partitions, "partition")} would change, with {formatFiles(answer.files)} to check and about{" "}
           {formatSize(answer.sizeBytes)} to copy. That takes at least {formatDuration(answer.aboutMs)}; the cluster keeps serving
           meanwhile.
         </p>

@@ -1,21 +1,21 @@
-/** Who answered when, with a line at the moment when enough had answered. */
+/** A timeline of the replicas' answers, with a line at the moment when the quorum was reached. */
 
 export interface Runner {
   readonly name: string;
-  /** Null: it never arrived. */
+  /** The time until the replica answered, or null if it did not. */
   readonly ms: number | null;
   readonly words: string;
 }
 
 interface RaceProps {
   readonly runners: readonly Runner[];
-  /** How many must arrive. */
+  /** The number of answers that make a quorum. */
   readonly need: number;
-  /** What is true then. */
+  /** The label of the line that marks the quorum. */
   readonly done: string;
 }
 
-/** The last one arrives at two thirds of the width, so that there is room for its words. */
+/** The slowest answer is drawn at two thirds of the width, which leaves room for its label. */
 const ROOM = 1.5;
 
 export function Race({ runners, need, done: doneText }: RaceProps) {

@@ -1,4 +1,4 @@
-/** Makes a link with which anybody can fetch a file for a while. */
+/** Creates a presigned URL, with which anybody can download a file until the URL expires. */
 import { useState } from "preact/hooks";
 import type { Link, Sharing } from "../model.ts";
 import { Choice, type Fields, Form } from "./form.tsx";
@@ -8,8 +8,8 @@ import { when } from "./times.ts";
 
 const LIFETIMES = [
   ["10m", "10 minutes"],
-  ["1h", "An hour"],
-  ["1d", "A day"],
+  ["1h", "1 hour"],
+  ["1d", "1 day"],
   ["3d", "3 days"],
   ["7d", "7 days"],
 ] as const;
@@ -18,7 +18,7 @@ export function Share({ path }: { readonly path: string }) {
   const { answer: sharing, failure } = useAnswer("sharing", () => ask<Sharing>("sharing"));
   const [link, show] = useState<Link>();
   if (sharing === undefined) return failure === undefined ? null : <p class="banner warning">{failure}</p>;
-  // Behind a proxy or in a container, the server cannot know its address. So what was typed is remembered.
+  // Behind a proxy or in a container, the server cannot know its address. So the browser remembers the endpoint.
   const remembered = `endpoint instead of ${sharing.endpoint}`;
   const create = async (fields: Fields): Promise<void> => {
     show(undefined);
@@ -27,10 +27,10 @@ export function Share({ path }: { readonly path: string }) {
   };
   return (
     <section>
-      <Form action="Make a link" onSubmit={create} onInput={() => show(undefined)}>
+      <Form action="Create link" onSubmit={create} onInput={() => show(undefined)}>
         <Choice label="Valid for" name="ttl" options={LIFETIMES} first="1d" />
         <label>
-          Address of S3
+          S3 endpoint
           <input
             name="endpoint"
             type="url"
@@ -38,7 +38,7 @@ export function Share({ path }: { readonly path: string }) {
             placeholder="http://10.0.0.5:9000"
             required
           />
-          <small>As others reach it. It cannot be changed in the link.</small>
+          <small>The address at which recipients reach S3. It is signed, so it cannot be edited in the link.</small>
         </label>
         {sharing.region === null && (
           <label>
@@ -67,7 +67,7 @@ export function Share({ path }: { readonly path: string }) {
             <small>
               Anybody with this link gets the current version until {when(link.untilMs)}.{" "}
               <a href={link.url} target="_blank" rel="noreferrer">
-                Try it
+                Open link
               </a>
             </small>
           </>
@@ -77,7 +77,7 @@ export function Share({ path }: { readonly path: string }) {
   );
 }
 
-/** A gateway that listens on all addresses has the one under which this page was opened. */
+/** Replaces a wildcard address in the endpoint with the host name under which the web console was opened. */
 function reachable(endpoint: string | null): string {
   return endpoint?.replace(/(?<=\/\/)(0\.0\.0\.0|\[::\])(?=:)/, location.hostname) ?? "";
 }

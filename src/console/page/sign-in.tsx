@@ -1,4 +1,4 @@
-/** The form of a page that others can reach, and the way out again. */
+/** The sign-in form and the sign-out button of a web console that other machines can reach. */
 import { useState } from "preact/hooks";
 import { ask, reasonOf } from "./server.ts";
 

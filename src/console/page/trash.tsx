@@ -12,7 +12,7 @@ export function Trash() {
   const restore = async (path: string): Promise<void> => {
     try {
       await ask("restore", { path, version: 0 }, { method: "POST" });
-      say(`${path} is back.`);
+      say(`${path} is restored.`);
       again();
     } catch (error) {
       say(reasonOf(error));
@@ -21,18 +21,18 @@ export function Trash() {
   return (
     <>
       <header>
-        <nav aria-label="Above">
+        <nav aria-label="Breadcrumb">
           <a href="#/files/">All files</a>
         </nav>
         <h1>Trash</h1>
-        <p class="soft">Deleted files stay here for a while, unless their bucket has no trash.</p>
+        <p class="soft">Deleted files stay here until their retention time ends, unless their bucket has no trash.</p>
       </header>
       {(said || failure) && (
         <p class="banner" role="status">
           {said || failure}
         </p>
       )}
-      {answer?.incomplete ? <p class="banner warning">Something may be missing here: {answer.incomplete}.</p> : null}
+      {answer?.incomplete ? <p class="banner warning">This list may be incomplete: {answer.incomplete}.</p> : null}
       {answer?.entries.length === 0 && !answer.incomplete && <p>The trash is empty.</p>}
       <ul class="list">
         {answer?.entries.map(({ path, sizeBytes, changedAtMs, by }) => (
@@ -47,7 +47,7 @@ export function Trash() {
           </li>
         ))}
       </ul>
-      {answer?.next ? <p class="soft">There are more: see qdfs trash.</p> : null}
+      {answer?.next ? <p class="soft">The trash has more files. To list them all, run qdfs trash.</p> : null}
     </>
   );
 }

@@ -8,7 +8,7 @@ import { nameOf } from "./routes.ts";
 import { ask, Refusal, reasonOf } from "./server.ts";
 
 const PART_BYTES = 8 * 2 ** 20;
-/** Servers take no larger body. */
+/** The largest request body that a server accepts. */
 const PART_BYTES_MAX = CHUNK_BYTES_MAX;
 
 /** Resolves when the file is stored. @throws Refusal; AbortError */
@@ -18,7 +18,7 @@ async function send(path: string, file: File, signal: AbortSignal, onSent: (byte
     return;
   }
   const partBytes = Math.max(PART_BYTES, Math.ceil(file.size / PARTS_MAX));
-  if (partBytes > PART_BYTES_MAX) throw new Refusal("It is too large for a browser. In a terminal, run: qdfs put");
+  if (partBytes > PART_BYTES_MAX) throw new Refusal("The file is too large for a browser. In a terminal, run: qdfs put");
   const parts = Math.ceil(file.size / partBytes);
   let upload: Readonly<Record<string, string>> = {};
   for (let number = 1; number <= parts; number++) {
@@ -29,10 +29,10 @@ async function send(path: string, file: File, signal: AbortSignal, onSent: (byte
   await ask("upload", { path, parts, ...upload }, { method: "POST", signal });
 }
 
-/** Asks the user before content is replaced for good. @throws Refusal */
+/** Asks the user before content is replaced permanently. @throws Refusal */
 async function mayWrite(path: string): Promise<boolean> {
   const { isLostForGood } = await ask<AtStake>("at-stake", { path });
-  return !isLostForGood || confirm(`Replace ${nameOf(path)} for good? No old versions are kept here.`);
+  return !isLostForGood || confirm(`Replace ${nameOf(path)} permanently? No old versions are kept here.`);
 }
 
 export interface Upload {
@@ -82,7 +82,7 @@ export function UploadList({ uploads }: { readonly uploads: readonly Upload[] })
       {uploads.map(({ path, sizeBytes, sentBytes, failure, cancel }) => (
         <div class={`banner upload${failure === undefined ? "" : " warning"}`} role="status" key={path}>
           <span>
-            {nameOf(path)}: {failure ?? `${formatSize(sentBytes)} of ${formatSize(sizeBytes)} are stored`}
+            {nameOf(path)}: {failure ?? `${formatSize(sentBytes)} of ${formatSize(sizeBytes)} uploaded`}
           </span>
           {failure === undefined ? <Gauge done={sizeBytes === 0 ? 1 : sentBytes / sizeBytes} /> : <span />}
           <button type="button" class="bare" onClick={cancel}>
@@ -117,7 +117,7 @@ export function Chooser({ label, kind, isMultiple = false, onChoose }: ChooserPr
         aria-label={label}
         onChange={({ currentTarget }) => {
           onChoose([...(currentTarget.files ?? [])]);
-          currentTarget.value = ""; // the same file can be chosen again
+          currentTarget.value = ""; // so that the same file can be chosen again
         }}
       />
     </>
