@@ -71,7 +71,7 @@ export function Files({ path, isFile, need }: FilesProps) {
             <Entries entries={entries} chosen={isFile ? path : ""} need={need} />
             {entries.some(({ isDirectory }) => !isDirectory) && (
               <p class="copies-legend soft">
-                Each square is a copy: filled if current, half filled if outdated, empty if missing, and crossed out if
+                Each square is a copy or a shard: filled if current, half filled if outdated, empty if missing, and crossed out if
                 unreachable. The line below the squares marks a quorum.
               </p>
             )}

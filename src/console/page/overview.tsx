@@ -160,7 +160,7 @@ function NodeCard({ node }: { readonly node: Node }) {
       <dl>
         <dt>Load</dt>
         <dd>{opsPerSec === null ? "unknown" : `${formatMany(Math.round(opsPerSec), "operation")}/s`}</dd>
-        <dt>Replication lag</dt>
+        <dt>Lag</dt>
         <dd>{formatBehind(behind)}</dd>
         <dt>Disk</dt>
         <dd>

@@ -110,7 +110,7 @@ export function Copies({ copies, need }: { readonly copies: readonly Copy[]; rea
   );
 }
 
-/** The least redundant part of a file: its shards if some are unavailable, else its chunks or its head, whichever has fewer copies. */
+/** The least redundant part of a file: its shards if some are unavailable, or else its chunks or its head. */
 export function worstCopies({ copies, chunkCopies, shards }: FileCopies): readonly Copy[] {
   if (shards !== null && shards.fewest < shards.k + shards.m)
     return Array.from({ length: shards.k + shards.m }, (_, index): Copy => {
