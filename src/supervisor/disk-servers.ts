@@ -2,18 +2,15 @@
  * The DataNodes of one server, one for each disk. They are child processes, so a disk that fails ends only its own DataNode.
  * That DataNode is restarted after increasing pauses, because the disk may come back.
  */
+
 import { type ErrorCode, QdfsError } from "../base/errors.ts";
 import { asFailure, worseOf } from "../base/failure.ts";
 import { formatDuration } from "../base/units.ts";
 import { DRAIN_MS } from "../limits.ts";
 import type { Ready } from "./child-protocol.ts";
 import { ChildServer } from "./child-server.ts";
+import { RestartLoop, type RestartPolicy } from "./restart-loop.ts";
 
-/** The pause before a DataNode is started again. It doubles each time, up to the maximum. */
-const PAUSE_MS = 1_000;
-const PAUSE_MS_MAX = 300_000;
-/** After a DataNode has served for this long, its restart backoff is reset. */
-const STEADY_MS = 600_000;
 /** A DataNode that takes longer than this to stop is killed, since it may hang on a dead disk. This exceeds the drain timeout. */
 const STOP_MS = DRAIN_MS + 2_000;
 
@@ -26,6 +23,13 @@ const FINAL: ReadonlySet<ErrorCode> = new Set([
   "WRONG_CLUSTER",
   "WRONG_KEY",
 ]);
+
+const RESTARTS: RestartPolicy = {
+  pauseMs: 1_000,
+  pauseMsMax: 300_000,
+  steadyMs: 600_000,
+  isFinal: ({ code }) => FINAL.has(code),
+};
 
 export interface Disk {
   readonly dataDir: string;
@@ -51,9 +55,7 @@ interface DiskServer {
   child: ChildServer | undefined;
   /** The DataNode's id, or undefined until it has started serving. */
   id: string | undefined;
-  servesSinceMs: number;
-  pauseMs: number;
-  again: ReturnType<typeof setTimeout> | undefined;
+  readonly restarts: RestartLoop;
   /** The error after which the DataNode is not restarted. */
   refused: QdfsError | undefined;
 }
@@ -62,19 +64,10 @@ export class DiskServers {
   readonly #options: DiskServersOptions;
   readonly #servers: readonly DiskServer[];
   readonly #over = Promise.withResolvers<never>();
-  #stopping = false;
 
   constructor(options: DiskServersOptions) {
     this.#options = options;
-    this.#servers = options.disks.map((disk) => ({
-      disk,
-      child: undefined,
-      id: undefined,
-      servesSinceMs: 0,
-      pauseMs: PAUSE_MS,
-      again: undefined,
-      refused: undefined,
-    }));
+    this.#servers = options.disks.map((disk) => this.#serverOf(disk));
   }
 
   /**
@@ -82,27 +75,26 @@ export class DiskServers {
    * @throws QdfsError the worst failure, if no DataNode could be started, or none may be started again
    */
   async serve(): Promise<never> {
-    const tried = await Promise.allSettled(this.#servers.map((server) => this.#start(server)));
+    const tried = await Promise.allSettled(this.#servers.map((server) => server.restarts.start()));
     const failures = tried.flatMap((result) => (result.status === "rejected" ? [asFailure(result.reason)] : []));
     // If none starts, the command line is wrong, or the same command is already running.
     if (failures.length === tried.length) throw worstOf(failures);
     for (const [index, result] of tried.entries()) {
       const server = this.#servers[index];
-      if (result.status === "rejected" && server !== undefined) this.#failed(server, result.reason);
+      if (result.status === "rejected" && server !== undefined) server.restarts.failed(result.reason);
     }
     return await this.#over.promise;
   }
 
   /** Drains all DataNodes, and kills those that do not end in time. */
   async stop(): Promise<void> {
-    this.#stopping = true;
-    for (const { again } of this.#servers) clearTimeout(again);
+    for (const { restarts } of this.#servers) restarts.stop();
     await Promise.race([Promise.all(this.#servers.map(({ child }) => child?.stop())), Bun.sleep(STOP_MS)]);
     this.kill();
   }
 
   kill(): void {
-    this.#stopping = true;
+    for (const { restarts } of this.#servers) restarts.stop();
     for (const { child } of this.#servers) void child?.kill();
   }
 
@@ -118,38 +110,32 @@ export class DiskServers {
       supernode: this.#options.supernode,
       parent: "kept",
       say: this.#options.say,
-      onDeath: (_, how) => this.#startAgain(server, `ended (${how})`),
+      onDeath: (_, how) => server.restarts.exited(how),
     });
     const ready = await server.child.start();
     server.id = ready.id;
-    server.servesSinceMs = performance.now();
     this.#options.onReady(ready);
   }
 
-  #failed(server: DiskServer, error: unknown): void {
-    if (this.#stopping) return;
-    const failure = asFailure(error);
-    if (!FINAL.has(failure.code)) {
-      this.#startAgain(server, `did not start (${failure.message})`);
-      return;
-    }
+  #serverOf(disk: Disk): DiskServer {
+    const restarts = new RestartLoop({
+      policy: RESTARTS,
+      start: () => this.#start(server),
+      onRestart: ({ hadStarted, reason, pauseMs }) => {
+        const what = `${nameOf(server)} ${hadStarted ? "ended" : "did not start"} (${reason})`;
+        this.#options.say(`${what}; restarting it in ${formatDuration(pauseMs)}, the others keep running`);
+      },
+      onGiveUp: (failure) => this.#refused(server, failure),
+    });
+    const server: DiskServer = { disk, child: undefined, id: undefined, restarts, refused: undefined };
+    return server;
+  }
+
+  #refused(server: DiskServer, failure: QdfsError): void {
     server.refused = failure;
     this.#options.say(`${nameOf(server)} will not be restarted: ${failure.message}`);
     const refusals = this.#servers.flatMap(({ refused }) => refused ?? []);
     if (refusals.length === this.#servers.length) this.#over.reject(worstOf(refusals));
-  }
-
-  /** Starts the DataNode again after a pause. `what` says what happened to it. */
-  #startAgain(server: DiskServer, what: string): void {
-    if (this.#stopping) return;
-    if (server.servesSinceMs > 0 && performance.now() - server.servesSinceMs >= STEADY_MS) server.pauseMs = PAUSE_MS;
-    server.servesSinceMs = 0;
-    const { pauseMs } = server;
-    server.pauseMs = Math.min(PAUSE_MS_MAX, 2 * pauseMs);
-    this.#options.say(`${nameOf(server)} ${what}; restarting it in ${formatDuration(pauseMs)}, the others keep running`);
-    server.again = setTimeout(() => {
-      this.#start(server).catch((error: unknown) => this.#failed(server, error));
-    }, pauseMs);
   }
 }
 

@@ -3,7 +3,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { formatToken, tokenIn } from "../access/token.ts";
-import { messageOf, QdfsError } from "../base/errors.ts";
+import { QdfsError } from "../base/errors.ts";
 import { shellCommand } from "../base/shell.ts";
 import type { Client } from "../client/connect.ts";
 import { isLeaderless } from "../cluster/supernodes.ts";
@@ -12,15 +12,16 @@ import type { KeyFiles } from "../storage/files/key-file.ts";
 import { NodeState, SecurityMode } from "../wire/messages.ts";
 import type { Ready } from "./child-protocol.ts";
 import { type ChildOptions, ChildServer } from "./child-server.ts";
+import { RestartLoop, type RestartPolicy } from "./restart-loop.ts";
 import { SUPER } from "./up-directory.ts";
 import { superNodeDirectories, type UpSuperNode, upSuperNodes } from "./up-supernodes.ts";
 
 /** The first DataNode's port is this much above the SuperNode's. */
 const NODE_PORT_OFFSET = 101;
 const POLL_MS = 50;
-/** The pause before a restart. It doubles with each start that fails, up to the maximum. */
-const RESTART_PAUSE_MS = 500;
-const RESTART_PAUSE_MS_MAX = 30_000;
+/** The pause doubles only with starts that fail. Every successful start resets it. */
+const RESTARTS: RestartPolicy = { pauseMs: 500, pauseMsMax: 30_000, steadyMs: 0 };
+
 function lostSuperNode(dataDir: string, member: string): QdfsError {
   const lost = join(dataDir, SUPER);
   const why = `${lost} is missing, but ${join(dataDir, member)} belongs to a cluster`;
@@ -76,6 +77,7 @@ export class UpCluster {
   readonly #options: UpClusterOptions;
   readonly #supernodes: ChildServer[] = [];
   #nodes: readonly ChildServer[] = [];
+  readonly #restarts: RestartLoop[] = [];
   #stopping = false;
   #address = "";
   /** Resolves with the error of a server that has exited, if a restart would fail in the same way. */
@@ -187,13 +189,13 @@ export class UpCluster {
 
   /** Stops the DataNodes first, because they report their last changes to the SuperNode. */
   async stop(): Promise<void> {
-    this.#stopping = true;
+    this.#stopRestarts();
     await Promise.all(this.#nodes.map((node) => node.stop()));
     await Promise.all(this.#supernodes.map((supernode) => supernode.stop()));
   }
 
   kill(): void {
-    this.#stopping = true;
+    this.#stopRestarts();
     for (const child of [...this.#nodes, ...this.#supernodes]) void child.kill();
   }
 
@@ -205,8 +207,17 @@ export class UpCluster {
     args: readonly string[],
     more: Pick<ChildOptions, "supernode" | "firstArgs">,
   ): ChildServer {
-    const { dataDir, temporary, say } = this.#options;
-    return new ChildServer({
+    const { dataDir, temporary, restart, say } = this.#options;
+    const restarts = new RestartLoop({
+      policy: RESTARTS,
+      start: async () => {
+        const { pid } = await child.start();
+        say(`${child.name} is running again (pid ${pid})`);
+      },
+      onRestart: ({ reason }) => say(`${child.name} ended (${reason}); restarting it`),
+    });
+    this.#restarts.push(restarts);
+    const child: ChildServer = new ChildServer({
       role,
       name,
       port,
@@ -215,31 +226,21 @@ export class UpCluster {
       samePorts: true,
       parent: temporary ? "temporary" : "kept",
       say,
-      onDeath: (child, how, failure) => {
+      onDeath: (_, how, failure) => {
         const isRemoved = role === "supernode" && failure?.code === "SUPERSEDED" && this.#supernodes.length > 1;
         if (isRemoved) return say(`${child.name} ended (${how})`);
         if (failure?.retry === "never") this.#refusal.resolve(failure);
-        this.#died(child, how);
+        if (this.#stopping) return;
+        if (restart) restarts.exited(how);
+        else say(`${child.name} ended (${how}); it stays down (--restart-nodes restarts servers)`);
       },
     });
+    return child;
   }
 
-  #died(child: ChildServer, how: string, pauseMs = RESTART_PAUSE_MS): void {
-    if (this.#stopping) return;
-    this.#options.say(
-      `${child.name} ended (${how})${this.#options.restart ? "; restarting it" : "; it stays down (--restart-nodes restarts servers)"}`,
-    );
-    if (this.#options.restart) setTimeout(() => void this.#bringBack(child, pauseMs), pauseMs);
-  }
-
-  async #bringBack(child: ChildServer, pauseMs: number): Promise<void> {
-    if (this.#stopping) return;
-    try {
-      const ready = await child.start();
-      this.#options.say(`${child.name} is running again (pid ${ready.pid})`);
-    } catch (error) {
-      this.#died(child, messageOf(error), Math.min(RESTART_PAUSE_MS_MAX, 2 * pauseMs));
-    }
+  #stopRestarts(): void {
+    this.#stopping = true;
+    for (const restarts of this.#restarts) restarts.stop();
   }
 
   async #allServe(): Promise<void> {

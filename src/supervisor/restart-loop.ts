@@ -1,0 +1,83 @@
+/**
+ * Restarts one process after it has exited or failed to start, with exponential backoff. The loop does not know what kind of
+ * process it supervises: its owner starts the process, reports its exit, and words the messages.
+ */
+import type { QdfsError } from "../base/errors.ts";
+import { asFailure } from "../base/failure.ts";
+
+export interface RestartPolicy {
+  /** The pause before the first restart. It doubles with each further restart, up to `pauseMsMax`. */
+  readonly pauseMs: number;
+  readonly pauseMsMax: number;
+  /** After the process has served for this long, the backoff is reset. */
+  readonly steadyMs: number;
+  /** Whether a start that failed with this error must not be repeated. By default, every start is repeated. */
+  readonly isFinal?: (failure: QdfsError) => boolean;
+}
+
+/** A restart that has been scheduled. */
+export interface Restart {
+  /** True if the process exited while it was serving, and false if it failed to start. */
+  readonly hadStarted: boolean;
+  /** How the process exited, or why it did not start. */
+  readonly reason: string;
+  readonly pauseMs: number;
+}
+
+export interface RestartLoopOptions {
+  readonly policy: RestartPolicy;
+  /** Starts the process, and resolves when it serves. */
+  readonly start: () => Promise<void>;
+  readonly onRestart: (restart: Restart) => void;
+  /** Called when the loop gives up because of a final error. */
+  readonly onGiveUp?: (failure: QdfsError) => void;
+}
+
+export class RestartLoop {
+  readonly #options: RestartLoopOptions;
+  #pauseMs: number;
+  #servesSinceMs: number | undefined;
+  #timer: ReturnType<typeof setTimeout> | undefined;
+  #isStopped = false;
+
+  constructor(options: RestartLoopOptions) {
+    this.#options = options;
+    this.#pauseMs = options.policy.pauseMs;
+  }
+
+  /** Starts the process once. If that fails, the caller either gives up or passes the error to `failed`. */
+  async start(): Promise<void> {
+    await this.#options.start();
+    this.#servesSinceMs = performance.now();
+  }
+
+  /** Schedules a restart of the process, which has exited unexpectedly. */
+  exited(how: string): void {
+    const { pauseMs, steadyMs } = this.#options.policy;
+    if (this.#servesSinceMs !== undefined && performance.now() - this.#servesSinceMs >= steadyMs) this.#pauseMs = pauseMs;
+    this.#servesSinceMs = undefined;
+    this.#schedule(true, how);
+  }
+
+  /** Schedules another start after a failed one, unless the error is final. */
+  failed(error: unknown): void {
+    if (this.#isStopped) return;
+    const failure = asFailure(error);
+    if (this.#options.policy.isFinal?.(failure)) this.#options.onGiveUp?.(failure);
+    else this.#schedule(false, failure.message);
+  }
+
+  /** Cancels a scheduled restart, and schedules no more. The caller stops the process itself. */
+  stop(): void {
+    this.#isStopped = true;
+    clearTimeout(this.#timer);
+  }
+
+  #schedule(hadStarted: boolean, reason: string): void {
+    if (this.#isStopped) return;
+    const pauseMs = this.#pauseMs;
+    this.#pauseMs = Math.min(this.#options.policy.pauseMsMax, 2 * pauseMs);
+    this.#timer = setTimeout(() => void this.start().catch((error: unknown) => this.failed(error)), pauseMs);
+    this.#options.onRestart({ hadStarted, reason, pauseMs });
+  }
+}
