@@ -1,5 +1,6 @@
 /** The position of a DataNode's scrub. It is stored in the database as JSON, so that a restart continues there. */
 
+import * as v from "valibot";
 import type { ChunkId } from "../../base/ids.ts";
 import { parseJson } from "../../base/json.ts";
 import { BEFORE_ALL_ROWS } from "../../datanode-ports.ts";
@@ -40,35 +41,18 @@ export function formatScrubState(state: ScrubState): string {
   return JSON.stringify(state);
 }
 
-const NUMBERS = [
-  "pass",
-  "startedAtMs",
-  "finishedAtMs",
-  "afterRow",
-  "throughRow",
-  "bytes",
-  "files",
-  "contents",
-  "chunks",
-  "found",
-  "repaired",
-] as const;
+const Integer = v.pipe(v.number(), v.safeInteger());
+const StoredState = v.object({
+  ...v.entriesFromList(["pass", "startedAtMs", "finishedAtMs", "afterRow", "throughRow"], Integer),
+  ...v.entriesFromList(["bytes", "files", "contents", "chunks", "found", "repaired"], Integer),
+  forced: v.boolean(),
+  phase: v.picklist(["rows", "chunks", "shards"]),
+  afterChunk: v.string(),
+});
 
 /** Undefined if there is no state or it is damaged. The scrub then begins again. */
 export function parseScrubState(text: string | undefined): ScrubState | undefined {
   if (text === undefined) return undefined;
   const value = parseJson(text);
-  return isState(value) ? value : undefined;
-}
-
-function isState(value: unknown): value is ScrubState {
-  if (typeof value !== "object" || value === null) return false;
-  const field = new Map<string, unknown>(Object.entries(value));
-  const phase = field.get("phase");
-  return (
-    NUMBERS.every((name) => Number.isSafeInteger(field.get(name))) &&
-    typeof field.get("forced") === "boolean" &&
-    typeof field.get("afterChunk") === "string" &&
-    (phase === "rows" || phase === "chunks" || phase === "shards")
-  );
+  return v.is(StoredState, value) ? value : undefined;
 }

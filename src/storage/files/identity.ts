@@ -2,6 +2,7 @@
 
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import * as v from "valibot";
 import { QdfsError } from "../../base/errors.ts";
 import { parseJson } from "../../base/json.ts";
 import { systemCode } from "./file-failure.ts";
@@ -50,21 +51,27 @@ export function writeIdentity(directory: string, identity: Identity): void {
   replaceSmallFile(directory, FILE, `${JSON.stringify({ format, ...identity }, null, 2)}\n`, 0o644);
 }
 
+const StoredIdentity = v.object({
+  format: v.picklist([FORMAT_PLAIN, FORMAT]),
+  role: v.picklist(["datanode", "supernode"]),
+  clusterId: v.string(),
+  node: v.pipe(v.number(), v.integer(), v.minValue(0), v.maxValue(NODE_MAX)),
+  diskId: v.pipe(v.string(), v.regex(/^[0-9a-f]{16}$/)),
+  dataKey: v.optional(v.string()),
+});
+const NewerIdentity = v.object({ format: v.pipe(v.number(), v.gtValue(FORMAT)) });
+
 function parseIdentity(path: string, text: string): Identity {
   const damaged = () => new QdfsError("DATA_DIR_UNUSABLE", `${path} is damaged`, { path });
   const parsed = parseJson(text);
-  if (parsed === undefined) throw damaged();
-  const fields: Record<string, unknown> = Object(parsed);
-  const { format, role, clusterId, node, diskId, dataKey } = fields;
-  if (typeof format === "number" && format > FORMAT) {
+  if (v.is(NewerIdentity, parsed)) {
+    const { format } = parsed;
     const message = `${path} has format ${format} of a newer qdfs; this version supports formats up to ${FORMAT}`;
     throw new QdfsError("DATA_DIR_UNUSABLE", message, { path, format });
   }
-  if (format !== FORMAT_PLAIN && format !== FORMAT) throw damaged();
-  if (role !== "datanode" && role !== "supernode") throw damaged();
-  if (format === FORMAT_PLAIN ? dataKey !== undefined : typeof dataKey !== "string") throw damaged();
-  if (typeof clusterId !== "string" || typeof diskId !== "string" || !/^[0-9a-f]{16}$/.test(diskId)) throw damaged();
-  if (typeof node !== "number" || !Number.isInteger(node) || node < 0 || node > NODE_MAX) throw damaged();
+  if (!v.is(StoredIdentity, parsed)) throw damaged();
+  const { format, role, clusterId, node, diskId, dataKey } = parsed;
+  if ((format === FORMAT_PLAIN) !== (dataKey === undefined)) throw damaged();
   if (role === "datanode" ? (clusterId === "") !== (node === 0) : node !== 0) throw damaged();
-  return { role, clusterId, node, diskId, ...(typeof dataKey === "string" && { dataKey }) };
+  return { role, clusterId, node, diskId, ...(dataKey !== undefined && { dataKey }) };
 }

@@ -1,6 +1,8 @@
 /** `last-seen.json` in the directory of a SuperNode: when each account was last used. It may be deleted. */
+
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import * as v from "valibot";
 import type { LastSeenFile } from "../../supernode-ports.ts";
 import type { LastSeen } from "../../wire/messages.ts";
 import { fileFailure } from "./file-failure.ts";
@@ -29,14 +31,12 @@ export function lastSeenFile(directory: string): LastSeenFile {
   };
 }
 
-/** Parses the file's text. Returns undefined if it is damaged or has a newer format. */
-function lastSeenIn(text: string): LastSeen | undefined {
-  const { format, sinceMs, atMs } = Object(JSON.parse(text));
-  if (format !== FORMAT || !isTime(sinceMs)) return undefined;
-  const times = Object.entries(Object(atMs));
-  return { sinceMs, accounts: times.flatMap(([keyId, time]) => (isTime(time) ? { keyId, atMs: time } : [])) };
-}
+const Time = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
+const Stored = v.object({ format: v.literal(FORMAT), sinceMs: Time, atMs: v.optional(v.unknown()) });
 
-function isTime(value: unknown): value is number {
-  return Number.isSafeInteger(value) && Number(value) >= 0;
+/** Parses the file's text, and skips damaged times. Throws if the file is damaged or has a newer format. */
+function lastSeenIn(text: string): LastSeen {
+  const { sinceMs, atMs } = v.parse(Stored, JSON.parse(text));
+  const times = Object.entries(Object(atMs));
+  return { sinceMs, accounts: times.flatMap(([keyId, time]) => (v.is(Time, time) ? { keyId, atMs: time } : [])) };
 }

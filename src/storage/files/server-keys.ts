@@ -7,6 +7,7 @@
 
 import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
+import * as v from "valibot";
 import type { ServerKeys } from "../../access/keys.ts";
 import { QdfsError } from "../../base/errors.ts";
 import { parseJson } from "../../base/json.ts";
@@ -68,13 +69,17 @@ function write({ path, key }: SecretsDir, name: string, text: string): void {
   replaceSmallFile(path, name, key?.seal(name, Buffer.from(text)) ?? text, 0o600);
 }
 
+const StoredKeys = v.object({
+  format: v.literal(FORMAT),
+  ...v.entriesFromList(["server", "ca", "certificate", "tlsKey", "key"], v.string()),
+  tokens: v.fallback(v.array(v.pipe(v.unknown(), v.transform(String))), []),
+});
+
 function parsed(text: string): ServerKeys | undefined {
-  const fields: Record<string, unknown> = Object(parseJson(text));
-  const { format, server, ca, certificate, tlsKey, key, tokens } = fields;
-  if (format !== FORMAT || typeof server !== "string" || typeof ca !== "string" || typeof certificate !== "string")
-    return undefined;
-  if (typeof tlsKey !== "string" || typeof key !== "string") return undefined;
-  return { server, ca, certificate, tlsKey, key, tokens: Array.isArray(tokens) ? tokens.map(String) : [] };
+  const stored = v.safeParse(StoredKeys, parseJson(text));
+  if (!stored.success) return undefined;
+  const { format: _, ...keys } = stored.output;
+  return keys;
 }
 
 export function writeServerKeys(dir: SecretsDir, keys: ServerKeys): void {
