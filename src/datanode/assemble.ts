@@ -57,13 +57,13 @@ export interface DataNodeParts {
   readonly diskId: string;
   /** The map that a new node was admitted with. A member begins with the map on its disk, and `adopt` takes newer ones. */
   readonly map: ClusterMap;
-  /** Checks the maps of other DataNodes (Credentials). Undefined: the cluster is open. */
+  /** Verifies the signature on maps from other DataNodes. Undefined in a cluster without authentication. */
   readonly checkMap?: MapDisk["checkMap"];
-  /** Signs the commit count of the disk. Undefined: the cluster is open. */
+  /** The key that signs the disk's commit count. Undefined in a cluster without authentication. */
   readonly countKey?: CountKey | undefined;
   readonly version: string;
   readonly capacityBytes: number;
-  /** Every stored byte is read again within this time. */
+  /** The scrub reads and verifies every stored byte within this time. */
   readonly scrubPeriodMs: number;
   /** The audit log. Only a secure cluster has one. */
   readonly audit?: AuditLog | undefined;
@@ -114,7 +114,7 @@ export function assemble(given: DataNodeParts): Assembled {
   return node;
 }
 
-/** The register protocol: the map, the replica, the other DataNodes and the coordinator. */
+/** Builds the layer of the register protocol: the map, the replica, the connections to other DataNodes and the coordinator. */
 function withRegisters(given: DataNodeParts, { adopt, follow, submit, report, end }: Upward) {
   const { runtime, store, self, diskId, supernodes, joined, version, checkMap, onFatal } = given;
   const { writtenAtMs, ceiling, incarnations } = store.diskState;
@@ -136,7 +136,7 @@ function withRegisters(given: DataNodeParts, { adopt, follow, submit, report, en
   return { ...given, counter, maps, witness, replica, heartbeats, greeting, dialer, peers, mapRefresh, coordinator };
 }
 
-/** Chunks, stripes, repair, garbage collection and migration. */
+/** Builds the layer of chunks, stripes, repair, garbage collection and migration. */
 function withUpkeep(below: ReturnType<typeof withRegisters>) {
   const alarms = new Alarms(below.runtime.log);
   const health = { alarms, copyFaults: new CopyFaults(alarms), load: new LoadMeter(below.runtime.clock) };

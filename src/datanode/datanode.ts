@@ -59,14 +59,17 @@ export class DataNode implements SessionHandler, Handlers<Exclude<DataNodeCall, 
     });
   }
 
-  /** Stores the first ceiling (P3) and the map. After that, requests may arrive. */
+  /** Stores the first upper bound of the ballot counters (P3) and the map. After that, requests may arrive. */
   async open(): Promise<void> {
     const map = this.#given.store.diskState.map === undefined ? { map: this.#given.map } : {};
     await this.#parts.replica.write({ ceiling: this.counter.ceilingFor(this.counter.ceiling), ...map });
     assert(this.counter.ceiling >= CEILING_STEP, "a node that serves has a durable ceiling (P3)");
   }
 
-  /** Call this before requests are accepted. @throws QdfsError DISK_REFUSED */
+  /**
+   * Introduces this disk to the other DataNodes, which may refuse it. Call this before requests are accepted.
+   * @throws QdfsError DISK_REFUSED
+   */
   enter(): Promise<void> {
     return this.#parts.startup.enter();
   }

@@ -66,7 +66,7 @@ export interface DispatcherParts {
   readonly stripes: Stripes;
   readonly stripeRecords: StripeRecords;
   readonly changes: ChangeLog;
-  /** What was heard of the disk of another DataNode. */
+  /** This node's record of another DataNode's disk: its last known incarnation and commit count. */
   readonly heardOf: (node: NodeNumber) => HeardDisk | undefined;
   readonly backfill: Backfill;
   readonly inventory: InventoryService;
@@ -81,11 +81,11 @@ export interface DispatcherParts {
   readonly onFatal: (error: unknown) => void;
 }
 
-/** A request without what only its session needs. */
+/** A request without the id by which its session matches the answer. */
 type Body = Omit<Request, "id">;
 
 interface Handler<Asked> {
-  /** Runs first, unless this node has sent the request to itself. @throws QdfsError */
+  /** Validates the request before `run`, unless this node has sent it to itself. @throws QdfsError */
   readonly admit?: (asked: Asked, body: Body) => void;
   /** Replies once, now or later, or throws QdfsError. */
   readonly run: (asked: Asked, reply: Reply, body: Body) => void;
@@ -95,7 +95,7 @@ type Handlers = { readonly [Field in RequestField]: Handler<NonNullable<RequestB
 
 export class Dispatcher {
   readonly #parts: DispatcherParts;
-  /** Strong reads and mutations received. */
+  /** The numbers of strong reads and of changes that this node has received. */
   reads = 0;
   writes = 0;
   readonly operations: OperationMeter;
@@ -327,7 +327,7 @@ export class Dispatcher {
     work.then(done, (error) => answer(this.#failed(error)));
   }
 
-  /** An expected error is sent as the answer. A broken invariant ends the process. */
+  /** Turns an expected error into an answer. A broken invariant ends the process. */
   #failed(error: unknown): ReturnType<typeof failureAnswer> {
     if (error instanceof QdfsError) return failureAnswer(error);
     if (error instanceof AssertionFailed) this.#parts.onFatal(error);
@@ -348,7 +348,10 @@ function stepOf(request: RequestBody, parent: string, node: string): Step {
   };
 }
 
-/** A step begins with a traced request, and ends with the reply to it. What `request` causes belongs to this step. */
+/**
+ * Begins a tracing span for a traced request, which the returned `reply` ends. The returned `request` carries the span's context,
+ * so that the work which it causes becomes part of the span.
+ */
 function step<Asked extends RequestBody>(
   tracer: Tracer | undefined,
   node: string,
@@ -376,7 +379,7 @@ function step<Asked extends RequestBody>(
 class StampLeaps {
   readonly #clock: Clock;
   #beganMs = 0;
-  /** The sum of the leaps since `#beganMs`. */
+  /** How far the stamps of clients have raised the counter since `#beganMs`. */
   #leaped = 0;
 
   constructor(clock: Clock) {

@@ -18,7 +18,7 @@ import type { Repairs } from "./repair/repairs.ts";
 import type { Replica } from "./replica/replica.ts";
 import type { Stripes } from "./stripes/stripes.ts";
 
-/** How often an idle DataNode checks whether it has missed anything. */
+/** How often an idle DataNode checks its peers' change logs for writes that it has missed. */
 export const CATCH_UP_EVERY_MS = 60_000;
 /** How often a busy DataNode checks for missed writes. After an outage, it re-examines at most the changes of this period. */
 const CATCH_UP_BUSY_EVERY_MS = 300_000;
@@ -64,7 +64,7 @@ export class Housekeeping {
     this.#freeBytes = parts.files.freeBytes();
   }
 
-  /** The free space of the disk. */
+  /** The free space of the disk at the last check. */
   get freeBytes(): number {
     return this.#freeBytes;
   }
@@ -84,7 +84,7 @@ export class Housekeeping {
   #round(): void {
     const { runtime } = this.#parts;
     const nowMs = runtime.clock.monotonicMs();
-    // the process was suspended or starved, so it may have missed accepts
+    // A long gap means that the process was suspended or starved of CPU, so it may have missed accepts.
     const wasStalled = nowMs - this.#lastMs > 4 * HOUSEKEEPING_MS;
     this.#lastMs = nowMs;
     this.#checkDisk();

@@ -96,7 +96,7 @@ export class Maintenance implements Handlers<"scrub" | "repair"> {
     } catch (error) {
       this.#parts.onFatal(error);
     }
-    // The client may never ask for the result.
+    // Limit the stored results, because a client may never ask for them.
     if (this.#repairs.size > 10 * REPAIR_PATHS_MAX) this.#repairs.delete(path);
   }
 }

@@ -99,7 +99,7 @@ export class NodeMetrics {
     ].join("");
   }
 
-  /** Metrics of a release that newer ones have replaced. Dashboards still ask for them. */
+  /** Deprecated metrics that have newer replacements. They are kept because existing dashboards use them. */
   #oldMetrics(): readonly (readonly [string, string, number])[] {
     const { copyFaults, load } = this.#parts;
     return [

@@ -19,8 +19,8 @@ import { enroll } from "./membership/enrollment.ts";
 import { patiently, SuperNodes } from "./membership/supernodes.ts";
 
 /**
- * The keys of this DataNode; undefined: the cluster is open. If it has an unused token, it asks for new keys. It gets them if it
- * has none, if its old keys were revoked, or if the whole cluster has new keys.
+ * Returns this DataNode's keys, or undefined in a cluster without authentication. If the node has an unused join token, it
+ * requests new keys. It gets them if it has none, if its old keys were revoked, or if the whole cluster has new keys.
  */
 export async function keysOf(
   runtime: Runtime,
@@ -59,7 +59,7 @@ async function newKeys(runtime: Runtime, token: Token, dataDir: DataDir, known: 
   }
 }
 
-/** Keeps the gatekeeper and the credentials of a DataNode in step with the cluster map. An open cluster has neither. */
+/** Updates a DataNode's authentication of callers, and its own credentials, from the cluster map. An open cluster has neither. */
 export class Trust {
   readonly gate: Gatekeeper | undefined;
   readonly credentials: ReturnType<typeof serverCredentials> | undefined;
@@ -88,8 +88,8 @@ export class Trust {
 }
 
 /**
- * Somebody with old keys of the cluster may have forged the stored map, before this DataNode got new ones. Then it would ignore
- * all genuine maps.
+ * Checks the stored map against the SuperNode's. Somebody with the cluster's old keys may have forged a map with a high version
+ * before this DataNode got new keys, and the node would then ignore all genuine maps.
  * @throws QdfsError DISK_REFUSED
  */
 export async function requireOlder(stored: ClusterMap, runtime: Runtime, supernodes: SuperNodes, path: string): Promise<void> {

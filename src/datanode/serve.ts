@@ -46,40 +46,40 @@ const INCARNATION_DIGITS = 16;
 
 export interface DataNodeOptions {
   readonly host: string;
-  /** For both ports, 0 picks a free one. */
+  /** The gRPC port. For this and the HTTP port, 0 picks a free one. */
   readonly port: number;
   readonly httpPort: number;
-  /** HOST:PORT at which other nodes reach this one. Undefined: where it listens (own-address.ts). */
+  /** The HOST:PORT at which other nodes reach this one. By default it is derived from the address on which the node listens. */
   readonly advertise?: string | undefined;
   readonly advertiseHttp?: string | undefined;
   readonly dataDir: string;
   /** HOST:PORT of the SuperNodes. For a new DataNode of a secure cluster, with a token (access/token.ts). */
   readonly supernodes: readonly string[];
-  /** Nobody has said where the SuperNodes are, and `supernodes` is only a guess. Stored addresses take precedence. */
+  /** Whether `supernodes` is only a default, and not the operator's choice. Stored addresses then take precedence. */
   readonly isGuess?: boolean;
   readonly zone: string;
-  /** Default: the id of this machine. */
+  /** Identifies the machine, so that replicas are placed on different ones. Default: the id of this machine. */
   readonly hostId?: string | undefined;
   readonly weight: number;
-  /** 0 means the size of the disk. */
+  /** The planned size of this DataNode. 0 means the size of the disk. */
   readonly capacityBytes: number;
   /** Every stored byte is read and verified again within this time. */
   readonly scrubPeriodMs: number;
   /** Divides the delays of erasure coding in the background, and multiplies its rates. Default: 1. */
   readonly stripesSpeed?: number | undefined;
   readonly audit?: Partial<AuditOptions>;
-  /** Encrypts the directory. */
+  /** The key files with which the data directory is encrypted at rest. */
   readonly keyFiles?: KeyFiles | undefined;
   /** Whether to refuse a directory without the data of a DataNode. */
   readonly existing?: boolean;
-  /** Shows the cluster to browsers. */
+  /** Serves the web console. */
   readonly page?: PageHandler | undefined;
   readonly runtime: Runtime;
 }
 
 export interface ServedDataNode {
   readonly id: string;
-  /** The two addresses on which it listens. */
+  /** The gRPC and HTTP addresses on which the DataNode listens. */
   readonly grpc: string;
   readonly http: string;
   readonly dataDir: string;
@@ -199,7 +199,7 @@ export async function serveDataNode(options: DataNodeOptions): Promise<ServedDat
   }
 }
 
-/** What the options and the disk say about this DataNode. */
+/** Builds the request to join from the options and the disk's state. */
 function joinRequestOf(
   options: DataNodeOptions,
   dataDir: DataDir,

@@ -17,7 +17,7 @@ import { type AnswerOf, DATANODE_CALLS, forEachCall, type RequestOf } from "../w
 import { type PurgeReply, type PurgeRequest, PurgeStep } from "../wire/messages.ts";
 import type { DataNode } from "./datanode.ts";
 
-/** The calls that the node answers. The audit log is there before it. */
+/** The calls that are passed to the DataNode. The audit call is answered here, because the log exists before the node does. */
 const SERVED_CALLS = DATANODE_CALLS.filter((name) => name !== "audit");
 type ServedCall = (typeof SERVED_CALLS)[number];
 
@@ -29,7 +29,7 @@ export class StartupGate implements SessionHandler, LamportCounter, DiskWitness 
     this.#collector = new HeapCollector(clock, () => Bun.gc(true));
   }
 
-  /** What both servers of a DataNode offer. */
+  /** The handlers that the DataNode's gRPC and HTTP servers share. */
   services(audit: AuditLog | undefined): Required<Pick<HttpServerOptions, "sessions" | "control">> {
     return {
       sessions: {
@@ -59,7 +59,10 @@ export class StartupGate implements SessionHandler, LamportCounter, DiskWitness 
     });
   }
 
-  /** An admin may be limited to some directories. The audit log gets each purge once, and every refusal. */
+  /**
+   * Authorizes a purge, because an admin may be limited to some directories. The audit log records each purge once, and every
+   * refusal.
+   */
   #purge(request: PurgeRequest, caller: Caller): Promise<PurgeReply> {
     const { prefix: path, step, dryRun } = request;
     const denied = caller.grant && validatePathAccess(caller.grant, path);

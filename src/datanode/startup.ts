@@ -1,6 +1,6 @@
 /**
- * How a DataNode gets its place among the others: they hear of its disk first, and can refuse it (P33, P34). A refused disk
- * records that, so its next start is refused, too.
+ * Introduces a starting DataNode's disk to the other DataNodes, which refuse it if it is a copy or an older state (P33, P34). A
+ * refusal is recorded on the disk, so that the next start is refused, too.
  */
 import { QdfsError } from "../base/errors.ts";
 import type { NodeNumber } from "../base/ids.ts";
@@ -37,7 +37,7 @@ export interface StartupParts {
 
 export class Startup {
   readonly #parts: StartupParts;
-  /** Why this disk must not serve any more. `noted` resolves when the disk has recorded it, or takes too long. */
+  /** Why this disk must not serve any more. `noted` resolves when the refusal is recorded on the disk, or after a timeout. */
   #refusal: { readonly error: QdfsError; readonly noted: Promise<unknown> } | undefined;
 
   constructor(parts: StartupParts) {
@@ -45,8 +45,8 @@ export class Startup {
   }
 
   /**
-   * A DataNode that has moved also fetches what its disk may lack (P35). The others record its incarnation only if nobody has
-   * refused the disk.
+   * Introduces this disk to the other DataNodes. A DataNode whose address has changed also fetches what its disk may lack (P35).
+   * The others record the new incarnation only if none of them has refused the disk.
    * @throws QdfsError DISK_REFUSED
    */
   async enter(): Promise<void> {
@@ -60,7 +60,7 @@ export class Startup {
     await this.#requireAccepted();
   }
 
-  /** Ends the process. If its disk was refused, it first records that, and tells the SuperNode. */
+  /** Ends the process. If the disk was refused, this first records the refusal, and reports it to the SuperNode. */
   end(error: unknown): void {
     const { alarms, heartbeats, onFatal, replica, runtime } = this.#parts;
     if (!(error instanceof QdfsError) || error.code !== "DISK_REFUSED") {
@@ -77,7 +77,7 @@ export class Startup {
     void noted.then(() => onFatal(error));
   }
 
-  /** Every message to another DataNode carries information about our disk. */
+  /** Sends a request to every other DataNode, because each message carries this disk's incarnation and commit count. */
   async #greetOthers(): Promise<void> {
     const { maps, peers, self } = this.#parts;
     const others = maps.map.nodes.filter(({ number }) => number !== self);
@@ -85,8 +85,8 @@ export class Startup {
   }
 
   /**
-   * Completes a tentative join (P33), so that the SuperNode chooses between two copies before the others record one. It may wait
-   * for a probe of its own. If it takes much longer, this node starts anyway.
+   * Completes a tentative join (P33), so that the SuperNode chooses between two copies of a disk before the other DataNodes
+   * record one. The SuperNode may need time to probe the other copy. If it takes much longer, this node starts anyway.
    */
   async #announceIncarnation(): Promise<void> {
     const { heartbeats, joined, maps, runtime, self, supernodes } = this.#parts;

@@ -20,13 +20,13 @@ export interface BadCopiesParts {
   readonly files: ChunkFiles;
   readonly maps: AdoptedMap;
   readonly copyFaults: CopyFaults;
-  /** Whether the row is marked for deletion. Then its owner needs no new copy. */
+  /** Whether a row of the chunk index is marked for deletion. The file that owns such a row needs no new copy. */
   readonly isDoomed: (row: OwnedChunk) => boolean;
 }
 
 export class BadCopies {
   readonly #parts: BadCopiesParts;
-  /** The rows of the owners that lack the chunk. */
+  /** For each bad chunk, the index rows of the files that need it. */
   readonly #lacking = new Map<ChunkId, readonly ChunkRow[]>();
   #onNeeded: (chunk: ChunkId) => void = () => undefined;
 
@@ -39,7 +39,7 @@ export class BadCopies {
     this.#onNeeded = run;
   }
 
-  /** Resumes the repair of copies that were set aside before the last start and not replaced. */
+  /** Resumes the repair of the copies that were quarantined before this process started, and have not been replaced. */
   resume(): void {
     const { files, store } = this.#parts;
     for (const chunk of files.quarantined()) {
@@ -54,8 +54,8 @@ export class BadCopies {
   }
 
   /**
-   * The copy here does not count until it is replaced. Then all owners that lacked it get their rows. `isExpected`: another node
-   * may bring it, so it is not reported yet.
+   * Marks the local copy as bad until it is replaced, which gives every file that lacked it its index row. `isExpected` means
+   * that another node may still deliver the chunk, so the fault is not reported yet.
    */
   add(row: ChunkRow, why: string, { isExpected = false } = {}): void {
     const others = this.#rowsLacking(row.chunk).filter(({ owner }) => owner !== row.owner);
@@ -65,7 +65,7 @@ export class BadCopies {
     this.#onNeeded(row.chunk);
   }
 
-  /** Sets a damaged copy aside. Its rows stay until a good copy replaces it, so the gap is found again after a restart. */
+  /** Quarantines a damaged copy. Its index rows stay until a good copy replaces it, so the gap is found again after a restart. */
   async setAside(row: ChunkRow, why: string): Promise<void> {
     if (this.has(row.chunk)) return;
     this.add(row, why);
@@ -75,8 +75,8 @@ export class BadCopies {
   }
 
   /**
-   * The row of a bad copy that has to be replaced. Undefined if the copy is good, if the chunk's partition has left this node, or
-   * if all rows of the chunk are doomed.
+   * The index row of a bad copy that has to be replaced. Undefined if the copy is good, if the chunk's partition has left this
+   * node, or if all rows of the chunk are marked for deletion.
    */
   neededRow(chunk: ChunkId): ChunkRow | undefined {
     const { isDoomed, maps } = this.#parts;
@@ -84,14 +84,14 @@ export class BadCopies {
     return this.#allRows(chunk).find((row) => !isDoomed(row));
   }
 
-  /** Nobody needs the copy any more. If it still has rows, it stays marked as bad. */
+  /** Ends the repair of a copy that no file needs any more. If the chunk still has index rows, it stays marked as bad. */
   giveUp(chunk: ChunkId): void {
     const lacking = this.#rowsLacking(chunk);
     if (this.#parts.store.rowsOfChunk(chunk).length === 0) this.#lacking.delete(chunk);
     for (const row of lacking) this.#parts.copyFaults.repaired(faultOf(row));
   }
 
-  /** The deletion of the chunk was cancelled. If its copy is bad, it has to be replaced after all. */
+  /** Call this when the deletion of a chunk was cancelled. If its copy is bad, it has to be replaced after all. */
   spare(chunk: ChunkId): void {
     for (const row of this.#rowsLacking(chunk)) this.add(row, "it was already damaged when its deletion was cancelled");
   }
@@ -101,12 +101,12 @@ export class BadCopies {
     return this.#allRows(chunk).some((row) => row.checksum === checksum);
   }
 
-  /** The rows of the other owners that lack the same bytes. */
+  /** The index rows of the other files that lack this chunk, and expect the same checksum. */
   othersLacking({ chunk, owner, checksum }: ChunkRow): readonly ChunkRow[] {
     return this.#rowsLacking(chunk).filter((other) => other.owner !== owner && other.checksum === checksum);
   }
 
-  /** A good copy is here for these owners. */
+  /** Call this when a good copy has been stored for the files that own these rows. */
   replaced(chunk: ChunkId, rows: readonly ChunkRow[]): void {
     for (const row of rows) this.#parts.copyFaults.repaired(faultOf(row));
     this.#lacking.delete(chunk);

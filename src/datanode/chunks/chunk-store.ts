@@ -27,7 +27,7 @@ import { BadCopies } from "./bad-copies.ts";
 import type { Holders } from "./shard-holders.ts";
 import type { StripeRecords } from "./stripe-records.ts";
 
-/** Why a file cannot be read. It says nothing about the file. */
+/** The error text for a lack of file descriptors. Unlike other read errors, it does not mean that the chunk is damaged. */
 const NO_FILE_HANDLE = "too many files are open";
 
 export interface ChunkStoreParts {
@@ -52,11 +52,11 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
   readonly #arriving = new Map<ChunkId, Promise<Receipt>>();
   /** Chunks whose rows or copy are being dropped. Their files are deleted after that, so a new copy has to wait. */
   readonly #leaving = new Map<ChunkId, Promise<unknown>>();
-  /** Rows that are marked for deletion, by name (P22). They are not confirmed to anyone. */
+  /** The index rows that are marked for deletion ("doomed", P22), by name. This node no longer confirms that it holds them. */
   readonly #doomed: Map<string, OwnedChunk>;
   #onArrival: (row: OwnedChunk) => void = () => undefined;
   #onConfirm: (confirm: Confirm) => void = () => undefined;
-  /** Since the process started: how often chunks were put or read, and how often they came or went. */
+  /** Counters since the process started: uploads and downloads of chunks, and additions and removals of chunks. */
   transfers = 0;
   changes = 0;
 
@@ -71,14 +71,14 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
     this.#onArrival = run;
   }
 
-  /** `run` is called when somebody asks which chunks of an upload are here. */
+  /** Registers a callback for requests that ask which chunks of an upload this node holds. */
   onConfirm(run: (confirm: Confirm) => void): void {
     this.#onConfirm = run;
   }
 
   // ----------------------------------------------------------------------------------------------- clients and peers
 
-  /** Transfers under way. */
+  /** The number of chunk transfers in progress. */
   get inFlight(): number {
     return this.#arriving.size;
   }
@@ -136,7 +136,9 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
     });
   }
 
-  /** A new copy also replaces a stripe, which may be what was bad. */
+  /**
+   * Writes a chunk's file and commits its index row. The copy also replaces the chunk's stripe, which may have been the bad part.
+   */
   async #keep({ chunk, owner }: OwnedChunk, body: AsyncIterable<Uint8Array>, checksum: string): Promise<Receipt> {
     const { replica } = this.#parts;
     const sizeBytes = await this.#write(chunk, body, checksum);
@@ -171,18 +173,18 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
     return { ...opened, blob };
   }
 
-  /** A reader has reported a damaged copy: verifies it, and sets it aside if the reader is right. */
+  /** Handles a reader's report of a damaged copy: verifies the copy, and quarantines it if the reader is right. */
   async reportChunk(chunk: ChunkId): Promise<void> {
     const [row] = this.held(chunk);
     if (row !== undefined) await this.verify(row);
   }
 
-  /** Reads a copy, and sets it aside if it is damaged. The shards of a chunk are verified by their holders. */
+  /** Reads a copy, and quarantines it if it is damaged. The shards of an erasure-coded chunk are verified by their holders. */
   async verify(row: ChunkRow): Promise<void> {
     if (!this.isDoomed(row)) await this.readCopy(row);
   }
 
-  /** The verified bytes of the copy. Undefined if there should be none, or it cannot be read. A damaged one is set aside. */
+  /** Reads and verifies the local copy, and quarantines it if it is damaged. Undefined if there is no usable copy. */
   async readCopy(row: ChunkRow): Promise<Uint8Array | undefined> {
     if (!this.hasCopy(row.chunk)) return undefined;
     const bytes = await this.#readFile(row.chunk);
@@ -201,7 +203,7 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
     return bytes instanceof Uint8Array ? checksumOf(bytes) : bytes;
   }
 
-  /** Undefined if there is no file; an error message if it cannot be read. */
+  /** Reads a chunk's file. Returns undefined if there is no file, and an error message if it cannot be read. */
   async #readFile(chunk: ChunkId): Promise<Uint8Array | string | undefined> {
     try {
       return await this.#parts.files.read(chunk);
@@ -217,12 +219,12 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
 
   // --------------------------------------------------------------------------------------------------------- stripes
 
-  /** False if a stripe stands in for the chunk's bytes. */
+  /** Whether the chunk is stored as a whole copy. False if an erasure-coded stripe has replaced its bytes. */
   hasCopy(chunk: ChunkId): boolean {
     return this.#parts.stripeRecords.of(chunk)?.hasCopy !== false;
   }
 
-  /** The stripes of those chunks that are held for this owner. */
+  /** The stripe records of those requested chunks that this node holds for the file. */
   stripesOf({ path, upload, indexes }: Confirm): RecordedStripe[] {
     return indexes.flatMap((index) => {
       const chunk = chunkId(upload, index);
@@ -232,7 +234,8 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
   }
 
   /**
-   * Deletes a chunk's file if, after `commit`, a stripe stands in for it (P41). Without one, it deletes what a crash has left.
+   * Runs `commit`, and then deletes the chunk's file if a stripe has replaced it (P41). Without `commit`, it only deletes a file
+   * that a crash has left behind.
    */
   async dropCopy(
     chunk: ChunkId,
@@ -257,12 +260,12 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
 
   // ------------------------------------------------------------------------------------------------------------ rows
 
-  /** The rows of a copy that is here and not known to be damaged. */
+  /** The index rows of a chunk whose copy is here and not known to be damaged. Empty otherwise. */
   held(chunk: ChunkId): readonly ChunkRow[] {
     return this.bad.has(chunk) ? [] : this.#parts.store.rowsOfChunk(chunk);
   }
 
-  /** The row of this owner, if the copy is here and not known to be damaged. */
+  /** The index row of this chunk and owning file, if the copy is here and not known to be damaged. */
   rowOf({ chunk, owner }: OwnedChunk): ChunkRow | undefined {
     return this.held(chunk).find((row) => row.owner === owner);
   }
@@ -284,7 +287,7 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
     });
   }
 
-  /** Makes the file an owner of the chunks that `from` owns here. Then answers as `missing` does. */
+  /** Makes the file an owner of the chunks that `from` owns here. Returns the indexes of the chunks that the file still lacks. */
   async share(confirm: Confirm): Promise<number[]> {
     const { path, upload, from } = confirm;
     const rows = (): ChunkRow[] =>
@@ -293,7 +296,7 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
     return this.missing(confirm);
   }
 
-  /** Makes the file an owner of a chunk that it should own, if it is here for another file. */
+  /** Adds an index row for this file if the chunk is already stored here for another file. */
   async shareOne(wanted: ChunkAt): Promise<boolean> {
     if (this.#shared(wanted).length === 0) return false;
     await this.#parts.replica.write(() => ({ chunks: this.#shared(wanted) }));
@@ -301,11 +304,12 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
   }
 
   /**
-   * The row to add, if another owner has a row. If a checksum is given, that row must match it. Otherwise a client could get the
-   * bytes of others, or give them its own, by storing something under the name of their chunk on a node that lacks it.
+   * Returns the index row that makes a file another owner of a stored chunk. If a checksum is given, the existing row must match
+   * it. Otherwise a client could read or replace the data of others, by storing something under the name of their chunk on a node
+   * that lacks it.
    *
-   * This is decided in the turn that writes it. Otherwise the last row could be dropped, and the bytes with it, while the new one
-   * is on its way (P21).
+   * This must be called when the write is executed. Otherwise the chunk's last row could be dropped, and its bytes with it, while
+   * the new row waits for its commit (P21).
    */
   #shared({ chunk, owner, checksum }: OwnedChunk & Partial<ChunkAt>, from?: Path): ChunkRow[] {
     const { stripeRecords } = this.#parts;
@@ -321,7 +325,7 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
     return this.#doomed.size > 0 && this.#doomed.has(rowName(row));
   }
 
-  /** Chunks of which all rows are marked for deletion, and their bytes. */
+  /** The number and size of the chunks whose index rows are all marked for deletion. */
   get doomed(): { readonly chunks: number; readonly sizeBytes: number } {
     const ids = new Set([...this.#doomed.values()].map(({ chunk }) => chunk));
     let [chunks, sizeBytes] = [0, 0];
@@ -344,7 +348,7 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
     await this.#parts.replica.write({ doomed: rows });
   }
 
-  /** Removes the marks on disk. Rows whose deletion has begun are deleted anyway. */
+  /** Removes the deletion marks of these rows, durably. Rows whose deletion has already begun are deleted anyway. */
   async spare(rows: readonly OwnedChunk[]): Promise<void> {
     if (this.#doomed.size === 0) return;
     const spared = rows.filter((row) => this.#doomed.delete(rowName(row)));
@@ -353,8 +357,8 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
   }
 
   /**
-   * Deletes the rows that are still doomed when the write is executed, and returns them. The owner's head must have been settled
-   * after they were doomed.
+   * Deletes the rows that are still marked for deletion when the write is executed, and returns them. The owning file's head must
+   * have been settled after they were marked.
    */
   async dropDoomed(rows: readonly ChunkRow[]): Promise<readonly ChunkRow[]> {
     let gone: readonly ChunkRow[] = [];
@@ -368,7 +372,7 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
     return gone;
   }
 
-  /** A chunk that is put or asked for is needed. Waits for a deletion under way, and removes the row's mark. */
+  /** Keeps a chunk that is being uploaded or requested: waits for a deletion in progress, and removes the row's deletion mark. */
   async stays(row: OwnedChunk): Promise<void> {
     await this.#leaving.get(row.chunk);
     await this.spare([row]);
@@ -380,7 +384,7 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
     await this.#leave(chunks, this.#parts.stripeRecords.during(chunks, commit));
   }
 
-  /** Deletes the files that are not needed after a commit. */
+  /** Waits for the commit, and then deletes the files of those chunks that no longer need them. */
   async #leave(chunks: readonly ChunkId[], commit: Promise<unknown>): Promise<void> {
     const dropped = commit.then(() => this.#removeFiles(chunks));
     const quietly = Promise.allSettled([dropped, ...chunks.flatMap((chunk) => this.#leaving.get(chunk) ?? [])]);
@@ -391,7 +395,7 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
     await dropped;
   }
 
-  /** A file that remains only takes up space. */
+  /** Deletes the files of unneeded chunks. A failure is harmless, because a file that remains only takes up space. */
   async #removeFiles(chunks: Iterable<ChunkId>): Promise<void> {
     const { files, runtime, store } = this.#parts;
     for (const chunk of chunks) {

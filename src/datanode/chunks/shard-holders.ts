@@ -1,4 +1,7 @@
-/** How a replica reaches the holders of shards: it has them vouch, sends and fetches shards, and reads chunks from them. */
+/**
+ * The requests from a replica to the DataNodes that hold its shards. It asks them to confirm ("vouch for") shards, sends and
+ * fetches shards, and reassembles chunks from them.
+ */
 import { checksumOf, sha256 } from "../../base/checksum.ts";
 import { codeOf, QdfsError } from "../../base/errors.ts";
 import { type ChunkId, type NodeNumber, nodeName } from "../../base/ids.ts";
@@ -13,7 +16,9 @@ import { checksumOfShard, NO_HOLDER, type ShardName, shardName } from "../../wir
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
 
-/** A reader is waiting, and asks another replica after twice this time. */
+/**
+ * The delay before a read requests another shard. It is short, because the client tries another replica after twice this time.
+ */
 const SHARD_HEDGE_MS = 250;
 
 export interface HoldersParts {
@@ -23,7 +28,7 @@ export interface HoldersParts {
   readonly bulk: BulkClient;
 }
 
-/** What a holder says of a shard. */
+/** A holder's answer to whether it has a shard. "silent" means that it did not answer. */
 export type Vouched = "held" | "missing" | "silent";
 
 export class Holders {
@@ -39,7 +44,7 @@ export class Holders {
     this.#onMissing = run;
   }
 
-  /** Whether the node may ever answer again. False for an empty place, too. */
+  /** Whether the node may ever answer again. Also false for the placeholder of an unassigned shard. */
   exists(node: NodeNumber): boolean {
     const member = this.#parts.maps.map.nodes.find(({ number }) => number === node);
     return member !== undefined && standingOf(member) !== Standing.DEAD;
@@ -49,17 +54,17 @@ export class Holders {
   isUp(node: NodeNumber): boolean {
     const { maps, peers } = this.#parts;
     if (node === maps.self) return true;
-    // Without a SuperNode, the map may call a node down long after it is back.
+    // Without a SuperNode, the map may still list a node as down long after it has returned.
     return this.exists(node) && (nodeOf(maps.map, node).state === NodeState.DOWN ? peers.ready(node) : !peers.doubtful(node));
   }
 
-  /** Where the map wants the shards of this stripe, by place. None if it wants another code. */
+  /** The DataNodes that the map assigns to this stripe's shards, in order. Empty if the map has another erasure code. */
   wantedFor(chunk: ChunkId, stripe: Stripe): readonly NodeNumber[] {
     const { map } = this.#parts.maps;
     return isSameCode(stripe, map.storage) ? shardHoldersOf(map, chunkPartitionOf(map, chunk)) : [];
   }
 
-  /** What a holder says of each of these shards (P40). `verify`: it reads them first. */
+  /** Asks a holder whether it has each of these shards (P40). With `verify`, the holder reads and checks them first. */
   async vouch(node: NodeNumber, shards: readonly ShardName[], verify = false): Promise<readonly Vouched[]> {
     if (!this.exists(node)) return shards.map(() => "missing");
     try {
@@ -72,18 +77,21 @@ export class Holders {
     return shards.map(() => "silent");
   }
 
-  /** What these nodes say of the shards of their places. */
+  /** Asks each of these nodes whether it has its shard of the stripe. `nodes` is in the order of the shards. */
   async vouchAll(chunk: ChunkId, stripe: Stripe, nodes: readonly NodeNumber[], verify = false): Promise<readonly Vouched[]> {
     return (await Promise.all(nodes.map((node, place) => this.vouch(node, [shardName(chunk, stripe, place)], verify)))).flat();
   }
 
-  /** Stores a shard at a holder, which thereby vouches for it. @throws as BulkClient.putChunk */
+  /**
+   * Stores a shard at a holder. Success counts as the holder's confirmation (P40).
+   * @throws as BulkClient.putChunk
+   */
   async send(node: NodeNumber, shard: ShardName, bytes: Uint8Array): Promise<void> {
     const { bulk, maps } = this.#parts;
     await bulk.putChunk(nodeOf(maps.map, node).http, shard, "", bytes, checksumOfShard(shard));
   }
 
-  /** One verified shard. Undefined: this node does not provide it now. */
+  /** Fetches and verifies one shard. Undefined if the node cannot provide it now. */
   async fetch(node: NodeNumber, shard: ShardName): Promise<Uint8Array | undefined> {
     if (!this.isUp(node)) return undefined;
     try {
@@ -117,14 +125,14 @@ export class Holders {
     });
   }
 
-  /** As `read`, for bytes that are stored again. They must also have the stripe's digest (P44). */
+  /** Reassembles a chunk that will be stored again, and so also verifies it against the stripe's digest (P44). */
   async readToStore(chunk: ChunkId, stripe: Stripe): Promise<Uint8Array> {
     const bytes = await this.read(chunk, stripe);
     if (sha256(bytes) === stripe.digest) return bytes;
     throw new QdfsError("CORRUPT", `the shards of chunk ${chunk} do not give its digest`, { chunk });
   }
 
-  /** Rejects with NOT_FOUND only if all of the nodes have said that they lack it. */
+  /** Fetches a shard from any of these nodes. Rejects with NOT_FOUND only if all of them have answered that they lack it. */
   async #getFromAny(nodes: readonly NodeNumber[], shard: ShardName, request: ChunkRequest): Promise<Uint8Array> {
     let failure: unknown = new QdfsError("NOT_FOUND", `it is not at ${nodes.map(nodeName).join(" or ") || "any DataNode"}`);
     for (const node of nodes.toSorted((a, b) => Number(this.isUp(b)) - Number(this.isUp(a)))) {
@@ -143,7 +151,7 @@ export class Holders {
     return bulk.getChunk(nodeOf(maps.map, node).http, shard, request);
   }
 
-  /** Sends a hint. If it is lost, that only costs time. */
+  /** Asks a node to check some chunks or shards again. A lost request only delays that check until the next periodic one. */
   hint(node: NodeNumber, recheck: Recheck): void {
     if (this.isUp(node)) this.#parts.peers.call(node, 0, { recheck }, CONTROL_CALL_MS).catch(() => {});
   }

@@ -23,25 +23,25 @@ export interface StripeRecordsParts {
 
 export interface Attempt {
   readonly chunk: ChunkId;
-  /** The chunk's rows or its copy have changed since the attempt began. */
+  /** Whether the chunk's index rows or its copy have changed since the attempt began, so that it must not write. */
   isVoid: boolean;
 }
 
 export class StripeRecords {
   readonly #parts: StripeRecordsParts;
   readonly #attempts = new Map<ChunkId, { readonly attempt: Attempt; readonly ended: Promise<void> }>();
-  /** How many changes of its rows or its copy are under way, by chunk. */
+  /** For each chunk, the number of changes of its index rows or its copy that are in progress. */
   readonly #changes = new Map<ChunkId, number>();
   /** The partitions that this node is joining with a map that is not adopted yet. */
   #joining: ReadonlySet<number> = new Set();
-  /** Counts the writes of stripes, so that others can tell that something has changed. */
+  /** Counts the writes of stripe records, so that the stripe keeper can detect changes. */
   writes = 0;
 
   constructor(parts: StripeRecordsParts) {
     this.#parts = parts;
   }
 
-  /** Whether any stripe is recorded. */
+  /** Whether no stripe is recorded. */
   get isEmpty(): boolean {
     return this.#parts.store.stripesAfter("", 1).length === 0;
   }
@@ -66,7 +66,9 @@ export class StripeRecords {
     }
   }
 
-  /** Commits, unless the attempt is void when its turn comes. True if it has. */
+  /**
+   * Commits the writes, unless the attempt has become void by the time they are executed. Returns true if they were committed.
+   */
   async write(attempt: Attempt, writes: Partial<NodeWrites>): Promise<boolean> {
     let isWritten = false;
     await this.#parts.replica.write(() => {
@@ -77,7 +79,9 @@ export class StripeRecords {
     return isWritten;
   }
 
-  /** Runs a change of the rows or the copies of these chunks. It may drop their stripes. */
+  /**
+   * Runs a change of the index rows or the copies of these chunks, which may drop their stripes. Concurrent attempts become void.
+   */
   async during<T>(chunks: readonly ChunkId[], change: () => Promise<T>): Promise<T> {
     const before = chunks.flatMap((chunk) => this.of(chunk) ?? []);
     for (const chunk of chunks) {
@@ -99,9 +103,9 @@ export class StripeRecords {
   }
 
   /**
-   * Runs the adoption of a map by which this node joins these partitions (P15). It may have left them without knowing it, and
-   * then holders have not asked it. So no stripe of theirs may outlast the adoption, and neither may what holders have vouched
-   * for.
+   * Runs the adoption of a map by which this node joins these partitions (P15). The node may have left them earlier without
+   * knowing it, and then holders have deleted shards without asking it. So the adoption invalidates all stripe records of these
+   * partitions, and all confirmations that holders have given for them.
    */
   async whileJoining(partitions: ReadonlySet<number>, adopt: () => Promise<void>): Promise<void> {
     this.#joining = partitions;
@@ -117,7 +121,7 @@ export class StripeRecords {
     return this.#joining.size > 0 && this.#joining.has(chunkPartitionOf(this.#parts.maps.map, chunk));
   }
 
-  /** Tells the holders that the chunk's stripe does not name any more. */
+  /** Notifies the holders that the chunk's stripe no longer names, so that they can delete their shards. */
   #release(chunk: ChunkId, before: Stripe): void {
     const now = this.of(chunk)?.stripe;
     for (const [place, node] of before.holders.entries()) {
@@ -126,7 +130,10 @@ export class StripeRecords {
     }
   }
 
-  /** P42. It answers between two commits, because a crash could undo one that is being flushed. */
+  /**
+   * Answers a holder that asks which of its shards this replica needs (P42). It reads between two commits, because a crash could
+   * undo a commit that is being flushed.
+   */
   needed({ holder, shards, configurations }: Needs): Promise<Needed> {
     const { maps, replica } = this.#parts;
     return replica.readBetweenCommits(() => {
@@ -136,8 +143,8 @@ export class StripeRecords {
         const holders = this.#holdersOf(shard);
         if (holders.includes(holder)) return [];
         const isSameConfiguration = maps.numberOfPartition(chunkPartitionOf(maps.map, chunk)) === configurations[index];
-        // The shard of an empty place is kept anywhere, because its holder may only have been silent. No hint says when that
-        // ends.
+        // An unassigned shard is kept wherever it is, because its holder may only have been unreachable. No hint is sent when
+        // that ends.
         if (isSameConfiguration && !this.#attempts.has(chunk) && !holders.includes(NO_HOLDER)) return [index];
         unsure = true;
         return [];
@@ -146,7 +153,7 @@ export class StripeRecords {
     });
   }
 
-  /** The holders of the places that have this shard. Equal bytes have the same name, so there may be several. */
+  /** The DataNodes that the stripe names for this shard. Shards with equal bytes have the same name, so there may be several. */
   #holdersOf(shard: ShardName): readonly NodeNumber[] {
     const chunk = chunkOfShard(shard);
     const stripe = this.of(chunk)?.stripe;

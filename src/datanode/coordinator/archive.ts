@@ -31,7 +31,7 @@ import type { Settler } from "./settler.ts";
 
 export interface Archived {
   readonly version: Version;
-  /** The inline bytes. */
+  /** The content of the version, if it is small enough to be stored inline. */
   readonly content: Uint8Array;
 }
 
@@ -40,7 +40,7 @@ interface ArchiveParts {
   readonly maps: AdoptedMap;
   readonly contents: ContentSource;
   readonly settler: Settler;
-  /** A register of the archive is changed like any file. */
+  /** Changes a register of the archive, in the same way as a file. */
   readonly mutate: (mutate: Mutate) => Promise<Mutated>;
 }
 
@@ -52,15 +52,17 @@ export class Archive {
   }
 
   /**
-   * Writes the registers of versions that leave the head, whatever is there: a leftover may be older than the last amendment.
-   * `counter` is that of the ballot at which the head was read. False: the head must be read again. @throws as Coordinator.mutate
+   * Writes a register for each version that leaves the head. An existing register is overwritten, because it may be a leftover
+   * from before the version's last amendment. `counter` is the counter of the ballot at which the head was read. Returns false if
+   * another coordinator has changed the archive since, so that the head must be read again.
+   * @throws as Coordinator.mutate
    */
   async store(path: Path, versions: readonly Version[], counter: number): Promise<boolean> {
     const done = await Promise.all(versions.map((version) => this.#store(path, version, counter)));
     return done.every((isDone) => isDone);
   }
 
-  /** False if no replica that answers has intact bytes of one of these versions. */
+  /** Whether the content of all these versions can be read. False if no reachable replica has an intact copy of one of them. */
   async canRead(path: Path, versions: readonly Version[]): Promise<boolean> {
     try {
       await Promise.all(versions.map((version) => this.#contentOf(path, version)));
@@ -83,7 +85,7 @@ export class Archive {
     return isInline(version) ? await contents.inlineBytes(register, maps.configurationOf(register), version) : NO_BYTES;
   }
 
-  /** Returns the refusal, if there is one. */
+  /** Applies a change to a register of the archive. Returns the reason if the change was refused. */
   async #change(register: Path, operation: OperationId, change: Pick<Mutate, "put" | "remove" | "discard">): Promise<string> {
     const mutate = { path: register, operation, attempt: 1, budgetMs: OPERATION_BUDGET_MS, ack: 0, ...change };
     try {
@@ -94,19 +96,19 @@ export class Archive {
     }
   }
 
-  /** An archived version as its register holds it. Undefined: it has no register. */
+  /** Reads an archived version in the form in which its register stores it. Undefined if it has no register. */
   async stored(path: Path, version: number): Promise<Version | undefined> {
     const head = await this.#parts.settler.settledHead(archivedName(path, version), "settle");
     return isLive(head) ? head.current : undefined;
   }
 
-  /** What is known of an archived version. Undefined: it has no register. */
+  /** Reads the attributes of an archived version. Undefined if it has no register. */
   async attributesOf(path: Path, version: number): Promise<Version | undefined> {
     const stored = await this.stored(path, version);
     return stored && fromArchive(stored, version);
   }
 
-  /** The newest archived version. Undefined: the archive is empty. */
+  /** Reads the newest archived version. Undefined if the archive is empty. */
   async newest(path: Path, head: Head): Promise<Archived | undefined> {
     for (const number of archivedBelow(head, Number.POSITIVE_INFINITY)) {
       const stored = await this.stored(path, number);
@@ -117,8 +119,9 @@ export class Archive {
   }
 
   /**
-   * Deletes the register of a version that is about to be discarded. `stored`: what it holds. For `counter` and the result, see
-   * `store`. `isLeftover`: the head still holds the version, so a lock in the register does not count.
+   * Deletes the register of a version that is about to be discarded. `stored` is the version in that register. `counter` is the
+   * counter of the ballot at which the head was read; the result is false if the head must be read again. `isLeftover` means that
+   * the head still holds the version, so that an object lock in the register is ignored.
    */
   async remove(
     path: Path,

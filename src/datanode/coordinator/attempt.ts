@@ -14,11 +14,11 @@ const CONFLICT_BACKOFF_MAX_MS = 200;
 
 export class Attempt {
   readonly path: Path;
-  /** The `traceparent` of the requests to the replicas; none, or "": the operation is not traced. */
+  /** The `traceparent` of the requests to the replicas. It is undefined or empty if the operation is not traced. */
   readonly trace: string | undefined;
   readonly #runtime: Runtime;
   readonly #deadlineMs: number;
-  /** Since when too few replicas have answered. */
+  /** The monotonic time since which too few replicas have answered. Undefined while enough of them answer. */
   #unavailableSinceMs: number | undefined;
   #tries = 0;
   #mayHaveChanged = false;
@@ -43,7 +43,7 @@ export class Attempt {
     this.#mayHaveChanged = true;
   }
 
-  /** Undoes the last `mayChange`: no replica took the accept, and none can any more. */
+  /** Undoes the last `mayChange`. Call this when no replica has taken the accept, and none can take it later. */
   changedNothing(): void {
     this.#mayHaveChanged = this.#mayHaveChangedBefore;
   }
@@ -53,7 +53,7 @@ export class Attempt {
     this.#unavailableSinceMs = undefined;
   }
 
-  /** @throws QdfsError CONFLICT, DEADLINE or OUTCOME_UNKNOWN when the time is up */
+  /** @throws QdfsError CONFLICT, DEADLINE or OUTCOME_UNKNOWN if the operation's deadline has passed */
   checkDeadline(): void {
     if (this.#runtime.clock.monotonicMs() < this.#deadlineMs) return;
     const code = this.#tries > 0 && this.#unavailableSinceMs === undefined ? "CONFLICT" : "DEADLINE";
@@ -61,7 +61,10 @@ export class Attempt {
     throw this.asOutcome(new QdfsError(code, this.mayHaveChanged ? why : `${why}; nothing was done`));
   }
 
-  /** Tolerates unavailability for QUORUM_PATIENCE_MS: waits a little, or throws what `truly` makes of the error. */
+  /**
+   * Handles an error after which too few replicas are available. It waits briefly before the next try, or throws if they have
+   * been unavailable for too long. The error becomes OUTCOME_UNKNOWN if the operation may have had an effect.
+   */
   async waitOrThrow(error: unknown): Promise<void> {
     const now = this.#runtime.clock.monotonicMs();
     this.#unavailableSinceMs ??= now;
@@ -70,8 +73,8 @@ export class Attempt {
   }
 
   /**
-   * Waits with full jitter, so that competing proposers separate. The first time there is no wait, because a refusal has only
-   * shown a newer counter.
+   * Backs off with full jitter, so that competing proposers stop colliding. The first retry is immediate, because the first
+   * refusal usually only means that this node's ballot counter was behind.
    */
   async backOff(): Promise<void> {
     this.#tries += 1;
@@ -80,7 +83,9 @@ export class Attempt {
     await sleep(this.#runtime.timers, this.#runtime.random.unit() * mostMs);
   }
 
-  /** The error itself if nothing was proposed, or if it is a bug. Otherwise OUTCOME_UNKNOWN. */
+  /**
+   * The error to report to the client: `error` itself if nothing was proposed or if it is a bug, and otherwise OUTCOME_UNKNOWN.
+   */
   asOutcome(error: unknown): unknown {
     const code = codeOf(error);
     if (!this.mayHaveChanged || code === undefined || code === "OUTCOME_UNKNOWN") return error;

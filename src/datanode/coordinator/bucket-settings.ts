@@ -22,22 +22,22 @@ import type { ContentSource } from "./content-source.ts";
 import type { Settler } from "./settler.ts";
 
 const BUCKETS_KNOWN_MAX = 10_000;
-/** A change does not wait longer than this for the settings. */
+/** The timeout for reading a bucket's settings while a change waits for them. */
 const PATIENCE_MS = 250;
-/** If changes keep versions without having read the settings, these are read this much later. */
+/** When a change has assumed that a bucket has a trash, the settings are read after this delay to verify that. */
 const CHECK_MS = 10_000;
 
 interface Settings {
   readonly periods: Periods;
   readonly rules: readonly LifecycleRule[];
-  /** It keeps neither deleted files nor old versions. */
+  /** Whether the bucket keeps neither deleted files nor old versions. */
   readonly hasNoTrash: boolean;
 }
 
 const NONE: Settings = { periods: [], rules: [], hasNoTrash: false };
 
 interface Known {
-  /** Undefined: they cannot be read now. */
+  /** The cached settings. Undefined if the last attempt to read them failed. */
   readonly settings: Settings | undefined;
   readonly untilMs: number;
 }
@@ -51,7 +51,7 @@ export class BucketSettings {
   readonly #reading = new Map<Path, Promise<void>>();
   /** Buckets that had no trash when their settings were last read. */
   readonly #withoutTrash = new Set<Path>();
-  /** Buckets whose settings are about to be checked. */
+  /** Buckets for which a background check of the settings is scheduled. */
   readonly #unchecked = new Set<Path>();
   #onUnchecked: (delayMs: number, check: () => Promise<void>) => void = () => undefined;
   #onNoTrash: (bucket: Path) => void = () => undefined;
@@ -63,21 +63,23 @@ export class BucketSettings {
     this.#runtime = runtime;
   }
 
-  /** Undefined: `of` must look them up. */
+  /** The cached settings of the file's bucket. Undefined if they are not cached, so that the caller must read them with `of`. */
   known(path: Path): Settings | undefined {
     const bucket = bucketOf(path);
     return bucket === undefined ? NONE : this.#fresh(bucket)?.settings;
   }
 
-  /** `later` runs a check in the background. `onNoTrash` is called when a bucket turns out to have no trash. */
+  /**
+   * Sets two callbacks: `later` schedules a background check, and `onNoTrash` is called when a bucket turns out to have no trash.
+   */
   watch(later: (delayMs: number, check: () => Promise<void>) => void, onNoTrash: (bucket: Path) => void): void {
     this.#onUnchecked = later;
     this.#onNoTrash = onNoTrash;
   }
 
   /**
-   * Whether a change may keep a version without reading the settings. That would cost every bucket a round trip. If the guess is
-   * wrong, this node finds out soon, and what was kept is purged.
+   * Whether a change may assume that the file's bucket has a trash, and keep a version without reading the settings, which would
+   * cost a round trip. If the assumption is wrong, a background check soon finds out, and the kept versions are purged.
    */
   probablyHasTrash(path: Path): boolean {
     const bucket = bucketOf(path);
@@ -93,7 +95,7 @@ export class BucketSettings {
     return true;
   }
 
-  /** Undefined if the settings cannot be read now. Then every version may have to be kept. */
+  /** The settings of the file's bucket. Undefined if they cannot be read now; the caller must then keep every version. */
   async of(path: Path): Promise<Settings | undefined> {
     const bucket = bucketOf(path);
     if (bucket === undefined) return NONE;
@@ -108,7 +110,10 @@ export class BucketSettings {
     return this.#fresh(bucket)?.settings;
   }
 
-  /** As `of`, for work that can wait for a busy cluster. @throws QdfsError QUORUM_UNAVAILABLE, CORRUPT … */
+  /**
+   * Reads a bucket's settings for background work, which can wait longer than a client's change.
+   * @throws QdfsError QUORUM_UNAVAILABLE, CORRUPT …
+   */
   async require(bucket: Path): Promise<Settings> {
     return (await this.of(markerOf(bucket))) ?? (await this.#read(bucketName(bucket), OPERATION_BUDGET_MS));
   }
@@ -149,7 +154,7 @@ export class BucketSettings {
   }
 }
 
-/** The top directory of a file. Undefined if the file is not in a directory. */
+/** The bucket of a file, which is its top-level directory. Undefined for a file in the root directory. */
 export function bucketOf(path: Path): Path | undefined {
   const end = path.startsWith("/") ? path.indexOf("/", 1) : -1;
   return end > 1 ? path.slice(0, end) : undefined;

@@ -16,12 +16,12 @@ import type { Configuration, Confirm, Version } from "../../wire/messages.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
 
-/** One chunk of the version, and the stores that confirm it. */
+/** One chunk of the new version, with the DataNodes that have confirmed that they hold it. */
 interface Wanted extends NamedChunk {
   readonly partition: number;
   readonly configuration: Configuration;
   readonly tally: Tally;
-  /** Stores that reported that they lack it. */
+  /** The DataNodes that have reported that they lack the chunk. */
   readonly lacking: NodeNumber[];
 }
 
@@ -35,7 +35,8 @@ export class ChunkConfirmer {
   }
 
   /**
-   * `from`: the register that owns the chunks so far. Undefined if the file does.
+   * Resolves when W DataNodes have confirmed each chunk of the version. `from` is the register that has owned the chunks so far,
+   * such as the source of a copy, or undefined if the file already owns them.
    * @throws QdfsError CHUNKS_MISSING with the counts of the chunk that has too few copies; STORAGE_FULL
    */
   async confirm(path: Path, version: Version, from: Path | undefined): Promise<void> {
@@ -49,7 +50,7 @@ export class ChunkConfirmer {
     }
     await Promise.all(confirmsOf(map, path, version).map(({ node, confirm }) => this.#ask(node, { ...confirm, from }, wanted)));
     const short = [...wanted.values()].filter(({ tally }) => tally.vote() !== "won");
-    // At least one store must own it for this file. Otherwise a client could get any chunk by naming it.
+    // At least one DataNode must already hold the chunk for this file. Otherwise a client could get any chunk by naming it.
     const owned = short.filter(({ tally }) => tally.count > 0);
     await Promise.all(owned.flatMap((one) => one.lacking.map((node) => this.#take(node, path, one))));
     const missing = short.find(({ tally }) => tally.vote() !== "won");

@@ -1,6 +1,6 @@
 /**
- * The changes of a file that are proposed together (P38): the one whose turn it is, and those of writers that wait behind it.
- * Each is decided on the head that the one before it makes. They become chosen together, or not at all.
+ * A batch of changes of one file that are proposed together (P38): the change at the front of the file's queue, and those that
+ * wait behind it. Each is applied to the head that results from the previous one. They become chosen together, or not at all.
  */
 
 import { KIB } from "../../limits.ts";
@@ -12,18 +12,18 @@ import type { Attempt } from "./attempt.ts";
 /** Inline bytes of combined changes (P38) in one accept, not counting those of the first. */
 const COMBINED_BYTES_MAX = 256 * KIB;
 
-/** A decision that is carried out by proposing its head. */
+/** A decision that requires a proposal of a new head. */
 export type Change = Exclude<Decision, { kind: "recorded" | "stale" }>;
 export type NewVersion = Extract<Change, { kind: "changed" }>;
 
-/** A change in the queue of its file. The change before it may take it along. */
+/** A change that waits in its file's queue. An earlier change may include it in its own proposal. */
 export interface WaitingChange {
   readonly attempt: Attempt;
   /** The inline bytes that the client sent. */
   readonly sentContent: Uint8Array;
   /** The new version on top of a head that is about to be proposed. Undefined if this change needs a proposal of its own. */
   joining(head: Head): NewVersion | undefined;
-  /** An earlier change has taken this one along, and W replicas hold both. */
+  /** Called when this change was proposed together with an earlier one, and W replicas have accepted both. */
   taken(decision: NewVersion, acks: number): void;
 }
 
@@ -37,10 +37,10 @@ export class CombinedChanges {
   readonly #companions: readonly Companion[];
   /** The head that results from the last change. */
   readonly head: Head;
-  /** The same head as it is proposed. It says how many changes joined the first. */
+  /** The head that is sent to the replicas. It is `head` plus the number of changes that joined the first one. */
   readonly proposedHead: Head;
 
-  /** `waiting`: the changes that may join the first, in order. Those that can are taken, up to the first that cannot. */
+  /** `waiting` lists the queued changes in order. They join the first change until one of them needs a proposal of its own. */
   constructor(attempt: Attempt, first: Change, waiting: readonly { readonly change: WaitingChange | undefined }[]) {
     this.#attempt = attempt;
     this.#companions = first.kind === "changed" ? companionsOf(first, waiting) : [];
@@ -53,7 +53,7 @@ export class CombinedChanges {
     return this.#companions.length;
   }
 
-  /** The inline bytes to propose, newest first. `own`: the bytes of the first change, or null if it has none. */
+  /** The inline contents to propose, newest first. `own` is the content of the first change, or null if it has none. */
   contents(own: Uint8Array | null): Uint8Array[] {
     const sent = this.#companions.filter(({ decision }) => isInline(decision.version)).map(({ change }) => change.sentContent);
     return (own === null ? sent : [own, ...sent]).reverse();
@@ -70,7 +70,10 @@ export class CombinedChanges {
     for (const { change, decision } of this.#companions) change.taken(decision, acks);
   }
 
-  /** Each change has to be tried again in its turn. If no replica took the accept, nothing was done so far. */
+  /**
+   * Called when the proposal has failed, so that each change is retried from the queue. If no replica took the accept, the
+   * changes are known to have had no effect.
+   */
   notChosen(proposed: Exclude<Proposed, { kind: "chosen" }>): void {
     const tookNothing = proposed.kind === "failed" || (proposed.kind === "refused" && !proposed.mayHaveTaken);
     if (!tookNothing) return;
@@ -88,12 +91,12 @@ function companionsOf(first: NewVersion, waiting: readonly { readonly change: Wa
     const decision = change?.joining(head);
     if (change === undefined || decision === undefined) break;
     sizeBytes += decision.version.sizeBytes;
-    // Every version must still be in the last head. Otherwise nobody could read it.
+    // Every combined version must still be in the final head. Otherwise nobody could read it.
     const isKept = decision.head.history[companions.length] === first.version;
-    // So must every outcome (P12). Otherwise nobody could tell what became of a change whose accept reached few replicas.
+    // The final head must also record every outcome (P12). Otherwise a retry could not tell whether its change had taken effect.
     oldest = Math.min(oldest, decision.outcome.operation.stamp);
     const isListed = decision.head.forgotten < oldest;
-    // A full disk refuses inline bytes. It must still take a deletion.
+    // A full disk refuses inline content but must still accept a deletion, so the two are not combined.
     const needsRoom = isInline(decision.version) && !isInline(first.version);
     if (!isKept || !isListed || needsRoom || sizeBytes > COMBINED_BYTES_MAX) break;
     companions.push({ change, decision });

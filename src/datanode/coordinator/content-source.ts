@@ -33,8 +33,8 @@ export class ContentSource {
   }
 
   /**
-   * The verified bytes from another replica. No replica is asked for an empty content. `lost`: all other replicas answered, and
-   * none has an intact copy.
+   * Fetches the verified inline bytes from another replica. Empty content is returned without a request. The result `lost` means
+   * that all other replicas answered, and none has an intact copy.
    */
   async fromOthers(
     path: Path,

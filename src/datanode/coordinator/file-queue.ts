@@ -6,23 +6,23 @@ import { QdfsError } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
 import { FILE_QUEUE_MAX, KIB } from "../../limits.ts";
 
-/** Operations in progress at one coordinator. */
+/** The maximum number of queued and running operations at one coordinator. */
 const COORDINATOR_OPERATIONS_MAX = 16 * KIB;
 
 interface Task<Change> {
   readonly start: () => Promise<void>;
-  /** What the task will do, for the task that runs before it. Undefined if that task need not know. */
+  /** The change that this task will make, so that an earlier task can batch it. Undefined if it cannot be batched. */
   readonly change: Change | undefined;
 }
 
-/** `Handed`: a value that a task can pass to the next one in the queue. */
+/** The queues of all files. `Handed` is the type of a value that a task can pass to the next task of the same file. */
 export class FileQueues<Handed, Change> {
   readonly #queues = new Map<Path, Task<Change>[]>();
   readonly #handed = new Map<Path, Handed>();
   #size = 0;
   readonly #idle: (() => void)[] = [];
 
-  /** Tasks queued or running. */
+  /** The number of tasks that are queued or running. */
   get size(): number {
     return this.#size;
   }

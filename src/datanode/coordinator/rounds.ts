@@ -33,13 +33,13 @@ import type { Replica } from "../replica/replica.ts";
 import type { Attempt } from "./attempt.ts";
 import type { ContentSource } from "./content-source.ts";
 
-/** Encoded size of the heads that a coordinator caches in decoded form, which take several times as much. */
+/** The capacity of the cache of decoded heads, in encoded bytes. The decoded heads take several times as much memory. */
 const HEADS_CACHE_BYTES = 4 * MIB;
 
 interface ProposedHead {
   readonly ballot: Ballot;
   readonly head: Head;
-  /** Encoded. */
+  /** The size of the encoded head. */
   readonly sizeBytes: number;
 }
 
@@ -76,7 +76,7 @@ export class Rounds {
    * the bytes, because one ballot has one value (I3).
    */
   readonly heads = new BoundedCache<Path, ProposedHead>(HEADS_CACHE_BYTES, ({ sizeBytes }) => sizeBytes);
-  /** Counts the runs of phase 2 by outcome. refused: another coordinator was working on the file. */
+  /** Counts the runs of phase 2 by outcome. "refused" means that another coordinator was changing the file. */
   readonly proposals: Record<Proposed["kind"], number> = { chosen: 0, refused: 0, undecided: 0, failed: 0 };
 
   constructor({ runtime, maps, counter, replica, peers, contents }: RoundsParts) {
@@ -119,7 +119,7 @@ export class Rounds {
     return { configuration: configuration.number, counter, node: this.#maps.self };
   }
 
-  /** Phase 1. It must be repeated if there is a higher ballot, or if the file was erased between two promises. */
+  /** Runs phase 1 (prepare). Returns "retry" if a replica has a higher ballot, or if the file was erased between two promises. */
   async prepare(attempt: Attempt, { configuration, ballot }: Try): Promise<Promises | "retry"> {
     const round = { path: attempt.path, configuration, ballot, replicas: replicasOf(configuration) };
     const prepared = await prepare(round, this.#peers.within(attempt.trace), this.#runtime.timers);
@@ -130,7 +130,10 @@ export class Rounds {
     return "retry";
   }
 
-  /** Asks a holder of the value again (mayBeErased). True also if it does not answer. */
+  /**
+   * Checks whether the value that phase 1 found was erased meanwhile, by asking one of its holders again. It also returns true if
+   * that holder does not answer.
+   */
   async #wasErased({ path, configuration }: Round, { accepted, holders }: Promises): Promise<boolean> {
     const [holder = this.#maps.self] = holders;
     try {
@@ -167,7 +170,7 @@ export class Rounds {
     return await this.failed(attempt, proposed);
   }
 
-  /** Phase 2. */
+  /** Runs phase 2: sends the accept to all replicas, and counts their answers. */
   async propose(
     { path, trace }: Attempt,
     { configuration, ballot, next }: Try,
@@ -243,14 +246,14 @@ export class Rounds {
 
 function decoded(path: Path, head: Uint8Array): Head {
   try {
-    // copied, because parts of the head are kept and must not keep the whole message in memory
+    // The bytes are copied, because the cached head must not keep the whole message in memory.
     return headCodec.decode(new Uint8Array(head));
   } catch (error) {
     throw new QdfsError("CORRUPT", `the head of ${path} is damaged on the replicas that were asked: ${messageOf(error)}`);
   }
 }
 
-/** `contents`: the bytes of the versions that the accept must contain (broughtBy). */
+/** Encodes a head for an accept. `contents` has the inline bytes of the versions that the accept introduces. */
 export function encodeValue(head: Head, contents: readonly Uint8Array[]): Value {
   const bytes = headCodec.encode(head);
   if (bytes.length > HEAD_BYTES_MAX) {

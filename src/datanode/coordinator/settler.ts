@@ -1,4 +1,7 @@
-/** Settles files (P11), here or at another replica. The coordinator reads other files through this while it changes one. */
+/**
+ * Settles files (P11), on this node or through another replica. To settle a file is to make sure that W replicas hold its current
+ * value. The coordinator also uses this to read other files, such as a bucket's settings, while it changes one.
+ */
 import { codeOf, QdfsError } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
 import { configurationOf, partitionOf, replicasOf } from "../../cluster/map.ts";
@@ -23,7 +26,7 @@ export class Settler {
   readonly #peers: Peers;
   readonly #queues: FileQueues<NextPromise, WaitingChange>;
   readonly #rounds: Rounds;
-  /** The settle of each file that has not begun yet. Readers of the file share it (P11). */
+  /** For each file, the settle that is queued but has not begun. Concurrent readers of the file share it (P11). */
   readonly #settles = new Map<Path, Promise<Settled>>();
 
   constructor(runtime: Runtime, maps: AdoptedMap, peers: Peers, queues: FileQueues<NextPromise, WaitingChange>, rounds: Rounds) {
@@ -53,7 +56,7 @@ export class Settler {
     });
     if (begun) return settled;
     this.#settles.set(path, settled);
-    // It may fail before it begins, if the queue is full.
+    // The settle fails without beginning if the queue is full, and must then be forgotten here.
     settled.catch(() => this.#settles.get(path) === settled && this.#settles.delete(path));
     return settled;
   }
@@ -77,8 +80,8 @@ export class Settler {
   }
 
   /**
-   * Has the file settled, here or by another replica, and returns the head. If the file is absent, the head names no version.
-   * `elsewhereMs`: how long each other replica may take.
+   * Settles the file, on this node or through another replica, and returns its head. The head of an absent file has no version.
+   * `elsewhereMs` is the timeout for each other replica.
    * @throws QdfsError if no replica could settle it now
    */
   async settledHead(path: Path, how: "settle" | "settleAnew", elsewhereMs = OPERATION_BUDGET_MS): Promise<Head> {
@@ -100,7 +103,7 @@ export class Settler {
   }
 }
 
-/** The head that any replica holds; the quickest is asked first. The head may be old. Undefined if no replica answers. */
+/** Reads a file's head from any replica, the fastest first. The head may be stale. Undefined if no replica answers. */
 export async function anyHead(
   { maps, peers }: { readonly maps: AdoptedMap; readonly peers: Peers },
   path: Path,

@@ -9,11 +9,11 @@ import { FREE_BYTES_MIN } from "../../limits.ts";
 import type { Log } from "../../ports.ts";
 import type { Alarm } from "../../wire/messages.ts";
 
-/** Items that an alarm lists one by one. */
+/** The maximum number of items that an alarm lists individually. */
 export const ALARMS_MAX = 20;
 
 const RESERVE_HINT = `new data is refused until ${formatSize(FREE_BYTES_MIN)} are free`;
-/** Why a DataNode refuses new data. */
+/** The error message with which a DataNode refuses new data. */
 export const NO_ROOM = `no room on this DataNode: ${RESERVE_HINT}`;
 
 export class Alarms {
@@ -36,7 +36,7 @@ export class Alarms {
     this.#log.warn(`alarm: ${words}`, { kind, key });
   }
 
-  /** The item is repaired, or does not concern this node any more. */
+  /** Removes an item from its alarm, because it is repaired or no longer concerns this node. */
   clear(kind: AlarmKind, key: string): void {
     const things = this.#raised.get(kind);
     if (things?.delete(key) !== true) return;
@@ -48,7 +48,7 @@ export class Alarms {
     return this.#raised.get(kind)?.has(key) ?? false;
   }
 
-  /** Items of this kind that were raised since the process started, including repaired ones. */
+  /** The number of items of this kind that were raised since the process started, including repaired ones. */
   foundCount(kind: AlarmKind): number {
     return this.#found.get(kind) ?? 0;
   }
@@ -83,7 +83,7 @@ export class Alarms {
     this.set("disk-full", full ? `the disk is full: ${RESERVE_HINT}` : "");
   }
 
-  /** For kinds that are about the node itself. An empty text clears the alarm. */
+  /** Raises an alarm that is about the node itself and has no items. An empty text clears the alarm. */
   set(kind: AlarmKind, words: string): void {
     if (words === "") this.clear(kind, "");
     else this.raise(kind, "", words);

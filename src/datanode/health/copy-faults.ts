@@ -7,14 +7,14 @@ import type { AlarmKind } from "../../cluster/alarm.ts";
 
 import type { Alarms } from "./alarms.ts";
 
-/** Recent findings of damage that a DataNode remembers for reports, about 300 bytes each. */
+/** The number of recent faults that a DataNode remembers for reports. Each takes about 300 bytes. */
 const FINDINGS_MAX = 200;
 
 /** A damaged, missing or outdated part of a file on this node. */
 export interface CopyFault {
-  /** `version`: this replica has an older value than the others, or none. */
+  /** The faulty part. "version" means that this replica has an older value than the others, or none. */
   readonly what: "chunk" | "shard" | "content" | "head" | "version";
-  /** Empty for a shard, whose holder does not know its files. */
+  /** The affected file. Empty for a shard, because its holder does not know which files use it. */
   readonly path: Path;
   /** The id of a chunk, the name of a shard, the version of content as in `@3`, or empty. */
   readonly name: string;
@@ -22,7 +22,7 @@ export interface CopyFault {
 }
 
 export interface RecordedFault extends CopyFault {
-  /** Counts the findings since the process started, from 0. */
+  /** The sequence number of this fault since the process started, beginning at 0. */
   readonly serial: number;
   repaired: boolean;
 }
@@ -31,20 +31,20 @@ type FaultId = Omit<CopyFault, "why">;
 
 export class CopyFaults {
   readonly #alarms: Alarms;
-  /** Findings that are not repaired yet, by `subjectOf`. */
+  /** The faults that are not repaired yet, by the file, chunk or shard that they concern. */
   readonly #open = new Map<string, readonly RecordedFault[]>();
   #findings: RecordedFault[] = [];
-  /** Findings since the process started. */
+  /** The number of faults that were found since the process started. */
   foundCount = 0;
   repairedCount = 0;
-  /** Findings of outdated values, which mean that replicas have diverged. */
+  /** The number of outdated values that were found. Each means that replicas had diverged. */
   olderCount = 0;
 
   constructor(alarms: Alarms) {
     this.#alarms = alarms;
   }
 
-  /** Records a finding, unless it is open already. */
+  /** Records a fault and raises its alarm, unless the fault is already known and unrepaired. */
   damaged(fault: CopyFault): void {
     const open = this.#open.get(subjectOf(fault)) ?? [];
     if (open.some((other) => isSame(other, fault))) return;
@@ -57,7 +57,7 @@ export class CopyFaults {
     this.#alarms.raise(kindOf(fault), keyOf(fault), `${formatFault(fault)} is not repaired yet: ${fault.why}`);
   }
 
-  /** The copy is repaired, or not needed any more. */
+  /** Clears a fault, because the copy is repaired or no longer needed. */
   repaired(fault: FaultId): void {
     const subject = subjectOf(fault);
     const open = this.#open.get(subject) ?? [];
@@ -70,7 +70,7 @@ export class CopyFaults {
     this.#alarms.clear(kindOf(fault), keyOf(fault));
   }
 
-  /** A check of the file has ended, and only these faults are left. This says nothing about its chunks. */
+  /** Call this after a check of the file. It clears all of the file's faults except those in `left` and those of its chunks. */
   checked(path: Path, left: readonly CopyFault[]): void {
     for (const finding of this.ofRegister(path)) if (!left.some((fault) => isSame(fault, finding))) this.repaired(finding);
   }
@@ -79,28 +79,28 @@ export class CopyFaults {
     return this.foundCount - this.repairedCount;
   }
 
-  /** Open findings of a file's value, head and inline bytes. */
+  /** The unrepaired faults of a file's value, head and inline bytes. */
   ofRegister(path: Path): readonly RecordedFault[] {
     return this.#open.get(`register ${path}`) ?? [];
   }
 
-  /** Open findings of these files, with those of their chunks. */
+  /** The unrepaired faults of these files, including those of their chunks. */
   openOf(paths: ReadonlySet<Path>): readonly RecordedFault[] {
     return [...this.#open.values()].flat().filter(({ path }) => paths.has(path));
   }
 
-  /** The findings from that serial on, oldest first: at most the last FINDINGS_MAX. */
+  /** The faults from this sequence number on, oldest first. Only the last FINDINGS_MAX are remembered. */
   since(serial: number): readonly RecordedFault[] {
     return this.#findings.filter((finding) => finding.serial >= serial).slice(-FINDINGS_MAX);
   }
 }
 
-/** An outdated value is divergence. All other findings are damaged or missing copies. */
+/** The alarm for a fault. An outdated value counts as divergence, and everything else as a damaged or missing copy. */
 function kindOf({ what }: Pick<CopyFault, "what">): AlarmKind {
   return what === "version" ? "divergent" : "corrupt";
 }
 
-/** Files can share a chunk, so its fault does not depend on the file. */
+/** The key under which a fault is stored. Files can share a chunk, so the key of a chunk's fault does not include the file. */
 function subjectOf({ what, path, name }: FaultId): string {
   return what === "chunk" || what === "shard" ? `${what} ${name}` : `register ${path}`;
 }

@@ -9,7 +9,7 @@ export class LoadMeter {
   #since: number;
   #count = 0;
   #perSec = 0;
-  /** Since the start. */
+  /** The number of operations since the process started. */
   total = 0;
 
   constructor(clock: Clock) {

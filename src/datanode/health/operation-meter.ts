@@ -16,19 +16,22 @@ import type { Reply } from "../replica/commit-batch.ts";
 
 const SLOW_OPERATION_MS = 1_000;
 
-/** The most frequent first. */
+/** The kinds of requests that are counted separately, the most frequent first. */
 const KINDS = ["read", "accept", "mutate", "prepare", "settle", "fetch", "confirm"] as const satisfies (keyof RequestBody)[];
 
 type Operation = "read" | "settle" | ChangeKind;
 
-/** Undefined if the request is only a step of an operation. Of the R requests of a read, one asks for more than the ballot. */
+/**
+ * The operation that a request stands for, or undefined if it is only a step of one. A read sends R requests, and counts as the
+ * one that asks for more than the ballot.
+ */
 function operationIn({ read, mutate, settle }: RequestBody): Operation | undefined {
   if (read) return read.want === Want.BALLOT ? undefined : "read";
   if (mutate) return changeIn(mutate);
   return settle ? "settle" : undefined;
 }
 
-/** "done" or an error code, as in the audit log. */
+/** The outcome of a request: "done" or an error code, as in the audit log. */
 export function outcomeOf({ failure, mutated }: AnswerBody): string {
   return failure?.code ?? (mutated?.outcome.refusal || "done");
 }
@@ -44,7 +47,7 @@ export class OperationMeter {
     this.#log = new OperationLog(runtime);
   }
 
-  /** Measures from now until the reply is called. */
+  /** Wraps `reply`, so that the request's latency is recorded when it is answered. */
   timed(request: RequestBody, reply: Reply, caller: Caller): Reply {
     this.#count(request);
     const operation = operationIn(request);
@@ -114,14 +117,14 @@ export class OperationMeter {
 class OperationLog {
   readonly #runtime: Pick<Runtime, "clock" | "log">;
   readonly #failures = new LineLimit(10, 1_000);
-  /** If the machine is overloaded, all operations are slow. A line now and then is enough. */
+  /** Limits the log lines about slow operations, because all operations are slow when the machine is overloaded. */
   readonly #slow = new LineLimit(1, 10_000);
 
   constructor(runtime: Pick<Runtime, "clock" | "log">) {
     this.#runtime = runtime;
   }
 
-  /** `what` names the operation, for example "put". */
+  /** Logs the operation if it has failed or was slow. `what` names it, for example "put". */
   ended(
     what: string,
     { mutate, read, settle, trace }: RequestBody,

@@ -42,7 +42,7 @@ export interface MapDisk {
    */
   readonly adopt: (map: ClusterMap, joined: ReadonlySet<number>, inForce: () => void) => Promise<void>;
   readonly follow: (claim: Followed) => Promise<void>;
-  /** See Credentials. Undefined: the cluster is open. */
+  /** Verifies the SuperNode's signature on a map. Undefined in a cluster without authentication. */
   readonly checkMap?: Credentials["checkMap"] | undefined;
 }
 
@@ -71,7 +71,7 @@ export class AdoptedMap {
   #map: ClusterMap;
   #followed: Followed | undefined;
   readonly #disk: MapDisk;
-  /** The last change. Changes run one after the other. */
+  /** The most recently queued change of the map or the followed SuperNode. These changes run one at a time. */
   #last: Promise<unknown> = Promise.resolve();
   readonly #watchers: ((map: ClusterMap, before: ClusterMap) => void)[] = [];
   #seek: () => Promise<void> = async () => undefined;
@@ -142,8 +142,8 @@ export class AdoptedMap {
   }
 
   /**
-   * Adopts a map that another node has sent in a message, as `adopt` does. `from`: the DataNode that was asked for it.
-   * @throws QdfsError BAD_REQUEST: it is not genuine
+   * Decodes, verifies and adopts a map that another node has sent. `from` is the DataNode that was asked for it.
+   * @throws QdfsError BAD_REQUEST if the map is not genuine
    */
   take(bytes: Uint8Array, from?: NodeNumber): Promise<void> {
     const map = mapCodec.decode(bytes);
@@ -171,7 +171,7 @@ export class AdoptedMap {
         );
       }
       if (map.generation < this.generation || !isNewerMap(map, this.#map) || areOfTwoRestores(map, this.#map)) return;
-      // Another SuperNode has succeeded the one that issued it, or its directory was restored to an older state (P36).
+      // Ignore the map if its SuperNode has been succeeded by another, or was restored to an older state (P36).
       if (this.#validateLineage(map.generation, map.lives ?? []) !== undefined) return;
       if (storeLevelOf(map) < storeLevelOf(this.#map)) return;
       refuseOlderServer(map, nodeName(this.self), STORE_LEVEL);
@@ -268,7 +268,7 @@ export class AdoptedMap {
     return partitionOf(this.#map, path);
   }
 
-  /** As `numberOf`, for a partition. */
+  /** The number of a partition's adopted configuration. Undefined if this node is not a replica of the partition. */
   numberOfPartition(partition: number): number | undefined {
     const configuration = this.#map.partitions[partition];
     return configuration !== undefined && isReplica(configuration, this.self) ? configuration.number : undefined;
@@ -285,12 +285,15 @@ export class AdoptedMap {
     return staleError(`${nodeName(this.self)} is not a replica of ${what}`, this.#map, false);
   }
 
-  /** As `configurationOf`. `number` must be the adopted configuration. */
+  /** Returns the file's adopted configuration. @throws QdfsError CONFIGURATION_STALE unless `number` is its number */
   check(path: Path, number: number): Configuration {
     return this.checkPartition(this.partitionOf(path), number, path);
   }
 
-  /** As `check`. `what`: how an error names the partition. */
+  /**
+   * Returns a partition's adopted configuration. `what` names the partition in the error.
+   * @throws QdfsError CONFIGURATION_STALE unless `number` is the number of that configuration
+   */
   checkPartition(partition: number, number: number, what = `partition ${partition}`): Configuration {
     this.#checkNumber(partition, number);
     const configuration = configurationOf(this.#map, partition);

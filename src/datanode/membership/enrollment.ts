@@ -6,8 +6,9 @@ import type { EnrollReply, EnrollRequest } from "../../wire/messages.ts";
 import { patiently, type SuperNodes } from "./supernodes.ts";
 
 /**
- * `supernodes` are asked with a token for newcomers. `isPatient`: wait until one answers.
- * @throws QdfsError NOT_ALLOWED, WRONG_CLUSTER, DISK_REFUSED: this member has keys
+ * Requests this DataNode's name and keys. `supernodes` must authenticate with a join token. With `isPatient`, the request is
+ * retried until a SuperNode answers.
+ * @throws QdfsError NOT_ALLOWED, WRONG_CLUSTER; DISK_REFUSED if this member already has keys
  */
 export async function enroll(
   runtime: Runtime,
@@ -25,7 +26,7 @@ export async function enroll(
   return { server, certificate, tlsKey: pemOf(tls), key: pemOf(own) };
 }
 
-/** The same error. If the cluster refuses the key of this DataNode, the advice is for an operator, who cannot log it in. */
+/** Rewrites the advice in an error about this DataNode's key, because `qdfs login` is for users and cannot help a server. */
 export function advised(error: unknown): unknown {
   if (codeOf(error) !== "ACCESS_DENIED") return error;
   const why = withoutLoginAdvice(messageOf(error));
@@ -34,7 +35,7 @@ export function advised(error: unknown): unknown {
   return new QdfsError("ACCESS_DENIED", why.endsWith(advice) ? why : `${why}. ${advice}`, { hint });
 }
 
-/** Servers and connections give people the same advice in several wordings. All of them are last, and name `qdfs login`. */
+/** Removes the advice to run `qdfs login` from a message. That advice has several wordings, but always comes last. */
 function withoutLoginAdvice(message: string): string {
   const at = message.indexOf("qdfs login");
   if (at < 0) return message;

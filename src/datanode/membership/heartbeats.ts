@@ -18,7 +18,7 @@ import { isForeignServer, type SuperNodes } from "./supernodes.ts";
 /** The report that a node sends with every heartbeat. */
 export type NodeReport = Omit<HeartbeatRequest, "clusterId" | "mapVersion" | "mapGeneration" | "life" | "format" | "leaving">;
 
-/** Whether our SuperNode has refused this node for good. In a secure cluster, it does not know the key of a removed DataNode. */
+/** Whether the SuperNode has permanently refused this node. In a secure cluster, a removed DataNode's key is simply unknown. */
 function isExpelled(error: QdfsError): boolean {
   return error.code === "DISK_REFUSED" || (error.code === "ACCESS_DENIED" && !isForeignServer(error));
 }

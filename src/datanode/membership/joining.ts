@@ -9,9 +9,9 @@ import type { ClusterMap, JoinReply, JoinRequest } from "../../wire/messages.ts"
 import { isAway, patiently, type SuperNodes } from "./supernodes.ts";
 
 /**
- * Asks for admission until a SuperNode decides. `known`: the map of a member that does not serve yet. Its other members may know
- * where the SuperNode is. Once it serves, its heartbeats find that out.
- * @throws QdfsError WRONG_CLUSTER, NOT_ALLOWED, … if it refuses
+ * Requests admission until a SuperNode decides. `known` is the stored map of a member that does not serve yet; the other members
+ * in it may know the SuperNode's current address. Once the node serves, its heartbeats find that address.
+ * @throws QdfsError WRONG_CLUSTER, NOT_ALLOWED, … if the SuperNode refuses
  */
 export async function join(
   runtime: Runtime,
@@ -29,9 +29,9 @@ export async function join(
 
 export interface Admission {
   readonly request: JoinRequest;
-  /** Its map shows whether this node was admitted before. */
+  /** The node's database. If it has a map, this node was admitted before. */
   readonly store: NodeStore;
-  /** Called when a new node was admitted. It stores the node's identity. */
+  /** Called when a new node was admitted, to store the node's identity. */
   readonly admitted: (reply: JoinReply) => void;
   /** Called when a member is refused while it already serves. */
   readonly onFatal: (error: unknown) => void;
@@ -62,13 +62,13 @@ async function firstMap(runtime: Runtime, supernodes: SuperNodes, admission: Adm
     return reply.map;
   }
   const member = known.nodes.find(({ number }) => number === request.number);
-  // A new address needs no fence if the old process has certainly ended (`alone`). `entering`: a move is not complete yet.
+  // A new address needs no fencing if the old process has certainly ended (`alone`). `entering` marks an incomplete move.
   const hasMoved = member !== undefined && member.grpc !== request.grpc && !request.alone;
   if (hasMoved || member?.entering) return (await join(runtime, supernodes, request, known)).map;
   // The SuperNode may leave this incarnation out of the map until the other DataNodes have seen its disk (P33).
   const joinTentatively = (supernode: SuperNodeApi) => supernode.join({ ...request, tentative: true });
   try {
-    // Several silent SuperNodes keep a member from serving no longer than one does.
+    // The timeout is shared, so that several unresponsive SuperNodes delay a member's start no longer than one does.
     return (await supernodes.call(joinTentatively, CONTROL_CALL_MS / SUPERNODES_MAX, CONTROL_CALL_MS)).map;
   } catch (error) {
     if (!isAway(error)) throw error;

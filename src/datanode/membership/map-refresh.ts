@@ -23,7 +23,7 @@ export class MapRefresh {
   /** Asks the SuperNode, and adopts the map in its answer. Never rejects. */
   readonly #askSuperNode: () => Promise<void>;
   #seeking: Promise<void> | undefined;
-  /** The request to the SuperNode. It may take longer than a search. */
+  /** The pending request to the SuperNode. It may outlast the search that started it. */
   #asking: Promise<void> | undefined;
   #found: () => void = () => undefined;
 

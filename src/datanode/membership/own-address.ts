@@ -1,4 +1,6 @@
-/** The host under which a DataNode is a member. Other servers and all clients must reach it there. */
+/**
+ * Chooses the host name or IP address that a DataNode advertises. Other servers and all clients must be able to reach it there.
+ */
 import { codeOf, QdfsError } from "../../base/errors.ts";
 import { isLoopback } from "../../base/units.ts";
 import { candidatesFor, hostOf, isLocalOnly, isWildcard } from "../../cluster/hosts.ts";
@@ -7,21 +9,21 @@ import type { OwnHosts, Route, Runtime } from "../../ports.ts";
 import { patiently } from "./supernodes.ts";
 
 export interface Whereabouts {
-  /** Where it listens. */
+  /** The host on which the DataNode listens. It may be a wildcard address. */
   readonly host: string;
-  /** HOST:PORT, from the operator. */
+  /** The HOST:PORT that the operator has given with --advertise. */
   readonly advertise?: string | undefined;
   /** HOST:PORT of the SuperNodes. */
   readonly supernodes: readonly string[];
-  /** HOST:PORT in its stored map. Undefined: it is new. */
+  /** The DataNode's HOST:PORT in its stored map. Undefined for a new DataNode. */
   readonly member: string | undefined;
-  /** Its previous process has certainly ended, so another address needs no fence (P35). */
+  /** Whether the DataNode's previous process has certainly ended, so that a change of address needs no fencing (P35). */
   readonly alone: boolean;
 }
 
 /**
- * On a wildcard, a member keeps its host while the machine has it. Otherwise it takes the one from which it reaches the
- * SuperNode, and waits until there is a route.
+ * Returns the host to advertise. A member that listens on a wildcard address keeps its previous host while the machine still has
+ * that address. Otherwise it uses the local address of its route to the SuperNode, and waits until there is such a route.
  * @throws QdfsError BAD_USAGE
  */
 export async function reachableHost(runtime: Runtime, own: OwnHosts, whereabouts: Whereabouts): Promise<string> {
@@ -31,7 +33,7 @@ export async function reachableHost(runtime: Runtime, own: OwnHosts, whereabouts
   const listensOn = (address: string): boolean => host === "::" || !address.includes(":");
   const known = hostOf(member);
   if (own.all().includes(known) && listensOn(known)) return known;
-  // A release admitted DataNodes under the wildcard. If all of them moved at once, none would be left to fence the others.
+  // An earlier release stored the wildcard as the address. If all DataNodes changed it at once, none could fence the others.
   if (member !== NO_ADDRESS && isWildcard(known) && !alone) return known;
   const { from } = await patiently(runtime, () => firstRoute(own, supernodes));
   if (!isLoopback(from) && listensOn(from)) return from;
@@ -44,7 +46,10 @@ export async function reachableHost(runtime: Runtime, own: OwnHosts, whereabouts
   );
 }
 
-/** Refuses a new DataNode that only its own machine could reach, if the SuperNode is on another. @throws QdfsError BAD_USAGE */
+/**
+ * Refuses a new DataNode that only its own machine could reach, if the SuperNode is on another machine.
+ * @throws QdfsError BAD_USAGE
+ */
 export async function refuseHidden(own: OwnHosts, { host, advertise, supernodes, member }: Whereabouts): Promise<void> {
   if (member !== undefined || advertise !== undefined || !isLoopback(host)) return;
   if (supernodes.some((address) => isLocalOnly(hostOf(address)))) return;
@@ -56,7 +61,7 @@ export async function refuseHidden(own: OwnHosts, { host, advertise, supernodes,
   throw new QdfsError("BAD_USAGE", `${why}. Start this DataNode with --host ${route.from}, or behind a proxy with --advertise`);
 }
 
-/** @throws QdfsError CLUSTER_UNREACHABLE */
+/** Finds a route to the first of these addresses that has one. @throws QdfsError CLUSTER_UNREACHABLE */
 async function firstRoute(own: OwnHosts, [first = "", ...others]: readonly string[]): Promise<Route> {
   try {
     return await own.routeTo(first);

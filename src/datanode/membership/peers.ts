@@ -27,10 +27,10 @@ export interface ReportedLoads {
 /** Minimum time between two measured accepts to one replica. There are too many to measure all. */
 const MEASURE_ACCEPT_EVERY_MS = 100;
 
-/** Answers of other replicas include the network round trip. */
+/** Another replica counts as fast if its latency is within this factor of the local one, which has no network round trip. */
 const QUICK_FACTOR = 4;
 
-/** Answer times of one replica. The smoothed times reflect the most recent answers. */
+/** The latency statistics of one replica. The smoothed values reflect its most recent answers. */
 interface Times {
   readonly lookUp: Smoothed;
   readonly accept: Smoothed;
@@ -71,7 +71,7 @@ export class Peers {
     return this.#dialer.session(nodeOf(this.#maps.map, node).grpc, node);
   }
 
-  /** Rejects as Session.call does. */
+  /** Sends a request to a replica, which may be the local one. Rejects if the replica fails or does not answer in time. */
   call(node: NodeNumber, configuration: number, body: RequestBody, timeoutMs: number): Promise<AnswerBody> {
     const called =
       node === this.self ? this.#callSelf(configuration, body) : this.session(node).call(configuration, body, timeoutMs);
@@ -80,7 +80,7 @@ export class Peers {
     return called;
   }
 
-  /** The same replicas, for an operation whose requests carry this `traceparent`. None, or "": it is not traced. */
+  /** A view of the replicas whose requests carry this `traceparent`. It is undefined or empty if the operation is not traced. */
   within(trace: string | undefined): Replicas {
     if (!trace) return this;
     return {
@@ -139,8 +139,8 @@ export class Peers {
   }
 
   /**
-   * When to ask one more replica: when one takes longer than nearly all answers do. Our own replica waits for our own disk, so it
-   * is replaced only if the disk stalls.
+   * The policy for hedged requests: another replica is asked when one takes longer than nearly all answers do. The local replica
+   * only waits for the local disk, so it is hedged only if that disk stalls.
    */
   hedging(): Hedging {
     this.#choice.began();

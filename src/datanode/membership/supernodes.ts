@@ -11,10 +11,12 @@ import { Inquiry } from "../../routing/inquiry.ts";
 import type { ClusterMap } from "../../wire/messages.ts";
 import { isAhead } from "./adopted-map.ts";
 
-/** How often a DataNode says that it still waits to be admitted. */
+/** How often a DataNode logs that it is still waiting to be admitted. */
 export const JOIN_REMINDER_MS = 30_000;
 
-/** SUPERNODE_HEDGE_MS for a join, which may wait for probes of other servers. */
+/**
+ * The delay before a join is also sent to the next SuperNode. It is long, because a join may wait for probes of other servers.
+ */
 const JOIN_HEDGE_MS = 2_000;
 
 /** Sends calls to a SuperNode that answers. */
@@ -24,7 +26,7 @@ export class SuperNodes {
   readonly #given: readonly string[];
   /** SuperNode addresses from the newest map, or from the SuperNode itself. */
   #known: readonly string[];
-  /** By address. `close` replaces them all. */
+  /** The open connections, by address. `close` replaces the whole map. */
   #connections = new Map<string, ControlConnection>();
   #next: number;
   #peersAsked = 0;
@@ -93,7 +95,7 @@ export class SuperNodes {
       },
     });
     const isLeaderless = (): boolean => failures.some((error) => codeOf(error) === "SUPERSEDED");
-    // While none leads, a silent one is not worth waiting for. It is probably the former leader.
+    // While no SuperNode leads, do not wait for an unresponsive one, because it is probably the former leader.
     const answered =
       (await inquiry.round(addresses, hedgeMs, endMs)) ??
       (await inquiry.wait(endMs, () => inquiry.open.size > 0 && !isLeaderless()));
@@ -116,8 +118,8 @@ export class SuperNodes {
       this.#hasAnswered = true;
       return answer;
     } catch (error) {
-      // Another server now uses our SuperNode's address. If the operator gave this address, the error is returned as it is.
-      // But not once another of several SuperNodes has answered.
+      // Another server now uses our SuperNode's address. If the operator gave this address, the error is returned unchanged,
+      // unless another of several SuperNodes has already answered.
       const isGiven = this.#given.includes(address) && !(this.#hasAnswered && this.#known.length > 1);
       const moved = isForeignServer(error) && !isGiven;
       const gone = moved || (isAway(error) && codeOf(error) !== "CLUSTER_WAITING");
@@ -136,8 +138,8 @@ export class SuperNodes {
   }
 
   /**
-   * Asks one of the other members for its map, a different one each time. It may name a SuperNode that has moved, or that was
-   * rebuilt, while this node was away. Undefined: the map is not newer than ours.
+   * Asks one of the other members for its map, a different one each time. That map may name a SuperNode that has moved, or that
+   * was rebuilt, while this node was away. Returns undefined if the map is not newer than ours.
    */
   async newerMap(map: ClusterMap, self: NodeNumber): Promise<ClusterMap | undefined> {
     const peers = map.nodes.filter(({ number }) => number !== self);
@@ -179,7 +181,7 @@ export function isForeignServer(error: unknown): boolean {
   return error.code === "WRONG_CLUSTER" || (isRefusal && error.details.address !== undefined);
 }
 
-/** Whether this SuperNode cannot decide now. Another one may, or this one later. */
+/** Whether an error means that this SuperNode cannot decide now, so that the call should be retried later or elsewhere. */
 export function isAway(error: unknown): boolean {
   const code = codeOf(error);
   return code === "CLUSTER_UNREACHABLE" || code === "SUPERSEDED" || code === "CLUSTER_WAITING";

@@ -39,7 +39,7 @@ export interface FileDifference {
   /** The ballot that the peer has accepted, and whether the peer knows it is chosen. */
   readonly ballot: Ballot;
   readonly chosen: boolean;
-  /** This node had read the peer's change log past that accept, so it held this value or a newer one. */
+  /** Whether this node has read the peer's change log past that accept. If so, it once held this value or a newer one. */
   readonly followed: boolean;
 }
 
@@ -59,7 +59,7 @@ export interface ChunkDifference {
  */
 export interface Repaired {
   readonly kind: "none" | "late" | "lost" | "damaged";
-  /** Describes the item. */
+  /** A description of the file or chunk, for logs and alarms. */
   readonly what: string;
   readonly sizeBytes: number;
 }
@@ -84,7 +84,10 @@ export class AntiEntropyRepair {
     this.#parts = parts;
   }
 
-  /** @throws QdfsError if it cannot be repaired now */
+  /**
+   * Repairs a file that differs from the peer's copy.
+   * @throws QdfsError if it cannot be repaired now
+   */
   async file(difference: FileDifference): Promise<Repaired> {
     const { maps, replica, reconciler } = this.#parts;
     const { path, ballot, chosen, followed } = difference;
@@ -109,7 +112,7 @@ export class AntiEntropyRepair {
     return { kind: chosen && followed && !isJoining ? "lost" : "late", what: `the current version of ${path}`, sizeBytes };
   }
 
-  /** Both hold the same value. Fetches the bytes that are missing here, or compares the heads if none are. */
+  /** Handles a file for which both nodes have the same ballot: fetches missing inline bytes, or else compares the two heads. */
   async #sameValue({ path, peer, ballot }: FileDifference, configuration: Configuration): Promise<Repaired> {
     const { reconciler, replica } = this.#parts;
     const { current } = decodeHeld(replica.accepted(path).head); // it may be replaced while the bytes are fetched
@@ -137,7 +140,10 @@ export class AntiEntropyRepair {
     return Buffer.compare(held.head, own.head) === 0;
   }
 
-  /** @throws as `file` */
+  /**
+   * Fetches a chunk that the peer holds, if the head of its file names it.
+   * @throws QdfsError if it cannot be repaired now
+   */
   async chunk({ chunk, owner, checksum }: ChunkDifference): Promise<Repaired> {
     const { store, chunkRepair } = this.#parts;
     const row = store.rowsOfChunk(chunk).find((one) => one.owner === owner);

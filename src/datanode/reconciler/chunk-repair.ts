@@ -28,7 +28,7 @@ import type { Peers } from "../membership/peers.ts";
 import type { Replica } from "../replica/replica.ts";
 import type { Stripes } from "../stripes/stripes.ts";
 
-/** Chunks that a DataNode repairs at a time. Repair is a background job. */
+/** The number of chunks that a DataNode repairs at a time. It is low, so that repairs leave room for clients. */
 const CHUNK_REPAIRS_IN_FLIGHT = 2;
 
 export interface ChunkRepairParts {
@@ -51,7 +51,7 @@ type Taken = "held" | { readonly sizeBytes: number } | "unavailable" | "lost";
 export class ChunkRepair {
   readonly #parts: ChunkRepairParts;
   readonly #queue: WorkQueue<ChunkId>;
-  /** A caller that repeats its request waits for the same copy, and only searches itself if none is found. */
+  /** The fetches in progress. A repeated request waits for the running fetch, and starts its own only if that finds no copy. */
   readonly #taking = new Map<ChunkId, Promise<Taken>>();
 
   constructor(parts: ChunkRepairParts) {
@@ -72,12 +72,12 @@ export class ChunkRepair {
     return this.#parts.chunks.bad.has(chunk) ? this.#queue.now(chunk) : Promise.resolve(true);
   }
 
-  /** A peer is back: retries failed repairs at once. */
+  /** Retries all failed repairs now. Call this when a peer is reachable again. */
   retryNow(): void {
     this.#queue.retryNow();
   }
 
-  /** Copies whose first repair has not been tried. */
+  /** The number of bad copies whose first repair attempt has not ended. */
   get untried(): number {
     return this.#queue.untried;
   }
@@ -110,7 +110,7 @@ export class ChunkRepair {
     }
   }
 
-  /** Whether the owner still needs the chunk. True if that is unknown. */
+  /** Whether the head of the owning file still names the chunk. Also true if the head cannot be read. */
   async #isNamed({ chunk, owner }: ChunkRow): Promise<boolean> {
     const head = await anyHead(this.#parts, owner);
     return head === undefined || ownedIn(owner, head)(chunk);
@@ -149,8 +149,8 @@ export class ChunkRepair {
   }
 
   /**
-   * Brings a chunk that this node should hold for this owner. `lost`: all other replicas answered, and none has an intact copy.
-   * `unavailable`: none could be fetched now, but one may exist.
+   * Fetches and stores a chunk that this node should hold for a file. `lost` means that all other replicas answered, and none has
+   * an intact copy. `unavailable` means that no copy could be fetched now, but one may exist.
    */
   async take(wanted: ChunkAt): Promise<Taken> {
     const underWay = this.#taking.get(wanted.chunk);
@@ -182,8 +182,8 @@ export class ChunkRepair {
   }
 
   /**
-   * As `take`, for a chunk in a learned head. If no peer can provide it now, it is fetched later. A large file takes a while, and
-   * the chunk's partition may have left this node since its head was read. Then nothing is fetched.
+   * Fetches a chunk of a head that this node is about to store, or queues it if no peer can provide it now. A large file takes a
+   * while, so the chunk's partition may have left this node since the head was read. Nothing is fetched in that case.
    */
   async want(wanted: ChunkRow): Promise<void> {
     const { chunks } = this.#parts;
@@ -226,15 +226,15 @@ export class ChunkRepair {
   }
 
   /**
-   * Checks a chunk that a head names, and its bytes if `deep`. Starts a repair if it is damaged or missing. Doomed rows are
-   * skipped, because the collector removes their mark if the settled head names them.
+   * Checks a chunk that a head names, including its bytes if `deep` is set, and starts a repair if it is damaged or missing. Rows
+   * that are marked for deletion are skipped, because the garbage collector removes the mark if the settled head names them.
    */
   async check(wanted: ChunkRow, deep: boolean): Promise<void> {
     const { chunks } = this.#parts;
     const { chunk } = wanted;
     if (!this.#isOurs(chunk) || chunks.isArriving(chunk) || chunks.isDoomed(wanted)) return;
     if (chunks.bad.has(chunk)) {
-      // The repair brings it for this owner, too.
+      // Register this file as an owner, so that the repair also adds its index row.
       chunks.bad.add(wanted, "it is damaged or missing", { isExpected: this.#queue.has(chunk) });
       return;
     }
@@ -255,7 +255,7 @@ export class ChunkRepair {
       this.#parts.chunks.bad.add(wanted, "it is missing", { isExpected: true });
   }
 
-  /** The index and the head differ. The bytes show which of them is damaged. */
+  /** Resolves a mismatch between the index row and the head. The checksum of the chunk's bytes shows which of them is damaged. */
   async #reindex(row: ChunkRow, wanted: ChunkRow): Promise<void> {
     const { chunks, replica, runtime, store } = this.#parts;
     const found = chunks.hasCopy(row.chunk) ? await chunks.checksumOnDisk(row.chunk) : store.stripeOf(row.chunk)?.stripe.checksum;

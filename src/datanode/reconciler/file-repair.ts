@@ -20,9 +20,9 @@ import type { ChunkRepair } from "./chunk-repair.ts";
 import { otherCopies } from "./other-copies.ts";
 import { RegisterRepair, type RegisterRepairParts } from "./register-repair.ts";
 
-/** Files that a DataNode repairs at a time. Repair is a background job. */
+/** The number of files that a DataNode repairs at a time. It is low, so that repairs leave room for clients. */
 const FILE_REPAIRS_IN_FLIGHT = 4;
-/** Chunks looked up in the index at a time, about 10 µs each. A huge file has tens of thousands. */
+/** The number of index look-ups between two pauses. Each takes about 10 µs, and a huge file has tens of thousands of chunks. */
 const CHUNK_LOOKUPS = 256;
 
 export interface FileRepairParts extends RegisterRepairParts {
@@ -63,8 +63,8 @@ export class FileRepair {
   }
 
   /**
-   * Whether this node holds everything in the head that it should hold, according to the indexes. `held`: the operations of the
-   * file's rows.
+   * Whether the indexes show that this node has all of the head's content that it should have. `held` lists the operations whose
+   * inline bytes are stored for the file.
    */
   async holdsAll(head: Head, path: Path, held: readonly string[]): Promise<boolean> {
     const { chunkRepair, maps } = this.#parts;
@@ -77,7 +77,7 @@ export class FileRepair {
     return true;
   }
 
-  /** Whether more files can be reported. */
+  /** Whether the repair queue has room for more files. */
   get hasRoom(): boolean {
     return this.#queue.hasRoom;
   }
@@ -106,17 +106,17 @@ export class FileRepair {
     }
   }
 
-  /** Files whose first check has not ended. */
+  /** The number of queued files whose first check has not ended. */
   get untried(): number {
     return this.#queue.untried;
   }
 
-  /** A peer is back: retries failed repairs at once. */
+  /** Retries all failed repairs now. Call this when a peer is reachable again. */
   retryNow(): void {
     this.#queue.retryNow();
   }
 
-  /** True if nothing is wrong with the register any more. Chunks have their own queue. */
+  /** Makes one repair attempt. Returns true if the file's register has no faults left. Chunks are repaired in their own queue. */
   async #run(path: Path): Promise<boolean> {
     const deep = this.#deep.delete(path);
     try {
@@ -131,7 +131,7 @@ export class FileRepair {
     }
   }
 
-  /** Repairs what it can, and returns what is left. */
+  /** Checks and repairs a file, and returns the faults that could not be repaired. */
   async #check(path: Path, deep: boolean): Promise<readonly CopyFault[]> {
     const { chunkRepair, maps } = this.#parts;
     const configuration = this.#configurationOf(path);

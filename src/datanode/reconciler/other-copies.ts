@@ -10,7 +10,7 @@ import type { Peers } from "../membership/peers.ts";
 export interface OtherCopy {
   readonly node: NodeNumber;
   readonly ballot: Ballot;
-  /** Empty if only the ballot was asked for. */
+  /** The encoded head. Empty if only the ballot was requested. */
   readonly head: Uint8Array;
 }
 
@@ -36,7 +36,7 @@ export async function otherCopies(
   return answers.filter((answer) => answer !== undefined).sort((a, b) => compareBallots(b.ballot, a.ballot));
 }
 
-/** The head that most copies of this ballot have, and how many that are. The first one wins a tie. */
+/** The most common head among the copies with this ballot, and the number of copies that have it. The first one wins a tie. */
 export function usualHead(
   copies: readonly OtherCopy[],
   ballot: Ballot,

@@ -38,19 +38,19 @@ export interface ReconcilerParts {
   readonly chunkRepair: ChunkRepair;
 }
 
-/** Inline bytes that were missing or damaged here. */
+/** The result of restoring one version's inline bytes, which were missing or damaged on this node. */
 export interface Restored {
   readonly version: Version;
   readonly wasMissing: boolean;
-  /** Why they could not be fetched and written. Undefined if they were. */
+  /** Why the bytes could not be fetched and written. Undefined on success. */
   readonly failure?: QdfsError;
-  /** All other replicas answered, and none of them has the bytes. */
+  /** Whether all other replicas answered, and none of them has the bytes. */
   readonly isLost: boolean;
 }
 
 export class Reconciler {
   readonly #parts: ReconcilerParts;
-  /** Files fetched since the process started. */
+  /** The number of files that were fetched since the process started. */
   takenCount = 0;
 
   constructor(parts: ReconcilerParts) {
@@ -82,7 +82,7 @@ export class Reconciler {
 
   // --------------------------------------------------------------------------------------------------------- value
 
-  /** Fetches the value that a peer holds. `settledBy`: the DataNode that settles the file if this is necessary. */
+  /** Fetches the value that a peer holds. If the file must be settled first, the DataNode `settledBy` does that. */
   async takeFrom(peer: NodeNumber, path: Path, settledBy: NodeNumber = this.#parts.maps.self): Promise<void> {
     const { maps, peers } = this.#parts;
     const { number } = maps.configurationOf(path);
@@ -94,8 +94,8 @@ export class Reconciler {
     await this.#takeChunks(path, head); // chunks first: once the head is here, nothing shows that its chunks are missing
     if (!held.chosen || !intact) await this.takeSettled(path, settledBy);
     else if (this.#isErased(path, held.ballot)) {
-      // The floor may come from another erased file of the partition. But if this very ballot was erased, the peer is about to
-      // erase it, too.
+      // The erase floor may come from another file of the partition, so this one is settled. But if exactly this ballot was
+      // erased here, the peer is about to erase it, too.
       if (!sameBallot(held.ballot, this.#floorOf(path))) await this.takeSettled(path, settledBy);
     } else await this.#learn(path, number, held.ballot, held.head, inline ? held.content : null);
     this.takenCount += 1;
@@ -160,7 +160,7 @@ export class Reconciler {
     return compareBallots(ballot, this.#floorOf(path)) <= 0;
   }
 
-  /** `number`: the configuration in which the value was requested. */
+  /** Stores a chosen value on this replica. `number` is the number of the configuration in which the value was requested. */
   async #learn(path: Path, number: number, ballot: Ballot, head: Uint8Array, content: Uint8Array | null): Promise<void> {
     const { random } = headCodec.decode(head).current.operation;
     const value = { path, ballot: ballotIn(ballot), head, operationId: random, content };
@@ -185,7 +185,7 @@ export class Reconciler {
     const { contents } = holdingsOf(maps.map, maps.self, path, this.#acceptedHead(path));
     for (const version of contents) {
       const { random } = version.operation;
-      // Ask as a peer would. Then the answer comes after any write of the file that is on its way to the disk.
+      // Send a request to the local replica, so that the answer comes after any write of the file that is waiting for the disk.
       const { fetched } = await peers.call(maps.self, configuration.number, { fetch: { path, random } }, QUORUM_PATIENCE_MS);
       const isHeld = fetched?.held === true;
       if (isHeld ? checksumOf(fetched.content) === version.checksum : brings === "damaged") continue;
@@ -196,7 +196,7 @@ export class Reconciler {
     }
   }
 
-  /** Undefined if the bytes were fetched and written. */
+  /** Fetches a version's inline bytes from another replica and stores them. Returns the failure, or undefined on success. */
   async #fetch(
     path: Path,
     configuration: Configuration,

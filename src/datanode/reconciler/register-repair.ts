@@ -50,7 +50,7 @@ type Left = readonly CopyFault[];
 const MISSING_BYTES = "the bytes are missing";
 const BAD_BYTES = "the bytes do not match their checksum";
 
-/** A file that is being written is checked later. These say how many times, and how long, to wait for the write. */
+/** The check waits for writes of the file to end. These are the number of times that it polls, and the interval. */
 const WRITING_LOOKS = 20;
 const WRITING_LOOK_MS = 25;
 
@@ -65,7 +65,9 @@ export class RegisterRepair {
     this.#configuration = configuration;
   }
 
-  /** `deep`: compares the head with those of the other replicas, even if it looks right. */
+  /**
+   * Checks and repairs the register. With `deep`, it compares the head with those of the other replicas even if it looks right.
+   */
   async run(deep: boolean): Promise<Left> {
     return [...(await this.#value(deep)), ...(await this.#contents())];
   }
@@ -82,17 +84,20 @@ export class RegisterRepair {
     if (this.#isBehind(newest)) return await this.#takeNewer(newest);
     const why = damage ?? (compares ? this.#outvoted(others) : undefined);
     if (why !== undefined) return await this.#replaceHead(others, why);
-    // Too few may have answered to outvote a head that is known to be wrong. It is right if another replica has the same one.
+    // Too few replicas may have answered to outvote a head that was found wrong before. It is right if another replica agrees.
     return this.#agreeing(others) > 0 ? [] : this.#open("head");
   }
 
-  /** Nobody can say now whether the value here is outdated or differs. If it did before, it still does. */
+  /** The faults that remain if no other replica answers. A value that was outdated or different before is assumed to still be. */
   #withoutOthers(damage: string | undefined): Left {
     if (damage !== undefined) return [this.#raise("head", damage)];
     return replicasOf(this.#configuration).length === 1 ? [] : this.#open("head", "version");
   }
 
-  /** A missing value is not a fault if a migration brings it, if it was erased here, or if its write is still under way. */
+  /**
+   * Fetches a newer value from another replica. Its absence here is not a fault if a migration will copy it, if it was erased
+   * here, or if its write is still in progress.
+   */
   async #takeNewer(newer: OtherCopy): Promise<Left> {
     if (this.#isJoining) return [];
     if ((await absenceHere(this.#parts, { path: this.#path, peer: newer.node, ballot: newer.ballot })) === "erased") return [];
@@ -113,7 +118,7 @@ export class RegisterRepair {
     return compareBallots(ballot, this.#accepted.ballot) > 0;
   }
 
-  /** How many of the others hold the same value with the same bytes. */
+  /** The number of other replicas that hold the same ballot and the same head. */
   #agreeing(others: readonly OtherCopy[]): number {
     const { ballot, head } = this.#accepted;
     return others.filter((other) => sameBallot(other.ballot, ballot) && Buffer.compare(other.head, head) === 0).length;
@@ -142,8 +147,9 @@ export class RegisterRepair {
   // ------------------------------------------------------------------------------------------------------ contents
 
   /**
-   * The bytes of the current version arrive with the head, so if they are missing, they were lost. Those of an earlier version
-   * may never have arrived, because a write needs only W replicas. That is a fault only if they cannot be fetched.
+   * Verifies and restores the inline bytes of all versions. Those of the current version arrive with the head, so if they are
+   * missing, they were lost. Those of an earlier version may never have arrived, because a write needs only W replicas. That is a
+   * fault only if they cannot be fetched.
    */
   async #contents(): Promise<Left> {
     const current = readableHead(this.#accepted.head)?.current.operation.random;
@@ -171,7 +177,9 @@ export class RegisterRepair {
     return fault;
   }
 
-  /** Ends the alarm of a repaired fault at once, because the rest of the check may fail. */
+  /**
+   * Returns the fault unless it is repaired. A repaired fault's alarm is cleared at once, because the rest of the check may fail.
+   */
   #leftOf(fault: CopyFault, isRepaired: boolean): Left {
     if (isRepaired) this.#parts.copyFaults.repaired(fault);
     return isRepaired ? [] : [fault];

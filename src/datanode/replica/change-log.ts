@@ -34,7 +34,10 @@ export class ChangeLog {
     this.#health = health;
   }
 
-  /** `heard`: what was heard of another disk, if the caller asks for it. */
+  /**
+   * Answers a request for the log's current sequence number. `heard` is this node's record of another disk, if that was
+   * requested.
+   */
   sequence(heard?: HeardDisk, full = false): AnswerBody {
     const { generation, incarnation } = this.#maps;
     return { sequence: { diskId: this.#diskId, current: this.#store.sequence, generation, life: incarnation, heard, full } };

@@ -1,4 +1,4 @@
-/** The entries of a replica's queue, and the writes that one batch of them stages (replica.ts). */
+/** The types of the requests in a replica's commit queue, and the batch that collects their writes for one commit. */
 import { NO_BYTES } from "../../base/bytes.ts";
 import type { Path } from "../../base/ids.ts";
 import type { AcceptWrite, ContentWrite, ErasedFile, ErasureWrite, NodeWrites, Trim } from "../../datanode-ports.ts";
@@ -13,34 +13,37 @@ export type Reply = (answer: AnswerBody) => void;
 /** A value that is known to be chosen, fetched from a peer. `configuration` is the one in which the peer was asked (P15). */
 export type Learned = Omit<AcceptWrite, "chosen"> & {
   readonly configuration: number;
-  /** The copy at this ballot is damaged here and is replaced by the same value (one ballot, one value: I3). */
+  /** Whether the local copy at this ballot is damaged, and is overwritten with the same value (a ballot has one value, I3). */
   readonly repairs?: boolean;
 };
 
-/** Bytes of a version in the accepted head, and the configuration in which they were requested. */
+/** Inline bytes that replace missing or damaged ones, with the number of the configuration in which they were fetched. */
 export type Filling = ContentWrite & { readonly configuration: number };
 
-/** What absent files of a partition have forgotten (P14, P16). `number` is the partition's configuration. */
+/**
+ * Tells a new replica which operations the erased files of a partition have forgotten (P14, P16). `number` is the number of the
+ * partition's configuration.
+ */
 export interface Remembering {
   readonly partition: number;
   readonly number: number;
   readonly forgotten: number;
 }
 
-/** An erase (P14). `configuration` is the number of the configuration in which it was requested. */
+/** A request to erase a tombstone (P14). `configuration` is the number of the configuration in which it was sent. */
 export type Erasing = Erase & { readonly configuration: number };
 
 interface Asked<Kind extends string, Request> {
   readonly kind: Kind;
   readonly request: Request;
-  /** See RequestBody. */
+  /** The request's `traceparent`, if it is traced. */
   readonly trace?: string | undefined;
   readonly reply: Reply;
 }
 
 interface NodeWrite {
   readonly kind: "write";
-  /** Called when the entry is executed, because what must be written may depend on the writes before it. */
+  /** Returns the writes. It is called when the entry is executed, because they may depend on earlier writes. */
   readonly writes: () => Partial<NodeWrites>;
   /** Called when the entry is durable, before any answer is sent. */
   readonly committed: (() => void) | undefined;
@@ -72,7 +75,7 @@ export function entryOf({ accept, prepare, read, fetch, trace }: RequestBody, re
 export interface Accepted {
   readonly ballot: Ballot;
   readonly head: Uint8Array;
-  /** Whether it is known to be chosen, from the disk or from a hint. */
+  /** Whether the value is known to be chosen, either from its stored row or from a coordinator's hint. */
   readonly chosen: boolean;
 }
 
@@ -89,12 +92,14 @@ export class CommitBatch {
   readonly waiting: { readonly entry: Entry; readonly answer: AnswerBody }[] = [];
   ceiling: number | undefined;
 
-  /** Raises the durable ceiling in this commit if `promised` is not below it (P3). */
+  /**
+   * Raises the stored upper bound of this node's ballot counters (the ceiling, P3) in this commit, if `promised` has reached it.
+   */
   raiseAbove(counter: BallotCounter, promised: number): void {
     if (promised >= counter.ceiling) this.ceiling = Math.max(this.ceiling ?? 0, counter.ceilingFor(promised));
   }
 
-  /** The ids of some operations whose versions it writes, for the log. */
+  /** The ids of some of the operations whose versions this batch writes. They are logged if the commit is slow. */
   get operations(): readonly string[] {
     const first = this.accepts.slice(0, OPERATIONS_LOGGED_MAX);
     return first.flatMap(({ operationId, earlier = [] }) => [...earlier.map((one) => one.operationId), operationId]);

@@ -6,9 +6,9 @@ import { COMMIT_REQUESTS_MAX, KIB, MIB } from "../../limits.ts";
 import { storedBytes } from "../../wire/stored-bytes.ts";
 import { type Entry, writtenBy } from "./commit-batch.ts";
 
-/** Requests that wait for the next batches of a replica. Further ones are refused with OVERLOADED. */
+/** The maximum number of requests that wait for a commit. Further requests are refused with OVERLOADED. */
 const REPLICA_QUEUE_MAX = 64 * KIB;
-/** Heads and inline bytes of the waiting requests. A stalled disk must not fill the memory with new writes. */
+/** The maximum size of the heads and inline bytes that wait for a commit, so that a stalled disk cannot exhaust the memory. */
 export const REPLICA_QUEUE_BYTES_MAX = 128 * MIB;
 
 export class CommitQueue {
@@ -51,7 +51,7 @@ export class CommitQueue {
   }
 }
 
-/** The bytes of the accept. All other parts of an entry are small. */
+/** The memory that an entry takes. Only accepts count, because all other entries are small. */
 function bytesOf(entry: Entry): number {
   return entry.kind === "accept" ? storedBytes(entry.request) : 0;
 }

@@ -55,7 +55,7 @@ export class EraseExecutor {
     batch.waiting.push({ entry, answer: { erased: { ready: true } } });
   }
 
-  /** Copies what the old replicas of the partition have forgotten of absent files. */
+  /** Stores which operations the partition's erased files have forgotten, as reported by its previous replicas (P16). */
   remember(entry: Entry, { partition, number, forgotten }: Remembering, batch: CommitBatch): void {
     if (this.#maps.numberOfPartition(partition) !== number)
       throw new QdfsError("CONFIGURATION_STALE", `the configuration of partition ${partition} has changed in the meantime`);

@@ -58,7 +58,7 @@ export class Executor {
     this.#acceptor = new Acceptor(counter, undefined, (path) => this.#erasureAt(path));
   }
 
-  /** The committed accepted value, and whether it is known to be chosen. */
+  /** The file's accepted value as of the last commit, and whether it is known to be chosen. */
   accepted(path: Path): Accepted {
     return this.#store.register(path) ?? NOTHING;
   }
@@ -71,7 +71,9 @@ export class Executor {
     }
   }
 
-  /** If an entry fails, for example because a stored head does not decode, the others are not affected. */
+  /**
+   * Executes one request of a batch. If it fails, for example because a stored head does not decode, the others are not affected.
+   */
   execute(entry: Entry, batch: CommitBatch): void {
     try {
       this.#dispatch(entry, batch);
@@ -116,7 +118,7 @@ export class Executor {
     }
   }
 
-  /** The accepted value, including what this batch has staged. */
+  /** The file's accepted value, including the uncommitted writes of this batch. */
   #view(path: Path, batch: CommitBatch): Accepted {
     return batch.staged.get(path) ?? this.accepted(path);
   }
@@ -185,7 +187,7 @@ export class Executor {
     const { path, operationId } = content;
     this.#checkForce(path, configuration);
     const accepted = this.#view(path, batch);
-    // Bytes of a version that the head has dropped by now would never be deleted.
+    // Store the bytes only if the head still names their version. Otherwise nothing would ever delete them.
     if (!isAbsent(accepted.ballot) && this.#trimmer.names(path, accepted.head, operationId)) {
       batch.contents.push(content);
       batch.staged.set(path, accepted); // marks the file as being written
@@ -202,7 +204,8 @@ export class Executor {
   }
 
   /**
-   * For an absent file, `forgotten` comes from the erased tombstones of its partition (P14). Any other file has it in its head.
+   * Builds the answer to a successful prepare. For an absent file, `forgotten` comes from the erased tombstones of its partition
+   * (P14). Any other file has that value in its head.
    */
   promised(path: Path, { ballot, head, chosen }: Accepted): AnswerBody {
     const { forgotten } = this.#erasureAt(path);

@@ -34,7 +34,7 @@ import { VersionTrimmer } from "./version-trimmer.ts";
 
 const NO_SPANS: readonly Span[] = [];
 
-/** The batch of requests that only read. Nothing is ever staged in it. */
+/** A shared, empty batch for executing read-only requests. Nothing is ever staged in it. */
 const LOOK = new CommitBatch();
 
 /** Commits that take longer are logged, with the operations that had to wait. */
@@ -46,7 +46,7 @@ export interface ReplicaParts {
   readonly counter: BallotCounter;
   readonly maps: ReplicaMaps;
   readonly onFatal: (error: unknown) => void;
-  /** Returns what the next commit should also write. */
+  /** Returns additional writes for the next commit, which are not worth a commit of their own. */
   readonly alongside?: () => Partial<NodeWrites> | undefined;
 }
 
@@ -59,7 +59,7 @@ export class Replica {
   /** The batch that is being committed. */
   #committing: CommitBatch | undefined;
   readonly #betweenCommits: (() => void)[] = [];
-  /** Hints that arrived before their accept was committed. They are tried again after each commit. */
+  /** Hints that a value is chosen, which arrived before its accept was committed. They are applied again after each commit. */
   #early: Chosen[] = [];
   readonly #trimmer: VersionTrimmer;
   readonly #watchers = new Set<() => void>();
@@ -103,31 +103,32 @@ export class Replica {
     return this.#durable((reply) => ({ kind: "fill", request: filling, reply }));
   }
 
-  /** P14. The reply says whether this replica is ready, or has erased the tombstone. */
+  /** Executes one round of erasing a tombstone (P14). The reply says whether this replica is ready for that, or has erased it. */
   erase(erasing: Erasing, reply: Reply): void {
     this.#enqueue({ kind: "erase", request: erasing, reply });
   }
 
-  /** What this replica has erased in a partition (P14). */
+  /** This replica's summary of the tombstones that it has erased in a partition (P14). */
   erasureOf(partition: number): Erasure {
     return this.#executor.erasures.of(partition);
   }
 
-  /** Stores what the old replicas of a partition have forgotten of absent files (P16). */
+  /** Stores which operations a partition's erased files have forgotten, as reported by its previous replicas (P16). */
   remember(remembering: Remembering): Promise<void> {
     return this.#durable((reply) => ({ kind: "remember", request: remembering, reply }));
   }
 
   /**
-   * Makes node-level writes (chunk rows, the map, cursors) durable in the next commit. A function decides what to write when its
-   * turn has come. `committed` is called when the writes are durable, before any answer that depends on them is sent.
+   * Makes node-level writes (chunk rows, the map, cursors) durable in the next commit. If `writes` is a function, it is called
+   * when the entry is executed. `committed` is called when the writes are durable, before any answer that depends on them is
+   * sent.
    */
   write(writes: Partial<NodeWrites> | (() => Partial<NodeWrites>), committed?: () => void): Promise<void> {
     const decided = typeof writes === "function" ? writes : () => writes;
     return this.#durable((reply) => ({ kind: "write", writes: decided, committed, reply }));
   }
 
-  /** A hint that `ballot` is chosen for the file. */
+  /** Takes a coordinator's hint that the file's value at `ballot` is chosen. */
   chosen(hint: Chosen): void {
     if (!this.#choose(hint) && this.#scheduled && this.#early.length < COMMIT_REQUESTS_MAX) this.#early.push(hint);
   }
@@ -147,12 +148,15 @@ export class Replica {
     return true;
   }
 
-  /** The scrub has found a file with this head and the rows of these operations. A later commit deletes what is left over. */
+  /**
+   * Called by the scrub with a file's head, and the operations whose inline bytes are stored. A later commit deletes the bytes
+   * that the head no longer names.
+   */
   found(path: Path, head: Uint8Array, held: readonly string[]): void {
     this.#trimmer.found(path, head, held);
   }
 
-  /** The committed accepted value, and whether it is known to be chosen. */
+  /** The file's accepted value as of the last commit, and whether it is known to be chosen. */
   accepted(path: Path): Accepted {
     return this.#executor.accepted(path);
   }
@@ -178,15 +182,15 @@ export class Replica {
     await this.#running;
   }
 
-  /** Calls `run` now, or after the commit under way. For functions that read more than single files from the store. */
+  /** Calls `run` now, or after the running commit. Use it to read more than single files from the store. */
   betweenCommits(run: () => void): void {
     if (this.#committing === undefined) run();
     else this.#betweenCommits.push(run);
   }
 
   /**
-   * Calls `read` between two commits and returns its result. The event loop turns first, so that the pages of a long scan do not
-   * block it.
+   * Calls `read` between two commits and returns its result. It yields to the event loop first, so that a long scan of many pages
+   * does not block other work.
    */
   readBetweenCommits<T>(read: () => T): Promise<T> {
     return new Promise((resolve, reject) => {
@@ -206,7 +210,7 @@ export class Replica {
     return this.#queue.size;
   }
 
-  /** Raises the durable ceiling so that the counter can issue ballots (P3). */
+  /** Raises the stored upper bound of this node's ballot counters (the ceiling, P3), so that it can issue more ballots. */
   async raiseCeiling(): Promise<void> {
     await this.write({ ceiling: this.#counter.ceilingFor(this.#counter.ceiling) });
   }
@@ -244,7 +248,7 @@ export class Replica {
     const run = (): void => {
       this.#running = this.#run().catch(this.#onFatal);
     };
-    // A commit blocks the event loop. Answers that are ready leave first.
+    // A commit blocks the event loop, so the answers that are ready are sent first.
     timers.soon(() => timers.soon(run));
   }
 
@@ -319,7 +323,7 @@ export class Replica {
     }
   }
 
-  /** Commits trims alone, because they free space and must not wait for writes that need it. */
+  /** Commits only the deletions of old inline bytes, because they free space and must not fail with writes that need space. */
   #trimAlone(batch: CommitBatch, { trims }: NodeWrites): void {
     this.#trimmer.again(trims);
     if (trims.length === 0 || batch.accepts.length === 0) return;
@@ -337,7 +341,7 @@ export class Replica {
   }
 }
 
-/** A commit is a step of every traced request that waits for it. */
+/** Begins a tracing span of the commit for each traced request that waits for it. */
 function commitSpans(tracer: Tracer | undefined, { waiting }: CommitBatch): readonly Span[] {
   if (tracer === undefined) return NO_SPANS;
   return waiting.flatMap(({ entry: { trace } }) => {

@@ -10,7 +10,7 @@ import { KIB } from "../../limits.ts";
 import type { Log } from "../../ports.ts";
 import { operationsNamed, versionsNamed } from "../../wire/head-summary.ts";
 
-/** Overwritten files that a replica remembers, to trim old versions when the new one is known to be chosen. */
+/** The maximum number of overwritten files that a replica remembers until their new value is known to be chosen. */
 const SUPERSEDED_MAX = 64 * KIB;
 
 export class VersionTrimmer {
@@ -24,31 +24,31 @@ export class VersionTrimmer {
     this.#log = log;
   }
 
-  /** A new head has replaced another one. */
+  /** Call this when a file's head is replaced, because the new head may name fewer versions. */
   replaced(path: Path, before: Uint8Array, after: Uint8Array): void {
     if (mayDrop(before, after)) this.#wait(path);
   }
 
-  /** The accepted value of the file is known to be chosen. */
+  /** Call this when the file's accepted value becomes known to be chosen. */
   chosen(path: Path): void {
     if (this.#waiting.delete(path)) this.#trimmable.add(path);
   }
 
   /**
-   * `held`: the operations whose rows are on the disk. A crash may have left rows of versions that the head no longer names.
-   * Without this they would stay until the file changes.
+   * Checks a file that the scrub has read. `held` lists the operations whose inline bytes are on disk. A crash may have left
+   * bytes of versions that the head no longer names, which would otherwise stay until the file changes.
    */
   found(path: Path, head: Uint8Array, held: readonly string[]): void {
     const kept = this.#kept(path, head);
     if (kept !== undefined && !held.every((operationId) => kept.includes(operationId))) this.#trimmable.add(path);
   }
 
-  /** The commit with these trims has failed. They are tried again. */
+  /** Queues these deletions again, because their commit has failed. */
   again(trims: readonly Trim[]): void {
     for (const { path } of trims) this.#trimmable.add(path);
   }
 
-  /** The inline bytes that chosen heads no longer name. */
+  /** Returns the pending deletions of inline bytes that chosen heads no longer name, and forgets them. */
   takeTrims(): Trim[] {
     const trims: Trim[] = [];
     for (const path of this.#trimmable) {
@@ -77,7 +77,7 @@ export class VersionTrimmer {
     }
   }
 
-  /** Remembers a file, up to a limit. Files that are dropped here are trimmed at their next change. */
+  /** Remembers a file until its value is chosen. If the limit makes it forget a file, that file is trimmed at its next change. */
   #wait(path: Path): void {
     this.#waiting.add(path);
     if (this.#waiting.size <= SUPERSEDED_MAX) return;

@@ -15,7 +15,9 @@ import type { NodeStore, NodeWrites } from "../../datanode-ports.ts";
 import type { DiskWitness, Runtime } from "../../ports.ts";
 import type { ClusterMap, HeardDisk, Hello, Run } from "../../wire/messages.ts";
 
-/** Minimum time between two commits that also store what was heard. Each of them writes one more page to the log. */
+/**
+ * The minimum interval between commits that also store the records of other disks. Each of those writes one more database page.
+ */
 const KEEP_EVERY_MS = 1_000;
 
 /**
@@ -30,9 +32,9 @@ export function beginIncarnation(store: NodeStore, id: string): readonly Run[] {
 
 export interface WitnessOptions {
   readonly map: () => ClusterMap;
-  /** Undefined: the cluster is open. */
+  /** The key that signs this disk's commit count. Undefined in a cluster without authentication. */
   readonly key: CountKey | undefined;
-  /** Called when another DataNode refuses this disk, and is right. */
+  /** Called when another DataNode refuses this disk for a valid reason. */
   readonly onRefused: (error: QdfsError) => void;
 }
 
@@ -59,7 +61,7 @@ export class Witness implements DiskWitness {
     for (const heard of store.diskState.heard) this.#heard.set(heard.node, { ...heard });
   }
 
-  /** From now on, the others record this incarnation (P33). */
+  /** Call this when the node begins to serve. From then on, the other DataNodes record this incarnation of its disk (P33). */
   serve(): void {
     this.#isServing = true;
   }
@@ -68,7 +70,7 @@ export class Witness implements DiskWitness {
     return this.#isServing ? this.#store.commits : 0;
   }
 
-  /** What was heard of the disk of this DataNode. */
+  /** This node's record of another DataNode's disk: its last known incarnation and commit count. */
   about(node: NodeNumber): HeardDisk | undefined {
     return this.#heard.get(node);
   }
@@ -147,14 +149,14 @@ export class Witness implements DiskWitness {
     this.#runtime.log.warn(`${nodeName(by)} refuses this disk, but cannot prove that it is right`, { why: error.message });
   }
 
-  /** Forgets what was heard, because all disks were restored from a snapshot. */
+  /** Forgets the records of all other disks, because the cluster's disks were restored from a snapshot. */
   forget(): void {
     this.#heard.clear();
     this.#isNew = true;
     this.#keptMs = Number.NEGATIVE_INFINITY;
   }
 
-  /** What the next commit should also write. Undefined if nothing. */
+  /** The changed records of other disks, for the next commit to store. Undefined if none are due. */
   toKeep(): Partial<NodeWrites> | undefined {
     const nowMs = this.#runtime.clock.monotonicMs();
     if (nowMs - this.#keptMs < KEEP_EVERY_MS) return undefined;
