@@ -458,6 +458,23 @@ test("the scrub resumes after a restart, and starts over when its period has pas
   expect((await report()).pass).toBe(pass + 2);
 });
 
+test("under constant client load the scrub pauses, but resumes early enough to end within its period", async () => {
+  const { cluster, client } = await made();
+  const { scrub } = cluster.member(1).node.repairs;
+  const { pass } = scrub.state;
+  const isUnderWay = () => scrub.state.pass === pass || scrub.state.finishedAtMs === 0;
+  let wasPaused = false;
+  cluster.runtime.advance(SCRUB_PERIOD_MS - 6_000);
+  for (let reads = 0; isUnderWay() && reads < 3_000; reads += 1) {
+    await cluster.until(client.stat(PATH));
+    cluster.runtime.advance(8);
+    wasPaused ||= scrub.isPaused;
+  }
+  expect([wasPaused, isUnderWay()]).toEqual([true, false]);
+  // A large store needs half of the period from here on.
+  expect(scrub.state.finishedAtMs - scrub.state.startedAtMs).toBeLessThan(SCRUB_PERIOD_MS / 2);
+});
+
 test("a second request for a chunk that is being fetched waits for the same copy", async () => {
   const { cluster, client } = await made();
   await cluster.until(client.put("/big", big(7)));

@@ -34,8 +34,10 @@ import type { Replica } from "../replica/replica.ts";
 import type { Stripes } from "../stripes/stripes.ts";
 import { formatScrubState, newPass, parseScrubState, type ScrubState } from "./scrub-state.ts";
 
-/** A pass aims to finish after this share of the period. Until then it yields to client load; afterwards it keeps its pace. */
+/** The scrub's rate is chosen so that a pass takes this share of the period. */
 const SCRUB_AIM_SHARE = 0.5;
+/** A pass pauses for clients only during this first share of the period, so that it ends in time even under constant load. */
+const SCRUB_PAUSE_SHARE = 0.4;
 /** Bounds of the scrub rate, bytes per second. A small store is soon done, and a disk reads ten times the maximum. */
 const SCRUB_RATE_MIN_BYTES = 1 * MIB;
 const SCRUB_RATE_MAX_BYTES = 32 * MIB;
@@ -140,7 +142,7 @@ export class Scrub {
     if (this.#state === undefined) return 1;
     if (this.#state.forced) return SCRUB_BUSY_SHARE;
     const elapsedMs = this.#parts.runtime.clock.wallMs() - this.#state.startedAtMs;
-    return elapsedMs >= 0 && elapsedMs < this.#parts.periodMs * SCRUB_AIM_SHARE ? 0 : 1;
+    return elapsedMs >= 0 && elapsedMs < this.#parts.periodMs * SCRUB_PAUSE_SHARE ? 0 : 1;
   }
 
   /** Call this regularly. It begins a pass when one is due, and continues one that a restart interrupted. */
