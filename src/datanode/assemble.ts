@@ -104,7 +104,7 @@ export function assemble(given: DataNodeParts): Assembled {
     report: (wasHeard) => node.metrics.report(node.housekeeping.freeBytes, wasHeard),
     end: (error) => node.startup.end(error),
   };
-  const node: Assembled = withServices(withUpkeep(withRegisters(given, upward)));
+  const node: Assembled = withServices(withBackgroundWork(withRegisters(given, upward)));
   node.maps.onBehind(() => node.mapRefresh.seek());
   node.maps.onDisplaced(upward.end);
   node.maps.onForged((from) => {
@@ -124,7 +124,7 @@ function withRegisters(given: DataNodeParts, { adopt, follow, submit, report, en
   // The map on disk is in force. The one from the admission is adopted like any other (P5).
   const maps = new AdoptedMap(self, store.diskState.map ?? given.map, mapDisk, store.diskState.followed);
   const witness = new Witness(runtime, store, self, { map: () => maps.map, key: given.countKey, onRefused: end });
-  const replica = new Replica({ runtime, store, counter, maps, onFatal, alongside: () => witness.toKeep() });
+  const replica = new Replica({ runtime, store, counter, maps, onFatal, alongside: () => witness.pendingWrites() });
 
   const heartbeats = new Heartbeats(runtime, supernodes, maps, joined, report, end);
   const own = { node: self, version, diskId, storeLevel: given.joined.storeLevel };
@@ -137,7 +137,7 @@ function withRegisters(given: DataNodeParts, { adopt, follow, submit, report, en
 }
 
 /** Builds the layer of chunks, stripes, repair, garbage collection and migration. */
-function withUpkeep(below: ReturnType<typeof withRegisters>) {
+function withBackgroundWork(below: ReturnType<typeof withRegisters>) {
   const alarms = new Alarms(below.runtime.log);
   const health = { alarms, copyFaults: new CopyFaults(alarms), load: new LoadMeter(below.runtime.clock) };
   const clientLoad = new LoadMeter(below.runtime.clock);
@@ -165,7 +165,7 @@ function withUpkeep(below: ReturnType<typeof withRegisters>) {
 }
 
 /** The parts that answer requests, run periodic work, and start and end the node. */
-function withServices(node: ReturnType<typeof withUpkeep>) {
+function withServices(node: ReturnType<typeof withBackgroundWork>) {
   const { runtime, store, replica, diskId, maps, witness, repairs, onFatal } = node;
   const maintenance = new Maintenance(node);
   const dispatcher = new Dispatcher({

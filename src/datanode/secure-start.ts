@@ -92,7 +92,12 @@ export class Trust {
  * before this DataNode got new keys, and the node would then ignore all genuine maps.
  * @throws QdfsError DISK_REFUSED
  */
-export async function requireOlder(stored: ClusterMap, runtime: Runtime, supernodes: SuperNodes, path: string): Promise<void> {
+export async function requireUnforgedMap(
+  stored: ClusterMap,
+  runtime: Runtime,
+  supernodes: SuperNodes,
+  path: string,
+): Promise<void> {
   const { map } = await patiently(runtime, () => supernodes.call((supernode) => supernode.getMap()));
   const end = { run: followedIncarnation(stored, undefined), commits: stored.version };
   const isOlder =

@@ -31,12 +31,12 @@ import { headCodec } from "../wire/codec.ts";
 import type { JoinRequest } from "../wire/messages.ts";
 import { DataNode } from "./datanode.ts";
 import { followedIncarnation, generationOf } from "./membership/adopted-map.ts";
-import { advised } from "./membership/enrollment.ts";
+import { withOperatorAdvice } from "./membership/enrollment.ts";
 import { admit } from "./membership/joining.ts";
-import { reachableHost, refuseHidden } from "./membership/own-address.ts";
+import { reachableHost, requireReachableHost } from "./membership/own-address.ts";
 import { knownSuperNodes, SuperNodes } from "./membership/supernodes.ts";
 import { beginIncarnation } from "./replica/witness.ts";
-import { keysOf, requireOlder, Trust } from "./secure-start.ts";
+import { keysOf, requireUnforgedMap, Trust } from "./secure-start.ts";
 import { StartupGate } from "./startup-gate.ts";
 
 const NEWEST_AMONG = 100;
@@ -109,8 +109,8 @@ export async function serveDataNode(options: DataNodeOptions): Promise<ServedDat
     const known = knownSuperNodes(store);
     const asked = options.isGuess && known.length > 0 ? [] : (token?.addresses ?? options.supernodes);
     const member = store.diskState.map?.nodes.find(({ number }) => number === dataDir.identity.node)?.grpc;
-    const whereabouts = { ...options, supernodes: [...asked, ...known], member, alone: dataDir.isAlone };
-    await refuseHidden(ownHosts, whereabouts);
+    const addressOptions = { ...options, supernodes: [...asked, ...known], member, alone: dataDir.isAlone };
+    await requireReachableHost(ownHosts, addressOptions);
     const keys = await keysOf(runtime, token, dataDir, store.diskState.map);
     const audit = openAuditLog(runtime, dataDir, keys?.server, options.audit);
     undo.push(() => audit?.close());
@@ -132,8 +132,8 @@ export async function serveDataNode(options: DataNodeOptions): Promise<ServedDat
     undo.push(() => grpc.stop());
 
     const supernodes = new SuperNodes(runtime, new HttpControlDialer(runtime, credentials), asked, known);
-    if (doubted !== undefined) await requireOlder(doubted, runtime, supernodes, dataDir.path);
-    const reachable = await reachableHost(runtime, ownHosts, whereabouts);
+    if (doubted !== undefined) await requireUnforgedMap(doubted, runtime, supernodes, dataDir.path);
+    const reachable = await reachableHost(runtime, ownHosts, addressOptions);
     const at = (listening: string): string => formatAddress(reachable, parseAddress(listening).port);
     const addresses = { grpc: options.advertise ?? at(grpcAddress), http: options.advertiseHttp ?? at(http.address) };
     const joined = { ...joinRequestOf(options, dataDir, store), ...addresses, runs: incarnations };
@@ -163,7 +163,7 @@ export async function serveDataNode(options: DataNodeOptions): Promise<ServedDat
       audit,
       callers: gate?.callers,
       anonymousCallers: () => gate?.anonymousCallers ?? [],
-      onFatal: (error) => endProcess(advised(error)),
+      onFatal: (error) => endProcess(withOperatorAdvice(error)),
       onMap: (map) => {
         trust.know(map);
         http.recheck();
@@ -195,7 +195,7 @@ export async function serveDataNode(options: DataNodeOptions): Promise<ServedDat
     };
   } catch (error) {
     for (const step of undo.reverse()) step();
-    throw advised(error);
+    throw withOperatorAdvice(error);
   }
 }
 

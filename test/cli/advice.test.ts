@@ -7,7 +7,7 @@ import { withOrigins } from "../../src/cli/config/configure.ts";
 import { supernodeIn } from "../../src/cli/config/token-file.ts";
 import { withBareHost } from "../../src/cli/entry/slips.ts";
 import { formatDiskRefusal } from "../../src/cluster/lineage.ts";
-import { advised } from "../../src/datanode/membership/enrollment.ts";
+import { withOperatorAdvice } from "../../src/datanode/membership/enrollment.ts";
 
 const TOKEN = formatToken({ fingerprint: Buffer.alloc(16, 1), seed: Buffer.alloc(16, 2), addresses: ["[::1]:7000", "db:7000"] });
 const HOST = { flag: "--host", value: ["127.0.0.1"], origin: () => "qdfs.toml:1" };
@@ -51,7 +51,7 @@ test("--host takes an IPv6 address in brackets", () => {
 test.each([keyRefusalOf("0123"), keyRefusalOf(""), otherCluster("10.0.0.9:7000")])(
   "a DataNode that is denied access is not told to log in (%#)",
   (error) => {
-    const { message } = advised(advised(error));
+    const { message } = withOperatorAdvice(withOperatorAdvice(error));
     expect(message).toBe(`${error.message.split(". ")[0]}. This DataNode needs a new token from \`qdfs token create --node\``);
   },
 );

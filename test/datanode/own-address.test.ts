@@ -1,7 +1,7 @@
 /** The address under which servers take part, on machines with several addresses or none. */
 import { expect, test } from "bun:test";
 import { QdfsError } from "../../src/base/errors.ts";
-import { reachableHost, refuseHidden } from "../../src/datanode/membership/own-address.ts";
+import { reachableHost, requireReachableHost } from "../../src/datanode/membership/own-address.ts";
 import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
 import { checkReachable, reachableHost as superNodeHost } from "../../src/supernode/own-address.ts";
 import { codeFrom, refusalOf } from "../refusal.ts";
@@ -39,10 +39,10 @@ test("a DataNode on a wildcard waits until the name of the SuperNode is known", 
 
 test("a new DataNode on loopback is refused if the SuperNode is on another machine, unless it says where it is reached", async () => {
   const hidden = { ...NEW, host: "127.0.0.1" };
-  expect(await codeFrom(refuseHidden(machine([A], A), hidden))).toBe("BAD_USAGE");
-  await refuseHidden(machine([A, B], A, B), hidden);
-  await refuseHidden(machine([A], A), { ...hidden, advertise: "proxy.example:7101" });
-  await refuseHidden(machine([A], A), { ...hidden, member: "127.0.0.1:7101" });
+  expect(await codeFrom(requireReachableHost(machine([A], A), hidden))).toBe("BAD_USAGE");
+  await requireReachableHost(machine([A, B], A, B), hidden);
+  await requireReachableHost(machine([A], A), { ...hidden, advertise: "proxy.example:7101" });
+  await requireReachableHost(machine([A], A), { ...hidden, member: "127.0.0.1:7101" });
 });
 
 test("a SuperNode on a wildcard keeps its address, or takes the only one, and does not guess among several", () => {

@@ -27,7 +27,7 @@ export async function enroll(
 }
 
 /** Rewrites the advice in an error about this DataNode's key, because `qdfs login` is for users and cannot help a server. */
-export function advised(error: unknown): unknown {
+export function withOperatorAdvice(error: unknown): unknown {
   if (codeOf(error) !== "ACCESS_DENIED") return error;
   const why = withoutLoginAdvice(messageOf(error));
   const advice = "This DataNode needs a new token from `qdfs token create --node`";

@@ -12,14 +12,14 @@ import { SUPERNODE_HEDGE_MS } from "../../routing/inquiry.ts";
 import type { HeartbeatRequest, JoinRequest, NodeLoad } from "../../wire/messages.ts";
 import { Worker } from "../../workers/worker.ts";
 import type { AdoptedMap } from "./adopted-map.ts";
-import { advised } from "./enrollment.ts";
+import { withOperatorAdvice } from "./enrollment.ts";
 import { isForeignServer, type SuperNodes } from "./supernodes.ts";
 
 /** The report that a node sends with every heartbeat. */
 export type NodeReport = Omit<HeartbeatRequest, "clusterId" | "mapVersion" | "mapGeneration" | "life" | "format" | "leaving">;
 
 /** Whether the SuperNode has permanently refused this node. In a secure cluster, a removed DataNode's key is simply unknown. */
-function isExpelled(error: QdfsError): boolean {
+function isPermanentRefusal(error: QdfsError): boolean {
   return error.code === "DISK_REFUSED" || (error.code === "ACCESS_DENIED" && !isForeignServer(error));
 }
 
@@ -101,16 +101,17 @@ export class Heartbeats {
       const answer = await this.#supernodes.call((supernode) => supernode.heartbeat(request), SUPERNODE_HEDGE_MS);
       this.loads = answer.loads;
       if (answer.map !== null) await this.#maps.adopt(answer.map);
-      if (!leaving && this.#isTakenForMoved()) await this.#joinAgain();
+      if (!leaving && this.#hasWrongAddressInMap()) await this.#joinAgain();
       else if (!leaving && this.#lost && this.#isWithoutHost()) await this.#joinAgain();
       if (this.#lost) this.#runtime.log.info("the SuperNode is back");
       this.#lost = false;
     } catch (error) {
       if (!(error instanceof QdfsError)) throw error;
-      if (isExpelled(error)) this.#onFatal(error);
+      if (isPermanentRefusal(error)) this.#onFatal(error);
       if (error.code === "NOT_ALLOWED" && !leaving) void this.announceIncarnation();
       if (this.#lost && !leaving) void this.#askPeer();
-      if (!this.#lost) this.#runtime.log.warn("the heartbeat to the SuperNode failed", { why: messageOf(advised(error)) });
+      if (!this.#lost)
+        this.#runtime.log.warn("the heartbeat to the SuperNode failed", { why: messageOf(withOperatorAdvice(error)) });
       this.#lost = true;
     }
   }
@@ -119,7 +120,7 @@ export class Heartbeats {
    * Whether the map has another address for this node. A delayed Join of an earlier incarnation may have arrived while this
    * incarnation did not answer at its address. Without a new Join, no other node would reach this one.
    */
-  #isTakenForMoved(): boolean {
+  #hasWrongAddressInMap(): boolean {
     const own = this.#maps.map.nodes.find(({ number }) => number === this.#maps.self);
     return own !== undefined && (own.grpc !== this.#joined.grpc || own.http !== this.#joined.http);
   }

@@ -8,7 +8,7 @@ import { NO_ADDRESS } from "../../cluster/map.ts";
 import type { OwnHosts, Route, Runtime } from "../../ports.ts";
 import { patiently } from "./supernodes.ts";
 
-export interface Whereabouts {
+export interface AddressOptions {
   /** The host on which the DataNode listens. It may be a wildcard address. */
   readonly host: string;
   /** The HOST:PORT that the operator has given with --advertise. */
@@ -26,8 +26,8 @@ export interface Whereabouts {
  * that address. Otherwise it uses the local address of its route to the SuperNode, and waits until there is such a route.
  * @throws QdfsError BAD_USAGE
  */
-export async function reachableHost(runtime: Runtime, own: OwnHosts, whereabouts: Whereabouts): Promise<string> {
-  const { host, advertise, supernodes, member = NO_ADDRESS, alone } = whereabouts;
+export async function reachableHost(runtime: Runtime, own: OwnHosts, addresses: AddressOptions): Promise<string> {
+  const { host, advertise, supernodes, member = NO_ADDRESS, alone } = addresses;
   if (!isWildcard(host)) return host;
   if (advertise !== undefined) return hostOf(advertise);
   const listensOn = (address: string): boolean => host === "::" || !address.includes(":");
@@ -50,7 +50,10 @@ export async function reachableHost(runtime: Runtime, own: OwnHosts, whereabouts
  * Refuses a new DataNode that only its own machine could reach, if the SuperNode is on another machine.
  * @throws QdfsError BAD_USAGE
  */
-export async function refuseHidden(own: OwnHosts, { host, advertise, supernodes, member }: Whereabouts): Promise<void> {
+export async function requireReachableHost(
+  own: OwnHosts,
+  { host, advertise, supernodes, member }: AddressOptions,
+): Promise<void> {
   if (member !== undefined || advertise !== undefined || !isLoopback(host)) return;
   if (supernodes.some((address) => isLocalOnly(hostOf(address)))) return;
   const route = await firstRoute(own, supernodes).catch((error) => {

@@ -240,7 +240,7 @@ export class ChunkRepair {
     }
     const row = chunks.rowOf(wanted);
     if (row === undefined) {
-      if (!(await chunks.shareOne(wanted))) this.#lackIfNotJoining(wanted);
+      if (!(await chunks.shareOne(wanted))) this.#markMissingUnlessJoining(wanted);
     } else if (!this.holds(wanted)) await this.#reindex(row, wanted);
     else if (deep) await Promise.all([chunks.verify(row), this.#parts.stripes.repair(row)]);
   }
@@ -249,7 +249,7 @@ export class ChunkRepair {
    * A joining store receives its chunks from the migration (P16). Elsewhere the chunk may never have arrived, because a write
    * needs only W stores. So it is reported only if no other store has it.
    */
-  #lackIfNotJoining(wanted: ChunkRow): void {
+  #markMissingUnlessJoining(wanted: ChunkRow): void {
     const { map, self } = this.#parts.maps;
     if (roleForChunk(map, self, wanted.chunk) !== "joining")
       this.#parts.chunks.bad.add(wanted, "it is missing", { isExpected: true });

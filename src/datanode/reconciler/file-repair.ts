@@ -55,7 +55,7 @@ export class FileRepair {
   }
 
   /** Call this after the current value of a file was fetched. Its earlier versions may be missing. */
-  async tookOver(path: Path): Promise<void> {
+  async checkAfterFetch(path: Path): Promise<void> {
     const { replica, store } = this.#parts;
     const newest = replica.isWriting(path) ? undefined : store.rowsOf(path).find(({ held }) => held !== undefined);
     const head = newest && readableHead(newest.head);

@@ -37,7 +37,7 @@ export async function otherCopies(
 }
 
 /** The most common head among the copies with this ballot, and the number of copies that have it. The first one wins a tie. */
-export function usualHead(
+export function mostCommonHead(
   copies: readonly OtherCopy[],
   ballot: Ballot,
 ): { readonly head: Uint8Array; readonly count: number } | undefined {

@@ -27,7 +27,7 @@ import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
 import type { Replica } from "../replica/replica.ts";
 import type { ChunkRepair } from "./chunk-repair.ts";
-import { type OtherCopy, usualHead } from "./other-copies.ts";
+import { mostCommonHead, type OtherCopy } from "./other-copies.ts";
 
 export interface ReconcilerParts {
   readonly maps: AdoptedMap;
@@ -128,7 +128,7 @@ export class Reconciler {
     const settled = await coordinator.settle(path, OPERATION_BUDGET_MS);
     if (compareBallots(replica.accepted(path).ballot, ballot) > 0) return true; // it was replaced by a newer value
     if (!sameBallot(settled.ballot, ballot)) return false;
-    const usual = usualHead(
+    const usual = mostCommonHead(
       others.filter((other) => readableHead(other.head) !== undefined),
       ballot,
     );

@@ -30,7 +30,7 @@ import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
 import type { Replica } from "../replica/replica.ts";
 import { absenceHere } from "./erased-here.ts";
-import { type OtherCopy, otherCopies, usualHead } from "./other-copies.ts";
+import { mostCommonHead, type OtherCopy, otherCopies } from "./other-copies.ts";
 import type { Reconciler } from "./reconciler.ts";
 
 export interface RegisterRepairParts {
@@ -45,14 +45,14 @@ export interface RegisterRepairParts {
 }
 
 /** The faults that a step could not repair. */
-type Left = readonly CopyFault[];
+type Unrepaired = readonly CopyFault[];
 
 const MISSING_BYTES = "the bytes are missing";
 const BAD_BYTES = "the bytes do not match their checksum";
 
 /** The check waits for writes of the file to end. These are the number of times that it polls, and the interval. */
-const WRITING_LOOKS = 20;
-const WRITING_LOOK_MS = 25;
+const WRITE_POLLS_MAX = 20;
+const WRITE_POLL_MS = 25;
 
 export class RegisterRepair {
   readonly #parts: RegisterRepairParts;
@@ -68,19 +68,19 @@ export class RegisterRepair {
   /**
    * Checks and repairs the register. With `deep`, it compares the head with those of the other replicas even if it looks right.
    */
-  async run(deep: boolean): Promise<Left> {
+  async run(deep: boolean): Promise<Unrepaired> {
     return [...(await this.#value(deep)), ...(await this.#contents())];
   }
 
   // --------------------------------------------------------------------------------------------------------- value
 
-  async #value(deep: boolean): Promise<Left> {
+  async #value(deep: boolean): Promise<Unrepaired> {
     const damage = await this.#headDamage();
     const compares = deep || this.#open("head").length > 0; // only a comparison shows that a head is right again
     const want = compares || damage !== undefined ? Want.HEAD : Want.BALLOT;
     const others = await otherCopies(this.#parts.peers, this.#path, this.#configuration, want);
     const [newest] = others;
-    if (newest === undefined) return this.#withoutOthers(damage);
+    if (newest === undefined) return this.#faultsWithoutPeers(damage);
     if (this.#isBehind(newest)) return await this.#takeNewer(newest);
     const why = damage ?? (compares ? this.#outvoted(others) : undefined);
     if (why !== undefined) return await this.#replaceHead(others, why);
@@ -89,7 +89,7 @@ export class RegisterRepair {
   }
 
   /** The faults that remain if no other replica answers. A value that was outdated or different before is assumed to still be. */
-  #withoutOthers(damage: string | undefined): Left {
+  #faultsWithoutPeers(damage: string | undefined): Unrepaired {
     if (damage !== undefined) return [this.#raise("head", damage)];
     return replicasOf(this.#configuration).length === 1 ? [] : this.#open("head", "version");
   }
@@ -98,20 +98,20 @@ export class RegisterRepair {
    * Fetches a newer value from another replica. Its absence here is not a fault if a migration will copy it, if it was erased
    * here, or if its write is still in progress.
    */
-  async #takeNewer(newer: OtherCopy): Promise<Left> {
+  async #takeNewer(newer: OtherCopy): Promise<Unrepaired> {
     if (this.#isJoining) return [];
     if ((await absenceHere(this.#parts, { path: this.#path, peer: newer.node, ballot: newer.ballot })) === "erased") return [];
     await sleep(this.#parts.runtime.timers, CATCH_UP_GRACE_MS);
     if (!this.#isBehind(newer)) return [];
     const fault = this.#raise("version", "another replica holds a newer value");
     await this.#parts.reconciler.takeFrom(newer.node, this.#path);
-    return this.#leftOf(fault, !this.#isBehind(newer));
+    return this.#unlessRepaired(fault, !this.#isBehind(newer));
   }
 
-  async #replaceHead(others: readonly OtherCopy[], why: string): Promise<Left> {
+  async #replaceHead(others: readonly OtherCopy[], why: string): Promise<Unrepaired> {
     const fault = this.#raise("head", why);
     const isReplaced = await this.#parts.reconciler.replaceHead(this.#path, this.#configuration, this.#accepted.ballot, others);
-    return this.#leftOf(fault, isReplaced && (await this.#headDamage()) === undefined);
+    return this.#unlessRepaired(fault, isReplaced && (await this.#headDamage()) === undefined);
   }
 
   #isBehind({ ballot }: OtherCopy): boolean {
@@ -126,7 +126,7 @@ export class RegisterRepair {
 
   /** Describes the fault if more replicas agree on another head than on ours. Our own copy counts as a vote. */
   #outvoted(others: readonly OtherCopy[]): string | undefined {
-    const most = usualHead(others, this.#accepted.ballot)?.count ?? 0;
+    const most = mostCommonHead(others, this.#accepted.ballot)?.count ?? 0;
     return most > this.#agreeing(others) + 1 ? `${most} replicas hold another head at the same ballot` : undefined;
   }
 
@@ -136,9 +136,9 @@ export class RegisterRepair {
    */
   async #headDamage(): Promise<string | undefined> {
     const { replica, runtime, store } = this.#parts;
-    for (let looks = 0; replica.isWriting(this.#path); looks += 1) {
-      if (looks === WRITING_LOOKS) throw new QdfsError("OVERLOADED", `${this.#path} is being written without a pause`);
-      await sleep(runtime.timers, WRITING_LOOK_MS);
+    for (let polls = 0; replica.isWriting(this.#path); polls += 1) {
+      if (polls === WRITE_POLLS_MAX) throw new QdfsError("OVERLOADED", `${this.#path} is being written without a pause`);
+      await sleep(runtime.timers, WRITE_POLL_MS);
     }
     const row = store.rowsOf(this.#path).find(({ held }) => held !== undefined);
     return row && validateHead(row);
@@ -151,7 +151,7 @@ export class RegisterRepair {
    * missing, they were lost. Those of an earlier version may never have arrived, because a write needs only W replicas. That is a
    * fault only if they cannot be fetched.
    */
-  async #contents(): Promise<Left> {
+  async #contents(): Promise<Unrepaired> {
     const current = readableHead(this.#accepted.head)?.current.operation.random;
     if (current === undefined) return [];
     const restored = this.#parts.reconciler.contents(this.#path, this.#configuration, this.#isJoining ? "damaged" : "all");
@@ -180,12 +180,12 @@ export class RegisterRepair {
   /**
    * Returns the fault unless it is repaired. A repaired fault's alarm is cleared at once, because the rest of the check may fail.
    */
-  #leftOf(fault: CopyFault, isRepaired: boolean): Left {
+  #unlessRepaired(fault: CopyFault, isRepaired: boolean): Unrepaired {
     if (isRepaired) this.#parts.copyFaults.repaired(fault);
     return isRepaired ? [] : [fault];
   }
 
-  #open(...kinds: CopyFault["what"][]): Left {
+  #open(...kinds: CopyFault["what"][]): Unrepaired {
     return this.#parts.copyFaults.ofRegister(this.#path).filter(({ what }) => kinds.includes(what));
   }
 

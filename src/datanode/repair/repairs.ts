@@ -34,7 +34,7 @@ export class Repairs {
       ...parts,
       reconciler,
       freshness: this.freshness,
-      onFetched: (path) => this.files.tookOver(path),
+      onFetched: (path) => this.files.checkAfterFetch(path),
     });
     this.ranges = new RangeDigests({ ...parts, isDoomed: (row) => chunks.isDoomed(row) });
     const repair = new AntiEntropyRepair({ ...parts, chunkRepair, reconciler });

@@ -133,7 +133,7 @@ export class Executor {
    * P5: checks the configuration again, because a newer map may have been adopted while the request waited. An accept of the old
    * configuration after that would be missed by the barrier and the scan of P16.
    */
-  #checkForce(path: Path, configuration: number): void {
+  #requireCurrentConfiguration(path: Path, configuration: number): void {
     if (this.#maps.numberOf(path) === configuration) return;
     throw new QdfsError(
       "CONFIGURATION_STALE",
@@ -142,7 +142,7 @@ export class Executor {
   }
 
   #prepare(entry: Entry, { path, ballot }: Prepare, batch: CommitBatch): void {
-    this.#checkForce(path, ballot.configuration);
+    this.#requireCurrentConfiguration(path, ballot.configuration);
     const accepted = this.#view(path, batch);
     const verdict = this.#acceptor.prepare(path, ballot, accepted);
     if (verdict.kind === "refused") {
@@ -158,7 +158,7 @@ export class Executor {
 
   #accept(entry: Entry, accept: Accept, batch: CommitBatch): void {
     const { path, ballot } = accept;
-    this.#checkForce(path, ballot.configuration);
+    this.#requireCurrentConfiguration(path, ballot.configuration);
     const accepted = this.#view(path, batch);
     const verdict = accept.base
       ? this.#acceptor.acceptFolded(path, ballot, accept.base, accepted, accept.forgotten, accept.next)
@@ -175,7 +175,7 @@ export class Executor {
   }
 
   #learn(entry: Entry, { configuration, ...learned }: Learned, batch: CommitBatch): void {
-    this.#checkForce(learned.path, configuration);
+    this.#requireCurrentConfiguration(learned.path, configuration);
     const accepted = this.#view(learned.path, batch);
     const repairs = learned.repairs === true && sameBallot(learned.ballot, accepted.ballot);
     if (repairs || this.#acceptor.learns(learned.path, learned.ballot, accepted))
@@ -185,7 +185,7 @@ export class Executor {
 
   #fill(entry: Entry, { configuration, ...content }: Filling, batch: CommitBatch): void {
     const { path, operationId } = content;
-    this.#checkForce(path, configuration);
+    this.#requireCurrentConfiguration(path, configuration);
     const accepted = this.#view(path, batch);
     // Store the bytes only if the head still names their version. Otherwise nothing would ever delete them.
     if (!isAbsent(accepted.ballot) && this.#trimmer.names(path, accepted.head, operationId)) {
@@ -217,7 +217,7 @@ export class Executor {
       this.#postpone(entry); // decide this after the staged write is committed
       return;
     }
-    this.#checkForce(erasing.path, erasing.configuration);
+    this.#requireCurrentConfiguration(erasing.path, erasing.configuration);
     this.#erasing.erase(entry, erasing, this.accepted(erasing.path), batch);
   }
 

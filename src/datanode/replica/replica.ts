@@ -35,7 +35,7 @@ import { VersionTrimmer } from "./version-trimmer.ts";
 const NO_SPANS: readonly Span[] = [];
 
 /** A shared, empty batch for executing read-only requests. Nothing is ever staged in it. */
-const LOOK = new CommitBatch();
+const READ_ONLY_BATCH = new CommitBatch();
 
 /** Commits that take longer are logged, with the operations that had to wait. */
 const SLOW_COMMIT_MS = 1_000;
@@ -222,8 +222,8 @@ export class Replica {
   }
 
   #enqueue(entry: Entry): void {
-    if (this.#onlyLooks(entry)) {
-      this.#executor.execute(entry, LOOK);
+    if (this.#isReadOnly(entry)) {
+      this.#executor.execute(entry, READ_ONLY_BATCH);
       return;
     }
     if (this.#queue.isFull) {
@@ -235,7 +235,7 @@ export class Replica {
   }
 
   /** Whether the request writes nothing and does not depend on a write under way. */
-  #onlyLooks(entry: Entry): boolean {
+  #isReadOnly(entry: Entry): boolean {
     if (entry.kind !== "prepare" && entry.kind !== "read" && entry.kind !== "fetch") return false;
     if (this.isWriting(entry.request.path)) return false;
     return entry.kind !== "prepare" || entry.request.ballot.counter < this.#counter.ceiling;
@@ -281,7 +281,7 @@ export class Replica {
       if (codeOf(error) !== "STORAGE_FULL") throw error;
       this.#committing = undefined;
       this.#refuseAll(batch, error);
-      this.#trimAlone(batch, writes);
+      this.#commitTrimsOnly(batch, writes);
       for (const run of this.#betweenCommits.splice(0)) run();
       return;
     } finally {
@@ -324,7 +324,7 @@ export class Replica {
   }
 
   /** Commits only the deletions of old inline bytes, because they free space and must not fail with writes that need space. */
-  #trimAlone(batch: CommitBatch, { trims }: NodeWrites): void {
+  #commitTrimsOnly(batch: CommitBatch, { trims }: NodeWrites): void {
     this.#trimmer.again(trims);
     if (trims.length === 0 || batch.accepts.length === 0) return;
     this.write({}).catch((error: unknown) => {

@@ -18,7 +18,7 @@ import type { ClusterMap, HeardDisk, Hello, Run } from "../../wire/messages.ts";
 /**
  * The minimum interval between commits that also store the records of other disks. Each of those writes one more database page.
  */
-const KEEP_EVERY_MS = 1_000;
+const STORE_EVERY_MS = 1_000;
 
 /**
  * Begins an incarnation of the disk (P33). The incarnation is durable before any other process hears of it.
@@ -157,9 +157,9 @@ export class Witness implements DiskWitness {
   }
 
   /** The changed records of other disks, for the next commit to store. Undefined if none are due. */
-  toKeep(): Partial<NodeWrites> | undefined {
+  pendingWrites(): Partial<NodeWrites> | undefined {
     const nowMs = this.#runtime.clock.monotonicMs();
-    if (nowMs - this.#keptMs < KEEP_EVERY_MS) return undefined;
+    if (nowMs - this.#keptMs < STORE_EVERY_MS) return undefined;
     this.#keptMs = nowMs;
     const writtenAtMs = Math.max(0, this.#runtime.clock.wallMs());
     if (!this.#isNew) return { writtenAtMs };

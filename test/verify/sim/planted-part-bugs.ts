@@ -305,7 +305,7 @@ export const PART_BUGS: readonly PartBug[] = [
     edits: [
       {
         file: "src/datanode/membership/heartbeats.ts",
-        find: "if (!leaving && this.#isTakenForMoved())",
+        find: "if (!leaving && this.#hasWrongAddressInMap())",
         replace: "if (leaving)",
       },
     ],
