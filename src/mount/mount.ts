@@ -56,7 +56,7 @@ export async function mount(ports: MountPorts, options: MountOptions): Promise<F
         files.lookedUp(node, caller);
         return tree.stat(node);
       } catch (error) {
-        files.endRetry(caller);
+        files.lookUpFailed(caller);
         throw error;
       }
     }),

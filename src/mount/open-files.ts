@@ -26,6 +26,14 @@ interface Handle extends OpenHandle {
   readonly opener: number;
 }
 
+/** An open that got ESTALE, and that the kernel is about to retry. */
+interface Retry {
+  readonly name: string;
+  readonly sinceMs: number;
+  /** A lookup has failed since, so the kernel may have given up. */
+  readonly mayBeOver?: true;
+}
+
 const TRUNCATING: OpenFlags = { writes: true, appends: false, truncates: false };
 const RETRYING_MAX = 4096;
 const NS_PER_MS = 1_000_000;
@@ -35,7 +43,7 @@ export class OpenFiles {
   readonly #handles = new Map<HandleId, Handle>();
   readonly #readAhead: ReadAhead;
   /** Threads whose open got ESTALE. The kernel retries only once, so their next open must not get ESTALE again. */
-  readonly #retrying = new BoundedCache<number, { readonly name: string; readonly sinceMs: number }>(RETRYING_MAX);
+  readonly #retrying = new BoundedCache<number, Retry>(RETRYING_MAX);
   /** The nodes whose names the kernel does not cache. */
   readonly #uncached = new WeakSet<Node>();
   /** The handles that were open when a program set the time of their file. */
@@ -60,29 +68,35 @@ export class OpenFiles {
     if (pid === UNKNOWN_PID) this.#tree.mayCacheNames = false;
     if (!this.#tree.mayCacheNames) this.#uncached.add(node);
     // Extend the retry's deadline: its lookups may have waited long for the cluster, or for a directory lock in the kernel.
-    const name = this.#retrying.get(pid)?.name;
-    if (name !== undefined && (name === node.name || this.#isRetrying(pid, node.checkedMs)))
-      this.#retrying.set(pid, { name, sinceMs: this.#tree.ports.clock.monotonicMs() });
+    const retry = this.#retrying.get(pid);
+    if (retry !== undefined && (retry.name === node.name || this.#isRetrying(pid, node, node.checkedMs)))
+      this.#retrying.set(pid, { ...retry, sinceMs: this.#tree.ports.clock.monotonicMs() });
+  }
+
+  /**
+   * Records a failed lookup. That usually ends a retry. But if the kernel was revalidating a cached name, it looks the name up
+   * once more and may find it. So the retry is suspended until the thread finds the file's name again.
+   */
+  lookUpFailed({ pid }: Caller): void {
+    const retry = this.#retrying.get(pid);
+    if (retry !== undefined) this.#retrying.set(pid, { ...retry, sinceMs: Number.NEGATIVE_INFINITY, mayBeOver: true });
   }
 
   /**
    * Whether the thread is retrying an open after ESTALE. This expires, because the kernel may abort the retry (as with EACCES).
    */
-  #isRetrying(pid: number, atMs: number): boolean {
-    return atMs - (this.#retrying.get(pid)?.sinceMs ?? Number.NEGATIVE_INFINITY) <= this.#tree.ports.options.timeoutMs;
-  }
-
-  /** Records that the thread's retry of an open is over. */
-  endRetry({ pid }: Caller): void {
-    this.#retrying.delete(pid);
+  #isRetrying(pid: number, { name }: Node, atMs: number): boolean {
+    const retry = this.#retrying.get(pid);
+    if (retry === undefined || (retry.mayBeOver && retry.name !== name)) return false;
+    return atMs - retry.sinceMs <= this.#tree.ports.options.timeoutMs;
   }
 
   async open(node: Node, flags: OpenFlags, caller: Caller): Promise<Opened> {
     const tree = this.#tree;
     const { clock, kernel } = tree.ports;
     const calledMs = clock.monotonicMs();
-    const isRetry = caller.pid === UNKNOWN_PID ? this.#uncached.has(node) : this.#isRetrying(caller.pid, calledMs);
-    this.endRetry(caller);
+    const isRetry = caller.pid === UNKNOWN_PID ? this.#uncached.has(node) : this.#isRetrying(caller.pid, node, calledMs);
+    this.#retrying.delete(caller.pid);
     if (flags.writes || flags.truncates) tree.writable(node);
     return await tree.locked(node, async () => {
       let inline = await tree.refresh(node, calledMs, true);
@@ -147,6 +161,7 @@ export class OpenFiles {
 
   /** Opens a file that was just created, and is empty. The caller must hold the lock on its path. */
   async created(node: Node, flags: OpenFlags, caller: Caller): Promise<Opened> {
+    this.#retrying.delete(caller.pid);
     const handle = await this.#attach(node, flags, NO_BYTES, caller.pid);
     this.#get(handle).file.created(this.#get(handle), node.stored);
     try {

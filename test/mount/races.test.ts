@@ -114,6 +114,22 @@ describe("without earlier versions", () => {
     expect(await a.readText("f")).toBe("333");
   });
 
+  it("an open succeeds if the name is missing for only the first lookup of its second try", async ({ a, client, root }) => {
+    const path = `${root}/f`;
+    const put = (text) => () => client.put(path, Buffer.from(text));
+    await put("1")();
+    const { lookUp } = a.files;
+    const removeForOneLookUp = async () => {
+      await client.remove(path);
+      a.files.lookUp = (...inputs) => {
+        a.files.lookUp = lookUp;
+        return lookUp(...inputs).finally(put("22"));
+      };
+    };
+    beforeBothTries(a, [removeForOneLookUp, put("333")]);
+    expect(await a.readText("f")).toBe("333");
+  });
+
   it("a file that is removed during the second try is missing for a reader", async ({ a, client, root }) => {
     const path = `${root}/f`;
     await client.put(path, Buffer.from("1"));
