@@ -3,6 +3,7 @@ import { codeOf } from "../base/errors.ts";
 import { joinPath, ROOT } from "../base/path.ts";
 import { checkedName, markerOf } from "../base/register-name.ts";
 import { createAlone } from "../client/files/one-winner.ts";
+import { fileIdOf } from "../register/file-id.ts";
 import { putMarker } from "./attributes.ts";
 import type { Catalogue } from "./catalogue.ts";
 import { MountError } from "./errors.ts";
@@ -63,10 +64,19 @@ export class Entries {
     await this.keep(parent);
     await this.#changing(parent, name, async () => {
       const node = parent.children?.get(name);
-      // A file that was never committed is not in the cluster. A file with that name there belongs to another writer.
-      if (node === undefined || node.stored !== undefined) await client.remove(parent.pathOf(name), { by });
+      if (node === undefined || (await this.#isStored(node))) await client.remove(parent.pathOf(name), { by });
       if (node !== undefined) this.unlinked(node);
     });
+  }
+
+  /**
+   * A file that was never committed is not in the cluster, and a file with its name there belongs to another writer. But a
+   * write-back with an unknown outcome may have stored it.
+   */
+  async #isStored({ stored, file, path, newFileId }: Node): Promise<boolean> {
+    if (stored !== undefined) return true;
+    const current = file?.unconfirmed.length ? await this.#tree.ports.client.head(path) : undefined;
+    return current !== undefined && fileIdOf(current) === newFileId;
   }
 
   /** Removes an empty directory. If another client adds a file concurrently, the directory continues to exist. */

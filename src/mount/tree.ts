@@ -174,7 +174,9 @@ export class Tree {
   /** Updates the node from a lookup result. Returns false if the node cannot represent what was found. */
   #follow(node: Node, found: Found | undefined): boolean {
     const { stored } = node;
-    if (node.type !== "directory" && stored === undefined) return found === undefined;
+    // A new file may already be in the cluster, if its first write-back had an unknown outcome.
+    if (node.type !== "directory" && stored === undefined)
+      return found === undefined || (found.version !== undefined && fileIdOf(found.version) === node.newFileId);
     if (found === undefined || found.type !== node.type) return false;
     if (node.type === "directory") {
       this.#followDirectory(node, found.version, found.changedAtUs);

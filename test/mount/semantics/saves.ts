@@ -217,6 +217,27 @@ describe("write-back", () => {
     expect([await text("log"), await errnoOf(file.close())]).toEqual(["012", "ok"]);
   });
 
+  for (const isLookedUp of [false, true])
+    it(`rm removes a new log whose first write-back had an unknown outcome (looked up: ${isLookedUp})`, async (scene) => {
+      const { client, wait, names } = scene;
+      const a = await scene.mount({ writeBackMs: WRITE_BACK_MS });
+      const file = await a.open("log", "a");
+      before(a.client, "put", async (...inputs) => {
+        const { random } = await client.put(...inputs);
+        before(a.client, "versions", () => Promise.reject(new QdfsError("QUORUM_UNAVAILABLE", "no quorum")));
+        a.client.put = () => Promise.reject(new QdfsError("QUORUM_UNAVAILABLE", "no quorum"));
+        return await unknown(random);
+      });
+      await file.write("1");
+      await wait(WRITE_BACK_MS + (isLookedUp ? 1100 : 50));
+      expect(await scene.text("log")).toBe("1");
+      await a.unlink("log");
+      delete a.client.put;
+      await file.close();
+      await a.kernel.idle();
+      expect(await names()).toEqual([]);
+    });
+
   for (const isApplied of [false, true])
     for (const theirs of ["", "x", "wxyz!"])
       it(`after an unknown outcome, each byte is there once (applied: ${isApplied}, others append "${theirs}")`, async (scene) => {
