@@ -22,6 +22,16 @@ export class Semaphore {
     return this.take(count) ? Promise.resolve() : new Promise((go) => this.#waiting.push({ count, go }));
   }
 
+  /** Runs `work` while holding one slot. With a single slot, this is a mutex. */
+  async run<T>(work: () => Promise<T>): Promise<T> {
+    await this.wait();
+    try {
+      return await work();
+    } finally {
+      this.give();
+    }
+  }
+
   give(count = 1): void {
     this.#free += Math.min(count, this.#count);
     for (

@@ -64,7 +64,7 @@ export class FileLocks {
   hasMappedWrites = false;
   readonly #ports: FileLocksPorts;
   readonly #lease: OwnLease;
-  readonly #turn = new Semaphore(1);
+  readonly #mutex = new Semaphore(1);
   /** Updates are retried several times a second, so their failure is logged once a minute. */
   readonly #warnings = new LineLimit(1, 60_000);
   /** The node of the latest call, which provides the file's current name. */
@@ -110,14 +110,9 @@ export class FileLocks {
     return this.#ports.runtime.clock.monotonicMs();
   }
 
-  async #inTurn<T>(work: () => Promise<T>): Promise<T> {
-    await this.#turn.wait();
-    try {
-      return await work();
-    } finally {
-      this.#turn.give();
-      this.#scheduleWatch();
-    }
+  /** Runs a change of the locks under the mutex, and then schedules the next check of the lease. */
+  #change<T>(work: () => Promise<T>): Promise<T> {
+    return this.#mutex.run(work).finally(() => this.#scheduleWatch());
   }
 
   // ------------------------------------------------------------------------------------------- calls of programs
@@ -126,7 +121,7 @@ export class FileLocks {
   take(node: Node, request: Try): Promise<Obstacle | undefined> {
     const { lock } = request;
     const calledMs = this.#nowMs();
-    return this.#inTurn(async () => {
+    return this.#change(async () => {
       const obstacle = this.#begin(node, request);
       if (obstacle !== undefined) return obstacle;
       if (this.table.all.length >= LOCKS_MAX) throw new MountError("ENOLCK", `${node.path} has ${LOCKS_MAX} locks already`);
@@ -144,7 +139,7 @@ export class FileLocks {
 
   /** One attempt to test the lock without taking it. Returns undefined if the lock is available. */
   test(node: Node, request: LockRequest): Promise<Obstacle | undefined> {
-    return this.#inTurn(async () => {
+    return this.#change(async () => {
       const obstacle = this.#begin(node, request);
       if (obstacle !== undefined || this.isLocal || (this.isSole && this.#isTrusted)) return obstacle;
       await this.#lease.read();
@@ -154,7 +149,7 @@ export class FileLocks {
   }
 
   unlock(ranges: () => readonly OwnedRange[]): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#change(async () => {
       const held = ranges().filter((range) => this.table.heldIn(range).length > 0);
       if (held.length === 0) return;
       this.#usedMs = this.#nowMs();
@@ -169,7 +164,7 @@ export class FileLocks {
 
   /** On unmount: stores the remaining changes and releases the lease. */
   async stop(): Promise<void> {
-    await this.#inTurn(() => this.#reporting(() => this.#end()));
+    await this.#change(() => this.#reporting(() => this.#end()));
     this.#loss = this.table.isEmpty ? undefined : "failed";
   }
 
@@ -353,7 +348,7 @@ export class FileLocks {
         const { random } = (await lease.read())?.current.operation ?? {};
         this.#isShown &&= this.#nodes.every(({ stored, isDirty }) => isDirty || stored?.operation.random === random);
       }
-      await this.#inTurn(() => this.#adapt());
+      await this.#change(() => this.#adapt());
     });
     this.#cancelWatch = undefined;
     this.#scheduleWatch();

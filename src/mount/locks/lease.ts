@@ -47,7 +47,7 @@ export class OwnLease {
   #path: Path;
   #lastNamedPath: Path | undefined;
   /** Mutex for renewals, reads and changes of the lease. Commits do not hold it, so a slow commit cannot delay a renewal. */
-  readonly #turn = new Semaphore(1);
+  readonly #mutex = new Semaphore(1);
   #serial = 0;
   /** Leases whose creation had an unknown outcome. The next change removes them. */
   #abandoned: readonly Evicted[] = [];
@@ -73,17 +73,17 @@ export class OwnLease {
 
   /** Reads the head, and updates `seen`. */
   read(): Promise<Head | undefined> {
-    return this.#inTurn(() => this.#read());
+    return this.#mutex.run(() => this.#read());
   }
 
   /** Requests terms that include the current ones. `evicted`: expired leases of other mounts to take over. */
   extend(terms: Terms, evicted: readonly Evicted[] = []): Promise<Answer> {
-    return this.#inTurn(() => this.#change(terms, evicted));
+    return this.#mutex.run(() => this.#change(terms, evicted));
   }
 
   /** Reduces the lease to fewer locks. If this throws, the next renewal sends the new terms. */
   reduce(terms: Terms): Promise<Answer> {
-    return this.#inTurn(async () => {
+    return this.#mutex.run(async () => {
       if (this.id === undefined) return "gone";
       const before = this.terms;
       this.terms = terms;
@@ -95,7 +95,7 @@ export class OwnLease {
 
   /** Releases the lease. If this throws, the lease expires by itself. */
   release(): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#mutex.run(async () => {
       const id = this.id ?? this.#abandoned[0]?.id;
       this.#forget();
       for (let tries = 0; id !== undefined && tries < OVERTAKEN_TRIES_MAX; tries += 1) {
@@ -103,15 +103,6 @@ export class OwnLease {
         await this.#read();
       }
     });
-  }
-
-  async #inTurn<T>(work: () => Promise<T>): Promise<T> {
-    await this.#turn.wait();
-    try {
-      return await work();
-    } finally {
-      this.#turn.give();
-    }
   }
 
   async #read(): Promise<Head | undefined> {
@@ -189,7 +180,7 @@ export class OwnLease {
 
   #scheduleRenewal(): void {
     this.#cancelRenewal?.();
-    this.#cancelRenewal = this.#ports.runtime.timers.after(this.#ports.renewMs, () => void this.#inTurn(() => this.#renew()));
+    this.#cancelRenewal = this.#ports.runtime.timers.after(this.#ports.renewMs, () => void this.#mutex.run(() => this.#renew()));
   }
 
   async #renew(): Promise<void> {
