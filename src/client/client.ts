@@ -274,6 +274,13 @@ export class Client implements FileClient {
     return await traced(this.#ports, "copy", to, (ports) => copy(ports, checkedName(from), checkedName(to), this.#with(options)));
   }
 
+  /** Clears the `unclosed` mark of a version that a mount has written back (P49). @throws QdfsError as `amend` */
+  async markClosed(path: string, version: VersionId, options: ChangeOptions = {}): Promise<ChangeResult> {
+    return await traced(this.#ports, "amend", path, (ports) =>
+      amend(ports, checkedName(path), version, { closed: true }, this.#with(options)),
+    );
+  }
+
   /**
    * Changes headers of a kept version in place, without creating a new version. An empty value removes a header. All others stay.
    * @throws QdfsError VERSION_DIFFERS: the version is not kept any more; NOT_ALLOWED: this would weaken its lock

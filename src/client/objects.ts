@@ -23,6 +23,8 @@ export interface ObjectPutOptions extends PutOptions {
   readonly fileId?: string;
   /** With `ifVersion`: the new version takes the place of that one, unless something keeps it (P49). Needs REPLACING_LEVEL. */
   readonly replaces?: boolean;
+  /** The put only appends to a file that is still open, so the history drops its version first (P49). Needs REPLACING_LEVEL. */
+  readonly unclosed?: boolean;
 }
 
 export interface ObjectCopyOptions extends CopyOptions, Pick<PutOptions, "ifAbsent" | "ifVersion"> {

@@ -173,7 +173,7 @@ export function checkMutate(mutate: Mutate, map: ClusterMap): void {
       throw new QdfsError("WRONG_STATE", `this change needs store level ${FILE_SYSTEM_LEVEL}: call RaiseStoreLevel first`);
     checkClaim(claimIn(mutate), mutate.path);
   }
-  if (mutate.put?.replaces && storeLevelOf(map) < REPLACING_LEVEL)
+  if ((mutate.put?.replaces || mutate.put?.unclosed) && storeLevelOf(map) < REPLACING_LEVEL)
     throw new QdfsError("WRONG_STATE", `this change needs store level ${REPLACING_LEVEL}: call RaiseStoreLevel first`);
   if (mutate.remove?.moved?.to) checkedName(mutate.remove.moved.to);
   if ((mutate.fence?.length ?? 0) > LEASES_MAX) throw bad(`a change can depend on at most ${LEASES_MAX} leases`);

@@ -39,6 +39,7 @@ export async function commit(tree: Tree, node: Node, reason: CommitReason = "syn
   const { file, cache } = node;
   if (file?.failure !== undefined) throw file.failure;
   if (file?.edit.kind === "none" && reason === "sync") file.synced();
+  if (file?.edit.kind === "none" && (reason === "sync" || reason === "release")) await confirmWriteBack(tree, node, file);
   if (file === undefined || file.edit.kind === "none" || node.standing === "unlinked") return;
   const { clock, kernel } = tree.ports;
   const [beganMs, { generation }] = [clock.monotonicMs(), cache];
@@ -53,10 +54,27 @@ export async function commit(tree: Tree, node: Node, reason: CommitReason = "syn
     if (cache.generation !== generation) void kernel.invalidate(node.id, true);
     throw error;
   }
+  file.writtenBack = reason === "write-back" ? node.stored : undefined;
   node.pending = undefined;
   if (!continuesSave) node.commits += 1;
   node.committedMs = clock.monotonicMs();
   node.checkedMs = beganMs;
+}
+
+/**
+ * Marks the version of the last write-back as closed, so that the history keeps it like any other save (P49). Its bytes are
+ * stored either way, so a failure is no error.
+ */
+async function confirmWriteBack({ ports: { client } }: Tree, node: Node, file: OpenFile): Promise<void> {
+  const { writtenBack } = file;
+  if (writtenBack === undefined || node.standing === "unlinked") return;
+  file.writtenBack = undefined;
+  try {
+    const id = { version: writtenBack.version, random: writtenBack.operation.random };
+    await client.markClosed(node.path, id, { timeoutMs: QUORUM_PATIENCE_MS });
+  } catch (error) {
+    if (codeOf(error) === undefined) throw error;
+  }
 }
 
 /**
@@ -143,8 +161,9 @@ async function storeOver(
   const { client, runtime } = tree.ports;
   const condition = expected === undefined ? { ifAbsent: true } : ifUnchanged(expected);
   const replaces = expected !== undefined && file.mayReplace(expected, reason) && (await tree.replacing.isPossible());
+  const unclosed = reason === "write-back" && file.edit.kind === "appended";
   try {
-    const put = () => file.draft.commit({ ...attributesOf(node), ...condition, by: tree.ports.by, replaces });
+    const put = () => file.draft.commit({ ...attributesOf(node), ...condition, by: tree.ports.by, replaces, unclosed });
     return await (expected === undefined ? createAlone(client, runtime, node.path, put, (made) => made.version) : put());
   } catch (error) {
     const code = codeOf(error);

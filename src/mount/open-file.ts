@@ -74,6 +74,8 @@ export class OpenFile {
   guard: Guard | undefined;
   /** The inode number that programs saw before the file turned out to be one that another mount had created, too. */
   keptInode: bigint | undefined;
+  /** The version of the last commit, if that was a write-back that no close or fsync has confirmed yet. */
+  writtenBack: Version | undefined;
   readonly #ports: Ports;
   #path: Path;
   #draft: Draft;

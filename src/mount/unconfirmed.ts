@@ -16,6 +16,13 @@ export async function appliedWriteBack(
   newest: Base | undefined,
 ): Promise<Unconfirmed | undefined> {
   const { unconfirmed, edit } = file;
+  // A full history drops write-backs early (P49), but the head remembers recent operations without their versions.
+  const head = await tree.ports.client.leases.read(node.path, tree.ports.options.timeoutMs);
+  const recorded = unconfirmed.find((one) =>
+    head?.window.some(({ operation, refusal }) => operation.random === one.operation && refusal === ""),
+  );
+  if (recorded !== undefined) return recorded;
+
   const number = node.stored && node.stored.version + 1;
   const versions = await tree.ports.client
     .versions(node.path, number === undefined ? { limit: 64 } : { below: number + 1, limit: 1 })
@@ -25,6 +32,9 @@ export async function appliedWriteBack(
     });
   const found = unconfirmed.find(({ operation }) => versions.some((version) => version.operation.random === operation));
   if (found !== undefined || versions.some(({ version }) => version === number)) return found;
+
+  // The head forgets the oldest operations first. If it remembers the one that the write-backs followed, none was applied.
+  if (head?.window.some(({ operation }) => operation.random === node.stored?.operation.random)) return undefined;
 
   // The version that the write-back would have created is no longer stored, so compare content: if other writers have only
   // appended since, the write-back's bytes are still at their offset.

@@ -155,10 +155,12 @@ export function decide(base: Head, mutate: Mutate, { keepVersions, keepSinceMs, 
     return { kind: "refused", outcome, head: { ...base, ...remember(base, outcome) }, content: storedContent(base.current) };
   }
   if (mutate.amend) {
-    const { version, headers: changed, attributes } = mutate.amend;
+    const { version, headers: changed, attributes, closed } = mutate.amend;
     const outcome: Outcome = { operation: mutate.operation, refusal: "", version };
     const amended = (one: Version): Version =>
-      one.version === version ? { ...one, headers: changedHeaders(one, changed), ...attributes } : one;
+      one.version === version
+        ? { ...one, headers: changedHeaders(one, changed), ...attributes, ...(closed && { unclosed: undefined }) }
+        : one;
     const head = { ...base, current: amended(base.current), history: base.history.map(amended), ...remember(base, outcome) };
     return { kind: "revised", outcome, head, content: storedContent(base.current) };
   }
@@ -188,7 +190,9 @@ export function decide(base: Head, mutate: Mutate, { keepVersions, keepSinceMs, 
     replacesCurrent(base, mutate) &&
     !mustStay(besides.periods ?? [], base.current, next.writtenAtMs) &&
     fitsHistory(base.history.length, bytesOfAll(base.history), next);
-  const version = withReplaced(next, isReplaced ? (base.current.replaced ?? 0) + 1 : 0);
+  // A version that replaces a closed one holds that one's content, so it counts as closed, too.
+  const isUnclosed = mutate.put?.unclosed === true && (!isReplaced || base.current.unclosed === true);
+  const version = withSaveState(next, isReplaced ? (base.current.replaced ?? 0) + 1 : 0, isUnclosed);
   const outcome: Outcome = { operation: version.operation, refusal: "", version: version.version };
   const droppedId = mutate.remove?.noTrash && isLive(base) ? fileIdOf(base.current) : undefined;
   const head: Head = {
@@ -209,9 +213,10 @@ function replacesCurrent({ current }: Head, { put, precondition }: Mutate): bool
   return put.version.by === current.by && put.version.fileId === fileIdOf(current);
 }
 
-/** Sets the version's `replaced` count. It belongs to the version's own register, so a copy or restore does not inherit it. */
-function withReplaced(version: Version, replaced: number): Version {
-  return replaced === (version.replaced ?? 0) ? version : { ...version, replaced: replaced || undefined };
+/** Sets `replaced` and `unclosed`. They belong to the version's own register, so a copy or restore does not inherit them. */
+function withSaveState(version: Version, replaced: number, isUnclosed: boolean): Version {
+  if (replaced === (version.replaced ?? 0) && isUnclosed === (version.unclosed ?? false)) return version;
+  return { ...version, replaced: replaced || undefined, unclosed: isUnclosed || undefined };
 }
 
 /**
@@ -376,7 +381,11 @@ function historyAfter(
   let sizeBytes = 0;
   let replacedAtMs = nowMs;
   let hasRoom = true;
-  for (const version of [base.current, ...base.history]) {
+  const versions = [base.current, ...base.history];
+  const superseded = oldestSuperseded(versions, next, periods);
+  const isFull = (): boolean => versions.length > keepVersions || !fitsHistory(versions.length, bytesOfAll(versions), next);
+  for (const version of versions) {
+    if (version === superseded && isFull()) continue;
     sizeBytes += historyBytes(version);
     hasRoom &&= version === base.current || replacedAtMs >= keepSinceMs;
     hasRoom &&= history.length < keepVersions && fitsHistory(history.length + 1, sizeBytes, next);
@@ -385,6 +394,17 @@ function historyAfter(
     replacedAtMs = version.writtenAtMs;
   }
   return history;
+}
+
+/**
+ * P49: the version that a full history drops before any closed one. It is a write-back that another write-back has extended, so
+ * all of its bytes remain in a newer version. `versions` are newest first, and `next` follows them.
+ */
+function oldestSuperseded(versions: readonly Version[], next: Version, periods: Periods): Version | undefined {
+  return versions.findLast((version, at) => {
+    const successor = versions[at - 1] ?? next;
+    return version.unclosed && successor.unclosed && !mustStay(periods, version, successor.writtenAtMs);
+  });
 }
 
 /**

@@ -86,6 +86,8 @@ export interface Version {
   readonly claim?: Claim | null;
   /** how many versions just before it were parts of the same save (P49; store level 2) */
   readonly replaced?: number;
+  /** A mount's write-back of appended data made this version, and no close or fsync has confirmed it (P49; store level 2). */
+  readonly unclosed?: boolean;
 }
 
 /** The user and the group of a file, as a mounted file system shows them. They give no rights in the cluster. */
@@ -364,6 +366,8 @@ export interface Put {
    * level 2).
    */
   readonly replaces?: boolean;
+  /** The put only appends to the current version, and the writer still has the file open (P49; store level 2). */
+  readonly unclosed?: boolean;
 }
 
 export interface Remove {
@@ -426,6 +430,8 @@ export interface Amend {
   readonly bypass?: boolean;
   /** if given, these replace those of the version (format level 4) */
   readonly attributes?: Attributes | null;
+  /** clears `Version.unclosed` (P49) */
+  readonly closed?: boolean;
 }
 
 /** The file system attributes of a file. The fields have the same meaning as in Version. */

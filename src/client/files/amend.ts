@@ -19,7 +19,7 @@ export async function amend(
   ports: MutatePorts & ReadPorts,
   path: Path,
   { version, random }: VersionId,
-  { headers = {}, attributes }: Partial<Pick<Amend, "headers" | "attributes">>,
+  { headers = {}, attributes, closed }: Partial<Pick<Amend, "headers" | "attributes" | "closed">>,
   { timeoutMs: budgetMs = ports.holder.budgetMs, bypass = false }: LockOptions,
 ): Promise<ChangeResult> {
   const { clock } = ports.runtime;
@@ -29,7 +29,7 @@ export async function amend(
   const amendIn = (register: Path, number: number) =>
     mutate(ports, {
       path: register,
-      change: { amend: { version: number, random, headers: checkedHeaders(headers), attributes, bypass } },
+      change: { amend: { version: number, random, headers: checkedHeaders(headers), attributes, bypass, closed } },
       ack: 0,
       budgetMs,
     });

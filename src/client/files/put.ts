@@ -92,7 +92,15 @@ export async function propose(
   const spentMs = clock.monotonicMs() - startedMs;
   const done = await mutate(ports, {
     path,
-    change: { put: { version, content: uploaded.inline, upload: register, ...(options.replaces && { replaces: true }) } },
+    change: {
+      put: {
+        version,
+        content: uploaded.inline,
+        upload: register,
+        ...(options.replaces && { replaces: true }),
+        ...(options.unclosed && { unclosed: true }),
+      },
+    },
     precondition: preconditionOf(options),
     ack: options.ack ?? 0,
     budgetMs: options.timeoutMs === undefined ? ports.holder.budgetMs : Math.max(1, options.timeoutMs - spentMs),

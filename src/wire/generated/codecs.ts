@@ -49,7 +49,7 @@ function writeExtent(w: DirectWriter, m: Message): void {
   if (m.sizeBytes != null) w.uint32(40).uint64(m.sizeBytes);
 }
 function readVersion(r: StrictReader, outer: number): Message {
-  const m: Message = { version: 0, tombstone: false, operation: null, sizeBytes: 0, modifiedAtMs: 0, writtenAtMs: 0, checksum: "", contentType: "", metadata: {}, mode: 0, by: "", extents: [], kind: 0, modifiedNs: 0, headers: {}, fileId: "", owner: null, claim: null, replaced: 0 };
+  const m: Message = { version: 0, tombstone: false, operation: null, sizeBytes: 0, modifiedAtMs: 0, writtenAtMs: 0, checksum: "", contentType: "", metadata: {}, mode: 0, by: "", extents: [], kind: 0, modifiedNs: 0, headers: {}, fileId: "", owner: null, claim: null, replaced: 0, unclosed: false };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -72,6 +72,7 @@ function readVersion(r: StrictReader, outer: number): Message {
       case 146: m.owner = m.owner == null && !r.merges ? readOwner(r, r.enter()) : r.merged(tag, m.owner, readOwner); break;
       case 154: m.claim = m.claim == null && !r.merges ? readClaim(r, r.enter()) : r.merged(tag, m.claim, readClaim); break;
       case 192: m.replaced = r.uint64(); break;
+      case 200: m.unclosed = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -98,6 +99,7 @@ function writeVersion(w: DirectWriter, m: Message): void {
   if (m.owner != null) { w.uint32(146).fork(); writeOwner(w, m.owner); w.ldelim(); }
   if (m.claim != null) { w.uint32(154).fork(); writeClaim(w, m.claim); w.ldelim(); }
   if (m.replaced != null) w.uint32(192).uint64(m.replaced);
+  if (m.unclosed != null) w.uint32(200).bool(m.unclosed);
 }
 function readOwner(r: StrictReader, outer: number): Message {
   const m: Message = { uid: 0, gid: 0 };
@@ -593,7 +595,7 @@ function writeMutate(w: DirectWriter, m: Message): void {
   if (m.fence != null) for (const value of m.fence) w.uint32(130).string(value);
 }
 function readPut(r: StrictReader, outer: number): Message {
-  const m: Message = { version: null, content: NO_BYTES, upload: "", replaces: false };
+  const m: Message = { version: null, content: NO_BYTES, upload: "", replaces: false, unclosed: false };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -601,6 +603,7 @@ function readPut(r: StrictReader, outer: number): Message {
       case 18: m.content = r.bytes(); break;
       case 26: m.upload = r.string(); break;
       case 32: m.replaces = r.bool(); break;
+      case 40: m.unclosed = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -613,6 +616,7 @@ function writePut(w: DirectWriter, m: Message): void {
   if (m.content != null) w.uint32(18).bytes(m.content);
   if (m.upload != null) w.uint32(26).string(m.upload);
   if (m.replaces != null) w.uint32(32).bool(m.replaces);
+  if (m.unclosed != null) w.uint32(40).bool(m.unclosed);
 }
 function readRemove(r: StrictReader, outer: number): Message {
   const m: Message = { writtenAtMs: 0, by: "", always: false, noTrash: false, moved: null };
@@ -723,7 +727,7 @@ function writeMoveStep(w: DirectWriter, m: Message): void {
   if (m.leases != null) for (const value of m.leases) { w.uint32(26).fork(); writeLease(w, value); w.ldelim(); }
 }
 function readAmend(r: StrictReader, outer: number): Message {
-  const m: Message = { version: 0, random: "", headers: {}, bypass: false, attributes: null };
+  const m: Message = { version: 0, random: "", headers: {}, bypass: false, attributes: null, closed: false };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -732,6 +736,7 @@ function readAmend(r: StrictReader, outer: number): Message {
       case 26: r.entry(m.headers); break;
       case 32: m.bypass = r.bool(); break;
       case 42: m.attributes = m.attributes == null && !r.merges ? readAttributes(r, r.enter()) : r.merged(tag, m.attributes, readAttributes); break;
+      case 48: m.closed = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -744,6 +749,7 @@ function writeAmend(w: DirectWriter, m: Message): void {
   if (m.headers != null) for (const key in m.headers) w.uint32(26).fork().uint32(10).string(key).uint32(18).string(m.headers[key]).ldelim();
   if (m.bypass != null) w.uint32(32).bool(m.bypass);
   if (m.attributes != null) { w.uint32(42).fork(); writeAttributes(w, m.attributes); w.ldelim(); }
+  if (m.closed != null) w.uint32(48).bool(m.closed);
 }
 function readAttributes(r: StrictReader, outer: number): Message {
   const m: Message = { modifiedAtMs: 0, modifiedNs: 0, mode: 0 };

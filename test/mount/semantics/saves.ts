@@ -193,6 +193,47 @@ describe("write-back", () => {
     expect(await history(scene, "log")).toEqual(["0", "0123456"]);
   });
 
+  it("two mounts that append to one open log do not evict its closed versions", async (scene) => {
+    const { client, root, wait } = scene;
+    const mounts = [await scene.mount({ writeBackMs: WRITE_BACK_MS }), await scene.mount({ writeBackMs: WRITE_BACK_MS })];
+    const rounds = client.map.policy.keepVersions + 2;
+    for (const text of ["older", "closed"]) await scene.a.writeFile("log", text);
+    const files = [await mounts[0].open("log", "a"), await mounts[1].open("log", "a")];
+    for (let round = 0; round < rounds; round += 1) {
+      await files[round % 2].write("+");
+      await wait(2 * WRITE_BACK_MS);
+    }
+    const all = `closed${"+".repeat(rounds)}`;
+    const versions = await history(scene, "log");
+    expect([...versions.slice(0, 2), versions.at(-1)]).toEqual(["older", "closed", all]);
+
+    // The last close turns the write-back into a closed version, which the write-backs of the next open do not evict.
+    for (const file of files) await file.close();
+    for (const { kernel } of mounts) await kernel.idle();
+    expect((await client.head(`${root}/log`)).unclosed).toBeFalsy();
+    const again = await mounts[0].open("log", "a");
+    await again.write("!");
+    await wait(2 * WRITE_BACK_MS);
+    expect((await history(scene, "log")).slice(-2)).toEqual([all, `${all}!`]);
+    await again.close();
+  });
+
+  it("an unknown outcome is not mistaken for success if another mount has appended the same bytes", async (scene) => {
+    const { b, text, wait } = scene;
+    const a = await scene.mount({ writeBackMs: WRITE_BACK_MS });
+    await a.writeFile("log", "0");
+    const file = await a.open("log", "a");
+    const count = scene.client.map.policy.keepVersions + 2;
+    before(a.client, "put", async () => {
+      for (let line = 0; line < count; line += 1) await b.append("log", "1");
+      return await unknown("0123456789abcdef");
+    });
+    await file.write("1");
+    await wait(3 * WRITE_BACK_MS);
+    await file.close();
+    expect(await text("log")).toBe(`0${"1".repeat(count + 1)}`);
+  });
+
   it("a closed version of the same save stays if the file was emptied since", async (scene) => {
     const file = await (await scene.mount({ writeBackMs: WRITE_BACK_MS })).open("log", "a");
     await child(file, "closed");

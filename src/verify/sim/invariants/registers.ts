@@ -203,6 +203,8 @@ export class RegisterInvariants {
         this.#keepVersions <= combined ||
         isArchivedName(path) ||
         hasDropped(newer.head, from) ||
+        // P49: a full history drops a write-back that another one has extended. In a combined change, that shifts `parent`.
+        (combined > 0 ? [to, ...newer.head.history].some(({ unclosed }) => unclosed) : from.unclosed && to.unclosed) ||
         (parent && sameOperation(parent.operation, from.operation));
       this.#violations.check(follows === true, "I3", words);
     } else this.#violations.found("I3", words());
