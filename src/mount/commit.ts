@@ -4,7 +4,8 @@
  * * Replaced as a whole: it goes on top, and the other is an earlier version. Not where no earlier versions are kept.
  * * Only appended: the same bytes are appended to the newest version.
  * * Changed only under locks on those byte ranges: the same bytes are written into the newest version.
- * * Otherwise it becomes a conflict file, and the program gets ESTALE. The pages of two writers are never mixed.
+ * * Otherwise, or if it is locked and another file has taken its name, it becomes a conflict file, and the program gets ESTALE.
+ *   The pages of two writers are never mixed.
  *
  * A version takes the place of the one before it if both belong to one save (P49). The caller must hold the lock on the path.
  */
@@ -119,6 +120,7 @@ async function store(tree: Tree, node: Node, file: OpenFile, reason: CommitReaso
         continue;
       }
     }
+    if (isReplacedWhileLocked(node, file, expected)) return await storeAside(tree, node, file);
     const { edit } = file;
     if (edit.kind === "in place" && newest?.type === "file" && base && (await mergeInto(node, file, base))) continue;
     if (edit.kind === "in place" || (newest !== undefined && newest.type !== "file")) return await storeAside(tree, node, file);
@@ -138,6 +140,11 @@ async function store(tree: Tree, node: Node, file: OpenFile, reason: CommitReaso
       });
     }
   }
+}
+
+/** P53: the locks stay with the old file. Another mount may have locked the new one, so the old holder must not write to it. */
+function isReplacedWhileLocked({ stored }: Node, { guard }: OpenFile, newest: Version | undefined): boolean {
+  return guard?.isEmpty === false && stored !== undefined && newest !== undefined && fileIdOf(newest) !== fileIdOf(stored);
 }
 
 /** Updates quota, retention and the parent's mtime for a new version. Call it before the version is assigned to the node. */

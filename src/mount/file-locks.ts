@@ -11,6 +11,7 @@ import { leaseGone } from "../client/files/mutate.ts";
 import { LEASED_LOCKS_MAX } from "../limits.ts";
 import type { Cancel } from "../ports.ts";
 import { fileIdOf } from "../register/file-id.ts";
+import { isLive } from "../register/head.ts";
 import { holdingsConflict, holdsAnything, locksConflict } from "../register/leases.ts";
 import type { Head, Lease } from "../wire/messages.ts";
 import { MountError } from "./errors.ts";
@@ -392,15 +393,22 @@ export class FileLocks {
       return id === undefined ? Promise.reject(leaseGone(path)) : Promise.resolve([id]);
     }
     // Another mount has renamed the file, and the lease has followed it. The file can have come back to this name since.
-    if (path === node.path) return this.#lease.read().then(() => this.#checkAfterRename(path));
+    if (path === node.path) return this.#fenceAfterRename(path);
     const isProtected = protectedNames(node.name).some((name) => path.endsWith(name) && path === node.parent?.pathOf(name));
     return isProtected ? this.#checkLease() : undefined;
   }
 
-  #checkAfterRename(path: Path): readonly string[] {
+  /**
+   * A rename back to `path` copies the file and its leases there before the lease's holder is told. So the write is fenced if
+   * the file is at `path` now. If it arrives only later, the write's precondition fails.
+   */
+  async #fenceAfterRename(path: Path): Promise<readonly string[]> {
+    await this.#lease.read();
+    const head = await this.#ports.leases.read(path, this.#ports.timeoutMs);
+    const isBack = isLive(head) && fileIdOf(head.current) === this.fileId;
     const { id } = this.#lease;
     if (this.#loss !== undefined || id === undefined) throw leaseGone(path);
-    return path === this.#lease.path ? [id] : [];
+    return isBack || path === this.#lease.path ? [id] : [];
   }
 
   /** A write to a side file cannot be fenced by this lease, so a mount that may have been suspended checks the lease first. */

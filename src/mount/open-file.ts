@@ -50,6 +50,8 @@ interface Provisional {
 
 /** The `flock` and `fcntl` locks of the file on this mount. */
 export interface Guard {
+  /** Whether no program holds a lock. */
+  readonly isEmpty: boolean;
   /** Whether an exclusive lock on a part of the file covers these bytes. */
   hasRangeLock(first: number, last: number): boolean;
 }

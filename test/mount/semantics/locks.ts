@@ -154,6 +154,20 @@ describe("locks", () => {
     await renamed.lock("shared");
   });
 
+  for (const how of ["put", "rename"])
+    it(`a holder's writes do not reach the file that a ${how} has put in the place of the locked one`, async (scene) => {
+      const { x, y, client, root } = scene;
+      const old = await x.open("f", "a");
+      await old.lock("exclusive");
+      if (how === "put") await client.put(`${root}/f`, Buffer.from("new"));
+      else await y.writeFile("t", "new").then(() => y.rename("t", "f"));
+      await (await y.open("f", "r+")).lock("exclusive");
+      await old.write("+late");
+      expect([await errnoOf(old.sync()), await scene.text("f")]).toEqual(["ESTALE", "new"]);
+      const conflict = (await scene.names()).find((name) => name.startsWith("f.conflict-"));
+      expect(await scene.text(conflict)).toBe("0123456789+late");
+    });
+
   it("a descriptor from before the rename of a locked file waits for that lock", async ({ x, here, there }) => {
     await here.lock("exclusive");
     await x.rename("f", "g");
