@@ -1,4 +1,4 @@
-/** Keeps the content of a locked file in step with its locks (P54): taking one shows the newest version, releasing one stores. */
+/** Synchronizes a file's content with its locks (P54): locking loads the newest version, and unlocking commits the changes. */
 import { codeOf } from "../base/errors.ts";
 import { createAlone } from "../client/files/one-winner.ts";
 import { fileIdOf } from "../register/file-id.ts";
@@ -12,19 +12,19 @@ import type { Tree } from "./tree.ts";
 
 export class LockedContent {
   readonly #tree: Tree;
-  /** For each node, the generation from before which the kernel is known to have no pages. */
+  /** For each node, the cache generation at which the kernel's pages were last invalidated. */
   readonly #shown = new WeakMap<Node, number>();
 
   constructor(tree: Tree) {
     this.#tree = tree;
   }
 
-  /** The open nodes of a file. There are several if one was displaced while it had changes. */
+  /** Returns the open nodes of a file. There can be several, if one was displaced while it had uncommitted changes. */
   nodesOf(fileId: string): readonly Node[] {
     return [...this.#tree.open].filter(({ stored }) => stored !== undefined && fileIdOf(stored) === fileId);
   }
 
-  /** The open files that a lock on this one also protects. */
+  /** Returns the open files that a lock on this file also protects, such as the journal of an SQLite database. */
   protectedBy({ parent, name }: Node): readonly Node[] {
     const open = [...this.#tree.open].filter((node) => node.parent === parent && node.standing !== "unlinked");
     return protectedNames(name).flatMap((other) => open.filter((node) => node.name === other));
@@ -49,7 +49,7 @@ export class LockedContent {
     // SQLite refuses to write to a database whose inode number has changed.
     file.keptInode = inodeOf(node);
     if (file.draft.sizeBytes === 0) return await file.asCreatedOnly(() => commit(tree, node, "close"));
-    // What was written stays invisible until it is closed, synced or unlocked.
+    // Store an empty version, because written data must stay invisible until the file is closed, synced or unlocked.
     const put = () => tree.putSmall(node.register, attributesOf(node));
     try {
       node.stored = await createAlone(tree.ports.client, tree.ports.runtime, node.register, put, (made) => made);
@@ -62,7 +62,7 @@ export class LockedContent {
     }
   }
 
-  /** Makes the node and the kernel show the newest version. `newest`: that version, if the caller has just read it. */
+  /** Updates the node and the kernel's cache to the newest version. Pass `newest` if that version was just read. */
   async show(node: Node, newest?: Version): Promise<void> {
     const tree = this.#tree;
     const { kernel } = tree.ports;
@@ -70,7 +70,7 @@ export class LockedContent {
     const isCurrent = !wasDisplaced && newest?.operation.random === node.stored?.operation.random;
     const knownBytes = node.cache.hasCurrentAttributes ? (node.file?.draft.sizeBytes ?? 0) : 0;
     if (!isCurrent) await tree.locked(node, () => this.#catchUp(node));
-    // These wait for calls of the kernel, which may wait for the lock on the path. So they are sent without that lock.
+    // Notifications wait for pending kernel requests, which may need the path lock. Send them without it to avoid a deadlock.
     const { generation } = node.cache;
     const isDisplaced = wasDisplaced || node.standing === "displaced";
     if (isDisplaced || generation > (this.#shown.get(node) ?? 0)) {
@@ -83,8 +83,9 @@ export class LockedContent {
   }
 
   /**
-   * With its old size, the kernel would put a write with RWF_APPEND over what another mount has appended, and send SIGBUS for the
-   * new pages of a mapping. Only a notice with content changes that size, so it gets the last byte.
+   * Updates the kernel's cached size after the file has grown. With a stale size, an RWF_APPEND write would overwrite what
+   * another mount has appended, and accessing new pages of a mapping would raise SIGBUS. Only a notification that carries data
+   * changes the cached size, so this sends the file's last byte.
    */
   async #showGrowth(node: Node, knownBytes: number): Promise<void> {
     const { kernel } = this.#tree.ports;
@@ -112,12 +113,12 @@ export class LockedContent {
     if (node.standing === "displaced" && parent.children?.get(name)?.file === undefined) tree.attach(node, parent, name);
     if (version.operation.random === stored.operation.random) return;
     if (!node.isDirty) tree.adopt(node, { version, inline: found?.inline });
-    // The program has emptied the file before it asked for the lock, as `exec 9>file` does. It means to replace any version.
+    // The program truncated the file before locking it, as `exec 9>file` does, so it intends to overwrite any version.
     else if (file.edit.kind === "replaced") node.stored = version;
     else await commit(tree, node, "close");
   }
 
-  /** As `show`, for the files that a lock on this one also protects. */
+  /** Like `show`, but for the files that a lock on this file also protects. */
   async showProtected(node: Node): Promise<void> {
     const { parent } = node;
     for (const other of this.protectedBy(node)) await this.show(other);
@@ -128,7 +129,7 @@ export class LockedContent {
     }
   }
 
-  /** Makes the kernel write the pages that programs have changed through mappings. It also drops its pages of the file. */
+  /** Makes the kernel write back pages that were changed through memory mappings, and drop its cached pages of the file. */
   async fetchMappedPages({ id, file }: Node): Promise<void> {
     if (file?.handles.values().some(({ writes }) => writes)) await this.#tree.ports.kernel.invalidate(id, true);
   }
@@ -138,7 +139,7 @@ export class LockedContent {
     if (node.isDirty) await tree.locked(node, () => commit(tree, node, "close"));
   }
 
-  /** Makes all descriptors of the node fail from now on. Its changes go into a rescue file. */
+  /** Makes all further calls on the node's descriptors fail. Uncommitted changes go into a rescue file. */
   async fail(node: Node, error: unknown): Promise<void> {
     const tree = this.#tree;
     await tree.locked(node, async () => {

@@ -1,13 +1,11 @@
-/**
- * What a mount offers to a kernel, and what it needs of the machine. Nothing here knows FUSE, so the simulator can run mounts,
- */
+/** The interface between a mount and the kernel. It does not depend on FUSE, so the simulator can run mounts too. */
 import type { LockCalls } from "./locks/types.ts";
 
-/** The kernel's name for a file or directory. It is never used again. */
+/** The ID by which the kernel refers to a file or directory. IDs are never reused. */
 export type NodeId = number;
 export const ROOT_NODE: NodeId = 1;
 
-/** An open file or directory. */
+/** The ID of an open file or directory. */
 export type HandleId = number;
 
 export type FileType = "file" | "directory" | "link";
@@ -17,34 +15,36 @@ export interface Owner {
   readonly gid: number;
 }
 
-/** The kernel gives this id to processes outside the mount's PID namespace. */
+/** The PID that the kernel reports for processes outside the mount's PID namespace. */
 export const UNKNOWN_PID = 0;
 
 /** The process that makes a call. */
 export interface Caller extends Owner {
-  /** The id of its thread, or UNKNOWN_PID. */
+  /** The ID of the calling thread, or UNKNOWN_PID. */
   readonly pid: number;
 }
 
-/** A descriptor for writing that is being closed. */
+/** A writable descriptor that is being closed. */
 export interface Closed {
   readonly inode: bigint;
   readonly appends: boolean;
-  /** The id of the thread that opened it. */
+  /** The ID of the thread that opened the descriptor. */
   readonly opener: number;
 }
 
-/** The process that closes a descriptor. The kernel does not say whether that is the last one, so the mount has to ask. */
+/**
+ * The process that closes a descriptor. The kernel does not report whether it is the last descriptor, so the mount must check.
+ */
 export interface Closer {
-  /** The id of its thread, or UNKNOWN_PID. */
+  /** The ID of the calling thread, or UNKNOWN_PID. */
   readonly pid: number;
-  /** Whether this thread is running in another process. False if that cannot be found out. */
+  /** Whether the given thread belongs to another process. Returns false if that cannot be determined. */
   isOtherProcess(thread: number): Promise<boolean>;
-  /** Whether it, the thread that opened the file, or a relative of theirs still has a descriptor like the one that is closed. */
+  /** Whether the closer, the opener or a related process still has a descriptor that matches the closed one. */
   isOpenElsewhere(closed: Closed): Promise<boolean>;
 }
 
-/** A time as versions have it: ms since the Unix epoch, and ns to be added. */
+/** A timestamp as versions store it: milliseconds since the Unix epoch, plus nanoseconds. */
 export interface Time {
   readonly ms: number;
   readonly ns: number;
@@ -52,20 +52,20 @@ export interface Time {
 
 export interface Stat extends Owner {
   readonly node: NodeId;
-  /** The number that programs see. It is the same on every mount, and commits and renames keep it. */
+  /** The inode number that programs see. It is the same on every mount, and survives commits and renames. */
   readonly inode: bigint;
   readonly type: FileType;
   /** Permission bits. */
   readonly mode: number;
-  /** 0: it has no name any more. */
+  /** The link count. It is 0 after the file has been removed. */
   readonly links: 0 | 1;
   readonly sizeBytes: number;
-  /** Also stands for the time of the last access. */
+  /** The mtime, which is also reported as the atime. */
   readonly modified: Time;
   readonly changedAtMs: number;
-  /** How long the kernel may keep this, and the name. */
+  /** How long the kernel may cache the attributes and the name. */
   readonly validMs: number;
-  /** The kernel may keep only the attributes, and must look the name up for each call. */
+  /** The kernel may cache only the attributes, and must look up the name for each system call. */
   readonly isNameUncached?: true;
 }
 
@@ -81,58 +81,60 @@ export interface OpenFlags {
   readonly writes: boolean;
   readonly appends: boolean;
   readonly truncates: boolean;
-  /** Only for `create`. */
+  /** Whether O_EXCL was given. Only `create` uses it. */
   readonly isExclusive?: boolean;
 }
 
 export interface Opened {
   readonly handle: HandleId;
-  /** False: the kernel must drop the pages that it has of this file. */
+  /** If false, the kernel must drop its cached pages of this file. */
   readonly keepsPages: boolean;
 }
 
 export interface DirectoryEntry {
   readonly name: string;
   readonly stat: Stat;
-  /** The offset at which the listing goes on. */
+  /** The directory offset of the next entry. */
   readonly next: number;
 }
 
 export interface Space {
-  /** As files can use them, so without the space of further copies. */
+  /** The capacity available to files, which excludes the space that replicas take. */
   readonly totalBytes: number;
   readonly freeBytes: number;
   readonly files: number;
 }
 
 /**
- * The calls of a kernel. Any number may run at a time. All reject with a MountError (errors.ts), and anything else is a bug.
+ * The operations that the kernel calls. Any number may run concurrently. They reject with a MountError (errors.ts); any other
+ * error is a bug.
  *
- * A Stat from `lookUp`, `create`, `makeDirectory` or `makeLink` counts one reference to its node, which `forget` gives back.
+ * Each Stat returned by `lookUp`, `create`, `makeDirectory` or `makeLink` adds one reference to its node. `forget` releases it.
  */
 export interface FileSystem {
   lookUp(parent: NodeId, name: string, caller: Caller): Promise<Stat>;
   forget(node: NodeId, references: number): void;
   stat(node: NodeId): Promise<Stat>;
-  /** `handle`: the call was made through it, as `ftruncate` is. */
+  /** `handle` is set if the call was made through an open descriptor, as with `ftruncate`. */
   setAttributes(node: NodeId, changes: AttributeChanges, handle?: HandleId): Promise<Stat>;
 
-  /** Rejects with ESTALE if the kernel's attributes are outdated. It then looks the name up, and opens it once more. */
+  /** Rejects with ESTALE if the kernel's attributes are outdated. The kernel then repeats the lookup and the open once. */
   open(node: NodeId, flags: OpenFlags, caller: Caller): Promise<Opened>;
-  /** For a name that `lookUp` has just missed. */
+  /** Creates and opens a file. The kernel calls this after `lookUp` has found no such name. */
   create(parent: NodeId, name: string, mode: number, flags: OpenFlags, caller: Caller): Promise<Opened & { readonly stat: Stat }>;
-  /** Fewer bytes only at the end of the file. The pieces belong to the caller, who may free them. */
+  /** Returns fewer bytes than requested only at the end of the file. The caller owns the returned buffers and may free them. */
   read(handle: HandleId, offset: number, sizeBytes: number): Promise<readonly Uint8Array[]>;
   /**
-   * `bytes` must stay as they are until the call has ended. `writer`: the id of the thread, or "mapping" if the kernel writes
-   * mapped pages back.
+   * The caller must not modify `bytes` until the call has finished. `writer` is the thread's ID, or "mapping" if the kernel is
+   * writing back memory-mapped pages.
    */
   write(handle: HandleId, offset: number | "end", bytes: Uint8Array, writer: number | "mapping"): Promise<void>;
-  /** A descriptor is being closed. Commits the changes, unless they are those of a process that still has the file open. */
+  /** Called for every `close`. Commits the changes, unless they belong to a process that still has the file open. */
   flush(handle: HandleId, closer: Closer): Promise<void>;
   sync(handle: HandleId): Promise<void>;
   /**
-   * The last descriptor and the last mapping are gone. Commits what is left, and logs a failure, because nobody waits for this.
+   * Called when the last descriptor and the last memory mapping are gone. Commits the remaining changes. A failure is only
+   * logged, because no program waits for the result.
    */
   release(handle: HandleId): Promise<void>;
 
@@ -145,22 +147,22 @@ export interface FileSystem {
 
   openDirectory(node: NodeId): HandleId;
   /**
-   * Offers entries from `offset` on, "." and ".." first, until `take` returns false. Offset 0 lists the directory anew. Each
-   * entry that is taken counts one reference, except for those two.
+   * Passes entries to `take` until it returns false, starting at `offset`. "." and ".." come first, and offset 0 starts a new
+   * listing. Each accepted entry adds one reference to its node, except for "." and "..".
    */
   readDirectory(handle: HandleId, offset: number, take: (entry: DirectoryEntry) => boolean): Promise<void>;
   releaseDirectory(handle: HandleId): void;
 
-  /** Extended attributes, by their full names, as in `user.colour`. */
+  /** The calls for extended attributes use full names, such as `user.colour`. */
   listXattrs(node: NodeId): Promise<readonly string[]>;
   getXattr(node: NodeId, name: string): Promise<Uint8Array>;
   setXattr(node: NodeId, name: string, value: Uint8Array, only?: "create" | "replace"): Promise<void>;
   removeXattr(node: NodeId, name: string): Promise<void>;
 
-  /** Undefined: the kernel keeps `flock` and `fcntl` locks itself, so they hold only within this mount. */
+  /** If undefined, the kernel manages `flock` and `fcntl` locks itself, so they hold only within this mount. */
   readonly locks?: LockCalls | undefined;
 
-  /** For the file system of this node. In a bucket with a quota, that is the bucket. */
+  /** Returns the figures for `df`. For a node in a bucket with a quota, they describe that bucket. */
   space(node?: NodeId): Promise<Space>;
   /**
    * Commits all open files with their mapped pages, and refuses further changes with EROFS. Resolves with the number of files
@@ -177,13 +179,13 @@ export interface MountOptions {
   readonly atMs?: number | undefined;
   /** Whether every directory has a hidden `.versions`. */
   readonly hasVersions: boolean;
-  /** Whether `flock` and `fcntl` locks hold across mounts. Those of a read-only mount never do. */
+  /** Whether `flock` and `fcntl` locks hold across mounts. On a read-only mount they are always local. */
   readonly sharesLocks?: boolean;
-  /** After this time without a renewal, another mount may take locks over. Default: LEASE_MS. All mounts must agree on it. */
+  /** The lease timeout, after which another mount may take over the locks. It must be equal on all mounts. Default: LEASE_MS. */
   readonly leaseMs?: number;
-  /** Of files that have none. */
+  /** The owner shown for files that have no stored owner. */
   readonly owner: Owner;
-  /** Who makes the changes, as versions record it. */
+  /** The author that new versions record. */
   readonly by: string;
   /** The name of this machine, for conflict files. */
   readonly host: string;
@@ -193,18 +195,18 @@ export interface MountOptions {
   readonly writeBackMs?: number;
 }
 
-/** Notices to the kernel. */
+/** Notifications that the mount sends to the kernel. */
 export interface Kernel {
   /**
-   * Makes it drop the attributes of a node, and its pages if `withPages`. With pages, this waits for reads and writes of the
-   * node, and it first writes the pages that were changed through a mapping.
+   * Invalidates the node's cached attributes, and also its cached pages if `withPages` is set. Invalidating pages waits for the
+   * node's pending reads and writes, and first writes back pages that were changed through a memory mapping.
    */
   invalidate(node: NodeId, withPages: boolean): Promise<void>;
-  /** Makes it look a name up again. This waits for calls that change the directory. */
+  /** Invalidates a cached directory entry. This waits for pending calls that change the directory. */
   invalidateName(parent: NodeId, name: string): Promise<void>;
   /**
-   * Puts bytes into its pages of a file, and raises its size of the file to their end. Linux uses that size for appends and for
-   * page faults without asking again, even after `invalidate`. The simulator's model has no such calls.
+   * Writes bytes into the kernel's page cache, and extends the cached file size to cover them. Linux uses the cached size for
+   * appends and page faults without revalidating it, even after `invalidate`. The simulated kernel does not implement this.
    */
   store?(node: NodeId, offset: number, bytes: Uint8Array): Promise<void>;
 }

@@ -1,6 +1,7 @@
 /**
- * Tells the kernel what is outdated. Dropping pages waits for their reads and writes, which the main thread must go on serving.
- * So that has a thread of its own: in the common pool, it could take the last thread from the very read that it waits for.
+ * Sends cache invalidations to the kernel. Invalidating pages blocks until their pending reads and writes finish, and the main
+ * thread must keep serving those. So blocking notifications use a dedicated thread. In the shared thread pool, they could take
+ * the last thread that such a read needs, and deadlock.
  */
 import { write } from "node:fs";
 import type { Kernel, NodeId } from "../types.ts";
@@ -10,16 +11,19 @@ import { startThread } from "./threads.ts";
 export class Notices implements Kernel {
   #device: number | undefined;
   #thread: Worker | undefined;
-  /** In the order in which the thread answers. */
+  /** The callbacks of pending notifications, in the order in which the thread completes them. */
   readonly #waiting: (() => void)[] = [];
   #last: Promise<void> | undefined;
 
-  /** Until this is called, the kernel has nothing that could be outdated. */
+  /** Sets the FUSE device. Earlier notifications are skipped, because the kernel has cached nothing yet. */
   sendTo(device: number): void {
     this.#device = device;
   }
 
-  /** Sends no more, and resolves when the thread is idle. A process cannot end while the thread waits for one of its replies. */
+  /**
+   * Stops sending, and resolves when the thread is idle. The process cannot exit while the thread is blocked on a request that
+   * the process has not answered.
+   */
   async close(): Promise<void> {
     this.#device = undefined;
     await this.#last;
@@ -28,7 +32,7 @@ export class Notices implements Kernel {
   invalidate(node: NodeId, withPages: boolean): Promise<void> {
     const device = this.#device;
     if (device === undefined) return Promise.resolve();
-    // It fails only if the kernel has forgotten the node, or the mount is gone.
+    // Errors are ignored: the write fails only if the kernel has forgotten the node or the file system is unmounted.
     if (!withPages) return new Promise((resolve) => write(device, encodeInvalidation(node, false), () => resolve()));
     return this.#sendFromThread(device, encodeInvalidation(node, true));
   }

@@ -1,23 +1,24 @@
-/** What the kernel is sent, as linux/fuse.h lays it out. */
+/** Encodes FUSE replies and notifications, in the layouts that linux/fuse.h defines. */
 import type { DirectoryEntry, FileType, HandleId, NodeId, Space, Stat } from "../types.ts";
 import { NAME_BYTES_MAX, type Request, TRANSFER_BYTES_MAX } from "./requests.ts";
 
 export const TYPE_BITS: Readonly<Record<FileType, number>> = { file: 0o100000, directory: 0o040000, link: 0o120000 };
-/** Flags of an open file. Kernels pass over those that they do not know. */
+/** The FOPEN_* flags of a reply to an open. A kernel ignores flags that it does not know. */
 export const OpenAs = { DIRECT_IO: 1, KEEP_CACHE: 2, NOFLUSH: 32 } as const;
 
 const HEADER_BYTES = 16;
 const ENTRY_BYTES = 128;
-/** Programs choose the size of their buffers by this. */
+/** Reported as `st_blksize`, from which programs choose their buffer size. */
 const PREFERRED_IO_BYTES = 128 * 1024;
 const BLOCK_BYTES = 4096;
 
 const [MAJOR, MINOR] = [7, 39];
-/** Reads ahead and writes of mapped pages that the kernel may have in progress. */
+/** The maximum number of concurrent background requests: read-ahead, and write-back of mapped pages. */
 const BACKGROUND_REQUESTS_MAX = 64;
 
 /**
- * What is asked of a kernel that offers it. The write-back cache is not, because it hides changes of a file's size.
+ * The features that the mount enables if the kernel offers them. The write-back cache is left out, because with it the kernel
+ * ignores size changes from other machines.
  */
 export const Feature = {
   ASYNC_READ: 1 << 0,
@@ -27,17 +28,17 @@ export const Feature = {
   DO_READDIRPLUS: 1 << 13,
   PARALLEL_DIROPS: 1 << 18,
   MAX_PAGES: 1 << 22,
-  /** Spares a question for `security.capability` before every write. In return, set-id.ts clears the set-id bits. */
+  /** Avoids a `getxattr` for `security.capability` before every write. The mount must then clear set-id bits (set-id.ts). */
   HANDLE_KILLPRIV_V2: 1 << 28,
-  /** There is a second word of features. */
+  /** The INIT message has a second 32-bit field of feature flags. */
   INIT_EXT: 1 << 30,
 } as const;
-/** POSIX_LOCKS and FLOCK_LOCKS. Without them, the kernel keeps locks itself. */
+/** POSIX_LOCKS and FLOCK_LOCKS. Without these flags, the kernel manages locks locally. */
 const LOCK_FEATURES = (1 << 1) | (1 << 10);
-/** In the second word. */
+/** A flag in the second field of feature flags. */
 const DIRECT_IO_ALLOW_MMAP = 1 << 4;
 
-/** Small buffers come from a pool this way. */
+/** Allocates a zeroed buffer. Unlike `Buffer.alloc`, this takes small buffers from the shared pool. */
 const zeros = (sizeBytes: number): Buffer => Buffer.allocUnsafe(sizeBytes).fill(0);
 
 function put64(buffer: Buffer, at: number, value: number): void {
@@ -45,7 +46,7 @@ function put64(buffer: Buffer, at: number, value: number): void {
   buffer.writeInt32LE(Math.floor(value / 2 ** 32), at + 4);
 }
 
-/** `errno`: 0 if the call has worked. */
+/** Encodes the header of a reply. `errno` is 0 for success. */
 export function encodeHeader(unique: bigint, errno: number, body: readonly Uint8Array[]): Buffer {
   const header = Buffer.allocUnsafe(HEADER_BYTES);
   header.writeUInt32LE(body.reduce((sum, part) => sum + part.length, HEADER_BYTES));
@@ -59,18 +60,18 @@ export function encodeInit(request: Request, withLocks = false): Buffer {
   const reply = zeros(64);
   reply.writeUInt32LE(MAJOR, 0);
   reply.writeUInt32LE(Math.min(MINOR, request.u32(4)), 4);
-  reply.writeUInt32LE(request.u32(8), 8); // as much read-ahead as it offers
+  reply.writeUInt32LE(request.u32(8), 8); // accept the kernel's maximum read-ahead
   reply.writeUInt32LE(offered & Object.values(Feature).reduce((all, one) => all | one, withLocks ? LOCK_FEATURES : 0), 12);
   reply.writeUInt16LE(BACKGROUND_REQUESTS_MAX, 16);
-  reply.writeUInt16LE(BACKGROUND_REQUESTS_MAX * 0.75, 18); // from here on it reads ahead less
+  reply.writeUInt16LE(BACKGROUND_REQUESTS_MAX * 0.75, 18); // the congestion threshold, which throttles read-ahead
   reply.writeUInt32LE(TRANSFER_BYTES_MAX, 20);
-  reply.writeUInt32LE(1, 24); // times are exact to 1 ns
+  reply.writeUInt32LE(1, 24); // timestamp granularity in ns
   reply.writeUInt16LE(TRANSFER_BYTES_MAX / BLOCK_BYTES, 28);
   if (offered & Feature.INIT_EXT) reply.writeUInt32LE(request.u32(16) & DIRECT_IO_ALLOW_MMAP, 32);
   return reply;
 }
 
-/** A time or a duration has its seconds in one place, and its nanoseconds in another. */
+/** Writes a timestamp or duration. FUSE stores its seconds and its nanoseconds in separate fields. */
 function putTime(buffer: Buffer, secondsAt: number, nsAt: number, ms: number, ns = 0): void {
   const seconds = Math.floor(ms / 1000);
   put64(buffer, secondsAt, seconds);
@@ -116,7 +117,7 @@ export function isDot(name: string): boolean {
   return name === "." || name === "..";
 }
 
-/** `isPlus`: with attributes, which spare the kernel a look-up. */
+/** Encodes a directory entry. With `isPlus` (READDIRPLUS) it includes the attributes, which saves the kernel a lookup. */
 export function encodeDirectoryEntry({ name, stat, next }: DirectoryEntry, isPlus: boolean): Buffer {
   const nameBytes = Buffer.byteLength(name);
   const at = isPlus ? ENTRY_BYTES : 0;
@@ -137,7 +138,7 @@ export function encodeOpened(handle: HandleId, flags: number): Buffer {
   return reply;
 }
 
-/** How much was written, or how long an extended attribute is. */
+/** Encodes the number of bytes written, or the length of an extended attribute. */
 export function encodeSize(sizeBytes: number): Buffer {
   const reply = zeros(8);
   reply.writeUInt32LE(sizeBytes);
@@ -147,7 +148,7 @@ export function encodeSize(sizeBytes: number): Buffer {
 export function encodeSpace({ totalBytes, freeBytes, files }: Space): Buffer {
   const reply = zeros(80);
   const free = Math.floor(freeBytes / BLOCK_BYTES);
-  // Only space limits the number of files.
+  // There is no inode limit, so report one free inode for each free block.
   const counts = [Math.floor(totalBytes / BLOCK_BYTES), free, free, files + free, free];
   for (const [index, count] of counts.entries()) put64(reply, 8 * index, count);
   reply.writeUInt32LE(BLOCK_BYTES, 40);
@@ -156,7 +157,7 @@ export function encodeSpace({ totalBytes, freeBytes, files }: Space): Buffer {
   return reply;
 }
 
-/** A whole message, which answers no request. */
+/** Encodes an invalidation. A notification answers no request, so it includes its own header. */
 export function encodeInvalidation(node: NodeId, withPages: boolean): Buffer {
   const NOTIFY_INVAL_INODE = 2;
   const notice = zeros(HEADER_BYTES + 24);
