@@ -33,7 +33,8 @@ export async function appliedWriteBack(
   const found = unconfirmed.find(({ operation }) => versions.some((version) => version.operation.random === operation));
   if (found !== undefined || versions.some(({ version }) => version === number)) return found;
 
-  // The head forgets the oldest operations first. If it remembers the one that the write-backs followed, none was applied.
+  // The head forgets the lowest stamps first. If it remembers the operation that the write-backs followed, treat them as not
+  // applied. In a full list, a lagging stamp could make that wrong and repeat the bytes, but comparing content could lose them.
   if (head?.window.some(({ operation }) => operation.random === node.stored?.operation.random)) return undefined;
 
   // The version that the write-back would have created is no longer stored, so compare content: if other writers have only
