@@ -86,7 +86,7 @@ export interface Version {
   readonly claim?: Claim | null;
   /** how many versions just before it were parts of the same save (P49; store level 2) */
   readonly replaced?: number;
-  /** A mount's write-back of appended data made this version, and no close or fsync has confirmed it (P49; store level 2). */
+  /** A mount's write-back of appends made it, and no close or fsync has confirmed it (P49; store level 2). */
   readonly unclosed?: boolean;
 }
 

@@ -168,6 +168,31 @@ describe("locks", () => {
       expect(await scene.text(conflict)).toBe("0123456789+late");
     });
 
+  it("a holder that has lost its lock cannot append to a file that is halfway through a rename back", async (scene) => {
+    const { x, y, client, root, leases, wait } = scene;
+    const log = await x.open("f", "a");
+    await log.lock("exclusive");
+    await y.rename("f", "g");
+    await wait(2_500);
+    // The rename's first change of the source is its claim, and the second is the removal, which is held back.
+    const [copied, resumed] = [Promise.withResolvers(), Promise.withResolvers()];
+    let changes = 0;
+    const slow = client.fenced((path) => {
+      if (path !== `${root}/g` || ++changes !== 2) return undefined;
+      copied.resolve();
+      return resumed.promise;
+    });
+    const moving = slow.move(`${root}/g`, `${root}/f`);
+    await copied.promise;
+    const [lease] = await leases("f");
+    await client.leases.set(`${root}/f`, { lease, release: true, evicted: [] }, 1_000);
+    await log.write("late");
+    const errno = await errnoOf(log.sync());
+    resumed.resolve([]);
+    await moving;
+    expect([errno, await scene.text("f")]).toEqual(["EIO", "0123456789"]);
+  });
+
   it("a descriptor from before the rename of a locked file waits for that lock", async ({ x, here, there }) => {
     await here.lock("exclusive");
     await x.rename("f", "g");
