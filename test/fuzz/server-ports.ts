@@ -8,10 +8,10 @@ import { generateKeyPairSync } from "node:crypto";
 import { type ClientHttp2Session, connect as connectHttp2, type OutgoingHttpHeaders } from "node:http2";
 import fc from "fast-check";
 import { keyIdOf } from "../../src/access/keys.ts";
-import { AT_ONCE, expectNoBug, openDoors, parsed, plain, secure } from "./doors.ts";
-import type { Door } from "./doors-child.ts";
 import { fuzzing } from "./fuzz.ts";
 import { anyMessage, changedBytes, MESSAGES, SENSIBLE } from "./messages.ts";
+import { AT_ONCE, expectNoBug, parsed, plain, secure, startFuzzCluster } from "./ports.ts";
+import type { ServerEndpoint } from "./ports-child.ts";
 import { ascii, brokenRequest, exchange, methods, onOneLine, type RawRequest, wholeRequest } from "./raw-requests.ts";
 import { anyText, changed } from "./texts.ts";
 
@@ -51,9 +51,9 @@ const targets = fc.oneof(
 );
 
 /** `file`: the test that calls this. */
-export function testServerDoors(file: string, mode: "secure" | "mixed"): void {
+export function testServerPorts(file: string, mode: "secure" | "mixed"): void {
   const fuzz = fuzzing(file);
-  const doors = openDoors(mode);
+  const cluster = startFuzzCluster(mode);
 
   describe("the HTTP ports", () => {
     const PUBLIC = new Set(["/", "/healthz", "/cluster", "/metrics"]);
@@ -67,9 +67,9 @@ export function testServerDoors(file: string, mode: "secure" | "mixed"): void {
       place: places,
       method: methods,
       target: targets,
-      /** Often a proof for the other server, or a damaged one. Cases are made when the doors are open. */
+      /** Often a proof for the other server, or a damaged one. Cases are made when the cluster has started. */
       authorization: fc.oneof(
-        fc.tuple(places, roles).chain(([place, role]) => changed(fc.constant("").map(() => doors.now[place].proofs[role]))),
+        fc.tuple(places, roles).chain(([place, role]) => changed(fc.constant("").map(() => cluster.now[place].proofs[role]))),
         anyText,
       ),
       more: fc.constantFrom({}, {}, upgrade, { origin: "null" }, { range: "bytes=0-" }),
@@ -81,26 +81,26 @@ export function testServerDoors(file: string, mode: "secure" | "mixed"): void {
       fc.array(stranger, { minLength: 1, maxLength: AT_ONCE, size: "max" }),
       async (requests) => {
         const answers = requests.map(async ({ place, method, target, authorization, more, body }) => {
-          const door = doors.now[place];
+          const server = cluster.now[place];
           const header = onOneLine(authorization);
           const request = wholeRequest(method, target, { ...more, authorization: header }, body);
           for (const dial of [secure, plain]) {
-            const answer = await exchange(dial(door.http), request);
+            const answer = await exchange(dial(server.http), request);
             expectNoBug(answer);
-            if (isProof(header, door) || PUBLIC.has(URL.parse(target, "https://x")?.pathname ?? "")) continue;
+            if (isProof(header, server) || PUBLIC.has(URL.parse(target, "https://x")?.pathname ?? "")) continue;
             const { status, text } = parsed(answer);
             if (status === 101) expect(text).toContain('"code":"ACCESS_DENIED"');
             else expect([method, target, header, status === 0 || status >= 400]).toEqual([method, target, header, true]);
           }
         });
         await Promise.all(answers);
-        await doors.expectWell();
+        await cluster.expectWell();
       },
       { runs: 4 },
     );
 
     /** The last digit has bits that do not count. */
-    function isProof(header: string, { proofs }: Door): boolean {
+    function isProof(header: string, { proofs }: ServerEndpoint): boolean {
       return Object.values(proofs).some((proof) => header.trim().startsWith(proof.slice(0, -1)));
     }
 
@@ -108,10 +108,10 @@ export function testServerDoors(file: string, mode: "secure" | "mixed"): void {
       "answer or close, whatever arrives",
       fc.tuple(places, fc.array(brokenRequest, { minLength: 1, maxLength: AT_ONCE, size: "max" })),
       async ([place, requests]) => {
-        for (const answer of await Promise.all(requests.map((request) => exchange(secure(doors.now[place].http), request))))
+        for (const answer of await Promise.all(requests.map((request) => exchange(secure(cluster.now[place].http), request))))
           expectNoBug(answer);
-        await Promise.all(requests.map((request) => exchange(plain(doors.now[place].http), request)));
-        await doors.expectWell();
+        await Promise.all(requests.map((request) => exchange(plain(cluster.now[place].http), request)));
+        await cluster.expectWell();
       },
       { runs: 4 },
     );
@@ -135,13 +135,13 @@ export function testServerDoors(file: string, mode: "secure" | "mixed"): void {
       fc.array(call, { minLength: 1, maxLength: AT_ONCE, size: "max" }),
       async (calls) => {
         const answers = calls.map(async ({ place, role, owner, path, body }) => {
-          const { http, proofs } = doors.now[place];
+          const { http, proofs } = cluster.now[place];
           expectNoBug(
             await exchange(secure(http), wholeRequest("POST", path, { authorization: `${proofs[role]}${owner}` }, body)),
           );
         });
         await Promise.all(answers);
-        await doors.expectWell();
+        await cluster.expectWell();
       },
       { runs: 4 },
     );
@@ -161,13 +161,13 @@ export function testServerDoors(file: string, mode: "secure" | "mixed"): void {
         const bytes = (field: number, value: Uint8Array) =>
           Buffer.concat([Buffer.of((field << 3) | 2, (value.length & 127) | 128, value.length >> 7), value]);
         const body = Buffer.concat([bytes(1, key), bytes(2, tlsKey)]);
-        const { http, proofs } = doors.now.supernode;
+        const { http, proofs } = cluster.now.supernode;
         const enroll = wholeRequest("POST", "/qdfs.v1.SuperNode/Enroll", { authorization: proofs.newcomer }, body);
         expectNoBug(await exchange(secure(http), enroll));
         const authorization = `qdfs ${keyIdOf(key)}.${Buffer.from(signature).toString("base64url")}`;
         const ask = wholeRequest("POST", "/qdfs.v1.Cluster/GetMap", { authorization });
-        for (const door of [doors.now.supernode, doors.now.datanode]) expectNoBug(await exchange(secure(door.http), ask));
-        await doors.expectWell();
+        for (const server of [cluster.now.supernode, cluster.now.datanode]) expectNoBug(await exchange(secure(server.http), ask));
+        await cluster.expectWell();
       },
       { runs: 4 },
     );
@@ -197,12 +197,12 @@ export function testServerDoors(file: string, mode: "secure" | "mixed"): void {
         const answers = calls.map(async ([name, body], at) => {
           const dial = at % 2 === 0 ? plain : secure;
           const request = wholeRequest("POST", `/qdfs.v1.SuperNode/${name}`, {}, body);
-          const answer = await exchange(dial(doors.now.supernode.http), request);
+          const answer = await exchange(dial(cluster.now.supernode.http), request);
           expectNoBug(answer);
           if (decisions.includes(name)) expect([name, answer]).toEqual([name, expect.stringMatching(/^HTTP\/1\.1 [45]/)]);
         });
         await Promise.all(answers);
-        await doors.expectWell();
+        await cluster.expectWell();
       },
       { runs: 4 },
     );
@@ -233,9 +233,9 @@ export function testServerDoors(file: string, mode: "secure" | "mixed"): void {
       "close every connection that is not for them",
       fc.tuple(places, fc.array(fc.oneof(http2, brokenRequest), { minLength: 1, maxLength: AT_ONCE, size: "max" })),
       async ([place, requests]) => {
-        const { grpc } = doors.now[place];
+        const { grpc } = cluster.now[place];
         await Promise.all(requests.flatMap((request) => [exchange(secure(grpc), request), exchange(plain(grpc), request)]));
-        await doors.expectWell();
+        await cluster.expectWell();
       },
       { runs: 4 },
     );
@@ -274,7 +274,7 @@ export function testServerDoors(file: string, mode: "secure" | "mixed"): void {
       fc.tuple(places, fc.array(fc.tuple(paths, headers, body), { minLength: 1, maxLength: AT_ONCE, size: "max" })),
       async ([place, calls]) => {
         for (const scheme of ["https", "http"]) {
-          const session = connectHttp2(`${scheme}://${doors.now[place].grpc}`, { rejectUnauthorized: false })
+          const session = connectHttp2(`${scheme}://${cluster.now[place].grpc}`, { rejectUnauthorized: false })
             .on("error", () => {})
             .setMaxListeners(0);
           await Promise.all(
@@ -284,7 +284,7 @@ export function testServerDoors(file: string, mode: "secure" | "mixed"): void {
           );
           session.destroy();
         }
-        await doors.expectWell();
+        await cluster.expectWell();
       },
       { runs: 4 },
     );

@@ -1,7 +1,7 @@
 /**
- * A secure cluster with all its doors in one process: a SuperNode, a DataNode, an S3 gateway, and the page with and without a
+ * A secure cluster with all its ports in one process: a SuperNode, a DataNode, an S3 gateway, and the page with and without a
  * sign-in. With the argument "mixed", the cluster is only becoming secure. It ends at the first error that nobody catches, as
- * `qdfs` does. The parent gets a `Doors` over IPC.
+ * `qdfs` does. The parent gets a `Endpoints` over IPC.
  */
 import { join } from "node:path";
 import { credentialsOf } from "../../src/access/credentials.ts";
@@ -22,16 +22,16 @@ import { findLink } from "../../src/transport/links.ts";
 import { SecurityMode } from "../../src/wire/messages.ts";
 
 /** A server, and what members of the cluster say to it. */
-export interface Door {
+export interface ServerEndpoint {
   readonly grpc: string;
   readonly http: string;
   /** The proof of somebody with each role, for this server. */
   readonly proofs: Readonly<Record<(typeof ROLES)[number], string>>;
 }
 
-export interface Doors {
-  readonly supernode: Door;
-  readonly datanode: Door;
+export interface Endpoints {
+  readonly supernode: ServerEndpoint;
+  readonly datanode: ServerEndpoint;
   /** HOST:PORT */
   readonly s3: string;
   readonly accessKey: string;
@@ -58,7 +58,7 @@ if (import.meta.main) {
   const tokens: string[] = [];
   for (const role of ROLES)
     tokens.push((await newToken(client, [admin], { name: role, role, prefixes: ["/"], untilMs: 0 })).token);
-  const door = async ({ grpc, http }: Pick<Door, "grpc" | "http">): Promise<Door> => {
+  const endpointOf = async ({ grpc, http }: Pick<ServerEndpoint, "grpc" | "http">): Promise<ServerEndpoint> => {
     const proofs = tokens.map(async (text, index) => {
       const token = tokenIn([text]);
       if (token === undefined) throw new Error("the cluster is not secure");
@@ -76,15 +76,15 @@ if (import.meta.main) {
     metrics: () => "",
     page: (request, caller) => open.answer(request, caller),
   });
-  const doors = { supernode: await door(superNode), datanode: await door(node) };
+  const servers = { supernode: await endpointOf(superNode), datanode: await endpointOf(node) };
   if (process.argv[3] === "mixed") await client.setSecurity(SecurityMode.MIXED);
   const { link } = serveConsole({ runtime, addresses: [admin], port: 0 });
   process.send?.({
-    ...doors,
+    ...servers,
     s3: new URL(endpoint).host,
     accessKey,
     secretKey,
     page: page.address,
     console: new URL(link).host,
-  } satisfies Doors);
+  } satisfies Endpoints);
 }

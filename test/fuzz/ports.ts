@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect as connectTls } from "node:tls";
 import { parseAddress } from "../../src/base/units.ts";
-import type { Doors } from "./doors-child.ts";
+import type { Endpoints } from "./ports-child.ts";
 
 /** Requests at a time. */
 export const AT_ONCE = 40;
@@ -17,18 +17,18 @@ const RESIDENT_BYTES_MAX = 600 * 2 ** 20;
  * The servers run in a process of their own, as long as the tests of the file that calls this. `mode`: whether the cluster is
  * secure, or only becoming so.
  */
-export function openDoors(mode: "secure" | "mixed" = "secure") {
-  const root = mkdtempSync(join(tmpdir(), "qdfs-fuzz-doors-"));
+export function startFuzzCluster(mode: "secure" | "mixed" = "secure") {
+  const root = mkdtempSync(join(tmpdir(), "qdfs-fuzz-ports-"));
   let child: Bun.Subprocess | undefined;
-  let now: Doors;
+  let now: Endpoints;
   let starts = 0;
 
   /** If a case has ended the servers, the next one gets new ones. */
   async function ensureRunning(): Promise<void> {
     if (child !== undefined && child.exitCode === null) return;
     starts += 1;
-    now = await new Promise<Doors>((resolve, reject) => {
-      child = Bun.spawn([process.execPath, join(import.meta.dir, "doors-child.ts"), join(root, String(starts)), mode], {
+    now = await new Promise<Endpoints>((resolve, reject) => {
+      child = Bun.spawn([process.execPath, join(import.meta.dir, "ports-child.ts"), join(root, String(starts)), mode], {
         stdio: ["ignore", "inherit", "inherit"],
         ipc: resolve,
         onExit: (_, exit) => reject(new Error(`the servers ended with exit code ${exit}`)),
@@ -42,7 +42,7 @@ export function openDoors(mode: "secure" | "mixed" = "secure") {
     rmSync(root, { recursive: true });
   });
   return {
-    get now(): Doors {
+    get now(): Endpoints {
       return now;
     },
     /** The servers have not ended, and do not take more memory than they may. */

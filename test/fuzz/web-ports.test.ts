@@ -3,13 +3,13 @@ import { describe, expect } from "bun:test";
 import { sign } from "aws4";
 import fc from "fast-check";
 import { CALLS } from "../../src/console/calls.ts";
-import { AT_ONCE, expectNoBug, openDoors, parsed, plain } from "./doors.ts";
 import { fuzzing } from "./fuzz.ts";
+import { AT_ONCE, expectNoBug, parsed, plain, startFuzzCluster } from "./ports.ts";
 import { ascii, brokenRequest, exchange, latin1, methods, onOneLine, wholeRequest } from "./raw-requests.ts";
 import { anyText, changed } from "./texts.ts";
 
 const fuzz = fuzzing(import.meta.path);
-const doors = openDoors();
+const cluster = startFuzzCluster();
 
 describe("the S3 endpoint", () => {
   const spaces = fc.nat(8_000).map((count) => `x${" ".repeat(count)}x`);
@@ -78,12 +78,12 @@ describe("the S3 endpoint", () => {
       size: "max",
     }),
     async (requests) => {
-      for (const answer of await Promise.all(requests.map((one) => exchange(plain(doors.now.s3), one)))) {
+      for (const answer of await Promise.all(requests.map((one) => exchange(plain(cluster.now.s3), one)))) {
         expectNoBug(answer);
         const { status } = parsed(answer);
         expect(status === 0 || status >= 400).toBe(true);
       }
-      await doors.expectWell();
+      await cluster.expectWell();
     },
     { runs: 4 },
   );
@@ -128,7 +128,7 @@ describe("the S3 endpoint", () => {
       size: "max",
     }),
     async (requests) => {
-      const { s3: host, accessKey: accessKeyId, secretKey: secretAccessKey } = doors.now;
+      const { s3: host, accessKey: accessKeyId, secretKey: secretAccessKey } = cluster.now;
       const signed = (method: string, path: string, headers: Readonly<Record<string, string>>, body: string) => {
         const options = { service: "s3", region: "us-east-1", method, host, path, headers: { ...headers } };
         const { headers: all = {} } = sign(options, { accessKeyId, secretAccessKey });
@@ -141,7 +141,7 @@ describe("the S3 endpoint", () => {
       };
       await exchange(plain(host), signed("PUT", "/photos", { "x-amz-content-sha256": "UNSIGNED-PAYLOAD" }, ""));
       for (const answer of await Promise.all(requests.map((one) => exchange(plain(host), signed(...one))))) expectNoBug(answer);
-      await doors.expectWell();
+      await cluster.expectWell();
     },
     { runs: 4 },
   );
@@ -197,13 +197,13 @@ describe("the page", () => {
       const answers = calls.map(async ({ name, query, headers, body }) => {
         const [method = "", what = ""] = name.split(" ");
         const request = wholeRequest(method, `/api/${what}?${new URLSearchParams(query)}`, headers, body);
-        expectNoBug(await exchange(plain(doors.now.page), request));
-        const refused = await exchange(plain(doors.now.console), request);
+        expectNoBug(await exchange(plain(cluster.now.page), request));
+        const refused = await exchange(plain(cluster.now.console), request);
         expectNoBug(refused);
         expect([name, parsed(refused).status >= 400]).toEqual([name, true]);
       });
       await Promise.all(answers);
-      await doors.expectWell();
+      await cluster.expectWell();
     },
     { runs: 4 },
   );
